@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"kvorum/tests/compat/peers"
 )
 
@@ -21,7 +23,7 @@ func TestCPUProfile(t *testing.T) {
 	functions := [2]string{"go.etcd.io/etcd/", "kvorum::"}
 	var answers [2]string
 	for i, s := range peers.StartBoth(t, "--enable-pprof") {
-		stop := writeMeanwhile(t, s)
+		stop := sortMeanwhile(t, s)
 		file := filepath.Join(t.TempDir(), "profile")
 		answers[i] = profileTwice(t, s, file)
 		stop()
@@ -37,19 +39,31 @@ func TestCPUProfile(t *testing.T) {
 	}
 }
 
-// writeMeanwhile gives the server something to do until the returned function is called.
-func writeMeanwhile(t *testing.T, s *peers.Server) (stop func()) {
+// sortMeanwhile keeps the server computing until the returned function is called. Writes would not: they
+// wait for the disk, and a profile has a sample only for each 10 ms of CPU time.
+func sortMeanwhile(t *testing.T, s *peers.Server) (stop func()) {
 	ctx, client := peers.WithTimeout(t), s.Client(t)
+	for batch := range 40 {
+		puts := make([]clientv3.Op, 128)
+		for i := range puts {
+			puts[i] = clientv3.OpPut(fmt.Sprint("key/", batch, "/", i), fmt.Sprint(i))
+		}
+		if _, err := client.Txn(ctx).Then(puts...).Commit(); err != nil {
+			t.Fatalf("%s: %v", s.Name, err)
+		}
+	}
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		for i := 0; ; i++ {
+		for {
 			select {
 			case <-end:
 				return
 			default:
 			}
-			if _, err := client.Put(ctx, fmt.Sprint(i%1000), "value"); err != nil {
+			_, err := client.Get(ctx, "key/", clientv3.WithPrefix(), clientv3.WithSerializable(),
+				clientv3.WithSort(clientv3.SortByValue, clientv3.SortDescend), clientv3.WithLimit(1))
+			if err != nil {
 				t.Errorf("%s: %v", s.Name, err)
 				return
 			}
@@ -66,7 +80,7 @@ func profileTwice(t *testing.T, s *peers.Server, file string) string {
 	answers := make(chan string)
 	for range 2 {
 		go func() {
-			resp, err := http.Get("http://" + s.Addr + "/debug/pprof/profile?seconds=1")
+			resp, err := http.Get("http://" + s.Addr + "/debug/pprof/profile?seconds=2")
 			if err != nil {
 				answers <- err.Error()
 				return
