@@ -22,6 +22,10 @@ add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers)
 add_compile_definitions(BOOST_DISABLE_ASSERTS)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety)
+else()
+  # g++ collects its garbage from 128 MiB on, which takes an eighth of its time and frees little.
+  # The code that it makes is the same.
+  add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 if(KVORUM_FAILPOINTS)
   # For all: a compiler cache finds those sources that have no failpoint by their preprocessed text.
@@ -72,6 +76,7 @@ include_directories(${CMAKE_SOURCE_DIR})
 
 include(cmake/unity.cmake)
 include(cmake/headers.cmake)
+include(cmake/tests.cmake)
 
 # kvorum_library(<folder> SOURCES <file>... DEPS <library>...): the static library of one folder.
 function(kvorum_library name)
@@ -80,58 +85,6 @@ function(kvorum_library name)
   kvorum_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC ${ARG_DEPS})
   kvorum_use_headers(${name})
-endfunction()
-
-# kvorum_test(<name> SOURCES <file>... DEPS <library>... [TIMEOUT s] [LABELS l...]): one gtest
-# binary and one ctest entry for it. Tests see the root, so "tests/testing/..." are the fakes.
-function(kvorum_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPS;LABELS;ARGS" ${ARGN})
-  add_executable(${name})
-  kvorum_sources(${name} ${ARG_SOURCES})
-  target_link_libraries(${name} PRIVATE ${ARG_DEPS} GTest::gmock GTest::gtest_main)
-  kvorum_use_headers(${name})
-  add_test(NAME ${name} COMMAND ${name} ${ARG_ARGS})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
-  endif()
-  if(NOT ARG_LABELS)
-    set(ARG_LABELS unit)
-  endif()
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
-  kvorum_label(${name} ${ARG_LABELS})
-endfunction()
-
-# kvorum_test_parts(<binary> DEPS <library>... LABELS l... PARTS <name> <file> <seconds>...): one
-# gtest binary of several files, and a ctest entry with a time limit for each.
-function(kvorum_test_parts binary)
-  cmake_parse_arguments(ARG "" "" "DEPS;LABELS;PARTS" ${ARGN})
-  add_executable(${binary})
-  target_link_libraries(${binary} PRIVATE ${ARG_DEPS} GTest::gmock GTest::gtest_main)
-  kvorum_use_headers(${binary})
-  kvorum_label(${binary} ${ARG_LABELS})
-  while(ARG_PARTS)
-    list(POP_FRONT ARG_PARTS name file timeout)
-    list(APPEND sources ${file})
-    # The suites that the file defines; a new one configures anew.
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-    file(STRINGS ${file} suites REGEX "^TEST(_F|_P)?\\(")
-    list(TRANSFORM suites REPLACE "^TEST[_FP]*\\(([A-Za-z0-9]+).*" "\\1.*:*/\\1.*")
-    list(REMOVE_DUPLICATES suites)
-    list(JOIN suites ":" filter)
-    add_test(NAME ${name} COMMAND ${binary} --gtest_filter=${filter})
-    set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} LABELS "${ARG_LABELS}")
-  endwhile()
-  kvorum_sources(${binary} ${sources})
-endfunction()
-
-# kvorum_label(<test> <label>...): the target <label>_tests builds the tests of that label alone.
-function(kvorum_label name)
-  foreach(label ${ARGN})
-    if(NOT TARGET ${label}_tests)
-      add_custom_target(${label}_tests)
-    endif()
-    add_dependencies(${label}_tests ${name})
-  endforeach()
 endfunction()
 
 enable_testing()
@@ -146,7 +99,8 @@ add_subdirectory(api)
 add_subdirectory(utl)
 
 # The one target that sees every layer.
-add_executable(kvorum server/main/main.cc server/main/init_daemon.cc server/main/signals.cc)
+add_executable(kvorum)
+kvorum_sources(kvorum server/main/main.cc server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
   kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags PkgConfig::SYSTEMD)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator

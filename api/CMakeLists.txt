@@ -4,6 +4,18 @@ kvorum_library(kvorum_api
   SOURCES
     errors.cc
     front_end.cc
+    # The small folders first: they make one batch.
+    grpc/transport/grpc_connection.cc
+    grpc/transport/grpc_head.cc
+    grpc/transport/grpc_session.cc
+    grpc/transport/local_call.cc
+    grpc/transport/output_buffer.cc
+    tracing/call_trace.cc
+    tracing/operation_spans.cc
+    tracing/otlp.cc
+    tracing/sampling.cc
+    tracing/span_exporter.cc
+    tracing/tracer.cc
     grpc/auth_service.cc
     grpc/backup_stream.cc
     grpc/byte_buffer.cc
@@ -37,11 +49,6 @@ kvorum_library(kvorum_api
     grpc/slow_read.cc
     grpc/splice.cc
     grpc/stream_registry.cc
-    grpc/transport/grpc_connection.cc
-    grpc/transport/grpc_head.cc
-    grpc/transport/grpc_session.cc
-    grpc/transport/local_call.cc
-    grpc/transport/output_buffer.cc
     grpc/unserved_method.cc
     grpc/watch_queue.cc
     grpc/watch_service.cc
@@ -78,12 +85,6 @@ kvorum_library(kvorum_api
     listener/port_mux.cc
     listener/socket.cc
     message_budget.cc
-    tracing/call_trace.cc
-    tracing/operation_spans.cc
-    tracing/otlp.cc
-    tracing/sampling.cc
-    tracing/span_exporter.cc
-    tracing/tracer.cc
     validate.cc
   DEPS
     kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base

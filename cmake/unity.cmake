@@ -1,6 +1,6 @@
 # Unity builds: neighbouring sources are compiled as one, so that the headers they share are read
-# once. A clean build takes about a third of the CPU time. Two rules follow: names in the anonymous
-# namespaces of one library differ, and a source includes what it uses all the same
+# once (docs/design/building.md has what that saves). Two rules follow: names in the anonymous
+# namespaces of one target differ, and a source includes what it uses all the same
 # (KVORUM_UNITY=OFF, which `./dev lint` sets, compiles each alone).
 #
 # CMake's own UNITY_BUILD does nearly this. It names sources by absolute paths, which no compiler
@@ -9,7 +9,7 @@
 # into batches of their own.
 
 option(KVORUM_UNITY "Compile neighbouring sources together" ON)
-set(KVORUM_UNITY_BATCH 16 CACHE STRING "Sources compiled as one, at most")
+set(KVORUM_UNITY_BATCH 40 CACHE STRING "Sources compiled as one, at most")
 
 # kvorum_sources(<target> <file>...): adds sources, relative to the current folder.
 function(kvorum_sources target)
@@ -61,6 +61,29 @@ function(kvorum_unity_batches target)
     file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
     target_sources(${target} PRIVATE ${file})
   endwhile()
+endfunction()
+
+# kvorum_generated_sources(<target> <file>...): adds what protoc has made, as one batch. Each of its
+# files of messages has two static arrays of the same names.
+function(kvorum_generated_sources target)
+  target_sources(${target} PRIVATE ${ARGN})
+  if(NOT KVORUM_UNITY)
+    return()
+  endif()
+  set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
+  # This header has members of those names, which are to stay.
+  set(text "#include <google/protobuf/generated_message_reflection.h>\n")
+  foreach(source ${ARGN})
+    get_filename_component(name ${source} NAME)
+    get_filename_component(stem ${source} NAME_WE)
+    foreach(array schemas file_default_instances)
+      string(APPEND text "#undef ${array}\n#define ${array} ${array}_of_${stem}\n")
+    endforeach()
+    string(APPEND text "#include \"proto/${name}\"\n")
+  endforeach()
+  set(file ${CMAKE_CURRENT_BINARY_DIR}/unity/${target}.pb.cc)
+  file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
+  target_sources(${target} PRIVATE ${file})
 endfunction()
 
 # kvorum_allow_own_types(<target>): a coroutine's frame, and a class of one source, may hold types

@@ -47,14 +47,16 @@ add_custom_target(kvorum_generated DEPENDS ${message_headers} ${service_headers}
 
 # SYSTEM and -w: warnings of generated code are nobody's here to fix. Nobody steps through it either
 # (-g0).
-add_library(kvorum_proto STATIC ${message_sources} ${message_headers})
+add_library(kvorum_proto STATIC ${message_headers})
+kvorum_generated_sources(kvorum_proto ${message_sources})
 target_include_directories(kvorum_proto SYSTEM PUBLIC ${generated_dir})
 target_compile_options(kvorum_proto PRIVATE -w -g0)
 target_link_libraries(kvorum_proto PUBLIC protobuf::libprotobuf Threads::Threads)
 
 # For clients: those of tests and a member's start (server/discovery/). So the optimizer's time is
 # better saved.
-add_library(kvorum_proto_grpc STATIC ${service_sources} ${service_headers})
+add_library(kvorum_proto_grpc STATIC ${service_headers})
+kvorum_generated_sources(kvorum_proto_grpc ${service_sources})
 target_compile_options(kvorum_proto_grpc PRIVATE -w -g0 -O0)
 # absl::synchronization is named because the packaged gRPC does not name it for its users.
 target_link_libraries(kvorum_proto_grpc PUBLIC kvorum_proto gRPC::grpc++ absl::synchronization)

@@ -26,7 +26,7 @@ namespace {
 namespace bolt = mvcc::boltfile;
 
 // The log's directory until it is whole.
-constexpr std::string_view kPartSuffix = ".part";
+constexpr std::string_view kLogPartSuffix = ".part";
 // The largest revision accepted, which leaves room to count on.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
@@ -168,7 +168,7 @@ Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
 }
 
 Status Restorer::WriteLog() {
-  const std::string part = StrCat(options_.wal_dir, kPartSuffix);
+  const std::string part = StrCat(options_.wal_dir, kLogPartSuffix);
   RETURN_IF_ERROR(env_.RemoveAll(part));  // of a restore that was killed
   ASSIGN_OR_RETURN(
       const std::unique_ptr<wal::Wal> log,
@@ -208,7 +208,7 @@ Status Restorer::Write(File& snapshot) {
 
 // Errors of this are not worth more than the one that led here.
 void Restorer::Remove() {
-  const std::string part = StrCat(options_.wal_dir, kPartSuffix);
+  const std::string part = StrCat(options_.wal_dir, kLogPartSuffix);
   (void)env_.RemoveAll(StrCat(part, ".tmp"));
   (void)env_.RemoveAll(part);
   (void)env_.RemoveAll(options_.wal_dir);

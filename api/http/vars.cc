@@ -31,7 +31,7 @@ Json CommandLine() {
   return arguments;
 }
 
-uint64_t DescriptorLimit() {
+uint64_t SoftDescriptorLimit() {
   rlimit limit = {};
   getrlimit(RLIMIT_NOFILE, &limit);
   return limit.rlim_cur;
@@ -62,7 +62,7 @@ Json RaftStatus(server::Server& server) {
 std::string VarsJson(server::Server& server) {
   const std::map<std::string, Json> variables = {
       {"cmdline", CommandLine()},
-      {"file_descriptor_limit", DescriptorLimit()},
+      {"file_descriptor_limit", SoftDescriptorLimit()},
       {"memstats", Memory()},
       {"raft.status", RaftStatus(server)},
   };

@@ -7,11 +7,12 @@ kvorum_library(kvorum_api_testing
     fake_watchable_store.cc
   DEPS kvorum_api kvorum_proto_grpc)
 
-kvorum_test(api_validate_test
+kvorum_test_program(api_tests)
+kvorum_test(api_validate_test PROGRAM api_tests
   SOURCES downgrade_target_test.cc errors_test.cc validate_test.cc
   DEPS kvorum_api)
 
-kvorum_test(api_grpc_test
+kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES
     auth_service_test.cc
     backup_stream_test.cc
@@ -38,7 +39,7 @@ kvorum_test(api_grpc_test
   DEPS kvorum_api_testing
   TIMEOUT 120)
 
-kvorum_test(api_tracing_test
+kvorum_test(api_tracing_test PROGRAM api_tests
   SOURCES
     tracing/call_trace_test.cc
     tracing/otlp_test.cc
@@ -48,7 +49,7 @@ kvorum_test(api_tracing_test
   DEPS kvorum_api_testing
   TIMEOUT 120)
 
-kvorum_test(api_transport_test
+kvorum_test(api_transport_test PROGRAM api_tests
   SOURCES
     listener/socket_test.cc
     queue_test.cc
@@ -57,14 +58,14 @@ kvorum_test(api_transport_test
     transport/output_buffer_test.cc
   DEPS kvorum_api)
 
-kvorum_test(api_tls_test
+kvorum_test(api_tls_test PROGRAM api_tests
   SOURCES
     listener/endpoints_test.cc
     tls_front_end_test.cc
   DEPS kvorum_api_testing kvorum_testing
   TIMEOUT 120)
 
-kvorum_test(api_http_test
+kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
     http/access_policy_test.cc
     http/gateway/json_cutter_test.cc

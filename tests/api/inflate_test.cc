@@ -17,7 +17,7 @@ namespace {
 
 using grpc::StatusCode;
 
-constexpr size_t kMost = 1000;
+constexpr size_t kMostInflated = 1000;
 
 grpc::Status InflateAtMost(size_t max_bytes, const std::string& data) {
   std::string out;
@@ -27,25 +27,25 @@ grpc::Status InflateAtMost(size_t max_bytes, const std::string& data) {
 }
 
 TEST(InflateTest, GivesBackWhatWasCompressed) {
-  for (const size_t size : {size_t{0}, size_t{1}, kMost - 1, kMost}) {
+  for (const size_t size : {size_t{0}, size_t{1}, kMostInflated - 1, kMostInflated}) {
     const std::string text(size, 'x');
     std::string out;
-    EXPECT_TRUE(Inflate(Gzip(text), kMost, &out).ok()) << size;
+    EXPECT_TRUE(Inflate(Gzip(text), kMostInflated, &out).ok()) << size;
     EXPECT_EQ(out, text);
   }
 }
 
 TEST(InflateTest, StopsAtTheLimit) {
   const char* const text = "grpc: received message after decompression larger than max 1000";
-  EXPECT_STATUS(InflateAtMost(kMost, Gzip(std::string(kMost + 1, 'x'))),
+  EXPECT_STATUS(InflateAtMost(kMostInflated, Gzip(std::string(kMostInflated + 1, 'x'))),
                 StatusCode::RESOURCE_EXHAUSTED, text);
-  EXPECT_STATUS(InflateAtMost(kMost, Gzip(std::string(16 << 20, 'x'))),
+  EXPECT_STATUS(InflateAtMost(kMostInflated, Gzip(std::string(16 << 20, 'x'))),
                 StatusCode::RESOURCE_EXHAUSTED, text);
 }
 
 TEST(InflateTest, PartsAreOneMessage) {
   std::string out;
-  EXPECT_TRUE(Inflate(Gzip("one ") + Gzip("") + Gzip("message"), kMost, &out).ok());
+  EXPECT_TRUE(Inflate(Gzip("one ") + Gzip("") + Gzip("message"), kMostInflated, &out).ok());
   EXPECT_EQ(out, "one message");
 }
 
@@ -58,7 +58,7 @@ TEST(InflateTest, TakesTheHeadOfZlib) {
             Z_OK);
   data.resize(size);
   std::string out;
-  EXPECT_TRUE(Inflate(data, kMost, &out).ok());
+  EXPECT_TRUE(Inflate(data, kMostInflated, &out).ok());
   EXPECT_EQ(out, text);
 }
 
@@ -82,7 +82,7 @@ TEST(InflateTest, SaysWhatIsWrongAsGoDoes) {
        "grpc: failed to read decompressed data: flate: corrupt input before offset 1"},
   };
   for (const auto& c : kCases) {
-    EXPECT_STATUS(InflateAtMost(kMost, c.data), StatusCode::INTERNAL, c.text);
+    EXPECT_STATUS(InflateAtMost(kMostInflated, c.data), StatusCode::INTERNAL, c.text);
   }
 }
 

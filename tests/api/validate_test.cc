@@ -25,7 +25,7 @@ using etcdserverpb::TxnRequest;
 using server::Error;
 
 template <typename Message>
-Message Parse(const std::string& text) {
+Message FromText(const std::string& text) {
   Message message;
   EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &message)) << text;
   return message;
@@ -33,7 +33,7 @@ Message Parse(const std::string& text) {
 
 TEST(ValidateTest, Range) {
   const auto check = [](const std::string& text) {
-    return CheckRange(Parse<etcdserverpb::RangeRequest>(text));
+    return CheckRange(FromText<etcdserverpb::RangeRequest>(text));
   };
   EXPECT_EQ(check("key: 'a'"), Error::kOk);
   EXPECT_EQ(check("range_end: 'b'"), Error::kEmptyKey);
@@ -50,7 +50,7 @@ TEST(ValidateTest, Range) {
 
 TEST(ValidateTest, Put) {
   const auto check = [](const std::string& text) {
-    return CheckPut(Parse<etcdserverpb::PutRequest>(text));
+    return CheckPut(FromText<etcdserverpb::PutRequest>(text));
   };
   EXPECT_EQ(check("key: 'a'"), Error::kOk);
   EXPECT_EQ(check("value: 'a'"), Error::kEmptyKey);
@@ -68,7 +68,7 @@ TEST(ValidateTest, DeleteRange) {
 }
 
 Error Check(const std::string& text, int64_t max_ops = 128) {
-  return CheckTxn(Parse<TxnRequest>(text), max_ops);
+  return CheckTxn(FromText<TxnRequest>(text), max_ops);
 }
 
 std::string Put(const std::string& key) { return "request_put { key: '" + key + "' }"; }
@@ -175,13 +175,13 @@ TEST(ValidateTest, DepthDoesNotMultiplyTheWork) {
 }
 
 TEST(ValidateTest, ReadOnlyAndSerializable) {
-  const auto read_only = [](const char* text) { return IsReadOnly(Parse<TxnRequest>(text)); };
+  const auto read_only = [](const char* text) { return IsReadOnly(FromText<TxnRequest>(text)); };
   EXPECT_TRUE(read_only(""));
   EXPECT_TRUE(read_only("success { request_range { key: 'a' } }"));
   EXPECT_FALSE(read_only("failure { request_put { key: 'a' } }"));
   EXPECT_FALSE(read_only("success { request_txn { } }"));
   const auto serializable = [](const char* text) {
-    return IsSerializable(Parse<TxnRequest>(text));
+    return IsSerializable(FromText<TxnRequest>(text));
   };
   EXPECT_TRUE(serializable("compare { key: 'a' }"));
   EXPECT_TRUE(serializable("success { request_range { key: 'a' serializable: true } }"));

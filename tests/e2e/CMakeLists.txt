@@ -7,9 +7,10 @@ target_compile_definitions(kvorum_e2e
   PUBLIC KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 add_dependencies(kvorum_e2e kvorum)
 
-kvorum_test(kill_test
-  SOURCES kill_test.cc history.cc
-  DEPS kvorum_e2e kvorum_proto_grpc
+kvorum_test_program(disk_tests)
+kvorum_test(kill_test PROGRAM disk_tests
+  SOURCES kill_test.cc
+  DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
 
@@ -22,39 +23,39 @@ kvorum_library(kvorum_e2e_crash
 target_compile_definitions(kvorum_e2e_crash
   PRIVATE HALTING_LIBRARY="$<TARGET_FILE:halting_library>")
 add_dependencies(kvorum_e2e_crash halting_library)
-kvorum_test(compaction_crash_test
+kvorum_test(compaction_crash_test PROGRAM disk_tests
   SOURCES compaction_crash_test.cc
   DEPS kvorum_base kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
-kvorum_test(defragment_crash_test
+kvorum_test(defragment_crash_test PROGRAM disk_tests
   SOURCES defragment_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
-kvorum_test(full_disk_test
+kvorum_test(full_disk_test PROGRAM disk_tests
   SOURCES full_disk_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 1200)
-kvorum_test(snapshot_crash_test
+kvorum_test(snapshot_crash_test PROGRAM disk_tests
   SOURCES snapshot_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 2400)
 # Takes minutes: `./dev test --label crash`.
-kvorum_test(snapshot_room_test
+kvorum_test(snapshot_room_test PROGRAM disk_tests
   SOURCES snapshot_room_test.cc
   DEPS kvorum_e2e_crash
   LABELS crash
   TIMEOUT 1200)
-kvorum_test(restore_crash_test
+kvorum_test(restore_crash_test PROGRAM disk_tests
   SOURCES restore_crash_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 1200)
-target_compile_definitions(restore_crash_test PRIVATE KVORUMUTL="$<TARGET_FILE:kvorumutl>")
-add_dependencies(restore_crash_test kvorumutl)
+target_compile_definitions(disk_tests PRIVATE KVORUMUTL="$<TARGET_FILE:kvorumutl>")
+add_dependencies(disk_tests kvorumutl)
 if(KVORUM_FAILPOINTS)
   kvorum_test(failpoint_crash_test
     SOURCES failpoint_crash_test.cc

@@ -20,7 +20,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/rounds.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::compaction_crash {
 namespace {
 
 const int kKills = Rounds(50);
@@ -217,4 +217,4 @@ TEST_F(CompactionCrashTest, KillsInsideCompactions) {
 }
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::compaction_crash

@@ -16,7 +16,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/rounds.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::defragment_crash {
 namespace {
 
 const int kKills = Rounds(50);
@@ -181,4 +181,4 @@ TEST_F(DefragmentCrashTest, KillsInsideDefragmentations) {
 }
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::defragment_crash

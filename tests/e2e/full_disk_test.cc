@@ -16,7 +16,7 @@
 #include "tests/e2e/rounds.h"
 #include "tests/e2e/small_disk.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::full_disk {
 namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
@@ -112,4 +112,4 @@ std::vector<int> Sizes() {
 INSTANTIATE_TEST_SUITE_P(MegabytesLeft, FullDiskTest, ::testing::ValuesIn(Sizes()));
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::full_disk

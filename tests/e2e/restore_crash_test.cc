@@ -17,7 +17,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/rounds.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::restore_crash {
 namespace {
 
 namespace fs = std::filesystem;
@@ -266,4 +266,4 @@ TEST_F(DefragCrashTest, OfARestoredDatabase) {
 }
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::restore_crash

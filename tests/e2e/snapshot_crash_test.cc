@@ -20,7 +20,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/rounds.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::snapshot_crash {
 namespace {
 
 const int kKills = Rounds(50);
@@ -238,4 +238,4 @@ TEST_F(SnapshotCrashTest, KillsOfReceiversAndOfSenders) {
 }
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::snapshot_crash

@@ -17,7 +17,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/small_disk.h"
 
-namespace kvorum::e2e {
+namespace kvorum::e2e::snapshot_room {
 namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
@@ -106,4 +106,4 @@ TEST_F(SnapshotRoomTest, WithoutRoomForTheDatabaseAFollowerIsSentItAgainLater) {
 }
 
 }  // namespace
-}  // namespace kvorum::e2e
+}  // namespace kvorum::e2e::snapshot_room

@@ -1,6 +1,10 @@
 # Fuzz targets of all decoders of bytes from outside; target.h first. `./dev fuzz NAME SECONDS`
 # looks for more bytes; here each target takes those that are in its corpus, as a test.
 option(KVORUM_FUZZ "Build the fuzz targets with libFuzzer, which needs clang" OFF)
+if(NOT KVORUM_FUZZ)
+  add_library(kvorum_fuzz_replay OBJECT replay_main.cc)
+  target_link_libraries(kvorum_fuzz_replay PRIVATE kvorum_base)
+endif()
 
 # kvorum_fuzz(<name>_fuzz.cc DEPS <library>... [API <file>...]). API: what it needs of api/. A
 # fuzzer is built with these files alone, since the whole folder takes long to compile.
@@ -19,7 +23,7 @@ function(kvorum_fuzz source)
   if(ARG_API)
     target_link_libraries(${name}_fuzz PRIVATE kvorum_api)
   endif()
-  target_sources(${name}_fuzz PRIVATE replay_main.cc)
+  target_link_libraries(${name}_fuzz PRIVATE kvorum_fuzz_replay)
   add_test(NAME ${name}_fuzz COMMAND ${name}_fuzz ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   set_tests_properties(${name}_fuzz PROPERTIES TIMEOUT 300 LABELS unit)
   kvorum_label(${name}_fuzz unit)

@@ -1,4 +1,5 @@
-kvorum_test(watch_test
+kvorum_test_program(mvcc_tests)
+kvorum_test(watch_test PROGRAM mvcc_tests
   SOURCES
     watch/interval_tree_test.cc
     watch/watch_catch_up_test.cc
@@ -8,7 +9,7 @@ kvorum_test(watch_test
     watch/watch_store_test.cc
     watch/watchable_store_test.cc
   DEPS kvorum_mvcc kvorum_testing)
-kvorum_test(mvcc_test
+kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
     backend/closable_env_test.cc
     backend/full_disk_test.cc
@@ -38,7 +39,7 @@ kvorum_test(store_concurrency_test
   LABELS unit threads)
 
 find_package(rapidcheck CONFIG REQUIRED)
-kvorum_test(boltfile_test
+kvorum_test(boltfile_test PROGRAM mvcc_tests
   SOURCES
     boltfile/checker_test.cc
     boltfile/corruption_test.cc

@@ -1,16 +1,18 @@
 # Members with a hand-moved disk, and the networks between them: what the scenario tests share.
-add_library(kvorum_raft_testing STATIC
-  describe.cc
-  member.cc
-  network.cc
-  simulation.cc
-  story.cc
-  story_commands.cc
-  story_step.cc
-  transcript.cc)
-target_link_libraries(kvorum_raft_testing PUBLIC kvorum_raft)
+kvorum_library(kvorum_raft_testing
+  SOURCES
+    describe.cc
+    member.cc
+    network.cc
+    simulation.cc
+    story.cc
+    story_commands.cc
+    story_step.cc
+    transcript.cc
+  DEPS kvorum_raft)
 
-kvorum_test(raft_unit_test
+kvorum_test_program(raft_tests)
+kvorum_test(raft_unit_test PROGRAM raft_tests
   SOURCES
     confchange/changer_test.cc
     confchange/exhaustive_test.cc
@@ -25,7 +27,7 @@ kvorum_test(raft_unit_test
     tracker/tracker_test.cc
     types_test.cc
   DEPS kvorum_raft)
-kvorum_test(raft_scenario_test
+kvorum_test(raft_scenario_test PROGRAM raft_tests
   SOURCES
     election_test.cc
     hostile_test.cc
@@ -37,8 +39,12 @@ kvorum_test(raft_scenario_test
     snapshot_test.cc
     transfer_test.cc
   DEPS kvorum_raft_testing)
-kvorum_test(raft_simulation_test SOURCES simulation_test.cc DEPS kvorum_raft_testing)
-kvorum_test(raft_transcript_test SOURCES transcript_test.cc DEPS kvorum_raft_testing)
+kvorum_test(raft_simulation_test PROGRAM raft_tests
+  SOURCES simulation_test.cc
+  DEPS kvorum_raft_testing)
+kvorum_test(raft_transcript_test PROGRAM raft_tests
+  SOURCES transcript_test.cc
+  DEPS kvorum_raft_testing)
 # Found when the test runs, so that a new story needs no new build.
-target_compile_definitions(raft_transcript_test PRIVATE
+target_compile_definitions(raft_tests PRIVATE
   KVORUM_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/transcripts")

@@ -1,5 +1,6 @@
+kvorum_test_program(server_tests)
 # Everything below runs on the fault disk and a clock that stands still, but for the threads test.
-kvorum_test(server_pieces_test
+kvorum_test(server_pieces_test PROGRAM server_tests
   SOURCES
     apply/auth_applier_test.cc
     apply/backend_applier_test.cc
@@ -37,7 +38,7 @@ kvorum_test(server_pieces_test
     wait/request_id_test.cc
     wait/wait_list_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(server_test
+kvorum_test(server_test PROGRAM server_tests
   SOURCES
     bootstrap/bootstrap_test.cc
     bootstrap/has_member_test.cc
@@ -50,7 +51,7 @@ kvorum_test(server_test
     jobs/defragment_test.cc
     stages/disk_full_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(server_jobs_test
+kvorum_test(server_jobs_test PROGRAM server_tests
   SOURCES
     jobs/compaction_pace_test.cc
     jobs/downgrade_files_test.cc
@@ -60,19 +61,19 @@ kvorum_test(server_threads_test
   SOURCES threads_test.cc
   DEPS kvorum_server kvorum_testing
   LABELS unit threads)
-kvorum_test(auto_tls_test
+kvorum_test(auto_tls_test PROGRAM server_tests
   SOURCES
     main/auto_tls_test.cc
     main/memory_lock_test.cc
   DEPS kvorum_server kvorum_testing)
-kvorum_test(restored_directory_test
+kvorum_test(restored_directory_test PROGRAM server_tests
   SOURCES
     bootstrap/etcd_directory_test.cc
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
   DEPS kvorum_server kvorum_utl kvorum_testing)
 # Clusters on a clock of the test's: long in its time, and slow where others keep the machine busy.
-kvorum_test(server_cluster_test
+kvorum_test(server_cluster_test PROGRAM server_tests
   SOURCES
     authentication_test.cc
     bootstrap/force_new_cluster_test.cc
@@ -87,12 +88,13 @@ kvorum_test(server_cluster_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600)
 # A hundred rounds of work, power cut and recovery.
-kvorum_test(server_crash_test
+kvorum_test(server_crash_test PROGRAM server_tests
   SOURCES
     crash_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600
   LABELS unit crash)
+kvorum_test_program(network_tests)  # those with Asio: http/, tls/, peer/
 foreach(part auth discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})

@@ -5,7 +5,7 @@
 namespace kvorum::api {
 namespace {
 
-std::shared_ptr<const ClientIdentity> Gateway() {
+std::shared_ptr<const ClientIdentity> GatewayIdentity() {
   static const auto gateway = std::make_shared<const ClientIdentity>(
       ClientIdentity{.remote_address = "", .certificate = {}, .is_gateway = true, .server_ip = ""});
   return gateway;
@@ -17,7 +17,7 @@ void Complete(CallQueue* queue, Tag** tag, bool ok) {
 
 }  // namespace
 
-LocalCall::LocalCall(CallQueue* caller) : caller_(caller) { context_.client = Gateway(); }
+LocalCall::LocalCall(CallQueue* caller) : caller_(caller) { context_.client = GatewayIdentity(); }
 
 // ---- The caller ---------------------------------------------------------------------------------
 

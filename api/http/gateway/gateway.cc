@@ -25,7 +25,6 @@ namespace {
 
 constexpr std::string_view kPrefix = "/v3/";
 constexpr std::string_view kOldPrefix = "/v3beta/";
-constexpr int kBadRequest = 400;
 constexpr char kNameIgnored[] =
     "CommonName of client sending a request against gateway will be ignored and not used as "
     "expected";
@@ -63,7 +62,7 @@ void Gateway::Join() { queue_.Finish(); }
 void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
   if (!exchange->request().client_name.empty() && options_.knows_users_by_name &&
       options_.knows_users_by_name()) {
-    exchange->Respond(http::TextReply(kBadRequest, kNameIgnored));
+    exchange->Respond(http::TextReply(400, kNameIgnored));
     return;
   }
   if (WantsWebSocket(exchange->request())) exchange = OpenWebSocket(exchange);

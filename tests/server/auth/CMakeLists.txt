@@ -1,4 +1,4 @@
-kvorum_test(tokens_test
+kvorum_test(tokens_test PROGRAM server_tests
   SOURCES
     jwt_key_test.cc
     jwt_tokens_test.cc

@@ -19,7 +19,7 @@ constexpr char kLeftDatabase[] = "/data/member/snap/db";
 constexpr char kLog[] = "/data/member/wal";
 constexpr char kSegment[] = "0000000000000000-0000000000000000.wal";
 constexpr char kKept[] = "/data/member/etcd-original";
-constexpr MemberId kSelf(31);
+constexpr MemberId kEtcdMember(31);
 
 std::string RowNumber(uint64_t number) {
   std::string bytes;
@@ -54,17 +54,17 @@ class EtcdDirectoryTest : public ::testing::Test {
     return buckets;
   }
   static MemberInfo Self() {
-    return {.id = kSelf, .name = "default", .peer_urls = {"http://localhost:2380"}};
+    return {.id = kEtcdMember, .name = "default", .peer_urls = {"http://localhost:2380"}};
   }
   static void Leave(MemberHarness& member, const Buckets& database) {
     FaultEnv& env = member.env;
     ASSERT_OK(env.CreateDirs("/data/member/snap"));
     ASSERT_OK(env.WriteFile(kLeftDatabase, *mvcc::boltfile::WriteImage(database)));
-    auto wal = wal::Wal::Create(env, kLog, {.node = kSelf, .cluster = ClusterId(77)});
+    auto wal = wal::Wal::Create(env, kLog, {.node = kEtcdMember, .cluster = ClusterId(77)});
     ASSERT_OK(wal);
     raftpb::ConfChange change;
     change.set_type(raftpb::ConfChangeAddNode);
-    change.set_node_id(kSelf.value());
+    change.set_node_id(kEtcdMember.value());
     change.set_context(EncodeMemberJson(Self()));
     const LogEntry entries[] = {{.type = EntryType::kConfChange,
                                  .term = Term(1),
@@ -73,7 +73,7 @@ class EtcdDirectoryTest : public ::testing::Test {
                                 {.term = Term(2), .index = Index(2)},
                                 PutEntry(3, "a", "1"),
                                 PutEntry(4, "b", "2")};
-    ASSERT_OK((*wal)->Save({.term = Term(2), .vote = kSelf, .commit = Index(4)}, entries));
+    ASSERT_OK((*wal)->Save({.term = Term(2), .vote = kEtcdMember, .commit = Index(4)}, entries));
     ASSERT_OK((*wal)->Close());
     env.SyncEverything();
   }

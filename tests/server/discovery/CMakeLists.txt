@@ -1,4 +1,4 @@
-kvorum_test(discovery_test
+kvorum_test(discovery_test PROGRAM server_tests
   SOURCES
     grpc_registry_test.cc
     join_cluster_test.cc

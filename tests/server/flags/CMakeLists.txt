@@ -1,4 +1,4 @@
-kvorum_test(flags_test
+kvorum_test(flags_test PROGRAM server_tests
   SOURCES
     config_file_test.cc
     discovery_options_test.cc
@@ -8,4 +8,4 @@ kvorum_test(flags_test
     urls_test.cc
     yaml_test.cc
   DEPS kvorum_server_flags kvorum_testing)
-target_compile_definitions(flags_test PRIVATE FLAGS_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}")
+target_compile_definitions(server_tests PRIVATE FLAGS_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}")

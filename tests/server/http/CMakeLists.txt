@@ -1,4 +1,4 @@
-kvorum_test(http1_test
+kvorum_test(http1_test PROGRAM network_tests
   SOURCES
     parser_test.cc
   DEPS kvorum_server_http)

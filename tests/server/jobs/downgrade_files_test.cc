@@ -12,8 +12,8 @@
 namespace kvorum::server {
 namespace {
 
-constexpr char kDatabase[] = "/data/member/snap/db";
-constexpr char kLog[] = "/data/member/wal";
+constexpr char kDatabaseForEtcd[] = "/data/member/snap/db";
+constexpr char kLogForEtcd[] = "/data/member/wal";
 
 class DowngradeFilesTest : public ::testing::Test {
  protected:
@@ -37,7 +37,7 @@ class DowngradeFilesTest : public ::testing::Test {
     ASSERT_TRUE(Becomes("3.6.0"));
   }
   StatusOr<raftpb::Snapshot> NewestSnapshot() {
-    ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(member_.env, kLog));
+    ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(member_.env, kLogForEtcd));
     return wal::snap::Snapshotter(member_.env, "/data/member/snap").LoadNewestAvailable(records);
   }
 
@@ -46,14 +46,15 @@ class DowngradeFilesTest : public ::testing::Test {
   void ExpectEtcdCanStart() {
     ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot snapshot, NewestSnapshot());
     const raftpb::SnapshotMetadata& at = snapshot.metadata();
-    ASSERT_OK_AND_ASSIGN(const auto head, mvcc::boltfile::ReadDatabaseHead(member_.env, kDatabase));
+    ASSERT_OK_AND_ASSIGN(const auto head,
+                         mvcc::boltfile::ReadDatabaseHead(member_.env, kDatabaseForEtcd));
     EXPECT_GE(head.position.index.value(), at.index());
     EXPECT_EQ(head.cluster_version, "3.6.0");
     EXPECT_EQ(head.storage_version, "3.6.0");
-    EXPECT_OK(mvcc::boltfile::CheckDatabase(member_.env, kDatabase).status());
-    ASSERT_OK_AND_ASSIGN(
-        const wal::Replay log,
-        wal::ReadLog(member_.env, kLog, {.index = Index(at.index()), .term = Term(at.term())}));
+    EXPECT_OK(mvcc::boltfile::CheckDatabase(member_.env, kDatabaseForEtcd).status());
+    ASSERT_OK_AND_ASSIGN(const wal::Replay log,
+                         wal::ReadLog(member_.env, kLogForEtcd,
+                                      {.index = Index(at.index()), .term = Term(at.term())}));
     for (const LogEntry& entry : log.entries) {
       etcdserverpb::InternalRaftRequest request;
       ASSERT_TRUE(request.ParseFromString(std::string(entry.data.view())));
@@ -70,11 +71,11 @@ TEST_F(DowngradeFilesTest, TheStorageIsOfTheFormerReleaseOnceItCanStart) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
   ASSERT_TRUE(Becomes("3.7.0"));
-  EXPECT_FALSE(member_.env.Exists(kDatabase));
+  EXPECT_FALSE(member_.env.Exists(kDatabaseForEtcd));
   Announce("3.6.0");
   ASSERT_TRUE(member_.StepUntil([&] {
     const bool done = StorageVersion() == "3.6.0";
-    EXPECT_TRUE(!done || member_.env.Exists(kDatabase));
+    EXPECT_TRUE(!done || member_.env.Exists(kDatabaseForEtcd));
     return done;
   }));
   EXPECT_EQ(member_.server->cluster_version(), "3.6.0");
@@ -107,7 +108,7 @@ TEST_F(DowngradeFilesTest, TheDatabaseGoesWhenTheVersionRises) {
   BeginDowngrade();
   Announce("");
   ASSERT_TRUE(Becomes("3.7.0"));
-  EXPECT_TRUE(member_.StepUntil([&] { return !member_.env.Exists(kDatabase); }));
+  EXPECT_TRUE(member_.StepUntil([&] { return !member_.env.Exists(kDatabaseForEtcd); }));
   // Snapshots wait for nothing then.
   ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot before, NewestSnapshot());
   for (int i = 0; i < 10; ++i) ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
@@ -115,7 +116,7 @@ TEST_F(DowngradeFilesTest, TheDatabaseGoesWhenTheVersionRises) {
     const auto now = NewestSnapshot();
     return now.ok() && now->metadata().index() > before.metadata().index() + 5;
   }));
-  EXPECT_FALSE(member_.env.Exists(kDatabase));
+  EXPECT_FALSE(member_.env.Exists(kDatabaseForEtcd));
 }
 
 TEST_F(DowngradeFilesTest, WithoutRoomTheMemberGoesOnWithoutAndTriesAgain) {
@@ -127,7 +128,7 @@ TEST_F(DowngradeFilesTest, WithoutRoomTheMemberGoesOnWithoutAndTriesAgain) {
   for (int i = 0; i < 10; ++i) ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
   EXPECT_TRUE(member_.StepUntil([&] { return NewestSnapshot().ok(); })) << "the log grows";
   EXPECT_EQ(StorageVersion(), "3.7.0");
-  EXPECT_FALSE(member_.env.Exists(kDatabase));
+  EXPECT_FALSE(member_.env.Exists(kDatabaseForEtcd));
   member_.env.SetFreeBytes(uint64_t{1} << 40);
   EXPECT_TRUE(Becomes("3.6.0"));
   member_.Crash();

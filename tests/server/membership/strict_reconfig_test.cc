@@ -7,7 +7,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr MemberId kSelf(1);
+constexpr MemberId kLocal(1);
 
 // Voters 1, 2, .. of which the first is this member; all have started and are connected but for
 // those named.
@@ -20,7 +20,7 @@ struct Case {
 
   ReconfigView View() const {
     ReconfigView view;
-    view.self = kSelf;
+    view.self = kLocal;
     for (uint64_t id = 1; id <= voters + learners; ++id) {
       view.members.push_back({.id = MemberId(id),
                               .name = not_started.contains(id) ? "" : "m" + std::to_string(id),

@@ -1,5 +1,5 @@
 # With those of server/http that need certificates and bare connections.
-kvorum_test(peer_test
+kvorum_test(peer_test PROGRAM network_tests
   SOURCES
     ../http/client_connection_test.cc
     ../http/io_loop_test.cc
@@ -20,5 +20,6 @@ kvorum_test(peer_test
     transport_tls_test.cc
   DEPS kvorum_server_peer kvorum_server_failpoints kvorum_testing)
 # The other end of tests/compat/peer_test.go.
-add_executable(peer_echo fake_handler.cc peer_echo.cc)
+add_executable(peer_echo)
+kvorum_sources(peer_echo fake_handler.cc peer_echo.cc)
 target_link_libraries(peer_echo PRIVATE kvorum_server_peer)

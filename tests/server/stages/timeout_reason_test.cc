@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration kElection = seconds(1);
+constexpr Duration kElectionTimeout = seconds(1);
 
 class TimeoutReasonTest : public ::testing::Test {
  protected:
@@ -39,7 +39,7 @@ class TimeoutReasonTest : public ::testing::Test {
   std::vector<MemberInfo> members_;
   std::map<MemberId, TimePoint> active_since_;
   TimeoutReason reason_{{.self = kSelf,
-                         .election_timeout = kElection,
+                         .election_timeout = kElectionTimeout,
                          .leader = [this] { return leader_; },
                          .members = [this] { return members_; },
                          .active_since = [this](MemberId id) -> std::optional<TimePoint> {
@@ -93,8 +93,8 @@ TEST_F(TimeoutReasonTest, TheLastTwoElectionTimeoutsBeforeAnElectionAreThePrevio
   const TimePoint elected = clock_.Now();
   reason_.OnElected(elected);
   clock_.Advance(seconds(7));
-  EXPECT_EQ(Of(elected - 2 * kElection), Error::kTimeout);
-  EXPECT_EQ(Of(elected - 2 * kElection + milliseconds(1)), Error::kTimeoutDueToLeaderFail);
+  EXPECT_EQ(Of(elected - 2 * kElectionTimeout), Error::kTimeout);
+  EXPECT_EQ(Of(elected - 2 * kElectionTimeout + milliseconds(1)), Error::kTimeoutDueToLeaderFail);
   EXPECT_EQ(Of(elected - milliseconds(1)), Error::kTimeoutDueToLeaderFail);
   EXPECT_EQ(Of(elected), Error::kTimeout);
 }

@@ -1,4 +1,4 @@
-kvorum_test(tls_test
+kvorum_test(tls_test PROGRAM network_tests
   SOURCES
     context_test.cc
     fixture.cc

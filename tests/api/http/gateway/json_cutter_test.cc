@@ -28,18 +28,18 @@ std::vector<std::string> Cut(const std::string& body, size_t piece = kMost, size
   return values;
 }
 
-using Values = std::vector<std::string>;
+using CutValues = std::vector<std::string>;
 
 TEST(JsonCutterTest, ValuesOneAfterTheOther) {
-  EXPECT_EQ(Cut(""), Values());
-  EXPECT_EQ(Cut(" \t\r\n"), Values());
-  EXPECT_EQ(Cut(" {} "), Values({"{}"}));
-  EXPECT_EQ(Cut("{}{}\n[1,2]"), Values({"{}", "{}", "[1,2]"}));
-  EXPECT_EQ(Cut(R"({"a":"}\"{"}"x")"), Values({R"({"a":"}\"{"})", "\"x\""}));
-  EXPECT_EQ(Cut("1 2.5e-3 -0 true"), Values({"1", "2.5e-3", "-0", "true"}));
-  EXPECT_EQ(Cut("truefalse null"), Values({"true", "false", "null"}));
-  EXPECT_EQ(Cut("{ \"a\" : [ 1 , { } ] }"), Values({"{ \"a\" : [ 1 , { } ] }"}));
-  EXPECT_EQ(Cut("\"\xff\x80\""), Values({"\"\xff\x80\""}));  // UTF-8 is not its business
+  EXPECT_EQ(Cut(""), CutValues());
+  EXPECT_EQ(Cut(" \t\r\n"), CutValues());
+  EXPECT_EQ(Cut(" {} "), CutValues({"{}"}));
+  EXPECT_EQ(Cut("{}{}\n[1,2]"), CutValues({"{}", "{}", "[1,2]"}));
+  EXPECT_EQ(Cut(R"({"a":"}\"{"}"x")"), CutValues({R"({"a":"}\"{"})", "\"x\""}));
+  EXPECT_EQ(Cut("1 2.5e-3 -0 true"), CutValues({"1", "2.5e-3", "-0", "true"}));
+  EXPECT_EQ(Cut("truefalse null"), CutValues({"true", "false", "null"}));
+  EXPECT_EQ(Cut("{ \"a\" : [ 1 , { } ] }"), CutValues({"{ \"a\" : [ 1 , { } ] }"}));
+  EXPECT_EQ(Cut("\"\xff\x80\""), CutValues({"\"\xff\x80\""}));  // UTF-8 is not its business
 }
 
 // The texts were taken from etcd's answers.
@@ -72,7 +72,7 @@ TEST(JsonCutterTest, ErrorsInGoWords) {
       {"1e+x", "invalid character 'x' in exponent of numeric literal"},
       {"\xc3\xa4", "invalid character '\xc3\x83' looking for beginning of value"},
   };
-  for (const auto& [body, error] : cases) EXPECT_EQ(Cut(body), Values({"! " + error})) << body;
+  for (const auto& [body, error] : cases) EXPECT_EQ(Cut(body), CutValues({"! " + error})) << body;
 }
 
 TEST(JsonCutterTest, HowTheBodyIsCutIntoPiecesDoesNotMatter) {
@@ -90,17 +90,17 @@ TEST(JsonCutterTest, HowTheBodyIsCutIntoPiecesDoesNotMatter) {
 
 TEST(JsonCutterTest, NestingIsBounded) {
   const std::string deepest = std::string(kJsonMaxNesting, '[') + std::string(kJsonMaxNesting, ']');
-  EXPECT_EQ(Cut(deepest), Values({deepest}));
-  EXPECT_EQ(Cut("[" + deepest), Values({"! invalid character '[' exceeded max depth"}));
+  EXPECT_EQ(Cut(deepest), CutValues({deepest}));
+  EXPECT_EQ(Cut("[" + deepest), CutValues({"! invalid character '[' exceeded max depth"}));
   EXPECT_EQ(Cut(std::string(kMost - 1, '{')),
-            Values({"! invalid character '{' looking for beginning of object key string"}));
+            CutValues({"! invalid character '{' looking for beginning of object key string"}));
 }
 
 TEST(JsonCutterTest, AValueIsBoundedAndTheSpaceAroundItIsNotKept) {
   EXPECT_EQ(Cut(std::string(1000, ' ') + "[1,2]" + std::string(1000, ' ') + "[3,4]", 7, 5),
-            Values({"[1,2]", "[3,4]"}));
-  EXPECT_EQ(Cut("[1,2,3]", 7, 5), Values({"! large"}));
-  EXPECT_EQ(Cut("[1,2,3]", 1, 5), Values({"! large"}));
+            CutValues({"[1,2]", "[3,4]"}));
+  EXPECT_EQ(Cut("[1,2,3]", 7, 5), CutValues({"! large"}));
+  EXPECT_EQ(Cut("[1,2,3]", 1, 5), CutValues({"! large"}));
 }
 
 }  // namespace
