@@ -1,5 +1,5 @@
 # A cluster of three members with TLS: docs/containers.md says how to make its secret and start it.
-# Clients inside Kubernetes connect to https://kvorum:2379.
+# Clients connect to https://kvorum:2379, from other namespaces to https://kvorum.default.svc:2379.
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +31,7 @@ metadata:
   labels: {app.kubernetes.io/name: kvorum}
 spec:
   serviceName: kvorum
-  # More members: docs/cluster.md, "Add a member", then this number.
+  # This number alone adds no member: docs/containers.md, "Add a pod".
   replicas: 3
   # A new cluster needs a quorum before its first member is ready.
   podManagementPolicy: Parallel
@@ -79,6 +79,9 @@ spec:
             - --peer-key-file=/certs/peer-key.pem
             - --peer-trusted-ca-file=/certs/ca.pem
             - --auto-compaction-retention=8h
+          # Settings for pods that start from then on. Unlike a change here, it restarts none.
+          envFrom:
+            - configMapRef: {name: kvorum, optional: true}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
