@@ -16,6 +16,13 @@ uint64_t RequestId(const ConfChangeProposal& proposal) { return proposal.change.
 
 }  // namespace
 
+int64_t CostOf(const raft::Message& message) {
+  uint64_t cost = sizeof(message) + message.context.size();
+  for (const raft::Entry& entry : message.entries) cost += sizeof(entry) + entry.data.size();
+  if (message.snapshot) cost += message.snapshot->data.size();
+  return static_cast<int64_t>(cost);
+}
+
 int64_t CostOf(const Proposal& proposal) {
   return static_cast<int64_t>(sizeof(proposal) + proposal.data.size());
 }
@@ -24,21 +31,29 @@ int64_t CostOf(const ConfChangeProposal& proposal) {
   return static_cast<int64_t>(sizeof(proposal) + proposal.change.ByteSizeLong());
 }
 
-bool HeldProposals::MakeRoom(uint64_t request_id, int64_t cost) {
-  if (bytes_ > 0 && bytes_ + cost > limit_bytes_) {
-    wait_list_.Fail(request_id, Error::kTooManyRequests);
-    return false;
-  }
+bool HeldProposals::TakeRoom(int64_t cost) {
+  if (bytes_ > 0 && bytes_ + cost > limit_bytes_) return false;
   bytes_ += cost;
   return true;
 }
 
+bool HeldProposals::TakeRoomOrFail(uint64_t request_id, int64_t cost) {
+  if (TakeRoom(cost)) return true;
+  wait_list_.Fail(request_id, Error::kTooManyRequests);
+  return false;
+}
+
 void HeldProposals::Hold(Proposal proposal) {
-  if (MakeRoom(RequestId(proposal), CostOf(proposal))) writes_.push_back(std::move(proposal));
+  if (TakeRoomOrFail(RequestId(proposal), CostOf(proposal))) writes_.push_back(std::move(proposal));
 }
 
 void HeldProposals::Hold(ConfChangeProposal proposal) {
-  if (MakeRoom(RequestId(proposal), CostOf(proposal))) changes_.push_back(std::move(proposal));
+  if (TakeRoomOrFail(RequestId(proposal), CostOf(proposal)))
+    changes_.push_back(std::move(proposal));
+}
+
+void HeldProposals::Hold(ForwardedProposal proposal) {
+  if (TakeRoom(CostOf(proposal.message))) forwarded_.push_back(std::move(proposal));
 }
 
 void HeldProposals::Expire(TimePoint now) {
@@ -50,6 +65,9 @@ void HeldProposals::Expire(TimePoint now) {
   };
   std::erase_if(writes_, expired);
   std::erase_if(changes_, expired);
+  for (; !forwarded_.empty() && forwarded_.front().deadline <= now; forwarded_.pop_front()) {
+    bytes_ -= CostOf(forwarded_.front().message);
+  }
 }
 
 void HeldProposals::GiveUpDeposed(const raft::RawNode& node) {
@@ -64,6 +82,10 @@ void HeldProposals::GiveUpDeposed(const raft::RawNode& node) {
 
 void HeldProposals::ProposeTo(raft::RawNode& node) {
   if (!writes_.empty()) ProposeWritesTo(node);
+  for (; !forwarded_.empty(); forwarded_.pop_front()) {
+    bytes_ -= CostOf(forwarded_.front().message);
+    node.Step(std::move(forwarded_.front().message));
+  }
   while (!changes_.empty() && !node.ConfChangePending()) {
     const ConfChangeProposal proposal = std::move(changes_.front());
     changes_.pop_front();

@@ -4,7 +4,8 @@
 //
 // A proposal leaves in one of three ways: it enters the log, or it is failed in the wait list, as
 // its deadline has passed or as it was good for one term's leader only, or there is no room for it.
-// Writes keep their order, member changes theirs.
+// Writes keep their order, member changes theirs. Proposals that other members have forwarded wait
+// here for a leader, too; their calls are not in this wait list, so they are given up in silence.
 //
 // Threads: the raft loop's.
 
@@ -33,7 +34,13 @@ struct ConfChangeProposal {
   TimePoint deadline;
 };
 
+struct ForwardedProposal {
+  raft::Message message;  // kProp
+  TimePoint deadline;
+};
+
 // Memory that they take.
+int64_t CostOf(const raft::Message& message);
 int64_t CostOf(const Proposal& proposal);
 int64_t CostOf(const ConfChangeProposal& proposal);
 
@@ -46,8 +53,9 @@ class HeldProposals {
   // Beyond the limit it fails with kTooManyRequests.
   void Hold(Proposal proposal);
   void Hold(ConfChangeProposal proposal);
+  void Hold(ForwardedProposal proposal);
 
-  bool empty() const { return writes_.empty() && changes_.empty(); }
+  bool empty() const { return writes_.empty() && changes_.empty() && forwarded_.empty(); }
   int64_t bytes() const { return bytes_; }
 
   // Those whose deadline has passed end with kDeadlineExceeded: not having entered the log, they
@@ -59,14 +67,16 @@ class HeldProposals {
   void ProposeTo(raft::RawNode& node);
 
  private:
-  bool MakeRoom(uint64_t request_id, int64_t cost);
+  bool TakeRoom(int64_t cost);
+  bool TakeRoomOrFail(uint64_t request_id, int64_t cost);
   void ProposeWritesTo(raft::RawNode& node);
 
   const int64_t limit_bytes_;
   WaitList& wait_list_;
   std::deque<Proposal> writes_;
   std::deque<ConfChangeProposal> changes_;
-  int64_t bytes_ = 0;  // of both
+  std::deque<ForwardedProposal> forwarded_;
+  int64_t bytes_ = 0;  // of all
 };
 
 }  // namespace kvorum::server

@@ -36,13 +36,6 @@ void WarnOfLateHeartbeats(const raft::RawNode& node, Duration interval, Duration
   }
 }
 
-int64_t CostOf(const raft::Message& message) {
-  uint64_t cost = sizeof(message) + message.context.size();
-  for (const raft::Entry& entry : message.entries) cost += sizeof(entry) + entry.data.size();
-  if (message.snapshot) cost += message.snapshot->data.size();
-  return static_cast<int64_t>(cost);
-}
-
 SharedBytes ReadContext(uint64_t id) {
   std::string bytes;
   AppendBigEndian64(&bytes, id);
@@ -229,6 +222,14 @@ bool RaftLoop::Takes(const raft::Message& message) const {
 void RaftLoop::Handle(Received& received) {
   received_bytes_.fetch_sub(received.cost, std::memory_order_relaxed);
   if (!Takes(received.message)) return;
+  if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
+    // Raft would drop it, and its client wait until the call times out. A transfer is given one
+    // election timeout, and the election another.
+    const Duration patience = 2 * options_.election_timeout_ticks * options_.tick_interval;
+    held_.Hold(ForwardedProposal{.message = std::move(received.message),
+                                 .deadline = options_.clock->Now() + patience});
+    return;
+  }
   node_.Step(std::move(received.message));
   if (node_.lost_log()) EndByLostLog(node_.id(), *node_.lost_log());
 }
@@ -280,11 +281,14 @@ void RaftLoop::Handle(Applied& applied) {
   TrimLog(applied.index);
 }
 
+bool RaftLoop::AwaitsLeader() const {
+  return node_.leader() == raft::kNone || node_.transferee() != raft::kNone;
+}
+
 // Held proposals wait for a leader, the next one if the leadership is being handed over, and until
 // this disk and the followers have caught up. None is lost.
 bool RaftLoop::MayPropose() const {
-  if (node_.leader() == raft::kNone || node_.transferee() != raft::kNone) return false;
-  if (output_.log_congested()) return false;
+  if (AwaitsLeader() || output_.log_congested()) return false;
   const uint64_t uncommitted = node_.uncommitted_bytes();
   return uncommitted == 0 || uncommitted + static_cast<uint64_t>(held_.bytes()) <=
                                  options_.log_bounds.uncommitted_bytes;

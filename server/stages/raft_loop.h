@@ -161,6 +161,7 @@ class RaftLoop : public Stage {
   void FlushDeferred();
   bool TickIfDue(TimePoint now);
   void CampaignIfAlone();
+  bool AwaitsLeader() const;
   bool MayPropose() const;
   void ProposeHeld();
   void AskReadIndex(TimePoint now);

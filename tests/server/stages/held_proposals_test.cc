@@ -58,6 +58,13 @@ class HeldProposalsTest : public testing::Test {
     held_.Hold(std::move(proposal));
     return call;
   }
+  void HoldForwarded(const std::string& data) {
+    raft::Message message{.type = raft::MessageType::kProp};
+    message.from = MemberId(2);
+    message.to = kSelf;
+    message.entries.push_back({.data = SharedBytes(std::string(data))});
+    held_.Hold(ForwardedProposal{.message = std::move(message), .deadline = Deadline()});
+  }
   TimePoint Deadline() const { return clock_.Now() + std::chrono::seconds(5); }
   void Lead() {
     node_->Campaign();
@@ -96,6 +103,21 @@ TEST_F(HeldProposalsTest, AtTheirDeadlineTheyEndAndMakeRoom) {
   EXPECT_EQ(write.error, Error::kDeadlineExceeded);
   ASSERT_TRUE(change.ended);
   EXPECT_EQ(change.error, Error::kDeadlineExceeded);
+  EXPECT_TRUE(held_.empty());
+  EXPECT_EQ(held_.bytes(), 0);
+}
+
+TEST_F(HeldProposalsTest, ForwardedOnesEnterTheLogUnlessLateOrWithoutRoom) {
+  HoldForwarded("late");
+  clock_.Advance(std::chrono::seconds(5));
+  HoldForwarded("in time");
+  HoldForwarded(std::string(1000, 'x'));
+  held_.Expire(clock_.Now());
+  ASSERT_NO_FATAL_FAILURE(Lead());
+  held_.ProposeTo(*node_);
+  const raft::Ready ready = node_->TakeReady();
+  ASSERT_EQ(ready.entries.size(), 1u);
+  EXPECT_EQ(ready.entries[0].data.view(), "in time");
   EXPECT_TRUE(held_.empty());
   EXPECT_EQ(held_.bytes(), 0);
 }

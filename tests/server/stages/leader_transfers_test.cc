@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/stages/job_stage.h"
+#include "tests/server/cluster_harness.h"
 #include "tests/server/member_harness.h"
 #include "tests/server/member_ids.h"
 
@@ -141,6 +142,36 @@ TEST(MoveLeaderTest, OnlyMemberMovesToItselfAlone) {
   EXPECT_EQ(move(MemberId(4711)), Error::kBadLeaderTransferee);
   EXPECT_EQ(move(member.server->member_id()), Error::kOk);
   EXPECT_EQ(member.Put("a", "1"), Error::kOk) << "it leads as before";
+}
+
+// Each member is given a put at each step of a transfer, so some meet a leader that hands over, and
+// some one that has stepped down and knows of no other yet.
+TEST(MoveLeaderTest, EveryPutMeanwhileIsAppliedOnce) {
+  for (const bool succeeds : {true, false}) {
+    SCOPED_TRACE(succeeds ? "the other takes over" : "the transfer is given up");
+    TestWait move;
+    std::vector<std::unique_ptr<TestCall>> puts;
+    ClusterHarness cluster(3);
+    cluster.OpenAndWaitReady();
+    const size_t first = cluster.leader(), next = (first + 1) % 3;
+    cluster.network.lose = [succeeds](const raft::Message& message) {
+      return !succeeds && message.type == raft::MessageType::kTimeoutNow;
+    };
+    cluster.at(first).MoveLeader(cluster.IdOf(next), TimePoint::max(), &move);
+    for (int step = 0; step < 20; ++step) {
+      for (size_t i = 0; i < 3; ++i) puts.push_back(cluster.StartPut(i, "a", "1"));
+      cluster.Step();
+    }
+    cluster.StepFor(milliseconds(succeeds ? 0 : 1500));
+    EXPECT_EQ(cluster.leader(), succeeds ? next : first);
+    for (const auto& put : puts) {
+      ASSERT_TRUE(put->done());
+      EXPECT_EQ(put->error, Error::kOk);
+    }
+    etcdserverpb::HashKVResponse hash;
+    ASSERT_EQ(cluster.at(first).HashKv(Revision(0), &hash), Error::kOk);
+    EXPECT_EQ(hash.hash_revision(), 1 + std::ssize(puts));
+  }
 }
 
 }  // namespace
