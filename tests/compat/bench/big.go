@@ -41,12 +41,12 @@ func (s Session) quotaBytes() int64 {
 
 // sides are those of the two that the session runs on in this round.
 func (s Session) sides(both []side, round int) []side {
-	if !s.big() {
+	if !s.big() && !s[0].own {
 		return both
 	}
 	var kvorum []side
 	for _, side := range both {
-		if side.name == "kvorum" && round == 0 {
+		if side.name == "kvorum" && (round == 0 || !s.big()) {
 			kvorum = append(kvorum, side)
 		}
 	}

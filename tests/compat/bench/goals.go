@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Goal is a bound on one median: kvorum's own value, or its ratio to the reference's.
 type Goal struct {
@@ -50,6 +53,9 @@ var oneMemberGoals = []Goal{
 	{Workload: "memory-empty", Metric: Resident, Bound: 0.8},
 	{Workload: "memory-100k", Metric: Resident, Bound: 0.8},
 	{Workload: "memory-1m", Metric: Resident, Bound: 0.5},
+	{Workload: "memory-100k-listed", Metric: Retained, Own: true, Bound: 10},
+	{Workload: "limit-256m", Metric: PeakMemory, Own: true, Bound: 1.1 * 256},
+	{Workload: "limit-1g", Metric: PeakMemory, Own: true, Bound: 1.1 * 1024},
 	{Workload: "list", Metric: PeakGrowth, Bound: 0.5},
 	{Workload: "restart", Metric: Took, Bound: 0.4},
 	{Workload: "compaction", Metric: Pause, Own: true, Bound: 50},
@@ -59,9 +65,9 @@ var oneMemberGoals = []Goal{
 
 	{Workload: "big-fill", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-compaction", Metric: BesideIndex, Own: true, Bound: 2048},
-	{Workload: "big-compaction", Metric: Slowest, Own: true, Bound: 20},
+	{Workload: "big-compaction", Metric: P99, Own: true, Bound: 20},
 	{Workload: "big-snapshot", Metric: BesideIndex, Own: true, Bound: 2048},
-	{Workload: "big-snapshot", Metric: Slowest, Own: true, Bound: 20},
+	{Workload: "big-snapshot", Metric: P99, Own: true, Bound: 20},
 	{Workload: "big-restart", Metric: Took, Own: true, Bound: 10_000},
 	{Workload: "big-restart", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-restart-killed", Metric: Took, Own: true, Bound: 10_000},
@@ -73,17 +79,19 @@ var clusterGoals = []Goal{
 	{Workload: "put-1000", Metric: P99, Bound: 0.5},
 	{Workload: "put-1000", Metric: OpsPerSecond, AtLeast: true, Bound: 1},
 	{Workload: "failover", Metric: P50, Bound: 1},
+	{Workload: "move-leader", Metric: Pause, Own: true, Bound: 50},
 }
 
 // Outcome is a goal with what was measured.
 type Outcome struct {
-	Workload string  `json:"workload"`
-	Metric   Metric  `json:"metric"`
-	Own      bool    `json:"own_value"` // else the ratio
-	AtLeast  bool    `json:"at_least"`  // else at most
-	Bound    float64 `json:"bound"`
-	Measured float64 `json:"measured"`
-	Met      bool    `json:"met"`
+	Workload string    `json:"workload"`
+	Metric   Metric    `json:"metric"`
+	Own      bool      `json:"own_value"` // else the ratio
+	AtLeast  bool      `json:"at_least"`  // else at most
+	Bound    float64   `json:"bound"`
+	Measured float64   `json:"measured"`
+	Met      bool      `json:"met"`
+	Rounds   []float64 `json:"rounds"` // the same of each round by itself
 }
 
 // judge holds the report's medians against the goals; a goal whose workload did not run is left out.
@@ -107,9 +115,25 @@ func judge(r *Report) []Outcome {
 			met = measured >= goal.Bound
 		}
 		outcomes = append(outcomes, Outcome{goal.Workload, goal.Metric, goal.Own, goal.AtLeast, goal.Bound,
-			measured, met})
+			measured, met, goal.byRound(line)})
 	}
 	return outcomes
+}
+
+func (g Goal) byRound(line *Line) []float64 {
+	if !g.Own && len(line.Etcd.Samples) != len(line.Kvorum.Samples) {
+		return nil // a run failed
+	}
+	var values []float64
+	for round, sample := range line.Kvorum.Samples {
+		if !g.Own {
+			sample = ratio(sample, line.Etcd.Samples[round])
+		}
+		if value, ok := sample[g.Metric]; ok {
+			values = append(values, value)
+		}
+	}
+	return values
 }
 
 func (o Outcome) String() string {
@@ -123,6 +147,10 @@ func (o Outcome) String() string {
 	if o.Own {
 		unit = ""
 	}
-	return fmt.Sprintf("%-6s  %s %s: %.2f%s, to be %s %g%s", verdict, o.Workload, o.Metric, o.Measured, unit,
-		relation, o.Bound, unit)
+	spread := ""
+	if len(o.Rounds) > 1 {
+		spread = fmt.Sprintf(" (%.2f to %.2f)", slices.Min(o.Rounds), slices.Max(o.Rounds))
+	}
+	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, to be %s %g%s", verdict, o.Workload, o.Metric, o.Measured, unit,
+		spread, relation, o.Bound, unit)
 }

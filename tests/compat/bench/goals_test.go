@@ -56,6 +56,26 @@ func TestClustersHaveGoalsOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestAGoalShowsTheSpreadOfItsRounds(t *testing.T) {
+	report := reportOf("restart", Sample{Took: 100}, Sample{Took: 30})
+	for _, took := range [][2]float64{{200, 20}, {50, 25}} {
+		report.add("restart", "etcd", Sample{Took: took[0]}, nil)
+		report.add("restart", "kvorum", Sample{Took: took[1]}, nil)
+	}
+	report.summarise()
+	if got := report.Goals[0].String(); !strings.Contains(got, "0.25x (0.10 to 0.50)") {
+		t.Error(got)
+	}
+}
+
+func TestRoundsThatAreAskedForAllRun(t *testing.T) {
+	for args, want := range map[string]time.Duration{"--quick": quickBudget, "--quick --rounds 3": 0} {
+		if plan, _, err := parseFlags(strings.Fields(args)); err != nil || plan.Budget != want {
+			t.Errorf("%s: a budget of %v, %v", args, plan.Budget, err)
+		}
+	}
+}
+
 func TestEveryGoalNamesAWorkload(t *testing.T) {
 	for _, members := range []int{1, 3} {
 		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".")})

@@ -76,7 +76,7 @@ func writePlot(report *Report, path string) error {
 func parseFlags(args []string) (Plan, string, error) {
 	build := filepath.Join(peers.SourceRoot(), "build")
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
-	quick := flags.Bool("quick", false, "fewer operations, and no new round after "+quickBudget.String())
+	quick := flags.Bool("quick", false, "fewer operations; without --rounds, no new round after "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "how often each workload runs on each server")
 	only := flags.String("run", "", "only sessions with a workload that matches this regular expression;\n"+
 		"the \"big\" ones, of kvorum alone, and \"growth\", which draws a plot, run only if asked for")
@@ -118,6 +118,11 @@ func parseFlags(args []string) (Plan, string, error) {
 	if *quick {
 		plan.Sizes, plan.Budget = quickSizes, quickBudget
 	}
+	flags.Visit(func(given *flag.Flag) {
+		if given.Name == "rounds" {
+			plan.Budget = 0
+		}
+	})
 	plan.Sizes.BigBytes = *bigGiB << 30
 	return plan, *jsonPath, nil
 }

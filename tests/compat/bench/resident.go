@@ -26,6 +26,19 @@ func residentOf(work func(context.Context, *Bed) error) func(context.Context, *B
 	}
 }
 
+// residentAfterLists also says how much of the lists' memory the server has not given back.
+func residentAfterLists(ctx context.Context, b *Bed) (Sample, error) {
+	before, err := b.Server.ResidentMiB()
+	if err != nil {
+		return nil, err
+	}
+	sample, err := residentOf(listAll)(ctx, b)
+	if err == nil {
+		sample[Retained] = 100 * (sample[Resident]/before - 1)
+	}
+	return sample, err
+}
+
 func nothing(context.Context, *Bed) error { return nil }
 
 func fillFew(ctx context.Context, b *Bed) error  { return fillKeys(ctx, b, b.Sizes.FewKeys) }

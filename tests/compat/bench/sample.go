@@ -21,11 +21,14 @@ const (
 	BesideIndex  Metric = "beside_index_mib" // the highest resident memory, less what the server says its index takes
 	Took         Metric = "took_ms"          // of what is done once: compaction, defragmentation, restart
 	Pause        Metric = "pause_ms"         // slowest put meanwhile, less the slowest without
+	Retained     Metric = "retained_pct"     // by how much the memory at rest exceeds that before the workload
+	Refused      Metric = "refused_pct"      // of the calls
 )
 
 // The order of the report's columns.
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
+	Retained, Refused,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or
@@ -51,12 +54,12 @@ func median(samples []Sample) Sample {
 	return result
 }
 
-// ratio divides metric by metric, where both are there and the divisor is positive. A pause is a
-// difference that noise makes negative: it has no ratio.
+// ratio divides metric by metric, where both are there and the divisor is positive. A pause and retained
+// memory are differences that noise makes negative: they have no ratio.
 func ratio(kvorum, reference Sample) Sample {
 	result := Sample{}
 	for metric, value := range kvorum {
-		if divisor := reference[metric]; divisor > 0 && metric != Pause {
+		if divisor := reference[metric]; divisor > 0 && metric != Pause && metric != Retained {
 			result[metric] = value / divisor
 		}
 	}

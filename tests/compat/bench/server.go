@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -29,6 +30,7 @@ type Server struct {
 	port           int    // for clients; the next one is for members
 	initialCluster string // names and URLs of all members
 	quotaBytes     int64
+	ownFlags       []string // of kvorum, where it runs alone
 	secure         *secure
 	auth           bool // calls need a user
 	authEnabled    bool // by now
@@ -42,7 +44,7 @@ func (s *Server) peerURL() string { return fmt.Sprintf("%s127.0.0.1:%d", s.secur
 
 func (s *Server) flags() []string {
 	client, peer := s.secure.scheme()+s.Addr(), s.peerURL()
-	return append(append(s.secure.serverFlags(), s.authFlags()...),
+	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+filepath.Join(s.dir, "data"),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,

@@ -10,6 +10,7 @@ type Workload struct {
 	Name string
 	Run  func(context.Context, *Bed) (Sample, error)
 	big  bool // of bigSession
+	own  bool // needs a flag that etcd does not have
 
 	point *Point // of growthSessions
 }
@@ -80,9 +81,11 @@ func oneMemberSessions() []Session {
 		{
 			{Name: "memory-empty", Run: residentOf(nothing)},
 			{Name: "memory-100k", Run: residentOf(fillFew)},
-			{Name: "memory-100k-listed", Run: residentOf(listAll)},
+			{Name: "memory-100k-listed", Run: residentAfterLists},
 			{Name: "memory-1m", Run: residentOf(fillMany)},
 		},
+		{{Name: "limit-256m", Run: withinLimit(256), own: true}},
+		{{Name: "limit-1g", Run: withinLimit(1024), own: true}},
 		{
 			{Name: "list", Run: list},
 			{Name: "compaction", Run: compaction},
@@ -101,6 +104,7 @@ func clusterSessions() []Session {
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
 		{{Name: "get-1000", Run: manyClientsGet("l")}},
 		{{Name: "failover", Run: failover}},
+		{{Name: "move-leader", Run: moveLeaderOfLeases}},
 	}
 }
 

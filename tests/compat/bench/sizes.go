@@ -24,6 +24,7 @@ type Sizes struct {
 
 	Leases       int // that end together
 	LeaseSeconds int // their time
+	ManyLeases   int // that a new leader takes over
 
 	FewKeys  int           // of 512 bytes, in a store whose memory is looked at
 	ManyKeys int           // likewise
@@ -43,7 +44,7 @@ var fullSizes = Sizes{
 	PutRate: 500, Window: 10 * time.Second,
 	SnapshotKeys: 1 << 18, LargeValues: 4096,
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
-	Leases: 50_000, LeaseSeconds: 15,
+	Leases: 50_000, LeaseSeconds: 15, ManyLeases: 1_000_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 10,
 }
@@ -54,7 +55,7 @@ var quickSizes = Sizes{
 	PutRate: 500, Window: 3 * time.Second,
 	SnapshotKeys: 1 << 18, LargeValues: 4096,
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
-	Leases: 10_000, LeaseSeconds: 10,
+	Leases: 10_000, LeaseSeconds: 10, ManyLeases: 100_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
 	Kills: 5,
 }

@@ -19,7 +19,7 @@ var tinySizes = Sizes{
 	PutRate: 200, Window: 300 * time.Millisecond,
 	SnapshotKeys: 500, LargeValues: 4096,
 	BigBytes: 4 << 20, BigSuperseded: 400,
-	Leases: 100, LeaseSeconds: 2,
+	Leases: 100, LeaseSeconds: 2, ManyLeases: 100,
 	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
 	Kills: 1, Fraction: 100,
 }
@@ -53,7 +53,10 @@ var expected = map[string][]Metric{
 	"expiry":               {P50, Slowest, Took, Pause},
 	"memory-empty":         {Resident},
 	"memory-100k":          {Resident},
-	"memory-100k-listed":   {Resident},
+	"memory-100k-listed":   {Resident, Retained},
+	"limit-256m":           {PeakMemory, Refused},
+	"limit-1g":             {PeakMemory, Refused},
+	"move-leader":          {P50, Slowest, Took, Pause},
 	"memory-1m":            {Resident},
 
 	"big-fill":           {OpsPerSecond, CPUPerOp, PeakMemory, BesideIndex, Took},
@@ -131,7 +134,9 @@ func runEveryWorkload(t *testing.T, plan Plan) {
 		if special, ok := expected[line.Name]; ok {
 			metrics = special
 		}
-		checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
+		if !strings.HasPrefix(line.Name, "limit-") {
+			checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
+		}
 		checkRuns(t, line.Name+" on kvorum", line.Kvorum, metrics)
 	}
 	if left, err := os.ReadDir(plan.Dir); err != nil || len(left) > 0 {
