@@ -136,6 +136,10 @@ func newServer(t testing.TB, site Site, name, binary string, flags []string) *Se
 		"--listen-client-urls=" + strings.Join(append([]string{s.URL()}, site.Listen...), ","),
 	}, site.Flags, flags)
 	t.Cleanup(func() {
+		if t.Failed() && s.cmd != nil && len(s.exited) > 0 {
+			t.Logf("%s had ended by itself: %v", s.Name, <-s.exited)
+			s.cmd = nil
+		}
 		s.Kill()
 		if t.Failed() {
 			t.Logf("log of %s:\n%s", s.Name, s.logs.tail(6))
