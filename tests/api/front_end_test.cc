@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cerrno>
 #include <string>
 #include <thread>
 #include <vector>
@@ -109,7 +110,7 @@ TEST_F(FrontEndSocketTest, Vars) {
   EXPECT_NE(answer.find("Content-Type: application/json; charset=utf-8\r\n"), std::string::npos);
   const auto vars = nlohmann::json::parse(Body(answer));
   EXPECT_EQ(vars.size(), 4u);
-  EXPECT_NE(vars["cmdline"].at(0).get<std::string>().find("api_grpc_test"), std::string::npos);
+  EXPECT_EQ(vars["cmdline"].at(0).get<std::string>(), program_invocation_name);
   EXPECT_GT(vars["file_descriptor_limit"].get<int64_t>(), 0);
   EXPECT_GT(vars["memstats"]["Sys"].get<int64_t>(), 1 << 20);
   const auto raft = nlohmann::json::parse(

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <ctime>
 #include <string>
@@ -82,7 +83,7 @@ TEST(CpuProfileTest, ShowsWhoWasBusyAndWhoHadCalledIt) {
     EXPECT_THAT(parsed.head, testing::ElementsAre(0, 3, 0, 10'000, 0)) << "microseconds a sample";
     EXPECT_GE(parsed.samples, 20u) << "of 50";
     EXPECT_THAT(parsed.stacks, testing::Contains(testing::Truly(ShowsTheWay)));
-    EXPECT_THAT(parsed.files, HasSubstr("api_http_test"));
+    EXPECT_THAT(parsed.files, HasSubstr(program_invocation_short_name));
   }
 }
 
