@@ -7,11 +7,12 @@ kvorum_library(kvorum_api_testing
     fake_watchable_store.cc
   DEPS kvorum_api kvorum_proto_grpc)
 
-kvorum_test_program(api_tests)
-kvorum_test(api_validate_test PROGRAM api_tests
+# A program of its own: it replaces operator new.
+kvorum_test(api_validate_test
   SOURCES downgrade_target_test.cc errors_test.cc validate_test.cc
   DEPS kvorum_api)
 
+kvorum_test_program(api_tests)
 kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES
     auth_service_test.cc
