@@ -7,12 +7,16 @@
 // that must not be lost and are bounded by other means (acknowledgements of work already queued).
 // The consumer is woken by the first push since it last took everything; a push whose wake-up may
 // wait leaves that to the producer's WakeupBatch, or to the next push that does not.
+//
+// A consumer that never blocks may have a stand-in: where a WakeupBatch would wake it for a few
+// items, the batch's thread handles them instead. The consumer stays in PopAll meanwhile, so the
+// two never run at once and its state needs no lock.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
 #include <cstdint>
-#include <optional>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -25,8 +29,14 @@ namespace kvorum {
 template <typename T>
 class BoundedQueue final : public WakeupBatch::Target {
  public:
+  struct StandIn {
+    size_t most_items = 0;
+    std::function<void(std::vector<T>)> handle;
+  };
+
   // `capacity` in the unit of the costs given to Push.
-  explicit BoundedQueue(int64_t capacity) : capacity_(capacity) {}
+  explicit BoundedQueue(int64_t capacity, StandIn stand_in = {})
+      : capacity_(capacity), stand_in_(std::move(stand_in)) {}
   BoundedQueue(const BoundedQueue&) = delete;
   BoundedQueue& operator=(const BoundedQueue&) = delete;
 
@@ -43,12 +53,12 @@ class BoundedQueue final : public WakeupBatch::Target {
     return true;
   }
   // False only when closed.
-  bool Push(T&& item, int64_t cost = 1) {
+  bool Push(T&& item, int64_t cost = 1, Wakeup wakeup = Wakeup::kNow) {
     bool signal = false;
     {
       absl::MutexLock lock(&mutex_);
       if (closed_) return false;
-      signal = Append(std::move(item), cost, Wakeup::kNow);
+      signal = Append(std::move(item), cost, wakeup);
     }
     if (signal) not_empty_.Signal();
     return true;
@@ -58,8 +68,11 @@ class BoundedQueue final : public WakeupBatch::Target {
   // and when closed and drained. One consumer only.
   std::vector<T> PopAll(TimePoint deadline = TimePoint::max()) {
     absl::MutexLock lock(&mutex_);
+    idle_ = true;
     while (items_.empty() && !closed_ && !woken_ && WaitUntil(not_empty_, mutex_, deadline)) {
     }
+    idle_ = false;
+    while (standing_in_) not_empty_.Wait(&mutex_);
     return Take();
   }
   // Takes the elements that are there now, without waiting.
@@ -76,10 +89,14 @@ class BoundedQueue final : public WakeupBatch::Target {
   }
   // For a WakeupBatch.
   void WakeIfFilled() override {
-    {
-      absl::MutexLock lock(&mutex_);
-      if (items_.empty() || std::exchange(signalled_, true)) return;
+    absl::ReleasableMutexLock lock(&mutex_);
+    if (items_.empty() || signalled_) return;
+    if (idle_ && !woken_ && !standing_in_ && items_.size() <= stand_in_.most_items) {
+      RunStandIn();
+      return;
     }
+    signalled_ = true;
+    lock.Release();
     not_empty_.Signal();
   }
   // No more pushes; PopAll still hands out what is left, then returns empty at once.
@@ -107,6 +124,15 @@ class BoundedQueue final : public WakeupBatch::Target {
     signalled_ = true;
     return true;
   }
+  void RunStandIn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    standing_in_ = true;
+    std::vector<T> items = Take();
+    mutex_.Unlock();
+    stand_in_.handle(std::move(items));
+    mutex_.Lock();
+    standing_in_ = false;
+    if (!idle_) not_empty_.Signal();  // it has woken meanwhile, and waits for its turn
+  }
   std::vector<T> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     woken_ = false;
     signalled_ = false;
@@ -117,6 +143,7 @@ class BoundedQueue final : public WakeupBatch::Target {
   }
 
   const int64_t capacity_;
+  const StandIn stand_in_;
   mutable absl::Mutex mutex_;
   absl::CondVar not_empty_;
   std::vector<T> items_ ABSL_GUARDED_BY(mutex_);
@@ -124,6 +151,8 @@ class BoundedQueue final : public WakeupBatch::Target {
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
   bool signalled_ ABSL_GUARDED_BY(mutex_) = false;  // for what is queued now
+  bool idle_ ABSL_GUARDED_BY(mutex_) = false;       // the consumer waits for items
+  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum

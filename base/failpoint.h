@@ -16,6 +16,7 @@
 //   FAILPOINT_TEXT(name)        the text of a `return("text")`, if it is one
 //   FAILPOINT_ASIDE(name, next) calls next() behind the point. It sleeps on a thread of its own:
 //                               for calls that share a thread, where etcd has one for each
+//   FAILPOINT_ANY_ON()          whether a test has set one
 //
 // Any thread.
 
@@ -27,6 +28,7 @@
 #define FAILPOINT_TEXT(name) ::kvorum::failpoint::PassForText(::kvorum::failpoint::point<#name>)
 #define FAILPOINT_ASIDE(name, ...) \
   ::kvorum::failpoint::PassAside(::kvorum::failpoint::point<#name>, __VA_ARGS__)
+#define FAILPOINT_ANY_ON() ::kvorum::failpoint::AnyOn()
 
 #else
 
@@ -36,5 +38,6 @@
 #define FAILPOINT(name) static_cast<void>(0)
 #define FAILPOINT_TEXT(name) std::optional<std::string>()
 #define FAILPOINT_ASIDE(name, ...) (__VA_ARGS__)()
+#define FAILPOINT_ANY_ON() false
 
 #endif

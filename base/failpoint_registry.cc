@@ -1,5 +1,6 @@
 #include "base/failpoint_registry.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -104,6 +105,12 @@ StatusOr<std::shared_ptr<Terms>> Find(std::string_view name) {
   ASSIGN_OR_RETURN(const Point* const point, FindPoint(name));
   if (!point->is_on()) return IsOff();
   return point->terms();
+}
+
+bool AnyOn() {
+  Registry& registry = All();
+  absl::MutexLock lock(&registry.mutex);
+  return std::ranges::any_of(registry.points, [](const auto& one) { return one.second->is_on(); });
 }
 
 std::vector<std::string> Names() {

@@ -71,5 +71,6 @@ Status Disable(std::string_view name);
 StatusOr<std::shared_ptr<Terms>> Find(std::string_view name);
 // In order.
 std::vector<std::string> Names();
+bool AnyOn();
 
 }  // namespace kvorum::failpoint

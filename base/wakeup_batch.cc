@@ -1,6 +1,7 @@
 #include "base/wakeup_batch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -30,8 +31,9 @@ bool WakeupBatch::Add(Target* target) {
   return true;
 }
 
+// A target may do work here, which may add others or itself again.
 void WakeupBatch::Flush() {
-  for (Target* const target : targets_) target->WakeIfFilled();
+  for (size_t i = 0; i < targets_.size(); ++i) std::exchange(targets_[i], nullptr)->WakeIfFilled();
   targets_.clear();
 }
 

@@ -29,7 +29,7 @@ class WakeupBatch {
   class Target {
    public:
     virtual ~Target() = default;
-    // Wakes the consumer if there is something for it. Thread-safe.
+    // Wakes the consumer if there is something for it, or does its work. Thread-safe.
     virtual void WakeIfFilled() = 0;
   };
 

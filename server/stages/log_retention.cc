@@ -31,6 +31,12 @@ LogRetention::Ends LogRetention::At(Index applied, bool all_entries) const {
   return ends;
 }
 
+LogRetention::Ends LogRetention::AloneAt(Index applied) const {
+  const Index evicted = LastBeyond(std::min(bounds_.memory_bytes, kAloneBytes), applied);
+  return {.forgotten = std::max(At(applied, /*all_entries=*/false).forgotten, evicted),
+          .evicted = evicted};
+}
+
 void LogRetention::Forget(Index index) {
   while (!steps_.empty() && steps_.front().last <= index) steps_.pop_front();
 }

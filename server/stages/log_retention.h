@@ -25,6 +25,8 @@ class LogRetention {
   static constexpr uint64_t kEntryBytes = 100;
   // Sizes are remembered for groups of entries of so many bytes, so limits are kept to within that.
   static constexpr uint64_t kStepBytes = 256 << 10;
+  // A member that joins a sole one with a longer log begins with a snapshot.
+  static constexpr uint64_t kAloneBytes = 4 << 20;
 
   // Bytes are those of a LogBounds, `entries` is --snapshot-catchup-entries.
   LogRetention(uint64_t entries, const LogBounds& bounds) : entries_(entries), bounds_(bounds) {}
@@ -38,6 +40,8 @@ class LogRetention {
   };
   // With everything up to `applied` applied. `all_entries`: a snapshot travels.
   Ends At(Index applied, bool all_entries) const;
+  // The same of a cluster's only member. Nobody lags, so it keeps little, all in memory.
+  Ends AloneAt(Index applied) const;
   // Entries up to `index` are forgotten.
   void Forget(Index index);
 

@@ -52,6 +52,9 @@ SharedBytes ReadContext(uint64_t id) {
         {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
 }
 
+// A failpoint in the loop is to stop the loop's own thread, and no stand-in's.
+Wakeup LazyWakeup() { return FAILPOINT_ANY_ON() ? Wakeup::kNow : Wakeup::kMayWait; }
+
 }  // namespace
 
 RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
@@ -61,6 +64,12 @@ RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
       output_(std::move(output)),
       storage_(*options_.storage),
       node_(*options_.node),
+      inbox_(kProposalBytes, {.most_items = kStandInEvents,
+                              .handle =
+                                  [this](std::vector<Event> events) {
+                                    Advance(std::move(events), options_.clock->Now(),
+                                            /*ticked=*/false);
+                                  }}),
       next_tick_(options_.clock->Now() + options_.tick_interval),
       held_(kProposalBytes, parts.wait_list),
       disk_stall_({.election_timeout_ticks = options_.election_timeout_ticks,
@@ -80,7 +89,7 @@ RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
 
 bool RaftLoop::Propose(Proposal proposal) {
   const int64_t cost = CostOf(proposal);
-  return inbox_.TryPush(Event(std::move(proposal)), cost, Wakeup::kMayWait);
+  return inbox_.TryPush(Event(std::move(proposal)), cost, LazyWakeup());
 }
 
 void RaftLoop::ProposeConfChange(raftpb::ConfChange change, TimePoint deadline) {
@@ -117,7 +126,10 @@ void RaftLoop::Close() {
 
 void RaftLoop::WakeForReads() { inbox_.Push(Event(ReadsWaiting{}), 0); }
 
-void RaftLoop::OnDurable(WalStage::Durable durable) { inbox_.Push(Event(std::move(durable)), 0); }
+void RaftLoop::OnDurable(WalStage::Durable durable) {
+  WakeupBatch stand_in;
+  inbox_.Push(Event(std::move(durable)), 0, LazyWakeup());
+}
 
 void RaftLoop::OnConfChange(Index index, raftpb::ConfChange change) {
   inbox_.Push(Event(ConfChangeApplied{.index = index, .change = std::move(change)}), 0);
@@ -143,7 +155,10 @@ bool RaftLoop::Step(Wait wait) {
   const bool block = wait == Wait::kYes && std::exchange(stepped_, true);
   std::vector<Event> events = block ? inbox_.PopAll(next_tick_) : inbox_.TryPopAll();
   const TimePoint now = options_.clock->Now();
-  const bool ticked = TickIfDue(now);
+  return Advance(std::move(events), now, TickIfDue(now));
+}
+
+bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = LookForApplied();
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
@@ -391,10 +406,9 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
 // cannot be read from the disk.
 void RaftLoop::TrimLog(Index applied) {
   const bool sending = snapshots_under_way_ > 0 || options_.clock->Now() < keep_log_until_;
-  LogRetention::Ends ends = retention_.At(applied, sending);
-  // Alone, nobody lags: what is not kept in memory would lie on the disk for nobody.
   const bool alone = node_.config().IsSingleton() && node_.config().learners.empty();
-  if (alone) ends.forgotten = std::max(ends.forgotten, ends.evicted);
+  const LogRetention::Ends ends =
+      alone ? retention_.AloneAt(applied) : retention_.At(applied, sending);
   const bool forget = ends.forgotten >= storage_.FirstIndex() + options_.compact_every;
   const bool evict = ends.evicted >= storage_.FirstInMemory();
   // (Not if a newer snapshot has come from a leader.)

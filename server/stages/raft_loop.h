@@ -12,8 +12,9 @@
 // entries while those in memory are beyond their bound and cannot be applied.
 // Everything else that comes in is bounded by what was sent out.
 //
-// Threads: Step on the stage, everything else public on any. Follows etcd
-// server/etcdserver/raft.go.
+// Threads: Step on the stage, everything else public on any. While the stage is idle, the thread
+// that brings a lone proposal or the end of a sync takes the step in its place (bounded_queue.h),
+// so Output is called on those, too, one at a time. Follows etcd server/etcdserver/raft.go.
 
 #include <atomic>
 #include <functional>
@@ -43,6 +44,8 @@ class RaftLoop : public Stage {
   static constexpr int64_t kProposalBytes = 64 << 20;
   // Of peers' messages in the inbox.
   static constexpr int64_t kMessageBytes = 128 << 20;
+  // More than so many wake the loop's own thread: it then pays to work beside the others.
+  static constexpr size_t kStandInEvents = 2;
   // While a snapshot travels, and for so long after, the log behind it is kept for who gets it.
   static constexpr Duration kSnapshotCatchup = std::chrono::seconds(30);
   // Applied entries between two compactions of the log, at most.
@@ -145,6 +148,8 @@ class RaftLoop : public Stage {
   using Event = std::variant<Proposal, ConfChangeProposal, Received, Work, ReadsWaiting,
                              WalStage::Durable, ConfChangeApplied, Applied>;
 
+  // False if there was nothing to do.
+  bool Advance(std::vector<Event> events, TimePoint now, bool ticked);
   void Handle(Proposal& proposal) { held_.Hold(std::move(proposal)); }
   void Handle(ConfChangeProposal& proposal) { held_.Hold(std::move(proposal)); }
   void Handle(Received& received);
@@ -184,7 +189,7 @@ class RaftLoop : public Stage {
   raft::MemoryStorage& storage_;
   raft::RawNode& node_;
 
-  BoundedQueue<Event> inbox_{kProposalBytes};
+  BoundedQueue<Event> inbox_;
   std::atomic<int64_t> received_bytes_{0};  // of messages in it
 
   // The loop's alone.

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <thread>
+#include <vector>
 
 #include "base/bounded_queue.h"
 
@@ -82,6 +84,54 @@ TEST(WakeupBatchTest, PushWithoutABatchWakesTheConsumerWhateverItAllows) {
     }
   });
   EXPECT_TRUE(queue.TryPush(1, 1, Wakeup::kMayWait));
+  consumer.join();
+}
+
+TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
+  struct Twice final : public WakeupBatch::Target {
+    void WakeIfFilled() override {
+      if (++woken == 1) WakeupBatch::Add(this);
+    }
+    int woken = 0;
+  } target;
+  WakeupBatch batch;
+  WakeupBatch::Add(&target);
+  batch.Flush();
+  EXPECT_EQ(target.woken, 2);
+}
+
+TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
+  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
+  WakeupBatch batch;
+  queue.Push(1, 1, Wakeup::kMayWait);
+  batch.Flush();
+  EXPECT_EQ(queue.PopAll().size(), 1);
+}
+
+// The stand-in itself pushes what wakes the consumer, and then gives it the processor.
+TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
+  int pushed = 0;
+  int stood_in = 0;
+  std::atomic<int> handled = 0;
+  const auto handle = [&](const std::vector<int>& items) {
+    for (const int item : items) EXPECT_EQ(item, handled++);
+  };
+  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [&](const std::vector<int>& items) {
+                                 ++stood_in;
+                                 queue.Push(pushed++);
+                                 std::this_thread::yield();
+                                 handle(items);
+                               }});
+  std::thread consumer([&] {
+    while (!queue.closed()) handle(queue.PopAll());
+  });
+  WakeupBatch batch;
+  while (stood_in < 200) {
+    queue.Push(pushed++, 1, Wakeup::kMayWait);
+    batch.Flush();
+    while (handled < pushed) std::this_thread::yield();
+  }
+  queue.Close();
   consumer.join();
 }
 

@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/wakeup_batch.h"
 #include "server/server.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
@@ -25,7 +26,9 @@ class BlockingPut : public ProposalWaiter, private Resumer {
     auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
     request->mutable_put()->set_key(key);
     request->mutable_put()->set_value(value);
+    WakeupBatch as_a_call_queue;
     server.Propose(std::move(request), TimePoint::max(), this);
+    as_a_call_queue.Flush();
     done_.WaitForNotification();
     return error;
   }
