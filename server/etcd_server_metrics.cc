@@ -97,8 +97,9 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   samples->AddGauge("kvorum_apply_queue_length", "Committed entries that wait to be applied.",
                     Number(raft_.committed()) - Number(applied));
   const Revision delivered = state_->watches().delivered_revision();
+  const double untold = std::max(0.0, Number(store->current_revision()) - Number(delivered));
   samples->AddGauge("kvorum_watch_queue_length", "Revisions that watches have not been told of.",
-                    std::max(0.0, Number(store->current_revision()) - Number(delivered)));
+                    state_->watches().stats().streams > 0 ? untold : 0);
   WriteSteps::Collect(samples);
   room_.usage().Collect(samples);
 }

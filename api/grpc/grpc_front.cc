@@ -25,6 +25,8 @@ namespace {
 
 // Waiters of one finished batch that are resumed by who finished it (queue.h).
 constexpr size_t kDirectResumes = 2;
+// An event of a watch costs an eighth of what a call does.
+constexpr int kStreamsBetweenFlushes = 128;
 // Between GOAWAY and the end of the open streams, so that clients have heard of the first by then.
 constexpr Duration kGoAwayLead = std::chrono::milliseconds(50);
 // For clients to take their last answers, once no call waits for the member.
@@ -38,7 +40,7 @@ class GrpcFrontImpl final : public GrpcFront {
       : message_budget_(options.grpc_memory_bytes / kMessagesPart),
         call_budget_(options.grpc_memory_bytes - options.grpc_memory_bytes / kMessagesPart),
         calls_({"grpc-calls", kDirectResumes}),
-        streams_({"grpc-streams", 0}),
+        streams_({"grpc-streams", 0, kStreamsBetweenFlushes}),
         interceptors_(server),
         authenticator_(server, options.tls.client_cert_auth),
         registry_(&streams_, server),

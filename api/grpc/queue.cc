@@ -18,6 +18,9 @@ namespace {
 
 constexpr int kEventsARound = 256;
 constexpr int kForever = -1;
+constexpr size_t kWorthAWakeup = 256;  // coroutines
+
+void WriteEvent(int fd) { CHECK(eventfd_write(fd, 1) == 0) << strerror(errno); }
 
 // Rounded up: an alarm must not ring early, nor the thread turn until it is time.
 int MillisecondsUntil(TimePoint time) {
@@ -33,7 +36,8 @@ CallQueue::CallQueue(Options options)
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   CHECK(epoll_ >= 0 && wake_ >= 0) << strerror(errno);
-  epoll_event event = {.events = EPOLLIN, .data = {.ptr = nullptr}};
+  // Each write is an edge, so the counter is never read; it has 64 bits.
+  epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0) << strerror(errno);
 }
 
@@ -84,16 +88,14 @@ void CallQueue::Poll() {
       wakeups.Flush();
       outputs.Flush();
     }
-    const int n = epoll_wait(epoll_, events.data(), kEventsARound, *patience);
+    const bool polls = *patience != 0 || !watched_.empty();
+    const int n = polls ? epoll_wait(epoll_, events.data(), kEventsARound, *patience) : 0;
     CHECK(n >= 0 || errno == EINTR) << strerror(errno);
     for (int i = 0; i < n; ++i) {
       const epoll_event& event = events[static_cast<size_t>(i)];
-      if (event.data.ptr == nullptr) {
-        DrainWakeups();
-      } else {
-        static_cast<Watched*>(event.data.ptr)->OnEvents(event.events);
-        Count(wakeups, outputs);
-      }
+      if (event.data.ptr == nullptr) continue;  // a wake-up
+      static_cast<Watched*>(event.data.ptr)->OnEvents(event.events);
+      Count(wakeups, outputs);
     }
     unwatched_.clear();
   }
@@ -123,15 +125,10 @@ void CallQueue::RingAlarms() {
 }
 
 void CallQueue::Count(WakeupBatch& wakeups, OutputBatch& outputs) {
-  if (++since_flush_ < kCompletionsBetweenFlushes) return;
+  if (++since_flush_ < options_.completions_between_flushes) return;
   since_flush_ = 0;
   wakeups.Flush();
   outputs.Flush();
-}
-
-void CallQueue::DrainWakeups() {
-  uint64_t count = 0;
-  CHECK(read(wake_, &count, sizeof(count)) == sizeof(count) || errno == EAGAIN) << strerror(errno);
 }
 
 bool CallQueue::Watch(int fd, std::shared_ptr<Watched> watched) {
@@ -171,10 +168,28 @@ void CallQueue::Post(Tag* tag, bool ok) {
   WakeIfAsleep();
 }
 
+void CallQueue::PostInBatch(std::coroutine_handle<> handle) {
+  absl::MutexLock lock(&mutex_);
+  ready_.push_back({.handle = handle});
+  if (asleep_ && !in_batch_ && WakeupBatch::Add(this)) {
+    in_batch_ = true;
+    ++holds_;
+  }
+  if (!in_batch_ || ready_.size() >= kWorthAWakeup) WakeIfAsleep();
+}
+
+// Wakes without the lock, which the thread would run into at once.
+void CallQueue::WakeIfFilled() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  in_batch_ = false;
+  const bool wakes = !ready_.empty() && std::exchange(asleep_, false);
+  lock.Release();
+  if (wakes) WriteEvent(wake_);
+  Release();
+}
+
 void CallQueue::WakeIfAsleep() {
-  if (!std::exchange(asleep_, false)) return;
-  const uint64_t one = 1;
-  CHECK(write(wake_, &one, sizeof(one)) == sizeof(one)) << strerror(errno);
+  if (std::exchange(asleep_, false)) WriteEvent(wake_);
 }
 
 void CallQueue::Acquire() {

@@ -11,7 +11,7 @@
 //
 // Consequences for other threads leave in bursts: the stages that it hands work to are woken
 // (base/wakeup_batch.h), and answers are written to their sockets (output_batch.h), when it has
-// nothing else to do or after kCompletionsBetweenFlushes. With a thousand clients a wake-up for
+// nothing else to do or after so many completions. With a thousand clients a wake-up for
 // each of their puts took a tenth of the server's CPU time.
 //
 // Sockets are watched for changes of their state only (edge-triggered), so that nothing has to be
@@ -98,14 +98,13 @@ class Watched {
 
 class Alarm;
 
-class CallQueue final : public Executor {
+class CallQueue final : public Executor, private WakeupBatch::Target {
  public:
-  // So that work handed on waits for 0.2 ms at most while the thread is never idle.
-  static constexpr int kCompletionsBetweenFlushes = 16;
-
   struct Options {
     std::string thread_name;
     size_t direct_resumes = 0;
+    // So that work handed on waits for 0.2 ms at most while the thread is never idle.
+    int completions_between_flushes = 16;
   };
   // Keeps the queue alive for the coroutine that holds it.
   class Hold {
@@ -138,6 +137,9 @@ class CallQueue final : public Executor {
   // Always on the queue's thread, and never from within.
   void Post(std::span<const std::coroutine_handle<>> batch);
   void Post(Tag* tag, bool ok);
+  // The same for one of many: the caller's WakeupBatch wakes the thread, unless a lot is ready
+  // before. Not for the thread of a queue.
+  void PostInBatch(std::coroutine_handle<> handle);
   // Resumes always on the queue's thread, for coroutines whose state has no lock.
   Executor& poster() { return poster_; }
   // co_await queue.Switch() goes on on the queue's thread.
@@ -178,7 +180,7 @@ class CallQueue final : public Executor {
   void RingAlarms() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Counts one completion, and lets out what waits if that is enough of them.
   void Count(WakeupBatch& wakeups, OutputBatch& outputs);
-  void DrainWakeups();
+  void WakeIfFilled() override;
   void WakeIfAsleep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Acquire();
   void Release();
@@ -197,7 +199,8 @@ class CallQueue final : public Executor {
   absl::Mutex mutex_;
   int64_t holds_ ABSL_GUARDED_BY(mutex_) = 0;
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool asleep_ ABSL_GUARDED_BY(mutex_) = false;  // or about to be
+  bool asleep_ ABSL_GUARDED_BY(mutex_) = false;    // or about to be
+  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // of wake-ups, which counts as a hold
   std::vector<Ready> ready_ ABSL_GUARDED_BY(mutex_);
   absl::btree_set<std::pair<TimePoint, Alarm*>> alarms_ ABSL_GUARDED_BY(mutex_);
 };

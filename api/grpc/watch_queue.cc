@@ -47,7 +47,7 @@ void WatchQueue::Append(mvcc::WatchResponse response, bool is_answer) {
   bytes_ += bytes;
   pending_events.Add(EventsOf(response));
   items_.push_back(Item{std::move(response), bytes, is_answer});
-  WakeReady();
+  if (writer_.handle) call_queue_->PostInBatch(std::exchange(writer_.handle, nullptr));
 }
 
 void WatchQueue::WakeReady() {

@@ -10,6 +10,7 @@ namespace {
 
 // Allocations around the bytes of a row.
 constexpr int64_t kEventOverheadBytes = 128;
+constexpr int64_t kUnwatchedBytes = 64 << 10;
 
 int64_t CostOf(const EventBatch& batch) {
   int64_t cost = 0;
@@ -37,6 +38,7 @@ void AppendSpill(std::deque<WatchInput>* inputs, Revision revision) {
 void WatchInbox::PushBatch(EventBatch batch) {
   const int64_t cost = CostOf(batch);
   absl::MutexLock lock(&mutex_);
+  if (batch.compacted) Signal();  // its purge waits for the stage
   if (!batch.compacted && event_bytes_ > 0 && event_bytes_ + cost > event_bytes_max_) {
     ++batches_dropped_;
     AppendSpill(&contents_.inputs, batch.revision);
@@ -46,9 +48,12 @@ void WatchInbox::PushBatch(EventBatch batch) {
   }
 }
 
-void WatchInbox::Flush() {
-  absl::MutexLock lock(&mutex_);
-  if (!contents_.inputs.empty()) Signal();
+void WatchInbox::Flush(bool watched) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (contents_.inputs.empty()) return;
+  if (!watched && event_bytes_ < kUnwatchedBytes) return;
+  lock.Release();  // or the stage would run into it, and sleep again
+  changed_.Signal();
 }
 
 void WatchInbox::PushAttach(AttachSource attach) {

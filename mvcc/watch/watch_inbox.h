@@ -49,9 +49,10 @@ class WatchInbox {
  public:
   explicit WatchInbox(int64_t event_bytes_max) : event_bytes_max_(event_bytes_max) {}
 
-  // Wakes nobody: the stage may sleep until Flush, which comes once for many batches.
+  // Events wake nobody: the stage may sleep until Flush, which comes once for many batches.
   void PushBatch(EventBatch batch);
-  void Flush();
+  // While nothing is `watched`, the stage sleeps until there is memory worth giving back.
+  void Flush(bool watched);
   void PushAttach(AttachSource attach);
   void PushRequest(WatchRequest request);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/wakeup_batch.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -139,6 +140,7 @@ Status WatchStage::Notify(const EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
+  WakeupBatch sinks;
   for (Watcher* watcher : std::exchange(touched_, {})) {
     watcher->min_revision = batch.revision + 1;
     SendCollected(*watcher, batch.revision);

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,16 @@ class CallQueueTest : public testing::Test {
     const CallQueue::Hold hold(&queue_);
     Alarm alarm;
     co_await Ring(&alarm, &queue_, time);
+    done->Notify();
+  }
+  Detached NotifyInBatch(absl::Notification* done) {
+    struct Posted : std::suspend_always {
+      void await_suspend(std::coroutine_handle<> self) const { queue->PostInBatch(self); }
+      CallQueue* queue;
+    };
+    const CallQueue::Hold hold(&queue_);
+    const Posted posted = {{}, &queue_};
+    co_await posted;
     done->Notify();
   }
 
@@ -88,6 +99,18 @@ TEST_F(CallQueueTest, IsIdleOnceItsCoroutinesAreGone) {
 TEST(CallQueueLifeTest, EndsWithoutHavingStarted) {
   CallQueue queue({"queue-test", 0});
   queue.Finish();
+}
+
+TEST_F(CallQueueTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
+  for (int i = 0; i < 200; ++i) {
+    std::optional<WakeupBatch> batch;
+    if (i % 2 == 0) batch.emplace();
+    absl::Notification done;
+    NotifyInBatch(&done);
+    batch.reset();
+    ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "post " << i;
+  }
+  queue_.Finish();
 }
 
 }  // namespace

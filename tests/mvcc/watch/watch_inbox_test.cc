@@ -1,5 +1,6 @@
 #include "mvcc/watch/watch_inbox.h"
 
+#include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 
 #include <thread>
@@ -23,8 +24,27 @@ TEST(WatchInboxTest, FlushWakesWhoWaits) {
   WatchInbox inbox(1 << 20);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
   inbox.PushBatch(BatchAt(2));
-  inbox.Flush();
+  inbox.Flush(/*watched=*/true);
   stage.join();
+}
+
+// Likewise. In some of the rounds the stage is asleep before the batch comes.
+TEST(WatchInboxTest, WithoutWatchesACompactionOrMuchMemoryWakesWhoWaits) {
+  EventBatch large = BatchAt(2);
+  large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});
+  const EventBatch compaction = {.revision = Revision(2), .compacted = Revision(2)};
+  for (int round = 0; round < 200; ++round) {
+    WatchInbox inbox(1 << 20);
+    absl::Notification begun;
+    std::thread stage([&] {
+      begun.Notify();
+      inbox.Wait(TimePoint::max());
+    });
+    begun.WaitForNotification();
+    inbox.PushBatch(round % 2 == 0 ? large : compaction);
+    inbox.Flush(/*watched=*/false);
+    stage.join();
+  }
 }
 
 }  // namespace
