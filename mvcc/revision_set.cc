@@ -30,6 +30,15 @@ bool RevisionSet::Contains(const RowRevision& revision) const {
          (it->second[main % kChunkRevisions / 64] >> (main % 64) & uint64_t{1}) != 0;
 }
 
+bool RevisionSet::Scan::Contains(const RowRevision& revision) {
+  if (revision.sub == 0) return set_.Contains(revision);
+  const auto behind = [&] { return next_ != set_.others_.end() && *next_ < revision; };
+  if (behind()) ++next_;
+  if (behind() || revision < last_) next_ = set_.others_.lower_bound(revision);
+  last_ = revision;
+  return next_ != set_.others_.end() && *next_ == revision;
+}
+
 void RevisionSet::Merge(const RevisionSet& other) {
   for (const auto& [number, chunk] : other.chunks_) {
     auto [it, created] = chunks_.try_emplace(number);

@@ -26,6 +26,18 @@ class RevisionSet {
 
   void Insert(const RowRevision& revision);
   bool Contains(const RowRevision& revision) const;
+  // Contains, for revisions that mostly ascend: it searches only when it has to. The set must
+  // outlive it, unchanged.
+  class Scan {
+   public:
+    explicit Scan(const RevisionSet* set) : set_(*set), next_(set->others_.begin()) {}
+    bool Contains(const RowRevision& revision);
+
+   private:
+    const RevisionSet& set_;
+    RowRevision last_;                                   // that was asked for
+    absl::btree_set<RowRevision>::const_iterator next_;  // the first that is not below it
+  };
   void Merge(const RevisionSet& other);
   // How many have first <= main <= last.
   int64_t CountBetween(Revision first, Revision last) const;

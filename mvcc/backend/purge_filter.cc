@@ -35,11 +35,12 @@ class PurgeFilter : public rocksdb::CompactionFilter {
                     std::string*, std::string*) const override {
     if (type != ValueType::kValue) return Decision::kKeep;
     const std::optional<RowKey> row = ParseBackendKey(key);
-    return row && dead_->Contains(row->revision) ? Decision::kRemove : Decision::kKeep;
+    return row && scan_.Contains(row->revision) ? Decision::kRemove : Decision::kKeep;
   }
 
  private:
   const std::shared_ptr<const RevisionSet> dead_;
+  mutable RevisionSet::Scan scan_{dead_.get()};  // a factory's filter is called by one thread
 };
 
 class HistoryCollector : public rocksdb::TablePropertiesCollector {
@@ -71,6 +72,7 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
       AppendBigEndian64(&value, static_cast<uint64_t>(v));
     }
     properties->insert({kHistoryProperty, value});
+    // The first call is for the file. RocksDB calls again for its listeners, which need no heads.
     if (std::optional<std::string> heads = heads_.Finish()) {
       properties->insert({kHeadsProperty, *std::move(heads)});
     }

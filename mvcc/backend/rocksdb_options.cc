@@ -4,6 +4,7 @@
 #include <absl/synchronization/mutex.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <cstdarg>
@@ -71,6 +72,10 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.write_buffer_size = static_cast<size_t>(options.memtable_bytes);
   o.max_write_buffer_number = 4;
   o.min_write_buffer_number_to_merge = 1;
+  // A row goes right behind the last revision, or beside its own former version (the applied
+  // index): the search begins at the last row of the same bucket and first byte. One thread writes.
+  o.allow_concurrent_memtable_write = false;
+  o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(2));
   o.level0_file_num_compaction_trigger = 8;
   o.level0_slowdown_writes_trigger = 40;
   o.level0_stop_writes_trigger = 64;

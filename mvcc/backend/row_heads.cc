@@ -74,12 +74,11 @@ void RowHeadsBuilder::Spoil() {
 
 std::optional<std::string> RowHeadsBuilder::Finish() {
   if (rows_.empty()) return std::nullopt;
-  std::string bytes;
-  bytes.reserve(kEndsBytes + rows_.size());
-  AppendRevision(&bytes, first_);
-  AppendRevision(&bytes, last_);
-  bytes += rows_;
-  return bytes;
+  std::string ends;
+  AppendRevision(&ends, first_);
+  AppendRevision(&ends, last_);
+  rows_.insert(0, ends);  // in place: they may be megabytes
+  return std::exchange(rows_, {});
 }
 
 RowHeadsReader::RowHeadsReader(std::string_view bytes) {

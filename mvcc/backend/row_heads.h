@@ -47,7 +47,7 @@ class RowHeadsBuilder {
   void Add(const RowHead& head);
   // Gives up: a row is not what it should be.
   void Spoil();
-  // The bytes; nothing when there was no row, or the heads would have been too large.
+  // Takes the bytes; nothing when there was no row, or the heads would have been too large.
   std::optional<std::string> Finish();
 
  private:

@@ -74,5 +74,21 @@ TEST(RevisionSetChunkTest, DamagedBytesAreRefused) {
   EXPECT_FALSE(set.InsertChunk(0, std::string(512, '\0') + "\x80"));
 }
 
+TEST(RevisionSetScanTest, AgreesWithTheSetAtAnyStrideAndAfterGoingBack) {
+  constexpr int kRows = 1000;
+  const auto row = [](int i) { return RowRevision{Revision(1 + i / 10), i % 10}; };
+  RevisionSet set;
+  for (int i = 20; i < kRows - 20; ++i) {
+    if (i % 7 < 3) set.Insert(row(i));
+  }
+  for (const int stride : {1, 3, 37, kRows - 1}) {
+    RevisionSet::Scan scan(&set);
+    for (int i = 0; i < 2 * kRows; ++i) {
+      const RowRevision asked = row(i * stride % kRows);
+      ASSERT_EQ(scan.Contains(asked), set.Contains(asked)) << asked << " by " << stride;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc
