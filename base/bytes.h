@@ -21,6 +21,8 @@ class SharedBytes {
   std::string_view view() const { return bytes_ ? std::string_view(*bytes_) : std::string_view(); }
   size_t size() const { return bytes_ ? bytes_->size() : 0; }
   bool empty() const { return size() == 0; }
+  // Has the processor fetch size and reference count.
+  void Prefetch() const { __builtin_prefetch(bytes_.get(), /*for writing*/ 1); }
 
   friend bool operator==(const SharedBytes& a, const SharedBytes& b) {
     return a.view() == b.view();

@@ -113,6 +113,12 @@ class KeyIndex {
   };
   CacheSlot& cache() { return cache_; }
   const CacheSlot& cache() const { return cache_; }
+  // Has the processor fetch what a scan will read.
+  void Prefetch() const {
+    __builtin_prefetch(key_.data());
+    if (!entries_.empty()) __builtin_prefetch(&entries_.back());
+    cache_.row.Prefetch();
+  }
 
  private:
   KeyMeta MetaOf(size_t i) const;

@@ -18,6 +18,8 @@ constexpr size_t kSingleFetches = 32;
 // small changes of one key.
 constexpr int64_t kNearRevisions = 32;
 constexpr int kStepsBeforeSeek = 8;
+// Keys lie all over the memory, and a scan would wait for each in turn.
+constexpr int kKeysAhead = 6;
 
 metrics::Counter& rows_fetched_total = metrics::Default().AddCounter(
     "kvorum_mvcc_rows_fetched_total",
@@ -96,11 +98,17 @@ SharedBytes Store::RowInMemory(const KeyIndex& key, const RowRevision& revision)
 
 void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
   TreeIndex::Cursor cursor = index_.Seek(scan->resume);
+  TreeIndex::Cursor ahead = cursor;
+  for (int n = 0; n < kKeysAhead && ahead.valid(); ++n) ahead.Next();
   for (int64_t n = 0; n < max_keys; ++n, cursor.Next()) {
     if (!cursor.valid() || BeyondEnd(scan->range, cursor->key()) ||
         (scan->counted && scan->full())) {
       scan->done = true;
       return;
+    }
+    if (ahead.valid()) {
+      ahead->Prefetch();
+      ahead.Next();
     }
     Visit(*cursor, scan);
   }
@@ -135,6 +143,9 @@ std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
   Scan scan{.range = range, .options = options};
   absl::ReaderMutexLock lock(&mutex_);
   StartScan(&scan);
+  const int64_t rows =
+      options.limit > 0 ? std::min(options.limit, scan.result.count) : scan.result.count;
+  if (!scan.done && rows > max_rows + 1) return std::nullopt;
   // One more, to see the end behind the last.
   if (!scan.done) ScanSlice(&scan, max_rows + 1);
   if (!scan.done || !scan.missing.empty()) return std::nullopt;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/grpc/await_server.h"
+#include "api/grpc/splice.h"
 #include "base/human_bytes.h"
 #include "base/log.h"
 
@@ -68,7 +69,7 @@ Task<Error> BackupStream::SendFile() {
   if (error == Error::kOk) {
     LOG_INFO("sending database sha256 checksum to client", {"total-bytes", total_bytes_},
              {"checksum-size", Sha256::kSize});
-    ByteBuffer message = Message(0, sum_.Finish());
+    ByteBuffer message = Message(Slice(sum_.Finish()));
     const bool sent = co_await call_.Write(&message);
     if (!sent) error = Error::kContextCanceled;
   }
@@ -111,27 +112,24 @@ Detached BackupStream::StartBatch() {
 }
 
 Error BackupStream::FillBatch() {
-  for (size_t filled = 0; filled < kSnapshotBatchBytes && !batch_.last;
-       filled += kSnapshotPieceBytes) {
-    std::string piece;
-    const Error error = file_->Read(kSnapshotPieceBytes, &piece);
-    if (error != Error::kOk) return error;
-    // The export promises the bytes that it has announced.
-    if (piece.empty() || piece.size() > total_bytes_ - read_bytes_) return Error::kInternal;
+  const auto bytes = std::make_shared<std::string>();
+  const Error error = file_->Read(kSnapshotBatchBytes, bytes.get());
+  if (error != Error::kOk) return error;
+  // The export promises the bytes that it has announced.
+  if (bytes->empty() || bytes->size() > total_bytes_ - read_bytes_) return Error::kInternal;
+  sum_.Update(*bytes);
+  for (size_t at = 0; at < bytes->size(); at += kSnapshotPieceBytes) {
+    Slice piece(std::string_view(*bytes).substr(at, kSnapshotPieceBytes), bytes);
     read_bytes_ += piece.size();
-    sum_.Update(piece);
-    batch_.messages.push_back(Message(total_bytes_ - read_bytes_, std::move(piece)));
-    batch_.last = read_bytes_ == total_bytes_;
+    batch_.messages.push_back(Message(std::move(piece)));
   }
+  batch_.last = read_bytes_ == total_bytes_;
   return Error::kOk;
 }
 
-ByteBuffer BackupStream::Message(uint64_t remaining_bytes, std::string blob) const {
-  etcdserverpb::SnapshotResponse message;
-  message.set_remaining_bytes(remaining_bytes);
-  message.set_blob(std::move(blob));
-  message.set_version(file_->storage_version());
-  return Encode(message);
+ByteBuffer BackupStream::Message(Slice blob) const {
+  return EncodeSnapshotResponse(total_bytes_ - read_bytes_, std::move(blob),
+                                file_->storage_version());
 }
 
 // A client that reads slowly keeps the state of then on the disk.

@@ -22,7 +22,7 @@
 namespace kvorum::api {
 
 inline constexpr size_t kSnapshotPieceBytes = 32 << 10;  // of one message
-inline constexpr size_t kSnapshotBatchBytes = 8 * kSnapshotPieceBytes;
+inline constexpr size_t kSnapshotBatchBytes = 16 * kSnapshotPieceBytes;
 
 // How long a file of this size may take before the log says so, and between two such lines.
 Duration SnapshotPatience(uint64_t bytes);
@@ -52,7 +52,7 @@ class BackupStream {
   Task<bool> CloseFile();
   Detached StartBatch();
   server::Error FillBatch();
-  ByteBuffer Message(uint64_t remaining_bytes, std::string blob) const;
+  ByteBuffer Message(Slice blob) const;
   Detached WarnWhileSlow();
 
   server::Server& server_;

@@ -11,6 +11,15 @@ namespace kvorum::api {
 
 using server::Error;
 
+namespace {
+
+// A txn of this size may take longer to decode than many others take in all: of 2 MiB, it can have
+// a million operations before anybody counts them. The other requests hold no messages.
+constexpr size_t kLongTxnBytes = 64 << 10;
+constexpr size_t kLongFlatRequestBytes = 128 << 10;
+
+}  // namespace
+
 KvService::KvService(const ServiceContext& context)
     : Service(context, "etcdserverpb.KV"),
       ranges_(context.server, context.interceptors, context.responses, context.memory) {
@@ -18,19 +27,19 @@ KvService::KvService(const ServiceContext& context)
   Add(UnaryMethod{.name = "Range",
                   .handle = Handler(&KvService::Range),
                   .on_learner = OnLearner::kHandlerDecides,
-                  .hot = true,
+                  .long_request_bytes = kLongFlatRequestBytes,
                   .audience = Audience::kAnybody});
   Add(UnaryMethod{.name = "Put",
                   .handle = Handler(&KvService::Put),
-                  .hot = true,
+                  .long_request_bytes = kLongFlatRequestBytes,
                   .audience = Audience::kAnybody});
   Add(UnaryMethod{.name = "DeleteRange",
                   .handle = Handler(&KvService::DeleteRange),
-                  .hot = true,
+                  .long_request_bytes = kLongFlatRequestBytes,
                   .audience = Audience::kAnybody});
   Add(UnaryMethod{.name = "Txn",
                   .handle = Handler(&KvService::Txn),
-                  .hot = true,
+                  .long_request_bytes = kLongTxnBytes,
                   .audience = Audience::kAnybody});
   Add(UnaryMethod{
       .name = "Compact", .handle = Handler(&KvService::Compact), .may_wait_long = true});

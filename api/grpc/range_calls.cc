@@ -19,6 +19,8 @@ namespace {
 // Of a unary list: a piece is small beside the whole, and large enough to read rows that lie in
 // another order than their keys at the price of a scan.
 constexpr size_t kPieceBytes = 16 << 20;
+// Rows that lie together need no large piece, and a small one stays in the processor's cache.
+constexpr size_t kOrderedPieceBytes = 1 << 20;
 constexpr int64_t kFirstPieceRows = 256;
 constexpr int64_t kFirstPieceRowsWithLimit = 16;  // of memory: rows may have 1.5 MiB each
 constexpr int64_t kMaxPieceRows = 32 << 10;
@@ -40,9 +42,22 @@ grpc::Status TooLargeToSend(size_t bytes) {
                           " vs. " + std::to_string(kMaxMessageBytes) + ")");
 }
 
-int64_t NextPieceRows(int64_t rows, size_t bytes) {
-  if (bytes < kPieceBytes / kPieceGrowth) return std::min(rows * kPieceGrowth, kMaxPieceRows);
-  return bytes > 2 * kPieceBytes ? std::max<int64_t>(rows / kPieceGrowth, 1) : rows;
+// Whether nearly all of them were written right behind the one before.
+bool LieTogether(const std::vector<mvcc::Row>& rows) {
+  constexpr size_t kRunRows = 32;  // about a block of the store
+  size_t jumps = 0;
+  for (size_t i = 1; i < rows.size(); ++i) {
+    const int64_t step = rows[i].revision.main - rows[i - 1].revision.main;
+    if (step != 0 && step != 1) ++jumps;
+  }
+  return jumps * kRunRows <= rows.size();
+}
+
+int64_t NextPieceRows(const std::vector<mvcc::Row>& piece, size_t bytes) {
+  const int64_t rows = std::ssize(piece);
+  const size_t target = LieTogether(piece) ? kOrderedPieceBytes : kPieceBytes;
+  if (bytes < target / kPieceGrowth) return std::min(rows * kPieceGrowth, kMaxPieceRows);
+  return bytes > 2 * target ? std::max<int64_t>(rows / kPieceGrowth, 1) : rows;
 }
 
 // The size that etcd compares with the target: the message of a read with the live revision,
@@ -151,10 +166,10 @@ Task<Reply> RangeCalls::LongRange(UnaryCall& call, ListReader& list) {
     if (bytes + encoder.row_bytes() > kMaxMessageBytes) {
       co_return TooLargeToSend(bytes + encoder.row_bytes());
     }
+    rows = NextPieceRows(piece.kvs, bytes);
     encoder.Add(std::move(piece.kvs));
     const bool goes_on = !list.done() && encoder.row_bytes() > kPageBytes;
     if (goes_on && memory_.Refuses()) co_return Error::kTooManyRequests;
-    rows = NextPieceRows(rows, bytes);
   }
   const RangeResponse rest = RestOf(list);
   Reply reply = encoder.RangeResponse(rest);

@@ -7,13 +7,6 @@
 #include "api/tracing/tracer.h"
 
 namespace kvorum::api {
-namespace {
-
-// A request of this size may take longer to decode than many others take in all: of 2 MiB, a txn
-// can have a million operations before anybody counts them.
-constexpr size_t kLongRequestBytes = 64 << 10;
-
-}  // namespace
 
 Service::Service(const ServiceContext& context, std::string full_name)
     : context_(context), full_name_(std::move(full_name)) {}
@@ -74,7 +67,7 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
 Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& received) {
   if (!received.ok()) co_return received;
   const UnaryMethod& served = unary_[method];
-  if (served.hot && call.request.size() > kLongRequestBytes) {
+  if (call.request.size() > served.long_request_bytes) {
     co_await EnterReadPool(server());  // without room there it is decoded here
   }
   const server::Error refused =

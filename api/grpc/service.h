@@ -50,8 +50,8 @@ struct UnaryMethod {
   std::string name;  // without the service's
   std::function<Task<Reply>(UnaryCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
-  bool hot = false;            // called all the time: long requests are decoded elsewhere
-  bool may_wait_long = false;  // has a UnaryCall::client
+  size_t long_request_bytes = SIZE_MAX;  // longer ones are decoded on the read pool
+  bool may_wait_long = false;            // has a UnaryCall::client
   // Asked before the handler. A method that does not say whom it serves is root's.
   Audience audience = Audience::kRoot;
 };

@@ -26,6 +26,7 @@ constexpr uint32_t kEventPrevKv = 3 << 3 | 2;
 constexpr size_t kEventTypeDeleteBytes = 2;  // tag and value 1
 
 constexpr uint32_t kStreamRange = 1 << 3 | 2;
+constexpr uint32_t kSnapshotBlob = 3 << 3 | 2;
 
 constexpr size_t kSliceBytes = PageBlocks::kBlockBytes;
 // From here on a row is cheaper to refer to than to copy, and its slice's own cost is little.
@@ -45,6 +46,14 @@ uint8_t* WriteHead(uint32_t tag, size_t length, uint8_t* out) {
 uint8_t* WriteField(uint32_t tag, std::string_view bytes, uint8_t* out) {
   out = WriteHead(tag, bytes.size(), out);
   return std::copy(bytes.begin(), bytes.end(), out);
+}
+
+// The processor goes on by itself once it has seen a few lines.
+void Prefetch(std::string_view bytes) {
+  constexpr size_t kLineBytes = 64;
+  for (size_t at = 0; at < std::min(bytes.size(), 16 * kLineBytes); at += kLineBytes) {
+    __builtin_prefetch(bytes.data() + at);
+  }
 }
 
 uint8_t* Begin(std::string& bytes) { return reinterpret_cast<uint8_t*>(bytes.data()); }
@@ -185,7 +194,8 @@ void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
     if (shares) bytes += FieldBytes(rows[last]) - rows[last].bytes.size();
     Writer writer(this, bytes);
     for (; first < last; ++first) {
-      writer.WriteField(std::exchange(rows[first].bytes, {}).view());
+      if (first + 1 < last) Prefetch(rows[first + 1].bytes.view());
+      writer.WriteField(rows[first].bytes.view());
     }
     row_bytes_ += bytes;
     if (!shares) continue;
@@ -217,6 +227,20 @@ ByteBuffer RangeEncoder::Assemble(std::string head, const RangeEnds& ends) {
   std::string tail(ends.tail_size(), '\0');
   ends.WriteTail(Begin(tail));
   whole.Append(Slice(std::move(tail)));
+  return whole;
+}
+
+ByteBuffer EncodeSnapshotResponse(uint64_t remaining_bytes, Slice blob,
+                                  const std::string& version) {
+  etcdserverpb::SnapshotResponse head;
+  head.set_remaining_bytes(remaining_bytes);
+  std::string bytes(head.ByteSizeLong() + FieldBytes(blob.size()) - blob.size(), '\0');
+  WriteHead(kSnapshotBlob, blob.size(), head.SerializeWithCachedSizesToArray(Begin(bytes)));
+  etcdserverpb::SnapshotResponse tail;
+  tail.set_version(version);
+  ByteBuffer whole(std::move(bytes));
+  whole.Append(std::move(blob));
+  whole.Append(Slice(tail.SerializeAsString()));
   return whole;
 }
 

@@ -59,4 +59,7 @@ std::vector<ByteBuffer> EncodeWatchResponse(const etcdserverpb::ResponseHeader& 
                                             const mvcc::WatchResponse& response,
                                             size_t fragment_bytes);
 
+// `blob`, which is not empty, is not copied.
+ByteBuffer EncodeSnapshotResponse(uint64_t remaining_bytes, Slice blob, const std::string& version);
+
 }  // namespace kvorum::api

@@ -11,6 +11,8 @@ namespace kvorum::mvcc::boltfile {
 namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
+// The last step for a piece may add a whole leaf, and branches.
+constexpr size_t kSurplusBytes = 64 << 10;
 constexpr uint64_t kSyncBytes = 16 << 20;
 
 StatusOr<uint64_t> Number(std::string_view key, std::string_view value) {
@@ -96,11 +98,18 @@ Status DatabaseExport::BeginWriting() {
 
 StatusOr<std::string> DatabaseExport::Read(size_t size) {
   if (!writing_) RETURN_IF_ERROR(BeginWriting());
+  ready_.reserve(std::min(size, kPieceBytes) + kSurplusBytes);
   while (!finished_ && ready_.size() - taken_ < size) {
     ASSIGN_OR_RETURN(const bool more, Step());
     if (more) continue;
     RETURN_IF_ERROR(writer_->Finish().status());
     finished_ = true;
+  }
+  if (taken_ == 0 && ready_.size() / 2 <= size) {  // the rest is less to copy than the piece
+    size = std::min(size, ready_.size());
+    std::string piece = std::exchange(ready_, ready_.substr(size));
+    piece.resize(size);
+    return piece;
   }
   std::string piece = ready_.substr(taken_, size);
   taken_ += piece.size();

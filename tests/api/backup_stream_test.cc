@@ -75,7 +75,7 @@ TEST_F(BackupStreamTest, PiecesCountDownAndTheChecksumIsLast) {
 TEST_F(BackupStreamTest, ManyBatchesArriveWholeAfterManyStepsOfPlanning) {
   server_.database_bytes = 5 * kSnapshotBatchBytes + kSnapshotPieceBytes;
   server_.database_plan_steps = 9;
-  EXPECT_EQ(RemainingAndSize().size(), 5 * 8 + 2u);
+  EXPECT_EQ(RemainingAndSize().size(), 5 * kSnapshotBatchBytes / kSnapshotPieceBytes + 2);
   EXPECT_EQ(server_.pool_runs(), 1 + 9 + 6 + 1) << "all that touches the disk is the pool's";
 }
 
@@ -108,7 +108,7 @@ TEST_F(BackupStreamTest, FaultsWhilePlanningAndWhileReadingEndTheStream) {
   server_.database_bytes = 4 * kSnapshotBatchBytes;
   server_.readable_bytes = 2 * kSnapshotBatchBytes + kSnapshotPieceBytes;
   EXPECT_EQ(Fetch(&messages).error_code(), ToStatus(Error::kInternal).error_code());
-  EXPECT_EQ(messages.size(), 16u) << "no checksum";
+  EXPECT_EQ(messages.size(), 2 * kSnapshotBatchBytes / kSnapshotPieceBytes) << "no checksum";
   server_.AwaitExports(0);
 }
 

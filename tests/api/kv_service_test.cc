@@ -284,10 +284,10 @@ TEST_F(KvServiceTest, PhysicalCompactionWaitsForThePurge) {
 TEST_F(KvServiceTest, ALargeRequestIsDecodedOnTheReadPool) {
   EXPECT_TRUE(Put("a", "small").ok());
   EXPECT_EQ(server_.pool_runs(), 0);
-  EXPECT_TRUE(Put("a", std::string(100'000, 'v')).ok());
+  EXPECT_TRUE(Put("a", std::string(200'000, 'v')).ok());
   EXPECT_EQ(server_.pool_runs(), 1);
   server_.pool_full = true;
-  EXPECT_TRUE(Put("a", std::string(100'000, 'v')).ok());
+  EXPECT_TRUE(Put("a", std::string(200'000, 'v')).ok());
   EXPECT_EQ(server_.proposals().size(), 3u);
 }
 

@@ -214,5 +214,17 @@ TEST(WireTest, GarbageAndSizeAreToldInTheOriginalsWords) {
   EXPECT_EQ(status.error_message(), "grpc: received message larger than max (10 vs. 3)");
 }
 
+TEST(SpliceSnapshotTest, HasTheBytesThatProtobufMakes) {
+  for (const uint64_t remaining : {0, 1 << 30}) {
+    etcdserverpb::SnapshotResponse expected;
+    expected.set_remaining_bytes(remaining);
+    expected.set_blob(std::string(remaining == 0 ? 32 : 32 << 10, 'b'));
+    expected.set_version(remaining == 0 ? "" : "3.7.0");
+    EXPECT_EQ(
+        EncodeSnapshotResponse(remaining, Slice(expected.blob()), expected.version()).ToString(),
+        expected.SerializeAsString());
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::api

@@ -24,7 +24,7 @@ constexpr size_t kReadBytes = 64 << 10;
 // Read from one client before others have their turn.
 constexpr size_t kTurnBytes = 512 << 10;
 // Framed ahead of what the socket takes. A message beyond it waits, and with it its sender.
-constexpr size_t kAheadBytes = 64 << 10;
+constexpr size_t kAheadBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
 constexpr size_t kMostParts = 64;
 
