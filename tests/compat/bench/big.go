@@ -21,6 +21,7 @@ func bigSession() Session {
 		{Name: "big-snapshot", Run: withIndex(bigSnapshot), big: true},
 		{Name: "big-restart", Run: withIndex(bigRestart(stop)), big: true},
 		{Name: "big-restart-killed", Run: withIndex(bigRestart(killBehindPuts)), big: true},
+		{Name: "big-disk", Run: withIndex(diskPages), big: true},
 	}
 }
 

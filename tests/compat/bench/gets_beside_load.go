@@ -9,7 +9,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	health "google.golang.org/grpc/health/grpc_health_v1"
 )
 
 // getsBesidePuts reads one key so many times a second while clients put as fast as they can. The latencies
@@ -24,10 +23,7 @@ func getsBesidePuts(rate, clients int) func(context.Context, *Bed) (Sample, erro
 
 // emptyCallsBesidePuts shows what of the same is gRPC's, the processors' and the client's part.
 func emptyCallsBesidePuts(rate, clients int) func(context.Context, *Bed) (Sample, error) {
-	return callsBesidePuts(rate, clients, func(ctx context.Context, client *clientv3.Client) error {
-		_, err := health.NewHealthClient(client.ActiveConnection()).Check(ctx, &health.HealthCheckRequest{})
-		return err
-	})
+	return callsBesidePuts(rate, clients, emptyCall)
 }
 
 func callsBesidePuts(rate, clients int,

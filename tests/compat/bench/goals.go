@@ -12,6 +12,7 @@ type Goal struct {
 	Own      bool    // the bound is for kvorum's value, not for the ratio
 	AtLeast  bool    // the bound is a lower one
 	Bound    float64 // a ratio, or in the metric's unit
+	Floor    string  // the workload that shows what the machine allows (floors.go)
 }
 
 // goals are those for clusters of so many members.
@@ -23,8 +24,8 @@ func goals(members int) []Goal {
 }
 
 var oneMemberGoals = []Goal{
-	{Workload: "put-1", Metric: P50, Bound: 0.7},
-	{Workload: "put-1", Metric: P99, Bound: 0.65},
+	{Workload: "put-1", Metric: P50, Bound: 0.7, Floor: "empty-and-sync"},
+	{Workload: "put-1", Metric: P99, Bound: 0.65, Floor: "empty-and-sync"},
 	{Workload: "put-1", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "put-1000", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "put-1000", Metric: P99, Bound: 0.5},
@@ -34,22 +35,24 @@ var oneMemberGoals = []Goal{
 	{Workload: "put-100k", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "get-1", Metric: P50, Bound: 1},
 	{Workload: "get-1000", Metric: CPUPerOp, Bound: 0.6},
-	{Workload: "get-500-beside-200", Metric: P99, Bound: 0.2},
-	{Workload: "get-2000-beside-200", Metric: P99, Bound: 0.2},
-	{Workload: "get-500-beside-1000", Metric: P99, Bound: 0.2},
-	{Workload: "get-2000-beside-1000", Metric: P99, Bound: 0.2},
+	{Workload: "get-500-beside-200", Metric: P99, Bound: 0.2, Floor: "empty-500-beside-200"},
+	{Workload: "get-2000-beside-200", Metric: P99, Bound: 0.2, Floor: "empty-2000-beside-200"},
+	{Workload: "get-500-beside-1000", Metric: P99, Bound: 0.2, Floor: "empty-500-beside-1000"},
+	{Workload: "get-2000-beside-1000", Metric: P99, Bound: 0.2, Floor: "empty-2000-beside-1000"},
 	{Workload: "guarded-update", Metric: CPUPerOp, Bound: 0.45},
-	{Workload: "pages", Metric: CPUPerOp, Bound: 0.1},
+	{Workload: "pages", Metric: CPUPerOp, Bound: 0.1, Floor: "pages-as-bytes"},
 	{Workload: "watch-prefixes", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-one-key", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-streams", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-beside-stalled", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "watch-beside-stalled", Metric: OpsPerSecond, AtLeast: true, Bound: 1, Floor: "watch-streams"},
 	{Workload: "keepalive-1000", Metric: CPUPerOp, Bound: 0.9},
 	{Workload: "keepalive-1000", Metric: OpsPerSecond, AtLeast: true, Bound: 1},
 	{Workload: "grant-and-revoke", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "grant-and-revoke", Metric: OpsPerSecond, AtLeast: true, Bound: 1.2},
 	{Workload: "expiry", Metric: Took, Own: true, Bound: 5000},
 	{Workload: "expiry", Metric: Pause, Own: true, Bound: 50},
+	{Workload: "expiry", Metric: OpsPerSecond, Own: true, AtLeast: true, Bound: float64(fullSizes.PutRate) / 2},
 	{Workload: "memory-empty", Metric: Resident, Bound: 0.8},
 	{Workload: "memory-100k", Metric: Resident, Bound: 0.8},
 	{Workload: "memory-1m", Metric: Resident, Bound: 0.5},
@@ -65,9 +68,9 @@ var oneMemberGoals = []Goal{
 
 	{Workload: "big-fill", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-compaction", Metric: BesideIndex, Own: true, Bound: 2048},
-	{Workload: "big-compaction", Metric: P99, Own: true, Bound: 20},
+	{Workload: "big-compaction", Metric: P99, Own: true, Bound: 20, Floor: "big-disk"},
 	{Workload: "big-snapshot", Metric: BesideIndex, Own: true, Bound: 2048},
-	{Workload: "big-snapshot", Metric: P99, Own: true, Bound: 20},
+	{Workload: "big-snapshot", Metric: P99, Own: true, Bound: 20, Floor: "big-disk"},
 	{Workload: "big-restart", Metric: Took, Own: true, Bound: 10_000},
 	{Workload: "big-restart", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-restart-killed", Metric: Took, Own: true, Bound: 10_000},
@@ -92,6 +95,8 @@ type Outcome struct {
 	Measured float64   `json:"measured"`
 	Met      bool      `json:"met"`
 	Rounds   []float64 `json:"rounds"` // the same of each round by itself
+	Floor    string    `json:"floor,omitempty"`
+	ToFloor  float64   `json:"to_floor,omitempty"` // kvorum's value by its value there
 }
 
 // judge holds the report's medians against the goals; a goal whose workload did not run is left out.
@@ -115,9 +120,18 @@ func judge(r *Report) []Outcome {
 			met = measured >= goal.Bound
 		}
 		outcomes = append(outcomes, Outcome{goal.Workload, goal.Metric, goal.Own, goal.AtLeast, goal.Bound,
-			measured, met, goal.byRound(line)})
+			measured, met, goal.byRound(line), goal.Floor, goal.toFloor(r)})
 	}
 	return outcomes
+}
+
+// toFloor is 0 without one.
+func (g Goal) toFloor(r *Report) float64 {
+	floor := r.line(g.Floor)
+	if floor == nil {
+		return 0
+	}
+	return ratio(r.line(g.Workload).Kvorum.Median, floor.Kvorum.Median)[g.Metric]
 }
 
 func (g Goal) byRound(line *Line) []float64 {
@@ -151,6 +165,10 @@ func (o Outcome) String() string {
 	if len(o.Rounds) > 1 {
 		spread = fmt.Sprintf(" (%.2f to %.2f)", slices.Min(o.Rounds), slices.Max(o.Rounds))
 	}
-	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, to be %s %g%s", verdict, o.Workload, o.Metric, o.Measured, unit,
-		spread, relation, o.Bound, unit)
+	floor := ""
+	if o.ToFloor > 0 {
+		floor = fmt.Sprintf("; %.2fx of %s", o.ToFloor, o.Floor)
+	}
+	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, to be %s %g%s%s", verdict, o.Workload, o.Metric, o.Measured, unit,
+		spread, relation, o.Bound, unit, floor)
 }

@@ -68,6 +68,15 @@ func TestAGoalShowsTheSpreadOfItsRounds(t *testing.T) {
 	}
 }
 
+func TestAGoalShowsHowFarItIsFromItsFloor(t *testing.T) {
+	report := reportOf("put-1", Sample{P50: 4}, Sample{P50: 3})
+	report.add("empty-and-sync", "kvorum", Sample{P50: 2}, nil)
+	report.summarise()
+	if got := report.Goals[0]; got.Met || !strings.HasSuffix(got.String(), "; 1.50x of empty-and-sync") {
+		t.Error(got)
+	}
+}
+
 func TestRoundsThatAreAskedForAllRun(t *testing.T) {
 	for args, want := range map[string]time.Duration{"--quick": quickBudget, "--quick --rounds 3": 0} {
 		if plan, _, err := parseFlags(strings.Fields(args)); err != nil || plan.Budget != want {
@@ -82,6 +91,9 @@ func TestEveryGoalNamesAWorkload(t *testing.T) {
 		for _, goal := range goals(members) {
 			if report.line(goal.Workload) == nil {
 				t.Errorf("%d members: no workload is called %s", members, goal.Workload)
+			}
+			if goal.Floor != "" && report.line(goal.Floor) == nil {
+				t.Errorf("%d members: no floor is called %s", members, goal.Floor)
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func watchers(streams, watches, prefixes int, stalled bool) func(context.Context
 			}
 		}
 		if stalled {
-			if err := stall(ctx, client); err != nil {
+			if err := stall(ctx, b, client); err != nil {
 				return nil, err
 			}
 		}

@@ -7,7 +7,7 @@
 // ratios and the CPU time per operation mean much.
 //
 // Calls are driven by etcd's own load generator, what it lacks by clientv3. A server's CPU time and
-// memory are read from /proc, so this runs on Linux only.
+// memory are asked of the kernel, so this runs on Linux only.
 package main
 
 import (

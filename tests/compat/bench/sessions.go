@@ -38,7 +38,10 @@ func sessions(members int) []Session {
 
 func oneMemberSessions() []Session {
 	return append([]Session{
-		{{Name: "put-1", Run: oneClient("put", puts...)}},
+		{
+			{Name: "put-1", Run: oneClient("put", puts...)},
+			{Name: "empty-and-sync", Run: emptyCallAndSync},
+		},
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
 		{{Name: "txn-put-1000", Run: manyClients("txn-put", txnPuts...)}},
 		{
@@ -60,6 +63,7 @@ func oneMemberSessions() []Session {
 			{Name: "guarded-update", Run: guardedUpdates},
 			{Name: "pages", Run: pages},
 		},
+		{{Name: "pages-as-bytes", Run: pageBytes}},
 		{{Name: "watch-prefixes", Run: watchers(20, 10, 50, false)}},
 		{{Name: "watch-one-key", Run: watchers(10, 1000, 1, false)}},
 		{

@@ -45,6 +45,8 @@ var expected = map[string][]Metric{
 
 	"guarded-update":       expectedOfWork,
 	"pages":                {P50, Slowest, CPUPerOp},
+	"pages-as-bytes":       {P50, Slowest, CPUPerOp},
+	"empty-and-sync":       {P50, Slowest},
 	"watch-prefixes":       expectedOfWork,
 	"watch-one-key":        expectedOfWork,
 	"watch-streams":        expectedOfWork,
@@ -60,6 +62,7 @@ var expected = map[string][]Metric{
 	"memory-1m":            {Resident},
 
 	"big-fill":           {OpsPerSecond, CPUPerOp, PeakMemory, BesideIndex, Took},
+	"big-disk":           {P50, Slowest},
 	"big-pages":          expectedOfPages,
 	"big-compaction":     expectedOfPages,
 	"big-snapshot":       expectedOfPages,

@@ -15,14 +15,21 @@ func streamContext(ctx context.Context, stream int) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "stream", strconv.Itoa(stream))
 }
 
-// stall opens a stream of watches that nobody reads.
-func stall(ctx context.Context, client *clientv3.Client) error {
+// stall opens a stream of watches that nobody reads, and gives it more events than any buffer takes.
+func stall(ctx context.Context, b *Bed, client *clientv3.Client) error {
 	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(ctx)
 	if err != nil {
 		return err
 	}
-	return stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("watched/"), RangeEnd: []byte("watched0")}}})
+	if err == nil {
+		_, err = stream.Recv() // it is created
+	}
+	for i := 0; i < b.Sizes.part(512) && err == nil; i++ {
+		_, err = client.Put(ctx, "watched/stalled", string(make([]byte, 64<<10)))
+	}
+	return err
 }
 
 // listByStream reads all keys by RangeStream, and returns their number.

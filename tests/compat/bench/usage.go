@@ -9,33 +9,19 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// The kernel counts a process's time for /proc in hundredths of a second on every architecture.
-const clockTick = time.Second / 100
+// CPU returns what the running server has used so far, user and kernel.
+func (s *Server) CPU() (time.Duration, error) { return cpuOf(s.cmd.Process.Pid) }
 
-// CPU returns what the running server has used so far, user and kernel, in steps of 10 ms.
-func (s *Server) CPU() (time.Duration, error) {
-	stat, err := os.ReadFile(s.proc("stat"))
-	if err != nil {
-		return 0, err
-	}
-	return parseCPU(string(stat))
-}
-
-// parseCPU adds fields 14 and 15. The second is the program's name in parentheses, which may hold
-// spaces and parentheses itself.
-func parseCPU(stat string) (time.Duration, error) {
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // from the third on
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("too few fields in %q", stat)
-	}
-	user, errUser := strconv.ParseInt(fields[11], 10, 64)
-	kernel, errKernel := strconv.ParseInt(fields[12], 10, 64)
-	if errUser != nil || errKernel != nil {
-		return 0, fmt.Errorf("no times in %q", stat)
-	}
-	return time.Duration(user+kernel) * clockTick, nil
+// cpuOf reads the clock that clock_getcpuclockid(3) names. /proc counts in steps of 10 ms only.
+func cpuOf(pid int) (time.Duration, error) {
+	const scheduled = 2 // the kind of clock, in the low three bits
+	var used unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|scheduled), &used)
+	return time.Duration(used.Nano()), err
 }
 
 // ResetPeak makes PeakMiB forget what was before, and returns the resident memory of now.

@@ -1,25 +1,25 @@
 package main
 
 import (
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
 
-func TestCPUIsUserAndKernelTimeWhateverTheProgramIsCalled(t *testing.T) {
-	const rest = " S 1 2 3 4 5 6 7 8 9 10 250 50 0 0 20 0 12 0 100 1000 2000"
-	for _, name := range []string{"(etcd)", "(a b)", "(x) R 1 (y)"} {
-		if got, err := parseCPU("4711 " + name + rest); err != nil || got != 3*time.Second {
-			t.Errorf("%s: got %v, %v, want 3s", name, got, err)
+func TestCPUIsUserAndKernelTimeOfAllThreads(t *testing.T) {
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+			t.Fatal(err)
 		}
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
-}
-
-func TestCPUOfAStrangeStatIsAnError(t *testing.T) {
-	for _, stat := range []string{"", "1 (a) S 1 2", "1 (a) S 1 2 3 4 5 6 7 8 9 10 x y 0"} {
-		if got, err := parseCPU(stat); err == nil {
-			t.Errorf("%q gives %v", stat, got)
-		}
+	before := used()
+	got, err := cpuOf(os.Getpid())
+	if after := used() + time.Millisecond; err != nil || got < before || got > after {
+		t.Errorf("got %v, %v, want %v to %v", got, err, before, after)
 	}
 }
 
