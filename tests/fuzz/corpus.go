@@ -135,6 +135,20 @@ func requests() []*pb.InternalRaftRequest {
 	return all
 }
 
+// severalWrites is a transaction that changes several keys, and reads what it has changed.
+func severalWrites() []byte {
+	txn := &pb.TxnRequest{}
+	for _, key := range []string{"a", "b", "c", "d"} {
+		put := &pb.PutRequest{Key: []byte(key), Value: []byte("v")}
+		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+	}
+	all := &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("z")}
+	txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: all}})
+	var sequence bytes.Buffer
+	must(protodelim.MarshalTo(&sequence, &pb.InternalRaftRequest{Txn: txn}))
+	return sequence.Bytes()
+}
+
 func requestsAndBodies() {
 	var sequence bytes.Buffer
 	for _, r := range requests() {
@@ -154,6 +168,7 @@ func requestsAndBodies() {
 		}
 	}
 	write("request", "sequence", sequence.Bytes())
+	write("request", "several-writes", severalWrites())
 	write("request", "legacy", legacyRequest())
 	watch := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
 		Key: []byte("a"), RangeEnd: []byte{0}, StartRevision: 5, Filters: []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}}}}

@@ -91,9 +91,11 @@ class MessageMutator {
     return choice < 12 ? static_cast<int64_t>(choice) : kFurther[choice - 12];
   }
 
-  // Short ones, which meet each other, or a change of what was there.
+  // Short ones, which meet each other; long ones, to which small changes would hardly ever lead; or
+  // a change of what was there.
   std::string Text(std::string text) {
     if (Below(2) == 0) return std::string(1, "\0abcdz"[Below(6)]);
+    if (Below(3) == 0) return text.append(Below(300), 'x');
     const size_t size = text.size();
     text.resize(size + 16);
     text.resize(LLVMFuzzerMutate(reinterpret_cast<uint8_t*>(text.data()), size, text.size()));
