@@ -19,8 +19,9 @@ namespace {
 constexpr Duration kPurgeInterval = std::chrono::seconds(30);
 // So that a restart has little to apply again, however slowly a snapshot's count is reached.
 constexpr Duration kFlushInterval = std::chrono::seconds(30);
-// Cached rows that nobody reads stay for up to twice that.
-constexpr Duration kForgetInterval = std::chrono::seconds(10);
+// Cached rows that nobody reads stay for up to twice that. The allocator keeps their pages for ten
+// seconds more, and the memory of a list is to be back within thirty.
+constexpr Duration kForgetInterval = std::chrono::seconds(7);
 constexpr Duration kExpireInterval = std::chrono::seconds(1);
 constexpr Duration kRemovedGrace = std::chrono::seconds(1);
 // When a member starts, for how long and how often it looks for the others.
