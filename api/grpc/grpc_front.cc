@@ -25,7 +25,7 @@ namespace {
 
 // Waiters of one finished batch that are resumed by who finished it (queue.h).
 constexpr size_t kDirectResumes = 2;
-// An event of a watch costs an eighth of what a call does.
+// An event of a watch costs much less than a call.
 constexpr int kStreamsBetweenFlushes = 128;
 // Between GOAWAY and the end of the open streams, so that clients have heard of the first by then.
 constexpr Duration kGoAwayLead = std::chrono::milliseconds(50);

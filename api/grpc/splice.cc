@@ -195,7 +195,7 @@ void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
     Writer writer(this, bytes);
     for (; first < last; ++first) {
       if (first + 1 < last) Prefetch(rows[first + 1].bytes.view());
-      writer.WriteField(rows[first].bytes.view());
+      writer.WriteField(std::exchange(rows[first].bytes, {}).view());
     }
     row_bytes_ += bytes;
     if (!shares) continue;
