@@ -8,9 +8,9 @@
 // The consumer is woken by the first push since it last took everything; a push whose wake-up may
 // wait leaves that to the producer's WakeupBatch, or to the next push that does not.
 //
-// A consumer that never blocks may have a stand-in: where a WakeupBatch would wake it for a few
-// items, the batch's thread handles them instead. The consumer stays in PopAll meanwhile, so the
-// two never run at once and its state needs no lock.
+// A consumer may have a stand-in: where a WakeupBatch would wake it for a few items, the batch's
+// thread handles them instead, if it offers the help that they need. The consumer stays in PopAll
+// meanwhile, so the two never run at once and its state needs no lock.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -31,6 +31,7 @@ class BoundedQueue final : public WakeupBatch::Target {
  public:
   struct StandIn {
     size_t most_items = 0;
+    Help needs = Help::kWithoutBlocking;
     std::function<void(std::vector<T>)> handle;
   };
 
@@ -88,10 +89,11 @@ class BoundedQueue final : public WakeupBatch::Target {
     not_empty_.Signal();
   }
   // For a WakeupBatch.
-  void WakeIfFilled() override {
+  void WakeIfFilled(Help help) override {
     absl::ReleasableMutexLock lock(&mutex_);
     if (items_.empty() || signalled_) return;
-    if (idle_ && !woken_ && !standing_in_ && items_.size() <= stand_in_.most_items) {
+    const bool fits = items_.size() <= stand_in_.most_items && help >= stand_in_.needs;
+    if (fits && idle_ && !woken_ && !standing_in_) {
       RunStandIn();
       return;
     }

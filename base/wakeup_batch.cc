@@ -12,14 +12,14 @@ thread_local WakeupBatch* batch_of_thread = nullptr;
 
 }  // namespace
 
-WakeupBatch::WakeupBatch() {
+WakeupBatch::WakeupBatch(Help help) : help_(help) {
   CHECK(batch_of_thread == nullptr) << "the thread has a batch already";
   batch_of_thread = this;
 }
 
 WakeupBatch::~WakeupBatch() {
-  batch_of_thread = nullptr;
   Flush();
+  batch_of_thread = nullptr;
 }
 
 bool WakeupBatch::Add(Target* target) {
@@ -31,10 +31,22 @@ bool WakeupBatch::Add(Target* target) {
   return true;
 }
 
+bool WakeupBatch::AddLast(Target* target) {
+  if (batch_of_thread == nullptr) return false;
+  const Target* const before = std::exchange(batch_of_thread->last_, target);
+  CHECK(before == nullptr || before == target);
+  return true;
+}
+
 // A target may do work here, which may add others or itself again.
 void WakeupBatch::Flush() {
-  for (size_t i = 0; i < targets_.size(); ++i) std::exchange(targets_[i], nullptr)->WakeIfFilled();
-  targets_.clear();
+  while (!empty()) {
+    for (size_t i = 0; i < targets_.size(); ++i) {
+      std::exchange(targets_[i], nullptr)->WakeIfFilled(help_);
+    }
+    targets_.clear();
+    if (last_ != nullptr) std::exchange(last_, nullptr)->WakeIfFilled(help_);
+  }
 }
 
 }  // namespace kvorum

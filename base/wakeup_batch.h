@@ -23,28 +23,36 @@ namespace kvorum {
 
 enum class Wakeup : bool { kNow, kMayWait };
 
+// The work that a thread may do in the place of an idle consumer, rather than wake it.
+enum class Help { kNone, kWithoutBlocking, kAny };
+
 class WakeupBatch {
  public:
   // Has a consumer that may sleep on it. Must outlive the flush that follows its Add.
   class Target {
    public:
     virtual ~Target() = default;
-    // Wakes the consumer if there is something for it, or does its work. Thread-safe.
-    virtual void WakeIfFilled() = 0;
+    // Wakes the consumer if there is something for it, or does its work if `help` allows that.
+    // Thread-safe.
+    virtual void WakeIfFilled(Help help) = 0;
   };
 
-  WakeupBatch();
+  explicit WakeupBatch(Help help = Help::kWithoutBlocking);
   ~WakeupBatch();  // Flush()
   WakeupBatch(const WakeupBatch&) = delete;
   WakeupBatch& operator=(const WakeupBatch&) = delete;
 
   // Puts a wake-up of `target` into this thread's batch. False: there is none, wake it now.
   static bool Add(Target* target);
-  bool empty() const { return targets_.empty(); }
+  // Likewise, behind all others, also those that the flush itself adds. One target a thread.
+  static bool AddLast(Target* target);
+  bool empty() const { return targets_.empty() && last_ == nullptr; }
   void Flush();
 
  private:
+  const Help help_;
   std::vector<Target*> targets_;  // each once
+  Target* last_ = nullptr;
 };
 
 }  // namespace kvorum

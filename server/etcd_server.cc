@@ -299,7 +299,12 @@ RaftLoop::Output EtcdServer::RaftOutput() {
   return {
       .append = [this](WalStage::Append append) { wal_.Push(std::move(append)); },
       .log_congested = [this] { return wal_.congested(); },
-      .apply = [this](std::vector<LogEntry> entries) { apply_.Push(std::move(entries)); },
+      .apply =
+          [this](std::vector<LogEntry> entries) {
+            // Other voters would wait for this member's log while its thread applies an entry.
+            const bool sole = raft_.sole_voter_read_point().has_value();
+            apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
+          },
       .disk_full = [this] { return apply_.disk_full(); },
       .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
       .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },

@@ -40,7 +40,7 @@ class GrpcFrontImpl final : public GrpcFront {
       : message_budget_(options.grpc_memory_bytes / kMessagesPart),
         call_budget_(options.grpc_memory_bytes - options.grpc_memory_bytes / kMessagesPart),
         calls_({"grpc-calls", kDirectResumes}),
-        streams_({"grpc-streams", 0, kStreamsBetweenFlushes}),
+        streams_({"grpc-streams", 0, kStreamsBetweenFlushes, /*stand_in=*/true}),
         interceptors_(server),
         authenticator_(server, options.tls.client_cert_auth),
         registry_(&streams_, server),

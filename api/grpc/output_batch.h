@@ -1,14 +1,10 @@
 #pragma once
-// OutputBatch: sockets that have something to be written, written to once a burst.
+// Sockets that have something to be written, written to once a burst.
 //
-// To write costs more than to make most answers. A thread that handles calls in bursts opens a
-// batch for as long as it runs, and flushes it before it blocks (queue.h); what others have to say
-// is written at once.
-//
-// Threads: a batch belongs to the thread that made it. At most one a thread.
+// To write costs more than to make most answers. On a thread that has a WakeupBatch, writes are the
+// last thing that its flush does; what other threads have to say is written at once.
 
 #include <memory>
-#include <vector>
 
 namespace kvorum::api {
 
@@ -19,18 +15,7 @@ class Output {
   virtual void Flush() = 0;
 };
 
-class OutputBatch {
- public:
-  OutputBatch();
-  ~OutputBatch();
-  OutputBatch(const OutputBatch&) = delete;
-
-  // Whether this thread has one; if so, `output` is flushed with it. To be added once until then.
-  static bool Add(const std::shared_ptr<Output>& output);
-  void Flush();
-
- private:
-  std::vector<std::shared_ptr<Output>> outputs_;
-};
+// Whether this thread has a batch; if so, `output` is flushed with it. To be added once until then.
+bool AddToOutputBatch(const std::shared_ptr<Output>& output);
 
 }  // namespace kvorum::api

@@ -75,19 +75,15 @@ void CallQueue::Finish() {
 
 void CallQueue::Poll() {
   WakeupBatch wakeups;
-  OutputBatch outputs;
   std::vector<Ready> batch;
   std::array<epoll_event, kEventsARound> events;
   while (const std::optional<int> patience = Take(&batch)) {
     for (const Ready& ready : batch) {
       ready.tag != nullptr ? ready.tag->Complete(ready.ok) : ready.handle.resume();
-      Count(wakeups, outputs);
+      Count(wakeups);
     }
     batch.clear();
-    if (*patience != 0) {
-      wakeups.Flush();
-      outputs.Flush();
-    }
+    if (*patience != 0) wakeups.Flush();
     const bool polls = *patience != 0 || !watched_.empty();
     const int n = polls ? epoll_wait(epoll_, events.data(), kEventsARound, *patience) : 0;
     CHECK(n >= 0 || errno == EINTR) << strerror(errno);
@@ -95,7 +91,7 @@ void CallQueue::Poll() {
       const epoll_event& event = events[static_cast<size_t>(i)];
       if (event.data.ptr == nullptr) continue;  // a wake-up
       static_cast<Watched*>(event.data.ptr)->OnEvents(event.events);
-      Count(wakeups, outputs);
+      Count(wakeups);
     }
     unwatched_.clear();
   }
@@ -105,6 +101,8 @@ void CallQueue::Poll() {
 std::optional<int> CallQueue::Take(std::vector<Ready>* batch) {
   absl::MutexLock lock(&mutex_);
   asleep_ = false;
+  const auto free = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !standing_in_; };
+  mutex_.Await(absl::Condition(&free));
   if (!alarms_.empty()) RingAlarms();
   if (!ready_.empty()) {
     batch->swap(ready_);
@@ -124,14 +122,14 @@ void CallQueue::RingAlarms() {
   }
 }
 
-void CallQueue::Count(WakeupBatch& wakeups, OutputBatch& outputs) {
+void CallQueue::Count(WakeupBatch& wakeups) {
   if (++since_flush_ < options_.completions_between_flushes) return;
   since_flush_ = 0;
   wakeups.Flush();
-  outputs.Flush();
 }
 
 bool CallQueue::Watch(int fd, std::shared_ptr<Watched> watched) {
+  CHECK(!options_.stand_in) << "events of sockets would be told beside a stand-in";
   epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                        .data = {.ptr = watched.get()}};
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) != 0) return false;
@@ -179,13 +177,24 @@ void CallQueue::PostInBatch(std::coroutine_handle<> handle) {
 }
 
 // Wakes without the lock, which the thread would run into at once.
-void CallQueue::WakeIfFilled() {
+void CallQueue::WakeIfFilled(Help help) {
   absl::ReleasableMutexLock lock(&mutex_);
   in_batch_ = false;
+  if (options_.stand_in && help != Help::kNone && asleep_ && !standing_in_) StandIn();
   const bool wakes = !ready_.empty() && std::exchange(asleep_, false);
   lock.Release();
   if (wakes) WriteEvent(wake_);
   Release();
+}
+
+// Only coroutines of PostInBatch are ready: anything else has woken the thread.
+void CallQueue::StandIn() {
+  const std::vector<Ready> batch = std::exchange(ready_, {});
+  standing_in_ = true;
+  mutex_.Unlock();
+  for (const Ready& ready : batch) ready.handle.resume();
+  mutex_.Lock();
+  standing_in_ = false;
 }
 
 void CallQueue::WakeIfAsleep() {

@@ -9,6 +9,10 @@
 // all of them: the finishing thread does not pay for serialising and sending. A queue with
 // direct_resumes == 0 runs its coroutines on its own thread only, so those need no locks.
 //
+// A queue without sockets may have a stand-in (Options::stand_in): while its thread sleeps, the
+// coroutines of PostInBatch go on where their WakeupBatch is flushed. Its thread does nothing
+// meanwhile, so they still need no locks, and "the queue's thread" below means either.
+//
 // Consequences for other threads leave in bursts: the stages that it hands work to are woken
 // (base/wakeup_batch.h), and answers are written to their sockets (output_batch.h), when it has
 // nothing else to do or after so many completions. With a thousand clients a wake-up for
@@ -38,7 +42,6 @@
 #include <utility>
 #include <vector>
 
-#include "api/grpc/output_batch.h"
 #include "api/grpc/waiting.h"
 #include "base/clock.h"
 #include "base/wakeup_batch.h"
@@ -105,6 +108,7 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
     size_t direct_resumes = 0;
     // So that work handed on waits for 0.2 ms at most while the thread is never idle.
     int completions_between_flushes = 16;
+    bool stand_in = false;
   };
   // Keeps the queue alive for the coroutine that holds it.
   class Hold {
@@ -179,8 +183,9 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   std::optional<int> Take(std::vector<Ready>* batch);
   void RingAlarms() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Counts one completion, and lets out what waits if that is enough of them.
-  void Count(WakeupBatch& wakeups, OutputBatch& outputs);
-  void WakeIfFilled() override;
+  void Count(WakeupBatch& wakeups);
+  void WakeIfFilled(Help help) override;
+  void StandIn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WakeIfAsleep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Acquire();
   void Release();
@@ -201,6 +206,7 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
   bool asleep_ ABSL_GUARDED_BY(mutex_) = false;    // or about to be
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // of wake-ups, which counts as a hold
+  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Ready> ready_ ABSL_GUARDED_BY(mutex_);
   absl::btree_set<std::pair<TimePoint, Alarm*>> alarms_ ABSL_GUARDED_BY(mutex_);
 };

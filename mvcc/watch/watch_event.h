@@ -26,7 +26,14 @@ class PreparedEvent {
   // The event as a watch sees it. A Status is a fault of the disk.
   StatusOr<WatchEvent> Make(bool with_previous);
 
+  // Whether Make needs nothing from the store for the previous row.
+  bool knows_previous() const;
+
  private:
+  bool creates() const { return type() == EventType::kPut && view_.create_revision == revision(); }
+  bool follows_earlier_revision() const {
+    return event_.previous && event_.previous->main < revision();
+  }
   SharedBytes EncodeDelete() const;
   StatusOr<SharedBytes> ReadPrevious() const;
 

@@ -53,7 +53,29 @@ void WatchInbox::Flush(bool watched) {
   if (contents_.inputs.empty()) return;
   if (!watched && event_bytes_ < kUnwatchedBytes) return;
   lock.Release();  // or the stage would run into it, and sleep again
+  if (!WakeupBatch::Add(this)) changed_.Signal();
+}
+
+void WatchInbox::WakeIfFilled(Help help) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (help != Help::kNone && OfferLoneBatch() && idle_) return;
+  lock.Release();
   changed_.Signal();
+}
+
+bool WatchInbox::OfferLoneBatch() {
+  if (!idle_ || standing_in_ || contents_.inputs.size() != 1) return false;
+  const auto* const batch = std::get_if<EventBatch>(&contents_.inputs.front());
+  if (batch == nullptr) return false;
+  standing_in_ = true;
+  mutex_.Unlock();
+  const bool delivered = stand_in_(*batch);  // it stays where it is: others only append
+  mutex_.Lock();
+  standing_in_ = false;
+  if (!delivered) return false;
+  event_bytes_ -= CostOf(*batch);
+  contents_.inputs.pop_front();
+  return true;
 }
 
 void WatchInbox::PushAttach(AttachSource attach) {
@@ -76,8 +98,11 @@ WatchInbox::Contents WatchInbox::Take() {
 
 void WatchInbox::Wait(TimePoint deadline) {
   absl::MutexLock lock(&mutex_);
+  idle_ = true;
   while (contents_.empty() && !woken_ && WaitUntil(changed_, mutex_, deadline)) {
   }
+  idle_ = false;
+  while (standing_in_) changed_.Wait(&mutex_);
   woken_ = false;
 }
 

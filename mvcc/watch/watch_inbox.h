@@ -4,18 +4,24 @@
 // Batches are bounded in bytes. At the bound a batch is dropped and only its revision kept, as part
 // of a Spill item at its place in the sequence; compactions and attached stores are never dropped.
 // Requests are bounded by their senders (WatchSink::Answer). Thread-safe, one consumer.
+//
+// While the consumer waits, a lone batch is offered to its stand-in, on the thread whose
+// WakeupBatch would wake it. The consumer stays in Wait meanwhile, so the two never run at once.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/types.h"
+#include "base/wakeup_batch.h"
 #include "mvcc/mvcc.h"
 #include "mvcc/watch/watchable_store.h"
 
@@ -45,9 +51,14 @@ struct WatchRequest {
   WatchStream::CancelReason reason = nullptr;  // kCancelIf
 };
 
-class WatchInbox {
+class WatchInbox final : private WakeupBatch::Target {
  public:
-  explicit WatchInbox(int64_t event_bytes_max) : event_bytes_max_(event_bytes_max) {}
+  // Delivers the batch without blocking, or returns false.
+  using StandIn = std::function<bool(const EventBatch&)>;
+
+  explicit WatchInbox(
+      int64_t event_bytes_max, StandIn stand_in = [](const auto&) { return false; })
+      : event_bytes_max_(event_bytes_max), stand_in_(std::move(stand_in)) {}
 
   // Events wake nobody: the stage may sleep until Flush, which comes once for many batches.
   void PushBatch(EventBatch batch);
@@ -73,14 +84,20 @@ class WatchInbox {
 
  private:
   void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.Signal(); }
+  void WakeIfFilled(Help help) override;
+  // False: the batch is left to the consumer.
+  bool OfferLoneBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int64_t event_bytes_max_;
+  const StandIn stand_in_;
   mutable absl::Mutex mutex_;
   absl::CondVar changed_;
   Contents contents_ ABSL_GUARDED_BY(mutex_);
   int64_t event_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
+  bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // the consumer waits
+  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::mvcc

@@ -11,6 +11,8 @@ namespace {
 // Limits of one Step: events delivered, and bytes read back for a spill.
 constexpr int64_t kEventsPerStep = 2000;
 constexpr int64_t kSpillReadBytes = 1 << 20;
+// So many responses cost a stand-in no more than to wake the stage.
+constexpr int kStandInWatchers = 16;
 
 }  // namespace
 
@@ -27,7 +29,10 @@ std::unique_ptr<WatchableStore> WatchableStore::New(Random* random, const WatchO
 }
 
 WatchStage::WatchStage(Random* random, const WatchOptions& options)
-    : random_(random), options_(options), inbox_(options.event_queue_bytes) {}
+    : random_(random),
+      options_(options),
+      inbox_(options.event_queue_bytes,
+             [this](const auto& batch) { return DeliverIfLight(batch); }) {}
 
 void WatchStage::Attach(std::shared_ptr<const WatchSource> source) {
   AttachSource attach{.source = std::move(source)};
@@ -55,7 +60,7 @@ StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
   if (work_.inputs.empty()) HandleRequests(now);
   RETURN_IF_ERROR(CatchUp());
   Tick(now);
-  slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
+  CountSlow();
   if (!work_.empty() || !unsynced_.empty()) return now;
   return ticks_.empty() ? TimePoint::max() : ticks_.begin()->first.first;
 }
@@ -89,6 +94,9 @@ StatusOr<int64_t> WatchStage::Handle(EventBatch& batch) {
   }
   if (batch.revision <= delivered_revision()) return 0;  // in the store when it was attached
   CHECK_EQ(batch.revision, delivered_revision() + 1) << "a revision was never published";
+  // Behind the last revision this thread would sleep, and may as well write. Before it, responses
+  // are better gathered by another.
+  const WakeupBatch sinks(work_.inputs.size() == 1 ? Help::kWithoutBlocking : Help::kNone);
   RETURN_IF_ERROR(Notify(batch));
   return static_cast<int64_t>(batch.events.size());
 }
@@ -105,7 +113,10 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
       ReadEventsResult read,
       source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
   CHECK(read.error == Error::kNone) << "compacted below " << spill.first;
-  for (const EventBatch& batch : read.batches) RETURN_IF_ERROR(Notify(batch));
+  for (const EventBatch& batch : read.batches) {
+    const WakeupBatch sinks(Help::kNone);
+    RETURN_IF_ERROR(Notify(batch));
+  }
   set_delivered(read.next - 1);
   spill.first = read.next;
   return kEventsPerStep;
@@ -135,12 +146,32 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
   }
 }
 
+// For a stand-in: one event, for a few watchers, with all that they want of it in memory.
+bool WatchStage::DeliverIfLight(const EventBatch& batch) {
+  const bool next = work_.empty() && batch.revision == delivered_revision() + 1;
+  if (!next || source_ == nullptr || batch.events.size() != 1) return false;
+  const PreparedEvent event(batch.events.front(), *source_);
+  int watchers = 0;
+  bool wants_previous = false;
+  synced_.ForEachMatching(event.key(), [&](const Watcher& watcher) {
+    ++watchers;
+    wants_previous |= watcher.prev_kv;
+  });
+  if (watchers > kStandInWatchers || (wants_previous && !event.knows_previous())) return false;
+  CHECK_OK(Notify(batch));
+  CountSlow();
+  return true;
+}
+
+void WatchStage::CountSlow() {
+  slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
+}
+
 // One revision to the synced watchers.
 Status WatchStage::Notify(const EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
-  WakeupBatch sinks;
   for (Watcher* watcher : std::exchange(touched_, {})) {
     watcher->min_revision = batch.revision + 1;
     SendCollected(*watcher, batch.revision);

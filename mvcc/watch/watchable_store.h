@@ -28,7 +28,8 @@
 //      reads the rows back from the store, one scan for all synced watches.
 //
 // Threads: Attach and Publish on the apply thread; NewStream, WatchStream's methods, Wake and the
-// accessors on any thread; Step and Wait on the stage's thread.
+// accessors on any thread; Step and Wait on the stage's thread. While that waits, a thread that
+// calls Flush within a WakeupBatch may deliver one event to a few watches itself (watch_inbox.h).
 //
 // Left out: permission checks (api/ asks before Create, and by CancelIf when they change),
 // splitting into fragments (api/ encodes).

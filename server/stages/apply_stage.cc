@@ -15,7 +15,10 @@ namespace kvorum::server {
 ApplyStage::ApplyStage(Options options, Output output)
     : options_(options),
       output_(std::move(output)),
-      entries_(*options_.applier, *options_.membership, *options_.wait_list) {
+      entries_(*options_.applier, *options_.membership, *options_.wait_list),
+      inbox_(1, {.most_items = 1, .needs = Help::kAny, .handle = [this](std::vector<Task> tasks) {
+                   StandIn(std::move(tasks));
+                 }}) {
   const mvcc::CommitPosition position = options_.store->Get()->opened_at();
   batch_index_ = position.index;
   batch_term_ = position.term;
@@ -23,7 +26,11 @@ ApplyStage::ApplyStage(Options options, Output output)
   term_.store(position.term.value());
 }
 
-void ApplyStage::Push(std::vector<LogEntry> entries) { inbox_.Push(Task(std::move(entries))); }
+// With several entries there are several writers, and the log has better things to do than to wait.
+void ApplyStage::Push(std::vector<LogEntry> entries, Wakeup wakeup) {
+  if (entries.size() > 1 || disk_full()) wakeup = Wakeup::kNow;
+  inbox_.Push(Task(std::move(entries)), 1, wakeup);
+}
 
 void ApplyStage::Push(raft::SnapshotPtr snapshot) { inbox_.Push(Task(std::move(snapshot))); }
 
@@ -32,7 +39,15 @@ void ApplyStage::RequestCommit() { inbox_.Push(Task(CommitRequest{})); }
 void ApplyStage::OnFlushed() { inbox_.Push(Task(Flushed{})); }
 
 bool ApplyStage::Step(Wait wait) {
-  std::vector<Task> tasks = wait == Wait::kYes ? inbox_.PopAll(WakeAt()) : inbox_.TryPopAll();
+  return Work(wait == Wait::kYes ? inbox_.PopAll(WakeAt()) : inbox_.TryPopAll());
+}
+
+void ApplyStage::StandIn(std::vector<Task> tasks) {
+  Work(std::move(tasks));
+  if (held_up_) inbox_.Wake();  // the stage's thread has fallen asleep without a time to try again
+}
+
+bool ApplyStage::Work(std::vector<Task> tasks) {
   for (Task& task : tasks) {
     // The commit that is tried until there is room serves all that ask meanwhile.
     if (held_up_ && std::holds_alternative<CommitRequest>(task)) continue;

@@ -9,8 +9,9 @@
 // tried again likewise; one that comes behind a batch without room takes its place, since it holds
 // the batch and may bring the room. Any other failure of the store ends the process.
 //
-// Threads: Push, RequestCommit, OnFlushed and the accessors on any, the rest on the stage. Follows
-// etcd server/etcdserver/server.go applyAll.
+// Threads: Push, RequestCommit, OnFlushed and the accessors on any, the rest on the stage. While
+// that is idle, a thread that may block can apply a lone entry in its place (bounded_queue.h).
+// Follows etcd server/etcdserver/server.go applyAll.
 
 #include <atomic>
 #include <functional>
@@ -48,7 +49,7 @@ class ApplyStage : public Stage {
     // An entry that takes longer is worth a line in the log.
     Duration expected_duration = std::chrono::milliseconds(100);
   };
-  // Called on the stage's thread; must not block.
+  // Called on the stage's thread or its stand-in's; must not block.
   struct Output {
     std::function<void(Index, raftpb::ConfChange)> on_conf_change;
     std::function<void(Index)> on_applied;
@@ -67,7 +68,8 @@ class ApplyStage : public Stage {
 
   ApplyStage(Options options, Output output);
 
-  void Push(std::vector<LogEntry> entries);
+  // kMayWait: a lone entry may be applied by the thread of the caller's WakeupBatch.
+  void Push(std::vector<LogEntry> entries, Wakeup wakeup = Wakeup::kNow);
   // A snapshot from the leader, durable in the log, takes the place of everything applied so far.
   void Push(raft::SnapshotPtr snapshot);
   // Makes a commit even if there is nothing to apply, for rows that others left in the batch.
@@ -88,6 +90,8 @@ class ApplyStage : public Stage {
   struct Flushed {};
   using Task = std::variant<std::vector<LogEntry>, raft::SnapshotPtr, CommitRequest, Flushed>;
 
+  bool Work(std::vector<Task> tasks);
+  void StandIn(std::vector<Task> tasks);
   void Take(std::vector<LogEntry>& entries);
   void Take(raft::SnapshotPtr& snapshot);
   void Take(CommitRequest&) { commit_wanted_ = true; }
@@ -106,7 +110,7 @@ class ApplyStage : public Stage {
   EntryApplier entries_;
 
   // Unbounded here: the raft loop hands out only so many bytes before it hears OnApplied.
-  BoundedQueue<Task> inbox_{1};
+  BoundedQueue<Task> inbox_;
 
   // The stage's alone.
   bool held_up_ = false;          // by a batch or a snapshot that is to be tried again

@@ -127,7 +127,7 @@ void RaftLoop::Close() {
 void RaftLoop::WakeForReads() { inbox_.Push(Event(ReadsWaiting{}), 0); }
 
 void RaftLoop::OnDurable(WalStage::Durable durable) {
-  WakeupBatch stand_in;
+  WakeupBatch stand_in(Help::kAny);
   inbox_.Push(Event(std::move(durable)), 0, LazyWakeup());
 }
 

@@ -104,6 +104,7 @@ class RaftLoop : public Stage {
   void OnSnapshotSent(MemberId to, bool ok);
   // There are new reads in the ReadIndexQueue.
   void WakeForReads();
+  // For a thread that may block: it may go on to apply what this commits.
   void OnDurable(WalStage::Durable durable);
   // The change committed at `index` was applied to the members, or refused (node id 0). In order,
   // before OnApplied of `index`.

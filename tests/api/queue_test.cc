@@ -5,8 +5,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <functional>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "api/grpc/task.h"
@@ -15,6 +18,11 @@ namespace kvorum::api {
 namespace {
 
 using testing::ElementsAre;
+
+struct PostedInBatch : std::suspend_always {
+  void await_suspend(std::coroutine_handle<> self) const { queue->PostInBatch(self); }
+  CallQueue* queue;
+};
 
 class CallQueueTest : public testing::Test {
  protected:
@@ -38,12 +46,8 @@ class CallQueueTest : public testing::Test {
     done->Notify();
   }
   Detached NotifyInBatch(absl::Notification* done) {
-    struct Posted : std::suspend_always {
-      void await_suspend(std::coroutine_handle<> self) const { queue->PostInBatch(self); }
-      CallQueue* queue;
-    };
     const CallQueue::Hold hold(&queue_);
-    const Posted posted = {{}, &queue_};
+    const PostedInBatch posted = {{}, &queue_};
     co_await posted;
     done->Notify();
   }
@@ -111,6 +115,65 @@ TEST_F(CallQueueTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
     ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "post " << i;
   }
   queue_.Finish();
+}
+
+class CallQueueStandInTest : public testing::Test {
+ protected:
+  void SetUp() override { queue_.Start(); }
+  void TearDown() override { queue_.Finish(); }
+
+  // Has `work` done by a coroutine of a batch. True: on this thread.
+  bool RunInBatch(
+      Help help, const std::function<void()>& work = [] {}) {
+    std::thread::id thread;
+    absl::Notification done;
+    const std::function<void()> all = [&] {
+      work();
+      thread = std::this_thread::get_id();
+    };
+    {
+      const WakeupBatch batch(help);
+      InBatch(&all, &done);
+    }
+    done.WaitForNotification();
+    return thread == std::this_thread::get_id();
+  }
+  Detached InBatch(const std::function<void()>* work, absl::Notification* done) {
+    const CallQueue::Hold hold(&queue_);
+    const PostedInBatch posted = {{}, &queue_};
+    co_await posted;
+    (*work)();
+    done->Notify();
+  }
+  Detached CountOnQueue() {
+    const CallQueue::Hold hold(&queue_);
+    co_await queue_.Switch();
+    ++counted_;
+  }
+
+  CallQueue queue_{{.thread_name = "queue-test", .stand_in = true}};
+  std::atomic<int> counted_ = 0;
+};
+
+TEST_F(CallQueueStandInTest, OnlyAThreadThatOffersItStandsIn) {
+  for (int stood_in = 0; stood_in < 20;) {
+    EXPECT_FALSE(RunInBatch(Help::kNone));
+    if (RunInBatch(Help::kWithoutBlocking)) ++stood_in;
+  }
+}
+
+// The stand-in itself wakes the queue's thread, and then gives it the processor.
+TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
+  int posted = 0;
+  const std::function<void()> post = [&] {
+    CountOnQueue();
+    std::this_thread::yield();
+    EXPECT_EQ(counted_, posted++);
+  };
+  for (int stood_in = 0; stood_in < 200;) {
+    if (RunInBatch(Help::kWithoutBlocking, post)) ++stood_in;
+    while (counted_ < posted) std::this_thread::yield();
+  }
 }
 
 }  // namespace

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -12,7 +14,7 @@ namespace kvorum {
 namespace {
 
 struct CountingTarget final : public WakeupBatch::Target {
-  void WakeIfFilled() override { ++woken; }
+  void WakeIfFilled(Help) override { ++woken; }
   int woken = 0;
 };
 
@@ -89,7 +91,7 @@ TEST(WakeupBatchTest, PushWithoutABatchWakesTheConsumerWhateverItAllows) {
 
 TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
   struct Twice final : public WakeupBatch::Target {
-    void WakeIfFilled() override {
+    void WakeIfFilled(Help) override {
       if (++woken == 1) WakeupBatch::Add(this);
     }
     int woken = 0;
@@ -100,12 +102,58 @@ TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
   EXPECT_EQ(target.woken, 2);
 }
 
+TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
+  struct Doing final : public WakeupBatch::Target {
+    void WakeIfFilled(Help) override { work(); }
+    std::function<void()> work;
+  } first, second, last;
+  std::string order;
+  first.work = [&] { order += WakeupBatch::Add(&second) ? "first " : "no batch "; };
+  second.work = [&] { order += "second "; };
+  last.work = [&] { order += "last"; };
+  EXPECT_FALSE(WakeupBatch::AddLast(&last));
+  {
+    const WakeupBatch batch;
+    EXPECT_TRUE(WakeupBatch::AddLast(&last));
+    WakeupBatch::Add(&first);
+  }
+  EXPECT_EQ(order, "first second last");
+}
+
 TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
   BoundedQueue<int> queue(10, {.most_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
   WakeupBatch batch;
   queue.Push(1, 1, Wakeup::kMayWait);
   batch.Flush();
   EXPECT_EQ(queue.PopAll().size(), 1);
+}
+
+TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
+  int stood_in = 0;
+  std::atomic<size_t> handled = 0;
+  BoundedQueue<int> queue(10, {.most_items = 1, .needs = Help::kAny, .handle = [&](const auto&) {
+                                 ++stood_in;
+                                 ++handled;
+                               }});
+  std::thread consumer([&] {
+    while (!queue.closed()) handled += queue.PopAll().size();
+  });
+  const auto push = [&](Help help) {
+    const size_t before = handled;
+    WakeupBatch batch(help);
+    queue.Push(0, 1, Wakeup::kMayWait);
+    batch.Flush();
+    while (handled == before) std::this_thread::yield();
+  };
+  while (stood_in < 20) {
+    const int before = stood_in;
+    push(Help::kNone);
+    push(Help::kWithoutBlocking);
+    EXPECT_EQ(stood_in, before);
+    push(Help::kAny);
+  }
+  queue.Close();
+  consumer.join();
 }
 
 // The stand-in itself pushes what wakes the consumer, and then gives it the processor.

@@ -305,7 +305,7 @@ void GrpcConnection::Take(std::string_view bytes) {
 
 void GrpcConnection::SendSoon() {
   if (in_batch_) return;
-  in_batch_ = OutputBatch::Add(shared_from_this());
+  in_batch_ = AddToOutputBatch(shared_from_this());
   if (!in_batch_) Send();
 }
 

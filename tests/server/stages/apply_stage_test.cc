@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <thread>
+
 #include "tests/server/apply/applier_fixture.h"
 #include "tests/testing/forwarding_backend.h"
 
@@ -17,7 +20,7 @@ class FillingBackend : public mvcc::ForwardingBackend {
     return ForwardingBackend::Commit(position, counters);
   }
 
-  bool full = false;
+  std::atomic<bool> full = false;
   int commits = 0;
 };
 
@@ -31,19 +34,25 @@ class ApplyStageTest : public ApplierTest {
     backend_ = backend.get();
     ASSERT_OK_AND_ASSIGN(store_, mvcc::Store::Open(std::move(backend), {}));
     slot_.Set(store_);
-    stage_ = std::make_unique<ApplyStage>(ApplyStage::Options{.store = &slot_,
-                                                              .applier = applier_.get(),
-                                                              .membership = &members_,
-                                                              .snapshots = &snapshots_,
-                                                              .wait_list = &wait_list_,
-                                                              .read_index = &read_index_,
-                                                              .clock = &clock_},
-                                          ApplyStage::Output{.on_applied = [](Index) {},
-                                                             .install =
-                                                                 [this](const auto&) {
-                                                                   ++installs_;
-                                                                   return install_status_;
-                                                                 }});
+    MakeStage(&clock_);
+  }
+  void MakeStage(Clock* clock) {
+    stage_ = std::make_unique<ApplyStage>(
+        ApplyStage::Options{.store = &slot_,
+                            .applier = applier_.get(),
+                            .membership = &members_,
+                            .snapshots = &snapshots_,
+                            .wait_list = &wait_list_,
+                            .read_index = &read_index_,
+                            .clock = clock},
+        ApplyStage::Output{.on_applied = [](Index) {},
+                           .on_term_started = [](Term) {},
+                           .install =
+                               [this](const auto&) {
+                                 ++installs_;
+                                 return install_status_;
+                               },
+                           .make_room = [this] { found_full_on_ = std::this_thread::get_id(); }});
   }
   static raft::SnapshotPtr SnapshotAt(uint64_t index) {
     auto snapshot = std::make_shared<raft::Snapshot>();
@@ -68,6 +77,7 @@ class ApplyStageTest : public ApplierTest {
   std::unique_ptr<ApplyStage> stage_;
   Status install_status_;
   int installs_ = 0;
+  std::atomic<std::thread::id> found_full_on_;
 };
 
 // The compactor asks every few milliseconds, for as long as the disk is full.
@@ -85,6 +95,25 @@ TEST_F(ApplyStageTest, RequestsForACommitDoNotPileUpWhileTheDiskIsFull) {
   StepUntilIdle();
   EXPECT_FALSE(stage_->disk_full());
   EXPECT_EQ(backend_->commits, 1) << "what has piled up asks for another";
+}
+
+// The stage's thread sleeps for good when its stand-in finds the disk full.
+TEST_F(ApplyStageTest, AnEntryThatAStandInCouldNotCommitIsTriedAgain) {
+  MakeStage(&SystemClock());
+  const StageThread thread(*stage_, "apply");
+  for (int stood_in = 0; stood_in < 3;) {
+    const Index index = stage_->applied() + 1;
+    backend_->full = true;
+    found_full_on_ = std::thread::id();
+    {
+      const WakeupBatch batch(Help::kAny);
+      stage_->Push({{.term = Term(1), .index = index}}, Wakeup::kMayWait);
+    }
+    while (found_full_on_ == std::thread::id()) std::this_thread::yield();
+    if (found_full_on_ == std::this_thread::get_id()) ++stood_in;
+    backend_->full = false;
+    while (stage_->applied() < index) std::this_thread::yield();
+  }
 }
 
 TEST_F(ApplyStageTest, ASnapshotCountThatIsNeverReachedMakesNoSnapshot) {

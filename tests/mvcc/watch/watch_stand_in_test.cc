@@ -1,0 +1,102 @@
+// Events that the thread of the store delivers itself, while the stage waits.
+
+#include <absl/synchronization/notification.h>
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "base/wakeup_batch.h"
+#include "tests/mvcc/watch/watch_fixture.h"
+
+namespace kvorum::mvcc {
+namespace {
+
+class WatchStandInTest : public WatchTest {
+ protected:
+  static constexpr int kTries = 100;  // the stage may not be asleep yet
+
+  // Publishes the batch while a thread waits as the stage does. True: it was delivered here.
+  bool StandsInFor(EventBatch batch, Help help = Help::kAny) {
+    const Revision revision = batch.revision;
+    absl::Notification begun;
+    std::thread stage([&] {
+      begun.Notify();
+      stage_->Wait(TimePoint::max());
+    });
+    begun.WaitForNotification();
+    {
+      const WakeupBatch wakeups(help);
+      stage_->Publish(std::move(batch));
+      stage_->Flush();
+    }
+    const bool delivered = stage_->delivered_revision() == revision;
+    if (delivered) stage_->Wake();  // else it has been woken, or this would not end
+    stage.join();
+    Run();
+    stage_->Wait(TimePoint::min());  // takes a Wake that came too late
+    return delivered;
+  }
+  // Whether that happens in any of many tries. Each tells `watches` of all its changes.
+  bool EverStandsIn(const std::vector<Change>& changes, size_t watches, Help help = Help::kAny) {
+    for (int i = 0; i < kTries; ++i) {
+      const bool stood_in = StandsInFor(store_->Write(changes), help);
+      const std::vector<WatchResponse> responses = Take();
+      EXPECT_EQ(responses.size(), watches);
+      for (const WatchResponse& response : responses) {
+        EXPECT_EQ(response.revision, store_->current_revision());
+        EXPECT_EQ(response.events.size(), changes.size());
+      }
+      if (stood_in) return true;
+    }
+    return false;
+  }
+};
+
+TEST_F(WatchStandInTest, OneEventForAFewWatches) {
+  for (int i = 0; i < 3; ++i) Watch({.key = "a"});
+  while (!EverStandsIn({{"a", "1"}}, 3)) {
+  }
+}
+
+TEST_F(WatchStandInTest, NotOnAThreadThatOffersNoHelp) {
+  Watch({.key = "a"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1, Help::kNone));
+}
+
+TEST_F(WatchStandInTest, NotForManyWatches) {
+  for (int i = 0; i < 50; ++i) Watch({.key = "a"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 50));
+}
+
+TEST_F(WatchStandInTest, NotForSeveralEvents) {
+  Watch({.key = "a", .range_end = "c"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}, {"b", "1"}}, 1));
+}
+
+// The model's events never bring their previous row along.
+TEST_F(WatchStandInTest, NotIfThePreviousRowHasToBeRead) {
+  Put("a", "0");
+  Watch({.key = "a", .prev_kv = true});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1));
+}
+
+TEST_F(WatchStandInTest, AWatchWhoseSinkIsFullMissesNothing) {
+  Watch({.key = "a"});
+  sink_.set_capacity(0);
+  std::vector<std::string> expected;
+  for (bool stood_in = false; !stood_in;) {
+    stood_in = StandsInFor(store_->Write({{"a", "1"}}));
+    expected.push_back("put a=1 @" + std::to_string(store_->current_revision().value()));
+  }
+  EXPECT_EQ(stage_->stats().slow_watchers, 1);
+  sink_.set_capacity(10);
+  stream_->OnRoom();
+  std::vector<std::string> heard;
+  for (const WatchResponse& response : Take()) {
+    for (const WatchEvent& event : response.events) heard.push_back(Describe(event));
+  }
+  EXPECT_EQ(heard, expected);
+}
+
+}  // namespace
+}  // namespace kvorum::mvcc
