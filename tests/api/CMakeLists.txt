@@ -33,6 +33,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     request_stats_test.cc
     range_stream_test.cc
     page_blocks_test.cc
+    ping_test.cc
     response_budget_test.cc
     slow_read_test.cc
     splice_test.cc

@@ -13,7 +13,14 @@
 
 namespace kvorum::api {
 
-enum class FrameType : uint8_t { kData = 0, kHeaders = 1, kRstStream = 3, kSettings = 4 };
+enum class FrameType : uint8_t {
+  kData = 0,
+  kHeaders = 1,
+  kRstStream = 3,
+  kSettings = 4,
+  kPing = 6
+};
+inline constexpr uint8_t kAck = 0x1;
 inline constexpr uint8_t kEndStream = 0x1;
 inline constexpr uint8_t kEndHeaders = 0x4;
 

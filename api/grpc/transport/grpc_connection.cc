@@ -290,8 +290,10 @@ void GrpcConnection::Take(std::string_view bytes) {
     if (!goes_on) {
       Send();
       SayEnd();
-    } else if (session_.wants_to_send()) {
+    } else if (session_.wants_to_send() || (session_.owes_ping() && begun.empty())) {
       SendSoon();
+    } else if (session_.owes_ping()) {
+      SetPingTimer();
     }
   }
   if (!goes_on) {
@@ -319,6 +321,11 @@ void GrpcConnection::Send() {
   blocked_ = false;
   while (!broken_ && !said_all_) {
     session_.Frame(kAheadBytes, &out_);
+    // Behind the rest: a client that still waits for this answer sends no ping for these bytes.
+    if (session_.owes_ping()) {
+      session_.AnswerPing();
+      session_.Frame(kAheadBytes, &out_);
+    }
     if (out_.empty() && record_.empty()) break;
     if (!(tls_ != nullptr ? WriteTls() : WritePlain())) {
       blocked_ = !broken_;
@@ -463,6 +470,18 @@ void GrpcConnection::SetTimer(Duration duration) {
 
 void GrpcConnection::StopTimer() {
   if (timer_ != nullptr) std::exchange(timer_, nullptr)->Cancel();
+}
+
+void GrpcConnection::SetPingTimer() {
+  if (ping_timer_.connection != nullptr) return;
+  ping_timer_.connection = shared_from_this();
+  ping_timer_.alarm.Set(settings_.queue, SystemClock().Now() + kPingDelay, &ping_timer_);
+}
+
+void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
+  const std::shared_ptr<GrpcConnection> self = std::exchange(connection, nullptr);
+  absl::MutexLock lock(&self->mutex_);
+  if (self->session_.owes_ping()) self->SendSoon();
 }
 
 void GrpcConnection::OnTimer() {

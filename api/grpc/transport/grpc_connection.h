@@ -10,6 +10,10 @@
 // When both sides have said everything, the client is given kLingering to close first, so that it
 // reads the last answers.
 //
+// Go's clients send a ping behind each answer, to measure the way. One that comes with a call is
+// answered with whatever is sent next, within kPingDelay: a write of its own costs as much as the
+// call's.
+//
 // Threads: Start, OnEvents and Close on the queue's; the rest on any.
 
 #include <absl/base/thread_annotations.h>
@@ -37,6 +41,7 @@ class GrpcConnection final : public Watched,
  public:
   static constexpr Duration kGreetingTimeout = std::chrono::seconds(20);
   static constexpr Duration kLingering = std::chrono::seconds(1);
+  static constexpr Duration kPingDelay = std::chrono::milliseconds(10);
 
   // A call that has begun: a stream with its head alone, any other with its request.
   struct Begun {
@@ -83,6 +88,13 @@ class GrpcConnection final : public Watched,
     void Complete(bool ok) override;
     std::shared_ptr<GrpcConnection> connection;
   };
+  // Answers a ping that nothing has taken along; likewise.
+  class PingTimer final : public Tag {
+   public:
+    void Complete(bool ok) override;
+    Alarm alarm;
+    std::shared_ptr<GrpcConnection> connection;  // while it is set
+  };
 
   // Called by the session, and so by whoever holds the lock.
   std::shared_ptr<GrpcStream> NewStream() override;
@@ -102,6 +114,7 @@ class GrpcConnection final : public Watched,
   void SetTimer(Duration duration);
   void StopTimer();
   void OnTimer();
+  void SetPingTimer();
 
   void BeginUnary(Call* call, ReceivedMessage request) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Has the queue's thread come back to this connection.
@@ -127,6 +140,7 @@ class GrpcConnection final : public Watched,
   bool heard_ = false;      // something, since the timer was set
   bool asked_ = false;      // by a ping, whether the client is still there
   Timer* timer_ = nullptr;  // owns itself
+  PingTimer ping_timer_;
 
   absl::Mutex mutex_;
   const std::unique_ptr<server::tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);

@@ -75,6 +75,7 @@ nghttp2_option* NewOptions() {
   nghttp2_option* options = nullptr;
   CHECK(nghttp2_option_new(&options) == 0);
   nghttp2_option_set_no_auto_window_update(options, 1);
+  nghttp2_option_set_no_auto_ping_ack(options, 1);
   nghttp2_option_set_no_closed_streams(options, 1);
   nghttp2_option_set_no_http_messaging(options, 1);
   nghttp2_option_set_max_outbound_ack(options, kAnswersWaiting);
@@ -122,7 +123,7 @@ struct GrpcSession::Callbacks {
     GrpcSession& session = Self(self);
     if (frame->hd.type == NGHTTP2_SETTINGS) session.greeted_ = true;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
-      session.CountPing();
+      session.ReceivePing(frame->ping.opaque_data);
     }
     if (frame->hd.stream_id == 0) return 0;
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
@@ -485,6 +486,21 @@ bool GrpcSession::over() const {
 }
 
 // ---- The connection -----------------------------------------------------------------------------
+
+void GrpcSession::ReceivePing(const uint8_t* payload) {
+  AnswerPing();
+  std::array<uint8_t, 8>& owed = owed_ping_.emplace();
+  std::copy_n(payload, owed.size(), owed.begin());
+  CountPing();
+}
+
+void GrpcSession::AnswerPing() {
+  if (!owed_ping_) return;
+  if (nghttp2_submit_ping(session_, NGHTTP2_FLAG_ACK, owed_ping_->data()) != 0) {
+    End("it does not read the answers to its pings", NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+  owed_ping_.reset();
+}
 
 // A client may ping once in keepalive_min_time while it has a call, and hardly ever without one.
 // Answers sent meanwhile excuse it: some clients measure the way by a ping for each.

@@ -22,6 +22,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -151,6 +152,9 @@ class GrpcSession {
   // A handler has taken a message of so many bytes: the client may send as much again.
   void OpenWindowAgain(GrpcStream* stream, size_t bytes);
 
+  // The client's last ping waits for this, or for its next one; it is then framed like the rest.
+  void AnswerPing();
+  bool owes_ping() const { return owed_ping_.has_value(); }
   // Asks for an answer, so that a dead connection shows.
   void SendPing();
   // No call after those that are there.
@@ -186,6 +190,7 @@ class GrpcSession {
   void HalfClose(GrpcStream* stream);
   void Respond(GrpcStream* stream);
   void TakeOutgoing(GrpcStream* stream, size_t bytes);
+  void ReceivePing(const uint8_t* payload);
   void CountPing();
   void End(std::string_view reason, uint32_t code);
   void Close(GrpcStream* stream);
@@ -204,6 +209,8 @@ class GrpcSession {
   int faults_ = 0;
   int32_t last_stream_;  // see SayGoodbye
   bool greeted_ = false;
+
+  std::optional<std::array<uint8_t, 8>> owed_ping_;  // its payload
 
   // See CountPing.
   bool sent_since_ping_ = false;

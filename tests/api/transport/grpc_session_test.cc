@@ -318,6 +318,32 @@ TEST_F(GrpcSessionTest, PingsThatMeasureOurAnswersAreExcused) {
   EXPECT_TRUE(goes_on_);
 }
 
+TEST_F(GrpcSessionTest, APingIsAnsweredWhenItsOwnerSaysSoOrTheNextComes) {
+  Begin("", {}, /*open=*/true);
+  ASSERT_TRUE(session_.Receive(Frame(FrameType::kPing, 0, 0, "the 1st.")));
+  EXPECT_TRUE(session_.owes_ping());
+  EXPECT_FALSE(session_.wants_to_send());
+  ASSERT_TRUE(session_.Receive(Frame(FrameType::kPing, 0, 0, "the 2nd.")));
+  EXPECT_EQ(TakeOutput(), Frame(FrameType::kPing, kAck, 0, "the 1st."));
+  session_.AnswerPing();
+  session_.AnswerPing();
+  EXPECT_EQ(TakeOutput(), Frame(FrameType::kPing, kAck, 0, "the 2nd."));
+  EXPECT_FALSE(session_.owes_ping());
+}
+
+TEST_F(GrpcSessionTest, AnswersToPingsDoNotPileUp) {
+  GrpcSession::Options patient = options_;
+  patient.keepalive_min_time = Duration::zero();
+  GrpcSession session(&patient, this);
+  ASSERT_TRUE(session.Receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" +
+                              Frame(FrameType::kSettings, 0, 0, "") +
+                              Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/a/B"))));
+  int pings = 0;
+  while (pings < 2000 && session.Receive(Frame(FrameType::kPing, 0, 0, "12345678"))) ++pings;
+  EXPECT_EQ(session.end_reason(), "it does not read the answers to its pings");
+  session.EndAll();
+}
+
 TEST_F(GrpcSessionTest, GoesAwayAfterTheLastCall) {
   const int32_t stream = Begin(Message("one"));
   session_.GoAway();
