@@ -1,9 +1,9 @@
 # Tests mirror the source tree: tests/<folder>/<file>_test.cc for <folder>/<file>.cc. tests/testing
 # holds the doubles and fixtures that several of them share.
 
-# Compiling is what takes long about most tests, not running. Less than -O1 would not do: coroutines
-# need tail calls to keep the stack flat.
-add_compile_options($<$<CONFIG:Release>:-O1>)
+# Compiling is what takes long about most tests, not running: what they test is optimized all the
+# same.
+add_compile_options($<$<CONFIG:Release>:-O0>)
 
 # The sets of headers of which each folder uses one: ${test_headers}. They fit only what is compiled
 # with the same options, and these come with gtest.

@@ -10,4 +10,5 @@ add_executable(micro_bench EXCLUDE_FROM_ALL
   store_bench.cc
   wal_bench.cc
   watch_bench.cc)
+target_compile_options(micro_bench PRIVATE -O2)  # it measures inline functions, too
 target_link_libraries(micro_bench PRIVATE kvorum_mvcc kvorum_wal benchmark::benchmark_main)
