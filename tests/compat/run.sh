@@ -61,7 +61,8 @@ add_counts() {
 go_tests() {
   local status=0
   # One package at a time: they start servers, and what two of these take of a machine shows.
-  go test -p 1 -count=1 -timeout 40m ${COMPAT_SHORT:+-short} -v "$@" 2>&1 | tee "$log" |
+  # Tests that call themselves parallel mostly wait.
+  go test -p 1 -parallel "$((2 * $(nproc)))" -count=1 -timeout 40m ${COMPAT_SHORT:+-short} -v "$@" 2>&1 | tee "$log" |
     grep -a --line-buffered -E '^ *--- |^(ok|FAIL|panic:)|: missing: ' || status=1
   # A package that does not compile, or panics, fails without naming a test.
   if grep -aqE '^FAIL' "$log"; then status=1; fi

@@ -41,7 +41,7 @@ func main() {
 	var o options
 	flag.BoolVar(&o.list, "list", false, "print every case, with what it lacks if it is excluded, and end")
 	flag.StringVar(&o.only, "run", "", "run only the cases that match, as `go test -run` does")
-	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU()+1, "tests at a time: they wait more than they work")
+	flag.IntVar(&o.jobs, "jobs", 2*runtime.NumCPU()+1, "tests at a time: they wait more than they work")
 	flag.BoolVar(&o.delays, "delays", false, "run also what measures delays; the machine has to be idle")
 	flag.Parse()
 	o.packages = flag.Args()
