@@ -96,9 +96,12 @@ func diskPages(_ context.Context, b *Bed) (Sample, error) {
 	}
 	return repeat(b, func(int) error {
 		file, err := os.Open(tables[rand.IntN(len(tables))])
-		if errors.Is(err, fs.ErrNotExist) { // merged with others meanwhile
-			return nil
-		} else if err != nil {
+		for errors.Is(err, fs.ErrNotExist) { // merged with others meanwhile
+			if tables, err = tablesOf(b.Server.dir, len(page)); err == nil {
+				file, err = os.Open(tables[rand.IntN(len(tables))])
+			}
+		}
+		if err != nil {
 			return err
 		}
 		defer file.Close()
