@@ -33,6 +33,9 @@ namespace kvorum {
 
 class File {
  public:
+  // No disk has larger sectors.
+  static constexpr size_t kBlockBytes = 4096;
+
   virtual ~File() = default;  // closes; errors at that point are ignored, call Close() to see them
 
   // Reads up to `out.size()` bytes at `offset`; fewer only at the end of the file, 0 there.
@@ -51,6 +54,10 @@ class File {
   // Whether a sync takes longer when it is the first to write a block that was only reserved: a
   // file system with a journal of its own (ext4, XFS) has to write there, too.
   virtual bool ReservedBlocksSyncSlowly() { return false; }
+  // From now on writes go to the disk at once, past the page cache (O_DIRECT); they still need a
+  // sync. Offsets, sizes and addresses of all reads and writes are then multiples of kBlockBytes.
+  // False: this file system is not known to gain by it, and nothing has changed.
+  virtual bool BypassCache() { return false; }
 
   // Contents and what is needed to read them back (fdatasync).
   virtual Status SyncData() = 0;

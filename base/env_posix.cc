@@ -16,6 +16,7 @@
 #include <climits>
 #include <system_error>
 
+#include "base/check.h"
 #include "base/env.h"
 #include "base/strings.h"
 
@@ -121,10 +122,17 @@ class PosixFile : public File {
     return size > current ? Truncate(size) : absl::OkStatus();
   }
 
-  bool ReservedBlocksSyncSlowly() override {
-    struct statfs info;
-    return fstatfs(fd_, &info) == 0 &&
-           (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
+  bool ReservedBlocksSyncSlowly() override { return OnExt4OrXfs(); }
+
+  // A trial read tells whether disk and file system take blocks of our size. Others than these two
+  // may take them and do something else: copy them after all, or leave out their checksums.
+  bool BypassCache() override {
+    const int flags = fcntl(fd_, F_GETFL);
+    if (flags < 0 || !OnExt4OrXfs() || fcntl(fd_, F_SETFL, flags | O_DIRECT) != 0) return false;
+    alignas(kBlockBytes) char block[kBlockBytes];
+    if (Retry([&] { return pread(fd_, block, sizeof(block), 0); }) > 0) return true;
+    CHECK_EQ(fcntl(fd_, F_SETFL, flags), 0) << path_;
+    return false;
   }
 
   // A failed sync is not retried, not even after EINTR: the first attempt may already have reported
@@ -153,6 +161,12 @@ class PosixFile : public File {
       vector.front().iov_len -= written;
     }
     return vector;
+  }
+
+  bool OnExt4OrXfs() const {
+    struct statfs info;
+    return fstatfs(fd_, &info) == 0 &&
+           (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
   }
 
   Status Lock(short ofd_type, int flock_operation) {

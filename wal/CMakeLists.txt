@@ -11,6 +11,7 @@ kvorum_library(kvorum_wal
     segment.cc
     snap/snap_db.cc
     snap/snapshotter.cc
+    tail_writer.cc
     wal.cc
     wal_create.cc
     wal_open.cc

@@ -1,7 +1,7 @@
 #pragma once
 // Encoder: turns records into frames and keeps the checksum chain.
 //
-// Frames collect in a batch until the owner has written `pieces()` with one WriteAt and calls
+// Frames collect in a batch until the owner has taken `pieces()` and calls
 // Clear(). Large payloads are not copied: the batch points at them, so
 //   REQUIRES: what was handed to Add* stays alive and unchanged until Clear().
 // The chain runs on over all records ever added, whether or not the batch was written: after a

@@ -1,7 +1,6 @@
 #include "wal/wal.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/check.h"
 #include "base/failpoint.h"
@@ -20,7 +19,6 @@ constexpr Duration kSlowSync = std::chrono::seconds(1);
 constexpr uint64_t kZerosBytes = 1 << 20;
 // Where a sync covers more than this, writing everything twice would cost more than it saves.
 constexpr uint64_t kSmallSyncBytes = kZerosBytes / 16;
-constexpr std::array<char, 64 << 10> kZeros = {};
 
 }  // namespace
 
@@ -28,7 +26,8 @@ Wal::Wal(Env& env, std::string dir, const Options& options)
     : env_(env),
       dir_(std::move(dir)),
       options_(options),
-      pipeline_(std::make_unique<FilePipeline>(env, dir_, options.segment_bytes)) {}
+      pipeline_(std::make_unique<FilePipeline>(env, dir_, options.segment_bytes)),
+      writer_(options.clock, options.on_write) {}
 
 Wal::~Wal() = default;
 
@@ -57,8 +56,12 @@ Status Wal::AppendRecords(const HardState& state, std::span<const LogEntry> entr
     state_ = state;
   }
   if (encoder_->empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(WriteEncoded());
-  return tail_bytes_ < options_.segment_bytes ? absl::OkStatus() : Cut();
+  RETURN_IF_ERROR(AddEncoded());
+  return tail_bytes() < options_.segment_bytes ? absl::OkStatus() : Cut();
+}
+
+Status Wal::Write() {
+  return Guarded([&] { return writer_.Write(); });
 }
 
 Status Wal::Sync() {
@@ -67,7 +70,7 @@ Status Wal::Sync() {
 
 Status Wal::Save(const HardState& state, std::span<const LogEntry> entries) {
   RETURN_IF_ERROR(Append(state, entries));
-  return must_sync_ ? Sync() : absl::OkStatus();
+  return must_sync_ ? Sync() : Write();
 }
 
 Status Wal::SaveSnapshot(const WalSnapshot& snapshot) {
@@ -78,26 +81,23 @@ Status Wal::SaveSnapshot(const WalSnapshot& snapshot) {
   }
   return Guarded([&]() -> Status {
     encoder_->AddSnapshot(snapshot);
-    RETURN_IF_ERROR(WriteEncoded());
+    RETURN_IF_ERROR(AddEncoded());
     last_index_ = std::max(last_index_, snapshot.index);
     return SyncTail();
   });
 }
 
-Status Wal::WriteEncoded() {
-  const TimePoint start = options_.clock->Now();
-  const uint64_t bytes = encoder_->bytes();
+Status Wal::AddEncoded() {
   dirty_ = true;
-  RETURN_IF_ERROR(tail().WriteAt(tail_bytes_, encoder_->pieces()));
+  RETURN_IF_ERROR(writer_.Add(encoder_->pieces()));
   encoder_->Clear();
-  tail_bytes_ += bytes;
-  if (options_.on_write) options_.on_write(options_.clock->Now() - start, bytes);
   return absl::OkStatus();
 }
 
 Status Wal::SyncTail() {
   FAILPOINT(walBeforeSync);
   const TimePoint start = options_.clock->Now();
+  RETURN_IF_ERROR(writer_.Write());
   RETURN_IF_ERROR(tail().SyncData());
   const Duration took = options_.clock->Now() - start;
   if (took > kSlowSync) {
@@ -106,8 +106,8 @@ Status Wal::SyncTail() {
   if (options_.on_fsync) options_.on_fsync(took);
   dirty_ = false;
   must_sync_ = false;
-  last_sync_bytes_ = tail_bytes_ - synced_end_;
-  synced_end_ = tail_bytes_;
+  last_sync_bytes_ = tail_bytes() - synced_end_;
+  synced_end_ = tail_bytes();
   FAILPOINT(walAfterSync);
   return absl::OkStatus();
 }
@@ -115,7 +115,8 @@ Status Wal::SyncTail() {
 // A crash at any point in here leaves either a complete old tail without a successor, which the
 // next Open() goes on filling, or a complete successor.
 Status Wal::Cut() {
-  RETURN_IF_ERROR(tail().Truncate(tail_bytes_));
+  RETURN_IF_ERROR(writer_.Write());
+  RETURN_IF_ERROR(tail().Truncate(tail_bytes()));
   RETURN_IF_ERROR(SyncTail());
   return StartNextSegment();
 }
@@ -124,7 +125,7 @@ Status Wal::StartNextSegment() {
   const SegmentName name{.seq = segments_.back().name.seq + 1, .first_index = last_index_ + 1};
   ASSIGN_OR_RETURN(FilePipeline::Prepared next, pipeline_->Take());
   segments_.push_back({.name = name, .file = std::move(next.file)});
-  tail_bytes_ = 0;
+  RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   reserved_bytes_ = 0;
   zeros_end_ = 0;
   synced_end_ = 0;
@@ -132,7 +133,7 @@ Status Wal::StartNextSegment() {
   encoder_->AddCrc();
   encoder_->AddMetadata(metadata_);
   if (!state_.empty()) encoder_->AddState(state_);
-  RETURN_IF_ERROR(WriteEncoded());
+  RETURN_IF_ERROR(AddEncoded());
   // Content before name: a segment that can be listed has a whole head.
   RETURN_IF_ERROR(SyncTail());
   const std::string path = JoinPath(dir_, name.ToString());
@@ -163,19 +164,16 @@ Status Wal::DiscardNext() { return failure_.ok() ? pipeline_->Discard() : failur
 bool Wal::has_next() const { return pipeline_->prepared(); }
 
 Status Wal::WriteZerosAhead() {
-  const uint64_t begin = std::max(tail_bytes_, zeros_end_);
-  const uint64_t end = std::min(tail_bytes_ + kZerosBytes, reserved_bytes_);
-  if (begin >= end || begin > tail_bytes_ + kSmallSyncBytes || last_sync_bytes_ > kSmallSyncBytes) {
+  const uint64_t begin = std::max(tail_bytes(), zeros_end_);
+  const uint64_t end = std::min(UpToBlock(tail_bytes() + kZerosBytes), reserved_bytes_);
+  if (begin >= end || begin > tail_bytes() + kSmallSyncBytes ||
+      last_sync_bytes_ > kSmallSyncBytes) {
     return failure_;
   }
   return Guarded([&]() -> Status {
     zeros_end_ = end;
     if (!tail().ReservedBlocksSyncSlowly()) return absl::OkStatus();
-    std::vector<std::string_view> pieces;
-    for (uint64_t at = begin; at < end; at += pieces.back().size()) {
-      pieces.emplace_back(kZeros.data(), std::min<uint64_t>(kZeros.size(), end - at));
-    }
-    const Status written = tail().WriteAt(begin, pieces);
+    const Status written = writer_.WriteZeros(begin, end);
     // Where blocks cannot be reserved, a disk may be full here; records are not due yet.
     return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
   });
@@ -183,7 +181,7 @@ Status Wal::WriteZerosAhead() {
 
 Status Wal::Reserve(uint64_t bytes) {
   if (!failure_.ok()) return failure_;
-  const uint64_t end = tail_bytes_ + bytes;
+  const uint64_t end = UpToBlock(tail_bytes() + bytes);
   if (end > reserved_bytes_) {
     ASSIGN_OR_RETURN(reserved_bytes_, tail().Size());
     if (end > reserved_bytes_) {
@@ -191,7 +189,7 @@ Status Wal::Reserve(uint64_t bytes) {
     }
     reserved_bytes_ = std::max(reserved_bytes_, end);
   }
-  if (end < options_.segment_bytes) return absl::OkStatus();
+  if (tail_bytes() + bytes < options_.segment_bytes) return absl::OkStatus();
   return WithMissingRoom(pipeline_->Prepare(), env_, dir_, options_.segment_bytes);
 }
 

@@ -12,7 +12,7 @@
 //      more (OpenRepairing() does both). Any other error means the log is not to be trusted.
 //   2. Append() any number of times, then Sync() once: that makes all of them durable. A promise to
 //      others (a vote, an append answer, "index i is durable") leaves only after Sync() returned
-//      OK. Sync() may be left out while must_sync() is false: then only the commit index has moved.
+//      OK. Write() will do instead while must_sync() is false: only the commit index has moved.
 //   3. SaveSnapshot() after the snapshot's file is durable (snap/snapshotter.h) and, for a snapshot
 //      of our own, after a HardState with commit >= its index was appended: replay ignores records
 //      above the last stored commit. Then ReleaseLockTo(), which lets PurgeSegments() delete old
@@ -20,8 +20,8 @@
 //   4. Close() at the end. Dropping a Wal without it is what a crash does, minus the lost bytes.
 //
 // Invariants:
-//   1. Every Append hands all its bytes to the kernel before it returns; nothing waits in user
-//      space, so a killed process loses nothing and a power cut loses only what was never synced.
+//   1. A killed process loses only what was appended since the last Write() or Sync(), a power cut
+//      only what was never synced.
 //   2. Segments have consecutive sequence numbers, and a segment is named only after its
 //      predecessor is complete and durable: only the last one can have a torn end.
 //   3. From the last record to its end the last segment holds zeros, so that a reader stops there
@@ -39,10 +39,10 @@
 // Left out: deciding when to snapshot, release or purge (server/), what entries mean (raft/,
 // server/), and any thread of its own: PrepareNext() is the owner's idle work.
 //
-// Follows etcd server/storage/wal. Differs: no user-space page buffer; entries of type Normal carry
-// their type explicitly (format.md, "Choices"); Open() syncs what it returns, remembers the hard
-// state it read, refuses a log without metadata and honours invariant 5 below the start too; a
-// left-over pipeline file is emptied before it is used again.
+// Follows etcd server/storage/wal. Differs: writes bypass the page cache (tail_writer.h); entries
+// of type Normal carry their type explicitly (format.md, "Choices"); Open() syncs what it returns,
+// remembers the hard state it read, refuses a log without metadata and honours invariant 5 below
+// the start too; a left-over pipeline file is emptied before it is used again.
 
 #include <cstdint>
 #include <functional>
@@ -58,6 +58,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "proto/raft.pb.h"
+#include "wal/tail_writer.h"
 
 namespace kvorum::wal {
 
@@ -84,7 +85,8 @@ struct WalSnapshot {
 struct Options {
   uint64_t segment_bytes = kSegmentBytes;  // smaller in tests
   Clock* clock = &SystemClock();           // measures syncs and writes, names broken directories
-  // Called on the owner's thread after each fdatasync of a segment and each write to one.
+  // Called on the owner's thread after each fdatasync of a segment and each write to one. A sync's
+  // time includes that of the write before it, where the disk does what it else does in the sync.
   std::function<void(Duration took)> on_fsync;
   std::function<void(Duration took, uint64_t bytes)> on_write;
 };
@@ -124,18 +126,19 @@ class Wal {
   Wal(const Wal&) = delete;
   Wal& operator=(const Wal&) = delete;
 
-  // Writes the entries, then `state` unless it is empty, in one system call where possible;
-  // payloads of some size are not copied. Cuts the segment when it is full, which syncs. Nothing to
-  // write is OK. REQUIRES: entries have ascending, consecutive indexes.
+  // Adds the entries, then `state` unless it is empty. Cuts the segment when it is full, which
+  // syncs. Nothing to add is OK. REQUIRES: entries have ascending, consecutive indexes.
   Status Append(const HardState& state, std::span<const LogEntry> entries);
 
   // True when entries, a new term or a new vote were appended since the last sync.
   bool must_sync() const { return must_sync_; }
 
-  // Makes every earlier Append durable (fdatasync); returns at once if nothing was written since.
+  // Puts every earlier Append into the file, where readers see it.
+  Status Write();
+  // The same, and makes it durable (fdatasync); returns at once if nothing was appended since.
   Status Sync();
 
-  // Append, then Sync if must_sync().
+  // Append, then Sync if must_sync(), else Write.
   Status Save(const HardState& state, std::span<const LogEntry> entries);
 
   // Writes the record and syncs. InvalidArgument, without harm to the Wal, for a snapshot with an
@@ -167,7 +170,7 @@ class Wal {
   // Names of the segments held locked, oldest first; the last one is being written.
   std::vector<std::string> locked_segments() const;
   // Bytes of records in the last segment.
-  uint64_t tail_bytes() const { return tail_bytes_; }
+  uint64_t tail_bytes() const { return writer_.end(); }
 
  private:
   Wal(Env& env, std::string dir, const Options& options);
@@ -177,8 +180,8 @@ class Wal {
   // Open's last half: takes over the segments, whose last one has good records up to `valid_bytes`.
   Status Adopt(std::vector<Segment> segments, uint64_t valid_bytes);
 
-  Status WriteEncoded();  // the encoder's batch, at the end of the tail
-  Status SyncTail();      // fdatasync
+  Status AddEncoded();  // the encoder's batch, at the end of the tail
+  Status SyncTail();    // write and fdatasync
   Status AppendRecords(const HardState& state, std::span<const LogEntry> entries);
   Status Cut();               // ends the tail, starts the next segment
   Status StartNextSegment();  // Cut's second half
@@ -197,14 +200,14 @@ class Wal {
   std::vector<Segment> segments_;  // locked; the last one is the tail
   std::unique_ptr<FilePipeline> pipeline_;
   std::unique_ptr<Encoder> encoder_;  // holds the checksum chain
-  uint64_t tail_bytes_ = 0;
+  TailWriter writer_;
   uint64_t reserved_bytes_ = 0;  // of the tail, as far as is known
   uint64_t zeros_end_ = 0;       // of the tail: where WriteZerosAhead has come to
   HardState state_;              // last one written, repeated at the head of the next segment
   Index last_index_;
 
   // Syncs still owed.
-  bool dirty_ = false;       // written and not synced
+  bool dirty_ = false;       // appended and not synced
   bool must_sync_ = false;   // and some of it matters
   uint64_t synced_end_ = 0;  // of the tail's records
   uint64_t last_sync_bytes_ = 0;

@@ -70,12 +70,13 @@ Status Wal::WriteFirstSegment(const std::string& tmp_dir, const Metadata& metada
   RETURN_IF_ERROR(WithMissingRoom(file->Preallocate(options_.segment_bytes), env_, tmp_dir,
                                   options_.segment_bytes));
   segments_.push_back({.name = name, .file = std::move(file)});
+  RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   metadata_ = EncodeMetadata(metadata);
   encoder_ = std::make_unique<Encoder>(0);
   encoder_->AddCrc();
   encoder_->AddMetadata(metadata_);
   encoder_->AddSnapshot(WalSnapshot());
-  RETURN_IF_ERROR(WriteEncoded());
+  RETURN_IF_ERROR(AddEncoded());
   RETURN_IF_ERROR(SyncTail());
   return env_.SyncDir(tmp_dir);
 }

@@ -51,7 +51,6 @@ StatusOr<Wal::OpenResult> Wal::Open(Env& env, const std::string& dir, const WalS
 
 Status Wal::Adopt(std::vector<Segment> segments, uint64_t valid_bytes) {
   segments_ = std::move(segments);
-  tail_bytes_ = valid_bytes;
   // Behind the zero word that ended the log, remains of a torn write may stand. Were they
   // overwritten in part only, the rest would look like a damaged record one day.
   ASSIGN_OR_RETURN(const uint64_t old_size, tail().Size());
@@ -66,6 +65,7 @@ Status Wal::Adopt(std::vector<Segment> segments, uint64_t valid_bytes) {
     const Status reserved = tail().Preallocate(old_size);
     if (!absl::IsResourceExhausted(reserved)) RETURN_IF_ERROR(reserved);
   }
+  RETURN_IF_ERROR(writer_.Begin(&tail(), valid_bytes));
   // A killed predecessor may have written, cut and even created without the sync that was to
   // follow; what is read from here counts as durable.
   RETURN_IF_ERROR(SyncTail());

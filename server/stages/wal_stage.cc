@@ -181,7 +181,7 @@ void WalStage::Write(Append append, Durable* done) {
 }
 
 void WalStage::Finish(Durable* done) {
-  if (wal_->must_sync()) OrDie(wal_->Sync(), "failed to sync the raft log");
+  OrDie(wal_->must_sync() ? wal_->Sync() : wal_->Write(), "failed to sync the raft log");
   if (unsynced_ != Index(0)) {
     timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
   }

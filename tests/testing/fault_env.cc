@@ -88,6 +88,7 @@ class FaultEnv::OpenFile : public File {
 
   StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) override {
     absl::MutexLock lock(&env_->mutex_);
+    CheckBlocks(offset, {out.data(), out.size()});
     RETURN_IF_ERROR(Enter(Op::kRead, "read"));
     const size_t read = node_->file().Read(offset, out);
     env_->bytes_read_ += static_cast<int64_t>(read);
@@ -95,22 +96,18 @@ class FaultEnv::OpenFile : public File {
   }
 
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
-    absl::MutexLock lock(&env_->mutex_);
-    bool half_written = false;
-    Status entered = Enter(Op::kWrite, "write", &half_written);
-    if (half_written) bytes = bytes.substr(0, bytes.size() / 2);
-    if (!entered.ok() && !half_written) return entered;
-    if (!env_->HasRoom(node_->size(), offset + bytes.size())) return DiskIsFull("write", path_);
-    node_->file().Write(offset, bytes);
-    node_->modified = env_->clock_.WallNow();
-    return entered;
+    CheckBlocks(offset, bytes);
+    return Write(offset, bytes);
   }
 
   // One call and one change, so that a tear may go through any of the pieces.
   Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
     std::string joined;
-    for (const std::string_view piece : pieces) joined.append(piece);
-    return WriteAt(offset, std::string_view(joined));
+    for (const std::string_view piece : pieces) {
+      CheckBlocks(offset, piece);
+      joined.append(piece);
+    }
+    return Write(offset, joined);
   }
 
   StatusOr<uint64_t> Size() override {
@@ -136,6 +133,7 @@ class FaultEnv::OpenFile : public File {
   }
 
   bool ReservedBlocksSyncSlowly() override { return true; }
+  bool BypassCache() override { return whole_blocks_ = true; }
   Status SyncData() override { return SyncAs("fdatasync"); }
   Status Sync() override { return SyncAs("fsync"); }
 
@@ -169,6 +167,23 @@ class FaultEnv::OpenFile : public File {
   }
 
  private:
+  void CheckBlocks(uint64_t offset, std::string_view bytes) const {
+    const uint64_t all = offset | bytes.size() | reinterpret_cast<uintptr_t>(bytes.data());
+    CHECK(!whole_blocks_ || all % kBlockBytes == 0) << "not in whole blocks: " << path_;
+  }
+
+  Status Write(uint64_t offset, std::string_view bytes) {
+    absl::MutexLock lock(&env_->mutex_);
+    bool half_written = false;
+    Status entered = Enter(Op::kWrite, "write", &half_written);
+    if (half_written) bytes = bytes.substr(0, bytes.size() / 2);
+    if (!entered.ok() && !half_written) return entered;
+    if (!env_->HasRoom(node_->size(), offset + bytes.size())) return DiskIsFull("write", path_);
+    node_->file().Write(offset, bytes);
+    node_->modified = env_->clock_.WallNow();
+    return entered;
+  }
+
   Status Enter(Op op, std::string_view operation, bool* half_written = nullptr)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(env_->mutex_) {
     if (epoch_ != env_->epoch_) return Crashed();
@@ -205,6 +220,7 @@ class FaultEnv::OpenFile : public File {
   const std::shared_ptr<Node> node_;
   const bool writable_;
   const uint64_t epoch_;
+  bool whole_blocks_ = false;
   bool closed_ ABSL_GUARDED_BY(env_->mutex_) = false;
 };
 

@@ -9,6 +9,7 @@ kvorum_test(wal_test
     segment_test.cc
     snap/snap_db_test.cc
     snap/snapshotter_test.cc
+    tail_writer_test.cc
     wal_crash_test.cc
     wal_test.cc
   DEPS kvorum_wal kvorum_testing)

@@ -119,7 +119,8 @@ class Workload {
     }
     now_.state = state;
     history_.push_back(now_);
-    const Status status = wal_->Append(state, entries);
+    Status status = wal_->Append(state, entries);
+    if (status.ok() && random_->Uniform(2) == 0) status = wal_->Write();
     if (!status.ok()) {
       EXPECT_EQ(wal_->Append(State(99, 99, 99), {}), status) << "a failed log was used on";
       EXPECT_EQ(wal_->Sync(), status);

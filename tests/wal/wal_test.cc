@@ -159,9 +159,10 @@ TEST_F(WalTest, AppendingAfterReopenContinues) {
   EXPECT_EQ(Read().entries, Entries(1, 1, 20));
 }
 
-TEST_F(WalTest, KilledProcessLosesNothingAppended) {
+TEST_F(WalTest, KilledProcessLosesNothingWritten) {
   auto wal = Create();
   ASSERT_OK(wal->Append(State(1, 1, 0), Entries(1, 1, 2)));
+  ASSERT_OK(wal->Write());
   wal.reset();  // no Sync, no Close
   EXPECT_EQ(Read().entries, Entries(1, 1, 2));
 }
@@ -204,7 +205,7 @@ TEST_F(WalTest, CommitAloneNeedsNoSync) {
   EXPECT_TRUE(wal->must_sync());
 }
 
-TEST_F(WalTest, ManyAppendsShareOneSync) {
+TEST_F(WalTest, ManyAppendsShareOneWriteAndSync) {
   int syncs = 0, writes = 0;
   Options options = Small();
   options.on_fsync = [&](Duration) { ++syncs; };
@@ -212,10 +213,10 @@ TEST_F(WalTest, ManyAppendsShareOneSync) {
   auto wal = Create(options);
   syncs = writes = 0;
   for (uint64_t i = 1; i <= 10; ++i) ASSERT_OK(wal->Append(State(1, 1, i), Entries(1, i, i)));
-  EXPECT_EQ(writes, 10);
   EXPECT_EQ(syncs, 0);
   ASSERT_OK(wal->Sync());
   ASSERT_OK(wal->Sync());
+  EXPECT_EQ(writes, 1);
   EXPECT_EQ(syncs, 1);
 }
 
@@ -239,7 +240,7 @@ TEST_F(WalTest, FullSegmentIsCutToItsLengthAndTheNextOneContinues) {
     EXPECT_LT(size, 1100u);
     EXPECT_EQ(size % 8, 0u);
   }
-  EXPECT_EQ(Bytes(names[3]).size(), 1000u);
+  EXPECT_EQ(Bytes(names[3]).size(), UpToBlock(1000));
   const Replay replay = Read();
   EXPECT_EQ(replay.entries, Entries(1, 1, index));
   EXPECT_EQ(replay.hard_state, State(1, 1, index));

@@ -1,0 +1,91 @@
+#include "wal/tail_writer.h"
+
+#include "base/random.h"
+#include "base/unsynced_env.h"
+#include "tests/testing/temp_dir.h"
+#include "tests/wal/wal_fixture.h"
+
+namespace kvorum::wal {
+namespace {
+
+// The disk in memory takes whole blocks only, the machine's does where it is ext4 or XFS, and the
+// one without syncs never.
+enum class Disk { kInMemory, kOfMachine, kUnsynced };
+
+class TailWriterTest : public ::testing::TestWithParam<Disk> {
+ protected:
+  static constexpr uint64_t kFileBytes = 8 << 20;
+
+  TailWriterTest() {
+    CHECK_OK(env().CreateDirs(directory_.path()));
+    CHECK_OK(env().WriteFile(path_, std::string(kFileBytes, '\0')));
+    Reopen();
+  }
+  Env& env() {
+    if (GetParam() == Disk::kInMemory) return in_memory_;
+    return GetParam() == Disk::kOfMachine ? PosixEnv() : UnsyncedEnv();
+  }
+  void Reopen() {
+    file_ = env().Open(path_, OpenMode::kReadWrite).value();
+    writer_.emplace(&SystemClock(), [this](Duration, uint64_t bytes) { told_ += bytes; });
+    CHECK_OK(writer_->Begin(file_.get(), added_.size()));
+  }
+  void Add(size_t size) {
+    std::string bytes(size, '\0');
+    for (char& c : bytes) c = static_cast<char>(1 + random_->Uniform(255));
+    const std::string_view whole = bytes;
+    const std::string_view pieces[] = {whole.substr(0, size / 3), {}, whole.substr(size / 3)};
+    CHECK_OK(writer_->Add(pieces));
+    added_ += bytes;
+  }
+  // Through the page cache, which has the file as it was at the last look.
+  void WriteAndLook() {
+    ASSERT_OK(writer_->Write());
+    EXPECT_EQ(writer_->end(), added_.size());
+    EXPECT_EQ(told_, added_.size());
+    std::string expected = added_;
+    expected.resize(kFileBytes);
+    EXPECT_TRUE(env().ReadFile(path_).value() == expected) << "at " << added_.size();
+  }
+
+  TempDir directory_;
+  const std::string path_ = directory_ / "segment";
+  FaultEnv in_memory_;
+  const std::unique_ptr<Random> random_ = NewSeededRandom(1);
+  std::unique_ptr<File> file_;
+  std::optional<TailWriter> writer_;
+  std::string added_;
+  uint64_t told_ = 0;
+};
+
+TEST_P(TailWriterTest, TheFileHasWhatWasAddedAndZerosBehind) {
+  constexpr size_t kBlock = File::kBlockBytes;
+  constexpr size_t kBuffer = TailWriter::kBufferBytes;
+  const size_t sizes[] = {1, kBlock - 2, 1, kBuffer, 0, 3 * kBlock + 7, 5, 2 * kBuffer + 1, 9};
+  for (const size_t size : sizes) {
+    Add(size);
+    WriteAndLook();
+  }
+}
+
+TEST_P(TailWriterTest, AnotherGoesOnWithinABlock) {
+  for (const size_t size : {100, 5000, 3092, 1}) {
+    Add(size);
+    WriteAndLook();
+    Reopen();
+  }
+}
+
+TEST_P(TailWriterTest, ZerosLeaveTheLastBlockOfRecordsAlone) {
+  Add(5000);
+  ASSERT_OK(writer_->Write());
+  ASSERT_OK(writer_->WriteZeros(5000, 6000));
+  ASSERT_OK(writer_->WriteZeros(5000, kFileBytes + 100));
+  WriteAndLook();
+}
+
+INSTANTIATE_TEST_SUITE_P(Disks, TailWriterTest,
+                         ::testing::Values(Disk::kInMemory, Disk::kOfMachine, Disk::kUnsynced));
+
+}  // namespace
+}  // namespace kvorum::wal
