@@ -1,5 +1,6 @@
 #include "base/crc32c.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include <boost/crc.hpp>
@@ -21,55 +22,92 @@ uint32_t ReverseBits(uint32_t v) {
   return reversed;
 }
 
-// Eight bytes a step, then the rest singly. The instruction leaves out the inversion before and
-// after that the checksum's definition asks for.
+// The processor's instructions, which leave out the inversion before and after that the checksum's
+// definition asks for.
 #if defined(__x86_64__)
-__attribute__((target("sse4.2"))) uint32_t Crc32cHardware(uint32_t previous,
-                                                          std::string_view bytes) {
-  const char* p = bytes.data();
-  size_t left = bytes.size();
-  uint64_t crc = ~previous;
-  for (; left >= sizeof(uint64_t); p += sizeof(uint64_t), left -= sizeof(uint64_t)) {
-    uint64_t word;
-    std::memcpy(&word, p, sizeof(word));
-    crc = _mm_crc32_u64(crc, word);
-  }
-  auto crc32 = static_cast<uint32_t>(crc);
-  for (; left > 0; ++p, --left) crc32 = _mm_crc32_u8(crc32, static_cast<uint8_t>(*p));
-  return ~crc32;
+#define KVORUM_CRC_TARGET __attribute__((target("sse4.2")))
+KVORUM_CRC_TARGET uint32_t AddWord(uint32_t crc, uint64_t word) {
+  return static_cast<uint32_t>(_mm_crc32_u64(crc, word));
+}
+KVORUM_CRC_TARGET uint32_t AddByte(uint32_t crc, uint8_t byte) { return _mm_crc32_u8(crc, byte); }
+bool HaveHardware() { return __builtin_cpu_supports("sse4.2"); }
+#elif defined(__aarch64__)
+#define KVORUM_CRC_TARGET __attribute__((target("+crc")))
+KVORUM_CRC_TARGET uint32_t AddWord(uint32_t crc, uint64_t word) { return __crc32cd(crc, word); }
+KVORUM_CRC_TARGET uint32_t AddByte(uint32_t crc, uint8_t byte) { return __crc32cb(crc, byte); }
+bool HaveHardware() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+#endif
+
+#ifdef KVORUM_CRC_TARGET
+constexpr size_t kWordBytes = sizeof(uint64_t);
+// An instruction's result takes three cycles, and one can begin in each. So three lanes of the
+// input are summed side by side.
+constexpr size_t kLaneBytes = 512;
+
+uint64_t WordAt(const char* bytes) {
+  uint64_t word;
+  std::memcpy(&word, bytes, sizeof(word));
+  return word;
 }
 
-bool HaveHardware() { return __builtin_cpu_supports("sse4.2"); }
-
-#elif defined(__aarch64__)
-__attribute__((target("+crc"))) uint32_t Crc32cHardware(uint32_t previous, std::string_view bytes) {
-  const char* p = bytes.data();
-  size_t left = bytes.size();
-  uint32_t crc = ~previous;
-  for (; left >= sizeof(uint64_t); p += sizeof(uint64_t), left -= sizeof(uint64_t)) {
-    uint64_t word;
-    std::memcpy(&word, p, sizeof(word));
-    crc = __crc32cd(crc, word);
+// Carries a sum over a lane of zeros. That is linear, so each byte of the sum has a table.
+class LaneShift {
+ public:
+  KVORUM_CRC_TARGET LaneShift() {
+    for (size_t byte = 0; byte < 4; ++byte) {
+      for (uint32_t value = 0; value < 256; ++value) {
+        uint32_t crc = value << 8 * byte;
+        for (size_t at = 0; at < kLaneBytes; at += kWordBytes) crc = AddWord(crc, 0);
+        tables_[byte][value] = crc;
+      }
+    }
   }
-  for (; left > 0; ++p, --left) crc = __crc32cb(crc, static_cast<uint8_t>(*p));
+  uint32_t operator()(uint32_t crc) const {
+    return tables_[0][crc & 0xff] ^ tables_[1][crc >> 8 & 0xff] ^ tables_[2][crc >> 16 & 0xff] ^
+           tables_[3][crc >> 24];
+  }
+
+ private:
+  uint32_t tables_[4][256];
+};
+
+KVORUM_CRC_TARGET uint32_t AddThreeLanes(uint32_t first, const char* bytes) {
+  static const LaneShift shift;
+  uint32_t second = 0;
+  uint32_t third = 0;
+  for (const char* at = bytes; at < bytes + kLaneBytes; at += kWordBytes) {
+    first = AddWord(first, WordAt(at));
+    second = AddWord(second, WordAt(at + kLaneBytes));
+    third = AddWord(third, WordAt(at + 2 * kLaneBytes));
+  }
+  return shift(shift(first) ^ second) ^ third;
+}
+
+KVORUM_CRC_TARGET uint32_t Crc32cHardware(uint32_t previous, std::string_view bytes) {
+  uint32_t crc = ~previous;
+  for (; bytes.size() >= 3 * kLaneBytes; bytes.remove_prefix(3 * kLaneBytes)) {
+    // Three lanes are no pattern that the processor would follow by itself.
+    for (size_t at = 6 * kLaneBytes; at < std::min(bytes.size(), 9 * kLaneBytes); at += 64) {
+      __builtin_prefetch(bytes.data() + at);
+    }
+    crc = AddThreeLanes(crc, bytes.data());
+  }
+  for (; bytes.size() >= kWordBytes; bytes.remove_prefix(kWordBytes)) {
+    crc = AddWord(crc, WordAt(bytes.data()));
+  }
+  for (const char byte : bytes) crc = AddByte(crc, static_cast<uint8_t>(byte));
   return ~crc;
 }
-
-bool HaveHardware() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
-
-#else
-uint32_t Crc32cHardware(uint32_t previous, std::string_view bytes) {
-  return Crc32cPortable(previous, bytes);
-}
-
-bool HaveHardware() { return false; }
 #endif
 
 }  // namespace
 
 uint32_t Crc32c(uint32_t previous, std::string_view bytes) {
+#ifdef KVORUM_CRC_TARGET
   static const bool have_hardware = HaveHardware();
-  return have_hardware ? Crc32cHardware(previous, bytes) : Crc32cPortable(previous, bytes);
+  if (have_hardware) return Crc32cHardware(previous, bytes);
+#endif
+  return Crc32cPortable(previous, bytes);
 }
 
 uint32_t Crc32cPortable(uint32_t previous, std::string_view bytes) {

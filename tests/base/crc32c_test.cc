@@ -47,5 +47,15 @@ TEST(Crc32cTest, InstructionAndPortableFormAgreeAtEveryLengthAndAlignment) {
   }
 }
 
+TEST(Crc32cTest, TheyAgreeOnLongInputs) {
+  const auto random = NewSeededRandom(2);
+  const std::string bytes = RandomBytes(random.get(), 7000);
+  for (size_t begin = 0; begin < bytes.size(); ++begin) {
+    const std::string_view part = std::string_view(bytes).substr(begin);
+    const auto previous = static_cast<uint32_t>(random->Next());
+    ASSERT_EQ(Crc32c(previous, part), Crc32cPortable(previous, part)) << part.size();
+  }
+}
+
 }  // namespace
 }  // namespace kvorum
