@@ -173,7 +173,7 @@ Status Store::FetchMissing(Scan* scan) const {
 }
 
 // `missing` is ordered by revision. Rows that lie together are read by one iterator, which costs
-// little for each but a block of each younger file and of each level wherever it is set down; those
+// little for each but a search in each younger file and level wherever it is set down; those
 // that lie alone are looked up, for a block or two.
 Status Store::FetchByScan(const std::vector<MissingRow>& missing, std::vector<Row>* rows) const {
   const auto near = [&](size_t n) {  // of the row before and this one

@@ -100,6 +100,9 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   rocksdb::BlockBasedTableOptions table;
   table.block_size = 16 << 10;
   table.format_version = 5;
+  // The index knows each block's first key. An iterator is set down in every younger file as well,
+  // and would else read a block of each, however large its first value is.
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
   table.max_auto_readahead_size = 0;
   table.checksum = rocksdb::kXXH3;  // the packaged crc32c is the slow software one
   table.block_cache = rocksdb::NewLRUCache(static_cast<size_t>(options.block_cache_bytes));

@@ -123,6 +123,24 @@ TEST_F(LargeValuesTest, APageOfScatteredRowsReadsLittleElse) {
   EXPECT_LT(read, 3 * kPageRows * static_cast<int64_t>(kValueBytes));
 }
 
+// An iterator is set down in each younger file, too, where its rows cannot be.
+TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
+  constexpr int64_t kPageRows = 40;
+  OpenForOneFile();
+  Fill(100);
+  ASSERT_OK(store_->backend().Flush());
+  const auto page = [&] {
+    EXPECT_EQ(std::ssize(Range(Key(0), kToTheEnd, {.limit = kPageRows}).rows), kPageRows);
+  };
+  const int64_t alone = BytesReadBy(page);
+  for (int file = 0; file < 5; ++file) {
+    Put("younger", Value(1 << 20));
+    Commit();
+    ASSERT_OK(store_->backend().Flush());
+  }
+  EXPECT_EQ(BytesReadBy(page), alone);
+}
+
 // Its first pass wants their lengths alone.
 TEST_F(LargeValuesTest, AnExportReadsThemOnce) {
   constexpr int64_t kKeys = 4000;
