@@ -86,7 +86,7 @@ EventBatch Store::ApplyToIndex(WriteTxn& txn) {
                                   .version = change.version,
                                   .lease = change.lease,
                                   .row_bytes = static_cast<uint32_t>(change.row.size())});
-      cache_.Put(key, change.row);
+      cache_.PutWritten(key, change.row);
     }
     pending_.Append({change.revision, change.tombstone, change.row});
   }

@@ -12,6 +12,14 @@ constexpr size_t kMaxChildren = 64;
 // Neighbours are joined when they fit into this much; below the maximum, so that the next insert
 // does not split them again.
 constexpr size_t kJoinBelow = 48;
+
+// The keys of a leaf lie all over the memory. Asked for together they come in the time of one.
+// Always inline: g++ finds that such a function has no effect, and drops its calls.
+[[gnu::always_inline]] inline void Prefetch(const KeyIndex* key) {
+  __builtin_prefetch(key);
+  __builtin_prefetch(&key->cache());
+}
+
 }  // namespace
 
 struct TreeIndex::Node {
@@ -29,11 +37,21 @@ struct TreeIndex::Node {
 
   size_t size() const { return leaf ? keys.size() : children.size(); }
 
-  // Leaf: position of the first key >= `key`.
+  // Leaf: position of the first key >= `key`. A binary search, which has the keys of its next step
+  // fetched while it waits for this one's.
   size_t LowerBound(std::string_view key) const {
-    return std::lower_bound(keys.begin(), keys.end(), key,
-                            [](const auto& k, std::string_view x) { return k->key() < x; }) -
-           keys.begin();
+    size_t first = 0;
+    for (size_t end = keys.size(); first < end;) {
+      const size_t middle = (first + end) / 2;
+      __builtin_prefetch(keys[(first + middle) / 2].get());
+      __builtin_prefetch(keys[std::min((middle + 1 + end) / 2, end - 1)].get());
+      if (keys[middle]->key() < key) {
+        first = middle + 1;
+      } else {
+        end = middle;
+      }
+    }
+    return first;
   }
   // Inner: the child that may hold `key`.
   size_t ChildOf(std::string_view key) const {
@@ -305,6 +323,9 @@ void TreeIndex::Cursor::Next() {
   if (++at_ < static_cast<int>(node_->keys.size())) return;
   node_ = node_->next;
   at_ = 0;
+  if (node_ == nullptr) return;
+  __builtin_prefetch(node_->next);
+  for (const auto& key : node_->keys) Prefetch(key.get());
 }
 
 }  // namespace kvorum::mvcc

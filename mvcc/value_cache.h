@@ -21,6 +21,7 @@ class ValueCache {
  public:
   // Bytes an entry costs beside its row: slot, string, control block.
   static constexpr int64_t kEntryOverheadBytes = 96;
+  static constexpr size_t kWrittenRowBytes = 64 << 10;
 
   explicit ValueCache(int64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 
@@ -29,7 +30,12 @@ class ValueCache {
   // Makes `row` the cached one, evicting others for it. A row above a 64th of the capacity is not
   // kept.
   void Put(KeyIndex& key, SharedBytes row);
-  // The same, but only into free room: what a long scan read must not displace what is used.
+  // The same for a row that a put has made. A large one is left out until somebody reads it: to
+  // fetch it then costs little beside sending it, and here it would push many others out.
+  void PutWritten(KeyIndex& key, const SharedBytes& row) {
+    Put(key, row.size() <= kWrittenRowBytes ? row : SharedBytes());
+  }
+  // As Put, but only into free room: what a long scan read must not displace what is used.
   void PutIfRoom(KeyIndex& key, SharedBytes row);
   void Remove(KeyIndex& key);
   // Goes on through all rows, `most` of them now, and removes those that nobody has read since it

@@ -36,6 +36,17 @@ TEST_F(ValueCacheTest, UsedRowsOutliveUnusedOnes) {
   for (int i = 0; i < 50; ++i) EXPECT_TRUE(Cached(i)) << i;
 }
 
+TEST_F(ValueCacheTest, ALargeRowIsKeptOnceItHasBeenRead) {
+  ValueCache cache(64 << 20);
+  const SharedBytes large(std::string(ValueCache::kWrittenRowBytes + 1, 'x'));
+  cache.PutWritten(Key(0), Row());
+  EXPECT_TRUE(Cached(0));
+  cache.PutWritten(Key(0), large);
+  EXPECT_FALSE(Cached(0)) << "nor is the row before it";
+  cache.Put(Key(0), large);
+  EXPECT_TRUE(Cached(0));
+}
+
 TEST_F(ValueCacheTest, NewRowReplacesTheOldOne) {
   cache_.Put(Key(0), Row());
   cache_.Put(Key(0), SharedBytes("new"));
