@@ -20,6 +20,7 @@
 #include "api/grpc/client_watch.h"
 #include "api/grpc/inflate.h"
 #include "api/grpc/queue.h"
+#include "api/grpc/request_stats.h"
 #include "api/grpc/server_stream.h"
 #include "api/grpc/task.h"
 #include "api/grpc/wire.h"
@@ -59,6 +60,7 @@ class UnaryCall {
 
   const CallContext& context;
   ByteBuffer request;
+  std::unique_ptr<PutSummary> put;    // of a large one, which lets go of `request`
   std::optional<ClientWatch> client;  // of methods that may wait long
   std::unique_ptr<CallTrace> trace;   // null: not sampled
 

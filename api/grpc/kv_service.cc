@@ -17,6 +17,9 @@ namespace {
 // a million operations before anybody counts them. The other requests hold no messages.
 constexpr size_t kLongTxnBytes = 64 << 10;
 constexpr size_t kLongFlatRequestBytes = 128 << 10;
+// Such a value is not kept twice while its put waits for the log. The entry then finds the
+// request's memory free, and still in the processor's cache.
+constexpr size_t kLargeValueBytes = 32 << 10;
 
 }  // namespace
 
@@ -109,6 +112,10 @@ Task<Reply> KvService::Put(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_put());
   if (!parsed.ok()) co_return parsed;
+  if (request->put().value().size() >= kLargeValueBytes) {
+    call.put = std::make_unique<PutSummary>(Summarize(request->put(), call.request.size()));
+    call.request = ByteBuffer();
+  }
   const Error error = CheckPut(request->put());
   if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
   co_return co_await Propose(call, std::move(request));

@@ -57,6 +57,10 @@ void AddTxn(const CallStats& call, MessageStats* stats) {
 
 }  // namespace
 
+PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_size) {
+  return {.request_size = request_size, .request_content = RequestText(request)};
+}
+
 MessageStats StatsOf(const CallStats& call) {
   MessageStats stats;
   constexpr std::string_view kKv = "/etcdserverpb.KV/";
@@ -71,8 +75,13 @@ MessageStats StatsOf(const CallStats& call) {
     sizes.request_content = RequestText(Parse<etcdserverpb::RangeRequest>(*call.request));
     sizes.response_count = call.range_count;
   } else if (method == "Put") {
+    const PutSummary put =
+        call.put != nullptr
+            ? *call.put
+            : Summarize(Parse<etcdserverpb::PutRequest>(*call.request), call.request->size());
     sizes.request_count = 1;
-    sizes.request_content = RequestText(Parse<etcdserverpb::PutRequest>(*call.request));
+    sizes.request_size = static_cast<int64_t>(put.request_size);
+    sizes.request_content = put.request_content;
   } else if (method == "DeleteRange") {
     sizes.request_content = RequestText(Parse<etcdserverpb::DeleteRangeRequest>(*call.request));
     sizes.response_count =

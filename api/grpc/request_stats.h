@@ -9,8 +9,16 @@
 
 #include "api/grpc/byte_buffer.h"
 #include "base/clock.h"
+#include "proto/rpc.pb.h"
 
 namespace kvorum::api {
+
+// Enough for the line about a put that lets go of its request before it has its answer.
+struct PutSummary {
+  size_t request_size = 0;
+  std::string request_content;
+};
+PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_size);
 
 // One call that has its answer. `response` is empty if that is an error.
 struct CallStats {
@@ -19,6 +27,7 @@ struct CallStats {
   WallTime started;
   Duration spent{};
   const ByteBuffer* request = nullptr;
+  const PutSummary* put = nullptr;  // if there is one, it stands for `request`
   const ByteBuffer* response = nullptr;
   int64_t range_count = 0;  // that `response` has, of Range
 };

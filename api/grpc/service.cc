@@ -107,6 +107,7 @@ void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply
                 .started = SystemClock().WallNow() - spent,
                 .spent = spent,
                 .request = &call.request,
+                .put = call.put.get(),
                 .response = &reply.bytes,
                 .range_count = reply.count});
 }

@@ -48,8 +48,8 @@ uint8_t* WriteField(uint32_t tag, std::string_view bytes, uint8_t* out) {
   return std::copy(bytes.begin(), bytes.end(), out);
 }
 
-// Into the second cache only, which waits for more lines at once than the first: rows of 2 KiB are
-// then copied in half the time. Beyond a page the processor goes on by itself.
+// Into the second cache only, which waits for more lines at once than the first. Beyond a page the
+// processor goes on by itself.
 // Always inline: g++ finds that such a function has no effect, and drops its calls.
 [[gnu::always_inline]] inline void Prefetch(std::string_view bytes) {
   constexpr size_t kLineBytes = 64;

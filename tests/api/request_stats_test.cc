@@ -93,12 +93,13 @@ TEST(RequestStatsTest, OtherMethodsHaveNoNumbers) {
 class SlowCallTest : public FrontEndTest {
  protected:
   // The log lines written while one put is served with this limit.
-  std::string LogOfPut(Duration limit, const std::string& key = "a") {
+  std::string LogOfPut(Duration limit, const std::string& key = "a",
+                       const std::string& value = "secret") {
     server_.settings.warning_unary_request_duration = limit;
     auto kv = etcdserverpb::KV::NewStub(NewChannel());
     etcdserverpb::PutRequest request;
     request.set_key(key);
-    request.set_value("secret");
+    request.set_value(value);
     etcdserverpb::PutResponse response;
     grpc::ClientContext context;
     testing::internal::CaptureStderr();
@@ -130,6 +131,12 @@ TEST_F(SlowCallTest, IsLogged) {
         "\"request content\":\"key:\\\"a\\\" value_size:6\"}"}) {
     EXPECT_NE(line.find(part), std::string::npos) << part << " in " << line;
   }
+}
+
+TEST_F(SlowCallTest, LargePutIsLoggedThoughItsRequestIsGone) {
+  const std::string line = LogOfPut(Duration::zero(), "a", std::string(100'000, 'x'));
+  EXPECT_NE(line.find("\"request size\":100007,"), std::string::npos) << line;
+  EXPECT_NE(line.find("value_size:100000\"}"), std::string::npos) << line;
 }
 
 TEST_F(SlowCallTest, ListSaysHowManyKeysThereAre) {
