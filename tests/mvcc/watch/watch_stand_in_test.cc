@@ -50,12 +50,17 @@ class WatchStandInTest : public WatchTest {
     }
     return false;
   }
+  // On a busy machine it may take many more tries.
+  bool HasPatience() const { return SystemClock().Now() - began_ < std::chrono::seconds(30); }
+
+  const TimePoint began_ = SystemClock().Now();
 };
 
 TEST_F(WatchStandInTest, OneEventForAFewWatches) {
   for (int i = 0; i < 3; ++i) Watch({.key = "a"});
-  while (!EverStandsIn({{"a", "1"}}, 3)) {
-  }
+  bool stood_in = false;
+  while (!stood_in && HasPatience()) stood_in = EverStandsIn({{"a", "1"}}, 3);
+  EXPECT_TRUE(stood_in);
 }
 
 TEST_F(WatchStandInTest, NotOnAThreadThatOffersNoHelp) {
@@ -85,6 +90,7 @@ TEST_F(WatchStandInTest, AWatchWhoseSinkIsFullMissesNothing) {
   sink_.set_capacity(0);
   std::vector<std::string> expected;
   for (bool stood_in = false; !stood_in;) {
+    ASSERT_TRUE(HasPatience());
     stood_in = StandsInFor(store_->Write({{"a", "1"}}));
     expected.push_back("put a=1 @" + std::to_string(store_->current_revision().value()));
   }
