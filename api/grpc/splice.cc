@@ -153,6 +153,8 @@ class RangeEncoder::Writer {
 
   void WriteField(std::string_view bytes) {
     WriteHead(bytes.size());
+    // A slice's memory has left the cache since its last use, as the rows have.
+    if (room_ > kAheadBytes + bytes.size()) Prefetch({out_ + kAheadBytes, bytes.size()});
     Write(bytes);
   }
   void WriteHead(size_t length) {
@@ -162,6 +164,8 @@ class RangeEncoder::Writer {
   }
 
  private:
+  static constexpr size_t kAheadBytes = 4 << 10;
+
   void Write(std::string_view bytes) {
     while (!bytes.empty()) {
       if (room_ == 0) NewSlice();
