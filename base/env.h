@@ -21,6 +21,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,6 +41,12 @@ class File {
 
   // Reads up to `out.size()` bytes at `offset`; fewer only at the end of the file, 0 there.
   virtual StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) = 0;
+  // The same, unless it would have to wait for the disk: then nothing, and the disk begins to read
+  // the bytes for a later call. A file that cannot tell waits. The end of a file may look alike.
+  virtual StatusOr<std::optional<size_t>> TryReadAt(uint64_t offset, std::span<char> out) {
+    ASSIGN_OR_RETURN(const size_t read, ReadAt(offset, out));
+    return std::optional(read);
+  }
   // Writes all bytes or fails; every write reaches the kernel before this returns.
   virtual Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
   // The same for consecutive pieces, in one system call where possible.

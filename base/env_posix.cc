@@ -71,6 +71,16 @@ class PosixFile : public File {
     return done;
   }
 
+  // Whether a read that would wait starts the disk by itself depends on the kernel's version.
+  StatusOr<std::optional<size_t>> TryReadAt(uint64_t offset, std::span<char> out) override {
+    const iovec part = {out.data(), out.size()};
+    const ssize_t n = preadv2(fd_, &part, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    if (n == std::ssize(out)) return std::optional(out.size());
+    if (n < 0 && errno != EAGAIN) return File::TryReadAt(offset, out);
+    posix_fadvise(fd_, static_cast<off_t>(offset), std::ssize(out), POSIX_FADV_WILLNEED);
+    return std::optional<size_t>();
+  }
+
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {
       const ssize_t n = Retry(

@@ -15,6 +15,9 @@ class UnsyncedFile : public File {
   StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) override {
     return file_->ReadAt(offset, out);
   }
+  StatusOr<std::optional<size_t>> TryReadAt(uint64_t offset, std::span<char> out) override {
+    return file_->TryReadAt(offset, out);
+  }
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
     return file_->WriteAt(offset, bytes);
   }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -156,7 +157,7 @@ class Store {
   SharedBytes RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   Status FetchMissing(Scan* scan) const;
-  Status FetchByScan(const std::vector<MissingRow>& missing, std::vector<Row>* rows) const;
+  Status FetchSome(std::span<const MissingRow> missing, bool in_runs, std::vector<Row>* rows) const;
   std::unique_ptr<Iterator> NewRunIterator(const RowRevision& first, const RowRevision& last) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
   void FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const;

@@ -14,9 +14,10 @@ namespace {
 constexpr size_t kCachedFetches = 64;
 // Up to this many rows are looked up one by one.
 constexpr size_t kSingleFetches = 32;
-// Rows of less than this many revisions apart lie together: about a block or two, if revisions are
-// small changes of one key.
-constexpr int64_t kNearRevisions = 32;
+// The disk is asked for so many rows at once, at most. Their blocks wait in the kernel's cache.
+constexpr size_t kFetchesAtOnce = 1024;
+// Less than this many rows apart is together: about a block or two, if rows are small.
+constexpr int64_t kNearRows = 32;
 constexpr int kStepsBeforeSeek = 8;
 // Keys lie all over the memory, and a scan would wait for each in turn.
 constexpr int kKeysAhead = 6;
@@ -27,6 +28,12 @@ metrics::Counter& rows_fetched_total = metrics::Default().AddCounter(
 
 bool BeyondEnd(const KeyRange& range, std::string_view key) {
   return !range.unbounded() && key >= range.end;
+}
+
+// Judged by the fewest rows that can lie between them.
+bool AreNear(const RowRevision& before, const RowRevision& behind) {
+  const int64_t revisions = behind.main - before.main;
+  return (revisions == 0 ? behind.sub - before.sub : revisions + behind.sub) < kNearRows;
 }
 
 // Nothing at the end of the rows, and at a key that is none of a row.
@@ -161,25 +168,30 @@ Status Store::FetchMissing(Scan* scan) const {
   rows_fetched_total.Add(missing.size());
   std::vector<Row>& rows = scan->result.rows;
   std::sort(missing.begin(), missing.end());
-  if (missing.size() > kSingleFetches) {
-    RETURN_IF_ERROR(FetchByScan(missing, &rows));
-  } else {
-    for (const MissingRow& row : missing) {
-      ASSIGN_OR_RETURN(rows[row.index].bytes, FetchRow(row.revision));
-    }
+  for (std::span<const MissingRow> left = missing; !left.empty();) {
+    const size_t count = std::min(left.size(), kFetchesAtOnce);
+    RETURN_IF_ERROR(FetchSome(left.first(count), missing.size() > kSingleFetches, &rows));
+    left = left.subspan(count);
   }
   FillCache(rows, missing);
   return absl::OkStatus();
 }
 
-// `missing` is ordered by revision. Rows that lie together are read by one iterator, which costs
-// little for each but a search in each younger file and level wherever it is set down; those
-// that lie alone are looked up, for a block or two.
-Status Store::FetchByScan(const std::vector<MissingRow>& missing, std::vector<Row>* rows) const {
+// `missing` is ordered by revision. `in_runs`: rows that lie together are read by one iterator,
+// which costs little for each but a search in each younger file and level wherever it is set down.
+// The others are looked up, and the disk is asked for all of them before anybody waits for one.
+Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
+                        std::vector<Row>* rows) const {
   const auto near = [&](size_t n) {  // of the row before and this one
-    return n > 0 && n < missing.size() &&
-           missing[n].revision.main - missing[n - 1].revision.main < kNearRevisions;
+    return in_runs && n > 0 && n < missing.size() &&
+           AreNear(missing[n - 1].revision, missing[n].revision);
   };
+  for (size_t n = 0; n < missing.size() && missing.size() > 1; ++n) {
+    if (near(n) || near(n + 1)) continue;
+    Row& row = (*rows)[missing[n].index];
+    row.bytes =
+        SharedBytes(backend_->TryGet(Bucket::kKey, EncodeRowKey(row.revision)).value_or(""));
+  }
   std::unique_ptr<Iterator> it;
   for (size_t n = 0; n < missing.size(); ++n) {
     Row& row = (*rows)[missing[n].index];

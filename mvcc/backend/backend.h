@@ -107,6 +107,9 @@ class Backend {
   virtual int64_t TakeSizeDelta() = 0;
 
   virtual StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) = 0;
+  // The row if it can be had without waiting for the disk. Else the disk begins to read it, and
+  // Get is to be asked later: only that tells of errors, and that there is no such row.
+  virtual std::optional<std::string> TryGet(Bucket, std::string_view /*key*/) { return {}; }
   // Rows with first <= key < last; `last` empty means to the bucket's end. Positioned on the first.
   virtual std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first = {},
                                                 std::string_view last = {},

@@ -45,9 +45,13 @@ class SequentialFile : public rocksdb::FSSequentialFile {
 class RandomAccessFile : public rocksdb::FSRandomAccessFile {
  public:
   explicit RandomAccessFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
-  IOStatus Read(uint64_t offset, size_t n, const IOOptions&, rocksdb::Slice* result, char* scratch,
-                IODebugContext*) const override {
-    return ReadInto(*file_, offset, n, result, scratch);
+  IOStatus Read(uint64_t offset, size_t n, const IOOptions& options, rocksdb::Slice* result,
+                char* scratch, IODebugContext*) const override {
+    if (options.timeout != kNoWaitForDisk) return ReadInto(*file_, offset, n, result, scratch);
+    const StatusOr<std::optional<size_t>> got = file_->TryReadAt(offset, {scratch, n});
+    if (!got.ok()) return ToRocksDb(got.status());
+    *result = rocksdb::Slice(scratch, got->value_or(0));
+    return got->has_value() ? IOStatus::OK() : IOStatus::TimedOut();
   }
 
  private:
@@ -243,10 +247,31 @@ class AdapterFileSystem : public rocksdb::FileSystem {
   Env& env_;
 };
 
+class TableReadsFileSystem : public rocksdb::FileSystemWrapper {
+ public:
+  TableReadsFileSystem(const std::shared_ptr<rocksdb::FileSystem>& rest, Env& env)
+      : FileSystemWrapper(rest), adapter_(env) {}
+  const char* Name() const override { return "KvorumTableReadsFileSystem"; }
+
+  IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
+                               std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
+                               IODebugContext* debug) override {
+    return adapter_.NewRandomAccessFile(path, options, result, debug);
+  }
+
+ private:
+  AdapterFileSystem adapter_;
+};
+
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> NewAdapterFileSystem(Env& env) {
   return std::make_shared<AdapterFileSystem>(env);
+}
+
+std::shared_ptr<rocksdb::FileSystem> WithTableReadsFrom(
+    Env& env, const std::shared_ptr<rocksdb::FileSystem>& rest) {
+  return std::make_shared<TableReadsFileSystem>(rest, env);
 }
 
 std::shared_ptr<rocksdb::FileSystem> NewEnvFileSystem(Env& env) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/closable_env.h"
+#include "mvcc/backend/env_file_system.h"
 #include "mvcc/backend/file_purger.h"
 #include "mvcc/backend/flush_notifier.h"
 #include "mvcc/backend/full_disk.h"
@@ -61,6 +62,11 @@ class RocksDbBackend : public Backend {
 
   StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) override {
     return ReadRocksDb(*db_, rocksdb::ReadOptions(), BackendKey(bucket, key));
+  }
+  std::optional<std::string> TryGet(Bucket bucket, std::string_view key) override {
+    rocksdb::ReadOptions options;
+    options.io_timeout = kNoWaitForDisk;
+    return ReadRocksDb(*db_, options, BackendKey(bucket, key)).value_or(std::nullopt);
   }
   std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first,
                                         std::string_view last, Reading reading) override {

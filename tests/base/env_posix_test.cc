@@ -1,10 +1,12 @@
 // Properties of the machine's own file system: modes, blocks, links of the kernel, its errors.
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/env.h"
 #include "base/strings.h"
 #include "tests/testing/expect_ok.h"
@@ -43,6 +45,22 @@ TEST(PosixEnvTest, PreallocateReservesBlocks) {
   if (info.st_blocks != 0) {
     EXPECT_GE(info.st_blocks, (1 << 20) / 512);
   }
+}
+
+TEST(PosixEnvTest, TryReadAtGivesAllOrNothingUntilTheDiskHasRead) {
+  const TempDir dir;
+  const std::string bytes = std::string(100'000, 'a') + std::string(100'000, 'b');
+  ASSERT_OK(PosixEnv().WriteFile(dir / "file", bytes));
+  const int fd = open((dir / "file").c_str(), O_RDONLY);
+  EXPECT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+  close(fd);
+  const auto file = PosixEnv().Open(dir / "file", OpenMode::kRead).value();
+  std::string read(20'000, '\0');
+  const TimePoint end = SystemClock().Now() + std::chrono::seconds(30);
+  std::optional<size_t> got;
+  while (!got && SystemClock().Now() < end) got = file->TryReadAt(90'000, read).value();
+  EXPECT_EQ(got, read.size());
+  EXPECT_EQ(read, bytes.substr(90'000, read.size()));
 }
 
 TEST(PosixEnvTest, FullDiskIsResourceExhausted) {

@@ -123,6 +123,26 @@ TEST_F(LargeValuesTest, APageOfScatteredRowsReadsLittleElse) {
   EXPECT_LT(read, 3 * kPageRows * static_cast<int64_t>(kValueBytes));
 }
 
+TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
+  constexpr int64_t kRows = 40;
+  OpenForOneFile();
+  for (int64_t i = 0; i < kRows; ++i) {
+    WriteTxn txn = store_->Begin();
+    for (int other = 0; other < 50; ++other) txn.Put("other" + Key(other), Value(400), LeaseId(0));
+    txn.Put(Key(i), Value(), LeaseId(0));
+    txn.End();
+  }
+  CommitAndReopen();
+  env_.TakeReadsAhead();
+  const int64_t before = env_.bytes_read();
+  const RangeResult page = Range(Key(0), Key(kRows));
+  ASSERT_EQ(std::ssize(page.rows), kRows);
+  for (const Row& row : page.rows) EXPECT_GT(row.bytes.size(), kValueBytes);
+  const std::vector<int64_t> ahead = env_.TakeReadsAhead();
+  EXPECT_GE(std::ssize(ahead), kRows - 1) << "the start may have left a block in the store's cache";
+  EXPECT_EQ(ahead, std::vector<int64_t>(ahead.size(), before));
+}
+
 // An iterator is set down in each younger file, too, where its rows cannot be.
 TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
   constexpr int64_t kPageRows = 40;

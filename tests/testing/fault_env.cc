@@ -95,6 +95,12 @@ class FaultEnv::OpenFile : public File {
     return read;
   }
 
+  StatusOr<std::optional<size_t>> TryReadAt(uint64_t, std::span<char>) override {
+    absl::MutexLock lock(&env_->mutex_);
+    env_->reads_ahead_.push_back(env_->bytes_read_);
+    return std::optional<size_t>();
+  }
+
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
     CheckBlocks(offset, bytes);
     return Write(offset, bytes);
@@ -576,6 +582,11 @@ Status FaultEnv::SyncDir(const std::string& dir) {
     place.node->modified_durable = place.node->modified;
   }
   return entered;
+}
+
+std::vector<int64_t> FaultEnv::TakeReadsAhead() {
+  absl::MutexLock lock(&mutex_);
+  return std::exchange(reads_ahead_, {});
 }
 
 int64_t FaultEnv::bytes_read() const {

@@ -80,6 +80,9 @@ class FaultEnv : public Env {
 
   // By all ReadAt so far.
   int64_t bytes_read() const;
+  // This disk has no cache: each TryReadAt gives nothing. For those since the last call, how much
+  // had been read by then.
+  std::vector<int64_t> TakeReadsAhead();
 
   // --- Crashes ---
 
@@ -182,6 +185,7 @@ class FaultEnv : public Env {
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::array<int64_t, static_cast<size_t>(Op::kAny)> calls_ ABSL_GUARDED_BY(mutex_) = {};
   int64_t bytes_read_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<int64_t> reads_ahead_ ABSL_GUARDED_BY(mutex_);
   std::vector<ArmedFault> faults_ ABSL_GUARDED_BY(mutex_);
 };
 
