@@ -11,8 +11,8 @@ import (
 )
 
 // A store as large as no etcd is run with: how long it takes to start on, how much memory, and whether
-// those who page through it notice a compaction or a backup. Of kvorum alone, once, and only if asked for:
-// it takes some twenty minutes, and etcd's own advice ends at 8 GiB.
+// those who page through it notice a compaction or a backup. Of kvorum alone, and only if asked for: a
+// round takes up to twenty minutes, and etcd's own advice ends at 8 GiB.
 func bigSession() Session {
 	return Session{
 		{Name: "big-fill", Run: withIndex(bigFill), big: true},
@@ -40,14 +40,14 @@ func (s Session) quotaBytes() int64 {
 	return usualQuota
 }
 
-// sides are those of the two that the session runs on in this round.
-func (s Session) sides(both []side, round int) []side {
+// sides are those of the two that the session runs on.
+func (s Session) sides(both []side) []side {
 	if !s.big() && !s[0].own {
 		return both
 	}
 	var kvorum []side
 	for _, side := range both {
-		if side.name == "kvorum" && (round == 0 || !s.big()) {
+		if side.name == "kvorum" {
 			kvorum = append(kvorum, side)
 		}
 	}

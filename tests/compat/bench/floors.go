@@ -14,9 +14,12 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sys/unix"
 	health "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/protobuf/proto"
 )
 
 func emptyCall(ctx context.Context, client *clientv3.Client) error {
@@ -65,7 +68,8 @@ func emptyCallAndSync(ctx context.Context, b *Bed) (Sample, error) {
 }
 
 // pageBytes reads as many bytes as pages does, out of as many in all, but in a few large values. kvorum
-// hands those to the kernel as they lie in memory.
+// hands those to the kernel as they lie in memory. The client then decodes a real page, as it does in pages:
+// it shares processors and caches with the server, whose part of the same call is a half dearer for that.
 func pageBytes(ctx context.Context, b *Bed) (Sample, error) {
 	const values = 4 // of an answer
 	client, err := b.Server.Connect(ctx)
@@ -81,10 +85,23 @@ func pageBytes(ctx context.Context, b *Bed) (Sample, error) {
 			return nil, err
 		}
 	}
+	page, err := encodedPage()
+	if err != nil {
+		return nil, err
+	}
 	return repeat(b, func(i int) error {
 		_, err := client.Get(ctx, prefix(i), clientv3.WithPrefix())
-		return err
+		return errors.Join(err, proto.Unmarshal(page, &pb.RangeResponse{}))
 	})
+}
+
+func encodedPage() ([]byte, error) {
+	var page pb.RangeResponse
+	for i := range pageKeys {
+		page.Kvs = append(page.Kvs, &mvccpb.KeyValue{Key: []byte(storeKey(i)), Value: make([]byte, objectBytes),
+			CreateRevision: 2, ModRevision: 2, Version: 1})
+	}
+	return proto.Marshal(&page)
 }
 
 // diskPages reads the bytes of a page from files of the store, each time from the disk.

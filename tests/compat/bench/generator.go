@@ -15,18 +15,43 @@ import (
 // generate runs etcd's load generator against the bed's members. The generator's own percentiles are
 // taken; --precise prints them with all digits, not in steps of 0.1 ms.
 func generate(ctx context.Context, b *Bed, args ...string) (Sample, error) {
+	output, err := runGenerator(ctx, b, args)
+	if err != nil {
+		return nil, err
+	}
+	return parseSummary(output)
+}
+
+func loadFlags(total, clients, conns int) []string {
+	return []string{"--total=" + strconv.Itoa(total), "--clients=" + strconv.Itoa(clients),
+		"--conns=" + strconv.Itoa(conns)}
+}
+
+func runGenerator(ctx context.Context, b *Bed, args []string) (string, error) {
 	args = slices.Concat([]string{"--endpoints=" + b.Cluster.endpoints(), "--precise"},
 		b.Server.secure.generatorFlags(), b.Server.generatorUser(), args)
 	cmd := exec.CommandContext(ctx, b.Generator, args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, lastLine(stderr.String()))
+		return "", fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, lastLine(stderr.String()))
 	}
-	return parseSummary(stdout.String())
+	return stdout.String(), nil
+}
+
+// withoutRefusals cuts the errors off the generator's output if all say that the server was overloaded, and
+// returns their number.
+func withoutRefusals(output string) (string, int) {
+	match := onlyRefusals.FindStringSubmatch(output)
+	if match == nil {
+		return output, 0
+	}
+	count, _ := strconv.Atoi(match[1]) // digits
+	return strings.TrimSuffix(output, match[0]), count
 }
 
 var (
+	onlyRefusals   = regexp.MustCompile(`Error distribution:\s+\[(\d+)\]\s+etcdserver: too many requests\s*$`)
 	secondsLine    = regexp.MustCompile(`^(\S+):\s+(\S+) secs\.$`)
 	rateLine       = regexp.MustCompile(`^Requests/sec:\s+(\S+)$`)
 	percentileLine = regexp.MustCompile(`^(\S+)% in (\S+) secs\.$`)

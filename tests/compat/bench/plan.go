@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Plan is a whole comparison.
@@ -56,7 +58,7 @@ func (p Plan) Execute(ctx context.Context) (*Report, error) {
 	begin := time.Now()
 	for round := 0; round < p.Rounds && p.fits(time.Since(begin), round); round++ {
 		for _, session := range p.selected() {
-			for _, side := range session.sides(sides, round) {
+			for _, side := range session.sides(sides) {
 				p.progress("round %d of %d: %s: %s", round+1, p.Rounds, side.name, session.names())
 				p.runSession(ctx, session, side, report)
 			}
@@ -130,6 +132,7 @@ func (p Plan) startCluster(ctx context.Context, side side, quotaBytes int64) (st
 	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
 		return "", nil, err
 	}
+	unix.Sync() // or the disk is still busy with what the session before wrote and removed
 	dir, err := os.MkdirTemp(p.Dir, side.name+"-")
 	if err != nil {
 		return "", nil, err

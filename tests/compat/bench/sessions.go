@@ -1,9 +1,6 @@
 package main
 
-import (
-	"context"
-	"strconv"
-)
+import "context"
 
 // Workload is one line of the report.
 type Workload struct {
@@ -157,8 +154,7 @@ func withTarget(run func(context.Context, *Bed) (Sample, error)) func(context.Co
 
 // calls has the load generator make total calls, and adds what they cost the server.
 func calls(ctx context.Context, b *Bed, total, clients, conns int, args []string) (Sample, error) {
-	args = append(args, "--total="+strconv.Itoa(total), "--clients="+strconv.Itoa(clients),
-		"--conns="+strconv.Itoa(conns))
+	args = append(args, loadFlags(total, clients, conns)...)
 	return withUsage(b.Cluster, total, func() (Sample, error) { return generate(ctx, b, args...) })
 }
 

@@ -86,9 +86,9 @@ func TestEveryWorkloadRunsOnClustersOfBoth(t *testing.T) {
 	runEveryWorkload(t, smokePlan(t, 3))
 }
 
-func TestTheBigOnesRunOnceOnKvorumIfAskedFor(t *testing.T) {
+func TestTheBigOnesRunOnKvorumIfAskedFor(t *testing.T) {
 	plan := smokePlan(t, 1)
-	plan.Rounds, plan.Only = 2, regexp.MustCompile("^big")
+	plan.Only = regexp.MustCompile("^big")
 	report, err := plan.Execute(context.Background())
 	if err != nil {
 		t.Fatal(err)
