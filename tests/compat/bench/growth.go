@@ -26,7 +26,7 @@ type Point struct {
 	At   int
 }
 
-// growthSessions show how the cost of a call grows. They run only if asked for: they take a quarter of an hour.
+// growthSessions show how the cost of a call grows. They run only if asked for: they take long.
 func growthSessions() []Session {
 	var keys Session
 	for _, count := range []int{10_000, 100_000, 1_000_000, 10_000_000} {
