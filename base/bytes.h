@@ -9,8 +9,8 @@
 
 namespace kvorum {
 
-// An immutable, reference-counted byte string. One payload is held by the raft log, the WAL's write
-// vector and the peers' send queues at once, without a copy. Copying is an atomic increment; the
+// An immutable, reference-counted byte string. One payload is held by the raft log, the WAL stage's
+// queue and the peers' send queues at once, without a copy. Copying is an atomic increment; the
 // default value is the empty string and owns nothing. Reading is safe on any thread.
 class SharedBytes {
  public:

@@ -1,9 +1,10 @@
 #include "base/crc32c.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include <boost/crc.hpp>
+
+#include "base/bytes.h"
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
@@ -44,11 +45,7 @@ constexpr size_t kWordBytes = sizeof(uint64_t);
 // input are summed side by side.
 constexpr size_t kLaneBytes = 512;
 
-uint64_t WordAt(const char* bytes) {
-  uint64_t word;
-  std::memcpy(&word, bytes, sizeof(word));
-  return word;
-}
+uint64_t WordAt(const char* bytes) { return ReadLittleEndian64({bytes, kWordBytes}); }
 
 // Carries a sum over a lane of zeros. That is linear, so each byte of the sum has a table.
 class LaneShift {

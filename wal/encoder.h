@@ -1,19 +1,15 @@
 #pragma once
 // Encoder: turns records into frames and keeps the checksum chain.
 //
-// Frames collect in a batch until the owner has taken `pieces()` and calls
-// Clear(). Large payloads are not copied: the batch points at them, so
-//   REQUIRES: what was handed to Add* stays alive and unchanged until Clear().
-// The chain runs on over all records ever added, whether or not the batch was written: after a
-// failed write an encoder is useless, as is its Wal.
+// The chain runs on over all records ever encoded, whether or not their frames were written: after
+// a failed write an encoder is useless, as is its Wal.
 //
 // Not thread-safe. Follows etcd server/storage/wal/encoder.go.
 
+#include <array>
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/log_entry.h"
 #include "wal/record_format.h"
@@ -23,40 +19,28 @@ namespace kvorum::wal {
 
 class Encoder {
  public:
+  // Head, payload and padding, to be written back to back. Valid until the encoder's next call, and
+  // while what it was made of lives: the payload is not copied.
+  using Frame = std::array<std::string_view, 3>;
+
   // Continues the chain from `crc`, which is 0 for a new log.
   explicit Encoder(uint32_t crc) : crc_(crc) {}
 
   // Head of a segment: repeats the chain's value.
-  void AddCrc();
+  Frame CrcFrame();
   // `bytes` is an encoded etcdserverpb.Metadata.
-  void AddMetadata(std::string_view bytes);
-  void AddEntry(const LogEntry& entry);
+  Frame MetadataFrame(std::string_view bytes);
+  Frame EntryFrame(const LogEntry& entry);
   // REQUIRES: !state.empty().
-  void AddState(const HardState& state);
-  void AddSnapshot(const WalSnapshot& snapshot);
-
-  // The batch, in order, to be written back to back; valid until the next Add* or Clear.
-  std::span<const std::string_view> pieces();
-  uint64_t bytes() const { return bytes_; }
-  bool empty() const { return bytes_ == 0; }
-  void Clear();
-
-  uint32_t crc() const { return crc_; }
+  Frame StateFrame(const HardState& state);
+  Frame SnapshotFrame(const WalSnapshot& snapshot);
 
  private:
-  // A run of `copied_`, followed by a payload that stayed where it is (possibly empty).
-  struct Run {
-    size_t copied_end = 0;
-    std::string_view payload;
-  };
-
-  void AddRecord(RecordType type, std::string_view data_head, std::string_view data_tail);
+  // The record's data is `fields`, which are copied, and then `payload`.
+  Frame RecordFrame(RecordType type, std::string_view fields, std::string_view payload);
 
   uint32_t crc_;
-  std::string copied_;     // small things, all runs back to back
-  std::vector<Run> runs_;  // closed by a payload that was not copied
-  std::vector<std::string_view> pieces_;
-  uint64_t bytes_ = 0;
+  std::string head_;  // of the last frame
 };
 
 // The bytes of an etcdserverpb.Metadata.

@@ -33,8 +33,8 @@ class TailWriter {
 
   TailWriter(const Clock* clock, OnWrite on_write);
 
-  // Goes on in `file`, which has records up to `end` and is not to be read or written by anybody
-  // else from now on. REQUIRES: everything that was added has been written.
+  // Goes on in `file`, which has records up to `end`. From now on that File may take whole blocks
+  // only: readers open one of their own. REQUIRES: everything that was added has been written.
   Status Begin(File* file, uint64_t end);
   // Copies the bytes. They are written when the buffer is full, or by Write.
   Status Add(std::span<const std::string_view> pieces);

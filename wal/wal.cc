@@ -1,6 +1,7 @@
 #include "wal/wal.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/failpoint.h"
@@ -27,7 +28,7 @@ Wal::Wal(Env& env, std::string dir, const Options& options)
       dir_(std::move(dir)),
       options_(options),
       pipeline_(std::make_unique<FilePipeline>(env, dir_, options.segment_bytes)),
-      writer_(options.clock, options.on_write) {}
+      writer_(options.clock, [this](Duration took, uint64_t bytes) { OnWritten(took, bytes); }) {}
 
 Wal::~Wal() = default;
 
@@ -42,21 +43,20 @@ Status Wal::Append(const HardState& state, std::span<const LogEntry> entries) {
 }
 
 Status Wal::AppendRecords(const HardState& state, std::span<const LogEntry> entries) {
+  if (entries.empty() && state.empty()) return absl::OkStatus();
+  must_sync_ |= !entries.empty();
   for (const LogEntry& entry : entries) {
     // A gap would make the log unreadable.
     CHECK_LE(entry.index, last_index_ + 1);
     CHECK(&entry == &entries.front() || entry.index == last_index_ + 1);
-    encoder_->AddEntry(entry);
+    RETURN_IF_ERROR(Add(encoder_->EntryFrame(entry)));
     last_index_ = entry.index;
   }
-  must_sync_ |= !entries.empty();
   if (!state.empty()) {
-    encoder_->AddState(state);
     must_sync_ |= state.term != state_.term || state.vote != state_.vote;
+    RETURN_IF_ERROR(Add(encoder_->StateFrame(state)));
     state_ = state;
   }
-  if (encoder_->empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(AddEncoded());
   return tail_bytes() < options_.segment_bytes ? absl::OkStatus() : Cut();
 }
 
@@ -80,26 +80,29 @@ Status Wal::SaveSnapshot(const WalSnapshot& snapshot) {
                                       " term:" + std::to_string(snapshot.term.value()));
   }
   return Guarded([&]() -> Status {
-    encoder_->AddSnapshot(snapshot);
-    RETURN_IF_ERROR(AddEncoded());
+    RETURN_IF_ERROR(Add(encoder_->SnapshotFrame(snapshot)));
     last_index_ = std::max(last_index_, snapshot.index);
     return SyncTail();
   });
 }
 
-Status Wal::AddEncoded() {
+Status Wal::Add(std::span<const std::string_view> frame) {
   dirty_ = true;
-  RETURN_IF_ERROR(writer_.Add(encoder_->pieces()));
-  encoder_->Clear();
-  return absl::OkStatus();
+  return writer_.Add(frame);
+}
+
+void Wal::OnWritten(Duration took, uint64_t bytes) {
+  if (must_sync_) writing_for_sync_ += took;
+  if (options_.on_write) options_.on_write(took, bytes);
 }
 
 Status Wal::SyncTail() {
   FAILPOINT(walBeforeSync);
-  const TimePoint start = options_.clock->Now();
+  must_sync_ = true;
   RETURN_IF_ERROR(writer_.Write());
+  const TimePoint start = options_.clock->Now();
   RETURN_IF_ERROR(tail().SyncData());
-  const Duration took = options_.clock->Now() - start;
+  const Duration took = std::exchange(writing_for_sync_, {}) + (options_.clock->Now() - start);
   if (took > kSlowSync) {
     LOG_WARN("slow fdatasync", {"took", took}, {"expected-duration", kSlowSync});
   }
@@ -130,10 +133,9 @@ Status Wal::StartNextSegment() {
   zeros_end_ = 0;
   synced_end_ = 0;
 
-  encoder_->AddCrc();
-  encoder_->AddMetadata(metadata_);
-  if (!state_.empty()) encoder_->AddState(state_);
-  RETURN_IF_ERROR(AddEncoded());
+  RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
+  RETURN_IF_ERROR(Add(encoder_->MetadataFrame(metadata_)));
+  if (!state_.empty()) RETURN_IF_ERROR(Add(encoder_->StateFrame(state_)));
   // Content before name: a segment that can be listed has a whole head.
   RETURN_IF_ERROR(SyncTail());
   const std::string path = JoinPath(dir_, name.ToString());

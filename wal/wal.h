@@ -86,7 +86,7 @@ struct Options {
   uint64_t segment_bytes = kSegmentBytes;  // smaller in tests
   Clock* clock = &SystemClock();           // measures syncs and writes, names broken directories
   // Called on the owner's thread after each fdatasync of a segment and each write to one. A sync's
-  // time includes that of the write before it, where the disk does what it else does in the sync.
+  // time includes the writes of what has to be synced: past the page cache, the disk works in those.
   std::function<void(Duration took)> on_fsync;
   std::function<void(Duration took, uint64_t bytes)> on_write;
 };
@@ -180,8 +180,9 @@ class Wal {
   // Open's last half: takes over the segments, whose last one has good records up to `valid_bytes`.
   Status Adopt(std::vector<Segment> segments, uint64_t valid_bytes);
 
-  Status AddEncoded();  // the encoder's batch, at the end of the tail
-  Status SyncTail();    // write and fdatasync
+  Status Add(std::span<const std::string_view> frame);  // at the end of the tail
+  void OnWritten(Duration took, uint64_t bytes);
+  Status SyncTail();  // write and fdatasync
   Status AppendRecords(const HardState& state, std::span<const LogEntry> entries);
   Status Cut();               // ends the tail, starts the next segment
   Status StartNextSegment();  // Cut's second half
@@ -211,6 +212,7 @@ class Wal {
   bool must_sync_ = false;   // and some of it matters
   uint64_t synced_end_ = 0;  // of the tail's records
   uint64_t last_sync_bytes_ = 0;
+  Duration writing_for_sync_{};  // spent since must_sync_ was set
   Status failure_;
 };
 

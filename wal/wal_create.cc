@@ -73,10 +73,9 @@ Status Wal::WriteFirstSegment(const std::string& tmp_dir, const Metadata& metada
   RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   metadata_ = EncodeMetadata(metadata);
   encoder_ = std::make_unique<Encoder>(0);
-  encoder_->AddCrc();
-  encoder_->AddMetadata(metadata_);
-  encoder_->AddSnapshot(WalSnapshot());
-  RETURN_IF_ERROR(AddEncoded());
+  RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
+  RETURN_IF_ERROR(Add(encoder_->MetadataFrame(metadata_)));
+  RETURN_IF_ERROR(Add(encoder_->SnapshotFrame(WalSnapshot())));
   RETURN_IF_ERROR(SyncTail());
   return env_.SyncDir(tmp_dir);
 }

@@ -123,9 +123,11 @@ TEST_F(DecoderTest, ChecksumErrorsSayWhere) {
 TEST_F(DecoderTest, ChecksumRecordMustContinueTheChain) {
   const std::string one = Frame(2, "one");
   Encoder same(crc_), other(crc_ + 1);
-  same.AddCrc();
-  other.AddCrc();
-  const auto bytes = [](Encoder& e) { return std::string(e.pieces()[0]); };
+  const auto bytes = [](Encoder& encoder) {
+    std::string frame;
+    for (const std::string_view piece : encoder.CrcFrame()) frame += piece;
+    return frame;
+  };
   const std::string two = Frame(2, "two");
   Read({one, bytes(same) + two});
   EXPECT_EQ(Next(), "one");

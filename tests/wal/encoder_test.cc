@@ -7,14 +7,13 @@
 #include <absl/strings/escaping.h>
 
 #include "base/crc32c.h"
+#include "base/strings.h"
 #include "tests/wal/wal_fixture.h"
 #include "wal/decoder.h"
 #include "wal/replay.h"
 
 namespace kvorum::wal {
 namespace {
-
-using ::testing::SizeIs;
 
 constexpr char kReferenceHex[] =
     "04000000000000840804100000000000"
@@ -49,12 +48,7 @@ LogEntry BootstrapEntry() {
   return entry;
 }
 
-std::string Written(Encoder& encoder) {
-  std::string bytes;
-  for (const std::string_view piece : encoder.pieces()) bytes += piece;
-  EXPECT_EQ(bytes.size(), encoder.bytes());
-  return bytes;
-}
+std::string Joined(const Encoder::Frame& frame) { return StrCat(frame[0], frame[1], frame[2]); }
 
 using EncoderTest = WalTest;
 
@@ -69,13 +63,13 @@ TEST_F(EncoderTest, ReferenceSegmentIsUnderstood) {
 
 TEST_F(EncoderTest, SameRecordsGiveTheReferenceBytes) {
   Encoder encoder(0);
-  encoder.AddCrc();
-  encoder.AddMetadata(EncodeMetadata(kMetadata));
-  encoder.AddSnapshot(WalSnapshot());
-  encoder.AddEntry(BootstrapEntry());
-  encoder.AddState(State(1, 0, 1));
-  encoder.AddState(State(2, kMetadata.node.value(), 1));
-  EXPECT_EQ(absl::BytesToHexString(Written(encoder)),
+  std::string bytes = Joined(encoder.CrcFrame());
+  bytes += Joined(encoder.MetadataFrame(EncodeMetadata(kMetadata)));
+  bytes += Joined(encoder.SnapshotFrame(WalSnapshot()));
+  bytes += Joined(encoder.EntryFrame(BootstrapEntry()));
+  bytes += Joined(encoder.StateFrame(State(1, 0, 1)));
+  bytes += Joined(encoder.StateFrame(State(2, kMetadata.node.value(), 1)));
+  EXPECT_EQ(absl::BytesToHexString(bytes),
             absl::BytesToHexString(ReferenceBytes().substr(0, kNoOpOffset)));
 }
 
@@ -91,10 +85,9 @@ TEST_F(EncoderTest, NewLogStartsWithTheReferenceBytes) {
 // The one choice where we differ: `08 00` in front, so two bytes more and another checksum.
 TEST_F(EncoderTest, NormalEntryCarriesItsTypeExplicitly) {
   Encoder encoder(0);
-  encoder.AddEntry(Entry(2, 2));
   const std::string data = absl::HexStringToBytes("080010021802");
   walpb::Record record;
-  const std::string bytes = Written(encoder);
+  const std::string bytes = Joined(encoder.EntryFrame(Entry(2, 2)));
   ASSERT_TRUE(record.ParseFromString(
       bytes.substr(8, DecodeFrameWord(static_cast<uint8_t>(bytes[0])).record_bytes)));
   EXPECT_EQ(record.data(), data);
@@ -106,16 +99,16 @@ TEST_F(EncoderTest, SnapshotRecordWithConfStateHasTheReferenceBytes) {
   conf_state.add_voters(kMetadata.node.value());
   conf_state.set_auto_leave(false);
   Encoder encoder(0);
-  encoder.AddSnapshot({.index = Index(21), .term = Term(2), .conf_state = conf_state});
-  EXPECT_NE(Written(encoder).find(absl::HexStringToBytes("081510021a0c08f6f8d7c1e394b4dc1d2800")),
+  const std::string bytes = Joined(
+      encoder.SnapshotFrame({.index = Index(21), .term = Term(2), .conf_state = conf_state}));
+  EXPECT_NE(bytes.find(absl::HexStringToBytes("081510021a0c08f6f8d7c1e394b4dc1d2800")),
             std::string::npos);
 }
 
 TEST_F(EncoderTest, EveryFrameIsAlignedAndPaddedWithZeros) {
   for (size_t n = 0; n <= 40; ++n) {
     Encoder encoder(7);
-    encoder.AddEntry(Entry(1, 1, std::string(n, '\xff')));
-    const std::string bytes = Written(encoder);
+    const std::string bytes = Joined(encoder.EntryFrame(Entry(1, 1, std::string(n, '\xff'))));
     EXPECT_EQ(bytes.size() % 8, 0u);
     uint64_t word;
     memcpy(&word, bytes.data(), sizeof(word));
@@ -126,17 +119,9 @@ TEST_F(EncoderTest, EveryFrameIsAlignedAndPaddedWithZeros) {
   }
 }
 
-TEST_F(EncoderTest, LargePayloadsAreReferencedAndSmallOnesCopied) {
-  const std::vector<LogEntry> entries = {Entry(1, 1, "small"), Entry(1, 2, std::string(5000, 'a')),
-                                         Entry(1, 3, "small"), Entry(1, 4, std::string(5000, 'b'))};
-  Encoder encoder(0);
-  for (const LogEntry& entry : entries) encoder.AddEntry(entry);
-  ASSERT_THAT(encoder.pieces(), SizeIs(5));
-  EXPECT_EQ(encoder.pieces()[1].data(), entries[1].data.view().data());
-  EXPECT_EQ(encoder.pieces()[3].data(), entries[3].data.view().data());
-  encoder.Clear();
-  EXPECT_TRUE(encoder.empty());
-  EXPECT_TRUE(encoder.pieces().empty());
+TEST_F(EncoderTest, PayloadIsNotCopied) {
+  const LogEntry entry = Entry(1, 1, "payload");
+  EXPECT_EQ(Encoder(0).EntryFrame(entry)[1].data(), entry.data.view().data());
 }
 
 TEST_F(EncoderTest, ChecksumIsThePublishedPolynomial) {

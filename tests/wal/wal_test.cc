@@ -220,6 +220,26 @@ TEST_F(WalTest, ManyAppendsShareOneWriteAndSync) {
   EXPECT_EQ(syncs, 1);
 }
 
+TEST_F(WalTest, ASyncsTimeHasAllWritesOfItsEntriesAndNoneOfACommitIndex) {
+  static constexpr Duration kTick = std::chrono::milliseconds(1);
+  // Whatever is timed takes one tick.
+  struct TickingClock : Clock {
+    TimePoint Now() const override { return now += kTick; }
+    WallTime WallNow() const override { return {}; }
+    mutable TimePoint now;
+  } clock;
+  Duration sync{};
+  Options options;
+  options.clock = &clock;
+  options.on_fsync = [&](Duration took) { sync = took; };
+  auto wal = Create(options);
+  ASSERT_OK(wal->Save(State(1, 1, 0), Entries(1, 1, 1)));
+  ASSERT_OK(wal->Save(State(1, 1, 1), {}));
+  const LogEntry of_three_writes = Entry(1, 2, std::string(2 * TailWriter::kBufferBytes, 'x'));
+  ASSERT_OK(wal->Save({}, std::vector{of_three_writes}));
+  EXPECT_EQ(sync, 4 * kTick);
+}
+
 // --- segments ---
 
 TEST_F(WalTest, FullSegmentIsCutToItsLengthAndTheNextOneContinues) {
