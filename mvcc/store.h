@@ -158,7 +158,7 @@ class Store {
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   Status FetchMissing(Scan* scan) const;
   Status FetchSome(std::span<const MissingRow> missing, bool in_runs, std::vector<Row>* rows) const;
-  std::unique_ptr<Iterator> NewRunIterator(const RowRevision& first, const RowRevision& last) const;
+  Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
   void FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const;
   StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;

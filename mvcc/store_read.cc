@@ -186,31 +186,36 @@ Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
     return in_runs && n > 0 && n < missing.size() &&
            AreNear(missing[n - 1].revision, missing[n].revision);
   };
-  for (size_t n = 0; n < missing.size() && missing.size() > 1; ++n) {
-    if (near(n) || near(n + 1)) continue;
-    Row& row = (*rows)[missing[n].index];
-    row.bytes =
-        SharedBytes(backend_->TryGet(Bucket::kKey, EncodeRowKey(row.revision)).value_or(""));
-  }
-  std::unique_ptr<Iterator> it;
+  std::vector<MissingRow> together;
   for (size_t n = 0; n < missing.size(); ++n) {
     Row& row = (*rows)[missing[n].index];
     if (near(n) || near(n + 1)) {
-      if (it == nullptr) it = NewRunIterator(row.revision, missing.back().revision);
-      ASSIGN_OR_RETURN(row.bytes, FetchFrom(*it, row.revision, /*step=*/near(n)));
+      together.push_back(missing[n]);
+    } else if (missing.size() > 1) {
+      row.bytes =
+          SharedBytes(backend_->TryGet(Bucket::kKey, EncodeRowKey(row.revision)).value_or(""));
     }
-    // Also what a scan that ended early without an error looks like: ask for the row itself.
-    if (row.bytes.empty()) {
-      ASSIGN_OR_RETURN(row.bytes, FetchRow(row.revision));
-    }
+  }
+  if (!together.empty()) RETURN_IF_ERROR(FetchRuns(together, rows));
+  // Also what a scan that ended early without an error looks like: ask for the row itself.
+  for (const MissingRow& wanted : missing) {
+    Row& row = (*rows)[wanted.index];
+    if (!row.bytes.empty()) continue;
+    ASSIGN_OR_RETURN(row.bytes, FetchRow(row.revision));
   }
   return absl::OkStatus();
 }
 
-std::unique_ptr<Iterator> Store::NewRunIterator(const RowRevision& first,
-                                                const RowRevision& last) const {
-  return backend_->NewIterator(Bucket::kKey, EncodeRowKey(first),
-                               EncodeRowKey({.main = last.main + 1}), Reading::kScan);
+Status Store::FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
+  const std::unique_ptr<Iterator> it = backend_->NewIterator(
+      Bucket::kKey, EncodeRowKey(missing.front().revision),
+      EncodeRowKey({.main = missing.back().revision.main + 1}), Reading::kScan);
+  RowRevision before = missing.front().revision;
+  for (const MissingRow& wanted : missing) {
+    const bool step = AreNear(std::exchange(before, wanted.revision), wanted.revision);
+    ASSIGN_OR_RETURN((*rows)[wanted.index].bytes, FetchFrom(*it, wanted.revision, step));
+  }
+  return absl::OkStatus();
 }
 
 // The row, which is not before where the iterator stands; nothing when it is not met. `step`: it

@@ -128,8 +128,11 @@ TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
   OpenForOneFile();
   for (int64_t i = 0; i < kRows; ++i) {
     WriteTxn txn = store_->Begin();
-    for (int other = 0; other < 50; ++other) txn.Put("other" + Key(other), Value(400), LeaseId(0));
-    txn.Put(Key(i), Value(), LeaseId(0));
+    // Amid others: a start reads the file's first and last block, and the store's cache keeps them.
+    for (int other = 0; other < 100; ++other) {
+      if (other == 50) txn.Put(Key(i), Value(), LeaseId(0));
+      txn.Put("other" + Key(other), Value(400), LeaseId(0));
+    }
     txn.End();
   }
   CommitAndReopen();
@@ -138,9 +141,7 @@ TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
   const RangeResult page = Range(Key(0), Key(kRows));
   ASSERT_EQ(std::ssize(page.rows), kRows);
   for (const Row& row : page.rows) EXPECT_GT(row.bytes.size(), kValueBytes);
-  const std::vector<int64_t> ahead = env_.TakeReadsAhead();
-  EXPECT_GE(std::ssize(ahead), kRows - 1) << "the start may have left a block in the store's cache";
-  EXPECT_EQ(ahead, std::vector<int64_t>(ahead.size(), before));
+  EXPECT_EQ(env_.TakeReadsAhead(), std::vector<int64_t>(kRows, before));
 }
 
 // An iterator is set down in each younger file, too, where its rows cannot be.
