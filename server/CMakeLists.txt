@@ -94,6 +94,7 @@ kvorum_library(kvorum_server
     stages/log_read_stage.cc
     stages/log_retention.cc
     stages/raft_loop.cc
+    stages/read_pool.cc
     stages/stage.cc
     stages/timeout_reason.cc
     stages/wal_stage.cc

@@ -2,43 +2,53 @@
 // ReadPool: the threads on which reads run that need the disk or take long, and others that give
 // way to everything else. Until Start, work runs at once: a server whose stages are stepped has one
 // thread.
+//
+// Niceness does not reach the disk, the network or whoever takes the bytes. So while clients' reads
+// come here, yielding work also rests between its pieces.
 
-#include <algorithm>
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <functional>
-#include <thread>
-#include <utility>
 
+#include "base/clock.h"
 #include "base/worker_pool.h"
 
 namespace kvorum::server {
 
-class ReadPool {
+// When yielding work may go on. Thread-safe.
+class YieldingPace {
  public:
-  void Start() {
-    started_ = true;
-    const size_t threads = std::max(2u, std::thread::hardware_concurrency());
-    urgent_.Start(threads);
-    yielding_.Start(threads, WorkerPool::Urgency::kYielding);
-  }
-  void Stop() {
-    urgent_.Stop();
-    yielding_.Stop();
-  }
+  // A client that reads page after page counts as reading between two of them.
+  static constexpr Duration kClientGap = std::chrono::milliseconds(50);
+  static constexpr int kRestFactor = 2;
+  // After one piece, however long the disk stood still. A stop waits for rests.
+  static constexpr Duration kLongestRest = std::chrono::milliseconds(50);
 
-  // See WorkerPool::Run.
-  [[nodiscard]] bool Run(std::function<void()> work) { return RunOn(urgent_, std::move(work)); }
-  [[nodiscard]] bool RunYielding(std::function<void()> work) {
-    return RunOn(yielding_, std::move(work));
-  }
+  void OnClientRead(TimePoint now);
+  void OnYieldingWork(TimePoint begin, TimePoint end);
+  TimePoint rest_until() const;
 
  private:
-  bool RunOn(WorkerPool& pool, std::function<void()> work) {
-    if (started_) return pool.Run(std::move(work));
-    work();
-    return true;
-  }
+  mutable absl::Mutex mutex_;
+  TimePoint client_until_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();
+  TimePoint rest_until_ ABSL_GUARDED_BY(mutex_);
+};
+
+class ReadPool {
+ public:
+  void Start();
+  void Stop();
+
+  // See WorkerPool::Run.
+  [[nodiscard]] bool Run(std::function<void()> work);
+  [[nodiscard]] bool RunYielding(std::function<void()> work);
+
+ private:
+  bool RunOn(WorkerPool& pool, std::function<void()> work);
 
   bool started_ = false;
+  YieldingPace pace_;
   WorkerPool urgent_;
   WorkerPool yielding_;
 };

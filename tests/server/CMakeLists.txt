@@ -31,6 +31,7 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     stages/log_read_stage_test.cc
     stages/log_retention_test.cc
     stages/raft_loop_test.cc
+    stages/read_pool_test.cc
     stages/timeout_reason_test.cc
     stages/wal_stage_test.cc
     wait/log_timeline_test.cc

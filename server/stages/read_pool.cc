@@ -1,0 +1,58 @@
+#include "server/stages/read_pool.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+namespace kvorum::server {
+
+void YieldingPace::OnClientRead(TimePoint now) {
+  absl::MutexLock lock(&mutex_);
+  client_until_ = now + kClientGap;
+}
+
+// Rests add up, so several backups together get the share of one.
+void YieldingPace::OnYieldingWork(TimePoint begin, TimePoint end) {
+  absl::MutexLock lock(&mutex_);
+  if (begin > client_until_) return;
+  rest_until_ = std::max(rest_until_, end) + std::min(kRestFactor * (end - begin), kLongestRest);
+}
+
+TimePoint YieldingPace::rest_until() const {
+  absl::MutexLock lock(&mutex_);
+  return rest_until_;
+}
+
+void ReadPool::Start() {
+  started_ = true;
+  const size_t threads = std::max(2u, std::thread::hardware_concurrency());
+  urgent_.Start(threads);
+  yielding_.Start(threads, WorkerPool::Urgency::kYielding);
+}
+
+void ReadPool::Stop() {
+  urgent_.Stop();
+  yielding_.Stop();
+}
+
+bool ReadPool::Run(std::function<void()> work) {
+  if (started_) pace_.OnClientRead(SystemClock().Now());
+  return RunOn(urgent_, std::move(work));
+}
+
+bool ReadPool::RunYielding(std::function<void()> work) {
+  return RunOn(yielding_, [this, work = std::move(work)] {
+    std::this_thread::sleep_until(pace_.rest_until());
+    const TimePoint begin = SystemClock().Now();
+    work();
+    pace_.OnYieldingWork(begin, SystemClock().Now());
+  });
+}
+
+bool ReadPool::RunOn(WorkerPool& pool, std::function<void()> work) {
+  if (started_) return pool.Run(std::move(work));
+  work();
+  return true;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,66 @@
+#include "server/stages/read_pool.h"
+
+#include <absl/synchronization/notification.h>
+#include <gtest/gtest.h>
+
+#include <thread>
+
+namespace kvorum::server {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr TimePoint AtMs(int ms) { return TimePoint(std::chrono::hours(1) + milliseconds(ms)); }
+
+TEST(YieldingPaceTest, NoRestWithoutClients) {
+  YieldingPace pace;
+  pace.OnYieldingWork(AtMs(0), AtMs(5));
+  EXPECT_LE(pace.rest_until(), AtMs(5));
+}
+
+TEST(YieldingPaceTest, RestsTwiceAsLongAsItWorkedUntilTheClientsAreGone) {
+  YieldingPace pace;
+  pace.OnClientRead(AtMs(0));
+  pace.OnYieldingWork(AtMs(10), AtMs(13));
+  EXPECT_EQ(pace.rest_until(), AtMs(19));
+  pace.OnYieldingWork(AtMs(51), AtMs(54));
+  EXPECT_LE(pace.rest_until(), AtMs(54));
+}
+
+TEST(YieldingPaceTest, RestsOfWorkSideBySideAddUp) {
+  YieldingPace pace;
+  pace.OnClientRead(AtMs(0));
+  pace.OnYieldingWork(AtMs(0), AtMs(3));
+  pace.OnYieldingWork(AtMs(1), AtMs(4));
+  EXPECT_EQ(pace.rest_until(), AtMs(15));
+}
+
+TEST(YieldingPaceTest, ADiskThatStoodStillEarnsNoLongRest) {
+  YieldingPace pace;
+  pace.OnClientRead(AtMs(0));
+  pace.OnYieldingWork(AtMs(0), AtMs(60'000));
+  EXPECT_EQ(pace.rest_until(), AtMs(60'000) + YieldingPace::kLongestRest);
+}
+
+// A piece's rest is known only when it has returned, so the next few may slip in before it.
+TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
+  constexpr int kPieces = 20;
+  static constexpr Duration kPiece = milliseconds(2);
+  ReadPool pool;
+  pool.Start();
+  const TimePoint begin = SystemClock().Now();
+  for (int i = 0; i < kPieces; ++i) {
+    absl::Notification done;
+    ASSERT_TRUE(pool.RunYielding([&] {
+      EXPECT_TRUE(pool.Run([] {}));
+      std::this_thread::sleep_for(kPiece);
+      done.Notify();
+    }));
+    done.WaitForNotification();
+  }
+  EXPECT_GE(SystemClock().Now() - begin, kPieces * kPiece * 3 / 2);
+  pool.Stop();
+}
+
+}  // namespace
+}  // namespace kvorum::server
