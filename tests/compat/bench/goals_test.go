@@ -85,9 +85,21 @@ func TestRoundsThatAreAskedForAllRun(t *testing.T) {
 	}
 }
 
+func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
+	for pattern, want := range map[string][2]bool{
+		"": {}, "pages|put": {}, "big-pages": {true, false}, "^growth-put": {false, true},
+	} {
+		report := newReport(Plan{Members: 1, Only: regexp.MustCompile(pattern)})
+		got := [2]bool{report.line("big-fill") != nil, report.line("growth-put-bytes-16") != nil}
+		if got != want {
+			t.Errorf("%q selects big and growth: %v", pattern, got)
+		}
+	}
+}
+
 func TestEveryGoalNamesAWorkload(t *testing.T) {
 	for _, members := range []int{1, 3} {
-		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".")})
+		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big")})
 		for _, goal := range goals(members) {
 			if report.line(goal.Workload) == nil {
 				t.Errorf("%d members: no workload is called %s", members, goal.Workload)

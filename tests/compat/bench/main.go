@@ -79,7 +79,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	quick := flags.Bool("quick", false, "fewer operations; without --rounds, no new round after "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "how often each workload runs on each server")
 	only := flags.String("run", "", "only sessions with a workload that matches this regular expression;\n"+
-		"the \"big\" ones, of kvorum alone, and \"growth\", which draws a plot, run only if asked for")
+		"the \"big\" ones, of kvorum alone, and \"growth\", which draws a plot, run only if it has that word")
 	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "of values in the store of the big workloads")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "binary to measure")
 	against := flags.String("against", peers.ToolPath("etcd"),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,11 +86,10 @@ func (p Plan) fits(spent time.Duration, rounds int) bool {
 }
 
 func (p Plan) selected() []Session {
+	only := cmp.Or(p.Only, regexp.MustCompile(""))
 	return slices.DeleteFunc(p.sessions(), func(s Session) bool {
-		if p.Only == nil || p.Only.String() == "" {
-			return s.big() || s[0].point != nil
-		}
-		return !slices.ContainsFunc(s, func(w Workload) bool { return p.Only.MatchString(w.Name) })
+		named := strings.Contains(only.String(), s.keyword())
+		return !named || !slices.ContainsFunc(s, func(w Workload) bool { return only.MatchString(w.Name) })
 	})
 }
 
@@ -155,6 +155,17 @@ func (p Plan) startCluster(ctx context.Context, side side, quotaBytes int64) (st
 
 func (p Plan) progress(format string, args ...any) {
 	fmt.Fprintf(p.Progress, format+"\n", args...)
+}
+
+// keyword is what a pattern has to spell out for a session that takes long: "pages" is not to fill 20 GiB.
+func (s Session) keyword() string {
+	switch {
+	case s.big():
+		return "big"
+	case s[0].point != nil:
+		return "growth"
+	}
+	return ""
 }
 
 func (s Session) names() string {
