@@ -56,8 +56,7 @@ class WatchInbox final : private WakeupBatch::Target {
   // Delivers the batch without blocking, or returns false.
   using StandIn = std::function<bool(const EventBatch&)>;
 
-  explicit WatchInbox(
-      int64_t event_bytes_max, StandIn stand_in = [](const auto&) { return false; })
+  WatchInbox(int64_t event_bytes_max, StandIn stand_in)
       : event_bytes_max_(event_bytes_max), stand_in_(std::move(stand_in)) {}
 
   // Events wake nobody: the stage may sleep until Flush, which comes once for many batches.

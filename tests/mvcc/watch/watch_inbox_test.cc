@@ -9,9 +9,10 @@ namespace kvorum::mvcc {
 namespace {
 
 EventBatch BatchAt(int64_t revision) { return {.revision = Revision(revision)}; }
+bool NeverStandsIn(const EventBatch&) { return false; }
 
 TEST(WatchInboxTest, BatchesAreThereBeforeTheyAreFlushed) {
-  WatchInbox inbox(1 << 20);
+  WatchInbox inbox(1 << 20, NeverStandsIn);
   inbox.PushBatch(BatchAt(2));
   inbox.PushBatch(BatchAt(3));
   inbox.Wait(TimePoint::max());  // returns at once
@@ -21,7 +22,7 @@ TEST(WatchInboxTest, BatchesAreThereBeforeTheyAreFlushed) {
 
 // Would not end if the flush woke nobody.
 TEST(WatchInboxTest, FlushWakesWhoWaits) {
-  WatchInbox inbox(1 << 20);
+  WatchInbox inbox(1 << 20, NeverStandsIn);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
   inbox.PushBatch(BatchAt(2));
   inbox.Flush(/*watched=*/true);
@@ -34,7 +35,7 @@ TEST(WatchInboxTest, WithoutWatchesACompactionOrMuchMemoryWakesWhoWaits) {
   large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});
   const EventBatch compaction = {.revision = Revision(2), .compacted = Revision(2)};
   for (int round = 0; round < 200; ++round) {
-    WatchInbox inbox(1 << 20);
+    WatchInbox inbox(1 << 20, NeverStandsIn);
     absl::Notification begun;
     std::thread stage([&] {
       begun.Notify();
