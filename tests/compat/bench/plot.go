@@ -100,7 +100,7 @@ func (r *Report) writePanel(w io.Writer, axis Axis, costs scale) {
 	fmt.Fprintf(w, `<text x="0" y="-14" font-weight="bold">CPU time of a call, us, by %s</text>`+"\n", axis)
 	for power := costs.first; power <= costs.last; power++ {
 		y := panelHeight - costs.at(math.Pow(10, power))
-		fmt.Fprintf(w, `<path d="M0 %.1fh%d" stroke="#ddd"/><text x="-6" y="%.1f" text-anchor="end">%.0f</text>`+"\n",
+		fmt.Fprintf(w, `<path d="M0 %.1fh%d" stroke="#ddd"/><text x="-6" y="%.1f" text-anchor="end">%.6g</text>`+"\n",
 			y, panelWidth, y+4, math.Pow(10, power))
 	}
 	for _, at := range curves[0].at {

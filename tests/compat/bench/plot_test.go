@@ -15,13 +15,13 @@ func TestThePlotHasALineForEachServerAndCall(t *testing.T) {
 		runs := func(cost float64) Runs { return Runs{Median: Sample{CPUPerOp: cost * float64(i+1)}} }
 		report.Workloads = append(report.Workloads,
 			&Line{Name: "a", Point: &Point{Keys, "put", at}, Etcd: runs(100), Kvorum: runs(20)},
-			&Line{Name: "b", Point: &Point{Clients, "get", at}, Etcd: runs(50), Kvorum: runs(5)},
+			&Line{Name: "b", Point: &Point{Clients, "get", at}, Etcd: runs(50), Kvorum: runs(0.5)},
 			&Line{Name: "c", Etcd: runs(1), Kvorum: runs(1)})
 	}
 	var out strings.Builder
 	report.WritePlot(&out)
 	for text, count := range map[string]int{"by keys": 1, "by clients": 1, "by watches": 0, ">1k<": 2,
-		`<path d="M0.0`: 4, "dasharray": 3} {
+		`<path d="M0.0`: 4, "dasharray": 3, ">0.1<": 2} {
 		if got := strings.Count(out.String(), text); got != count {
 			t.Errorf("%q is there %d times, not %d", text, got, count)
 		}
