@@ -86,7 +86,7 @@ struct Options {
   uint64_t segment_bytes = kSegmentBytes;  // smaller in tests
   Clock* clock = &SystemClock();           // measures syncs and writes, names broken directories
   // Called on the owner's thread after each fdatasync of a segment and each write to one. A sync's
-  // time includes the writes of what has to be synced: past the page cache, the disk works in those.
+  // time includes the writes of what must be synced: past the page cache, the disk works in those.
   std::function<void(Duration took)> on_fsync;
   std::function<void(Duration took, uint64_t bytes)> on_write;
 };

@@ -3,7 +3,10 @@
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 
-#include <thread>
+#include <algorithm>
+#include <string>
+
+#include "base/crc32c.h"
 
 namespace kvorum::server {
 namespace {
@@ -45,7 +48,8 @@ TEST(YieldingPaceTest, ADiskThatStoodStillEarnsNoLongRest) {
 // A piece's rest is known only when it has returned, so the next few may slip in before it.
 TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
   constexpr int kPieces = 20;
-  static constexpr Duration kPiece = milliseconds(2);
+  const std::string work(1 << 20, 'x');
+  Duration shortest = YieldingPace::kLongestRest;
   ReadPool pool;
   pool.Start();
   const TimePoint begin = SystemClock().Now();
@@ -53,12 +57,14 @@ TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
     absl::Notification done;
     ASSERT_TRUE(pool.RunYielding([&] {
       EXPECT_TRUE(pool.Run([] {}));
-      std::this_thread::sleep_for(kPiece);
+      const TimePoint piece_begin = SystemClock().Now();
+      EXPECT_NE(Crc32cPortable(0, work), 0u);
+      shortest = std::min(shortest, SystemClock().Now() - piece_begin);
       done.Notify();
     }));
     done.WaitForNotification();
   }
-  EXPECT_GE(SystemClock().Now() - begin, kPieces * kPiece * 3 / 2);
+  EXPECT_GE(SystemClock().Now() - begin, kPieces * shortest * 3 / 2);
   pool.Stop();
 }
 
