@@ -168,10 +168,14 @@ class CompactionCrashTest : public ::testing::Test {
     ASSERT_TRUE(client.Compact(current_, /*physical=*/true).ok());
     ASSERT_TRUE(witness_client_.Compact(current_, /*physical=*/true).ok());
     EXPECT_EQ(BytesInUse(&client), BytesInUse(&witness_client_));
-    const uint64_t bytes = BytesBelow(member_->options().data_dir + "/member", ".sst");
-    const uint64_t witness_bytes = BytesBelow(witness_.options().data_dir + "/member", ".sst");
-    std::cout << "bytes of the store " << bytes << ", of the witness " << witness_bytes << "\n";
-    EXPECT_LE(bytes, 2 * witness_bytes + (4 << 20));
+    const auto bytes = [](const Member& member) {
+      return BytesBelow(member.options().data_dir + "/member", ".sst");
+    };
+    // A merge of RocksDB's own may be under way, with its old and its new files side by side.
+    EXPECT_TRUE(Comes([&] { return bytes(*member_) <= 2 * bytes(witness_) + (4 << 20); },
+                      std::chrono::seconds(20)));
+    std::cout << "bytes of the store " << bytes(*member_) << ", of the witness " << bytes(witness_)
+              << "\n";
     EXPECT_THAT(Leftovers(member_->options().data_dir), ::testing::IsEmpty());
   }
 

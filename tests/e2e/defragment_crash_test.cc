@@ -136,9 +136,10 @@ class DefragmentCrashTest : public ::testing::Test {
     const auto status = client.Status();
     ASSERT_TRUE(status);
     EXPECT_EQ(status->dbsize(), status->dbsizeinuse());
+    // Where RocksDB's own merge did the work, its thread is still removing the old files.
+    EXPECT_TRUE(Comes([&] { return StoreBytes() <= live + live / 4; }, std::chrono::seconds(20)));
     std::cout << "live bytes " << live << ", of the store " << StoreBytes() << ", at most "
               << largest_ << "; in use " << status->dbsizeinuse() << "\n";
-    EXPECT_LE(StoreBytes(), live + live / 4);
   }
 
   struct State {
