@@ -38,6 +38,7 @@ kvorum_library(kvorum_api
     grpc/lock_service.cc
     grpc/maintenance_service.cc
     grpc/output_batch.cc
+    grpc/poll_turn.cc
     grpc/queue.cc
     grpc/request_stats.cc
     grpc/range_calls.cc

@@ -92,10 +92,9 @@ class BoundedQueue final : public WakeupBatch::Target {
   void WakeIfFilled(Help help) override {
     absl::ReleasableMutexLock lock(&mutex_);
     if (items_.empty() || signalled_) return;
-    const bool fits = items_.size() <= stand_in_.most_items && help >= stand_in_.needs;
-    if (fits && idle_ && !woken_ && !standing_in_) {
-      RunStandIn();
-      return;
+    if (items_.size() <= stand_in_.most_items && idle_ && !woken_ && !standing_in_) {
+      if (help >= stand_in_.needs) return RunStandIn();
+      if (WakeupBatch::HandBack(this)) return;
     }
     signalled_ = true;
     lock.Release();

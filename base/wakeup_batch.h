@@ -46,13 +46,20 @@ class WakeupBatch {
   static bool Add(Target* target);
   // Likewise, behind all others, also those that the flush itself adds. One target a thread.
   static bool AddLast(Target* target);
+  // For a target whose work this thread could do if it might block. False: see to it now.
+  static bool HandBack(Target* target);
   bool empty() const { return targets_.empty() && last_ == nullptr; }
   void Flush();
+  // Flush for a thread that may be able to block afterwards. The one target that has handed itself
+  // back, if any, is not woken: the caller owes it a WakeIfFilled.
+  [[nodiscard]] Target* FlushButOne();
 
  private:
   const Help help_;
   std::vector<Target*> targets_;  // each once
   Target* last_ = nullptr;
+  bool takes_back_ = false;
+  Target* handed_back_ = nullptr;
 };
 
 }  // namespace kvorum

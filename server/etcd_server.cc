@@ -297,7 +297,8 @@ TimeoutReason::Parts EtcdServer::TimeoutParts() {
 RaftLoop::Output EtcdServer::RaftOutput() {
   const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutParts());
   return {
-      .append = [this](WalStage::Append append) { wal_.Push(std::move(append)); },
+      .append = [this](WalStage::Append append,
+                       Wakeup wakeup) { wal_.Push(std::move(append), wakeup); },
       .log_congested = [this] { return wal_.congested(); },
       .apply =
           [this](std::vector<LogEntry> entries) {

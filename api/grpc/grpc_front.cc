@@ -39,7 +39,8 @@ class GrpcFrontImpl final : public GrpcFront {
   GrpcFrontImpl(const FrontEndOptions& options, server::Server* server, Tracer* tracer)
       : message_budget_(options.grpc_memory_bytes / kMessagesPart),
         call_budget_(options.grpc_memory_bytes - options.grpc_memory_bytes / kMessagesPart),
-        calls_({"grpc-calls", kDirectResumes}),
+        calls_(
+            {.thread_name = "grpc-calls", .direct_resumes = kDirectResumes, .second_thread = true}),
         streams_({"grpc-streams", 0, kStreamsBetweenFlushes, /*stand_in=*/true}),
         interceptors_(server),
         authenticator_(server, options.tls.client_cert_auth),

@@ -18,6 +18,9 @@ namespace {
 
 constexpr int kEventsARound = 256;
 constexpr int kForever = -1;
+// An alarm may ring so much later while a thread is away. A nearer time would be the processor's
+// next, and setting that is dear in a virtual machine.
+constexpr int kLeastMillisecondsAway = 10;
 constexpr size_t kWorthAWakeup = 256;  // coroutines
 
 void WriteEvent(int fd) { CHECK(eventfd_write(fd, 1) == 0) << strerror(errno); }
@@ -39,17 +42,20 @@ CallQueue::CallQueue(Options options)
   // Each write is an edge, so the counter is never read; it has 64 bits.
   epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0) << strerror(errno);
+  if (options_.second_thread) turn_.emplace(epoll_);
 }
 
 CallQueue::~CallQueue() {
-  CHECK(!thread_.joinable()) << "Finish() was not called";
+  CHECK(threads_.empty()) << "Finish() was not called";
   close(epoll_);
   close(wake_);
 }
 
 void CallQueue::Start() {
-  thread_ = std::thread([this] { Poll(); });
-  pthread_setname_np(thread_.native_handle(), options_.thread_name.c_str());
+  for (int i = 0; i < (turn_ ? 2 : 1); ++i) {
+    std::thread& thread = threads_.emplace_back([this] { Run(); });
+    pthread_setname_np(thread.native_handle(), options_.thread_name.c_str());
+  }
 }
 
 bool CallQueue::AwaitIdle(Duration patience) {
@@ -64,16 +70,22 @@ void CallQueue::Finish() {
     finishing_ = true;
     WakeIfAsleep();
   }
-  if (thread_.joinable()) {
-    thread_.join();
-  } else {
-    Poll();  // never started
-  }
+  if (threads_.empty()) Run();  // never started
+  for (std::thread& thread : std::exchange(threads_, {})) thread.join();
 }
 
 // ---- The thread ---------------------------------------------------------------------------------
 
-void CallQueue::Poll() {
+void CallQueue::Run() {
+  while (!turn_ || turn_->Take()) {
+    WakeupBatch::Target* const target = Poll();
+    if (target == nullptr) break;
+    target->WakeIfFilled(Help::kAny);
+  }
+  if (turn_) turn_->End();
+}
+
+WakeupBatch::Target* CallQueue::Poll() {
   WakeupBatch wakeups;
   std::vector<Ready> batch;
   std::array<epoll_event, kEventsARound> events;
@@ -83,10 +95,14 @@ void CallQueue::Poll() {
       Count(wakeups);
     }
     batch.clear();
-    if (*patience != 0) wakeups.Flush();
+    if (*patience != 0) {
+      WakeupBatch::Target* const target = wakeups.FlushButOne();
+      if (target != nullptr && LeaveFor(target, *patience)) return target;
+    }
     const bool polls = *patience != 0 || !watched_.empty();
     const int n = polls ? epoll_wait(epoll_, events.data(), kEventsARound, *patience) : 0;
     CHECK(n >= 0 || errno == EINTR) << strerror(errno);
+    if (*patience != 0 && !watched_.empty()) MarkAwake();
     for (int i = 0; i < n; ++i) {
       const epoll_event& event = events[static_cast<size_t>(i)];
       if (event.data.ptr == nullptr) continue;  // a wake-up
@@ -95,6 +111,17 @@ void CallQueue::Poll() {
     }
     unwatched_.clear();
   }
+  return nullptr;
+}
+
+bool CallQueue::LeaveFor(WakeupBatch::Target* target, int patience) {
+  std::optional<Duration> until_alarm;
+  if (patience != kForever) {
+    until_alarm = std::chrono::milliseconds(std::max(patience, kLeastMillisecondsAway));
+  }
+  if (turn_ && turn_->Leave(until_alarm)) return true;
+  target->WakeIfFilled(Help::kNone);
+  return false;
 }
 
 // `asleep_` is set before the last flush: what that makes ready here is not waited for.
@@ -111,6 +138,12 @@ std::optional<int> CallQueue::Take(std::vector<Ready>* batch) {
   if (finishing_ && holds_ == 0 && alarms_.empty() && watched_.empty()) return std::nullopt;
   asleep_ = true;
   return alarms_.empty() ? kForever : MillisecondsUntil(alarms_.begin()->first);
+}
+
+// Or what the sockets' events post here would have this thread wake itself.
+void CallQueue::MarkAwake() {
+  absl::MutexLock lock(&mutex_);
+  asleep_ = false;
 }
 
 void CallQueue::RingAlarms() {

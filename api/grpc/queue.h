@@ -13,6 +13,10 @@
 // coroutines of PostInBatch go on where their WakeupBatch is flushed. Its thread does nothing
 // meanwhile, so they still need no locks, and "the queue's thread" below means either.
 //
+// A queue may have a second thread (Options::second_thread). Then the one that is about to sleep
+// stands in for a stage that may block, and the other takes the queue over if anything happens
+// meanwhile (poll_turn.h). "The queue's thread" is the one that has the turn.
+//
 // Consequences for other threads leave in bursts: the stages that it hands work to are woken
 // (base/wakeup_batch.h), and answers are written to their sockets (output_batch.h), when it has
 // nothing else to do or after so many completions. With a thousand clients a wake-up for
@@ -42,6 +46,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/grpc/poll_turn.h"
 #include "api/grpc/waiting.h"
 #include "base/clock.h"
 #include "base/wakeup_batch.h"
@@ -109,6 +114,7 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
     // So that work handed on waits for 0.2 ms at most while the thread is never idle.
     int completions_between_flushes = 16;
     bool stand_in = false;
+    bool second_thread = false;
   };
   // Keeps the queue alive for the coroutine that holds it.
   class Hold {
@@ -177,10 +183,15 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
     bool ok = false;
   };
 
-  void Poll();
+  void Run();
+  // Until there is a target to stand in for, for which it has left the turn. Null: time to end.
+  WakeupBatch::Target* Poll();
+  // False, with the target's own thread woken: this one is needed here.
+  bool LeaveFor(WakeupBatch::Target* target, int patience);
   // Moves what is ready to `batch`. How long to wait for events then, in milliseconds; nothing: it
   // is time to end.
   std::optional<int> Take(std::vector<Ready>* batch);
+  void MarkAwake();
   void RingAlarms() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Counts one completion, and lets out what waits if that is enough of them.
   void Count(WakeupBatch& wakeups);
@@ -193,8 +204,9 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   const Options options_;
   Poster poster_{this};
   const int epoll_;
-  const int wake_;  // an eventfd
-  std::thread thread_;
+  const int wake_;                // an eventfd
+  std::optional<PollTurn> turn_;  // with a second thread
+  std::vector<std::thread> threads_;
 
   // The queue's thread's.
   int since_flush_ = 0;  // completions handled

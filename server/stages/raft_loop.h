@@ -70,7 +70,7 @@ class RaftLoop : public Stage {
   };
   // Called on the loop's thread; must not block.
   struct Output {
-    std::function<void(WalStage::Append)> append;
+    std::function<void(WalStage::Append, Wakeup)> append;
     std::function<bool()> log_congested;
     std::function<void(std::vector<LogEntry>)> apply;
     // Whether nothing is applied because the store's disk has no room.

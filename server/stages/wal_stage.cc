@@ -42,7 +42,11 @@ void TellSaved(const WalStage::LocalSnapshot& own) {
 
 WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter,
                    HardState hard_state, const Clock& clock, Output output, LogTimeline* timeline)
-    : wal_(std::move(wal)),
+    : inbox_(kQueueBytes,
+             {.most_items = 1,
+              .needs = Help::kAny,
+              .handle = [this](std::vector<Task> tasks) { StandIn(std::move(tasks)); }}),
+      wal_(std::move(wal)),
       snapshotter_(std::move(snapshotter)),
       hard_state_(hard_state),
       clock_(clock),
@@ -51,10 +55,11 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
 
 // Never refused: a Ready was taken and cannot be given back. The raft loop asks congested() before
 // it takes in more.
-void WalStage::Push(Append append) {
+void WalStage::Push(Append append, Wakeup wakeup) {
+  if (append.entries.size() != 1 || append.snapshot) wakeup = Wakeup::kNow;
   const int64_t cost = CostOf(append);
   if (!append.entries.empty()) wal_queue_length.Add(std::ssize(append.entries));
-  inbox_.Push(Task(std::move(append)), cost);
+  inbox_.Push(Task(std::move(append)), cost, wakeup);
 }
 
 void WalStage::Push(LocalSnapshot snapshot) { inbox_.Push(Task(std::move(snapshot)), 1); }
@@ -66,7 +71,16 @@ void WalStage::YieldSpareBytes() {
 
 bool WalStage::Step(Wait wait) {
   const TimePoint wake_at = waiting_.empty() ? TimePoint::max() : retry_at_;
-  std::vector<Task> tasks = wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll();
+  return Work(wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll());
+}
+
+void WalStage::StandIn(std::vector<Task> tasks) {
+  Work(std::move(tasks));
+  // The stage's thread has fallen asleep without a time to try again.
+  if (!waiting_.empty()) inbox_.Wake();
+}
+
+bool WalStage::Work(std::vector<Task> tasks) {
   const bool news = !tasks.empty();
   if (yield_wanted_.exchange(false)) {
     OrDie(wal_->DiscardNext(), "failed to remove a prepared segment of the raft log");

@@ -13,8 +13,8 @@
 // before its room is reserved, and without room this stage waits, which to others is a disk that
 // stands still (disk_health.h).
 //
-// Threads: Push.. on any, the rest on the stage. Follows etcd server/etcdserver/raft.go and
-// server/storage/storage.go; thesis 10.2.1.
+// Threads: Push.. on any, the rest on the stage, or on its stand-in for a lone entry. Follows etcd
+// server/etcdserver/raft.go and server/storage/storage.go; thesis 10.2.1.
 
 #include <atomic>
 #include <cstdint>
@@ -80,7 +80,8 @@ class WalStage : public Stage {
   WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter, HardState hard_state,
            const Clock& clock, Output output, LogTimeline* timeline = nullptr);
 
-  void Push(Append append);
+  // kMayWait: a lone entry may be written by the thread of the caller's WakeupBatch.
+  void Push(Append append, Wakeup wakeup = Wakeup::kNow);
   void Push(LocalSnapshot snapshot);
   // Whether the queue is beyond its bound, or what is in it waits for room on the disk.
   bool congested() const { return inbox_.cost() > kQueueBytes || waits_for_room_.load(); }
@@ -99,6 +100,8 @@ class WalStage : public Stage {
  private:
   using Task = std::variant<Append, LocalSnapshot>;
 
+  bool Work(std::vector<Task> tasks);
+  void StandIn(std::vector<Task> tasks);
   // False, with nothing done, if there is no room for it.
   bool Take(Task& task, Durable* done);
   // Reserves what it will write, and writes the file of a received snapshot.
@@ -110,7 +113,7 @@ class WalStage : public Stage {
   void PrepareNextSegment();
   void PublishRoom();
 
-  BoundedQueue<Task> inbox_{kQueueBytes};
+  BoundedQueue<Task> inbox_;
 
   // The stage's alone.
   const std::unique_ptr<wal::Wal> wal_;

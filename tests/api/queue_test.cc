@@ -4,9 +4,14 @@
 #include <absl/time/time.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -174,6 +179,118 @@ TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
     if (RunInBatch(Help::kWithoutBlocking, post)) ++stood_in;
     while (counted_ < posted) std::this_thread::yield();
   }
+}
+
+// A stage that may block, as the queue sees it. Its stand-in does, until it is let go.
+class BlockingStage final : public WakeupBatch::Target {
+ public:
+  void WakeIfFilled(Help help) override {
+    if (WakeupBatch::HandBack(this)) return;
+    stood_in_ = help == Help::kAny;
+    told_.Notify();
+    if (stood_in_) let_go_.WaitForNotification();
+  }
+  // False: its own thread was woken.
+  bool AwaitStandIn() {
+    told_.WaitForNotification();
+    return stood_in_;
+  }
+  void LetGo() { let_go_.Notify(); }
+
+ private:
+  bool stood_in_ = false;
+  absl::Notification told_;
+  absl::Notification let_go_;
+};
+
+class CallQueueSecondThreadTest : public testing::Test {
+ protected:
+  void SetUp() override { queue_.Start(); }
+  void TearDown() override { queue_.Finish(); }
+
+  Detached OnQueue(std::function<void()> work) {
+    const CallQueue::Hold hold(&queue_);
+    co_await queue_.Switch();
+    work();
+  }
+  Detached NotifyAfter(Duration delay, absl::Notification* done) {
+    const CallQueue::Hold hold(&queue_);
+    Alarm alarm;
+    co_await Ring(&alarm, &queue_, SystemClock().Now() + delay);
+    done->Notify();
+  }
+  // The queue hands work to a new stage, after `before`. Null: it has not stood in for it.
+  BlockingStage* Offer(const std::function<void()>& before = [] {}) {
+    BlockingStage* const stage = &stages_.emplace_back();
+    OnQueue([&] {
+      before();
+      WakeupBatch::Add(stage);
+    });
+    return stage->AwaitStandIn() ? stage : nullptr;
+  }
+  // At first the second thread may not have come to wait.
+  BlockingStage* Block(const std::function<void()>& before = [] {}) {
+    BlockingStage* stage = nullptr;
+    while (stage == nullptr) stage = Offer(before);
+    return stage;
+  }
+
+  std::deque<BlockingStage> stages_;
+  CallQueue queue_{{.thread_name = "queue-test", .second_thread = true}};
+};
+
+TEST_F(CallQueueSecondThreadTest, CoroutinesGoOnWhileAThreadIsBlocked) {
+  int counted = 0;  // without a lock, as only one thread has the queue at a time
+  for (int i = 0; i < 200; ++i) {
+    BlockingStage* const stage = Block([&] { ++counted; });
+    absl::Notification done;
+    if (i % 2 == 0) stage->LetGo();  // and both threads go for the turn
+    OnQueue([&] {
+      ++counted;
+      done.Notify();
+    });
+    EXPECT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "round " << i;
+    if (i % 2 != 0) stage->LetGo();
+  }
+  EXPECT_EQ(counted, 200 + std::ssize(stages_));
+}
+
+TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
+  struct Readable final : Watched {
+    void OnEvents(uint32_t events) override {
+      if ((events & EPOLLIN) != 0) heard.Notify();
+    }
+    absl::Notification heard;
+  };
+  const auto readable = std::make_shared<Readable>();
+  const int fd = eventfd(0, EFD_CLOEXEC);
+  OnQueue([&] { EXPECT_TRUE(queue_.Watch(fd, readable)); });
+  BlockingStage* const stage = Block();
+  EXPECT_EQ(eventfd_write(fd, 1), 0);
+  EXPECT_TRUE(readable->heard.WaitForNotificationWithTimeout(absl::Seconds(30)));
+  stage->LetGo();
+  OnQueue([this, fd] {
+    queue_.Unwatch(fd);
+    close(fd);
+  });
+}
+
+TEST_F(CallQueueSecondThreadTest, AnAlarmOfBeforeRingsWhileAThreadIsBlocked) {
+  std::deque<absl::Notification> rung;
+  BlockingStage* const stage =
+      Block([&] { NotifyAfter(std::chrono::milliseconds(20), &rung.emplace_back()); });
+  for (const absl::Notification& one : rung) {
+    EXPECT_TRUE(one.WaitForNotificationWithTimeout(absl::Seconds(30)));
+  }
+  stage->LetGo();
+}
+
+TEST_F(CallQueueSecondThreadTest, TheLastThreadStays) {
+  BlockingStage* const first = Block();
+  BlockingStage* const second = Offer();
+  EXPECT_EQ(second, nullptr);
+  first->LetGo();
+  if (second != nullptr) second->LetGo();
 }
 
 }  // namespace

@@ -156,6 +156,24 @@ TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
   consumer.join();
 }
 
+TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
+  struct Blocking final : public WakeupBatch::Target {
+    void WakeIfFilled(Help) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
+    int woken = 0;
+  } first, second;
+  EXPECT_FALSE(WakeupBatch::HandBack(&first));
+  WakeupBatch batch;
+  WakeupBatch::Add(&first);
+  WakeupBatch::Add(&second);
+  EXPECT_EQ(batch.FlushButOne(), &first);
+  EXPECT_EQ(first.woken, 0);
+  EXPECT_EQ(second.woken, 1);
+  EXPECT_EQ(batch.FlushButOne(), nullptr);
+  WakeupBatch::Add(&first);
+  batch.Flush();
+  EXPECT_EQ(first.woken, 1);
+}
+
 // The stand-in itself pushes what wakes the consumer, and then gives it the processor.
 TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
   int pushed = 0;

@@ -104,6 +104,21 @@ TEST_F(StartTest, WithoutSyncsADiskThatStallsHoldsNothingUp) {
       << "the kernel still has what a killed process wrote";
 }
 
+// The thread that has read a lone put syncs it, too.
+TEST_F(StartTest, ASyncThatStallsHoldsNoReadUp) {
+  const std::string file = dir_.path() + "/stalled";
+  const int disk = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  Member member(
+      {.data_dir = data_,
+       .env = {std::string("LD_PRELOAD=") + STALLED_DISK_LIBRARY, "STALLED_DISK_FILE=" + file}});
+  EXPECT_EQ(member.Etcdctl({"put", "a", "before"}).exit_code, 0);
+  ASSERT_EQ(flock(disk, LOCK_EX), 0);
+  EXPECT_NE(member.Etcdctl({"put", "--command-timeout=500ms", "a", "stalled"}).exit_code, 0);
+  EXPECT_EQ(member.Etcdctl({"get", "--print-value-only", "a"}).out, "before\n");
+  close(disk);
+  EXPECT_EQ(member.Etcdctl({"put", "a", "after"}).exit_code, 0);
+}
+
 #ifndef KVORUM_FAILPOINTS
 TEST_F(StartTest, AReleaseHasNoFailpoints) {
   const Member member({.data_dir = data_,

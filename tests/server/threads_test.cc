@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -26,15 +27,21 @@ class BlockingPut : public ProposalWaiter, private Resumer {
     auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
     request->mutable_put()->set_key(key);
     request->mutable_put()->set_value(value);
-    WakeupBatch as_a_call_queue;
+    std::optional<WakeupBatch> as_a_call_queue(std::in_place);
     server.Propose(std::move(request), TimePoint::max(), this);
-    as_a_call_queue.Flush();
+    WakeupBatch::Target* const log = as_a_call_queue->FlushButOne();
+    as_a_call_queue.reset();
+    if (log != nullptr) log->WakeIfFilled(Help::kAny);
     done_.WaitForNotification();
     return error;
   }
+  std::thread::id answered_on;
 
  private:
-  void Resume(std::span<Waiter* const>) override { done_.Notify(); }
+  void Resume(std::span<Waiter* const>) override {
+    answered_on = std::this_thread::get_id();
+    done_.Notify();
+  }
   absl::Notification done_;
 };
 
@@ -108,6 +115,19 @@ TEST_F(ThreadsTest, ConcurrentWritersAndReaders) {
   server.reset();
   server = Open();
   EXPECT_EQ(Count(*server), kThreads * kPuts);
+}
+
+// Not each of them: a tick or a snapshot may come between.
+TEST_F(ThreadsTest, ALonePutIsLoggedAppliedAndAnsweredByTheThreadThatProposedIt) {
+  auto server = Open();
+  int by_this_thread = 0;
+  for (int i = 0; i < 1000 && by_this_thread < 10; ++i) {
+    BlockingPut put;
+    ASSERT_EQ(put.Run(*server, "key", "v"), Error::kOk);
+    if (put.answered_on == std::this_thread::get_id()) ++by_this_thread;
+  }
+  EXPECT_EQ(by_this_thread, 10);
+  server->Stop();
 }
 
 TEST_F(ThreadsTest, StopUnderLoadAnswersEveryCall) {

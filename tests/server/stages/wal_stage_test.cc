@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <memory>
+#include <thread>
 #include <vector>
 
 #include "tests/testing/expect_ok.h"
@@ -18,14 +20,17 @@ constexpr Term kWrittenTerm(2);
 
 class WalStageTest : public testing::Test {
  protected:
-  WalStageTest() {
+  explicit WalStageTest(const Clock* clock = nullptr) {
     EXPECT_OK(env_.CreateDirs("/data"));
     EXPECT_OK(env_.CreateDirs(kSnapDir));
     auto wal = wal::Wal::Create(env_, kWalDir, {.node = MemberId(1), .cluster = ClusterId(2)});
     EXPECT_OK(wal.status());
-    stage_ = std::make_unique<WalStage>(
-        *std::move(wal), wal::snap::Snapshotter(env_, kSnapDir), HardState(), clock_,
-        WalStage::Output{.on_durable = [this](WalStage::Durable) { ++writes_; }});
+    stage_ = std::make_unique<WalStage>(*std::move(wal), wal::snap::Snapshotter(env_, kSnapDir),
+                                        HardState(), clock != nullptr ? *clock : clock_,
+                                        WalStage::Output{.on_durable = [this](WalStage::Durable) {
+                                          written_on_ = std::this_thread::get_id();
+                                          ++writes_;
+                                        }});
   }
   ~WalStageTest() override {
     if (!closed_) stage_->Close();
@@ -64,12 +69,15 @@ class WalStageTest : public testing::Test {
     return indexes;
   }
 
-  void Write(const std::string& data = "") {
+  void Push(const std::string& data, Wakeup wakeup) {
     WalStage::Append append;
     append.entries.push_back(
         {.term = kWrittenTerm, .index = Index(++last_), .data = SharedBytes(data)});
     append.acks.emplace_back();
-    stage_->Push(std::move(append));
+    stage_->Push(std::move(append), wakeup);
+  }
+  void Write(const std::string& data = "") {
+    Push(data, Wakeup::kNow);
     while (stage_->Step(Wait::kNo)) {
     }
   }
@@ -77,7 +85,8 @@ class WalStageTest : public testing::Test {
   FaultEnv env_;
   ManualClock clock_;
   uint64_t last_ = 0;
-  int writes_ = 0;
+  std::atomic<int> writes_ = 0;
+  std::atomic<std::thread::id> written_on_;
   std::vector<uint64_t> saved_;
   bool closed_ = false;
   std::unique_ptr<WalStage> stage_;
@@ -139,6 +148,35 @@ TEST_F(WalStageTest, WithoutRoomItWaitsAndLosesNothing) {
   const auto log = wal::ReadLog(env_, kWalDir, {});
   ASSERT_OK(log);
   EXPECT_EQ(log->entries.size(), 70u);
+}
+
+class WalStageThreadTest : public WalStageTest {
+ protected:
+  WalStageThreadTest() : WalStageTest(&SystemClock()) {}
+};
+
+// The stage's thread sleeps for good when its stand-in finds no room.
+TEST_F(WalStageThreadTest, AnEntryForWhichAStandInFoundNoRoomIsTriedAgain) {
+  env_.Inject({.op = FaultEnv::Op::kWrite,
+               .and_all_after = true,
+               .path_part = "/0.tmp",
+               .status = absl::ResourceExhaustedError("no space left on device")});
+  const StageThread thread(*stage_, "wal");
+  const auto push_alone = [this](const std::string& data) {
+    const WakeupBatch batch(Help::kAny);
+    Push(data, Wakeup::kMayWait);
+  };
+  const auto await_writes = [this] {
+    while (writes_ < static_cast<int>(last_)) std::this_thread::yield();
+  };
+  while (written_on_ != std::this_thread::get_id()) {
+    push_alone("");
+    await_writes();
+  }
+  push_alone(std::string(wal::kSegmentBytes, 'x'));
+  while (!stage_->congested()) std::this_thread::yield();
+  env_.ClearFaults();
+  await_writes();
 }
 
 TEST_F(WalStageTest, LendsTheRoomOfTheNextSegment) {
