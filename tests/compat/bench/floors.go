@@ -1,11 +1,13 @@
 package main
 
 // Floors are workloads that do nothing but what a goal's workload cannot do without: they show how much
-// of a missed goal is the machine's.
+// of a missed goal is the machine's. A shared machine's speed changes from second to second by more than
+// a goal differs from its floor. So a floor takes turns with the goal's own work, where it can.
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -27,23 +29,44 @@ func emptyCall(ctx context.Context, client *clientv3.Client) error {
 	return err
 }
 
-// repeat calls do, one call after the other, until the window has passed.
-func repeat(b *Bed, do func(int) error) (Sample, error) {
-	var took []time.Duration
-	sample, err := withUsage(b.Cluster, 1, func() (Sample, error) {
-		for begin := time.Now(); time.Since(begin) < b.Sizes.Window; {
-			callBegin := time.Now()
-			if err := do(len(took)); err != nil {
+// inTurns makes so many calls of each kind in turn, one after the other, for a window a kind.
+func inTurns(b *Bed, calls int, kinds ...func(int) error) ([]Sample, error) {
+	took := make([][]time.Duration, len(kinds))
+	cpu := make([]time.Duration, len(kinds))
+	for begin := time.Now(); time.Since(begin) < time.Duration(len(kinds))*b.Sizes.Window; {
+		for kind, do := range kinds {
+			before, err := b.Cluster.CPU()
+			if err != nil {
 				return nil, err
 			}
-			took = append(took, time.Since(callBegin))
+			for range calls {
+				callBegin := time.Now()
+				if err := do(len(took[kind])); err != nil {
+					return nil, err
+				}
+				took[kind] = append(took[kind], time.Since(callBegin))
+			}
+			after, err := b.Cluster.CPU()
+			if err != nil {
+				return nil, err
+			}
+			cpu[kind] += after - before
 		}
-		return latencies(took), nil
-	})
-	if err == nil {
-		sample[CPUPerOp] /= float64(len(took))
 	}
-	return sample, err
+	samples := make([]Sample, len(kinds))
+	for kind := range kinds {
+		samples[kind] = latencies(took[kind])
+		samples[kind][CPUPerOp] = cpu[kind].Seconds() * 1e6 / float64(len(took[kind]))
+	}
+	return samples, nil
+}
+
+// floorOf adds to a floor's sample how far from it the work was that it took turns with.
+func floorOf(work, floor Sample) Sample {
+	for metric, value := range ratio(work, floor) {
+		floor[metric.toFloor()] = value
+	}
+	return floor
 }
 
 // emptyCallAndSync is the least that a put takes: one call, and one sync of a block that exists.
@@ -59,17 +82,25 @@ func emptyCallAndSync(ctx context.Context, b *Bed) (Sample, error) {
 	}
 	defer file.Close()
 	record := make([]byte, 256)
-	sample, err := repeat(b, func(int) error {
+	value := string(record)
+	samples, err := inTurns(b, b.Sizes.part(100), func(i int) error {
+		_, err := client.Put(ctx, fmt.Sprintf("%08d", i), value)
+		return err
+	}, func(int) error {
 		_, err := file.WriteAt(record, 0)
 		return errors.Join(err, unix.Fdatasync(int(file.Fd())), emptyCall(ctx, client))
 	})
-	delete(sample, CPUPerOp) // it lacks the sync's
-	return sample, err
+	if err != nil {
+		return nil, err
+	}
+	delete(samples[1], CPUPerOp) // it lacks the sync's
+	return floorOf(samples[0], samples[1]), nil
 }
 
 // pageBytes reads as many bytes as pages does, out of as many in all, but in a few large values. kvorum
 // hands those to the kernel as they lie in memory. The client then decodes a real page, as it does in pages:
 // it shares processors and caches with the server, whose part of the same call is a half dearer for that.
+// It counts on guardedUpdates.
 func pageBytes(ctx context.Context, b *Bed) (Sample, error) {
 	const values = 4 // of an answer
 	client, err := b.Server.Connect(ctx)
@@ -89,10 +120,19 @@ func pageBytes(ctx context.Context, b *Bed) (Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	return repeat(b, func(i int) error {
+	// A turn reads all three times, so that the other's turn before it leaves little trace in the caches.
+	samples, err := inTurns(b, 3*answers, func(i int) error {
+		_, err := client.Get(ctx, storeKey(i%answers*pageKeys), clientv3.WithRange(storeEnd),
+			clientv3.WithLimit(pageKeys))
+		return err
+	}, func(i int) error {
 		_, err := client.Get(ctx, prefix(i), clientv3.WithPrefix())
 		return errors.Join(err, proto.Unmarshal(page, &pb.RangeResponse{}))
 	})
+	if err != nil {
+		return nil, err
+	}
+	return floorOf(samples[0], samples[1]), nil
 }
 
 func encodedPage() ([]byte, error) {
@@ -111,7 +151,7 @@ func diskPages(_ context.Context, b *Bed) (Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	return repeat(b, func(int) error {
+	samples, err := inTurns(b, 1, func(int) error {
 		file, err := os.Open(tables[rand.IntN(len(tables))])
 		for errors.Is(err, fs.ErrNotExist) { // merged with others meanwhile
 			if tables, err = tablesOf(b.Server.dir, len(page)); err == nil {
@@ -126,6 +166,10 @@ func diskPages(_ context.Context, b *Bed) (Sample, error) {
 		_, err = file.ReadAt(page, 0)
 		return errors.Join(dropped, err)
 	})
+	if err != nil {
+		return nil, err
+	}
+	return samples[0], nil
 }
 
 // tablesOf finds the files of a store that have so many bytes.

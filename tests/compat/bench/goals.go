@@ -96,7 +96,7 @@ type Outcome struct {
 	Met      bool      `json:"met"`
 	Rounds   []float64 `json:"rounds"` // the same of each round by itself
 	Floor    string    `json:"floor,omitempty"`
-	ToFloor  float64   `json:"to_floor,omitempty"` // kvorum's value by its value there
+	ToFloor  []float64 `json:"to_floor,omitempty"` // kvorum's value by its value there, in each round
 }
 
 // judge holds the report's medians against the goals; a goal whose workload did not run is left out.
@@ -125,13 +125,24 @@ func judge(r *Report) []Outcome {
 	return outcomes
 }
 
-// toFloor is 0 without one.
-func (g Goal) toFloor(r *Report) float64 {
+// toFloor is what the floor found in its turns with the goal's work; if it takes none, the ratio of the two runs.
+func (g Goal) toFloor(r *Report) []float64 {
 	floor := r.line(g.Floor)
 	if floor == nil {
-		return 0
+		return nil
 	}
-	return ratio(r.line(g.Workload).Kvorum.Median, floor.Kvorum.Median)[g.Metric]
+	own := r.line(g.Workload).Kvorum.Samples
+	var values []float64
+	for round, sample := range floor.Kvorum.Samples {
+		value, ok := sample[g.Metric.toFloor()]
+		if !ok && len(own) == len(floor.Kvorum.Samples) {
+			value, ok = ratio(own[round], sample)[g.Metric]
+		}
+		if ok {
+			values = append(values, value)
+		}
+	}
+	return values
 }
 
 func (g Goal) byRound(line *Line) []float64 {
@@ -161,14 +172,17 @@ func (o Outcome) String() string {
 	if o.Own {
 		unit = ""
 	}
-	spread := ""
-	if len(o.Rounds) > 1 {
-		spread = fmt.Sprintf(" (%.2f to %.2f)", slices.Min(o.Rounds), slices.Max(o.Rounds))
-	}
 	floor := ""
-	if o.ToFloor > 0 {
-		floor = fmt.Sprintf("; %.2fx of %s", o.ToFloor, o.Floor)
+	if len(o.ToFloor) > 0 {
+		floor = fmt.Sprintf("; %.2fx%s of %s", middle(o.ToFloor), spread(o.ToFloor), o.Floor)
 	}
 	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, to be %s %g%s%s", verdict, o.Workload, o.Metric, o.Measured, unit,
-		spread, relation, o.Bound, unit, floor)
+		spread(o.Rounds), relation, o.Bound, unit, floor)
+}
+
+func spread(rounds []float64) string {
+	if len(rounds) < 2 {
+		return ""
+	}
+	return fmt.Sprintf(" (%.2f to %.2f)", slices.Min(rounds), slices.Max(rounds))
 }

@@ -77,6 +77,17 @@ func TestAGoalShowsHowFarItIsFromItsFloor(t *testing.T) {
 	}
 }
 
+func TestAFloorThatTookTurnsSaysItselfHowFarTheGoalIs(t *testing.T) {
+	report := reportOf("put-1", Sample{P50: 4}, Sample{P50: 3})
+	for _, work := range []float64{2.2, 2.8, 2.4} {
+		report.add("empty-and-sync", "kvorum", floorOf(Sample{P50: work}, Sample{P50: 2}), nil)
+	}
+	report.summarise()
+	if got := report.Goals[0].String(); !strings.HasSuffix(got, "; 1.20x (1.10 to 1.40) of empty-and-sync") {
+		t.Error(got)
+	}
+}
+
 func TestRoundsThatAreAskedForAllRun(t *testing.T) {
 	for args, want := range map[string]time.Duration{"--quick": quickBudget, "--quick --rounds 3": 0} {
 		if plan, _, err := parseFlags(strings.Fields(args)); err != nil || plan.Budget != want {

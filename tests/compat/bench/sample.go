@@ -25,6 +25,9 @@ const (
 	Refused      Metric = "refused_pct"      // of the calls
 )
 
+// toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
+func (m Metric) toFloor() Metric { return m + "_to_floor" }
+
 // The order of the report's columns.
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
@@ -47,11 +50,15 @@ func median(samples []Sample) Sample {
 			}
 		}
 		if len(values) > 0 {
-			slices.Sort(values)
-			result[metric] = (values[(len(values)-1)/2] + values[len(values)/2]) / 2
+			result[metric] = middle(values)
 		}
 	}
 	return result
+}
+
+func middle(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
 // ratio divides metric by metric, where both are there and the divisor is positive. A pause and retained

@@ -59,8 +59,8 @@ func oneMemberSessions() []Session {
 		{
 			{Name: "guarded-update", Run: guardedUpdates},
 			{Name: "pages", Run: pages},
+			{Name: "pages-as-bytes", Run: pageBytes},
 		},
-		{{Name: "pages-as-bytes", Run: pageBytes}},
 		{{Name: "watch-prefixes", Run: watchers(20, 10, 50, false)}},
 		{{Name: "watch-one-key", Run: watchers(10, 1000, 1, false)}},
 		{
