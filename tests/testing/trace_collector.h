@@ -37,7 +37,8 @@ class TraceCollector final : public otlp_test::TraceService::Service {
 
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
-  // Whether calls are left without an answer, those under way, too.
+  // Whether calls are left without an answer. Those that were fail in the end: their caller may be
+  // giving up just then, and would count as lost what was kept.
   void SetSilent(bool silent) {
     absl::MutexLock lock(&mutex_);
     silent_ = silent;
@@ -92,11 +93,13 @@ class TraceCollector final : public otlp_test::TraceService::Service {
                       const otlp_test::ExportTraceServiceRequest* request,
                       otlp_test::ExportTraceServiceResponse* response) override {
     absl::MutexLock lock(&mutex_);
+    const bool came_in_silence = silent_;
     // The end of a call is no event that could be waited for beside the other.
     const auto may_answer = [this] { return !silent_; };
     while (!mutex_.AwaitWithTimeout(absl::Condition(&may_answer), absl::Milliseconds(10))) {
       if (context->IsCancelled()) return grpc::Status::CANCELLED;
     }
+    if (came_in_silence) return {grpc::StatusCode::UNAVAILABLE, "the collector was silent"};
     for (const auto& part : request->resource_spans()) {
       resource_ = TextsOf(part.resource().attributes());
       for (const auto& scope : part.scope_spans()) {

@@ -99,8 +99,10 @@ TEST_F(SpanExporterTest, ASilentCollectorCostsSpansAndNothingElse) {
   EXPECT_LT(dropped, kCalls);
   collector_.SetSilent(false);
   exporter.Stop();
-  EXPECT_EQ(collector_.spans().size(), kCalls - dropped);
-  EXPECT_EQ(Dropped(), dropped_before_ + dropped);
+  // The batch that was on its way has failed, and the queue has arrived.
+  const uint64_t dropped_in_all = Dropped() - dropped_before_;
+  EXPECT_LE(dropped_in_all, dropped + 10'000 / sizeof(Span) + 1);
+  EXPECT_EQ(collector_.spans().size(), kCalls - dropped_in_all);
 }
 
 TEST_F(SpanExporterTest, StopWaitsForASilentCollectorNoLongerThanItMay) {
