@@ -36,6 +36,7 @@ void ReadPool::Stop() {
 }
 
 bool ReadPool::Run(std::function<void()> work) {
+  // The one thread of a stepped server must never rest.
   if (started_) pace_.OnClientRead(SystemClock().Now());
   return RunOn(urgent_, std::move(work));
 }

@@ -3,8 +3,8 @@
 // way to everything else. Until Start, work runs at once: a server whose stages are stepped has one
 // thread.
 //
-// Niceness does not reach the disk, the network or whoever takes the bytes. So while clients' reads
-// come here, yielding work also rests between its pieces.
+// Niceness does not reach the disk, the network or whoever takes the bytes. So while other work
+// comes here (clients' reads, but also hashes for peers), yielding work rests between its pieces.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
