@@ -297,8 +297,12 @@ TimeoutReason::Parts EtcdServer::TimeoutParts() {
 RaftLoop::Output EtcdServer::RaftOutput() {
   const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutParts());
   return {
-      .append = [this](WalStage::Append append,
-                       Wakeup wakeup) { wal_.Push(std::move(append), wakeup); },
+      .append =
+          [this](WalStage::Append append, Wakeup wakeup) {
+            // Among several members a stand-in made puts under load dearer.
+            const bool sole = raft_.sole_voter_read_point().has_value();
+            wal_.Push(std::move(append), sole ? wakeup : Wakeup::kNow);
+          },
       .log_congested = [this] { return wal_.congested(); },
       .apply =
           [this](std::vector<LogEntry> entries) {
