@@ -29,6 +29,13 @@ struct PostedInBatch : std::suspend_always {
   CallQueue* queue;
 };
 
+Detached NotifyAfter(CallQueue* queue, Duration delay, absl::Notification* done) {
+  const CallQueue::Hold hold(queue);
+  Alarm alarm;
+  co_await Ring(&alarm, queue, SystemClock().Now() + delay);
+  done->Notify();
+}
+
 class CallQueueTest : public testing::Test {
  protected:
   void SetUp() override { queue_.Start(); }
@@ -43,12 +50,6 @@ class CallQueueTest : public testing::Test {
   Detached Busy(const absl::Notification* stop) {
     const CallQueue::Hold hold(&queue_);
     while (!stop->HasBeenNotified()) co_await queue_.Switch();
-  }
-  Detached Notify(absl::Notification* done, TimePoint time) {
-    const CallQueue::Hold hold(&queue_);
-    Alarm alarm;
-    co_await Ring(&alarm, &queue_, time);
-    done->Notify();
   }
   Detached NotifyInBatch(absl::Notification* done) {
     const CallQueue::Hold hold(&queue_);
@@ -70,7 +71,7 @@ TEST_F(CallQueueTest, AlarmsRingInTheOrderOfTheirTimes) {
   AwaitAlarm("first", &first, now + std::chrono::milliseconds(5));
   AwaitAlarm("never", &never, TimePoint::max());
   absl::Notification late;
-  Notify(&late, now + std::chrono::milliseconds(25));
+  NotifyAfter(&queue_, std::chrono::milliseconds(25), &late);
   late.WaitForNotification();
   never.Cancel();
   queue_.Finish();
@@ -82,7 +83,7 @@ TEST_F(CallQueueTest, AlarmsRingInTheOrderOfTheirTimes) {
 TEST_F(CallQueueTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
   for (int i = 0; i < 100; ++i) {
     absl::Notification done;
-    Notify(&done, SystemClock().Now() + std::chrono::milliseconds(1));
+    NotifyAfter(&queue_, std::chrono::milliseconds(1), &done);
     ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "alarm " << i;
   }
   queue_.Finish();
@@ -91,7 +92,7 @@ TEST_F(CallQueueTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
 TEST_F(CallQueueTest, AlarmsRingThoughTheQueueIsNeverIdle) {
   absl::Notification done;
   Busy(&done);
-  Notify(&done, SystemClock().Now() + std::chrono::milliseconds(5));
+  NotifyAfter(&queue_, std::chrono::milliseconds(5), &done);
   done.WaitForNotification();
   queue_.Finish();
 }
@@ -213,12 +214,6 @@ class CallQueueSecondThreadTest : public testing::Test {
     co_await queue_.Switch();
     work();
   }
-  Detached NotifyAfter(Duration delay, absl::Notification* done) {
-    const CallQueue::Hold hold(&queue_);
-    Alarm alarm;
-    co_await Ring(&alarm, &queue_, SystemClock().Now() + delay);
-    done->Notify();
-  }
   // The queue hands work to a new stage, after `before`. Null: it has not stood in for it.
   BlockingStage* Offer(const std::function<void()>& before = [] {}) {
     BlockingStage* const stage = &stages_.emplace_back();
@@ -278,7 +273,7 @@ TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
 TEST_F(CallQueueSecondThreadTest, AnAlarmOfBeforeRingsWhileAThreadIsBlocked) {
   std::deque<absl::Notification> rung;
   BlockingStage* const stage =
-      Block([&] { NotifyAfter(std::chrono::milliseconds(20), &rung.emplace_back()); });
+      Block([&] { NotifyAfter(&queue_, std::chrono::milliseconds(20), &rung.emplace_back()); });
   for (const absl::Notification& one : rung) {
     EXPECT_TRUE(one.WaitForNotificationWithTimeout(absl::Seconds(30)));
   }
