@@ -1,5 +1,11 @@
-# Measures single parts without a server around them: `./dev bench micro [FILTER]`. Nothing here is
-# built otherwise.
+# A floor of `./dev bench`, with the server's allocator.
+if(NOT KVORUM_SANITIZE)
+  add_executable(bare_store bare_store.cc)
+  target_link_libraries(bare_store PRIVATE kvorum_mvcc RocksDB::rocksdb PkgConfig::JEMALLOC)
+endif()
+
+# Measures single parts without a server around them: `./dev bench micro [FILTER]`. It is not built
+# otherwise.
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
   return()

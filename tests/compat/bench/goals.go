@@ -32,7 +32,7 @@ var oneMemberGoals = []Goal{
 	{Workload: "put-1000", Metric: OpsPerSecond, AtLeast: true, Bound: 1},
 	{Workload: "put-1k", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "put-10k", Metric: CPUPerOp, Bound: 0.5},
-	{Workload: "put-100k", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "put-100k", Metric: CPUPerOp, Bound: 0.5, Floor: "bare-100k"},
 	{Workload: "get-1", Metric: P50, Bound: 1},
 	{Workload: "get-1000", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "get-500-beside-200", Metric: P99, Bound: 0.2, Floor: "empty-500-beside-200"},

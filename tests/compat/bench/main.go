@@ -114,7 +114,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	}
 	plan := Plan{Sizes: fullSizes, Rounds: *rounds, Only: pattern, Dir: *dir, Members: *members, Port: *port,
 		TLS: *secure, Auth: *auth, Progress: os.Stderr, Generator: peers.ToolPath("benchmark"), Drain: peers.ToolPath("drain"),
-		Reference: *against, Kvorum: *kvorum}
+		BareStore: bareStorePath(), Reference: *against, Kvorum: *kvorum}
 	if *quick {
 		plan.Sizes, plan.Budget = quickSizes, quickBudget
 	}
@@ -125,6 +125,10 @@ func parseFlags(args []string) (Plan, string, error) {
 	})
 	plan.Sizes.BigBytes = *bigGiB << 30
 	return plan, *jsonPath, nil
+}
+
+func bareStorePath() string {
+	return filepath.Join(peers.SourceRoot(), "build", "release", "tests", "bench", "bare_store")
 }
 
 func resultName(members int, secure, auth bool) string {

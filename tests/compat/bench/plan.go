@@ -28,7 +28,7 @@ type Plan struct {
 	TLS      bool // of clients and between members
 	Auth     bool // calls are those of a user
 
-	Generator, Drain, Reference, Kvorum string // paths of programs
+	Generator, Drain, BareStore, Reference, Kvorum string // paths of programs
 
 	secure *secure // of this execution
 }
@@ -109,7 +109,8 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 	}
 	defer os.RemoveAll(dir)
 	defer cluster.Stop()
-	bed := &Bed{Cluster: cluster, Server: cluster[0], Generator: p.Generator, Drain: p.Drain, Sizes: p.Sizes}
+	bed := &Bed{Cluster: cluster, Server: cluster[0], Generator: p.Generator, Drain: p.Drain, BareStore: p.BareStore,
+		Sizes: p.Sizes}
 	for i, workload := range session {
 		sample, err := workload.Run(ctx, bed)
 		if err != nil && i == 0 {

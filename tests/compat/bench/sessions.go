@@ -7,7 +7,7 @@ type Workload struct {
 	Name string
 	Run  func(context.Context, *Bed) (Sample, error)
 	big  bool // of bigSession
-	own  bool // needs a flag that etcd does not have
+	own  bool // of kvorum alone: it needs a flag or a store that etcd does not have
 
 	point *Point // of growthSessions
 }
@@ -22,6 +22,7 @@ type Bed struct {
 	Server    *Server // the first of them
 	Generator string  // path of etcd's load generator
 	Drain     string  // path of the program that takes a snapshot
+	BareStore string  // path of tests/bench/bare_store.cc, built
 	Sizes     Sizes
 }
 
@@ -41,11 +42,10 @@ func oneMemberSessions() []Session {
 		},
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
 		{{Name: "txn-put-1000", Run: manyClients("txn-put", txnPuts...)}},
-		{
-			{Name: "put-1k", Run: sizedPuts(1 << 10)},
-			{Name: "put-10k", Run: sizedPuts(10 << 10)},
-			{Name: "put-100k", Run: sizedPuts(100 << 10)},
-		},
+		{{Name: "put-1k", Run: sizedPuts(1 << 10)}},
+		{{Name: "put-10k", Run: sizedPuts(10 << 10)}},
+		{{Name: "put-100k", Run: sizedPuts(100 << 10)}},
+		{{Name: "bare-100k", Run: emptyCallsAndBareStore, own: true}},
 		{
 			{Name: "get-500-beside-200", Run: getsBesidePuts(500, 200)},
 			{Name: "get-2000-beside-200", Run: getsBesidePuts(2000, 200)},

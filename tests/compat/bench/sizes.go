@@ -8,6 +8,7 @@ type Sizes struct {
 	ManyClients int // operations of a workload with many
 	Clients     int // how many "many" is
 	Conns       int // connections these share
+	PutBytes    int // of values in all, at most, in a workload of puts of one size
 
 	Keys       int // rows of the store that is listed, compacted, defragmented and restarted
 	ValueBytes int
@@ -39,7 +40,7 @@ type Sizes struct {
 func (s Sizes) part(number int) int { return max(1, number/max(1, s.Fraction)) }
 
 var fullSizes = Sizes{
-	OneClient: 20_000, ManyClients: 200_000, Clients: 1000, Conns: 100,
+	OneClient: 20_000, ManyClients: 200_000, Clients: 1000, Conns: 100, PutBytes: 1 << 30,
 	Keys: 400_000, ValueBytes: 512, Lists: 5, Superseded: 400_000,
 	PutRate: 500, Window: 10 * time.Second,
 	SnapshotKeys: 1 << 18, LargeValues: 4096,
@@ -50,7 +51,7 @@ var fullSizes = Sizes{
 }
 
 var quickSizes = Sizes{
-	OneClient: 4_000, ManyClients: 60_000, Clients: 1000, Conns: 100,
+	OneClient: 4_000, ManyClients: 60_000, Clients: 1000, Conns: 100, PutBytes: 1 << 30,
 	Keys: 400_000, ValueBytes: 512, Lists: 3, Superseded: 100_000,
 	PutRate: 500, Window: 3 * time.Second,
 	SnapshotKeys: 1 << 18, LargeValues: 4096,

@@ -14,7 +14,7 @@ import (
 )
 
 var tinySizes = Sizes{
-	OneClient: 50, ManyClients: 400, Clients: 20, Conns: 4,
+	OneClient: 50, ManyClients: 400, Clients: 20, Conns: 4, PutBytes: 4 << 20,
 	Keys: 1000, ValueBytes: 512, Lists: 3, Superseded: 500,
 	PutRate: 200, Window: 300 * time.Millisecond,
 	SnapshotKeys: 500, LargeValues: 4096,
@@ -47,6 +47,7 @@ var expected = map[string][]Metric{
 	"pages":                {P50, Slowest, CPUPerOp},
 	"pages-as-bytes":       {P50, Slowest, CPUPerOp},
 	"empty-and-sync":       {P50, Slowest},
+	"bare-100k":            {CPUPerOp},
 	"watch-prefixes":       expectedOfWork,
 	"watch-one-key":        expectedOfWork,
 	"watch-streams":        expectedOfWork,
@@ -123,8 +124,7 @@ func TestGrowthRunsOnBothIfAskedFor(t *testing.T) {
 func smokePlan(t *testing.T, members int) Plan {
 	return Plan{Sizes: tinySizes, Rounds: 1, Dir: t.TempDir(), Members: members, Port: smokePort(),
 		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"), Drain: peers.Tool(t, "drain"),
-		Reference: peers.Tool(t, "etcd"),
-		Kvorum:    peers.Kvorum(t)}
+		BareStore: bareStorePath(), Reference: peers.Tool(t, "etcd"), Kvorum: peers.Kvorum(t)}
 }
 
 func runEveryWorkload(t *testing.T, plan Plan) {
@@ -137,7 +137,7 @@ func runEveryWorkload(t *testing.T, plan Plan) {
 		if special, ok := expected[line.Name]; ok {
 			metrics = special
 		}
-		if !strings.HasPrefix(line.Name, "limit-") {
+		if !strings.HasPrefix(line.Name, "limit-") && line.Name != "bare-100k" {
 			checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
 		}
 		checkRuns(t, line.Name+" on kvorum", line.Kvorum, metrics)
