@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -132,12 +133,12 @@ func runEveryWorkload(t *testing.T, plan Plan) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range report.Workloads {
-		metrics := expectedOfCalls
+	for _, workload := range slices.Concat(plan.selected()...) {
+		line, metrics := report.line(workload.Name), expectedOfCalls
 		if special, ok := expected[line.Name]; ok {
 			metrics = special
 		}
-		if !strings.HasPrefix(line.Name, "limit-") && line.Name != "bare-100k" {
+		if !workload.own {
 			checkRuns(t, line.Name+" on etcd", line.Etcd, metrics)
 		}
 		checkRuns(t, line.Name+" on kvorum", line.Kvorum, metrics)
