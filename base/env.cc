@@ -17,6 +17,13 @@ std::string ParentOf(std::string_view path) {
 
 bool Env::Exists(const std::string& path) { return Stat(path).ok(); }
 
+StatusOr<bool> Env::CheckExists(const std::string& path) {
+  const Status status = Stat(path).status();
+  if (absl::IsNotFound(status)) return false;
+  RETURN_IF_ERROR(status);
+  return true;
+}
+
 Status Env::CreateDirs(const std::string& dir, uint32_t permissions) {
   if (const auto info = Stat(dir); info.ok()) {
     if (info->is_directory) return absl::OkStatus();
@@ -36,9 +43,12 @@ Status Env::CreateDirs(const std::string& dir, uint32_t permissions) {
 
 Status Env::RemoveAll(const std::string& path) {
   const auto info = Stat(path);
-  if (absl::IsNotFound(info.status())) return absl::OkStatus();
-  RETURN_IF_ERROR(info.status());
-  if (!info->is_directory) return RemoveFile(path);
+  if (!info.ok()) {
+    // Stat also fails for a dangling or looping link, which can be removed.
+    const bool removed = RemoveFile(path).ok();
+    return removed || absl::IsNotFound(info.status()) ? absl::OkStatus() : info.status();
+  }
+  if (info->is_symlink || !info->is_directory) return RemoveFile(path);
   ASSIGN_OR_RETURN(const auto names, List(path));
   for (const std::string& name : names) RETURN_IF_ERROR(RemoveAll(JoinPath(path, name)));
   return RemoveDir(path);

@@ -79,10 +79,13 @@ class File {
   virtual Status Close() = 0;
 };
 
+// Describes a file or, if the path is a symbolic link, the link's target.
 struct FileInfo {
   uint64_t size = 0;
   WallTime modified;
   bool is_directory = false;
+  bool is_symlink = false;  // true if the last component of the path is a symbolic link
+  uint64_t device = 0;      // equal for paths on the same file system
 };
 
 enum class OpenMode {
@@ -95,6 +98,10 @@ enum class OpenMode {
 
 class Env {
  public:
+  // FreeBytes() of a file system that reports no capacity. Sums of a few such values fit an
+  // int64_t.
+  static constexpr uint64_t kUnlimitedBytes = uint64_t{1} << 60;
+
   virtual ~Env() = default;
 
   virtual StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode,
@@ -113,10 +120,13 @@ class Env {
   virtual StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
 
   // Conveniences on top of the above.
+  // Returns false on any error. Use CheckExists() if absence leads to a decision about data.
   bool Exists(const std::string& path);
+  // Returns false only if the path does not exist; other errors, such as EACCES, are returned.
+  StatusOr<bool> CheckExists(const std::string& path);
   // Parents are created too; OK if it exists.
   Status CreateDirs(const std::string& dir, uint32_t permissions = 0700);
-  // Removes a tree; OK if it does not exist.
+  // Removes a tree; OK if it does not exist. Symbolic links are removed, never followed.
   Status RemoveAll(const std::string& path);
   StatusOr<std::string> ReadFile(const std::string& path);
   // Written, synced and closed; the name is not synced.

@@ -243,10 +243,14 @@ class PosixEnvironment : public Env {
 
   StatusOr<FileInfo> Stat(const std::string& path) override {
     struct stat info;
-    if (stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
+    if (lstat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
+    const bool is_symlink = S_ISLNK(info.st_mode);
+    if (is_symlink && stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
     return FileInfo{.size = static_cast<uint64_t>(info.st_size),
                     .modified = ToWallTime(info.st_mtim),
-                    .is_directory = S_ISDIR(info.st_mode)};
+                    .is_directory = S_ISDIR(info.st_mode),
+                    .is_symlink = is_symlink,
+                    .device = info.st_dev};
   }
 
   Status CreateDir(const std::string& dir, uint32_t permissions) override {

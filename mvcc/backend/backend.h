@@ -155,6 +155,9 @@ struct BackendOptions {
   // May be created; otherwise a missing or empty directory is an error, so that a lost database is
   // never taken for a new member.
   bool create = false;
+  // Opens the files as they are: takes no lock, and creates, changes and removes nothing. Commits
+  // and flushes fail.
+  bool read_only = false;
   int64_t memtable_bytes = 16 << 20;
   int64_t block_cache_bytes = 32 << 20;
 };

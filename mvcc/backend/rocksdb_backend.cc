@@ -186,7 +186,9 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
   rocksdb_options.compaction_filter_factory = filter;
   rocksdb_options.table_properties_collector_factories.push_back(NewHistoryCollectorFactory());
   rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(rocksdb_options, options.directory, &db);
+  const rocksdb::Status opened =
+      options.read_only ? rocksdb::DB::OpenForReadOnly(rocksdb_options, options.directory, &db)
+                        : rocksdb::DB::Open(rocksdb_options, options.directory, &db);
   if (!opened.ok()) {
     return WithContext(FromRocksDb(opened), "opening state store " + options.directory);
   }
