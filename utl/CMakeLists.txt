@@ -1,6 +1,7 @@
 # The offline tool: sees what the server's main.cc sees. utl.h first.
 kvorum_library(kvorum_utl
   SOURCES
+    backup_archive.cc
     command.cc
     command_line.cc
     commands.cc
@@ -17,6 +18,7 @@ kvorum_library(kvorum_utl
     member_database.cc
     migrate.cc
     output.cc
+    output_dirs.cc
     progress.cc
     restore.cc
     restore_command.cc
@@ -29,7 +31,8 @@ kvorum_library(kvorum_utl
     utl.cc
   DEPS
     kvorum_base kvorum_proto kvorum_wal kvorum_mvcc kvorum_server kvorum_server_flags
-    absl::flat_hash_map absl::flat_hash_set absl::str_format nlohmann_json::nlohmann_json)
+    absl::flat_hash_map absl::flat_hash_set absl::str_format nlohmann_json::nlohmann_json
+    ZLIB::ZLIB)
 
 add_executable(kvorumutl main.cc)
 target_link_libraries(kvorumutl PRIVATE kvorum_utl)

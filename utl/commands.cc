@@ -82,9 +82,9 @@ Command SnapshotCommand(bool extended) {
   return {.name = "snapshot",
           .use = "snapshot <subcommand>",
           .summary = "Manages etcd node snapshots",
-          .commands = extended
-                          ? std::vector<Command>{RestoreCommand(), SaveCommand(), StatusCommand()}
-                          : std::vector<Command>{RestoreCommand(), StatusCommand()}};
+          .commands = extended ? std::vector<Command>{RestoreCommand(), SaveCommand(),
+                                                      StatusCommand(extended)}
+                               : std::vector<Command>{RestoreCommand(), StatusCommand(extended)}};
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "utl/backup_archive.h"
 
 namespace kvorum::utl {
 
@@ -17,6 +18,15 @@ StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind
   StatusOr<std::unique_ptr<File>> file = around.env->Open(path, OpenMode::kRead);
   if (!file.ok()) return AsGoSays(file.status());
   database.file = *std::move(file);
+  return database;
+}
+
+StatusOr<DatabaseFile> OpenSnapshotFile(const std::string& path, const Invocation& invocation,
+                                        const Surroundings& around) {
+  ASSIGN_OR_RETURN(DatabaseFile database,
+                   OpenDatabase(path, FileLock::Kind::kShared, invocation, around));
+  ASSIGN_OR_RETURN(database.file, ExtractIfArchive(std::move(database.file), path,
+                                                   DefaultScratchDir(*around.env), around));
   return database;
 }
 

@@ -20,6 +20,10 @@ struct DatabaseFile {
 StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind,
                                     const Invocation& invocation, const Surroundings& around);
 
+// Opens a bbolt file or a backup archive (backup_archive.h) under a shared lock.
+StatusOr<DatabaseFile> OpenSnapshotFile(const std::string& path, const Invocation& invocation,
+                                        const Surroundings& around);
+
 // Whether there is something at `path`; NotFound and the like with Go's text if not.
 Status CheckExists(const std::string& path, const Surroundings& around);
 

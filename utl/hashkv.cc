@@ -23,8 +23,7 @@ Report ReportOf(const HistoryHash& history) {
 
 StatusOr<HistoryHash> HashFile(const std::string& path, const Invocation& invocation,
                                const Surroundings& around) {
-  ASSIGN_OR_RETURN(const DatabaseFile database,
-                   OpenDatabase(path, FileLock::Kind::kShared, invocation, around));
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, around));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
   constexpr uint64_t kPasses = 2;
   Progress progress(around, "hashing " + path, bytes * kPasses);

@@ -1,7 +1,5 @@
 #include "utl/restore.h"
 
-#include <absl/cleanup/cleanup.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -14,9 +12,12 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/revision.h"
+#include "utl/backup_archive.h"
 #include "utl/database_file.h"
+#include "utl/output_dirs.h"
 #include "utl/progress.h"
 #include "utl/snapshot_sum.h"
+#include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 
@@ -25,8 +26,8 @@ namespace {
 
 namespace bolt = mvcc::boltfile;
 
-// The log's directory until it is whole.
-constexpr std::string_view kLogPartSuffix = ".part";
+// The WAL is built in this subdirectory of the WAL directory, which may be a mount point.
+constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
 // The largest revision accepted, which leaves room to count on.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
@@ -43,7 +44,6 @@ class Restorer {
         env_(*around.env),
         around_(around),
         log_(*around.err, *around.clock),
-        data_dir_existed_(around.env->Exists(options.data_dir)),
         member_dir_(JoinPath(options.data_dir, "member")),
         snap_dir_(JoinPath(member_dir_, "snap")) {}
 
@@ -58,14 +58,12 @@ class Restorer {
   StatusOr<DatabaseChange> PlanChange(File& snapshot);
   Status PlanBump(const bolt::Reader& reader, DatabaseChange* change);
   Status WriteDatabase(File& snapshot, const DatabaseChange& change);
-  Status WriteLog();
-  void Remove();
+  Status WriteLog(CreatedPaths& created);
 
   const RestoreOptions& options_;
   Env& env_;
   const Surroundings& around_;
   ConsoleLog log_;
-  const bool data_dir_existed_;
   const std::string member_dir_;
   const std::string snap_dir_;
   RestoredCluster cluster_;
@@ -75,14 +73,13 @@ class Restorer {
 };
 
 Status Restorer::CheckDirectories() {
-  if (data_dir_existed_) {
-    const StatusOr<std::vector<std::string>> names = env_.List(options_.data_dir);
-    if (!names.ok() || !names->empty()) {
-      return absl::AlreadyExistsError(
-          StrCat("data-dir ", GoQuote(options_.data_dir), " not empty or could not be read"));
-    }
+  ASSIGN_OR_RETURN(const bool has_data_dir, env_.CheckExists(options_.data_dir));
+  if (has_data_dir && !IsUnusedDirectory(env_, options_.data_dir)) {
+    return absl::AlreadyExistsError(
+        StrCat("data-dir ", GoQuote(options_.data_dir), " not empty or could not be read"));
   }
-  if (!env_.Exists(options_.wal_dir)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool has_wal_dir, env_.CheckExists(options_.wal_dir));
+  if (!has_wal_dir || IsUnusedDirectory(env_, options_.wal_dir)) return absl::OkStatus();
   return absl::AlreadyExistsError(StrCat("wal-dir ", GoQuote(options_.wal_dir), " exists"));
 }
 
@@ -107,6 +104,10 @@ Status Restorer::OpenSnapshot() {
   if (info.is_directory) {
     return absl::InternalError(StrCat("read ", options_.snapshot, ": is a directory"));
   }
+  // The target volume is the one place that must be writable and large enough anyway.
+  ASSIGN_OR_RETURN(snapshot_,
+                   ExtractIfArchive(std::move(snapshot_), options_.snapshot,
+                                    ClosestExistingDir(env_, options_.data_dir), around_));
   ASSIGN_OR_RETURN(snapshot_bytes_, snapshot_->Size());
   if (snapshot_bytes_ < Sha256::kSize) {
     return absl::InternalError(StrCat("seek ", options_.snapshot, ": invalid argument"));
@@ -167,9 +168,10 @@ Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
   return database->Close();
 }
 
-Status Restorer::WriteLog() {
-  const std::string part = StrCat(options_.wal_dir, kLogPartSuffix);
-  RETURN_IF_ERROR(env_.RemoveAll(part));  // of a restore that was killed
+Status Restorer::WriteLog(CreatedPaths& created) {
+  const std::string staging = JoinPath(options_.wal_dir, kWalStagingDir);
+  RETURN_IF_ERROR(created.CreatePrivateDir(staging));
+  const std::string part = JoinPath(staging, "wal");
   ASSIGN_OR_RETURN(
       const std::unique_ptr<wal::Wal> log,
       wal::Wal::Create(env_, part, {.node = cluster_.self, .cluster = cluster_.cluster}));
@@ -178,14 +180,22 @@ Status Restorer::WriteLog() {
                                      .term = cluster_.hard_state.term,
                                      .conf_state = cluster_.snapshot.metadata().conf_state()}));
   RETURN_IF_ERROR(log->Close());
-  RETURN_IF_ERROR(env_.Rename(part, options_.wal_dir));
-  return env_.SyncDir(ParentDir(options_.wal_dir));
+  ASSIGN_OR_RETURN(const std::vector<wal::SegmentName> segments, wal::ListSegments(env_, part));
+  if (segments.size() != 1) return absl::InvalidArgumentError("--initial-cluster is too large");
+  const std::string name = segments.front().ToString();
+  const std::string segment = JoinPath(options_.wal_dir, name);
+  RETURN_IF_ERROR(env_.Rename(JoinPath(part, name), segment));
+  created.Add(segment);
+  RETURN_IF_ERROR(env_.SyncDir(options_.wal_dir));
+  RETURN_IF_ERROR(env_.RemoveAll(staging));
+  return env_.SyncDir(options_.wal_dir);
 }
 
 Status Restorer::Write(File& snapshot) {
-  absl::Cleanup remove = [this] { Remove(); };
-  RETURN_IF_ERROR(CreateDurableDirs(env_, snap_dir_));
-  RETURN_IF_ERROR(CreateDurableDirs(env_, ParentDir(options_.wal_dir)));
+  CreatedPaths created(env_);
+  RETURN_IF_ERROR(created.CreatePrivateDir(member_dir_));
+  RETURN_IF_ERROR(created.EnsureDir(snap_dir_));
+  RETURN_IF_ERROR(created.EnsureDir(ParentDir(options_.wal_dir)));
   StatusOr<DatabaseChange> change = PlanChange(snapshot);
   if (absl::IsDataLoss(change.status())) {
     return absl::FailedPreconditionError(
@@ -201,19 +211,9 @@ Status Restorer::Write(File& snapshot) {
                                 {"added-peer-is-learner", member.is_learner}});
   }
   RETURN_IF_ERROR(wal::snap::Snapshotter(env_, snap_dir_).SaveSnap(cluster_.snapshot));
-  RETURN_IF_ERROR(WriteLog());
-  std::move(remove).Cancel();
+  RETURN_IF_ERROR(WriteLog(created));
+  created.Keep();
   return absl::OkStatus();
-}
-
-// Errors of this are not worth more than the one that led here.
-void Restorer::Remove() {
-  const std::string part = StrCat(options_.wal_dir, kLogPartSuffix);
-  (void)env_.RemoveAll(StrCat(part, ".tmp"));
-  (void)env_.RemoveAll(part);
-  (void)env_.RemoveAll(options_.wal_dir);
-  (void)env_.RemoveAll(member_dir_);
-  if (!data_dir_existed_) (void)env_.RemoveAll(options_.data_dir);
 }
 
 Status Restorer::Run() {

@@ -10,6 +10,9 @@
 // The log comes last, whole, by a rename, and everything before it is synced first. So what a
 // killed restore or a power cut leaves has no log: kvorum refuses to start on it, rather than to
 // begin as a new and empty member.
+//
+// The data directory and the WAL directory may exist if they are empty or hold only lost+found.
+// Either may be a mount point: nothing is renamed into them from outside.
 
 #include <cstdint>
 #include <string>
@@ -23,7 +26,7 @@
 namespace kvorum::utl {
 
 struct RestoreOptions {
-  std::string snapshot;  // path of the database file
+  std::string snapshot;  // path of the bbolt file or of a backup archive
   std::string data_dir;
   std::string wal_dir;
   ClusterFlags cluster;

@@ -38,8 +38,12 @@ StatusOr<std::string> SumUpTo(File& file, uint64_t end) {
 
 }  // namespace
 
+bool IsLengthWithoutHash(uint64_t bytes) { return bytes % kSectorBytes == 0; }
+
+bool IsLengthWithHash(uint64_t bytes) { return bytes % kSectorBytes == Sha256::kSize; }
+
 Status CheckSnapshotSum(File& file, uint64_t bytes) {
-  if (bytes % kSectorBytes != Sha256::kSize) {
+  if (!IsLengthWithHash(bytes)) {
     return absl::InvalidArgumentError("snapshot missing hash but --skip-hash-check=false");
   }
   const uint64_t end = bytes - Sha256::kSize;

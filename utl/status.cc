@@ -20,11 +20,14 @@
 #include "utl/database_file.h"
 #include "utl/output.h"
 #include "utl/progress.h"
+#include "utl/snapshot_sum.h"
 
 namespace kvorum::utl {
 namespace {
 
 namespace bolt = mvcc::boltfile;
+
+constexpr std::string_view kRequireHashFlag = "require-hash";
 
 class StatusReader {
  public:
@@ -106,16 +109,37 @@ Report ReportOf(const DatabaseStatus& status) {
   return report;
 }
 
+// Handles a snapshot whose length shows that it does not end in a SHA-256 hash.
+Status ReportMissingHash(const std::string& path, uint64_t bytes, const Invocation& invocation,
+                         const Surroundings& around) {
+  if (!IsLengthWithoutHash(bytes)) {
+    return absl::DataLossError(StrCat("snapshot missing hash: ", path,
+                                      " is truncated or has trailing data (", bytes, " bytes)"));
+  }
+  const std::string missing =
+      StrCat("snapshot missing hash: ", path,
+             " is a truncated backup or a copy of member/snap/db, so its contents cannot be "
+             "verified");
+  if (invocation.flags.changed(kRequireHashFlag) && invocation.flags.Bool(kRequireHashFlag)) {
+    return absl::DataLossError(missing);
+  }
+  *around.err << "Warning: " << missing << ". Restoring it requires --skip-hash-check.\n";
+  return absl::OkStatus();
+}
+
 StatusOr<DatabaseStatus> ReadStatusOf(const std::string& path, const Invocation& invocation,
                                       const Surroundings& around) {
-  ASSIGN_OR_RETURN(const DatabaseFile database,
-                   OpenDatabase(path, FileLock::Kind::kShared, invocation, around));
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, around));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
-  // How often the file is read: to check it, and to hash it.
-  constexpr uint64_t kPasses = 2;
-  Progress progress(around, "reading " + path, bytes * kPasses);
+  // The file is read for its structure, for its rows and, if it has one, for its SHA-256 hash.
+  const uint64_t passes = IsLengthWithHash(bytes) ? 3 : 2;
+  Progress progress(around, "reading " + path, bytes * passes);
   const std::unique_ptr<File> watched = WatchReads(*database.file, progress);
-  return ReadDatabaseStatus(*watched);
+  ASSIGN_OR_RETURN(DatabaseStatus status, ReadDatabaseStatus(*watched));
+  progress.Hide();
+  RETURN_IF_ERROR(IsLengthWithHash(bytes) ? CheckSnapshotSum(*watched, bytes)
+                                          : ReportMissingHash(path, bytes, invocation, around));
+  return status;
 }
 
 Ending RunStatus(const Invocation& invocation, const Surroundings& around) {
@@ -148,10 +172,18 @@ StatusOr<DatabaseStatus> ReadDatabaseStatus(File& file) {
   return rows.Take();
 }
 
-Command StatusCommand() {
+Command StatusCommand(bool extended) {
+  std::vector<FlagSpec> flags;
+  if (extended) {
+    flags.push_back({.name = std::string(kRequireHashFlag),
+                     .kind = FlagKind::kBool,
+                     .initial = "false",
+                     .help = "Fail if the snapshot has no integrity hash, instead of warning"});
+  }
   return {.name = "status",
           .use = "status <filename>",
           .summary = "Gets backend snapshot status of a given file",
+          .flags = std::move(flags),
           .run = RunStatus};
 }
 

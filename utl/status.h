@@ -22,6 +22,7 @@ struct DatabaseStatus {
 // is wrong.
 StatusOr<DatabaseStatus> ReadDatabaseStatus(File& file);
 
-Command StatusCommand();
+// `extended` adds --require-hash, which etcdutl does not have.
+Command StatusCommand(bool extended);
 
 }  // namespace kvorum::utl

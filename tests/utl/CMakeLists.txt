@@ -1,5 +1,6 @@
 kvorum_test(utl_test
   SOURCES
+    backup_archive_test.cc
     command_line_test.cc
     complete_test.cc
     console_log_test.cc

@@ -29,11 +29,6 @@ class ExportTest : public ToolTest {
     config.data_dir = data_;
     ASSERT_OK(server::Bootstrap(config, PosixEnv(), clock_));
   }
-  int RunOurs(const std::vector<std::string>& words) {
-    std::vector<std::string> all = {"kvorumutl"};
-    all.insert(all.end(), words.begin(), words.end());
-    return RunWords(all);
-  }
   static auto KeysOf(const std::string& image) { return ReadImage(image)->at("key"); }
 
   const TempDir dir_;

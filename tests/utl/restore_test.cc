@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "server/bootstrap/bootstrap.h"
+#include "tests/testing/temp_dir.h"
 #include "tests/utl/tool_fixture.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
@@ -11,6 +14,7 @@
 namespace kvorum::utl {
 namespace {
 
+using ::testing::ElementsAre;
 using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -140,6 +144,58 @@ TEST_F(RestoreTest, NothingIsOverwritten) {
   ASSERT_OK(env_.CreateDir("/empty"));
   EXPECT_EQ(Run("snapshot restore /saved --data-dir /empty --wal-dir /w/wal"), 0) << err();
   EXPECT_TRUE(wal::Exists(env_, "/w/wal"));
+}
+
+TEST_F(RestoreTest, AcceptsNewVolumesForDataAndWal) {
+  ASSERT_OK(env_.CreateDirs("/r/lost+found"));
+  ASSERT_OK(env_.CreateDirs("/w/lost+found"));
+  ASSERT_EQ(Run(std::string(kRestore) + "--wal-dir /w/"), 0) << err();
+  EXPECT_THAT(*env_.List("/"), ElementsAre("r", "saved", "w"));
+  EXPECT_THAT(*env_.List("/r"), ElementsAre("lost+found", "member"));
+  EXPECT_THAT(*env_.List("/w"), ElementsAre(EndsWith(".wal"), "lost+found"));
+  server::Config config;
+  config.data_dir = "/r";
+  config.wal_dir = "/w";
+  EXPECT_OK(server::Bootstrap(config, env_, clock_));
+}
+
+TEST_F(RestoreTest, AFileNamedLostAndFoundIsData) {
+  ASSERT_OK(env_.CreateDir("/r"));
+  ASSERT_OK(env_.WriteFile("/r/lost+found", "data"));
+  EXPECT_EQ(Run(kRestore), 1);
+}
+
+TEST_F(RestoreTest, NeverRemovesWhatItDidNotCreate) {
+  const std::vector<std::string> kept = {"/r/lost+found", "/w/lost+found", "/w.part", "/w.tmp"};
+  for (const std::string& dir : kept) {
+    ASSERT_OK(env_.CreateDirs(dir));
+    ASSERT_OK(env_.WriteFile(dir + "/file", "data"));
+  }
+  for (int64_t calls = 1;; ++calls) {
+    ASSERT_LT(calls, 1000);
+    env_.FailNthCall(FaultEnv::Op::kAny, calls, absl::ResourceExhaustedError("disk full"));
+    const int code = Run(std::string(kRestore) + "--wal-dir /w");
+    env_.ClearFaults();
+    for (const std::string& dir : kept) ASSERT_TRUE(env_.Exists(dir + "/file")) << calls;
+    if (code == 0) break;
+    ASSERT_THAT(*env_.List("/r"), ElementsAre("lost+found")) << calls;
+    ASSERT_THAT(*env_.List("/w"), ElementsAre("lost+found")) << calls;
+  }
+}
+
+TEST_F(RestoreTest, KeepsADanglingLinkToAnUnmountedVolume) {
+  const TempDir dir;
+  ASSERT_OK(PosixEnv().WriteFile(dir / "saved", *env_.ReadFile("/saved")));
+  std::filesystem::create_symlink(dir / "unmounted/volume", dir / "link");
+  Surroundings posix = around();
+  posix.env = &PosixEnv();
+  for (const auto& [data, wal] : {std::pair{"link", "wal"}, std::pair{"data", "link"}}) {
+    EXPECT_EQ(utl::Run({"etcdutl", "snapshot", "restore", dir / "saved", "--data-dir", dir / data,
+                        "--wal-dir", dir / wal},
+                       posix),
+              1);
+    EXPECT_THAT(*PosixEnv().List(dir.path()), ElementsAre("link", "saved"));
+  }
 }
 
 TEST_F(RestoreTest, ContradictingFlagsAreRefusedFirst) {

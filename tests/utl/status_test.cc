@@ -1,5 +1,6 @@
 #include "utl/status.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
@@ -8,6 +9,8 @@
 
 namespace kvorum::utl {
 namespace {
+
+using ::testing::StartsWith;
 
 class StatusTest : public ToolTest {
  protected:
@@ -67,13 +70,50 @@ TEST_F(StatusTest, DamageIsTold) {
 
 TEST_F(StatusTest, TheCommandPrintsIt) {
   const std::string image = *WriteImage(SmallDatabase());
-  const std::string path = Save(image);
+  const std::string path = Save(WithSum(image));
   EXPECT_EQ(Run("snapshot status -w json " + path), 0);
   EXPECT_EQ(out(), "{\"hash\":" + std::to_string(Read(image)->hash) +
                        ",\"revision\":4,\"totalKey\":1,\"totalSize\":" +
                        std::to_string(image.size()) + ",\"version\":\"3.7.0\"}\n");
   EXPECT_EQ(Run("snapshot status -w protobuf " + path), 4);
   EXPECT_EQ(err(), "Error: protobuf not supported as output format\n");
+}
+
+TEST_F(StatusTest, RejectsBitFlipsAnywhereInABackup) {
+  const std::string backup = WithSum(*WriteImage(SmallDatabase()));
+  ASSERT_EQ(Run("snapshot status " + Save(backup)), 0);
+  EXPECT_EQ(err(), "");
+  for (size_t from_end = 1; from_end <= backup.size(); from_end += 499) {
+    std::string damaged = backup;
+    damaged[backup.size() - from_end] ^= 4;
+    EXPECT_EQ(Run("snapshot status " + Save(damaged)), 1) << from_end;
+    EXPECT_EQ(out(), "");
+  }
+  std::string damaged = backup;
+  damaged[backup.find("value")] = 'V';
+  EXPECT_EQ(Run("snapshot status " + Save(damaged)), 1);
+  EXPECT_THAT(err(), StartsWith("Error: expected sha256 ["));
+}
+
+TEST_F(StatusTest, RejectsAPartialHashAndTrailingData) {
+  const std::string backup = WithSum(*WriteImage(SmallDatabase()));
+  for (const std::string& damaged :
+       {backup.substr(0, backup.size() - 1), backup.substr(0, backup.size() - 31), backup + "\n"}) {
+    EXPECT_EQ(Run("snapshot status " + Save(damaged)), 1);
+    EXPECT_THAT(err(), ::testing::HasSubstr("is truncated or has trailing data"));
+  }
+}
+
+TEST_F(StatusTest, AMissingHashIsAWarningUnlessItIsRequired) {
+  const std::string image = *WriteImage(SmallDatabase());
+  ASSERT_EQ(RunOurs({"snapshot", "status", "--require-hash", Save(WithSum(image))}), 0) << err();
+  const std::string expected = out();
+  EXPECT_EQ(RunOurs({"snapshot", "status", Save(image)}), 0);
+  EXPECT_EQ(out(), expected);
+  EXPECT_THAT(err(), StartsWith("Warning: snapshot missing hash: "));
+  EXPECT_EQ(RunOurs({"snapshot", "status", "--require-hash", Save(image)}), 1);
+  EXPECT_EQ(out(), "");
+  EXPECT_THAT(err(), StartsWith("Error: snapshot missing hash: "));
 }
 
 TEST_F(StatusTest, AFileThatIsNotThereIsToldBeforeABadForm) {

@@ -78,6 +78,11 @@ class ToolTest : public ::testing::Test {
     for (std::string word; stream >> word;) words.push_back(word);
     return RunWords(words);
   }
+  // Runs the tool as kvorumutl, which has more commands and flags than etcdutl.
+  int RunOurs(std::vector<std::string> words) {
+    words.insert(words.begin(), "kvorumutl");
+    return RunWords(words);
+  }
   int RunWords(const std::vector<std::string>& words) {
     out_.str("");
     err_.str("");

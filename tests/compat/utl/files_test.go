@@ -61,7 +61,9 @@ func TestFilesThatAreNoSnapshotsAreToldAlike(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			put := func(dir string) { writeFile(t, filepath.Join(dir, "db"), content) }
-			if name != "empty" && name != "cut" && name != "cut to a sum" { // which the original maps beyond its end
+			// etcdutl's status does not check the hash; tests/utl/status_test.cc covers these two.
+			checksHash := name == "without a sum" || name == "wrong sum"
+			if !checksHash && name != "empty" && name != "cut" && name != "cut to a sum" { // which the original maps beyond its end
 				sameOn(t, put, "snapshot", "status", "db")
 			}
 			if name != "garbage with a sum" { // where it panics
