@@ -1,4 +1,3 @@
-#include <absl/synchronization/notification.h>
 #include <pthread.h>
 
 #include <algorithm>
@@ -28,6 +27,7 @@
 #include "api/tracing/tracer.h"
 #include "base/check.h"
 #include "base/log.h"
+#include "base/notification.h"
 #include "server/auth/auth_store.h"
 #include "server/http/server.h"
 
@@ -139,11 +139,11 @@ class FrontEndImpl final : public FrontEnd {
     // Calls that waited for the server have been answered or are about to be; clients that do not
     // take their answers are not waited for.
     for (http::Server* const server : {&http_, &metrics_http_}) {
-      absl::Notification idle;
+      Notification idle;
       OnIoThread([&] { server->WhenIdle([&idle] { idle.Notify(); }); });
-      if (!idle.WaitForNotificationWithTimeout(absl::FromChrono(kLastAnswers))) {
+      if (!idle.WaitFor(kLastAnswers)) {
         OnIoThread([&] { server->CloseAll(); });
-        idle.WaitForNotification();
+        idle.Wait();
       }
     }
     if (gateway_ != nullptr) gateway_->Join();
@@ -217,12 +217,12 @@ class FrontEndImpl final : public FrontEnd {
   }
   template <typename F>
   void OnIoThread(F work) {
-    absl::Notification done;
+    Notification done;
     asio::post(io_, [&] {
       work();
       done.Notify();
     });
-    done.WaitForNotification();
+    done.Wait();
   }
 
   const FrontEndOptions options_;

@@ -1,6 +1,7 @@
 kvorum_library(kvorum_base
   SOURCES
     check.cc
+    cond_var.cc
     copy_file.cc
     crc32c.cc
     descriptor_limit.cc

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/wait_until.h"
+#include "base/cond_var.h"
 #include "base/wakeup_batch.h"
 
 namespace kvorum {
@@ -50,7 +50,7 @@ class BoundedQueue final : public WakeupBatch::Target {
       if (closed_ || (cost_ > 0 && cost_ + cost > capacity_)) return false;
       signal = Append(std::move(item), cost, wakeup);
     }
-    if (signal) not_empty_.Signal();
+    if (signal) not_empty_.SignalAll();
     return true;
   }
   // False only when closed.
@@ -61,7 +61,7 @@ class BoundedQueue final : public WakeupBatch::Target {
       if (closed_) return false;
       signal = Append(std::move(item), cost, wakeup);
     }
-    if (signal) not_empty_.Signal();
+    if (signal) not_empty_.SignalAll();
     return true;
   }
 
@@ -70,10 +70,10 @@ class BoundedQueue final : public WakeupBatch::Target {
   std::vector<T> PopAll(TimePoint deadline = TimePoint::max()) {
     absl::MutexLock lock(&mutex_);
     idle_ = true;
-    while (items_.empty() && !closed_ && !woken_ && WaitUntil(not_empty_, mutex_, deadline)) {
+    while (items_.empty() && !closed_ && !woken_ && not_empty_.WaitUntil(mutex_, deadline)) {
     }
     idle_ = false;
-    while (standing_in_) not_empty_.Wait(&mutex_);
+    while (standing_in_) not_empty_.Wait(mutex_);
     return Take();
   }
   // Takes the elements that are there now, without waiting.
@@ -86,7 +86,7 @@ class BoundedQueue final : public WakeupBatch::Target {
   void Wake() {
     absl::MutexLock lock(&mutex_);
     woken_ = true;
-    not_empty_.Signal();
+    not_empty_.SignalAll();
   }
   // For a WakeupBatch.
   void WakeIfFilled(Help help) override {
@@ -98,7 +98,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     }
     signalled_ = true;
     lock.Release();
-    not_empty_.Signal();
+    not_empty_.SignalAll();
   }
   // No more pushes; PopAll still hands out what is left, then returns empty at once.
   void Close() {
@@ -132,7 +132,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     stand_in_.handle(std::move(items));
     mutex_.Lock();
     standing_in_ = false;
-    if (!idle_) not_empty_.Signal();  // it has woken meanwhile, and waits for its turn
+    if (!idle_) not_empty_.SignalAll();  // it has woken meanwhile, and waits for its turn
   }
   std::vector<T> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     woken_ = false;
@@ -146,7 +146,7 @@ class BoundedQueue final : public WakeupBatch::Target {
   const int64_t capacity_;
   const StandIn stand_in_;
   mutable absl::Mutex mutex_;
-  absl::CondVar not_empty_;
+  CondVar not_empty_;
   std::vector<T> items_ ABSL_GUARDED_BY(mutex_);
   int64_t cost_ ABSL_GUARDED_BY(mutex_) = 0;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;

@@ -32,9 +32,16 @@
 
 namespace kvorum {
 
+// The guarantee that File::Preallocate() gives on a given file system.
+enum class Reservation {
+  kNone,         // no space was allocated (ZFS, or no fallocate)
+  kCopyOnWrite,  // space was allocated, but writes may still need more (btrfs)
+  kInPlace,      // writes within the file need no further space (ext4, XFS, tmpfs)
+};
+
 class File {
  public:
-  // No disk has larger sectors.
+  // The unit of direct I/O. Devices with larger sectors are written through the page cache.
   static constexpr size_t kBlockBytes = 4096;
 
   virtual ~File() = default;  // closes; errors at that point are ignored, call Close() to see them
@@ -58,12 +65,15 @@ class File {
   // Reserves blocks up to `size` and extends the file with zeros to it; falls back to Truncate
   // where the file system cannot reserve. Never shortens.
   virtual Status Preallocate(uint64_t size) = 0;
+  // REQUIRES: Preallocate() has covered the whole file.
+  virtual Reservation GetReservation() { return Reservation::kInPlace; }
   // Whether a sync takes longer when it is the first to write a block that was only reserved: a
   // file system with a journal of its own (ext4, XFS) has to write there, too.
   virtual bool ReservedBlocksSyncSlowly() { return false; }
   // From now on writes go to the disk at once, past the page cache (O_DIRECT); they still need a
   // sync. Offsets, sizes and addresses of all reads and writes are then multiples of kBlockBytes.
-  // False: this file system is not known to gain by it, and nothing has changed.
+  // Returns false, and changes nothing, if the file system is not known to benefit or the device
+  // needs larger blocks.
   virtual bool BypassCache() { return false; }
 
   // Contents and what is needed to read them back (fdatasync).
@@ -116,7 +126,7 @@ class Env {
   virtual Status RemoveFile(const std::string& path) = 0;
   virtual Status RemoveDir(const std::string& dir) = 0;  // must be empty
   virtual Status SyncDir(const std::string& dir) = 0;
-  // Bytes that may still be written to the file system `path` is on.
+  // Bytes that may still be written to the file system `path` is on, or kUnlimitedBytes.
   virtual StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
 
   // Conveniences on top of the above.

@@ -16,7 +16,6 @@
 #include <climits>
 #include <system_error>
 
-#include "base/check.h"
 #include "base/env.h"
 #include "base/strings.h"
 
@@ -83,7 +82,7 @@ class PosixFile : public File {
 
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {
-      const ssize_t n = Retry(
+      const ssize_t n = RetryWrite(
           [&] { return pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset)); });
       if (n < 0) return Error("write");
       bytes.remove_prefix(static_cast<size_t>(n));
@@ -101,7 +100,7 @@ class PosixFile : public File {
     for (std::span<iovec> rest(vector); !rest.empty();) {
       const int count = static_cast<int>(std::min<size_t>(rest.size(), IOV_MAX));
       const ssize_t n =
-          Retry([&] { return pwritev(fd_, rest.data(), count, static_cast<off_t>(offset)); });
+          RetryWrite([&] { return pwritev(fd_, rest.data(), count, static_cast<off_t>(offset)); });
       if (n < 0) return Error("write");
       offset += static_cast<uint64_t>(n);
       rest = AfterWriting(rest, static_cast<size_t>(n));
@@ -132,17 +131,21 @@ class PosixFile : public File {
     return size > current ? Truncate(size) : absl::OkStatus();
   }
 
+  // Unknown file systems are assumed to copy on write, which is the safe guess.
+  Reservation GetReservation() override {
+    struct stat info;
+    if (fstat(fd_, &info) != 0 || info.st_blocks * S_BLKSIZE < info.st_size / 2) {
+      return Reservation::kNone;
+    }
+    return OnExt4OrXfs() || FileSystemType() == TMPFS_MAGIC ? Reservation::kInPlace
+                                                            : Reservation::kCopyOnWrite;
+  }
+
   bool ReservedBlocksSyncSlowly() override { return OnExt4OrXfs(); }
 
-  // A trial read tells whether disk and file system take blocks of our size. Others than these two
-  // may take them and do something else: copy them after all, or leave out their checksums.
+  // Other file systems may accept O_DIRECT and then copy the data anyway, or skip its checksums.
   bool BypassCache() override {
-    const int flags = fcntl(fd_, F_GETFL);
-    if (flags < 0 || !OnExt4OrXfs() || fcntl(fd_, F_SETFL, flags | O_DIRECT) != 0) return false;
-    alignas(kBlockBytes) char block[kBlockBytes];
-    if (Retry([&] { return pread(fd_, block, sizeof(block), 0); }) > 0) return true;
-    CHECK_EQ(fcntl(fd_, F_SETFL, flags), 0) << path_;
-    return false;
+    return OnExt4OrXfs() && !NeedsLargerDirectBlocks() && SetDirect(true);
   }
 
   // A failed sync is not retried, not even after EINTR: the first attempt may already have reported
@@ -173,10 +176,42 @@ class PosixFile : public File {
     return vector;
   }
 
-  bool OnExt4OrXfs() const {
+  // Returns the file system's magic number, or 0 on error.
+  int64_t FileSystemType() const {
     struct statfs info;
-    return fstatfs(fd_, &info) == 0 &&
-           (info.f_type == EXT4_SUPER_MAGIC || info.f_type == XFS_SUPER_MAGIC);
+    return fstatfs(fd_, &info) == 0 ? info.f_type : 0;
+  }
+
+  bool OnExt4OrXfs() const {
+    const int64_t type = FileSystemType();
+    return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC;
+  }
+
+  // Returns true if the kernel reports that direct I/O in units of kBlockBytes does not work. A
+  // trial read cannot tell, because reading an unwritten extent never reaches the device.
+  bool NeedsLargerDirectBlocks() const {
+    struct statx info;
+    if (statx(fd_, "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) != 0) return false;
+    if ((info.stx_mask & STATX_DIOALIGN) == 0) return false;  // before Linux 6.1
+    return info.stx_dio_offset_align == 0 || info.stx_dio_offset_align > kBlockBytes ||
+           info.stx_dio_mem_align > kBlockBytes;
+  }
+
+  bool SetDirect(bool direct) {
+    const int flags = fcntl(fd_, F_GETFL);
+    if (flags < 0 || fcntl(fd_, F_SETFL, direct ? flags | O_DIRECT : flags & ~O_DIRECT) != 0) {
+      return false;
+    }
+    direct_ = direct;
+    return true;
+  }
+
+  // Like Retry(), but falls back to the page cache if the kernel rejects the alignment of a direct
+  // write. Older kernels do not report the required alignment in advance.
+  template <typename Call>
+  ssize_t RetryWrite(Call call) {
+    const ssize_t written = Retry(call);
+    return written < 0 && errno == EINVAL && direct_ && SetDirect(false) ? Retry(call) : written;
   }
 
   Status Lock(short ofd_type, int flock_operation) {
@@ -198,6 +233,7 @@ class PosixFile : public File {
 
   const std::string path_;
   int fd_;
+  bool direct_ = false;  // O_DIRECT is set
 };
 
 int OpenFlags(OpenMode mode) {
@@ -278,7 +314,14 @@ class PosixEnvironment : public Env {
 
   StatusOr<uint64_t> FreeBytes(const std::string& path) override {
     struct statvfs info;
-    if (statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "statvfs", path);
+    if (Retry([&] { return statvfs(path.c_str(), &info); }) != 0) {
+      return errno == ENOSYS ? StatusOr<uint64_t>(kUnlimitedBytes)
+                             : ErrnoStatus(errno, "statvfs", path);
+    }
+    // ramfs, tmpfs with size=0 and some FUSE file systems report no blocks at all. Others report
+    // so many that the product would overflow.
+    if (info.f_blocks == 0 || info.f_frsize == 0) return kUnlimitedBytes;
+    if (info.f_bavail > kUnlimitedBytes / info.f_frsize) return kUnlimitedBytes;
     return uint64_t{info.f_bavail} * info.f_frsize;
   }
 

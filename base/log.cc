@@ -121,8 +121,8 @@ void Write(Level level, std::string_view msg, Fields fields, const Location& whe
 
 void WriteNamed(std::string_view name, Level level, std::string_view msg, Fields fields,
                 const Location& where) {
+  if (!CurrentSampler().Admit(static_cast<int>(level), msg, SystemClock().Now())) return;
   const WallTime now = SystemClock().WallNow();
-  if (!CurrentSampler().Admit(static_cast<int>(level), msg, now)) return;
   const std::shared_ptr<const Logger> logger = CurrentLogger().load();
   Line line = {.level = level, .caller = Caller(where.file, where.line)};
   line.text =

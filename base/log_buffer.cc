@@ -1,14 +1,11 @@
 #include "base/log_buffer.h"
 
-#include <absl/synchronization/notification.h>
-#include <absl/time/time.h>
-
-#include <algorithm>
 #include <atomic>
 #include <utility>
 #include <vector>
 
 #include "base/bounded_queue.h"
+#include "base/notification.h"
 #include "base/start_thread.h"
 
 namespace kvorum::log {
@@ -30,7 +27,7 @@ struct Buffer::Shared {
   // A line, or a wish to know when the lines before are written.
   struct Item {
     Line line;
-    std::shared_ptr<absl::Notification> written;
+    std::shared_ptr<Notification> written;
   };
 
   Shared(std::unique_ptr<Sink> output, LineFormat format, int64_t capacity)
@@ -80,10 +77,9 @@ Status Buffer::Write(const Line& line) {
 }
 
 bool Buffer::Flush(TimePoint deadline) {
-  auto written = std::make_shared<absl::Notification>();
+  auto written = std::make_shared<Notification>();
   if (!shared_->queue.Push({.written = written})) return false;
-  const Duration left = std::max(deadline - SystemClock().Now(), Duration::zero());
-  return written->WaitForNotificationWithTimeout(absl::FromChrono(left));
+  return written->WaitUntil(deadline);
 }
 
 }  // namespace kvorum::log

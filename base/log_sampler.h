@@ -20,7 +20,7 @@ class Sampler {
   static constexpr Duration kTick = std::chrono::seconds(1);
 
   // Whether to write a line with this level and message at this time.
-  bool Admit(int level, std::string_view msg, WallTime now) {
+  bool Admit(int level, std::string_view msg, TimePoint now) {
     Counter& counter = counters_[Hash(level, msg) % counters_.size()];
     const uint64_t n = counter.Increment(now.time_since_epoch().count());
     return n <= kFirst || (n - kFirst) % kThereafter == 0;

@@ -27,6 +27,7 @@ class UnsyncedFile : public File {
   StatusOr<uint64_t> Size() override { return file_->Size(); }
   Status Truncate(uint64_t size) override { return file_->Truncate(size); }
   Status Preallocate(uint64_t size) override { return file_->Preallocate(size); }
+  Reservation GetReservation() override { return file_->GetReservation(); }
   Status TryLock() override { return file_->TryLock(); }
   Status Unlock() override { return file_->Unlock(); }
   Status Close() override { return file_->Close(); }

@@ -59,9 +59,11 @@ void CallQueue::Start() {
 }
 
 bool CallQueue::AwaitIdle(Duration patience) {
+  const TimePoint deadline = SystemClock().Now() + std::min(patience, kLongestWait);
   absl::MutexLock lock(&mutex_);
-  const auto idle = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return holds_ == 0; };
-  return mutex_.AwaitWithTimeout(absl::Condition(&idle), absl::FromChrono(patience));
+  while (holds_ > 0 && idle_.WaitUntil(mutex_, deadline)) {
+  }
+  return holds_ == 0;
 }
 
 void CallQueue::Finish() {
@@ -242,7 +244,9 @@ void CallQueue::Acquire() {
 void CallQueue::Release() {
   absl::MutexLock lock(&mutex_);
   CHECK_GT(holds_, 0);
-  if (--holds_ == 0 && finishing_) WakeIfAsleep();
+  if (--holds_ > 0) return;
+  idle_.SignalAll();
+  if (finishing_) WakeIfAsleep();
 }
 
 // ---- Alarms -------------------------------------------------------------------------------------

@@ -49,6 +49,7 @@
 #include "api/grpc/poll_turn.h"
 #include "api/grpc/waiting.h"
 #include "base/clock.h"
+#include "base/cond_var.h"
 #include "base/wakeup_batch.h"
 
 namespace kvorum::api {
@@ -214,6 +215,7 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   std::vector<std::shared_ptr<Watched>> unwatched_;  // in this round of events
 
   absl::Mutex mutex_;
+  CondVar idle_;  // signalled when holds_ drops to zero
   int64_t holds_ ABSL_GUARDED_BY(mutex_) = 0;
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
   bool asleep_ ABSL_GUARDED_BY(mutex_) = false;    // or about to be

@@ -8,12 +8,11 @@
 // Threads: the HTTP thread, but for the constructor and the destructor. Follows Go's
 // net/http/pprof.
 
-#include <absl/synchronization/notification.h>
-
 #include <memory>
 
 #include "api/http/router.h"
 #include "base/clock.h"
+#include "base/notification.h"
 #include "base/status.h"
 #include "server/http/task_thread.h"
 
@@ -36,15 +35,11 @@ class Profiles {
   // Ends the wait for a profile. Gone once it is made.
   class End {
    public:
-    void Call() {
-      if (!called_.HasBeenNotified()) called_.Notify();
-    }
-    bool CalledWithin(Duration time) const {
-      return called_.WaitForNotificationWithTimeout(absl::FromChrono(time));
-    }
+    void Call() { called_.Notify(); }
+    bool CalledWithin(Duration time) const { return called_.WaitFor(time); }
 
    private:
-    absl::Notification called_;
+    Notification called_;
   };
 
   explicit Profiles(std::unique_ptr<http::TaskThread> thread) : thread_(std::move(thread)) {}

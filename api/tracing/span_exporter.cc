@@ -14,7 +14,7 @@
 #include "api/tracing/otlp.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/wait_until.h"
+#include "server/discovery/rpc_timeout.h"
 
 namespace kvorum::api {
 namespace {
@@ -24,7 +24,7 @@ constexpr size_t kMaxAnswerBytes = 1 << 20;
 constexpr size_t kMaxLogBytes = 1 << 10;  // of a line of gRPC's
 // A collector that is back is found this soon.
 constexpr int kMaxReconnectBackoffMs = 5000;
-constexpr absl::Duration kStopCheckInterval = absl::Milliseconds(10);
+constexpr Duration kStopCheckInterval = std::chrono::milliseconds(10);
 
 metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
     "kvorum_trace_spans_dropped_total",
@@ -93,7 +93,7 @@ void SpanExporter::Take(EndedSpans spans) {
     queued_bytes_ += bytes;
     queue_.push_back({.spans = std::move(spans), .bytes = bytes});
   }
-  if (signal) changed_.Signal();
+  if (signal) changed_.SignalAll();
 }
 
 void SpanExporter::Drop(size_t spans) {
@@ -119,7 +119,7 @@ std::vector<EndedSpans> SpanExporter::NextBatch() {
   std::vector<EndedSpans> batch;
   absl::MutexLock lock(&mutex_);
   while (!stopping_ && queued_bytes_ < options_.batch_bytes &&
-         WaitUntil(changed_, mutex_, send_at_)) {
+         changed_.WaitUntil(mutex_, send_at_)) {
   }
   for (int64_t bytes = 0; !queue_.empty() && bytes < options_.batch_bytes; queue_.pop_front()) {
     bytes += queue_.front().bytes;
@@ -131,14 +131,13 @@ std::vector<EndedSpans> SpanExporter::NextBatch() {
 }
 
 // A collector that is about to come back is waited for, except at the end.
-void SpanExporter::Begin(grpc::ClientContext* context) {
+Duration SpanExporter::Begin(grpc::ClientContext* context) {
   absl::MutexLock lock(&mutex_);
   Duration patience = options_.timeout;
   if (stopping_) patience = std::min(patience, stop_at_ - SystemClock().Now());
-  context->set_deadline(std::chrono::system_clock::now() +
-                        std::chrono::duration_cast<std::chrono::microseconds>(patience));
   context->set_wait_for_ready(!stopping_);
   running_ = context;
+  return patience;
 }
 
 void SpanExporter::End() {
@@ -152,7 +151,7 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   const grpc::ByteBuffer request(&bytes, 1);
   grpc::GenericStub stub(channel_);
   grpc::ClientContext context;
-  Begin(&context);
+  const server::RpcTimeout timeout(channel_.get(), &context, Begin(&context));
   const std::string method = kExportMethod;  // the call refers to it
   const auto call = stub.PrepareUnaryCall(&context, method, request, &completions_);
   call->StartCall();
@@ -190,8 +189,8 @@ void SpanExporter::Stop() {
     stopping_ = true;
     stop_at_ = stop_at;
   }
-  changed_.Signal();
-  while (!ended_.WaitForNotificationWithTimeout(kStopCheckInterval)) {
+  changed_.SignalAll();
+  while (!ended_.WaitFor(kStopCheckInterval)) {
     const grpc_connectivity_state state = channel_->GetState(/*try_to_connect=*/false);
     // A call that has begun before the stop waits for a collector that is not there.
     const bool hopeless = state == GRPC_CHANNEL_TRANSIENT_FAILURE;

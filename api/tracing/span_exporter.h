@@ -11,7 +11,6 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
-#include <absl/synchronization/notification.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
@@ -24,6 +23,8 @@
 #include <vector>
 
 #include "api/tracing/span.h"
+#include "base/cond_var.h"
+#include "base/notification.h"
 #include "server/config.h"
 
 namespace kvorum::api {
@@ -60,8 +61,8 @@ class SpanExporter final : public SpanSink {
   // Empty: the end.
   std::vector<EndedSpans> NextBatch();
   void Send(const std::vector<EndedSpans>& batch);
-  // Of one call, which Stop may cut short meanwhile.
-  void Begin(grpc::ClientContext* context);
+  // Of one call, which Stop may cut short meanwhile. Begin() returns the timeout for the RPC.
+  Duration Begin(grpc::ClientContext* context);
   void End();
   void Drop(size_t spans);
   void LogDropped(const std::string& error);
@@ -70,7 +71,7 @@ class SpanExporter final : public SpanSink {
   const std::shared_ptr<grpc::Channel> channel_;
 
   absl::Mutex mutex_;
-  absl::CondVar changed_;
+  CondVar changed_;
   std::deque<Queued> queue_ ABSL_GUARDED_BY(mutex_);
   int64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   TimePoint send_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();  // what is queued, at the latest
@@ -81,7 +82,7 @@ class SpanExporter final : public SpanSink {
   std::atomic<uint64_t> untold_{0};  // dropped since the last line of the log
   TimePoint next_line_;              // the thread's
   grpc::CompletionQueue completions_;
-  absl::Notification ended_;
+  Notification ended_;
   std::thread thread_;
 };
 

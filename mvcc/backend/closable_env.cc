@@ -1,11 +1,11 @@
 #include "mvcc/backend/closable_env.h"
 
-#include <absl/synchronization/notification.h>
-#include <absl/time/time.h>
 #include <rocksdb/system_clock.h>
 
+#include <chrono>
 #include <utility>
 
+#include "base/notification.h"
 #include "mvcc/backend/env_file_system.h"
 #include "mvcc/backend/room_file_system.h"
 
@@ -16,14 +16,21 @@ class ClosableEnv::Clock : public rocksdb::SystemClockWrapper {
   using SystemClockWrapper::SystemClockWrapper;
   const char* Name() const override { return "KvorumClosableClock"; }
   void SleepForMicroseconds(int micros) override {
-    closed_.WaitForNotificationWithTimeout(absl::Microseconds(micros));
+    closed_.WaitFor(std::chrono::microseconds(micros));
   }
-  void Close() {
-    if (!closed_.HasBeenNotified()) closed_.Notify();
+  // RocksDB times write stalls with this clock, so it must not follow steps of the wall clock. The
+  // code that would pass its value to pthread_cond_timedwait() is not in use: rate limiters and
+  // automatic error recovery. Periodic tasks run on RocksDB's default clock.
+  uint64_t NowMicros() override {
+    const Duration elapsed = kvorum::SystemClock().Now() - created_;
+    return created_micros_ + static_cast<uint64_t>(elapsed / std::chrono::microseconds(1));
   }
+  void Close() { closed_.Notify(); }
 
  private:
-  absl::Notification closed_;
+  const TimePoint created_ = kvorum::SystemClock().Now();
+  const uint64_t created_micros_ = SystemClockWrapper::NowMicros();
+  Notification closed_;
 };
 
 ClosableEnv::ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clock> clock)

@@ -1,7 +1,7 @@
 #pragma once
-// ClosableEnv: what RocksDB runs on: files through our Env, time as usual, but sleeps that end when
-// the store is closed. Its background threads sleep a second after each failed job, and closing
-// would wait for that.
+// ClosableEnv: what RocksDB runs on: files through our Env, a monotonic clock, and sleeps that end
+// when the store is closed. Its background threads sleep a second after each failed job, and
+// closing would wait for that.
 
 #include <rocksdb/env.h>
 

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/wait_until.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -53,14 +52,14 @@ void WatchInbox::Flush(bool watched) {
   if (contents_.inputs.empty()) return;
   if (!watched && event_bytes_ < kUnwatchedBytes) return;
   lock.Release();  // or the stage would run into it, and sleep again
-  if (!WakeupBatch::Add(this)) changed_.Signal();
+  if (!WakeupBatch::Add(this)) changed_.SignalAll();
 }
 
 void WatchInbox::WakeIfFilled(Help help) {
   absl::ReleasableMutexLock lock(&mutex_);
   if (help != Help::kNone && OfferLoneBatch() && idle_) return;
   lock.Release();
-  changed_.Signal();
+  changed_.SignalAll();
 }
 
 bool WatchInbox::OfferLoneBatch() {
@@ -99,10 +98,10 @@ WatchInbox::Contents WatchInbox::Take() {
 void WatchInbox::Wait(TimePoint deadline) {
   absl::MutexLock lock(&mutex_);
   idle_ = true;
-  while (contents_.empty() && !woken_ && WaitUntil(changed_, mutex_, deadline)) {
+  while (contents_.empty() && !woken_ && changed_.WaitUntil(mutex_, deadline)) {
   }
   idle_ = false;
-  while (standing_in_) changed_.Wait(&mutex_);
+  while (standing_in_) changed_.Wait(mutex_);
   woken_ = false;
 }
 

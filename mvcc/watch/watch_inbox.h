@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/cond_var.h"
 #include "base/types.h"
 #include "base/wakeup_batch.h"
 #include "mvcc/mvcc.h"
@@ -82,7 +83,7 @@ class WatchInbox final : private WakeupBatch::Target {
   int64_t batches_dropped() const;
 
  private:
-  void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.Signal(); }
+  void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.SignalAll(); }
   void WakeIfFilled(Help help) override;
   // False: the batch is left to the consumer.
   bool OfferLoneBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -90,7 +91,7 @@ class WatchInbox final : private WakeupBatch::Target {
   const int64_t event_bytes_max_;
   const StandIn stand_in_;
   mutable absl::Mutex mutex_;
-  absl::CondVar changed_;
+  CondVar changed_;
   Contents contents_ ABSL_GUARDED_BY(mutex_);
   int64_t event_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;

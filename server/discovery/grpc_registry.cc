@@ -2,6 +2,7 @@
 
 #include <grpc/support/log.h>
 #include <grpcpp/client_context.h>
+#include <grpcpp/completion_queue.h>
 
 #include <thread>
 #include <utility>
@@ -9,11 +10,11 @@
 #include "base/strings.h"
 #include "proto/rpc.grpc.pb.h"
 #include "server/discovery/channels.h"
+#include "server/discovery/rpc_timeout.h"
 
 namespace kvorum::server::discovery {
 namespace {
 
-using std::chrono::system_clock;
 using ChannelPtr = std::shared_ptr<grpc::Channel>;
 
 // Between two looks whether an endpoint is connected, and two attempts of one call.
@@ -27,6 +28,17 @@ std::string EndOf(std::string prefix) {
 
 RegistryRow RowOf(const mvccpb::KeyValue& kv) {
   return {.key = kv.key(), .value = kv.value(), .create_revision = kv.create_revision()};
+}
+
+// Runs gRPC's I/O for `time`; connections make progress only while a thread polls. Unlike
+// Channel::WaitForStateChange(), this does not rely on gRPC's timers (see rpc_timeout.h).
+void PollConnections(Duration time) {
+  grpc::CompletionQueue empty;
+  void* tag = nullptr;
+  bool ok = false;
+  empty.AsyncNext(&tag, &ok, GrpcDeadlineAfter(time));
+  empty.Shutdown();
+  empty.Next(&tag, &ok);
 }
 
 class GrpcRegistry final : public Registry {
@@ -108,7 +120,7 @@ class GrpcRegistry final : public Registry {
       const bool was_up = IsUp(*channel);
       RETURN_IF_ERROR(LogIn(channel));
       grpc::ClientContext context;
-      context.set_deadline(DeadlineOfRequest());
+      const RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
       AddToken(&context);
       const grpc::Status status = call(channel, &context);
       if (status.ok()) return absl::OkStatus();
@@ -134,11 +146,12 @@ class GrpcRegistry final : public Registry {
         const ChannelPtr& channel = channels_[++turn_ % channels_.size()];
         if (IsUp(*channel)) return channel;
       }
-      // Connections come about only while somebody waits for one.
-      const ChannelPtr& any = channels_[turn_ % channels_.size()];
-      any->WaitForStateChange(any->GetState(/*try_to_connect=*/false),
-                              system_clock::now() + kPause);
+      PollConnections(kPause);
     } while (SystemClock().Now() < end);
+    // gRPC's reconnect timers stall if the system clock is set back.
+    for (const ChannelPtr& channel : channels_) {
+      grpc::experimental::ChannelResetConnectionBackoff(channel.get());
+    }
     return channels_[++turn_ % channels_.size()];
   }
 
@@ -152,7 +165,7 @@ class GrpcRegistry final : public Registry {
     request.set_password(options_.password);
     etcdserverpb::AuthenticateResponse response;
     grpc::ClientContext context;
-    context.set_deadline(DeadlineOfRequest());
+    const RpcTimeout timeout(channel.get(), &context, options_.request_timeout);
     const grpc::Status status =
         etcdserverpb::Auth::NewStub(channel)->Authenticate(&context, request, &response);
     switch (status.error_code()) {
@@ -173,11 +186,6 @@ class GrpcRegistry final : public Registry {
   }
   // After a failure, as tokens expire. One that was given stays.
   void ForgetToken() { auth_token_ = options_.auth_token; }
-
-  system_clock::time_point DeadlineOfRequest() const {
-    return system_clock::now() +
-           std::chrono::duration_cast<system_clock::duration>(options_.request_timeout);
-  }
 
   const ServiceOptions options_;
   const std::vector<ChannelPtr> channels_;

@@ -3,6 +3,7 @@ kvorum_test(base_test
     bounded_queue_test.cc
     bytes_test.cc
     check_test.cc
+    cond_var_test.cc
     crc32c_test.cc
     descriptor_limit_test.cc
     durable_dirs_test.cc

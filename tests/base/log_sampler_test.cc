@@ -19,7 +19,7 @@ class LogSamplerTest : public ::testing::Test {
   }
 
   const std::unique_ptr<Sampler> sampler_ = std::make_unique<Sampler>();
-  WallTime now_{std::chrono::seconds(1700000000)};
+  TimePoint now_{std::chrono::seconds(1700000000)};
 };
 
 TEST_F(LogSamplerTest, FirstHundredPassThenEveryHundredth) {

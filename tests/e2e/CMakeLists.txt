@@ -64,6 +64,16 @@ if(KVORUM_FAILPOINTS)
     TIMEOUT 1200)
 endif()
 
+add_library(stepped_clock MODULE stepped_clock.cc)
+kvorum_test(clock_step_test
+  SOURCES clock_step_test.cc
+  DEPS kvorum_e2e
+  LABELS e2e
+  TIMEOUT 300)
+target_compile_definitions(clock_step_test
+  PRIVATE STEPPED_CLOCK_LIBRARY="$<TARGET_FILE:stepped_clock>")
+add_dependencies(clock_step_test stepped_clock)
+
 add_library(stalled_disk MODULE stalled_disk.cc)
 target_link_libraries(stalled_disk PRIVATE ${CMAKE_DL_LIBS})
 add_library(other_name_server MODULE other_name_server.cc)

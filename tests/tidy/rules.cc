@@ -334,6 +334,73 @@ Findings CheckTodos(const SourceFile& file) {
   return found;
 }
 
+Findings CheckNoWallClockTimeouts(const SourceFile& file) {
+  struct Ban {
+    std::string_view why;
+    std::vector<std::string_view> words;
+    std::vector<std::string_view> calls;  // of free functions
+    std::vector<std::string_view> exempt_files;
+  };
+  static const std::vector<Ban> bans = {
+      {.why = "waits on the wall clock; use base/cond_var.h or base/notification.h",
+       .words = {"WaitWithTimeout",
+                 "WaitWithDeadline",
+                 "AwaitWithTimeout",
+                 "AwaitWithDeadline",
+                 "LockWhenWithTimeout",
+                 "LockWhenWithDeadline",
+                 "ReaderLockWhenWithTimeout",
+                 "ReaderLockWhenWithDeadline",
+                 "WriterLockWhenWithTimeout",
+                 "WriterLockWhenWithDeadline",
+                 "WaitForNotificationWithTimeout",
+                 "WaitForNotificationWithDeadline",
+                 "pthread_cond_timedwait",
+                 "pthread_mutex_timedlock",
+                 "pthread_rwlock_timedrdlock",
+                 "pthread_rwlock_timedwrlock",
+                 "pthread_timedjoin_np",
+                 "sem_timedwait",
+                 "cnd_timedwait",
+                 "mtx_timedlock",
+                 "gpr_cv_wait",
+                 "gpr_event_wait",
+                 "deadline_timer",
+                 "system_timer",
+                 "high_resolution_timer",
+                 "NewGenericRateLimiter"},
+       .calls = {},
+       .exempt_files = {"base/tsan_absl_mutex.cc"}},
+      {.why = "gRPC's timers wait on the wall clock; use server/discovery/rpc_timeout.h",
+       .words = {"set_deadline", "WaitForConnected", "WaitForStateChange", "NotifyOnStateChange",
+                 "grpc::Alarm"},
+       .calls = {},
+       .exempt_files = {"server/discovery/rpc_timeout.h"}},
+      {.why = "reads the wall clock; use Clock::Now(), or Clock::WallNow() for timestamps",
+       .words = {"system_clock", "high_resolution_clock", "absl::Now", "GetCurrentTimeNanos",
+                 "CLOCK_REALTIME", "CLOCK_REALTIME_COARSE", "CLOCK_TAI", "GPR_CLOCK_REALTIME",
+                 "FUTEX_CLOCK_REALTIME"},
+       .calls = {"time", "gettimeofday", "timespec_get"},
+       // The clock itself, certificate validity, and the Date header of HTTP.
+       .exempt_files = {"base/clock.h", "base/system_clock.cc", "server/tls/chain.cc",
+                        "server/tls/self_signed.cc", "server/http/message.cc"}},
+  };
+  Findings found;
+  if (!IsCpp(file) || IsTest(file)) return found;
+  const std::string with_includes = CodeView(file.text);
+  std::string code;
+  for (std::string_view line : Lines(with_includes)) {
+    if (!line.starts_with("#include")) code += line;
+    code += '\n';
+  }
+  for (const Ban& ban : bans) {
+    if (IsAnyOf(file.path, ban.exempt_files)) continue;
+    for (std::string_view word : ban.words) FindWords(file, code, word, ban.why, &found);
+    for (std::string_view name : ban.calls) FindCalls(file, code, name, ban.why, &found);
+  }
+  return found;
+}
+
 Findings CheckNoSleepInTests(const SourceFile& file) {
   constexpr std::string_view kWhy = "a test waits for a condition";
   Findings found;

@@ -39,6 +39,10 @@ Findings CheckTodos(const SourceFile& file);
 // A sentence of a comment names its subject: one that begins with "Who" or "What" is a question.
 Findings CheckSubjects(const SourceFile& file);
 
+// No timeout depends on the wall clock, which an operator or NTP may step. Bans the timed waits
+// that use CLOCK_REALTIME, and reading that clock other than through Clock::WallNow().
+Findings CheckNoWallClockTimeouts(const SourceFile& file);
+
 // Tests wait for a condition or move a clock.
 Findings CheckNoSleepInTests(const SourceFile& file);
 

@@ -210,6 +210,25 @@ TEST(Subjects, OnlyQuestionsBeginWithWhoOrWhat) {
   }
 }
 
+TEST(NoWallClockTimeouts, FindsTimedWaitsAndClockReads) {
+  for (std::string_view code :
+       {"cv.WaitWithTimeout(&mu, d);", "mu.AwaitWithDeadline(c, t);",
+        "done->WaitForNotificationWithTimeout(d);", "sem_timedwait(&s, &t);",
+        "cv.wait_until(lock, std::chrono::system_clock::now() + d);", "context.set_deadline(t);",
+        "grpc::Alarm alarm;", "asio::system_timer timer(io);", "timerfd_create(CLOCK_REALTIME, 0);",
+        "end = absl::Now() + d;", "end = time(nullptr) + 1;"}) {
+    EXPECT_EQ(CheckNoWallClockTimeouts(File("server/a.cc", code)).size(), 1u) << code;
+    EXPECT_TRUE(CheckNoWallClockTimeouts(File("tests/a_test.cc", code)).empty()) << code;
+  }
+  for (std::string_view code :
+       {"cv.WaitUntil(mu, t);", "timerfd_create(CLOCK_MONOTONIC, 0);", "// WaitWithTimeout",
+        "#include <rocksdb/system_clock.h>", "line.time = clock.WallNow();"}) {
+    EXPECT_TRUE(CheckNoWallClockTimeouts(File("server/a.cc", code)).empty()) << code;
+  }
+  EXPECT_EQ(CheckNoWallClockTimeouts(File("server/tls/chain.cc", "cv.WaitWithTimeout(")).size(), 1u)
+      << "an exemption covers one kind of use only";
+}
+
 TEST(NoSleepInTests, WaitForAConditionInstead) {
   for (std::string_view code : {"std::this_thread::sleep_for(1s);", "usleep(10);", "::sleep(1);",
                                 "if (x) sleep(1);", "absl::SleepFor(d);"}) {

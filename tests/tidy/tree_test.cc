@@ -96,6 +96,8 @@ TEST(TidyTest, WorkLeftOverNamesItsIssue) { EXPECT_CLEAN(CheckAll(CheckTodos)); 
 
 TEST(TidyTest, CommentsNameTheirSubjects) { EXPECT_CLEAN(CheckAll(CheckSubjects)); }
 
+TEST(TidyTest, NoTimeoutUsesTheWallClock) { EXPECT_CLEAN(CheckAll(CheckNoWallClockTimeouts)); }
+
 TEST(TidyTest, TestsDoNotSleep) { EXPECT_CLEAN(CheckAll(CheckNoSleepInTests)); }
 
 TEST(TidyTest, EverySourceIsNamedByCMake) { EXPECT_CLEAN(CheckNamedByCMake(Tree())); }

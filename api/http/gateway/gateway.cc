@@ -54,7 +54,7 @@ void Gateway::Start() { queue_.Start(); }
 
 void Gateway::Shutdown(Duration grace) {
   Stop();
-  quiet_.WaitForNotificationWithTimeout(absl::FromChrono(grace));
+  quiet_.WaitFor(grace);
 }
 
 void Gateway::Join() { queue_.Finish(); }
@@ -170,7 +170,7 @@ Detached Gateway::Stop() {
 }
 
 void Gateway::NoteIfQuiet() {
-  if (stopping_ && unary_calls_ == 0 && !quiet_.HasBeenNotified()) quiet_.Notify();
+  if (stopping_ && unary_calls_ == 0) quiet_.Notify();
 }
 
 }  // namespace kvorum::api

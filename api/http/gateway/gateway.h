@@ -18,8 +18,6 @@
 // large answer holds up neither the listener nor gRPC. Follows grpc-gateway's runtime and etcd
 // server/embed/serve.go (registerGateway).
 
-#include <absl/synchronization/notification.h>
-
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -33,6 +31,7 @@
 #include "api/http/gateway/json_cutter.h"
 #include "api/http/gateway/routes.h"
 #include "api/http/router.h"
+#include "base/notification.h"
 
 namespace kvorum::api {
 
@@ -128,7 +127,7 @@ class Gateway {
   const std::shared_ptr<std::atomic<size_t>> unread_bytes_ =
       std::make_shared<std::atomic<size_t>>(0);
 
-  absl::Notification quiet_;  // stopping, and no unary call left
+  Notification quiet_;  // stopping, and no unary call left
 };
 
 }  // namespace kvorum::api
