@@ -37,6 +37,10 @@ ProposalWaiter* NewOwnProposal(OnDone done) {
   return new OwnProposal(CallResumer<OwnProposal>::Instance(), std::move(done));
 }
 
+bool IsOwnProposal(const ProposalWaiter& waiter) {
+  return &waiter.resumer() == &CallResumer<OwnProposal>::Instance();
+}
+
 Waiter* NewOwnWait(OnDone done) {
   return new OwnWait(CallResumer<OwnWait>::Instance(), std::move(done));
 }

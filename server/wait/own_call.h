@@ -17,4 +17,7 @@ using OnDone = std::function<void(Error error)>;
 ProposalWaiter* NewOwnProposal(OnDone done);
 Waiter* NewOwnWait(OnDone done);
 
+// Returns true if NewOwnProposal created `waiter`.
+bool IsOwnProposal(const ProposalWaiter& waiter);
+
 }  // namespace kvorum::server

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/wait/own_call.h"
 #include "server/wait/write_steps.h"
 
 namespace kvorum::server {
@@ -83,7 +84,8 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
         }
         // Refused or not: it went through the log.
         ObserveRequest(it->second.operation, /*success=*/true, took);
-        steps.Add(it->second.since, result.begun, result.ended, now);
+        // Internal proposals are not client writes. The first one waits for a quorum at startup.
+        if (!IsOwnProposal(*waiter)) steps.Add(it->second.since, result.begun, result.ended, now);
         done.push_back(waiter);
       }
       entries_.erase(first, last);

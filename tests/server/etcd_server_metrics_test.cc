@@ -130,6 +130,17 @@ TEST_F(MemberMetricsTest, TheTimeOfAWriteIsToldByStep) {
   EXPECT_NEAR(seconds("commit"), 0, 1e-6);
 }
 
+TEST_F(MemberMetricsTest, InternalProposalsAreNotCountedAsWrites) {
+  ASSERT_OK(member_.Open());
+  auto before = Values();
+  ASSERT_TRUE(member_.StepUntil([&] { return member_.server->ready(); }));
+  auto after = Values();
+  const auto change = [&](const std::string& series) { return after[series] - before[series]; };
+  ASSERT_GE(change("etcd_server_proposals_applied_total"), 2) << "attributes and cluster version";
+  EXPECT_EQ(change("kvorum_writes_total"), 0);
+  EXPECT_EQ(change("kvorum_write_seconds_total{step=\"agreement\"}"), 0);
+}
+
 TEST_F(MemberMetricsTest, ALeaderCountsLateHeartbeatsAndPromotions) {
   member_.OpenAndWaitReady();
   auto before = Values();
