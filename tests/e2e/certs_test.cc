@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <sstream>
 
 #include "tests/e2e/process.h"
@@ -207,6 +208,56 @@ TEST_F(CertsTest, TheListRevokesWhatItWasTold) {
   MustCerts({"revoke", replaced});
   EXPECT_THAT(List(), AllOf(HasSubstr("Serial Number: " + replaced),
                             Not(HasSubstr(Serial("clients/thief/client.pem")))));
+}
+
+TEST_F(CertsTest, RevokingANameRevokesItsEarlierCertificatesAndNoOthers) {
+  MustCerts({"init", "m1=10.0.0.1"});
+  MustCerts({"client", "m1"});
+  const Words names = {"clients/m1/client", "members/m1/peer", "members/m1/server"};
+  std::map<std::string, Words> serials;
+  for (const std::string& name : names) {
+    serials[name].push_back(Serial(name + ".pem"));
+    MustCerts({"renew", "--new-key", name});
+    serials[name].push_back(Serial(name + ".pem"));
+    MustCerts({"renew", name});
+    serials[name].push_back(Serial(name + ".pem"));
+  }
+  for (size_t revoked = 0; revoked < names.size(); ++revoked) {
+    MustCerts({"revoke", names[revoked]});
+    const std::string crl = List();
+    for (size_t i = 0; i < names.size(); ++i) {
+      for (const std::string& serial : serials[names[i]]) {
+        EXPECT_EQ(crl.find(serial) != std::string::npos, i <= revoked) << names[i];
+      }
+    }
+  }
+}
+
+TEST_F(CertsTest, ListShowsEarlierCertificatesThatAreStillValid) {
+  MustCerts({"init", "m1=10.0.0.1"});
+  MustCerts({"client", "app"});
+  const std::string first = Serial("clients/app/client.pem");
+  MustCerts({"renew", "clients/app/client"});
+  MustCerts({"revoke", Serial("clients/app/client.pem")});
+  EXPECT_THAT(Certs({"list"}).out,
+              HasSubstr("revoked  earlier certificates still valid: " + first + "\n"));
+  MustCerts({"revoke", "clients/app/client"});
+  EXPECT_THAT(Certs({"list"}).out, Not(HasSubstr("still valid")));
+}
+
+TEST_F(CertsTest, AFailedRevocationChangesNothing) {
+  MustCerts({"init", "m1=10.0.0.1"});
+  EXPECT_EQ(Certs({"revoke", "members/m1/peer", "clients/typo/client"}).exit_code, 1);
+  EXPECT_THAT(Certs({"list"}).out, Not(HasSubstr("revoked")));
+}
+
+TEST_F(CertsTest, RemovesOnlyItsOwnWorkDirectories) {
+  MustCerts({"init", "m1=10.0.0.1"});
+  fs::create_directory(Path("ca/.new.aB3dE6"));
+  fs::create_directory(Path("ca/.new.authority"));
+  MustCerts({"crl"});
+  EXPECT_FALSE(fs::exists(Path("ca/.new.aB3dE6")));
+  EXPECT_TRUE(fs::exists(Path("ca/.new.authority")));
 }
 
 TEST_F(CertsTest, ANewAuthorityIsTrustedBesideTheOldOneUntilThatIsRetired) {
