@@ -30,6 +30,7 @@ install(TARGETS kvorum kvorumutl COMPONENT kvorum)
 install(
   PROGRAMS deploy/certs/kvorum-certs deploy/backup/kvorum-backup deploy/migrate/kvorum-migrate
   DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT kvorum)
+kvorum_install(lib/kvorum deploy/lib/environment-file.bash)
 kvorum_install(${CMAKE_INSTALL_MANDIR}/man8 ${pages}/kvorum.8)
 kvorum_install(${CMAKE_INSTALL_MANDIR}/man1 ${pages}/kvorumutl.1)
 kvorum_install(${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions ${pages}/_kvorumutl)
@@ -72,7 +73,7 @@ set(CPACK_DEBIAN_KVORUM_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_KVORUM_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_KVORUM_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers")
 set(CPACK_DEBIAN_KVORUM_PACKAGE_RECOMMENDS etcd-client)
-set(CPACK_DEBIAN_KVORUM_PACKAGE_SUGGESTS openssl)
+set(CPACK_DEBIAN_KVORUM_PACKAGE_SUGGESTS "openssl, curl")
 set(CPACK_DEBIAN_KVORUM_DESCRIPTION "etcd-compatible key-value store, replicated by Raft
 It takes etcd's place under etcdctl, scripts and Kubernetes: the same API, flags, variables and
 protocol between members. The service is kvorum.service, its settings are in /etc/default/kvorum.")

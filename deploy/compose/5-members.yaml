@@ -1,10 +1,10 @@
 # Five members with TLS on one machine, for trials; clients connect to 127.0.0.1:2379. With the
 # image (docs/containers.md), once:
-#   deploy/certs/kvorum-certs init m1=m1 m2=m2 m3=m3 m4=m4 m5=m5
-#   deploy/certs/kvorum-certs client root
+#   deploy/certs/kvorum-certs init m1=m1 m2=m2 m3=m3 m4=m4 m5=m5 &&
+#   deploy/certs/kvorum-certs client root &&
 #   sudo chown -R 65532 certs/members     # the user in the image
 # Then:
-#   docker compose -f deploy/compose/5-members.yaml up -d
+#   docker compose -f deploy/compose/5-members.yaml up -d &&
 #   docker compose -f deploy/compose/5-members.yaml exec m1 etcdctl endpoint status --cluster -w table
 name: kvorum-5
 

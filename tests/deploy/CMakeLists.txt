@@ -1,6 +1,8 @@
 # The files of deploy/, tried on this machine. Its Debian packages have a test of their own:
 # `./dev package`.
 set(parts
+  environment_file_test environment_file_test.cc 120
+  lint_scripts_test lint_scripts_test.cc 600
   manifests_test manifests_test.cc 300
   monitoring_test monitoring_test.cc 120)
 if(TARGET manual)  # builds that are installed

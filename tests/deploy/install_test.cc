@@ -76,6 +76,16 @@ TEST_F(InstallTest, SettingsOutliveAnotherInstall) {
   EXPECT_THAT(Read("etc/default/kvorum"), HasSubstr("# mine\n"));
 }
 
+TEST_F(InstallTest, TheBackupScriptFindsItsParserAndItsSettings) {
+  std::ofstream(Path("etc/default/kvorum-backup")) << "BACKUP_KEEP_DAYS = week\r\n";
+  // The host's own settings take precedence over those of the prefix.
+  const std::string file =
+      fs::exists("/etc/default/kvorum-backup") ? Path("etc/default/kvorum-backup") : "";
+  EXPECT_THAT(
+      Run("BACKUP_DIR=" + Path("backups") + " BACKUP_KEEP_AT_LEAST=0 kvorum-backup " + file).err,
+      HasSubstr("BACKUP_KEEP_DAYS is 'week'"));
+}
+
 TEST_F(InstallTest, SystemdAcceptsTheUnits) {
   if (!Has("systemd-analyze")) GTEST_SKIP() << "no systemd-analyze";
   for (const std::string unit :

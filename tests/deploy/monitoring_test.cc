@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <regex>
 #include <set>
@@ -82,6 +83,45 @@ TEST(MonitoringTest, AClusterShowsWhatAlertsAndPanelsRead) {
                       RunCommand({"curl", "-s", "http://" + cluster.endpoint(0) + "/metrics"}).out);
   } while (!missing.empty() && std::chrono::steady_clock::now() < end);
   EXPECT_THAT(missing, IsEmpty());
+}
+
+std::string ReadDocsPage(const std::filesystem::path& name) {
+  std::ostringstream text;
+  text << std::ifstream(KVORUM_SOURCE_DIR "/docs" / name).rdbuf();
+  return text.str();
+}
+
+TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
+  const std::string page = ReadDocsPage("metrics.md");
+  const std::regex row(R"(\n\| `(\w+)` \|[^|\n]+\| ([^|\n]+) \| (\w+) \|)");
+  const std::regex threshold(R"(([<>=]+ [0-9.e]+)\s*$)");
+  std::set<std::string> documented;
+  for (std::sregex_iterator it(page.begin(), page.end(), row), end; it != end; ++it) {
+    const std::string condition = it->str(2).starts_with('`') ? it->str(2) : "";
+    documented.insert(it->str(1) + " " + condition + " " + it->str(3));
+  }
+  const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  ASSERT_TRUE(yaml.ok());
+  std::set<std::string> defined;
+  for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
+    const std::string query = rule.at("expr");
+    std::smatch match;
+    const std::string condition =
+        std::regex_search(query, match, threshold) ? "`" + match.str(1) + "`" : "";
+    defined.insert(rule.at("alert").get<std::string>() + " " + condition + " " +
+                   rule.at("for").get<std::string>());
+  }
+  EXPECT_EQ(documented, defined);
+}
+
+TEST(MonitoringTest, NoPageHasAlertRulesOfItsOwn) {
+  const std::regex rule(R"(`[^`\n]*(etcd|kvorum|process)_[^`\n]* [<>]=? [0-9][0-9.e]*`)");
+  for (const auto& entry : std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/docs")) {
+    if (entry.path().extension() != ".md") continue;
+    const std::string page = ReadDocsPage(entry.path().filename());
+    std::smatch match;
+    EXPECT_FALSE(std::regex_search(page, match, rule)) << entry.path() << ": " << match.str();
+  }
 }
 
 class PromtoolTest : public ::testing::Test {

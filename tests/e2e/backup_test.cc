@@ -14,10 +14,12 @@ namespace kvorum::e2e {
 namespace {
 
 namespace fs = std::filesystem;
+using ::testing::AllOf;
 using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::IsSupersetOf;
 using ::testing::Not;
 using ::testing::SizeIs;
 
@@ -31,9 +33,9 @@ class BackupTest : public ::testing::Test {
     std::ofstream(dir_.path() + "/settings") << "BACKUP_DIR=" << backups() << "\n" << text;
   }
   std::string backups() const { return dir_.path() + "/backups"; }
-  CommandResult Backup() {
-    return RunCommand(
-        {KVORUM_SOURCE_DIR "/deploy/backup/kvorum-backup", dir_.path() + "/settings"});
+  CommandResult Backup(const std::vector<std::string>& env = {}) {
+    return RunCommand({KVORUM_SOURCE_DIR "/deploy/backup/kvorum-backup", dir_.path() + "/settings"},
+                      env);
   }
   // A file that looks like a backup made so many days ago.
   std::string Old(int days) {
@@ -94,6 +96,63 @@ TEST_F(BackupTest, AFailedRunDeletesNothingAndLeavesNothing) {
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.err, HasSubstr("kvorum-backup: no healthy member"));
   EXPECT_THAT(Files(), ElementsAre(old));
+}
+
+TEST_F(BackupTest, SettingsAreDataAndNotShellCode) {
+  ASSERT_EQ(member_.Etcdctl({"user", "add", "root:Xy$7&kq9"}).exit_code, 0);
+  ASSERT_EQ(member_.Etcdctl({"auth", "enable"}).exit_code, 0);
+  const std::string odd = dir_.path() + "/a&b [1]: c\\t";
+  Settings("ETCDCTL_ENDPOINTS = " + member_.endpoint() +
+           " \r\nETCDCTL_USER=root:Xy$7&kq9\r\nBACKUP_DIR='" + odd + "'\r\n");
+  const CommandResult result = Backup();
+  ASSERT_EQ(result.exit_code, 0) << result.err;
+  EXPECT_THAT(result.out, HasSubstr("saved " + odd + "/kvorum-"));
+
+  Settings("A=$(touch " + dir_.path() + "/ran)\nBACKUP_KEEP_AT_LEAST=0\n");
+  const CommandResult rejected = Backup();
+  EXPECT_EQ(rejected.exit_code, 2);
+  EXPECT_THAT(rejected.err, HasSubstr("/settings:2: "));
+  EXPECT_FALSE(fs::exists(dir_.path() + "/ran"));
+}
+
+TEST_F(BackupTest, DeletesOnlyItsOwnFiles) {
+  const std::vector<std::string> foreign = {"kvorum-0-keep.tar.gz", ".new.settings"};
+  Old(10);
+  for (const std::string& name : foreign) {
+    fs::rename(backups() + "/" + Old(30), backups() + "/" + name);
+  }
+  const std::string expired = Old(30);
+  fs::create_directory(backups() + "/.new.aB3dE6");
+  ASSERT_EQ(Backup().exit_code, 0);
+  EXPECT_THAT(Files(),
+              AllOf(IsSupersetOf(foreign), Not(Contains(expired)), Not(Contains(".new.aB3dE6"))));
+
+  fs::remove(backups() + "/.lock");
+  fs::create_symlink(foreign[0], backups() + "/.lock");
+  EXPECT_THAT(Backup().err, HasSubstr(".lock is a symbolic link"));
+  EXPECT_EQ(fs::file_size(backups() + "/" + foreign[0]), 3u);
+}
+
+TEST_F(BackupTest, AMissingOrWrongHashIsAnError) {
+  // This etcdctl damages each snapshot after it has saved it.
+  const std::string wrapper = dir_.path() + "/etcdctl";
+  std::ofstream(wrapper) << R"(#!/bin/sh
+PATH=${PATH#*:} etcdctl "$@" || exit
+if [ "$2" = save ]; then truncate -s -32 "$3" && truncate -s "+$ZEROS" "$3"; fi
+)";
+  fs::permissions(wrapper, fs::perms::owner_all);
+  const std::string path = "PATH=" + dir_.path() + ":" + std::getenv("PATH");
+  const std::string old = Old(30);
+  EXPECT_THAT(Backup({path, "ZEROS=0"}).err, HasSubstr("has no SHA-256 hash"));
+  EXPECT_THAT(Backup({path, "ZEROS=32"}).err, HasSubstr("does not match its SHA-256 hash"));
+  EXPECT_THAT(Files(), ElementsAre(old));
+}
+
+TEST_F(BackupTest, HelpListsTheSettings) {
+  const CommandResult help =
+      RunCommand({KVORUM_SOURCE_DIR "/deploy/backup/kvorum-backup", "--help"});
+  EXPECT_EQ(help.exit_code, 0);
+  EXPECT_THAT(help.out, HasSubstr("BACKUP_KEEP_DAYS"));
 }
 
 TEST_F(BackupTest, SettingsThatMakeNoSenseAreRefused) {

@@ -1,6 +1,8 @@
 kvorum_test(tidy_test
   SOURCES
     code_view.cc
+    command_blocks.cc
+    command_blocks_test.cc
     comment_rules.cc
     coroutine_rules.cc
     links.cc

@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
-#include <fstream>
-#include <iterator>
+
+#include "tests/tidy/pages.h"
 
 namespace kvorum::tidy {
 namespace {
@@ -16,26 +16,6 @@ namespace fs = std::filesystem;
 using ::testing::Contains;
 using ::testing::Field;
 using ::testing::SizeIs;
-
-const std::vector<std::string> kFolders = {"api",   "base", "cmake",  "deploy", "docs", "mvcc",
-                                           "proto", "raft", "server", "tests",  "utl",  "wal"};
-
-// Those of the root and of the folders of source, as build trees hold pages of others.
-std::vector<SourceFile> ReadPages() {
-  const fs::path root = KVORUM_SOURCE_DIR;
-  std::vector<SourceFile> pages;
-  const auto add = [&](const fs::path& path) {
-    if (path.extension() != ".md") return;
-    std::ifstream in(path, std::ios::binary);
-    pages.push_back(
-        {path.lexically_relative(root).generic_string(), {std::istreambuf_iterator<char>(in), {}}});
-  };
-  for (const auto& entry : fs::directory_iterator(root)) add(entry.path());
-  for (const std::string& folder : kFolders) {
-    for (const auto& entry : fs::recursive_directory_iterator(root / folder)) add(entry.path());
-  }
-  return pages;
-}
 
 bool InTree(const std::string& path) { return fs::exists(fs::path(KVORUM_SOURCE_DIR) / path); }
 

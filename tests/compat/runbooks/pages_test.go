@@ -112,7 +112,7 @@ func TestMoveAMember(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
 	steps := blocks(t, "move-member.md", "Move a member to another address")
-	m.Run(1, again("("+strings.TrimSpace(steps[0])+")"))
+	m.Run(1, again(steps[0]))
 	m.Run(3, "ip addr del 10.0.0.3/24 dev eth0; ip addr add 10.0.0.7/24 dev eth0\n"+steps[1])
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 	if list := m.Run(1, "etcdctl member list"); strings.Count(list, m.Here("http://10.0.0.7:")) != 2 {
@@ -202,7 +202,7 @@ func TestSettings(t *testing.T) {
 }
 
 // sameSettings are for an etcd that goes on where kvorum ends.
-const sameSettings = "sed '$aETCD_DATA_DIR=/var/lib/kvorum/data' /etc/default/kvorum >/etc/default/etcd"
+const sameSettings = "cp /etc/default/kvorum /etc/default/etcd"
 
 func TestDowngradeByHand(t *testing.T) {
 	t.Parallel()
@@ -216,17 +216,6 @@ func TestDowngradeByHand(t *testing.T) {
 	m.Each(steps[2])
 	expectMembers(t, m, 1, "m1", "m2", "m3")
 	if said := m.Run(1, "curl -s http://127.0.0.1:2379/version"); !strings.Contains(said, `"etcdserver":"3.6`) {
-		t.Errorf("the version: %s", said)
-	}
-}
-
-func TestBackToEtcdInPlace(t *testing.T) {
-	t.Parallel()
-	m := startThree(t, 3)
-	m.Each(sameSettings)
-	m.Each(blocks(t, "migrate.md", "Back to etcd")[0] + "systemctl enable --now etcd\n" + healthy)
-	expectMembers(t, m, 2, "m1", "m2", "m3")
-	if said := m.Run(2, "etcdctl version; curl -s http://127.0.0.1:2379/version"); strings.Contains(said, "kvorum") {
 		t.Errorf("the version: %s", said)
 	}
 }

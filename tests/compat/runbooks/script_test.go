@@ -53,7 +53,7 @@ func TestScriptInPlaceAndBack(t *testing.T) {
 	deploy/migrate/kvorum-migrate --yes --no-backup \
 		--stop 'ssh root@$HOST systemctl disable --now kvorum' \
 		--start 'ssh root@$HOST "kvorumutl export /var/lib/etcd-new --data-dir /var/lib/etcd &&
-			systemctl enable --now etcd"'`)
+			chown -R etcd: /var/lib/etcd-new && systemctl enable --now etcd"'`)
 	m.expectRuns("etcd")
 }
 
@@ -81,10 +81,12 @@ func TestScriptWithTLSAndUsers(t *testing.T) {
 	for unit in etcd kvorum; do
 		name=$(sed -n 's/^ETCD_NAME=//p' /etc/default/$unit)
 		sed -i '/CLIENT_URLS/s/http:/https:/g' /etc/default/$unit
+		cp -r ` + a.Dir + `/members/$name /etc/$unit-tls
+		chown -R $unit: /etc/$unit-tls
 		cat >>/etc/default/$unit <<END
-ETCD_CERT_FILE=` + a.Dir + `/members/$name/server.pem
-ETCD_KEY_FILE=` + a.Dir + `/members/$name/server-key.pem
-ETCD_TRUSTED_CA_FILE=` + a.Dir + `/members/$name/ca.pem
+ETCD_CERT_FILE=/etc/$unit-tls/server.pem
+ETCD_KEY_FILE=/etc/$unit-tls/server-key.pem
+ETCD_TRUSTED_CA_FILE=/etc/$unit-tls/ca.pem
 END
 	done
 	systemctl start --no-block etcd`)
@@ -99,6 +101,7 @@ END
 		t.Errorf("kept, and the users: %s", said)
 	}
 	m.Each("kill -0 $(cat /var/lib/kvorum.pid)")
+	m.refused(secure+line, " runs kvorum, and") // recognized over TLS too
 }
 
 // Whatever is not as it should be ends it, before it goes on to another member.

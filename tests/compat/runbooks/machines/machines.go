@@ -69,8 +69,10 @@ func (m *Machines) install() {
 	m.t.Helper()
 	tools := map[string]string{
 		"kvorum": peers.Kvorum(m.t), "kvorumutl": peers.Kvorumutl(m.t),
-		"deploy":       filepath.Join(peers.SourceRoot(), "deploy"),
-		"kvorum-certs": filepath.Join(peers.SourceRoot(), "deploy", "certs", "kvorum-certs"),
+		"deploy":         filepath.Join(peers.SourceRoot(), "deploy"),
+		"kvorum-certs":   filepath.Join(peers.SourceRoot(), "deploy", "certs", "kvorum-certs"),
+		"kvorum-backup":  filepath.Join(peers.SourceRoot(), "deploy", "backup", "kvorum-backup"),
+		"kvorum-migrate": filepath.Join(peers.SourceRoot(), "deploy", "migrate", "kvorum-migrate"),
 	}
 	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
 		tools[name] = peers.Tool(m.t, name)
@@ -106,16 +108,20 @@ func (m *Machines) add(host *netns.Host) {
 	m.t.Helper()
 	dir := filepath.Join(m.dir, host.IP)
 	const setup = `set -e
-mkdir -p "$0/lib/etcd" "$0/lib/kvorum/data" "$0/lib/here" "$0/srv"
+umask 022
+mkdir -p "$0/lib/here" "$0/srv"
 cp -a /etc "$0/etc"
+id=64000
 for user in etcd kvorum; do
-  grep -q "^$user:" "$0/etc/passwd" || echo "$user:x:999:999::/:/bin/false" >>"$0/etc/passwd"
-  grep -q "^$user:" "$0/etc/group" || echo "$user:x:999:" >>"$0/etc/group"
+  id=$((id + 1))
+  grep -q "^$user:" "$0/etc/passwd" || echo "$user:x:$id:$id::/:/bin/false" >>"$0/etc/passwd"
+  grep -q "^$user:" "$0/etc/group" || echo "$user:x:$id:" >>"$0/etc/group"
 done
-touch "$0/etc/default/etcd" "$0/etc/default/kvorum"
+for file in etcd kvorum kvorum-backup; do install -m 0640 /dev/null "$0/etc/default/$file"; done
 mount --bind "$0/etc" /etc
 mount --bind "$0/lib" /var/lib
 mount --bind "$0/srv" /srv
+install -d -m 0700 -o etcd -g etcd /var/lib/etcd
 echo ready
 read -r _ || true # and takes leave of processes that nobody waits for
 `
@@ -164,15 +170,43 @@ func (m *Machines) Here(text string) string {
 // who reaches them all. It returns all that was said.
 func (m *Machines) Try(machine int, script string) (string, error) {
 	m.t.Helper()
+	out, err := m.bash(machine, "-euo", "pipefail", "-c", m.Here(script)).CombinedOutput()
+	return string(out), err
+}
+
+// Paste enters a block into an interactive shell, which continues after errors. It returns the output
+// and whether the block succeeded. The test fails if the block closes the shell.
+func (m *Machines) Paste(machine int, block string) (string, bool) {
+	m.t.Helper()
+	cmd := m.bash(machine, "--norc", "--noediting", "-i")
+	cmd.Stdin = strings.NewReader("unset HISTFILE; PS1= PS2=\n" + m.Here(block) + "\necho \"block exited with $?.\"\n")
+	out, err := cmd.CombinedOutput()
+	if err != nil || !bytes.Contains(out, []byte("block exited with ")) {
+		m.t.Fatalf("on machine %d the block closed the shell: %v\n%s\n%s", machine, err, block, out)
+	}
+	return string(out), bytes.Contains(out, []byte("block exited with 0."))
+}
+
+// MustPaste is Paste for a block that has to succeed.
+func (m *Machines) MustPaste(machine int, block string) string {
+	m.t.Helper()
+	out, ok := m.Paste(machine, block)
+	if !ok {
+		m.t.Fatalf("on machine %d the block failed:\n%s\n%s", machine, block, out)
+	}
+	return out
+}
+
+// bash returns the command that runs bash with these arguments on a machine.
+func (m *Machines) bash(machine int, args ...string) *exec.Cmd {
 	command := []string{"env", "--chdir=" + m.dir, "PATH=" + m.path(), "MACHINES=" + m.dir}
 	if machine > 0 {
 		command = m.all[machine-1]
 	}
-	command = slices.Concat(command, []string{"bash", "-euo", "pipefail", "-c", m.Here(script)})
+	command = slices.Concat(command, []string{"bash"}, args)
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no terminal to ask at
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	return cmd
 }
 
 // Run is Try for what has to succeed.
