@@ -68,6 +68,10 @@ func TestTakeOverEtcd(t *testing.T) {
 		t.Errorf("kvorum serves %q", kept)
 	}
 
+	m.Run(1, reset+"mv "+data+"/member/wal '/srv/my 100% wal'\n"+
+		writeFile("/etc/default/etcd", "ETCD_WAL_DIR=/srv/my 100% wal\n")+`take-over-etcd
+		grep -Fx 'ReadWritePaths="/srv/my 100%% wal"' /etc/systemd/system/kvorum.service.d/etcd-data.conf`)
+
 	out, err := m.Try(1, reset+writeFile("/etc/default/etcd", "\nETCD_NAME=$(hostname)\n")+"take-over-etcd")
 	if err == nil || !strings.Contains(out, "/etc/default/etcd:2: ") {
 		t.Errorf("a command substitution was accepted: %v\n%s", err, out)
