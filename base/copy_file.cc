@@ -4,10 +4,18 @@
 #include <memory>
 #include <vector>
 
+#include "base/durable_dirs.h"
+
 namespace kvorum {
 namespace {
 
 constexpr uint64_t kPieceBytes = 1 << 20;
+
+Status CopyWholeFile(Env& env, const std::string& from, const std::string& to) {
+  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  return CopyFile(env, *file, size, to);
+}
 
 }  // namespace
 
@@ -31,9 +39,19 @@ Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to) {
 
 Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to) {
   if (env.Link(from, to).ok()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
-  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  return CopyFile(env, *file, size, to);
+  return CopyWholeFile(env, from, to);
+}
+
+Status MoveFile(Env& env, const std::string& from, const std::string& to) {
+  if (env.Rename(from, to).ok()) return absl::OkStatus();
+  const std::string tmp = to + ".tmp";
+  if (const Status copied = CopyWholeFile(env, from, tmp); !copied.ok()) {
+    env.RemoveFile(tmp).IgnoreError();
+    return copied;
+  }
+  RETURN_IF_ERROR(env.Rename(tmp, to));
+  RETURN_IF_ERROR(env.SyncDir(ParentDir(to)));
+  return env.RemoveFile(from);
 }
 
 }  // namespace kvorum

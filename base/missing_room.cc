@@ -8,7 +8,7 @@ Status WithMissingRoom(const Status& status, Env& env, const std::string& dir,
                        uint64_t needed_bytes) {
   if (!absl::IsResourceExhausted(status)) return status;
   const StatusOr<uint64_t> free = env.FreeBytes(dir);
-  if (!free.ok()) return status;
+  if (!free.ok() || *free >= Env::kUnlimitedBytes) return status;
   return absl::ResourceExhaustedError(StrCat(ToStd(status.message()), " (", *free,
                                              " bytes are free, ", needed_bytes, " are needed)"));
 }

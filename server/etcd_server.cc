@@ -140,7 +140,6 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
              .store = &state_->store(),
              .clock = deps.clock,
              .log = &wal_,
-             .log_shares_disk = config_.wal_dir.empty(),
              .flush = [this] { flush_job_->RunSoon(); }}),
       proposer_({.config = &config_,
                  .self = identity_.member,
@@ -426,6 +425,7 @@ void EtcdServer::Stop() {
   TransferLeadership();
   EndCalls();
   peers_.Stop();
+  wal_.StopWaitingForSpace();
   // In the order of the pipeline, so that each finds all that the one before it has made.
   for (size_t i = 0; i < threads_.size(); ++i) {
     threads_[i]->Stop();

@@ -69,7 +69,8 @@ Status StoreExchange::BuildAlone(Index index) {
   if (!RemoveFormer()) return absl::UnavailableError("the former store is still being read");
   const TimePoint now = parts_.clock->Now();
   ASSIGN_OR_RETURN(const uint64_t free, parts_.env->FreeBytes(parts_.paths.member));
-  if (!refusal_.ok() && (now < retry_at_ || free <= refused_with_bytes_)) return refusal_;
+  const bool may_fit = free > refused_with_bytes_ || free >= Env::kUnlimitedBytes;
+  if (!refusal_.ok() && (now < retry_at_ || !may_fit)) return refusal_;
   refusal_ = Build(index);
   if (!absl::IsResourceExhausted(refusal_)) return std::exchange(refusal_, absl::OkStatus());
   refused_with_bytes_ = free;

@@ -18,6 +18,7 @@ Status FilePipeline::Prepare() {
     return WithContext(file.status(), "preparing a WAL segment");
   }
   next_ = {.path = path, .file = *std::move(file)};
+  reservation_ = next_.file->GetReservation();
   ++count_;
   return absl::OkStatus();
 }

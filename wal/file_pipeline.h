@@ -35,6 +35,8 @@ class FilePipeline {
   // Deletes what an earlier process had prepared, if it can.
   void RemoveLeftovers();
   bool prepared() const { return next_.file != nullptr; }
+  // Returns what preallocation achieved for the most recently prepared file.
+  Reservation reservation() const { return reservation_; }
 
  private:
   StatusOr<std::unique_ptr<File>> Make(const std::string& path);
@@ -43,6 +45,7 @@ class FilePipeline {
   const std::string dir_;
   const uint64_t file_bytes_;
   uint64_t count_ = 0;
+  Reservation reservation_ = Reservation::kInPlace;
   Prepared next_;
 };
 

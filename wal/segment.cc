@@ -45,7 +45,7 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env& env, const std::string& dir
   for (const std::string& name : names) {
     if (const auto segment = SegmentName::Parse(name)) {
       segments.push_back(*segment);
-    } else if (!name.ends_with(".tmp")) {  // those are the pipeline's
+    } else if (!name.ends_with(".tmp") && name != "lost+found") {  // .tmp: the pipeline's
       LOG_WARN("ignored file in WAL directory", {"path", name});
     }
   }

@@ -50,7 +50,9 @@ Status TailWriter::Write() {
   const size_t begin = whole_blocks_ ? 0 : written_;
   const size_t end = whole_blocks_ ? UpToBlock(size_) : size_;
   std::memset(bytes + size_, 0, end - size_);
-  RETURN_IF_ERROR(file_->WriteAt(offset_ + begin, std::string_view(bytes + begin, end - begin)));
+  const std::string_view data(bytes + begin, end - begin);
+  RETURN_IF_ERROR(
+      RetryWhileFull(wait_for_space_, [&] { return file_->WriteAt(offset_ + begin, data); }));
   if (on_write_) on_write_(clock_.Now() - start, size_ - written_);
 
   const size_t rest = size_ % File::kBlockBytes;

@@ -12,10 +12,12 @@
 #include <memory>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/status.h"
+#include "wal/wait_for_space.h"
 
 namespace kvorum::wal {
 
@@ -32,6 +34,8 @@ class TailWriter {
   using OnWrite = std::function<void(Duration took, uint64_t bytes)>;
 
   TailWriter(const Clock* clock, OnWrite on_write);
+  // Makes writes of records wait for disk space instead of failing.
+  void set_wait_for_space(WaitForSpace wait) { wait_for_space_ = std::move(wait); }
 
   // Goes on in `file`, which has records up to `end`. From now on that File may take whole blocks
   // only: readers open one of their own. REQUIRES: everything that was added has been written.
@@ -53,6 +57,7 @@ class TailWriter {
   const Clock& clock_;
   const OnWrite on_write_;
   const std::unique_ptr<Buffer> buffer_;
+  WaitForSpace wait_for_space_;
   File* file_ = nullptr;
   bool whole_blocks_ = false;
   uint64_t offset_ = 0;  // of the buffer in the file; a border between blocks

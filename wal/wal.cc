@@ -119,13 +119,14 @@ Status Wal::SyncTail() {
 // next Open() goes on filling, or a complete successor.
 Status Wal::Cut() {
   RETURN_IF_ERROR(writer_.Write());
-  RETURN_IF_ERROR(tail().Truncate(tail_bytes()));
+  RETURN_IF_ERROR(RetryWhileFull(wait_for_space_, [&] { return tail().Truncate(tail_bytes()); }));
   RETURN_IF_ERROR(SyncTail());
   return StartNextSegment();
 }
 
 Status Wal::StartNextSegment() {
   const SegmentName name{.seq = segments_.back().name.seq + 1, .first_index = last_index_ + 1};
+  RETURN_IF_ERROR(RetryWhileFull(wait_for_space_, [&] { return pipeline_->Prepare(); }));
   ASSIGN_OR_RETURN(FilePipeline::Prepared next, pipeline_->Take());
   segments_.push_back({.name = name, .file = std::move(next.file)});
   RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
@@ -139,7 +140,7 @@ Status Wal::StartNextSegment() {
   // Content before name: a segment that can be listed has a whole head.
   RETURN_IF_ERROR(SyncTail());
   const std::string path = JoinPath(dir_, name.ToString());
-  RETURN_IF_ERROR(env_.Rename(next.path, path));
+  RETURN_IF_ERROR(RetryWhileFull(wait_for_space_, [&] { return env_.Rename(next.path, path); }));
   RETURN_IF_ERROR(env_.SyncDir(dir_));
   LOG_INFO("created a new WAL segment", {"path", path});
   return absl::OkStatus();
@@ -164,6 +165,13 @@ Status Wal::PrepareNext() {
 Status Wal::DiscardNext() { return failure_.ok() ? pipeline_->Discard() : failure_; }
 
 bool Wal::has_next() const { return pipeline_->prepared(); }
+
+Reservation Wal::reservation() const { return pipeline_->reservation(); }
+
+void Wal::SetWaitForSpace(WaitForSpace wait) {
+  writer_.set_wait_for_space(wait);
+  wait_for_space_ = std::move(wait);
+}
 
 Status Wal::WriteZerosAhead() {
   const uint64_t begin = std::max(tail_bytes(), zeros_end_);

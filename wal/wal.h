@@ -59,6 +59,7 @@
 #include "base/types.h"
 #include "proto/raft.pb.h"
 #include "wal/tail_writer.h"
+#include "wal/wait_for_space.h"
 
 namespace kvorum::wal {
 
@@ -110,7 +111,8 @@ class Wal {
   struct OpenResult;
 
   // Makes `dir` with a first segment: built in `dir`.tmp (an old one is removed), synced, renamed,
-  // parent synced. AlreadyExists if `dir` holds a log. On success the log is durable.
+  // parent synced. If `dir` exists, only the segment is built aside and renamed, and other files in
+  // it are left alone. AlreadyExists if `dir` holds a log. On success the log is durable.
   static StatusOr<std::unique_ptr<Wal>> Create(Env& env, const std::string& dir,
                                                const Metadata& metadata,
                                                const Options& options = Options());
@@ -161,6 +163,11 @@ class Wal {
   // Makes sure that records of `bytes` in all can be written, with the next segment if they need
   // one. ResourceExhausted: there is no room, and nothing has happened; may be asked again.
   Status Reserve(uint64_t bytes);
+  // Returns how far the file system honors Reserve() and PrepareNext().
+  Reservation reservation() const;
+  // From now on, writes that hit a full disk despite Reserve() call `wait` and are retried. `wait`
+  // may call DiscardNext(), but nothing else that modifies this Wal.
+  void SetWaitForSpace(WaitForSpace wait);
 
   // Syncs, removes the prepared file, unlocks. The Wal can only be destroyed afterwards.
   Status Close();
@@ -175,8 +182,10 @@ class Wal {
  private:
   Wal(Env& env, std::string dir, const Options& options);
 
-  // Create's first half: the first segment, written and synced in `tmp_dir`.
-  Status WriteFirstSegment(const std::string& tmp_dir, const Metadata& metadata);
+  // Writes and syncs the first segment at the temporary `path`.
+  Status WriteFirstSegment(const std::string& path, const Metadata& metadata);
+  // Implements Create() for a directory that already exists.
+  Status CreateInPlace(const Metadata& metadata);
   // Open's last half: takes over the segments, whose last one has good records up to `valid_bytes`.
   Status Adopt(std::vector<Segment> segments, uint64_t valid_bytes);
 
@@ -202,6 +211,7 @@ class Wal {
   std::unique_ptr<FilePipeline> pipeline_;
   std::unique_ptr<Encoder> encoder_;  // holds the checksum chain
   TailWriter writer_;
+  WaitForSpace wait_for_space_;
   uint64_t reserved_bytes_ = 0;  // of the tail, as far as is known
   uint64_t zeros_end_ = 0;       // of the tail: where WriteZerosAhead has come to
   HardState state_;              // last one written, repeated at the head of the next segment

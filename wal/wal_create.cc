@@ -32,6 +32,18 @@ std::string BrokenName(const std::string& dir, WallTime now) {
   return absl::StrFormat("%s.broken.%s%s", dir, text, fraction);
 }
 
+constexpr SegmentName kFirstSegmentName{.seq = 0, .first_index = Index(0)};
+
+// Removes the directory in which Create() builds a WAL, unless it holds files that are not ours.
+Status RemoveUnfinishedWal(Env& env, const std::string& tmp_dir) {
+  const StatusOr<FileInfo> info = env.Stat(tmp_dir);
+  if (absl::IsNotFound(info.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(info.status());
+  if (info->is_symlink) return absl::FailedPreconditionError(tmp_dir + " is a symbolic link");
+  const Status removed = env.RemoveFile(JoinPath(tmp_dir, kFirstSegmentName.ToString()));
+  return removed.ok() || absl::IsNotFound(removed) ? env.RemoveDir(tmp_dir) : removed;
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path,
@@ -39,16 +51,23 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path
   const std::string dir = WithoutTrailingSlashes(dir_path);
   if (Exists(env, dir)) return absl::AlreadyExistsError("file already exists");
 
-  // Built aside and renamed, so that a directory of that name is a whole log.
-  const std::string tmp_dir = dir + ".tmp";
-  RETURN_IF_ERROR(env.RemoveAll(tmp_dir));
-  RETURN_IF_ERROR(env.CreateDirs(tmp_dir));
   std::unique_ptr<Wal> wal(new Wal(env, dir, options));
-  Status status = wal->WriteFirstSegment(tmp_dir, metadata);
-  if (status.ok()) status = env.RemoveAll(dir);
+  const std::string tmp_dir = dir + ".tmp";
+  const Status cleaned = RemoveUnfinishedWal(env, tmp_dir);
+  ASSIGN_OR_RETURN(const bool dir_exists, env.CheckExists(dir));
+  if (dir_exists) {
+    RETURN_IF_ERROR(wal->CreateInPlace(metadata));
+    return wal;
+  }
+
+  // Built aside and renamed, so that a directory of that name is a whole log.
+  RETURN_IF_ERROR(cleaned);
+  RETURN_IF_ERROR(env.CreateDirs(tmp_dir));
+  Status status = wal->WriteFirstSegment(JoinPath(tmp_dir, kFirstSegmentName.ToString()), metadata);
+  if (status.ok()) status = env.SyncDir(tmp_dir);
   if (status.ok()) status = env.Rename(tmp_dir, dir);
   if (!status.ok()) {
-    env.RemoveAll(tmp_dir).IgnoreError();
+    RemoveUnfinishedWal(env, tmp_dir).IgnoreError();
     return status;
   }
   status = env.SyncDir(ParentDir(dir));
@@ -62,22 +81,35 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path
   return wal;
 }
 
-Status Wal::WriteFirstSegment(const std::string& tmp_dir, const Metadata& metadata) {
-  const SegmentName name{.seq = 0, .first_index = Index(0)};
-  const std::string path = JoinPath(tmp_dir, name.ToString());
+// The directory cannot be replaced: it may be a mount point or a symbolic link, hold the operator's
+// files, or be under a parent that we may not write to.
+Status Wal::CreateInPlace(const Metadata& metadata) {
+  // Without the ".wal" suffix, an unfinished file is not mistaken for a WAL.
+  const std::string tmp_path = JoinPath(dir_, "0.tmp");
+  pipeline_->RemoveLeftovers();
+  Status status = WriteFirstSegment(tmp_path, metadata);
+  if (status.ok()) status = env_.Rename(tmp_path, JoinPath(dir_, kFirstSegmentName.ToString()));
+  if (!status.ok()) {
+    pipeline_->RemoveLeftovers();
+    return status;
+  }
+  RETURN_IF_ERROR(env_.SyncDir(dir_));
+  return env_.SyncDir(ParentDir(dir_));
+}
+
+Status Wal::WriteFirstSegment(const std::string& path, const Metadata& metadata) {
   ASSIGN_OR_RETURN(auto file, env_.Open(path, OpenMode::kCreateNew));
   RETURN_IF_ERROR(file->TryLock());
-  RETURN_IF_ERROR(WithMissingRoom(file->Preallocate(options_.segment_bytes), env_, tmp_dir,
+  RETURN_IF_ERROR(WithMissingRoom(file->Preallocate(options_.segment_bytes), env_, ParentDir(path),
                                   options_.segment_bytes));
-  segments_.push_back({.name = name, .file = std::move(file)});
+  segments_.push_back({.name = kFirstSegmentName, .file = std::move(file)});
   RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   metadata_ = EncodeMetadata(metadata);
   encoder_ = std::make_unique<Encoder>(0);
   RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
   RETURN_IF_ERROR(Add(encoder_->MetadataFrame(metadata_)));
   RETURN_IF_ERROR(Add(encoder_->SnapshotFrame(WalSnapshot())));
-  RETURN_IF_ERROR(SyncTail());
-  return env_.SyncDir(tmp_dir);
+  return SyncTail();
 }
 
 bool Exists(Env& env, const std::string& dir) {

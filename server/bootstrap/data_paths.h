@@ -31,6 +31,13 @@ struct DataPaths {
   std::string etcd_database() const { return JoinPath(snap, "db"); }
 };
 
+// Returns true if both paths are on the same file system, or if that cannot be determined.
+inline bool OnSameFileSystem(Env& env, const std::string& one, const std::string& other) {
+  const StatusOr<FileInfo> first = env.Stat(one);
+  const StatusOr<FileInfo> second = env.Stat(other);
+  return !first.ok() || !second.ok() || first->device == second->device;
+}
+
 // `path`, or the first of `path`-2, `path`-3, ... that is not taken: for what is set aside.
 inline std::string FreeName(Env& env, const std::string& path) {
   std::string name = path;

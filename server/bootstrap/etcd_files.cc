@@ -32,7 +32,8 @@ StatusOr<std::optional<uint64_t>> ReadTransactionNumber(Env& env, const std::str
 }  // namespace
 
 Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
-  if (env.Exists(paths.etcd_database())) {
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(paths.etcd_database()));
+  if (exists) {
     RETURN_IF_ERROR(env.RemoveFile(paths.etcd_database()));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
     LOG_INFO("removed etcd's database; the state store has all of it",
@@ -42,7 +43,8 @@ Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
 }
 
 Status DisownEtcdDatabase(Env& env, const DataPaths& paths) {
-  if (!env.Exists(NumberFile(paths))) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool owned, env.CheckExists(NumberFile(paths)));
+  if (!owned) return absl::OkStatus();
   RETURN_IF_ERROR(env.RemoveFile(NumberFile(paths)));
   return env.SyncDir(paths.member);
 }

@@ -30,12 +30,12 @@ TimePoint DiskRoom::Step(TimePoint now) {
 }
 
 void DiskRoom::MakeRoom() {
-  if (options_.log_shares_disk) options_.log->YieldSpareBytes();
+  if (log_shares_disk_) options_.log->YieldSpareBytes();
 }
 
 DiskRoom::Lack DiskRoom::Measure(int64_t left) {
   const WalStage& log = *options_.log;
-  const bool shared = options_.log_shares_disk;
+  const bool shared = log_shares_disk_;
   // The next segment is the store's to use only until the log begins it.
   const uint64_t spare = log.spare_bytes();
   const bool lends = shared && log.room_bytes() >= spare + kKeptLogBytes;
@@ -45,12 +45,21 @@ DiskRoom::Lack DiskRoom::Measure(int64_t left) {
   if (log_ends && shared) lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
   const bool of_log = log_ends && !shared && lacking <= 0;
   Lack lack{.low = lacking > 0 || of_log,
-            .directory = of_log ? options_.paths.wal : options_.paths.data};
-  if (!lack.low) return lack;
+            .directory = of_log ? options_.paths.wal : store_directory_};
+  if (!lack.low) return !shared && log.writes_need_space() ? MeasureWalDisk() : lack;
   lack.free_bytes = options_.env->FreeBytes(lack.directory).value_or(0);
   lack.needed_bytes =
       of_log ? wal::kSegmentBytes : lack.free_bytes + static_cast<uint64_t>(lacking);
   return lack;
+}
+
+DiskRoom::Lack DiskRoom::MeasureWalDisk() {
+  const uint64_t free = options_.env->FreeBytes(options_.paths.wal).value_or(Env::kUnlimitedBytes);
+  const bool low = free + options_.log->spare_bytes() < uint64_t{kKeptBytes};
+  return {.low = low,
+          .directory = low ? options_.paths.wal : store_directory_,
+          .free_bytes = free,
+          .needed_bytes = kKeptBytes};
 }
 
 void DiskRoom::Look() {

@@ -44,7 +44,6 @@ class DiskRoom {
     const StoreSlot* store = nullptr;
     const Clock* clock = nullptr;
     WalStage* log = nullptr;
-    bool log_shares_disk = true;  // with the store
     // Has the store written out soon.
     std::function<void()> flush;
   };
@@ -75,8 +74,19 @@ class DiskRoom {
   };
   void Look();
   Lack Measure(int64_t left);
+  // For a WAL that has a file system of its own, on which preallocation does not cover writes.
+  Lack MeasureWalDisk();
 
   const Options options_;
+  // The flags do not tell: --wal-dir may be on the backend's file system, and member/wal may be a
+  // mount point or a symbolic link.
+  const bool log_shares_disk_ =
+      OnSameFileSystem(*options_.env, options_.paths.wal, options_.paths.member);
+  // The directory that messages name for the backend's file system.
+  const std::string store_directory_ =
+      OnSameFileSystem(*options_.env, options_.paths.data, options_.paths.member)
+          ? options_.paths.data
+          : options_.paths.member;
   std::atomic<int64_t> look_at_ = 0;  // not before
   std::atomic<int64_t> unseen_ = 0;   // bytes let in since the last look
   std::atomic<bool> low_ = false;

@@ -25,9 +25,13 @@ DiskUsage::Parts DiskUsage::Used() const {
 
 DiskUsage::Parts DiskUsage::Free() const {
   Parts free;
-  for (const auto& [part, dir] : {std::pair("data", paths_.data), std::pair("wal", paths_.wal)}) {
-    if (const StatusOr<uint64_t> bytes = env_.FreeBytes(dir); bytes.ok()) free[part] = *bytes;
-  }
+  const auto measure = [&](const std::string& part, const std::string& dir) {
+    const StatusOr<uint64_t> bytes = env_.FreeBytes(dir);
+    if (bytes.ok() && *bytes < Env::kUnlimitedBytes) free[part] = *bytes;
+  };
+  measure("data", paths_.member);
+  measure("wal", paths_.wal);
+  if (!OnSameFileSystem(env_, paths_.snap, paths_.member)) measure("snap", paths_.snap);
   return free;
 }
 

@@ -3,7 +3,10 @@
 // alone may keep 2 GiB for followers, beside a database of a few megabytes.
 //
 //   kvorum_disk_used_bytes{part="wal|snap|store"}
-//   kvorum_disk_free_bytes{part="data|wal"}
+//   kvorum_disk_free_bytes{part="data|wal|snap"}
+//
+// Free space is reported for "snap" only if member/snap has a file system of its own, and not at
+// all for a file system without a capacity.
 //
 // A scrape reads what the last look has found, so it never waits for a disk that stands still.
 

@@ -51,7 +51,9 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
       hard_state_(hard_state),
       clock_(clock),
       output_(std::move(output)),
-      timeline_(timeline) {}
+      timeline_(timeline) {
+  wal_->SetWaitForSpace([this](const Status& error) { return WaitForSpace(error); });
+}
 
 // Never refused: a Ready was taken and cannot be given back. The raft loop asks congested() before
 // it takes in more.
@@ -82,11 +84,8 @@ void WalStage::StandIn(std::vector<Task> tasks) {
 
 bool WalStage::Work(std::vector<Task> tasks) {
   const bool news = !tasks.empty();
-  if (yield_wanted_.exchange(false)) {
-    OrDie(wal_->DiscardNext(), "failed to remove a prepared segment of the raft log");
-    prepare_at_ = clock_.Now() + kYieldInterval;
-    PublishRoom();
-  }
+  if (abandoned_) return false;
+  if (yield_wanted_.exchange(false)) ReleaseSpareSegment();
   if (!waiting_.empty()) {
     std::move(tasks.begin(), tasks.end(), std::back_inserter(waiting_));
     if (clock_.Now() < retry_at_) return news;
@@ -97,12 +96,14 @@ bool WalStage::Work(std::vector<Task> tasks) {
   size_t taken = 0;
   while (taken < tasks.size() && Take(tasks[taken], &done)) ++taken;
   Finish(&done);
+  if (abandoned_) return false;
   if (taken < tasks.size()) {
     tasks.erase(tasks.begin(), tasks.begin() + static_cast<ptrdiff_t>(taken));
     waiting_ = std::move(tasks);
     retry_at_ = clock_.Now() + kRoomInterval;
     return news;
   }
+  ReportSpace(absl::OkStatus());
   PrepareNextSegment();
   OrDie(wal_->WriteZerosAhead(), "failed to write the raft log");
   PublishRoom();
@@ -110,12 +111,12 @@ bool WalStage::Work(std::vector<Task> tasks) {
 }
 
 bool WalStage::Take(Task& task, Durable* done) {
-  if (!MakeRoomFor(task)) return false;
+  if (abandoned_ || !MakeRoomFor(task)) return false;
   if (Append* const append = std::get_if<Append>(&task)) {
     Write(std::move(*append), done);
   } else {
     Finish(done);
-    Save(std::get<LocalSnapshot>(task));
+    if (!abandoned_) Save(std::get<LocalSnapshot>(task));
   }
   return true;
 }
@@ -131,20 +132,57 @@ bool WalStage::MakeRoomFor(const Task& task) {
     made = snapshotter_.SaveSnap(ToProto(*append->snapshot));
   }
   if (absl::IsResourceExhausted(made)) {
-    if (!waits_for_room_.exchange(true)) {
-      LOG_ERROR("no space left to write the raft log; waiting", {"error", made});
-    }
+    ReportSpace(made);
     return false;
   }
   OrDie(made, "failed to make room for the raft log");
-  if (waits_for_room_.exchange(false)) LOG_INFO("there is space again to write the raft log");
+  return true;
+}
+
+void WalStage::ReportSpace(const Status& status) {
+  const bool full = !status.ok();
+  if (waits_for_room_.load(std::memory_order_relaxed) == full) return;
+  waits_for_room_ = full;
+  if (full) {
+    LOG_ERROR("no space left to write the raft log; waiting", {"error", status});
+  } else {
+    LOG_INFO("there is space again to write the raft log");
+  }
+}
+
+void WalStage::ReleaseSpareSegment() {
+  // On a copy-on-write file system even a removal can fail for lack of space.
+  if (const Status removed = wal_->DiscardNext(); !absl::IsResourceExhausted(removed)) {
+    OrDie(removed, "failed to remove a prepared segment of the raft log");
+  }
+  prepare_at_ = clock_.Now() + kYieldInterval;
+  PublishRoom();
+}
+
+bool WalStage::WaitForSpace(const Status& error) {
+  // The spare segment's space is enough to log a compaction, which frees more.
+  if (wal_->has_next() && wal_->reservation() != Reservation::kNone) {
+    ReleaseSpareSegment();
+    return true;
+  }
+  ReportSpace(error);
+  abandoned_ = stopping_.WaitFor(kRoomInterval);
+  if (abandoned_) LOG_WARN("stopping with unacknowledged WAL writes because the disk is full");
+  return !abandoned_;
+}
+
+bool WalStage::CheckWrite(const Status& status, std::string_view doing) const {
+  if (abandoned_) return false;
+  OrDie(status, doing);
   return true;
 }
 
 void WalStage::PublishRoom() {
   const uint64_t next = wal_->has_next() ? wal::kSegmentBytes : 0;
   const uint64_t tail = wal::kSegmentBytes - std::min(wal_->tail_bytes(), wal::kSegmentBytes);
-  spare_bytes_.store(next, std::memory_order_relaxed);
+  const Reservation reservation = wal_->reservation();
+  writes_need_space_.store(reservation != Reservation::kInPlace, std::memory_order_relaxed);
+  spare_bytes_.store(reservation == Reservation::kNone ? 0 : next, std::memory_order_relaxed);
   room_bytes_.store(tail + next, std::memory_order_relaxed);
 }
 
@@ -164,9 +202,10 @@ void WalStage::PrepareNextSegment() {
 void WalStage::SaveReceived(const raft::Snapshot& snapshot) {
   const raft::SnapshotMetadata& metadata = snapshot.metadata;
   FAILPOINT(raftBeforeWALSaveSnaphot);  // etcd's spelling
-  OrDie(wal_->SaveSnapshot(
-            {.index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state}),
-        "failed to record the snapshot in the raft log");
+  CheckWrite(
+      wal_->SaveSnapshot(
+          {.index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state}),
+      "failed to record the snapshot in the raft log");
   FAILPOINT(raftAfterSaveSnap);
 }
 
@@ -177,13 +216,13 @@ void WalStage::Write(Append append, Durable* done) {
     if (unsynced_ == Index(0)) unsynced_since_ = clock_.Now();
     unsynced_ = append.entries.back().index;
   }
-  OrDie(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
-        "failed to write the raft log");
+  CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
+             "failed to write the raft log");
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;
     // Now the record counts, so what is before it may go.
-    OrDie(wal_->Sync(), "failed to sync the raft log");
+    if (!CheckWrite(wal_->Sync(), "failed to sync the raft log")) return;
     OrDie(wal_->ReleaseLockTo(append.snapshot->metadata.index),
           "failed to release segments of the raft log");
     FAILPOINT(raftAfterWALRelease);
@@ -195,7 +234,8 @@ void WalStage::Write(Append append, Durable* done) {
 }
 
 void WalStage::Finish(Durable* done) {
-  OrDie(wal_->must_sync() ? wal_->Sync() : wal_->Write(), "failed to sync the raft log");
+  const Status written = wal_->must_sync() ? wal_->Sync() : wal_->Write();
+  if (!CheckWrite(written, "failed to sync the raft log")) return;
   if (unsynced_ != Index(0)) {
     timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
   }
@@ -212,20 +252,23 @@ void WalStage::Save(const LocalSnapshot& own) {
   // lost.
   if (hard_state_.commit < index) {
     hard_state_.commit = index;
-    OrDie(wal_->Append(hard_state_, {}), "failed to write the raft log");
+    if (!CheckWrite(wal_->Append(hard_state_, {}), "failed to write the raft log")) return;
   }
   const Status saved = snapshotter_.SaveSnap(own.snapshot);
   if (absl::IsResourceExhausted(saved)) return;  // the next one will do, and the log stays
   OrDie(saved, "failed to save snapshot");
-  OrDie(wal_->SaveSnapshot(
-            {.index = index, .term = Term(metadata.term()), .conf_state = metadata.conf_state()}),
-        "failed to record the snapshot in the raft log");
+  const Status recorded = wal_->SaveSnapshot(
+      {.index = index, .term = Term(metadata.term()), .conf_state = metadata.conf_state()});
+  if (!CheckWrite(recorded, "failed to record the snapshot in the raft log")) return;
   OrDie(wal_->ReleaseLockTo(own.release_to), "failed to release segments of the raft log");
   recorded_ = index;
   LOG_INFO("saved snapshot to disk", {"snapshot-index", index.value()});
   TellSaved(own);
 }
 
-void WalStage::Close() { OrDie(wal_->Close(), "failed to close the raft log"); }
+void WalStage::Close() {
+  StopWaitingForSpace();
+  CheckWrite(wal_->Close(), "failed to close the raft log");
+}
 
 }  // namespace kvorum::server

@@ -11,7 +11,8 @@
 // A write or sync that fails ends the process: what the disk holds is unknown from then on, and
 // every promise made to clients and peers rests on it. A full disk does not: nothing is written
 // before its room is reserved, and without room this stage waits, which to others is a disk that
-// stands still (disk_health.h).
+// stands still (disk_health.h). Where a reservation does not hold (wal/wait_for_space.h), the stage
+// blocks in the write until there is space.
 //
 // Threads: Push.. on any, the rest on the stage, or on its stand-in for a lone entry. Follows etcd
 // server/etcdserver/raft.go and server/storage/storage.go; thesis 10.2.1.
@@ -21,12 +22,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <variant>
 #include <vector>
 
 #include "base/bounded_queue.h"
 #include "base/clock.h"
 #include "base/log_entry.h"
+#include "base/notification.h"
 #include "raft/raft.h"
 #include "server/stages/stage.h"
 #include "server/wait/log_timeline.h"
@@ -88,12 +91,17 @@ class WalStage : public Stage {
   // Bytes that the log can still take without more of the disk; what of that it could do without.
   uint64_t room_bytes() const { return room_bytes_.load(std::memory_order_relaxed); }
   uint64_t spare_bytes() const { return spare_bytes_.load(std::memory_order_relaxed); }
+  // Returns true if WAL writes need free disk space despite preallocation. Any thread.
+  bool writes_need_space() const { return writes_need_space_.load(std::memory_order_relaxed); }
   // Leaves those to others on the disk. Any thread.
   void YieldSpareBytes();
 
   bool Step(Wait wait) override;
   void Wake() override { inbox_.Wake(); }
 
+  // Called at shutdown, from any thread. A write that is blocked by a full disk is abandoned,
+  // together with everything queued after it; none of that is acknowledged.
+  void StopWaitingForSpace() { stopping_.Notify(); }
   // After the last Step: syncs and closes the log.
   void Close();
 
@@ -112,6 +120,13 @@ class WalStage : public Stage {
   void SaveReceived(const raft::Snapshot& snapshot);
   void PrepareNextSegment();
   void PublishRoom();
+  void ReleaseSpareSegment();
+  // Implements wal::WaitForSpace.
+  bool WaitForSpace(const Status& error);
+  // Updates waits_for_room_ and logs changes. `status` is OK if there is space.
+  void ReportSpace(const Status& status);
+  // Returns true for OK and false after the stage has abandoned a write. Other errors are fatal.
+  bool CheckWrite(const Status& status, std::string_view doing) const;
 
   BoundedQueue<Task> inbox_;
 
@@ -128,7 +143,10 @@ class WalStage : public Stage {
   LogTimeline* const timeline_;
   Index unsynced_;  // last entry written and not synced, for the timeline; 0: none
   TimePoint unsynced_since_;
+  bool abandoned_ = false;  // see StopWaitingForSpace()
 
+  Notification stopping_;
+  std::atomic<bool> writes_need_space_ = false;
   std::atomic<bool> waits_for_room_ = false;
   std::atomic<bool> yield_wanted_ = false;
   std::atomic<uint64_t> room_bytes_ = wal::kSegmentBytes;

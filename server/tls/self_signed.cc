@@ -181,7 +181,9 @@ StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
   const std::string base = std::filesystem::absolute(dir, ignored).lexically_normal().string();
   const std::string cert_path = JoinPath(base, "cert.pem");
   const std::string key_path = JoinPath(base, "key.pem");
-  if (!PosixEnv().Exists(cert_path) || !PosixEnv().Exists(key_path)) {
+  ASSIGN_OR_RETURN(const bool has_cert, PosixEnv().CheckExists(cert_path));
+  ASSIGN_OR_RETURN(const bool has_key, PosixEnv().CheckExists(key_path));
+  if (!has_cert || !has_key) {
     RETURN_IF_ERROR(MakePair(cert_path, key_path, hosts, years));
   }
   DropDemands(&options);

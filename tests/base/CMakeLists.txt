@@ -4,6 +4,7 @@ kvorum_test(base_test
     bytes_test.cc
     check_test.cc
     cond_var_test.cc
+    copy_file_test.cc
     crc32c_test.cc
     descriptor_limit_test.cc
     durable_dirs_test.cc

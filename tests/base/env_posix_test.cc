@@ -72,6 +72,28 @@ TEST(PosixEnvTest, FullDiskIsResourceExhausted) {
   EXPECT_CODE(kResourceExhausted, file->WriteAt(0, pieces));
 }
 
+// Like ramfs, and tmpfs with size=0, procfs reports zero total and zero free blocks.
+TEST(PosixEnvTest, AFileSystemWithoutBlockCountsIsNotFull) {
+  EXPECT_EQ(PosixEnv().FreeBytes("/proc").value(), Env::kUnlimitedBytes);
+}
+
+// A write that is smaller than any sector stands in for a 4 KiB write to 16 KiB sectors.
+TEST(PosixEnvTest, ARejectedDirectWriteFallsBackToThePageCache) {
+  const TempDir dir;
+  ASSERT_OK_AND_ASSIGN(const auto file, PosixEnv().Open(dir / "f", OpenMode::kCreate));
+  ASSERT_OK(file->Preallocate(1 << 20));
+  if (!file->BypassCache()) GTEST_SKIP() << "no direct I/O in the temporary directory";
+  ASSERT_OK(file->WriteAt(1, "abc"));
+  EXPECT_EQ(PosixEnv().ReadFile(dir / "f").value().substr(1, 3), "abc");
+}
+
+TEST(PosixEnvTest, ASparseFileReservesNothing) {
+  const TempDir dir;
+  ASSERT_OK_AND_ASSIGN(const auto file, PosixEnv().Open(dir / "f", OpenMode::kCreate));
+  ASSERT_OK(file->Truncate(1 << 20));
+  EXPECT_EQ(file->GetReservation(), Reservation::kNone);
+}
+
 TEST(PosixEnvTest, StatFollowsSymbolicLinks) {
   const TempDir dir;
   ASSERT_OK(PosixEnv().WriteFile(dir / "f", "abc"));

@@ -38,6 +38,11 @@ kvorum_test(full_disk_test PROGRAM disk_tests
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 1200)
+kvorum_test(file_system_test PROGRAM disk_tests
+  SOURCES file_system_test.cc
+  DEPS kvorum_e2e_crash
+  LABELS e2e
+  TIMEOUT 600)
 kvorum_test(snapshot_crash_test PROGRAM disk_tests
   SOURCES snapshot_crash_test.cc
   DEPS kvorum_e2e_crash

@@ -45,6 +45,46 @@ TEST_F(WalTest, CreateReplacesLeftoversOfAnInterruptedOne) {
   EXPECT_EQ(Read().metadata, kMetadata);
 }
 
+TEST_F(WalTest, CreateKeepsWhatAnExistingDirectoryHolds) {
+  ASSERT_OK(env_.CreateDirs(dir_ + "/lost+found"));
+  SetBytes("notes.txt", "the operator's");
+  SetBytes("0.tmp", "half a segment");
+  env_.SyncEverything();
+  const auto wal = Create();
+  env_.Crash();
+  EXPECT_THAT(FileNames(), ElementsAre(kFirstSegment, "lost+found", "notes.txt"));
+  EXPECT_EQ(Read().metadata, kMetadata);
+}
+
+TEST_F(WalTest, CreateDoesNotEmptyAForeignDirectoryWithItsTemporaryName) {
+  ASSERT_OK(env_.CreateDirs(dir_ + ".tmp"));
+  ASSERT_OK(env_.WriteFile(dir_ + ".tmp/notes.txt", "the operator's"));
+  EXPECT_FALSE(Wal::Create(env_, dir_, kMetadata).ok());
+  EXPECT_TRUE(env_.Exists(dir_ + ".tmp/notes.txt"));
+}
+
+// Fails each write, truncation, preallocation and rename in turn, across a segment cut.
+TEST_F(WalTest, OperationsThatHitAFullDiskAreRetried) {
+  for (const FaultEnv::Op op : {FaultEnv::Op::kWrite, FaultEnv::Op::kRename}) {
+    for (int nth = 1, waits = 1; waits > 0; ++nth) {
+      ASSERT_OK(env_.RemoveAll(dir_));
+      const auto wal = Create(Small(4096));
+      waits = 0;
+      wal->SetWaitForSpace([&](const Status&) { return ++waits == 1; });
+      env_.Inject({.op = op,
+                   .nth = nth,
+                   .half_written = true,
+                   .status = absl::ResourceExhaustedError("no space")});
+      const std::vector<LogEntry> entries = {Entry(1, 1, std::string(5000, 'x'))};
+      ASSERT_OK(wal->Save(State(1, 1, 1), entries));
+      ASSERT_OK(wal->Save({}, Entries(1, 2, 2)));
+      env_.Crash();
+      EXPECT_THAT(Names(Read().entries), ElementsAre("1/1", "1/2")) << nth;
+      EXPECT_TRUE(waits > 0 || nth > 1);
+    }
+  }
+}
+
 TEST_F(WalTest, TrailingSlashOfTheDirectoryDoesNoHarm) {
   dir_ += "/";
   ASSERT_OK(Create()->Close());

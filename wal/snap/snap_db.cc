@@ -83,7 +83,8 @@ Status SnapDbReceiver::Commit() {
   const std::string path = JoinPath(dir_, SnapDbName(index_));
   // The same state, received twice: someone may be reading the first one already. Its name need not
   // be durable yet, though: the other transfer may be between its rename and its sync.
-  if (env_.Exists(path)) return SyncNames(env_, dir_);
+  ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
+  if (exists) return SyncNames(env_, dir_);
   RETURN_IF_ERROR(env_.Rename(tmp_path_, path));
   file_.reset();
   FAILPOINT(snapDBRenameBeforeDirSync);
@@ -96,7 +97,8 @@ std::string SnapDbName(Index index) { return absl::StrFormat("%016x.snap.db", in
 
 StatusOr<std::string> FindSnapDb(Env& env, const std::string& dir, Index index) {
   std::string path = JoinPath(dir, SnapDbName(index));
-  if (env.Exists(path)) return path;
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(path));
+  if (exists) return path;
   LOG_WARN("failed to find [SNAPSHOT-INDEX].snap.db", {"snapshot-index", index.value()},
            {"snapshot-file-path", path});
   return absl::NotFoundError("snap: snapshot file doesn't exist");

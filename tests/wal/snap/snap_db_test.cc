@@ -128,5 +128,11 @@ TEST_F(SnapDbTest, APurgeCountsSnapFilesAlone) {
   EXPECT_THAT(*PurgeSnapFiles(env_, dir_, 1), ElementsAre("1.snap"));
 }
 
+TEST_F(SnapDbTest, AnUnreadableDatabaseIsNotReportedAsMissing) {
+  const Status denied = absl::InternalError("Permission denied");
+  env_.FailNthCall(FaultEnv::Op::kInspect, 1, denied);
+  EXPECT_EQ(FindSnapDb(env_, dir_, Index(1)).status(), denied);
+}
+
 }  // namespace
 }  // namespace kvorum::wal::snap
