@@ -29,6 +29,7 @@ kvorum_library(kvorum_base
     sha1.cc
     sha256.cc
     socket_address.cc
+    socket_file.cc
     stack_trace.cc
     status.cc
     system_clock.cc

@@ -42,6 +42,8 @@ Status Env::CreateDirs(const std::string& dir, uint32_t permissions) {
 }
 
 Status Env::RemoveAll(const std::string& path) {
+  // With a trailing slash, the kernel would resolve a symbolic link.
+  if (path.size() > 1 && path.back() == '/') return RemoveAll(path.substr(0, path.size() - 1));
   const auto info = Stat(path);
   if (!info.ok()) {
     // Stat also fails for a dangling or looping link, which can be removed.

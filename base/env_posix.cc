@@ -247,7 +247,7 @@ int OpenFlags(OpenMode mode) {
     case OpenMode::kCreateNew:
       return O_RDWR | O_CREAT | O_EXCL;
     case OpenMode::kTruncate:
-      return O_RDWR | O_CREAT | O_TRUNC;
+      return O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW;
   }
   return O_RDONLY;
 }
@@ -256,8 +256,14 @@ class PosixEnvironment : public Env {
  public:
   StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode,
                                        uint32_t permissions) override {
-    const int fd =
-        Retry([&] { return open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, permissions); });
+    const auto try_open = [&] {
+      return open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, permissions);
+    };
+    int fd = Retry(try_open);
+    // kTruncate replaces a symbolic link instead of emptying the link's target.
+    if (fd < 0 && errno == ELOOP && mode == OpenMode::kTruncate && unlink(path.c_str()) == 0) {
+      fd = Retry(try_open);
+    }
     if (fd < 0) return ErrnoStatus(errno, "open", path);
     return std::make_unique<PosixFile>(path, fd);
   }

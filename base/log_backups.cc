@@ -1,6 +1,7 @@
 #include "base/log_backups.h"
 
 #include <absl/cleanup/cleanup.h>
+#include <absl/strings/ascii.h>
 #include <absl/time/time.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -14,6 +15,7 @@
 #include <set>
 #include <vector>
 
+#include "base/durable_dirs.h"
 #include "base/env.h"
 #include "base/go_errno.h"
 #include "base/strings.h"
@@ -43,6 +45,13 @@ struct NameParts {
   std::string after;
 };
 
+bool HasBackupTimeShape(std::string_view text) {
+  constexpr std::string_view kShape = "0000-00-00T00-00-00.000";
+  return std::ranges::equal(text, kShape, [](char c, char shape) {
+    return shape == '0' ? absl::ascii_isdigit(static_cast<unsigned char>(c)) : c == shape;
+  });
+}
+
 // Nothing if the name is not one of ours.
 std::optional<BackupFile> ParseBackup(std::string_view name, const NameParts& parts,
                                       absl::TimeZone zone) {
@@ -53,6 +62,8 @@ std::optional<BackupFile> ParseBackup(std::string_view name, const NameParts& pa
   name.remove_prefix(parts.before.size());
   if (name.size() < parts.after.size()) return std::nullopt;
   name.remove_suffix(parts.after.size());
+  // ParseTime also accepts forms that BackupPath never produces, such as "infinite-past".
+  if (!HasBackupTimeShape(name)) return std::nullopt;
   std::string error;
   if (!absl::ParseTime(kBackupTime, ToAbsl(name), zone, &file.time, &error)) return std::nullopt;
   return file;
@@ -68,7 +79,8 @@ StatusOr<std::vector<BackupFile>> FindBackups(const std::filesystem::path& path,
     std::optional<BackupFile> file = ParseBackup(name, parts, ZoneOf(local_time));
     if (!file) continue;
     file->path = JoinPath(folder, name);
-    files.push_back(*std::move(file));
+    const StatusOr<FileInfo> info = PosixEnv().Stat(file->path);
+    if (info.ok() && !info->is_symlink && !info->is_directory) files.push_back(*std::move(file));
   }
   std::stable_sort(files.begin(), files.end(),
                    [](const BackupFile& a, const BackupFile& b) { return a.time > b.time; });
@@ -94,8 +106,8 @@ Status Compress(const std::string& path) {
   const absl::Cleanup close_from = [from] { close(from); };
   struct stat info = {};
   fstat(from, &info);
-  const int to =
-      open(target.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, info.st_mode & 0777);
+  unlink(target.c_str());  // so that a link with this name is replaced, not written through
+  const int to = open(target.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info.st_mode & 0777);
   if (to < 0) return absl::InternalError(StrCat("open ", target, ": ", GoErrno(errno)));
   const gzFile out = gzdopen(to, "wb");
   if (out == nullptr) {
@@ -103,11 +115,16 @@ Status Compress(const std::string& path) {
     return absl::ResourceExhaustedError(StrCat("no memory to compress ", path));
   }
   Status status = CopyCompressed(from, out);
+  if (status.ok() && (gzflush(out, Z_FINISH) != Z_OK || fsync(to) != 0)) {
+    status = absl::InternalError(GoErrno(errno));
+  }
   if (gzclose(out) != Z_OK && status.ok()) status = absl::InternalError(GoErrno(errno));
   if (!status.ok()) {
     unlink(target.c_str());
     return WithContext(status, StrCat("compress ", path));
   }
+  // The original is removed only when the compressed file is durable.
+  RETURN_IF_ERROR(PosixEnv().SyncDir(ParentDir(target)));
   return PosixEnv().RemoveFile(path);
 }
 

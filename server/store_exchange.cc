@@ -41,7 +41,8 @@ Status StoreExchange::Build(Index index) {
                    InstallReceivedDatabase(*parts_.env, parts_.paths, parts_.identity, index));
   LOG_INFO("applySnapshot: opened snapshot backend");
   FAILPOINT(applyAfterOpenSnapshot);
-  if (former.ok()) {
+  // STORE already names the new store if an earlier attempt failed while syncing that file.
+  if (former.ok() && *former != mvcc::StoreDirPath(parts_.paths.member, index.value())) {
     absl::MutexLock lock(&mutex_);
     former_.emplace_back(parts_.state->store().Get(), *former);
   }
@@ -85,7 +86,7 @@ bool StoreExchange::RemoveFormer() {
   std::erase_if(former_, [this](const auto& former) {
     const auto& [store, directory] = former;
     if (!store.expired()) return false;
-    const Status removed = parts_.env->RemoveAll(directory);
+    const Status removed = mvcc::RemoveStoreTree(*parts_.env, directory);
     if (removed.ok()) LOG_INFO("removed a former state store", {"path", directory});
     // The rest of it goes with the next start.
     if (!removed.ok()) LOG_WARN("failed to remove a former store", {"error", removed});

@@ -8,6 +8,7 @@
 #include "base/durable_dirs.h"
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
+#include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/meta.h"
 #include "utl/database_file.h"
 #include "utl/progress.h"
@@ -28,6 +29,8 @@ Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, env.Open(to, OpenMode::kCreateNew));
   RETURN_IF_ERROR(RewriteDatabase(from, change, *copy));
   RETURN_IF_ERROR(copy->Sync());
+  // The copy is about to replace the only original.
+  RETURN_IF_ERROR(mvcc::boltfile::Check(*copy).status(), to);
   return copy->Close();
 }
 

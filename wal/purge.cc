@@ -16,11 +16,21 @@ StatusOr<std::unique_ptr<File>> TakeLock(Env& env, const std::string& path, Purg
 
 }  // namespace
 
+bool IsNumberedName(std::string_view name, std::string_view suffix) {
+  constexpr size_t kDigits = 16;
+  const auto is_hex = [](std::string_view text) {
+    return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  };
+  return name.size() == 2 * kDigits + 1 + suffix.size() && name.ends_with(suffix) &&
+         name[kDigits] == '-' && is_hex(name.substr(0, kDigits)) &&
+         is_hex(name.substr(kDigits + 1, kDigits));
+}
+
 StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
                                               std::string_view suffix, size_t max_files,
                                               PurgeGuard guard) {
   ASSIGN_OR_RETURN(std::vector<std::string> names, env.List(dir));
-  std::erase_if(names, [&](const std::string& name) { return !name.ends_with(suffix); });
+  std::erase_if(names, [&](const std::string& name) { return !IsNumberedName(name, suffix); });
   const size_t surplus = max_files > 0 && names.size() > max_files ? names.size() - max_files : 0;
   for (size_t i = 0; i < surplus; ++i) {
     const std::string path = JoinPath(dir, names[i]);

@@ -17,6 +17,7 @@
 
 #include "api/listener/socket.h"
 #include "base/log.h"
+#include "base/socket_file.h"
 #include "server/http/socket.h"
 #include "server/http/tls_greeter.h"
 
@@ -188,7 +189,7 @@ class PortMux::Listener {
     error_code ignored;
     descriptor_.close(ignored);
     pause_.cancel();
-    if (socket_.is_unix) unlink(socket_.address.c_str());
+    if (socket_.is_unix) RemoveSocketFile(socket_.address);
   }
 
  private:

@@ -15,6 +15,7 @@
 
 #include "base/go_errno.h"
 #include "base/socket_address.h"
+#include "base/socket_file.h"
 
 namespace kvorum::api {
 namespace {
@@ -115,7 +116,7 @@ StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse
     listener.is_unix = true;
     listener.address = rest;
     ASSIGN_OR_RETURN(const Address address, UnixAddress(listener.address));
-    unlink(listener.address.c_str());
+    RemoveSocketFile(listener.address);
     ASSIGN_OR_RETURN(listener.fd, BindAndListen(address, absl::StrCat("unix ", listener.address)));
     return listener;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <string>
 #include <thread>
 #include <utility>
@@ -25,6 +26,12 @@ thread_local bool tables_refused_here = false;
 thread_local bool tables_removed_in_steps_here = false;
 
 bool IsTable(const std::string& path) { return path.ends_with(".sst"); }
+
+// RocksDB's FileSystem has no lstat, and only the real file system has symbolic links.
+bool IsSymlink(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_symlink(path, ignored);
+}
 
 // The number itself is lost on the way here; its text ends the message.
 IOStatus WithQuota(IOStatus status) {
@@ -80,6 +87,10 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
                            std::unique_ptr<rocksdb::FSWritableFile>* result,
                            IODebugContext* context) override {
     if (tables_refused_here && IsTable(path)) return IOStatus::NoSpace(path);
+    // Opening would empty the link's target.
+    if (IsSymlink(path)) {
+      if (IOStatus removed = target()->DeleteFile(path, {}, context); !removed.ok()) return removed;
+    }
     return Wrap(path, target()->NewWritableFile(path, options, result, context), result);
   }
   IOStatus ReopenWritableFile(const std::string& path, const FileOptions& options,
@@ -93,7 +104,8 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions& options,
                       IODebugContext* context) override {
-    if (tables_removed_in_steps_here && IsTable(path)) Shrink(path, options, context);
+    if (tables_removed_in_steps_here && IsTable(path) && !IsSymlink(path))
+      Shrink(path, options, context);
     return target()->DeleteFile(path, options, context);
   }
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,

@@ -1,6 +1,15 @@
 #include "mvcc/backend/store_dir.h"
 
+#include <absl/strings/str_join.h>
+
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+#include <vector>
+
+#include "base/go_quote.h"
 #include "base/log.h"
+#include "base/strings.h"
 
 namespace kvorum::mvcc {
 
@@ -11,6 +20,73 @@ constexpr std::string_view kNameFileTemp = "STORE.tmp";
 constexpr std::string_view kDirPrefix = "store-";
 
 std::string StoreDirName(uint64_t n) { return std::string(kDirPrefix) + std::to_string(n); }
+
+// Returns true only for names that StoreDirName produces.
+bool IsStoreDirName(std::string_view name) {
+  if (!name.starts_with(kDirPrefix)) return false;
+  uint64_t n = 0;
+  std::from_chars(name.begin() + kDirPrefix.size(), name.end(), n);
+  return name == StoreDirName(n);
+}
+
+// The current store may be a symbolic link to a directory with another store's name.
+bool IsSameDirectory(const std::string& a, const std::string& b) {
+  std::error_code ignored;
+  return a == b || std::filesystem::equivalent(a, b, ignored);
+}
+
+// Returns the error for a STORE file that does not lead to a store, with the next step.
+Status BadNameFile(Env& env, const std::string& member_dir, std::string_view cause) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, ListStoreDirs(env, member_dir));
+  const std::string advice =
+      names.empty()
+          ? "There is no store directory; replace the member or restore a backup"
+          : StrCat("Store directories found: ", absl::StrJoin(names, ", "),
+                   ". Write the name of the current one, normally the highest number, to the file");
+  return absl::DataLossError(StrCat(JoinPath(member_dir, kNameFile), " ", cause, ". ", advice));
+}
+
+Status CheckStoreDirExists(Env& env, const std::string& member_dir, const std::string& path) {
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(path));
+  if (exists) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, ListStoreDirs(env, member_dir));
+  const auto is_path = [&](const std::string& name) { return JoinPath(member_dir, name) == path; };
+  if (std::ranges::any_of(names, is_path)) {
+    return absl::DataLossError(
+        StrCat(path, " is a symbolic link whose target does not exist. Mount its volume, or ",
+               "correct the link"));
+  }
+  return BadNameFile(env, member_dir, StrCat("names ", path, ", which does not exist"));
+}
+
+// Returns false if the directory is only the remains of an interrupted CreateStoreDir.
+bool MayHoldAppliedEntries(BackendOptions options, const std::vector<std::string>& files) {
+  const auto is_table = [](const std::string& name) { return name.ends_with(".sst"); };
+  if (std::ranges::none_of(files, is_table)) return false;
+  options.create = false;
+  options.read_only = true;
+  const StatusOr<std::unique_ptr<Backend>> backend = OpenBackend(options);
+  if (!backend.ok()) return true;
+  const auto index = (*backend)->Get(Bucket::kMeta, kConsistentIndexKey);
+  return !index.ok() || index->value_or(BigEndian64(0)) != BigEndian64(0);
+}
+
+// Leaves an empty directory, or nothing, at `options.directory`.
+Status ClearStoreDir(const BackendOptions& options) {
+  Env& env = *options.env;
+  const std::string& path = options.directory;
+  const StatusOr<std::vector<std::string>> files = env.List(path);
+  if (absl::IsNotFound(files.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(files.status());
+  // An empty directory may be a mount point or a symbolic link that the operator has prepared.
+  if (files->empty()) return absl::OkStatus();
+  if (!MayHoldAppliedEntries(options, *files)) return RemoveStoreTree(env, path);
+  std::string kept = path + ".orphaned";
+  for (int i = 2; env.Exists(kept); ++i) kept = StrCat(path, ".orphaned-", i);
+  LOG_WARN("found a store that STORE does not name; keeping it and building a new store",
+           {"path", path}, {"moved-to", kept});
+  return env.Rename(path, kept);
+}
 
 StatusOr<uint64_t> ReadId(Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kLocal, key));
@@ -23,21 +99,32 @@ Status CheckIdentity(Backend& backend, const StoreIdentity& expected) {
   ASSIGN_OR_RETURN(const uint64_t member, ReadId(backend, kMemberIdKey));
   const StoreIdentity found{ClusterId(cluster), MemberId(member)};
   if (found == expected) return absl::OkStatus();
-  return absl::FailedPreconditionError("state store belongs to member " + HexId(found.member) +
-                                       " of cluster " + HexId(found.cluster) +
-                                       ", the log to member " + HexId(expected.member) +
-                                       " of cluster " + HexId(expected.cluster));
+  return absl::FailedPreconditionError(
+      "state store belongs to member " + HexId(found.member) + " of cluster " +
+      HexId(found.cluster) + ", the log to member " + HexId(expected.member) + " of cluster " +
+      HexId(expected.cluster) + ". Check that --data-dir and --wal-dir belong to the same member");
 }
 
 }  // namespace
 
+std::string StoreDirPath(const std::string& member_dir, uint64_t n) {
+  return JoinPath(member_dir, StoreDirName(n));
+}
+
 StatusOr<std::string> CurrentStoreDir(Env& env, const std::string& member_dir) {
   ASSIGN_OR_RETURN(std::string line, env.ReadFile(JoinPath(member_dir, kNameFile)));
   while (!line.empty() && line.back() == '\n') line.pop_back();
-  if (!line.starts_with(kDirPrefix) || line.find('/') != std::string::npos) {
-    return absl::DataLossError(JoinPath(member_dir, kNameFile) + " does not name a store");
-  }
-  return JoinPath(member_dir, line);
+  if (IsStoreDirName(line)) return JoinPath(member_dir, line);
+  constexpr size_t kQuotedBytesMax = 64;
+  return BadNameFile(
+      env, member_dir,
+      StrCat("does not name a store: it contains ", GoQuote(line.substr(0, kQuotedBytesMax))));
+}
+
+StatusOr<std::vector<std::string>> ListStoreDirs(Env& env, const std::string& member_dir) {
+  ASSIGN_OR_RETURN(std::vector<std::string> names, env.List(member_dir));
+  std::erase_if(names, [](const std::string& name) { return !IsStoreDirName(name); });
+  return names;
 }
 
 StatusOr<std::unique_ptr<Backend>> OpenStoreDir(const StoreDirOptions& options) {
@@ -45,17 +132,24 @@ StatusOr<std::unique_ptr<Backend>> OpenStoreDir(const StoreDirOptions& options) 
   backend_options.env = options.env;
   backend_options.create = false;
   ASSIGN_OR_RETURN(backend_options.directory, CurrentStoreDir(*options.env, options.member_dir));
+  // RocksDB would create a missing directory before it reports the error.
+  RETURN_IF_ERROR(CheckStoreDirExists(*options.env, options.member_dir, backend_options.directory));
   ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend, OpenBackend(backend_options));
-  RETURN_IF_ERROR(CheckIdentity(*backend, options.identity));
+  RETURN_IF_ERROR(CheckIdentity(*backend, options.identity), backend_options.directory);
   return backend;
+}
+
+Status VerifyStoreDir(StoreDirOptions options) {
+  options.backend.read_only = true;
+  return OpenStoreDir(options).status();
 }
 
 StatusOr<std::unique_ptr<Backend>> CreateStoreDir(const StoreDirOptions& options, uint64_t n) {
   BackendOptions backend_options = options.backend;
   backend_options.env = options.env;
   backend_options.create = true;
-  backend_options.directory = JoinPath(options.member_dir, StoreDirName(n));
-  RETURN_IF_ERROR(options.env->RemoveAll(backend_options.directory));
+  backend_options.directory = StoreDirPath(options.member_dir, n);
+  RETURN_IF_ERROR(ClearStoreDir(backend_options));
   RETURN_IF_ERROR(options.env->CreateDirs(backend_options.directory));
   ASSIGN_OR_RETURN(std::unique_ptr<Backend> backend, OpenBackend(backend_options));
   Batch& batch = backend->batch();
@@ -81,7 +175,15 @@ Status PublishStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
 }
 
 Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
-  return env.RemoveAll(JoinPath(member_dir, StoreDirName(n)));
+  return RemoveStoreTree(env, StoreDirPath(member_dir, n));
+}
+
+Status RemoveStoreTree(Env& env, const std::string& path) {
+  if (const auto info = env.Stat(path); info.ok() && info->is_symlink) {
+    LOG_WARN("removing the symbolic link to a former store; the files that it points to are kept",
+             {"path", path});
+  }
+  return env.RemoveAll(path);
 }
 
 Status DisownStoreDir(Env& env, const std::string& member_dir) {
@@ -93,12 +195,17 @@ Status DisownStoreDir(Env& env, const std::string& member_dir) {
 Status RemoveStaleStoreDirs(Env& env, const std::string& member_dir) {
   const StatusOr<std::string> current = CurrentStoreDir(env, member_dir);
   if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(member_dir));
+  if (current.ok()) {
+    // STORE may be damaged, and one of the other directories may be the only store.
+    ASSIGN_OR_RETURN(const bool exists, env.CheckExists(*current));
+    if (!exists) return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, ListStoreDirs(env, member_dir));
   for (const std::string& name : names) {
     const std::string path = JoinPath(member_dir, name);
-    if (!name.starts_with(kDirPrefix) || (current.ok() && path == *current)) continue;
+    if (current.ok() && IsSameDirectory(path, *current)) continue;
     LOG_INFO("removing stale state store", {"path", path});
-    RETURN_IF_ERROR(env.RemoveAll(path));
+    RETURN_IF_ERROR(RemoveStoreTree(env, path));
   }
   return env.SyncDir(member_dir);
 }

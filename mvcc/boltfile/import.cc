@@ -234,6 +234,18 @@ Status CheckRows(const Reader& reader) {
   return absl::OkStatus();
 }
 
+// A directory with the new store's number is usually left from an interrupted import. It may also be
+// the real store after the loss of STORE, so it is removed only if the whole file can be read.
+Status RemoveEarlierStore(const ImportOptions& options, const Reader& reader) {
+  Env& env = *options.store.env;
+  const auto files = env.List(StoreDirPath(options.store.member_dir, options.number));
+  if (absl::IsNotFound(files.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(files.status());
+  if (files->empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckRows(reader), options.database);
+  return RemoveStoreDir(env, options.store.member_dir, options.number);
+}
+
 }  // namespace
 
 StatusOr<DatabaseHead> ReadDatabaseHead(Env& env, const std::string& path) {
@@ -287,6 +299,7 @@ StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options) {
   }
   RETURN_IF_ERROR(RequireBucket(*reader, Bucket::kKey).status(), options.database);
 
+  RETURN_IF_ERROR(RemoveEarlierStore(options, *reader));
   StatusOr<ImportedStore> imported = Build(options, *reader, std::move(meta));
   if (!imported.ok()) {
     const Status removed = RemoveStoreDir(env, options.store.member_dir, options.number);

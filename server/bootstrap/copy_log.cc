@@ -6,6 +6,7 @@
 #include "base/copy_file.h"
 #include "base/durable_dirs.h"
 #include "base/strings.h"
+#include "wal/purge.h"
 
 namespace kvorum::server {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 StatusOr<std::vector<std::string>> NamesWithEnding(Env& env, const std::string& dir,
                                                    std::string_view ending) {
   ASSIGN_OR_RETURN(std::vector<std::string> names, env.List(dir));
-  std::erase_if(names, [&](const std::string& name) { return !name.ends_with(ending); });
+  std::erase_if(names, [&](const std::string& name) { return !wal::IsNumberedName(name, ending); });
   return names;
 }
 

@@ -77,7 +77,6 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
                                                                const wal::WalSnapshot& start,
                                                                std::span<const LogEntry> entries) {
   LOG_INFO("taking over the directory of an etcd", {"path", paths.etcd_database()});
-  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));  // what a killed start has left
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
@@ -97,6 +96,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
     return kept;
   }
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
+  RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
+  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   RETURN_IF_ERROR(FinishTakeover(env, paths));
   LOG_INFO("took over the directory of an etcd", {"applied-index", place.index.value()});
   return mvcc::OpenStoreDir(options.store);
@@ -110,8 +111,12 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
   const std::string unfinished = UnfinishedOriginal(paths);
   if (!env.Exists(unfinished)) return absl::OkStatus();
   const std::string snap = JoinPath(unfinished, "member/snap");
-  if (env.Exists(paths.etcd_database())) {
-    RETURN_IF_ERROR(env.Rename(paths.etcd_database(), JoinPath(snap, "db")));
+  const std::string kept = JoinPath(snap, "db");
+  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
+  // If the original was moved before a crash, a newer snap/db must not overwrite it.
+  ASSIGN_OR_RETURN(const bool moved, env.CheckExists(kept));
+  if (has_database && !moved) {
+    RETURN_IF_ERROR(env.Rename(paths.etcd_database(), kept));
     RETURN_IF_ERROR(env.SyncDir(snap));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
   }

@@ -17,22 +17,23 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = index.value();
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
+  imported.backend.reset();
   if (imported.position.index != index) {
+    (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     return absl::FailedPreconditionError(StrCat(options.database, " stands at index ",
                                                 imported.position.index.value(), ", not ",
                                                 index.value()));
   }
   const Status published = mvcc::PublishStoreDir(env, paths.member, options.number);
   if (absl::IsResourceExhausted(published)) {
-    imported.backend.reset();
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
   }
   RETURN_IF_ERROR(published);
+  RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
   LOG_INFO("built the store from a received database", {"path", options.database},
            {"index", index.value()});
   RETURN_IF_ERROR(
       wal::snap::RemoveSnapDbs(env, paths.snap, [index](Index other) { return other == index; }));
-  imported.backend.reset();
   return mvcc::OpenStoreDir(options.store);
 }
 

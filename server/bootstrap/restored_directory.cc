@@ -81,7 +81,6 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions) {
   LOG_INFO("making the store of a restored database", {"path", paths.etcd_database()});
-  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));  // what a killed start has left
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
@@ -96,8 +95,10 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
   LOG_INFO("made the store of a restored database", {"path", options.database},
            {"index", start.index.value()}, {"members", additions.size()});
-  RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
   imported.backend.reset();
+  RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
+  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
   return mvcc::OpenStoreDir(options.store);
 }
 

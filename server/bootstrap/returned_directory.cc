@@ -18,6 +18,8 @@ namespace {
 
 using mvcc::boltfile::DatabaseHead;
 
+constexpr std::string_view kReplacedStore = "replaced-store";
+
 // An etcd that was started here by mistake makes a file, finds that the log does not fit, and ends.
 bool IsBarelyBegun(const StatusOr<DatabaseHead>& head, const FileInfo& file) {
   if (head.ok()) return head->position.index == Index(0);
@@ -94,7 +96,9 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
 Status SetStoreAside(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
   ASSIGN_OR_RETURN(const std::string current, mvcc::CurrentStoreDir(env, paths.member));
-  const std::string aside = FreeName(env, JoinPath(paths.member, "replaced-store"));
+  // The bbolt file has been verified. FinishSettingAside relies on there being no other store.
+  RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
+  const std::string aside = FreeName(env, JoinPath(paths.member, kReplacedStore));
   // Before the store is disowned: then it would be a leftover, and removed.
   RETURN_IF_ERROR(env.Rename(current, aside));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
@@ -107,9 +111,14 @@ Status SetStoreAside(Env& env, const DataPaths& paths) {
 
 Status FinishSettingAside(Env& env, const DataPaths& paths) {
   const StatusOr<std::string> current = mvcc::CurrentStoreDir(env, paths.member);
-  if (!current.ok() || env.Exists(*current) || !env.Exists(paths.etcd_database())) {
+  if (!current.ok() || !env.Exists(paths.etcd_database()) ||
+      !env.Exists(JoinPath(paths.member, kReplacedStore))) {
     return absl::OkStatus();
   }
+  // An interrupted SetStoreAside leaves no store directory. If there is one, STORE either names it
+  // or is damaged.
+  ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env, paths.member));
+  if (!stores.empty()) return absl::OkStatus();
   return mvcc::DisownStoreDir(env, paths.member);
 }
 

@@ -14,6 +14,7 @@
 #include <boost/asio/socket_base.hpp>
 
 #include "base/socket_address.h"
+#include "base/socket_file.h"
 #include "base/strings.h"
 #include "server/http/url.h"
 
@@ -92,7 +93,7 @@ StatusOr<Bound> ListenTcp(const Url& url, bool reuse_port) {
 
 StatusOr<Bound> ListenUnix(const Url& url) {
   using asio::local::stream_protocol;
-  unlink(url.path.c_str());
+  RemoveSocketFile(url.path);
   asio::io_context io;
   stream_protocol::acceptor acceptor(io);
   error_code error;

@@ -25,6 +25,7 @@ kvorum_test(base_test
     sha256_test.cc
     start_thread_test.cc
     socket_address_test.cc
+    socket_file_test.cc
     status_test.cc
     text_test.cc
     unsynced_env_test.cc

@@ -120,5 +120,37 @@ TEST(TempDirTest, GoesAwayWithEverythingInIt) {
   EXPECT_FALSE(PosixEnv().Exists(path));
 }
 
+TEST(PosixEnvTest, RemoveAllRemovesSymlinksAndKeepsTheirTargets) {
+  const TempDir dir;
+  Env& env = PosixEnv();
+  ASSERT_OK(env.CreateDirs(dir / "outside"));
+  ASSERT_OK(env.WriteFile(dir / "outside/f", "precious"));
+  ASSERT_OK(env.CreateDirs(dir / "tree/sub"));
+  for (const auto& [link, target] : {std::pair{"top", "outside"},
+                                     {"tree/sub/directory", "outside"},
+                                     {"tree/file", "outside/f"},
+                                     {"tree/dangling", "missing"},
+                                     {"tree/loop", "tree/loop"}}) {
+    ASSERT_EQ(symlink((dir / target).c_str(), (dir / link).c_str()), 0);
+  }
+  EXPECT_OK(env.RemoveAll(dir / "tree"));
+  EXPECT_OK(env.RemoveAll(dir / "top/"));
+  EXPECT_EQ(*env.List(dir.path()), std::vector<std::string>{"outside"});
+  EXPECT_EQ(env.ReadFile(dir / "outside/f").value_or(""), "precious");
+}
+
+TEST(PosixEnvTest, TruncatingOpenReplacesASymlinkAndKeepsItsTarget) {
+  const TempDir dir;
+  Env& env = PosixEnv();
+  ASSERT_OK(env.WriteFile(dir / "target", "precious"));
+  ASSERT_EQ(symlink("target", (dir / "link").c_str()), 0);
+  ASSERT_EQ(symlink("missing", (dir / "dangling").c_str()), 0);
+  ASSERT_OK(env.WriteFile(dir / "link", "new"));
+  ASSERT_OK(env.WriteFile(dir / "dangling", "new"));
+  EXPECT_EQ(*env.ReadFile(dir / "target"), "precious");
+  EXPECT_EQ(*env.ReadFile(dir / "link"), "new");
+  EXPECT_FALSE(env.Exists(dir / "missing"));
+}
+
 }  // namespace
 }  // namespace kvorum

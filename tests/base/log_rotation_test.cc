@@ -141,5 +141,24 @@ TEST_F(LogRotationTest, OnlyFilesAreSetAside) {
   EXPECT_THAT(Names(), ElementsAre("etcd.log"));
 }
 
+TEST_F(LogRotationTest, SimilarNamesAreNotBackups) {
+  for (const char* name :
+       {"etcd-infinite-past.log", "etcd-2020-1-1T0-0-0.log", "etcd- 2020-01-01T00-00-00.000.log"}) {
+    Make(name);
+  }
+  EXPECT_OK(TidyBackups(path_, {.age_days_max = 1}, clock_.WallNow()));
+  EXPECT_EQ(Names().size(), 3u);
+}
+
+TEST_F(LogRotationTest, CompressionDoesNotWriteThroughASymlink) {
+  const std::string backup = "etcd-2023-12-01T00-00-00.000.log";
+  Make(backup);
+  Make("other", "precious");
+  ASSERT_EQ(symlink("other", (dir_ / (backup + ".gz")).c_str()), 0);
+  EXPECT_OK(TidyBackups(path_, {.compress = true}, clock_.WallNow()));
+  EXPECT_EQ(Read("other"), "precious");
+  EXPECT_THAT(Names(), ElementsAre(backup + ".gz", "other"));
+}
+
 }  // namespace
 }  // namespace kvorum::log

@@ -19,6 +19,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/room_file_system_test.cc
     backend/row_heads_test.cc
     backend/status_convert_test.cc
+    backend/store_dir_test.cc
     compaction_test.cc
     key_index_test.cc
     key_value_view_test.cc

@@ -1,5 +1,7 @@
 #include "wal/purge.h"
 
+#include <absl/strings/str_format.h>
+
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal {
@@ -8,35 +10,44 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
+std::string NumberedSnap(int n) { return absl::StrFormat("%016x-%016x.snap", 1, n); }
+
 class PurgeTest : public WalTest {
  protected:
   PurgeTest() {
-    for (const char* name : {"1.snap", "2.snap", "3.snap", "0.snap.db", "0.snap.broken", "db"}) {
-      SetBytes(name, "x");
-    }
+    for (const int n : {1, 2, 3}) SetBytes(NumberedSnap(n), "x");
   }
 };
 
 TEST_F(PurgeTest, DeletesTheOldestOfASuffix) {
-  EXPECT_THAT(*PurgeFiles(env_, dir_, "snap", 2, PurgeGuard::kNone), ElementsAre("1.snap"));
-  EXPECT_THAT(FileNames(), ElementsAre("0.snap.broken", "0.snap.db", "2.snap", "3.snap", "db"));
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2, PurgeGuard::kNone), ElementsAre(NumberedSnap(1)));
+  EXPECT_THAT(FileNames(), ElementsAre(NumberedSnap(2), NumberedSnap(3)));
+}
+
+TEST_F(PurgeTest, OtherFilesAreNeitherDeletedNorCounted) {
+  for (const std::string& name :
+       std::vector<std::string>{"0-copy.snap", "saved.snap", "saved-" + NumberedSnap(1),
+                                NumberedSnap(0) + ".broken", "0000000000000000.snap.db", "db"}) {
+    SetBytes(name, "x");
+  }
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2, PurgeGuard::kNone), ElementsAre(NumberedSnap(1)));
 }
 
 TEST_F(PurgeTest, ZeroKeepsEverything) {
-  EXPECT_THAT(*PurgeFiles(env_, dir_, "snap", 0, PurgeGuard::kNone), IsEmpty());
+  EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 0, PurgeGuard::kNone), IsEmpty());
 }
 
 TEST_F(PurgeTest, StopsAtTheFirstLockedFile) {
-  const auto holder = env_.Open(PathOf("2.snap"), OpenMode::kReadWrite).value();
+  const auto holder = env_.Open(PathOf(NumberedSnap(2)), OpenMode::kReadWrite).value();
   ASSERT_OK(holder->TryLock());
   EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 1, PurgeGuard::kStopAtLockedFile),
-              ElementsAre("1.snap"));
-  EXPECT_TRUE(env_.Exists(PathOf("2.snap")));
+              ElementsAre(NumberedSnap(1)));
+  EXPECT_TRUE(env_.Exists(PathOf(NumberedSnap(2))));
 }
 
 TEST_F(PurgeTest, FailureToDeleteIsReported) {
   env_.FailNthCall(FaultEnv::Op::kRemove, 1, absl::InternalError("read-only"));
-  EXPECT_FALSE(PurgeFiles(env_, dir_, "snap", 1, PurgeGuard::kNone).ok());
+  EXPECT_FALSE(PurgeFiles(env_, dir_, ".snap", 1, PurgeGuard::kNone).ok());
 }
 
 }  // namespace

@@ -16,8 +16,7 @@ namespace kvorum::wal::snap {
 namespace {
 
 constexpr std::string_view kPartialPrefix = "tmp";
-constexpr std::string_view kCopyPrefix = "db.tmp";
-constexpr std::string_view kSnapDbSuffix = ".snap.db";
+constexpr std::string_view kCopyPrefix = "db.tmp.";
 // More transfers than this at once, or as many left behind since boot, are not to be expected.
 constexpr int kPartialNamesMax = 1024;
 
@@ -108,12 +107,24 @@ namespace {
 
 // Nothing for names that are none of ours.
 std::optional<Index> IndexOfSnapDb(std::string_view name) {
-  if (!name.ends_with(kSnapDbSuffix)) return std::nullopt;
-  name.remove_suffix(kSnapDbSuffix.size());
   uint64_t index = 0;
-  const auto [end, error] = std::from_chars(name.begin(), name.end(), index, 16);
-  if (error != std::errc() || end != name.end()) return std::nullopt;
+  std::from_chars(name.begin(), name.end(), index, 16);
+  if (name != SnapDbName(Index(index))) return std::nullopt;
   return Index(index);
+}
+
+bool IsPrefixAndNumber(std::string_view name, std::string_view prefix) {
+  return name.starts_with(prefix) && name.size() > prefix.size() &&
+         name.find_first_not_of("0123456789", prefix.size()) == std::string_view::npos;
+}
+
+bool IsPartialFileName(std::string_view name) {
+  constexpr std::string_view kSnapPartPrefix = "tmp.";
+  if (name.starts_with(kSnapPartPrefix)) {
+    return IsNumberedName(name.substr(kSnapPartPrefix.size()), ".snap.part");
+  }
+  return IsPrefixAndNumber(name, kPartialPrefix) || IsPrefixAndNumber(name, kCopyPrefix) ||
+         name == "db.tmp.kvorum" || name == "db.tmp.kvorumutl";
 }
 
 }  // namespace
@@ -136,8 +147,10 @@ Status RemoveSnapDbs(Env& env, const std::string& dir, const std::function<bool(
 Status RemovePartialFiles(Env& env, const std::string& dir) {
   ASSIGN_OR_RETURN(const auto names, env.List(dir));
   for (const std::string& name : names) {
-    if (!name.starts_with(kPartialPrefix) && !name.starts_with(kCopyPrefix)) continue;
-    RETURN_IF_ERROR(env.RemoveFile(JoinPath(dir, name)));
+    if (!IsPartialFileName(name)) continue;
+    const std::string path = JoinPath(dir, name);
+    if (const auto info = env.Stat(path); info.ok() && info->is_directory) continue;
+    RETURN_IF_ERROR(env.RemoveFile(path));
   }
   return absl::OkStatus();
 }

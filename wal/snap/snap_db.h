@@ -67,8 +67,11 @@ StatusOr<std::string> FindSnapDb(Env& env, const std::string& dir, Index index);
 // the log begins at its index and the store that was built from it is not durable.
 Status RemoveSnapDbs(Env& env, const std::string& dir, const std::function<bool(Index)>& unneeded);
 
-// Deletes every name that starts with "tmp", transfers cut short by a crash, or with "db.tmp",
-// copies of a database that an offline tool was writing when it was killed.
+// Deletes the temporary files that a crash of kvorum, etcd or their tools can leave behind:
+//   tmp<number>                        a snapshot transfer
+//   tmp.<term>-<index>.snap.part       a snapshot file
+//   db.tmp.<number>                    etcd's defragmentation
+//   db.tmp.kvorum, db.tmp.kvorumutl    a new bbolt file
 Status RemovePartialFiles(Env& env, const std::string& dir);
 
 // Deletes the oldest `.snap` files while there are more than `max_files` (0: never). Returns the

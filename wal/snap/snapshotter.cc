@@ -75,7 +75,7 @@ template <typename Accept>
 StatusOr<raftpb::Snapshot> Snapshotter::LoadFirst(const Accept& accept) {
   ASSIGN_OR_RETURN(const auto names, SnapNames());
   for (const std::string& name : names) {
-    auto snapshot = LoadOrSetAside(name);
+    auto snapshot = ReadSnapFile(env_, JoinPath(dir_, name));
     if (snapshot.ok() && accept(snapshot->metadata())) return snapshot;
   }
   return absl::NotFoundError("snap: no available snapshot");
@@ -85,11 +85,7 @@ StatusOr<std::vector<std::string>> Snapshotter::SnapNames() {
   ASSIGN_OR_RETURN(const auto names, env_.List(dir_));
   std::vector<std::string> snaps;
   for (const std::string& name : names) {
-    if (name.starts_with("db.tmp")) {
-      LOG_INFO("found orphaned defragmentation file; deleting", {"path", name});
-      RETURN_IF_ERROR(env_.RemoveFile(JoinPath(dir_, name)),
-                      "failed to remove orphaned .snap.db file");
-    } else if (name.ends_with(kSnapSuffix)) {
+    if (name.ends_with(kSnapSuffix)) {
       snaps.push_back(name);
     } else if (name != "db") {
       LOG_WARN("found unexpected non-snap file; skipping", {"path", name});
@@ -97,17 +93,6 @@ StatusOr<std::vector<std::string>> Snapshotter::SnapNames() {
   }
   std::reverse(snaps.begin(), snaps.end());
   return snaps;
-}
-
-StatusOr<raftpb::Snapshot> Snapshotter::LoadOrSetAside(const std::string& name) {
-  const std::string path = JoinPath(dir_, name);
-  auto snapshot = ReadSnapFile(env_, path);
-  if (snapshot.ok()) return snapshot;
-  const std::string broken = path + ".broken";
-  const Status renamed = env_.Rename(path, broken);
-  LOG_WARN(renamed.ok() ? "renamed to a broken snap file" : "failed to rename a broken snap file",
-           {"path", path}, {"broken-path", broken}, {"error", snapshot.status()});
-  return snapshot;
 }
 
 std::string SnapName(Term term, Index index) {

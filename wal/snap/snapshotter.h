@@ -14,7 +14,7 @@
 //   1. A file is complete and durable, its name too, when SaveSnap returns OK; before that there is
 //      no file of that name, or the older one (written beside, renamed into place).
 //   2. The snapshot of index 0 is never written.
-//   3. A file that cannot be read is renamed to "<name>.broken" and never looked at again.
+//   3. Loading modifies nothing. A file that cannot be read is skipped with a warning.
 //
 // Threads: no state of its own; calls on one directory belong to one thread at a time, except
 // ReadSnapFile.
@@ -53,9 +53,8 @@ class Snapshotter {
  private:
   template <typename Accept>
   StatusOr<raftpb::Snapshot> LoadFirst(const Accept& accept);
-  // Names ending in ".snap", newest first; deletes left-over "db.tmp*" on the way.
+  // Names ending in ".snap", newest first.
   StatusOr<std::vector<std::string>> SnapNames();
-  StatusOr<raftpb::Snapshot> LoadOrSetAside(const std::string& name);
 
   Env& env_;
   const std::string dir_;

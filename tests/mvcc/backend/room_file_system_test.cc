@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <thread>
@@ -152,6 +153,22 @@ TEST(RoomFileSystemTest, RemovesTablesInStepsUnlessTheyHaveAnotherName) {
     EXPECT_EQ(*PosixEnv().ReadFile(other), bytes);
     EXPECT_EQ(remove(other), 2);
   }).join();
+}
+
+TEST(RoomFileSystemTest, NeverTruncatesThroughASymlink) {
+  const TempDir dir;
+  const auto files = NewRoomFileSystem(rocksdb::FileSystem::Default());
+  const std::string bytes(3 << 20, 'x');
+  ASSERT_OK(PosixEnv().WriteFile(dir / "target", bytes));
+  std::filesystem::create_symlink("target", dir / "000012.sst");
+  std::filesystem::create_symlink("target", dir / "000013.sst");
+  std::thread([&] {
+    RemoveTablesInStepsHere();
+    EXPECT_TRUE(files->DeleteFile(dir / "000012.sst", {}, nullptr).ok());
+  }).join();
+  EXPECT_EQ(PosixEnv().Stat(dir / "target")->size, bytes.size());
+  EXPECT_NE(Create(*files, (dir / "000013.sst").c_str()), nullptr);
+  EXPECT_EQ(PosixEnv().Stat(dir / "target")->size, bytes.size());
 }
 
 }  // namespace

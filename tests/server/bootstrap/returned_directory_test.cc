@@ -168,6 +168,24 @@ TEST_F(ReturnedDirectoryTest, ADamagedDatabaseIsRefused) {
   EXPECT_CODE(kDataLoss, member_.Open());
 }
 
+TEST_F(ReturnedDirectoryTest, AFlippedStoreNameIsNotTakenForAnInterruptedChange) {
+  Serve(member_, "1");
+  ASSERT_OK(member_.env.WriteFile("/data/member/STORE", "store-1\n"));
+  const std::vector<std::string> before = *member_.env.List("/data/member");
+  EXPECT_THAT(std::string(member_.Open().message()), ::testing::HasSubstr("/data/member/STORE"));
+  EXPECT_EQ(*member_.env.List("/data/member"), before);
+}
+
+TEST_F(ReturnedDirectoryTest, AStoreWithoutItsNameFileSurvivesADamagedDatabase) {
+  Serve(member_, "1");
+  Buckets rows = Rows(member_);
+  rows["key"].rbegin()->second = "no row";
+  Leave(member_, rows);
+  ASSERT_OK(member_.env.RemoveFile("/data/member/STORE"));
+  EXPECT_FALSE(member_.Open().ok());
+  EXPECT_TRUE(member_.env.Exists("/data/member/store-0/CURRENT"));
+}
+
 // It ends at once, as the log does not begin at the beginning.
 TEST_F(ReturnedDirectoryTest, AnEtcdThatHasWrittenNothingLeavesNoTrace) {
   Serve(member_, "1");

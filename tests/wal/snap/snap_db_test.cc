@@ -90,6 +90,24 @@ TEST_F(SnapDbTest, CopiesOfKilledToolsAreSwept) {
   EXPECT_THAT(FileNames(), ElementsAre("db"));
 }
 
+TEST_F(SnapDbTest, OnlyExactTemporaryNamesAreSwept) {
+  const std::vector<std::string> kept = {"db.tmp",        "db.tmp.saved",  "tmp",
+                                         "tmp-backup.db", "tmp.snap.part", "tmp1.bak"};
+  for (const std::string& name : kept) SetBytes(name, "x");
+  for (const char* name :
+       {"tmp0", "tmp2837461", "db.tmp.kvorum", "tmp.0000000000000001-0000000000000009.snap.part"}) {
+    SetBytes(name, "x");
+  }
+  ASSERT_OK(RemovePartialFiles(env_, dir_));
+  EXPECT_EQ(FileNames(), kept);
+}
+
+TEST_F(SnapDbTest, OnlyExactDatabaseNamesAreRemoved) {
+  for (const char* name : {"20260101.snap.db", "bad.snap.db"}) SetBytes(name, "x");
+  ASSERT_OK(RemoveSnapDbs(env_, dir_, [](Index) { return true; }));
+  EXPECT_THAT(FileNames(), ElementsAre("20260101.snap.db", "bad.snap.db"));
+}
+
 TEST_F(SnapDbTest, FailedSyncPublishesNothing) {
   auto receiver = Receive(1);
   ASSERT_OK(receiver->Append("data"));
@@ -124,8 +142,11 @@ TEST_F(SnapDbTest, DatabasesThatNobodyNeedsAreRemoved) {
 }
 
 TEST_F(SnapDbTest, APurgeCountsSnapFilesAlone) {
-  for (const char* name : {"1.snap", "2.snap", "1.snap.db", "2.snap.db"}) SetBytes(name, "x");
-  EXPECT_THAT(*PurgeSnapFiles(env_, dir_, 1), ElementsAre("1.snap"));
+  const std::string oldest = "0000000000000001-0000000000000001.snap";
+  SetBytes(oldest, "x");
+  SetBytes("0000000000000001-0000000000000002.snap", "x");
+  for (const uint64_t index : {1, 2}) SetBytes(SnapDbName(Index(index)), "x");
+  EXPECT_THAT(*PurgeSnapFiles(env_, dir_, 1), ElementsAre(oldest));
 }
 
 TEST_F(SnapDbTest, AnUnreadableDatabaseIsNotReportedAsMissing) {

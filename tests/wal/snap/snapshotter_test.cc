@@ -76,7 +76,7 @@ TEST_F(SnapshotterTest, EmptySnapshotIsNotWritten) {
   EXPECT_EQ(snapshotter_.Load().status(), absl::NotFoundError("snap: no available snapshot"));
 }
 
-TEST_F(SnapshotterTest, BrokenFilesAreSetAsideAndTheNextOneIsTaken) {
+TEST_F(SnapshotterTest, BrokenFilesAreSkippedAndTheNextOneIsTaken) {
   ASSERT_OK(snapshotter_.SaveSnap(Snapshot(1, 1)));
   const std::string good = Bytes(SnapName(Term(1), Index(1)));
   std::string flipped = good;
@@ -86,7 +86,7 @@ TEST_F(SnapshotterTest, BrokenFilesAreSetAsideAndTheNextOneIsTaken) {
   EXPECT_EQ(LoadedIndex(), 1u);
   const auto names = FileNames();
   ASSERT_EQ(names.size(), 5u);
-  for (size_t i = 1; i < names.size(); ++i) EXPECT_THAT(names[i], EndsWith(".snap.broken"));
+  for (size_t i = 1; i < names.size(); ++i) EXPECT_THAT(names[i], EndsWith(".snap"));
 }
 
 TEST_F(SnapshotterTest, EveryFlippedByteIsNoticed) {
@@ -114,12 +114,12 @@ TEST_F(SnapshotterTest, ErrorTextsAreEtcds) {
   EXPECT_EQ(DecodeSnapFile(file.SerializeAsString()).status().message(), "snap: crc mismatch");
 }
 
-TEST_F(SnapshotterTest, ListingSweepsDefragmentationFiles) {
+TEST_F(SnapshotterTest, LoadingDeletesNothing) {
   SetBytes("db.tmp.123", "x");
   SetBytes("db", "x");
   ASSERT_OK(snapshotter_.SaveSnap(Snapshot(1, 1)));
   EXPECT_EQ(LoadedIndex(), 1u);
-  EXPECT_THAT(FileNames(), ElementsAre(SnapName(Term(1), Index(1)), "db"));
+  EXPECT_THAT(FileNames(), ElementsAre(SnapName(Term(1), Index(1)), "db", "db.tmp.123"));
 }
 
 // Either the old file or the new one is there, whole, whatever fails and whatever a crash then
