@@ -1,6 +1,7 @@
 # Errors, and members as the wire shows them; apart because peer/ needs no more of this folder.
 kvorum_library(kvorum_server_member
   SOURCES
+    damage.cc
     error_text.cc
     membership/member.cc
   DEPS
@@ -43,6 +44,7 @@ kvorum_library(kvorum_server
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
     bootstrap/returned_directory.cc
+    calls/check_received_database.cc
     calls/database_snapshot.cc
     calls/lease_calls.cc
     calls/member_calls.cc

@@ -8,8 +8,8 @@
 #include "server/apply/range.h"
 #include "server/apply/txn.h"
 #include "server/calls/member_database.h"
+#include "server/damage.h"
 #include "server/etcd_server.h"
-#include "server/fatal.h"
 #include "server/metrics.h"
 
 namespace kvorum::server {
@@ -46,7 +46,7 @@ bool EtcdServer::Abandon(Waiter* read_waiter) {
 }
 
 Error EtcdServer::OnReadFault(const Status& status) {
-  if (absl::IsDataLoss(status)) Fatal("the store is damaged", {{"error", status}});
+  ExitIfStoreDamaged(status);
   LOG_ERROR("failed to read the store", {"error", status});
   return Error::kInternal;
 }

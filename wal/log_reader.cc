@@ -27,6 +27,9 @@ StatusOr<std::vector<LogEntry>> LogReader::Read(const Range& range, uint64_t max
   if (entries.ok()) {
     next_ = entries->back().index + 1;
   } else {
+    if (decoder_ != nullptr) {
+      entries = WithContext(entries.status(), JoinPath(dir_, segment_.name.ToString()));
+    }
     Close();
   }
   return entries;

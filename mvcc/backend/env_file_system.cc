@@ -1,6 +1,8 @@
 #include "mvcc/backend/env_file_system.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <system_error>
 #include <utility>
 
 #include "mvcc/backend/status_convert.h"
@@ -16,9 +18,19 @@ using rocksdb::IOStatus;
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
+// A bad sector, and a checksum error of btrfs or ZFS, fail a read with EIO. ext4 and XFS report
+// damaged metadata as EBADMSG or EUCLEAN. Env's messages end with the text of the errno.
+IOStatus ReadError(const Status& status) {
+  const std::string text(status.message());
+  for (const int error : {EIO, EBADMSG, EUCLEAN}) {
+    if (text.ends_with(std::generic_category().message(error))) return IOStatus::Corruption(text);
+  }
+  return ToRocksDb(status);
+}
+
 IOStatus ReadInto(File& file, uint64_t offset, size_t n, rocksdb::Slice* result, char* scratch) {
   const StatusOr<size_t> got = file.ReadAt(offset, std::span<char>(scratch, n));
-  if (!got.ok()) return ToRocksDb(got.status());
+  if (!got.ok()) return ReadError(got.status());
   *result = rocksdb::Slice(scratch, *got);
   return IOStatus::OK();
 }

@@ -18,7 +18,11 @@ class ReadTx : public Iterator {
     it_->Seek(lower_);
   }
 
-  bool Valid() const override { return it_->Valid(); }
+  bool Valid() const override {
+    if (it_->Valid()) return true;
+    status().IgnoreError();  // reports corruption, even if the caller takes this for the end
+    return false;
+  }
   void Next() override { it_->Next(); }
   void Seek(std::string_view key) override {
     it_->Seek(key.empty() ? options_.lower : BackendKey(options_.seek_bucket, key));

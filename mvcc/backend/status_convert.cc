@@ -1,6 +1,9 @@
 #include "mvcc/backend/status_convert.h"
 
+#include <atomic>
 #include <string>
+
+#include "mvcc/backend/corruption.h"
 
 namespace kvorum::mvcc {
 
@@ -8,6 +11,8 @@ namespace {
 
 using Code = rocksdb::Status::Code;
 using SubCode = rocksdb::Status::SubCode;
+
+std::atomic<CorruptionHandler> corruption_handler = nullptr;
 
 constexpr SubCode kAny = SubCode::kMaxSubCode;
 
@@ -53,10 +58,15 @@ absl::StatusCode MeaningOf(const rocksdb::Status& status, const std::string& tex
 
 }  // namespace
 
+void SetCorruptionHandler(CorruptionHandler handler) { corruption_handler.store(handler); }
+
 Status FromRocksDb(const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
   const std::string text = status.ToString();
-  return {MeaningOf(status, text), text};
+  const Status converted(MeaningOf(status, text), text);
+  const CorruptionHandler handler = corruption_handler.load();
+  if (handler != nullptr && absl::IsDataLoss(converted)) handler(converted);
+  return converted;
 }
 
 rocksdb::IOStatus ToRocksDb(const Status& status) {

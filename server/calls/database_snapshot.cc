@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "mvcc/boltfile/export.h"
+#include "server/damage.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store_json.h"
 #include "server/metrics.h"
@@ -17,7 +18,11 @@ class ExportSource final : public peer::SnapshotSource {
                std::unique_ptr<mvcc::boltfile::DatabaseExport> database)
       : store_(std::move(store)), database_(std::move(database)) {}
   StatusOr<uint64_t> Open() override { return database_->bytes(); }
-  StatusOr<std::string> Read(size_t max_bytes) override { return database_->Read(max_bytes); }
+  StatusOr<std::string> Read(size_t max_bytes) override {
+    StatusOr<std::string> chunk = database_->Read(max_bytes);
+    ExitIfStoreDamaged(chunk.status());
+    return chunk;
+  }
 
  private:
   const std::shared_ptr<mvcc::Store> store_;

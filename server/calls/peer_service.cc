@@ -4,10 +4,10 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/strings.h"
-#include "mvcc/boltfile/import.h"
 #include "server/apply/applier.h"
 #include "server/auth/auth_store.h"
+#include "server/calls/check_received_database.h"
+#include "server/damage.h"
 #include "server/version.h"
 #include "server/wait/own_call.h"
 #include "wal/snap/snap_db.h"
@@ -27,12 +27,7 @@ class SnapDbWriter final : public peer::SnapshotReceiver {
   // Once it is taken, the log counts with it, and there is nothing else to build the store from. So
   // a damaged one is refused while its sender can send another.
   Status Commit() override {
-    ASSIGN_OR_RETURN(const mvcc::CommitPosition position,
-                     mvcc::boltfile::CheckDatabase(env_, file_->tmp_path()));
-    if (position.index != index_) {
-      return absl::DataLossError(StrCat("the database stands at index ", position.index.value(),
-                                        ", its snapshot at ", index_.value()));
-    }
+    RETURN_IF_ERROR(CheckReceivedDatabase(env_, file_->tmp_path(), index_));
     RETURN_IF_ERROR(file_->Commit());
     database_save_seconds.Observe(std::chrono::steady_clock::now() - begin_);
     return absl::OkStatus();
@@ -139,6 +134,7 @@ void PeerService::SendSnapshot(raft::Message message) {
 
 void PeerService::SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken) {
   if (!taken.ok()) {
+    ExitIfStoreDamaged(taken.status());
     LOG_ERROR("failed to take a snapshot for another member", {"to", HexId(message.to)},
               {"error", taken.status()});
     return OnSnapshotSent(message.to, false);

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_files.h"
-#include "server/fatal.h"
+#include "server/damage.h"
 #include "server/version.h"
 
 namespace kvorum::server {
@@ -111,7 +111,7 @@ void DowngradeFiles::TryAgain(TimePoint now) {
 
 // The log must not grow for want of a database, nor the disk be filled by it.
 void DowngradeFiles::GiveUp(const Status& status) {
-  if (absl::IsDataLoss(status)) Fatal("the store is damaged", {{"error", status}});
+  ExitIfStoreDamaged(status);
   LOG_WARN("failed to write the database for etcd of the former release; trying again",
            {"error", status}, {"interval", kRetryInterval});
   writer_.reset();

@@ -17,9 +17,11 @@
 #include "base/memory_limit.h"
 #include "base/random.h"
 #include "base/unsynced_env.h"
+#include "mvcc/backend/corruption.h"
 #include "server/apply/quota.h"
 #include "server/auth/token_provider.h"
 #include "server/bootstrap/data_lock.h"
+#include "server/damage.h"
 #include "server/discovery/find_cluster.h"
 #include "server/flags/flags.h"
 #include "server/jobs/auto_compactor.h"
@@ -145,6 +147,8 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
                                              .on_end = [&signals] { signals.Release(); }};
   ASSIGN_OR_RETURN(const std::unique_ptr<server::Server> opened,
                    server::Server::Open(config, dependencies));
+  // Up to here, damage refuses the start with an error.
+  mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);

@@ -4,8 +4,17 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/damage.h"
 
 namespace kvorum::server {
+namespace {
+
+// Only synced entries are requested, so an incomplete record before them is not a torn tail.
+bool IsUndecodable(const Status& status) {
+  return absl::IsDataLoss(status) || wal::IsUnexpectedEof(status);
+}
+
+}  // namespace
 
 LogReadStage::LogReadStage(Env& env, const Clock& clock, std::string wal_dir, Answer answer)
     : env_(env), clock_(clock), wal_dir_(std::move(wal_dir)), answer_(std::move(answer)) {}
@@ -25,8 +34,14 @@ bool LogReadStage::Step(Wait wait) {
 void LogReadStage::Serve(const raft::LogRead& read) {
   Reader& reader = readers_[read.to];
   if (reader.log == nullptr) reader.log = std::make_unique<wal::LogReader>(env_, wal_dir_);
-  StatusOr<std::vector<LogEntry>> entries =
-      reader.log->Read({.first = read.first, .end = read.end, .term = read.term}, read.max_bytes);
+  const wal::LogReader::Range range{.first = read.first, .end = read.end, .term = read.term};
+  StatusOr<std::vector<LogEntry>> entries = reader.log->Read(range, read.max_bytes);
+  if (IsUndecodable(entries.status())) {
+    // A record that is being written looks damaged too, but only once.
+    const Status first = entries.status();
+    entries = reader.log->Read(range, read.max_bytes);
+    if (entries.status() == first) ExitOnDamagedWal(first);
+  }
   reader.close_at = clock_.Now() + kIdle;
   if (entries.ok()) return answer_(read.number, *std::move(entries));
   LOG_WARN("failed to read the raft log for a follower, which gets the database instead",

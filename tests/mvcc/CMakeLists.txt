@@ -13,6 +13,7 @@ kvorum_test(watch_test PROGRAM mvcc_tests
 kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
     backend/closable_env_test.cc
+    backend/corruption_test.cc
     backend/full_disk_test.cc
     backend/history_scan_test.cc
     backend/rocksdb_options_test.cc

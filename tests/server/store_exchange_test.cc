@@ -6,11 +6,13 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "server/fatal.h"
 #include "tests/server/cluster_harness.h"
+#include "tests/testing/damage_file.h"
 
 namespace kvorum::server {
 namespace {
@@ -87,6 +89,39 @@ class StoreExchangeTest : public ::testing::Test {
 TEST_F(StoreExchangeTest, RoomForTwoCopiesIsEnough) {
   LimitDisk(kCopyBytes + kSlackBytes);
   ASSERT_OK(cluster_.Open(late_));
+  ExpectEqual();
+}
+
+TEST_F(StoreExchangeTest, LeaderWithADamagedSstFileExitsInsteadOfRetryingForever) {
+  const size_t leader = cluster_.leader();
+  ASSERT_OK(cluster_.at(leader).state().store()->backend().Flush());
+  DamageLargestSstFile(cluster_.nodes[leader]->env, "/data/member/store-0");
+  SetFatalHandlerForTest([](std::string_view msg) { throw std::string(msg); });
+  ASSERT_OK(cluster_.Open(late_));
+  try {
+    cluster_.StepUntil([&] { return Caught(); });
+    ADD_FAILURE() << "the leader is still running";
+  } catch (const std::string& msg) {
+    EXPECT_EQ(msg, "the store is damaged");
+  }
+}
+
+// A bbolt file has no checksums, so an etcd leader with a bad disk can send such records.
+TEST_F(StoreExchangeTest, SnapshotWithAnUndecodableRecordIsRejectedAndTheFollowerLives) {
+  using mvcc::Bucket;
+  SetFatalHandlerForTest([](std::string_view msg) { throw std::runtime_error(std::string(msg)); });
+  mvcc::Batch& batch = cluster_.at(cluster_.leader()).state().store()->backend().batch();
+  ASSERT_OK(cluster_.Open(late_));
+  for (const Bucket bucket :
+       {Bucket::kLease, Bucket::kAuthUsers, Bucket::kAuthRoles, Bucket::kAlarm}) {
+    SCOPED_TRACE(BucketName(bucket));
+    batch.Put(bucket, "\xff", "\xff");
+    ASSERT_EQ(Put("commit", "1"), Error::kOk);
+    cluster_.StepFor(std::chrono::seconds(5));
+    ASSERT_FALSE(Caught());
+    batch.Delete(bucket, "\xff");
+  }
+  ASSERT_EQ(Put("commit", "2"), Error::kOk);
   ExpectEqual();
 }
 

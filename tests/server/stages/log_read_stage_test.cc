@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/testing/damage_file.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
@@ -95,6 +96,17 @@ TEST_F(LogReadStageTest, AReaderThatIsNotUsedIsClosed) {
   clock_.Advance(LogReadStage::kIdle);
   Ask(3, 7, 3, 4);
   EXPECT_EQ(Answers(), (Lines{"3: none"}));
+}
+
+using LogReadStageDeathTest = LogReadStageTest;
+
+TEST_F(LogReadStageDeathTest, DamagedSegmentEndsTheMemberAndIsNamed) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const std::string name = "0000000000000000-0000000000000000.wal";
+  const std::string path = JoinPath(kDir, name);
+  FlipBitAt(env_, path, env_.ReadFile(path)->find("entry"));
+  Ask(1, 7, 1, 2);
+  EXPECT_EXIT(Answers(), ::testing::ExitedWithCode(1), "the WAL is damaged.*" + name);
 }
 
 }  // namespace

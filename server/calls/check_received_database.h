@@ -1,0 +1,18 @@
+#pragma once
+// Validates a snapshot from a peer before the member accepts it.
+//
+// Once the WAL records a snapshot, the member cannot run without loading it. A bbolt file has no
+// checksums on its data pages, so every record that the member will decode is decoded here first.
+
+#include <string>
+
+#include "base/env.h"
+#include "base/status.h"
+#include "base/types.h"
+
+namespace kvorum::server {
+
+// Returns an error if the bbolt file at `path` cannot be loaded, or is not at Raft index `index`.
+Status CheckReceivedDatabase(Env& env, const std::string& path, Index index);
+
+}  // namespace kvorum::server
