@@ -106,7 +106,7 @@ target_link_libraries(kvorum PRIVATE
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)
-  target_link_libraries(kvorum PRIVATE PkgConfig::JEMALLOC)
+  target_link_libraries(kvorum PRIVATE PkgConfig::JEMALLOC kvorum_thread_signal_stacks)
 endif()
 if(KVORUM_FAILPOINTS)
   target_link_libraries(kvorum PRIVATE kvorum_server_failpoints)

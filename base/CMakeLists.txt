@@ -3,6 +3,8 @@ kvorum_library(kvorum_base
     check.cc
     cond_var.cc
     copy_file.cc
+    crash_handler.cc
+    crash_line.cc
     crc32c.cc
     descriptor_limit.cc
     durable_dirs.cc
@@ -48,6 +50,12 @@ kvorum_library(kvorum_base
     ZLIB::ZLIB)
 # Compiled by themselves, so that only programs with failpoints are linked with them.
 target_sources(kvorum_base PRIVATE failpoint_registry.cc failpoint_terms.cc)
+
+if(NOT KVORUM_SANITIZE)
+  # Only for programs that install the crash handler.
+  add_library(kvorum_thread_signal_stacks OBJECT thread_signal_stacks.cc)
+  target_link_libraries(kvorum_thread_signal_stacks PRIVATE kvorum_base ${CMAKE_DL_LIBS})
+endif()
 
 if(KVORUM_SANITIZE MATCHES "thread")
   # As an object file, because an archive member nobody asks for is not linked.

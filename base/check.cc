@@ -1,10 +1,10 @@
 #include "base/check.h"
 
 #include <cstdint>
-#include <cstdlib>
 #include <string>
 
 #include "base/clock.h"
+#include "base/crash_handler.h"
 #include "base/log.h"
 #include "base/log_setup.h"
 #include "base/log_sink.h"
@@ -41,7 +41,7 @@ Failure::~Failure() {
                             log::Caller(file_, static_cast<uint_least32_t>(line_)), msg, {}) +
                     "\n");
   WriteStack(deadline);
-  abort();
+  AbortWithReason(msg.c_str());
 }
 
 }  // namespace kvorum::check_internal

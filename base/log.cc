@@ -7,6 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/crash_handler.h"
+#include "base/crash_line.h"
 #include "base/log_buffer.h"
 #include "base/log_format.h"
 #include "base/log_journal.h"
@@ -29,6 +31,9 @@ struct Logger {
   LineFormat format = LineFormat::kJson;
   std::vector<std::unique_ptr<Sink>> sinks;
 };
+
+// CurrentLogger() takes a lock, so the crash handler uses this pointer. Null until the first setup.
+std::atomic<const Logger*> crash_logger = nullptr;
 
 // One frame a line, innermost first, without the logger's own.
 std::string StackTrace() {
@@ -72,6 +77,8 @@ class SignalsBlocked {
   SignalsBlocked() {
     sigset_t all;
     sigfillset(&all);
+    // A fault with its signal blocked would bypass the crash handler.
+    for (const int number : kCrashSignals) sigdelset(&all, number);
     pthread_sigmask(SIG_SETMASK, &all, &before_);
   }
   ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
@@ -91,9 +98,12 @@ Status Replace(const Setup& setup, bool buffered) {
     if (buffered) {
       ASSIGN_OR_RETURN(sink, Buffer::Start(std::move(sink), setup.format));
     }
-    logger->sinks.push_back(std::move(sink));
+    // Streams come first, so that a file on a hung disk cannot keep a crash report from them.
+    const bool is_stream = output == "stderr" || output == "stdout";
+    logger->sinks.insert(is_stream ? logger->sinks.begin() : logger->sinks.end(), std::move(sink));
   }
   Flush();  // both may write to the same place
+  crash_logger.store(logger.get());
   CurrentLogger().store(std::move(logger));
   g_level.store(static_cast<int>(setup.level), std::memory_order_relaxed);
   return absl::OkStatus();
@@ -113,6 +123,16 @@ Status Install(const Setup& setup) {
 void Flush() {
   const TimePoint deadline = SystemClock().Now() + kFlushPatience;
   for (const auto& sink : CurrentLogger().load()->sinks) sink->Flush(deadline);
+}
+
+void WriteCrash(const Crash& crash) {
+  static char buffer[kCrashLineBytes];
+  const Logger* const logger = crash_logger.load();
+  if (logger == nullptr) {
+    return WriteCrashLineTo(STDERR_FILENO, FormatCrash(LineFormat::kJson, crash, buffer));
+  }
+  const std::string_view text = FormatCrash(logger->format, crash, buffer);
+  for (const auto& sink : logger->sinks) sink->WriteCrashLine(text);
 }
 
 void Write(Level level, std::string_view msg, Fields fields, const Location& where) {

@@ -1,5 +1,7 @@
 #include "base/log_buffer.h"
 
+#include <poll.h>
+
 #include <atomic>
 #include <utility>
 #include <vector>
@@ -40,7 +42,9 @@ struct Buffer::Shared {
       const std::vector<Item> items = queue.PopAll();
       const uint64_t missing = dropped.exchange(0);  // the queue was full of the lines before them
       for (const Item& item : items) {
-        if (item.written == nullptr) WriteOrReport(*output, item.line);
+        if (item.written != nullptr) continue;
+        WriteOrReport(*output, item.line);
+        ++lines_written;
       }
       if (missing > 0) WriteOrReport(*output, DroppedLine(format, missing));
       for (const Item& item : items) {
@@ -52,6 +56,8 @@ struct Buffer::Shared {
   const std::unique_ptr<Sink> output;
   const LineFormat format;
   BoundedQueue<Item> queue;
+  std::atomic<uint64_t> lines_queued{0};
+  std::atomic<uint64_t> lines_written{0};
   std::atomic<uint64_t> dropped{0};  // since a line last told of them
 };
 
@@ -68,7 +74,9 @@ Buffer::~Buffer() { shared_->queue.Close(); }
 
 Status Buffer::Write(const Line& line) {
   const auto cost = static_cast<int64_t>(sizeof(Shared::Item) + line.text.size());
-  if (!shared_->queue.TryPush({.line = line}, cost)) {
+  if (shared_->queue.TryPush({.line = line}, cost)) {
+    ++shared_->lines_queued;
+  } else {
     LinesDroppedTotal().Add();
     // The thread may have emptied the queue since, and would wait for a line before it tells.
     if (shared_->dropped.fetch_add(1) == 0) shared_->queue.Wake();
@@ -80,6 +88,16 @@ bool Buffer::Flush(TimePoint deadline) {
   auto written = std::make_shared<Notification>();
   if (!shared_->queue.Push({.written = written})) return false;
   return written->WaitUntil(deadline);
+}
+
+void Buffer::WriteCrashLine(std::string_view text) {
+  constexpr int kPollMs = 10;
+  const uint64_t queued = shared_->lines_queued;
+  for (int waited_ms = 0; waited_ms < 1000 && shared_->lines_written < queued;
+       waited_ms += kPollMs) {
+    poll(nullptr, 0, kPollMs);
+  }
+  shared_->output->WriteCrashLine(text);
 }
 
 }  // namespace kvorum::log

@@ -33,6 +33,8 @@ class Buffer final : public Sink {
   Status Write(const Line& line) override;
   // Waits until what was written so far has left the buffer; false if it has not by `deadline`.
   bool Flush(TimePoint deadline) override;
+  // Waits up to a second for the buffered lines, then writes directly to the output.
+  void WriteCrashLine(std::string_view text) override;
 
  private:
   struct Shared;

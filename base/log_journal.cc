@@ -10,6 +10,7 @@
 #include <cstring>
 #include <string>
 
+#include "base/crash_line.h"
 #include "base/go_errno.h"
 #include "base/strings.h"
 
@@ -44,7 +45,7 @@ int PriorityOf(Level level) {
   }
 }
 
-iovec Piece(const std::string& text) {
+iovec Piece(std::string_view text) {
   return {.iov_base = const_cast<char*>(text.data()), .iov_len = text.size()};
 }
 
@@ -55,12 +56,25 @@ class JournalSink final : public Sink {
     const std::string message = StrCat("MESSAGE=", text);
     const std::string priority = StrCat("PRIORITY=", PriorityOf(line.level));
     const std::string package = StrCat("PACKAGE=", line.caller.substr(0, line.caller.rfind('/')));
-    const std::string name = StrCat("SYSLOG_IDENTIFIER=", program_invocation_short_name);
-    const iovec fields[] = {Piece(message), Piece(priority), Piece(package), Piece(name)};
+    const iovec fields[] = {Piece(message), Piece(priority), Piece(package), Piece(name_)};
     // Also 0 when the socket has gone: libsystemd takes that for a machine without a journal.
     if (sd_journal_sendv(fields, std::size(fields)) == 0) return absl::OkStatus();
     return WriteAll(STDERR_FILENO, line.text);
   }
+
+  // sd_journal_print(3) documents sd_journal_sendv as async-signal-safe.
+  void WriteCrashLine(std::string_view text) override {
+    static char message[kCrashLineBytes + 16] = "MESSAGE=";
+    constexpr size_t kKeyBytes = 8;
+    const size_t size = kKeyBytes + text.copy(message + kKeyBytes, text.size() - 1);
+    const iovec fields[] = {Piece({message, size}), Piece(critical_), Piece("PACKAGE=base"),
+                            Piece(name_)};
+    if (sd_journal_sendv(fields, std::size(fields)) != 0) WriteCrashLineTo(STDERR_FILENO, text);
+  }
+
+ private:
+  const std::string name_ = StrCat("SYSLOG_IDENTIFIER=", program_invocation_short_name);
+  const std::string critical_ = StrCat("PRIORITY=", PriorityOf(Level::kFatal));
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <limits>
 #include <utility>
 
@@ -51,6 +52,7 @@ class RotatingSink final : public Sink {
     bytes_ += more;
     return WriteAll(fd_, line.text);
   }
+  void WriteCrashLine(std::string_view text) override { WriteCrashLineTo(fd_, text); }
 
  private:
   void BeginNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -75,7 +77,7 @@ class RotatingSink final : public Sink {
       [[maybe_unused]] const int owned = fchown(next, old.st_uid, old.st_gid);
       fchmod(next, old.st_mode & 0777);
     }
-    close(std::exchange(fd_, next));
+    close(fd_.exchange(next));
     bytes_ = 0;
     bytes_max_ = rotation_.file_bytes_max;
     return absl::OkStatus();
@@ -95,7 +97,7 @@ class RotatingSink final : public Sink {
   WorkerPool tidier_;
 
   absl::Mutex mutex_;
-  int fd_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<int> fd_;  // changed under the mutex; the crash handler reads it without
   int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t bytes_max_ ABSL_GUARDED_BY(mutex_) = rotation_.file_bytes_max;
 };

@@ -18,6 +18,22 @@
 namespace kvorum::log {
 namespace {
 
+// Writes as much of `text` as `fd` accepts before `deadline`. Async-signal-safe.
+void WriteBefore(int fd, TimePoint deadline, std::string_view text) {
+  while (!text.empty()) {
+    const Duration left = std::max(deadline - std::chrono::steady_clock::now(), Duration::zero());
+    const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
+    pollfd ready = {fd, POLLOUT, 0};
+    const int is_ready = poll(&ready, 1, static_cast<int>(left_ms));
+    if (is_ready < 0 && errno == EINTR) continue;
+    if (is_ready <= 0) return;
+    // A pipe that is ready takes this much without a wait.
+    const ssize_t n = write(fd, text.data(), std::min<size_t>(text.size(), PIPE_BUF));
+    if (n <= 0) return;
+    text.remove_prefix(static_cast<size_t>(n));
+  }
+}
+
 class DescriptorSink final : public Sink {
  public:
   // `owned`: closed at the end.
@@ -30,6 +46,7 @@ class DescriptorSink final : public Sink {
     absl::MutexLock lock(&mutex_);  // a long line may take several writes
     return WriteAll(fd_, line.text);
   }
+  void WriteCrashLine(std::string_view text) override { WriteCrashLineTo(fd_, text); }
 
  private:
   const int fd_;
@@ -95,18 +112,11 @@ Status WriteAll(int fd, std::string_view text) {
 }
 
 void WriteToStderrBefore(TimePoint deadline, std::string_view text) {
-  while (!text.empty()) {
-    const Duration left = std::max(deadline - SystemClock().Now(), Duration::zero());
-    const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
-    pollfd ready = {STDERR_FILENO, POLLOUT, 0};
-    const int is_ready = poll(&ready, 1, static_cast<int>(left_ms));
-    if (is_ready < 0 && errno == EINTR) continue;
-    if (is_ready <= 0) return;
-    // A pipe that is ready takes this much without a wait.
-    const ssize_t n = write(STDERR_FILENO, text.data(), std::min<size_t>(text.size(), PIPE_BUF));
-    if (n <= 0) return;
-    text.remove_prefix(static_cast<size_t>(n));
-  }
+  WriteBefore(STDERR_FILENO, deadline, text);
+}
+
+void WriteCrashLineTo(int fd, std::string_view text) {
+  WriteBefore(fd, std::chrono::steady_clock::now() + std::chrono::seconds(1), text);
 }
 
 }  // namespace kvorum::log

@@ -32,6 +32,9 @@ class Sink {
     (void)deadline;
     return true;
   }
+  // Writes a fatal line from a signal handler. Async-signal-safe: takes no lock and allocates no
+  // memory. Waits a bounded time for a pipe, but may block on a hung disk.
+  virtual void WriteCrashLine(std::string_view text) { (void)text; }
 };
 
 // Writes a line or counts it as lost. Why it was lost is told on the standard error, at most once a
@@ -56,5 +59,8 @@ Status WriteAll(int fd, std::string_view text);
 // For words that must not be late to the end of the process: what the standard error takes before
 // `deadline`, past every lock and buffer of the logger.
 void WriteToStderrBefore(TimePoint deadline, std::string_view text);
+
+// Implements Sink::WriteCrashLine for a file descriptor.
+void WriteCrashLineTo(int fd, std::string_view text);
 
 }  // namespace kvorum::log

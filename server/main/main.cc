@@ -11,6 +11,7 @@
 
 #include "api/api.h"
 #include "base/clock.h"
+#include "base/crash_handler.h"
 #include "base/descriptor_limit.h"
 #include "base/env.h"
 #include "base/log.h"
@@ -174,6 +175,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
 }
 
 int Main(int argc, char** argv) {
+  InstallCrashHandler(server::flags::kKvorumVersion);
   // The packaged library is built to record the order of every lock that is taken. Tests run with
   // it; a server would pay for it with each request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

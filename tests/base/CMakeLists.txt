@@ -34,6 +34,11 @@ kvorum_test(base_test
     yielding_thread_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
     ZLIB::ZLIB)
+if(NOT KVORUM_SANITIZE)  # the sanitizers handle these signals themselves
+  kvorum_test(crash_handler_test
+    SOURCES crash_handler_test.cc
+    DEPS kvorum_base kvorum_thread_signal_stacks nlohmann_json::nlohmann_json)
+endif()
 kvorum_test(failpoint_test
   SOURCES
     failpoint_terms_test.cc

@@ -190,6 +190,14 @@ class Journal {
     const ssize_t n = recv(fd_, message, sizeof(message), MSG_DONTWAIT);
     return n < 0 ? "" : std::string(message, static_cast<size_t>(n));
   }
+  // Returns the next message that contains `text`, or "" after 30 seconds without a message.
+  std::string ReadUntil(const std::string& text) {
+    pollfd readable = {fd_, POLLIN, 0};
+    while (poll(&readable, 1, 30000) > 0) {
+      if (std::string message = Read(); message.find(text) != std::string::npos) return message;
+    }
+    return "";
+  }
 
  private:
   bool mounted_ = false;
@@ -215,6 +223,25 @@ TEST(LogOutputsTest, TheJournalGetsLevelsAndNames) {
   EXPECT_THAT(message, HasSubstr("\nPRIORITY=4\n"));
   EXPECT_THAT(message, HasSubstr("\nPACKAGE=flags\n"));
   EXPECT_THAT(message, HasSubstr("\nSYSLOG_IDENTIFIER=kvorum\n"));
+}
+
+TEST(CrashReportTest, FatalSignalIsLoggedToTheJournal) {
+  Journal journal;
+  if (!journal.mounted()) GTEST_SKIP() << "no right to mount";
+  journal.Listen();
+  const ScratchDir dir;
+  const std::string client = "http://127.0.0.1:" + std::to_string(FreePort());
+  Process server({"prlimit", "--core=0", ServerBinary(), "--data-dir=" + dir.path(),
+                  "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
+                  "--listen-peer-urls=http://127.0.0.1:0", "--log-outputs=systemd/journal"},
+                 {});
+  ASSERT_NE(journal.ReadUntil("ready to serve client requests"), "");
+  server.Signal(SIGABRT);
+  const std::string message = journal.ReadUntil("received a fatal signal");
+  EXPECT_THAT(message, ::testing::ContainsRegex(
+                           R"("signal":"SIGABRT".*"kvorum-version":"[0-9].*"stacktrace":".*main)"));
+  EXPECT_THAT(message, HasSubstr("\nPRIORITY=2\n"));
+  EXPECT_EQ(server.Wait(), 128 + SIGABRT);
 }
 
 }  // namespace
