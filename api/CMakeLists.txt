@@ -32,6 +32,7 @@ kvorum_library(kvorum_api
     grpc/inflate.cc
     grpc/interceptors.cc
     grpc/key_watch.cc
+    grpc/keyed_lock.cc
     grpc/kv_service.cc
     grpc/lease_service.cc
     grpc/list_reader.cc

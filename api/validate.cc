@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -128,7 +129,7 @@ struct ChangedKeys {
 
 // The end of an interval is read as the bytes it is, as the original does: range_end "\0", by which
 // everything from `key` on is deleted, ends below any key, and like every empty interval forbids no
-// put at all. Operations that then cannot be applied are refused by server/apply/txn.
+// put at all. KeepsDeletedKey finds the puts that then cannot be applied.
 void CollectDeletes(const RepeatedPtrField<RequestOp>& ops, ChangedKeys* changed) {
   for (const RequestOp& op : ops) {
     if (!op.has_request_delete_range()) continue;
@@ -173,6 +174,31 @@ bool CollectChanges(const RepeatedPtrField<RequestOp>& ops, ChangedKeys* changed
   return true;
 }
 
+// Returns true if, on some path, a put with ignore_value or ignore_lease follows a delete of all
+// keys from a key on that covers it. etcd members panic when they apply such a path.
+// `deleted_from` is the smallest key of those deletes so far.
+bool KeepsDeletedKey(const RepeatedPtrField<RequestOp>& ops,
+                     std::optional<std::string_view>* deleted_from) {
+  const auto extend = [deleted_from](std::string_view key) {
+    *deleted_from = std::min(deleted_from->value_or(key), key);
+  };
+  for (const RequestOp& op : ops) {
+    if (op.has_request_txn()) {
+      std::optional<std::string_view> on_failure = *deleted_from;
+      if (KeepsDeletedKey(op.request_txn().success(), deleted_from) ||
+          KeepsDeletedKey(op.request_txn().failure(), &on_failure)) {
+        return true;
+      }
+      if (on_failure) extend(*on_failure);
+    } else if (op.request_delete_range().range_end() == std::string_view("\0", 1)) {
+      extend(op.request_delete_range().key());
+    } else if (op.request_put().ignore_value() || op.request_put().ignore_lease()) {
+      if (*deleted_from && op.request_put().key() >= **deleted_from) return true;
+    }
+  }
+  return false;
+}
+
 bool AllRanges(const RepeatedPtrField<RequestOp>& ops) {
   return std::all_of(ops.begin(), ops.end(),
                      [](const RequestOp& op) { return op.has_request_range(); });
@@ -190,7 +216,10 @@ Error CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
   if (const Error error = CheckTxnShape(request, max_ops); error != Error::kOk) return error;
   for (const auto* ops : {&request.success(), &request.failure()}) {
     ChangedKeys changed;
-    if (!CollectChanges(*ops, &changed)) return Error::kDuplicateKey;
+    std::optional<std::string_view> deleted_from;
+    if (!CollectChanges(*ops, &changed) || KeepsDeletedKey(*ops, &deleted_from)) {
+      return Error::kDuplicateKey;
+    }
   }
   return Error::kOk;
 }

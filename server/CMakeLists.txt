@@ -15,9 +15,11 @@ kvorum_library(kvorum_server
     apply/auth_applier.cc
     apply/backend_applier.cc
     apply/compare.cc
+    apply/divergence.cc
     apply/entry_applier.cc
     apply/key_ops.cc
     apply/legacy_request.cc
+    apply/parse_logged.cc
     apply/quota.cc
     apply/range.cc
     apply/request_text.cc
@@ -28,6 +30,7 @@ kvorum_library(kvorum_server
     auth/auth_changes.cc
     auth/auth_store.cc
     auth/key_ranges.cc
+    auth/permission_tree.cc
     auth/permissions.cc
     bootstrap/bootstrap.cc
     bootstrap/cluster_plan.cc
@@ -54,6 +57,7 @@ kvorum_library(kvorum_server
     calls/snapshot_pacer.cc
     corruption/compact_hash_checker.cc
     corruption/corruption_checks.cc
+    corruption/divergence_checker.cc
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc

@@ -122,7 +122,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                    own.release_to = std::min(own.release_to, raft_.first_index());
                    downgrade_files_.Take(std::move(own));
                  }),
-      applier_(*state_, config.quota_backend_bytes),
+      applier_(*state_, config.quota_backend_bytes, [this] { corruption_.OnDivergentEntry(); }),
       apply_({.store = &state_->store(),
               .applier = &applier_,
               .membership = &state_->membership(),
@@ -147,6 +147,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                  .quota = &applier_.quota(),
                  .alarms = &state_->alarms(),
                  .auth = &state_->auth(),
+                 .lessor = &state_->lessor(),
                  .request_ids = &request_ids_,
                  .wait_list = &wait_list_,
                  .raft = &raft_,

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/apply/divergence.h"
 #include "server/auth/password.h"
 
 namespace kvorum::api {
@@ -22,6 +23,13 @@ namespace {
 // A hash that no password has.
 std::string HashOfNobody(int cost) {
   return StrCat("$2a$", cost < 10 ? "0" : "", cost, "$", std::string(53, '.'));
+}
+
+grpc::Status Rejection(server::Divergence divergence) {
+  const bool by_state = divergence == server::Divergence::kPermissionOrder;
+  return grpc::Status(
+      by_state ? grpc::StatusCode::FAILED_PRECONDITION : grpc::StatusCode::INVALID_ARGUMENT,
+      StrCat("etcdserver: ", server::Explain(divergence)));
 }
 
 }  // namespace
@@ -61,10 +69,10 @@ AuthService::AuthService(const ServiceContext& context)
                                                       &Log::mutable_auth_user_revoke_role);
   AddChange<etcdserverpb::AuthRoleAddResponse>("RoleAdd", &Log::mutable_auth_role_add);
   AddChange<etcdserverpb::AuthRoleDeleteResponse>("RoleDelete", &Log::mutable_auth_role_delete);
-  AddChange<etcdserverpb::AuthRoleGrantPermissionResponse>(
-      "RoleGrantPermission", &Log::mutable_auth_role_grant_permission);
-  AddChange<etcdserverpb::AuthRoleRevokePermissionResponse>(
-      "RoleRevokePermission", &Log::mutable_auth_role_revoke_permission);
+  Add(UnaryMethod{.name = "RoleGrantPermission",
+                  .handle = Handler(&AuthService::RoleGrantPermission)});
+  Add(UnaryMethod{.name = "RoleRevokePermission",
+                  .handle = Handler(&AuthService::RoleRevokePermission)});
 }
 
 // ---- Logins -------------------------------------------------------------------------------------
@@ -143,6 +151,10 @@ template <typename Response>
 Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   const Error known = co_await authenticator().Sign(call, request.get());
   if (known != Error::kOk) co_return known;
+  server::Normalize(request.get());
+  const server::Divergence divergence =
+      server::FindDivergence(*request, server().auth(), server().lessor());
+  if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
   WaitFor<server::ProposalWaiter> wait(call.queue());
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().Propose(std::move(request), deadline, &wait); });
@@ -203,6 +215,26 @@ Task<Reply> AuthService::UserChangePassword(UnaryCall& call) {
     if (!hidden.ok()) co_return hidden;
   }
   co_return co_await Log<etcdserverpb::AuthUserChangePasswordResponse>(call, std::move(request));
+}
+
+Task<Reply> AuthService::RoleGrantPermission(UnaryCall& call) {
+  auto request = std::make_unique<InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_auth_role_grant_permission());
+  if (!parsed.ok()) co_return parsed;
+  KeyedLock::Guard guard(role_lock_, request->auth_role_grant_permission().name(), call.queue());
+  co_await guard.Lock();
+  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  if (current != Error::kOk) co_return current;
+  co_return co_await Log<etcdserverpb::AuthRoleGrantPermissionResponse>(call, std::move(request));
+}
+
+Task<Reply> AuthService::RoleRevokePermission(UnaryCall& call) {
+  auto request = std::make_unique<InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_auth_role_revoke_permission());
+  if (!parsed.ok()) co_return parsed;
+  KeyedLock::Guard guard(role_lock_, request->auth_role_revoke_permission().role(), call.queue());
+  co_await guard.Lock();
+  co_return co_await Log<etcdserverpb::AuthRoleRevokePermissionResponse>(call, std::move(request));
 }
 
 // ---- Questions ----------------------------------------------------------------------------------

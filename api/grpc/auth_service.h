@@ -14,6 +14,7 @@
 
 #include <string>
 
+#include "api/grpc/keyed_lock.h"
 #include "api/grpc/service.h"
 #include "base/worker_pool.h"
 #include "proto/rpc.pb.h"
@@ -34,6 +35,8 @@ class AuthService final : public Service {
   Task<Reply> UserList(UnaryCall& call);
   Task<Reply> RoleGet(UnaryCall& call);
   Task<Reply> RoleList(UnaryCall& call);
+  Task<Reply> RoleGrantPermission(UnaryCall& call);
+  Task<Reply> RoleRevokePermission(UnaryCall& call);
 
   // A change whose request goes into the log as it is, in the field that `field` gives.
   template <typename Response, typename Request>
@@ -58,6 +61,9 @@ class AuthService final : public Service {
                                     server::AuthInfo* user);
   Task<Reply> GiveToken(UnaryCall& call, const server::AuthInfo& user);
 
+  // Serializes the changes of a role's permissions, so that each grant is checked against the list
+  // to which it will be applied.
+  KeyedLock role_lock_;
   server::LoginLimiter limiter_;
   WorkerPool passwords_;
   WorkerPool guesses_;

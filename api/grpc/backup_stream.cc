@@ -8,10 +8,26 @@
 #include "api/grpc/splice.h"
 #include "base/human_bytes.h"
 #include "base/log.h"
+#include "mvcc/boltfile/export.h"
+#include "server/auth/auth_store.h"
 
 namespace kvorum::api {
 
 using server::Error;
+
+namespace {
+
+Status CheckNamesFit(const server::AuthStore& auth) {
+  for (const std::string& name : auth.Users()) {
+    RETURN_IF_ERROR(mvcc::boltfile::CheckNameFits(mvcc::Bucket::kAuthUsers, name));
+  }
+  for (const std::string& name : auth.Roles()) {
+    RETURN_IF_ERROR(mvcc::boltfile::CheckNameFits(mvcc::Bucket::kAuthRoles, name));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 Duration SnapshotPatience(uint64_t bytes) {
   constexpr double kBytesPerSecond = 100 << 20;  // what a network of 1 Gbit/s can carry
@@ -21,6 +37,11 @@ Duration SnapshotPatience(uint64_t bytes) {
 }
 
 Task<grpc::Status> BackupStream::Run() {
+  if (const Status names = CheckNamesFit(server_.auth()); !names.ok()) {
+    LOG_ERROR("cannot send a database snapshot to a client", {"error", names});
+    co_return grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
+                           StrCat("etcdserver: ", names.message()));
+  }
   Error error = co_await OpenFile();
   if (error == Error::kOk) error = co_await PlanFile();
   if (error == Error::kOk) error = co_await SendFile();

@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go_quote.h"
+#include "base/strings.h"
+#include "mvcc/boltfile/format.h"
 
 namespace kvorum::mvcc::boltfile {
 
@@ -22,6 +25,17 @@ StatusOr<uint64_t> Number(std::string_view key, std::string_view value) {
 
 }  // namespace
 
+Status CheckNameFits(Bucket bucket, std::string_view key) {
+  constexpr size_t kShownBytes = 32;
+  if (key.size() <= kKeyBytesMax) return absl::OkStatus();
+  if (bucket != Bucket::kAuthUsers && bucket != Bucket::kAuthRoles) return absl::OkStatus();
+  const std::string_view kind = bucket == Bucket::kAuthUsers ? "user" : "role";
+  return absl::InvalidArgumentError(StrCat(
+      "the name of the ", kind, " that begins with ", GoQuote(key.substr(0, kShownBytes)), " has ",
+      key.size(), " bytes, but a snapshot can store at most ", kKeyBytesMax,
+      "; find it with `etcdctl ", kind, " list` and delete it with `etcdctl ", kind, " delete`"));
+}
+
 DatabaseExport::DatabaseExport(std::unique_ptr<Iterator> rows)
     : rows_(std::move(rows)), writer_(std::make_unique<Writer>()) {}
 
@@ -31,6 +45,7 @@ bool DatabaseExport::AtRow() const {
 
 StatusOr<bool> DatabaseExport::Step() {
   if (AtRow()) {
+    RETURN_IF_ERROR(CheckNameFits(rows_->bucket(), rows_->key()));
     RETURN_IF_ERROR(writer_->Add(rows_->key(), rows_->value()), BucketName(rows_->bucket()));
     rows_->Next();
     return true;

@@ -33,6 +33,10 @@
 
 namespace kvorum::mvcc::boltfile {
 
+// Returns InvalidArgument, with the command that deletes the record, if `key` is the name of a user
+// or role that is too long for a bbolt file. Earlier releases accepted such names.
+Status CheckNameFits(Bucket bucket, std::string_view key);
+
 class DatabaseExport {
  public:
   // The most that one call of Plan may cover: some milliseconds of work.

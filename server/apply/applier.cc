@@ -78,17 +78,7 @@ constexpr AppliedField kAppliedFields[] = {
      &InternalRaftRequest::has_downgrade_version_test, RequestKind::kWithoutEffect},
 };
 
-// The limit of Go's protobuf.
-constexpr int kMaxNestedMessages = 10'000;
-
 }  // namespace
-
-bool ParseLogged(std::string_view data, google::protobuf::MessageLite* message) {
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(data.data()),
-                                            static_cast<int>(data.size()));
-  in.SetRecursionLimit(kMaxNestedMessages);
-  return message->ParseFromCodedStream(&in) && in.ConsumedEntireMessage();
-}
 
 RequestKind KindOf(const InternalRaftRequest& request) {
   for (const AppliedField& field : kAppliedFields) {
@@ -97,19 +87,19 @@ RequestKind KindOf(const InternalRaftRequest& request) {
   return RequestKind::kNone;
 }
 
-bool MayBeLogged(std::string_view request) {
+RequestKind KindOfSerialized(std::string_view request) {
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(request.data()),
                                             static_cast<int>(request.size()));
   while (const uint32_t tag = in.ReadTag()) {
     const int number = WireFormatLite::GetTagFieldNumber(tag);
     if (number != InternalRaftRequest::kHeaderFieldNumber &&
         number != InternalRaftRequest::kIDFieldNumber) {
-      return std::ranges::find(kAppliedFields, number, &AppliedField::number) !=
-             std::end(kAppliedFields);
+      const auto* const field = std::ranges::find(kAppliedFields, number, &AppliedField::number);
+      return field == std::end(kAppliedFields) ? RequestKind::kNone : field->kind;
     }
-    if (!WireFormatLite::SkipField(&in, tag)) return false;
+    if (!WireFormatLite::SkipField(&in, tag)) break;
   }
-  return false;
+  return RequestKind::kNone;
 }
 
 std::string FieldNameOf(const etcdserverpb::InternalRaftRequest& request) {

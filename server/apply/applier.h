@@ -10,12 +10,11 @@
 //
 // Threads: the apply stage. Follows etcd server/etcdserver/apply.
 
-#include <google/protobuf/message_lite.h>
-
 #include <string>
 #include <string_view>
 
 #include "proto/raft_internal.pb.h"
+#include "server/apply/parse_logged.h"
 #include "server/errors.h"
 #include "server/server.h"
 
@@ -58,10 +57,6 @@ struct ApplyResult {
   bool raise_no_space = false;
 };
 
-// Reads the data of an entry; false if it is no such message. Takes txns nested as deep as etcd's
-// members let into the log, where protobuf by itself stops at 100 messages within each other.
-bool ParseLogged(std::string_view data, google::protobuf::MessageLite* message);
-
 class Applier {
  public:
   virtual ~Applier() = default;
@@ -69,9 +64,12 @@ class Applier {
                             const ApplyContext& context) = 0;
 };
 
-// Whether a serialized request that another member passes on may enter the log: this build knows
-// what it does. Looks at one field.
-bool MayBeLogged(std::string_view request);
+// Returns the kind of a serialized request without parsing it, or kNone if it is not known.
+RequestKind KindOfSerialized(std::string_view request);
+// Returns true if a request that a peer forwards may enter the Raft log: this build can apply it.
+inline bool MayBeLogged(std::string_view request) {
+  return KindOfSerialized(request) != RequestKind::kNone;
+}
 // The name of the field that is set, for the log; "" if none is.
 std::string FieldNameOf(const etcdserverpb::InternalRaftRequest& request);
 

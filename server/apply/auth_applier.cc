@@ -3,6 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "base/log.h"
+#include "base/metrics.h"
+#include "server/apply/divergence.h"
 #include "server/auth/permissions.h"
 #include "server/fatal.h"
 
@@ -11,12 +14,13 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-AuthInfo UserOf(const InternalRaftRequest& request) {
-  return {.username = request.header().username(), .revision = request.header().auth_revision()};
-}
+metrics::Counter& divergent_entries_total = metrics::Default().AddCounter(
+    "kvorum_divergent_entries_total", "Applied Raft entries that etcd applies differently.");
 
 Error Change(const InternalRaftRequest& request, AuthStore& auth, mvcc::Batch& rows) {
-  if (const Error error = auth.MayAdminister(UserOf(request)); error != Error::kOk) return error;
+  if (const Error error = auth.MayAdminister(UserOf(request.header())); error != Error::kOk) {
+    return error;
+  }
   if (request.has_auth_enable()) return auth.Enable(rows);
   if (request.has_auth_disable()) {
     auth.Disable(rows);
@@ -59,6 +63,18 @@ Error Check(const InternalRaftRequest& request, RequestKind kind, const Permissi
   }
 }
 
+// Returns the user or role that a divergent request concerns, shortened for the server log.
+std::string SubjectOf(const InternalRaftRequest& request) {
+  constexpr size_t kLoggedNameBytes = 256;
+  for (const std::string* name :
+       {&request.auth_role_grant_permission().name(), &request.auth_user_change_password().name(),
+        &request.auth_user_add().name(), &request.auth_role_add().name(),
+        &request.header().username()}) {
+    if (!name->empty()) return name->substr(0, kLoggedNameBytes);
+  }
+  return "";
+}
+
 }  // namespace
 
 ApplyResult AuthApplier::LogIn(const etcdserverpb::InternalAuthenticateRequest& request,
@@ -70,6 +86,25 @@ ApplyResult AuthApplier::LogIn(const etcdserverpb::InternalAuthenticateRequest& 
 }
 
 ApplyResult AuthApplier::Apply(const InternalRaftRequest& request, const ApplyContext& context) {
+  const Divergence divergence = FindDivergence(request, auth_, lessor_);
+  if (divergence == Divergence::kNone) return CheckAndApply(request, context);
+  const auto revisions = [this] { return std::pair(store_->current_revision(), auth_.revision()); };
+  const auto before = revisions();
+  // Every kvorum release permits this txn, although the permission check gives etcd's result.
+  ApplyResult result = divergence == Divergence::kReversedRange ? next_.Apply(request, context)
+                                                                : CheckAndApply(request, context);
+  if (revisions() == before) return result;
+  LOG_ERROR("applied an entry that etcd applies differently; any etcd members now differ",
+            {"index", context.index.value()}, {"request", FieldNameOf(request)},
+            {"subject", SubjectOf(request)}, {"reason", Explain(divergence)},
+            {"advice", "see \"Mixed clusters\" in docs/compatibility.md"});
+  divergent_entries_total.Add();
+  if (on_divergence_) on_divergence_();
+  return result;
+}
+
+ApplyResult AuthApplier::CheckAndApply(const InternalRaftRequest& request,
+                                       const ApplyContext& context) {
   if (context.kind == RequestKind::kAuthChange) {
     return {.error = Change(request, auth_, store_->backend().batch())};
   }
@@ -77,7 +112,7 @@ ApplyResult AuthApplier::Apply(const InternalRaftRequest& request, const ApplyCo
     return LogIn(request.authenticate(), context.index);
   }
   if (auth_.enabled()) {
-    const AuthInfo user = UserOf(request);
+    const AuthInfo user = UserOf(request.header());
     const Error refused = Check(request, context.kind, Permissions(auth_, lessor_, user));
     if (refused != Error::kOk) return {.error = refused};
   }

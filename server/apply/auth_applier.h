@@ -5,6 +5,9 @@
 //
 // Follows etcd server/etcdserver/apply/auth.go.
 
+#include <functional>
+#include <utility>
+
 #include "server/apply/applier.h"
 #include "server/auth/auth_store.h"
 #include "server/lease/lessor.h"
@@ -14,19 +17,27 @@ namespace kvorum::server {
 
 class AuthApplier : public Applier {
  public:
-  // All must outlive this.
-  AuthApplier(Applier& next, AuthStore& auth, const Lessor& lessor, StoreSlot& store)
-      : next_(next), auth_(auth), lessor_(lessor), store_(store) {}
+  // All must outlive this. `on_divergence` is called after an entry that etcd applies differently.
+  AuthApplier(Applier& next, AuthStore& auth, const Lessor& lessor, StoreSlot& store,
+              std::function<void()> on_divergence = {})
+      : next_(next),
+        auth_(auth),
+        lessor_(lessor),
+        store_(store),
+        on_divergence_(std::move(on_divergence)) {}
   ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,
                     const ApplyContext& context) override;
 
  private:
+  ApplyResult CheckAndApply(const etcdserverpb::InternalRaftRequest& request,
+                            const ApplyContext& context);
   ApplyResult LogIn(const etcdserverpb::InternalAuthenticateRequest& request, Index index);
 
   Applier& next_;
   AuthStore& auth_;
   const Lessor& lessor_;
   StoreSlot& store_;
+  const std::function<void()> on_divergence_;
 };
 
 }  // namespace kvorum::server

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/go_sort.h"
 
 namespace kvorum::server {
 namespace {
@@ -70,7 +71,7 @@ bool Less(RangeRequest::SortTarget target, const mvcc::KeyValueView& a,
 void Sort(const RangeRequest& request, std::vector<SortRow>* rows) {
   const auto target = request.sort_target();
   const bool descending = EffectiveOrder(request) == RangeRequest::DESCEND;
-  std::sort(rows->begin(), rows->end(), [&](const SortRow& a, const SortRow& b) {
+  GoSort(std::span(*rows), [&](const SortRow& a, const SortRow& b) {
     return descending ? Less(target, b.view, a.view) : Less(target, a.view, b.view);
   });
 }

@@ -41,8 +41,8 @@ StatusOr<Error> CheckPath(const etcdserverpb::TxnRequest& txn, const TxnPath& pa
                           const LeaseExists& lease_exists);
 
 // Whether a put on the path would keep the value or the lease of a key that an earlier operation on
-// it deletes by range_end "\0", everything from a key on. The duplicate check in front of the log
-// (api/validate) takes such an interval for empty, as the original's does; the original ends there.
+// it deletes by range_end "\0", everything from a key on. api/validate rejects such a txn, but
+// etcd and earlier releases of kvorum propose it. etcd panics when it applies it.
 bool KeepsWhatItDeletes(const etcdserverpb::TxnRequest& txn, const TxnPath& path);
 
 // Apply stage: does the whole of it, or answers with an error and changes nothing. `want_ranges`

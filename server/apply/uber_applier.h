@@ -12,12 +12,13 @@ namespace kvorum::server {
 
 class UberApplier final : public Applier {
  public:
-  // `state` must outlive this. `quota_bytes` as in Quota.
-  UberApplier(ReplicatedState& state, int64_t quota_bytes)
+  // `state` must outlive this. `quota_bytes` as in Quota, `on_divergence` as in AuthApplier.
+  UberApplier(ReplicatedState& state, int64_t quota_bytes, std::function<void()> on_divergence = {})
       : quota_(quota_bytes, state.store()),
         backend_(state.store(), state.lessor(), state.alarms()),
         quota_applier_(backend_, quota_),
-        auth_(quota_applier_, state.auth(), state.lessor(), state.store()),
+        auth_(quota_applier_, state.auth(), state.lessor(), state.store(),
+              std::move(on_divergence)),
         alarm_(auth_, state.alarms()) {}
 
   ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,

@@ -21,7 +21,7 @@ Error ReadPassword(const std::string& password, const std::string& hash, std::st
     LOG_WARN("a password without its hash was logged; it has to be changed before it can be used");
     return Error::kOk;
   }
-  return absl::Base64Unescape(hash, out) ? Error::kOk : Error::kNoPasswordUser;
+  return DecodePasswordHash(hash, out) ? Error::kOk : Error::kNoPasswordUser;
 }
 
 // Without that role; false if it was not there.
@@ -34,6 +34,22 @@ bool RemoveRole(const std::string& role, authpb::User* user) {
 }
 
 }  // namespace
+
+bool DecodePasswordHash(const std::string& text, std::string* hash) {
+  return absl::Base64Unescape(text, hash);
+}
+
+std::optional<int> FindPermissionToUpdate(const authpb::Role& role,
+                                          const authpb::Permission& granted) {
+  const auto& permissions = role.keypermission();
+  const auto first = std::ranges::lower_bound(
+      permissions, granted.key(), {}, [](const auto& p) -> auto& { return p.key(); });
+  if (first == permissions.end() || first->key() != granted.key() ||
+      first->range_end() != granted.range_end()) {
+    return std::nullopt;
+  }
+  return static_cast<int>(first - permissions.begin());
+}
 
 void AuthStore::Put(const authpb::User& user, mvcc::Batch& batch) {
   users_.insert_or_assign(user.name(), user);
@@ -208,7 +224,6 @@ Error AuthStore::DeleteRole(const etcdserverpb::AuthRoleDeleteRequest& request,
   return Error::kOk;
 }
 
-// Of the permissions that begin with the key, only the first is looked at for one to change.
 Error AuthStore::GrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                  mvcc::Batch& batch) {
   if (!request.has_perm()) return Error::kPermissionNotGiven;
@@ -219,11 +234,8 @@ Error AuthStore::GrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequ
   if (it == roles_.end()) return Error::kRoleNotFound;
   authpb::Role role = it->second;
   auto* const permissions = role.mutable_keypermission();
-  const auto same = std::ranges::lower_bound(
-      *permissions, granted.key(), {}, [](const auto& p) -> auto& { return p.key(); });
-  if (same != permissions->end() && same->key() == granted.key() &&
-      same->range_end() == granted.range_end()) {
-    same->set_permtype(granted.permtype());
+  if (const std::optional<int> same = FindPermissionToUpdate(role, granted)) {
+    permissions->Mutable(*same)->set_permtype(granted.permtype());
   } else {
     *permissions->Add() = granted;
     std::stable_sort(permissions->begin(), permissions->end(),

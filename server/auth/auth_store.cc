@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "server/apply/parse_logged.h"
 
 namespace kvorum::server {
 namespace {
@@ -17,7 +18,7 @@ Status ReadRows(mvcc::Backend& backend, mvcc::Bucket bucket,
   const auto rows = backend.NewIterator(bucket);
   for (; rows->Valid(); rows->Next()) {
     Message message;
-    if (!message.ParseFromArray(rows->value().data(), static_cast<int>(rows->value().size()))) {
+    if (!ParseLogged(rows->value(), &message)) {
       return absl::DataLossError(
           StrCat("a row of the bucket ", mvcc::BucketName(bucket), " does not parse"));
     }
@@ -44,6 +45,10 @@ bool IsRoot(const authpb::User& user) {
 }
 
 }  // namespace
+
+AuthInfo UserOf(const etcdserverpb::RequestHeader& header) {
+  return {.username = header.username(), .revision = header.auth_revision()};
+}
 
 Status AuthStore::Load(mvcc::Backend& backend) {
   ASSIGN_OR_RETURN(const auto enabled, backend.Get(mvcc::Bucket::kAuth, mvcc::kAuthEnabledKey));
@@ -90,7 +95,7 @@ bool AuthStore::IsReadRevoked(const std::string& username, std::string_view key,
          Error::kPermissionDenied;
 }
 
-Error AuthStore::May(const AuthInfo& user, KeyRanges Permitted::*what, std::string_view key,
+Error AuthStore::May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
                      std::string_view end) const {
   if (!enabled()) return Error::kOk;
   if (user.revision == 0) return Error::kUserEmpty;
@@ -99,7 +104,7 @@ Error AuthStore::May(const AuthInfo& user, KeyRanges Permitted::*what, std::stri
   const auto found = users_.find(user.username);
   if (found == users_.end()) return Error::kPermissionDenied;
   if (IsRoot(found->second)) return Error::kOk;
-  const bool covered = (PermittedTo(found->second).*what).Cover(key, end);
+  const bool covered = (PermittedTo(found->second).*what).Permits(key, end);
   return covered ? Error::kOk : Error::kPermissionDenied;
 }
 
@@ -112,7 +117,14 @@ Error AuthStore::MayAdminister(const AuthInfo& user) const {
   return IsRoot(found->second) ? Error::kOk : Error::kPermissionDenied;
 }
 
-const AuthStore::Permitted& AuthStore::PermittedTo(const authpb::User& user) const {
+bool AuthStore::Access::Permits(std::string_view key, std::string_view end) {
+  if (!ranges.Cover(key, end)) return false;
+  if (!IsReversedRange(key, end)) return true;
+  if (!tree) tree.emplace(permissions);
+  return tree->PermitsReversed(key, end);
+}
+
+AuthStore::Permitted& AuthStore::PermittedTo(const authpb::User& user) const {
   const auto [it, is_new] = permitted_.try_emplace(user.name());
   if (!is_new) return it->second;
   for (const std::string& name : user.roles()) {
@@ -121,10 +133,12 @@ const AuthStore::Permitted& AuthStore::PermittedTo(const authpb::User& user) con
     for (const authpb::Permission& permission : role->second.keypermission()) {
       const authpb::Permission::Type type = permission.permtype();
       if (type == authpb::Permission::READ || type == authpb::Permission::READWRITE) {
-        it->second.reads.Add(permission.key(), permission.range_end());
+        it->second.reads.ranges.Add(permission.key(), permission.range_end());
+        it->second.reads.permissions.push_back(&permission);
       }
       if (type == authpb::Permission::WRITE || type == authpb::Permission::READWRITE) {
-        it->second.writes.Add(permission.key(), permission.range_end());
+        it->second.writes.ranges.Add(permission.key(), permission.range_end());
+        it->second.writes.permissions.push_back(&permission);
       }
     }
   }

@@ -11,8 +11,8 @@
 // (server/apply/auth_applier.h); reads, and calls that are not logged, by the member that is asked
 // (api/grpc/authenticator.h).
 //
-// Differs: a role's permissions that begin with the same key stay in the order in which they were
-// granted. In etcd, whose sort is not a stable one, that holds for up to twelve in a role.
+// A few changes have another result in etcd. Those results must stay as released, so such requests
+// are kept out of the Raft log instead (server/apply/divergence.h).
 //
 // Tokens of users are void when their user is deleted or gets another password.
 //
@@ -38,6 +38,7 @@
 #include "proto/raft_internal.pb.h"
 #include "proto/rpc.pb.h"
 #include "server/auth/key_ranges.h"
+#include "server/auth/permission_tree.h"
 #include "server/auth/token_provider.h"
 #include "server/errors.h"
 
@@ -45,6 +46,17 @@ namespace kvorum::server {
 
 // The user and the role that may do everything.
 inline constexpr std::string_view kRootName = "root";
+
+// Returns the user on whose behalf a request was proposed.
+AuthInfo UserOf(const etcdserverpb::RequestHeader& header);
+
+// Decodes the base64 of a logged password hash. Accepts more spellings than etcd does.
+bool DecodePasswordHash(const std::string& text, std::string* hash);
+
+// Returns the index of the permission that a grant updates, or nullopt if the grant adds one. Like
+// etcd, it considers only the first permission with the granted key.
+std::optional<int> FindPermissionToUpdate(const authpb::Role& role,
+                                          const authpb::Permission& granted);
 
 class AuthStore {
  public:
@@ -107,15 +119,22 @@ class AuthStore {
   std::optional<authpb::Role> FindRole(std::string_view name) const;
 
  private:
+  // The permissions of one user for one kind of access.
+  struct Access {
+    bool Permits(std::string_view key, std::string_view end);
+
+    KeyRanges ranges;
+    std::vector<const authpb::Permission*> permissions;  // Point into `roles_`, in etcd's order.
+    std::optional<PermissionTree> tree;                  // Built for the first reversed range.
+  };
   struct Permitted {
-    KeyRanges reads;
-    KeyRanges writes;
+    Access reads;
+    Access writes;
   };
 
-  Error May(const AuthInfo& user, KeyRanges Permitted::*what, std::string_view key,
+  Error May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
             std::string_view end) const;
-  const Permitted& PermittedTo(const authpb::User& user) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Permitted& PermittedTo(const authpb::User& user) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   void Put(const authpb::User& user, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Put(const authpb::Role& role, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

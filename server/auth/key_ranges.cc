@@ -8,19 +8,22 @@ namespace {
 
 constexpr std::string_view kFromKeyOn("\0", 1);
 
-// The first key behind the interval; "" if there is none.
-std::string EndOf(std::string_view key, std::string_view end) {
-  if (end == kFromKeyOn) return "";
-  if (!end.empty()) return std::string(end);
-  return std::string(key) + '\0';
-}
-
 // Of two ends, where "" is behind all keys.
 bool Reaches(std::string_view end, std::string_view other) {
   return end.empty() || (!other.empty() && end >= other);
 }
 
 }  // namespace
+
+std::string EndOfRange(std::string_view key, std::string_view end) {
+  if (end == kFromKeyOn) return "";
+  if (!end.empty()) return std::string(end);
+  return std::string(key) + '\0';
+}
+
+bool IsReversedRange(std::string_view key, std::string_view end) {
+  return !end.empty() && end != kFromKeyOn && end < key;
+}
 
 bool IsPermissionRange(std::string_view key, std::string_view end) {
   return !key.empty() && (end.empty() || end == kFromKeyOn || key < end);
@@ -29,7 +32,7 @@ bool IsPermissionRange(std::string_view key, std::string_view end) {
 void KeyRanges::Add(std::string_view key, std::string_view end) {
   if (!IsPermissionRange(key, end)) return;
   std::string first(key);
-  std::string last = EndOf(key, end);
+  std::string last = EndOfRange(key, end);
   auto it = ends_.upper_bound(first);
   if (it != ends_.begin() && Reaches(std::prev(it)->second, first)) {
     --it;
@@ -48,7 +51,7 @@ bool KeyRanges::Cover(std::string_view key, std::string_view end) const {
   if (it == ends_.begin()) return false;
   --it;
   const bool holds_key = it->second.empty() || key < it->second;
-  return holds_key && Reaches(it->second, EndOf(key, end));
+  return holds_key && Reaches(it->second, EndOfRange(key, end));
 }
 
 }  // namespace kvorum::server

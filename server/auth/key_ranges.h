@@ -23,6 +23,12 @@ class KeyRanges {
   std::map<std::string, std::string, std::less<>> ends_;
 };
 
+// Returns the exclusive upper bound of a range, or "" if the range is unbounded.
+std::string EndOfRange(std::string_view key, std::string_view end);
+
+// Returns true if the range ends before its key. Such a range is legal in a request, and empty.
+bool IsReversedRange(std::string_view key, std::string_view end);
+
 // Whether a permission may name this interval: one that holds a key.
 bool IsPermissionRange(std::string_view key, std::string_view end);
 

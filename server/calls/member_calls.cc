@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/strings.h"
+#include "server/flags/urls.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/own_call.h"
 
@@ -210,6 +211,10 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
       error = MayRemove(change.id);
       break;
     case MemberChange::Kind::kUpdate:
+      // An etcd member panics when it applies invalid URLs of a peer, and again at every restart.
+      if (parts_.membership->Find(change.id) && !flags::ParseUrlList(change.peer_urls).ok()) {
+        error = Error::kMemberBadUrls;
+      }
       break;
     case MemberChange::Kind::kPromote:
       return Promote(change, deadline, waiter);

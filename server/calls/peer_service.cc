@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "server/apply/applier.h"
+#include "server/apply/divergence.h"
 #include "server/auth/auth_store.h"
 #include "server/calls/check_received_database.h"
 #include "server/damage.h"
@@ -194,8 +195,32 @@ bool PeerService::DropWhatIsRefused(raft::Message& message) {
   return message.entries.empty();
 }
 
+// etcd and earlier releases of kvorum forward such requests unchecked.
+bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
+  if (entry->type != EntryType::kNormal) return true;
+  const AuthStore& auth = parts_.server->auth();
+  const RequestKind kind = KindOfSerialized(entry->data.view());
+  if (kind != RequestKind::kAuthChange && (kind != RequestKind::kTxn || !auth.enabled())) {
+    return true;
+  }
+  etcdserverpb::InternalRaftRequest request;
+  if (!ParseLogged(entry->data.view(), &request)) return false;
+  if (Normalize(&request)) entry->data = SharedBytes(request.SerializeAsString());
+  const Divergence divergence = FindDivergence(request, auth, parts_.server->lessor());
+  if (divergence == Divergence::kNone) return true;
+  LOG_WARN("dropped a forwarded proposal that etcd and kvorum would apply differently",
+           {"from", HexId(from)}, {"reason", Explain(divergence)});
+  return false;
+}
+
 bool PeerService::Receive(raft::Message message) {
   if (DropWhatIsRefused(message)) return true;
+  if (message.type == raft::MessageType::kProp) {
+    for (LogEntry& entry : std::exchange(message.entries, {})) {
+      if (NormalizeForwarded(message.from, &entry)) message.entries.push_back(std::move(entry));
+    }
+    if (message.entries.empty()) return true;
+  }
   return parts_.raft->Receive(std::move(message));
 }
 

@@ -92,6 +92,8 @@ class PeerService final : public peer::Handler {
   void Promote(MemberId id, peer::Completion<std::vector<MemberInfo>> done);
   // True if nothing is left of it.
   static bool DropWhatIsRefused(raft::Message& message);
+  // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
+  bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
   void SendSnapshot(raft::Message message);
   void SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken);
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/apply/divergence.h"
 
 namespace kvorum::server {
 namespace {
@@ -64,6 +65,12 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
   if (Overloaded(*request) || (cost > 0 && parts_.memory->Refuses())) {
     return ResumeOne(waiter, Error::kTooManyRequests);
   }
+  // The normalized txn would be permitted, but the client must get etcd's result.
+  if (kind == RequestKind::kTxn &&
+      FindDivergence(*request, *parts_.auth, *parts_.lessor) == Divergence::kReversedRange) {
+    return ResumeOne(waiter, Error::kPermissionDenied);
+  }
+  Normalize(request.get());
   Submit(*request, kind, deadline, waiter, {});
 }
 

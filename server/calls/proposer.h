@@ -15,6 +15,7 @@
 #include "server/apply/quota.h"
 #include "server/auth/auth_store.h"
 #include "server/config.h"
+#include "server/lease/lessor.h"
 #include "server/stages/apply_stage.h"
 #include "server/stages/disk_room.h"
 #include "server/stages/raft_loop.h"
@@ -39,6 +40,7 @@ class Proposer {
     const Quota* quota = nullptr;
     const AlarmStore* alarms = nullptr;
     const AuthStore* auth = nullptr;
+    const Lessor* lessor = nullptr;
     RequestIdGenerator* request_ids = nullptr;
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;

@@ -21,21 +21,37 @@ Status CorruptionChecks::CheckAtStart() const {
 void CorruptionChecks::AddJobs() {
   if (parts_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
   if (parts_.config->compact_hash_check) AddCompactHashCheck();
+  if (others_ != nullptr) AddDivergenceCheck();
+}
+
+void CorruptionChecks::OnDivergentEntry() {
+  if (divergence_ != nullptr) divergence_->Arm();
+}
+
+void CorruptionChecks::AddDivergenceCheck() {
+  divergence_ = std::make_unique<DivergenceChecker>(DivergenceChecker::Parts{
+      .peers = others_.get(),
+      .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
+      .run_on_pool = [this](auto work) { return parts_.server->RunOnReadPool(std::move(work)); },
+      .hash = [this](Revision at, auto* response) { return parts_.server->HashKv(at, response); },
+      .raise_corrupt = [this] { RaiseCorrupt(parts_.membership->self()); }});
+  parts_.timers->Add(*divergence_);
+}
+
+void CorruptionChecks::CatchUp(OnDone done) {
+  parts_.server->ReadIndex(parts_.clock->Now() + parts_.config->request_timeout(),
+                           NewOwnWait(std::move(done)));
 }
 
 void CorruptionChecks::AddPeriodicCheck() {
-  parts_.timers->Add(std::make_unique<PeriodicChecker>(PeriodicChecker::Parts{
-      .self = parts_.membership->self(),
-      .interval = parts_.config->corrupt_check_time,
-      .leads = [this] { return parts_.raft->is_leader(); },
-      .hash = [this](auto done) { Hash(std::move(done)); },
-      .peers = others_.get(),
-      .catch_up =
-          [this](OnDone done) {
-            parts_.server->ReadIndex(parts_.clock->Now() + parts_.config->request_timeout(),
-                                     NewOwnWait(std::move(done)));
-          },
-      .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
+  parts_.timers->Add(std::make_unique<PeriodicChecker>(
+      PeriodicChecker::Parts{.self = parts_.membership->self(),
+                             .interval = parts_.config->corrupt_check_time,
+                             .leads = [this] { return parts_.raft->is_leader(); },
+                             .hash = [this](auto done) { Hash(std::move(done)); },
+                             .peers = others_.get(),
+                             .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
+                             .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
 }
 
 void CorruptionChecks::AddCompactHashCheck() {

@@ -12,6 +12,7 @@
 #include "server/calls/proposer.h"
 #include "server/config.h"
 #include "server/corruption/compact_hash_checker.h"
+#include "server/corruption/divergence_checker.h"
 #include "server/corruption/member_hashes.h"
 #include "server/corruption/periodic_checker.h"
 #include "server/membership/membership.h"
@@ -43,15 +44,20 @@ class CorruptionChecks {
   Status CheckAtStart() const;
   // To the timers.
   void AddJobs();
+  // Starts the checks of divergence_checker.h. Any thread, after AddJobs.
+  void OnDivergentEntry();
 
  private:
   void AddPeriodicCheck();
   void AddCompactHashCheck();
+  void AddDivergenceCheck();
+  void CatchUp(OnDone done);
   void Hash(std::function<void(PeriodicChecker::OwnHash)> done);
   void RaiseCorrupt(MemberId id);
 
   const Parts parts_;
-  std::unique_ptr<MemberHashes> others_;  // null: there are no other members
+  std::unique_ptr<MemberHashes> others_;           // null: there are no other members
+  std::unique_ptr<DivergenceChecker> divergence_;  // Null if `others_` is null.
 };
 
 }  // namespace kvorum::server

@@ -144,6 +144,32 @@ TEST_F(AuthServiceTest, GuessesAreSlowedDownAndOthersAreNot) {
   EXPECT_TRUE(LogIn("root", "pw").ok()) << "late, but not refused";
 }
 
+TEST_F(AuthServiceTest, ChangesThatEtcdAppliesDifferentlyAreNotProposed) {
+  AddUser("u", "r");
+  Permit("r", "key: '/app' range_end: '/apq'");
+  for (int i = 10; i < 21; ++i) Permit("r", "key: '/k" + std::to_string(i) + "'");
+  const auto grant =
+      Make<etcdserverpb::AuthRoleGrantPermissionRequest>("name: 'r' perm { key: '/app' }");
+  etcdserverpb::AuthRoleGrantPermissionResponse granted;
+  EXPECT_EQ(auth_->RoleGrantPermission(With("").get(), grant, &granted).error_code(),
+            StatusCode::FAILED_PRECONDITION);
+  etcdserverpb::AuthRoleAddRequest role;
+  role.set_name(std::string(32769, 'n'));
+  etcdserverpb::AuthRoleAddResponse added;
+  EXPECT_EQ(auth_->RoleAdd(With("").get(), role, &added).error_code(),
+            StatusCode::INVALID_ARGUMENT);
+  EXPECT_THAT(server_.proposals(), testing::IsEmpty());
+}
+
+TEST_F(AuthServiceTest, ABackupNamesTheUserThatItCannotStore) {
+  AddUser(std::string(32769, 'n'), "r");
+  grpc::ClientContext context;
+  const auto maintenance = etcdserverpb::Maintenance::NewStub(channel_);
+  const grpc::Status status = maintenance->Snapshot(&context, {})->Finish();
+  EXPECT_EQ(status.error_code(), StatusCode::FAILED_PRECONDITION);
+  EXPECT_THAT(status.error_message(), EndsWith("`etcdctl user delete`"));
+}
+
 TEST_F(AuthServiceTest, ReadsNeedAPermission) {
   Enable();
   const std::string reader = TokenFor("reader");

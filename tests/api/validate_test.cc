@@ -118,6 +118,8 @@ TEST(ValidateTest, DuplicateKeys) {
   const auto no = [](const std::string& op) { return "failure { " + op + " } "; };
   const auto txn = [](const std::string& lists) { return "request_txn { " + lists + " } "; };
   const Error dup = Error::kDuplicateKey;
+  const std::string from_b = Del("b", "\\000");
+  const std::string keep_b = "request_put { key: 'b' ignore_value: true }";
   const Case cases[] = {
       {"two puts", ok(Put("a")) + ok(Put("a")), dup},
       {"in the failure list", no(Put("a")) + no(Put("a")), dup},
@@ -134,6 +136,14 @@ TEST(ValidateTest, DuplicateKeys) {
       {"merged intervals", ok(Del("a", "c")) + ok(Del("b", "e")) + ok(Put("d")), dup},
       {"from key: its key", ok(Del("b", "\\000")) + ok(Put("b")), Error::kOk},
       {"from key: a later key", ok(Del("b", "\\000")) + ok(Put("c")), Error::kOk},
+      {"from key, then ignore_value", ok(from_b) + ok(keep_b), dup},
+      {"from key, then ignore_lease",
+       no(from_b) + no("request_put { key: 'c' ignore_lease: true }"), dup},
+      {"nested from key, then ignore_value", ok(txn(no(from_b))) + ok(txn(no(keep_b))), dup},
+      {"ignore_value, then from key", ok(keep_b) + ok(from_b), Error::kOk},
+      {"from a later key, then ignore_value", ok(Del("c", "\\000")) + ok(keep_b), Error::kOk},
+      {"from key and ignore_value in different branches", ok(txn(ok(from_b) + no(keep_b))),
+       Error::kOk},
       {"nested put and put", ok(txn(ok(Put("a")))) + ok(Put("a")), dup},
       {"both branches of a nested txn", ok(txn(ok(Put("a")) + no(Put("a")))), Error::kOk},
       {"then a put beside it", ok(txn(ok(Put("a")) + no(Put("a")))) + ok(Put("a")), dup},

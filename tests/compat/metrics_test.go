@@ -32,6 +32,7 @@ var ownMetrics = map[string]string{
 	"kvorum_build_info":                          "its own version",
 	"kvorum_disk_free_bytes":                     "what the disks of data and raft log have left",
 	"kvorum_disk_used_bytes":                     "what raft log, snapshot files and store take of them",
+	"kvorum_divergent_entries_total":             "applied entries that etcd applies differently",
 	"kvorum_log_lines_dropped_total":             "lines that no output has taken",
 	"kvorum_memory_allocated_bytes":              "what is in use of the resident memory",
 	"kvorum_memory_limit_refused_total":          "requests refused at the limit that is ours",

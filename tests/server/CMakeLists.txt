@@ -6,6 +6,7 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     apply/backend_applier_test.cc
     apply/entry_applier_test.cc
     apply/logged_kinds_test.cc
+    apply/parse_logged_test.cc
     apply/quota_test.cc
     apply/range_test.cc
     apply/request_text_test.cc
@@ -14,10 +15,13 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     apply/txn_test.cc
     auth/auth_store_test.cc
     auth/key_ranges_test.cc
+    auth/permission_tree_test.cc
     calls/snapshot_pacer_test.cc
     corruption/compact_hash_checker_test.cc
+    corruption/divergence_checker_test.cc
     corruption/periodic_checker_test.cc
     fatal_test.cc
+    go_sort_test.cc
     jobs/auto_compactor_test.cc
     jobs/version_monitor_test.cc
     membership/member_test.cc
@@ -47,6 +51,7 @@ kvorum_test(server_test PROGRAM server_tests
     calls/lease_calls_test.cc
     calls/member_calls_test.cc
     calls/member_database_test.cc
+    divergence_test.cc
     etcd_server_metrics_test.cc
     etcd_server_test.cc
     jobs/defragment_test.cc

@@ -130,7 +130,11 @@ TEST_F(DatabaseExportTest, MemoryIsThatOfAPieceAndARow) {
 TEST_F(DatabaseExportTest, ARowThatDoesNotFitEtcdsFileIsNamed) {
   store_->backend().batch().Put(Bucket::kAuthUsers, std::string(kKeyBytesMax + 1, 'u'), "user");
   Commit();
-  EXPECT_EQ(Export().status(), absl::InvalidArgumentError("authUsers: key too large"));
+  EXPECT_EQ(Export().status(),
+            absl::InvalidArgumentError(
+                "the name of the user that begins with \"" + std::string(32, 'u') +
+                "\" has 32769 bytes, but a snapshot can store at most 32768; find it with "
+                "`etcdctl user list` and delete it with `etcdctl user delete`"));
 }
 
 // A scan of RocksDB that ends early, without an error, in the pass after `whole_passes`.

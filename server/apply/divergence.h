@@ -1,0 +1,40 @@
+#pragma once
+// Requests that etcd and kvorum would apply differently, and how they are kept out of the Raft log.
+//
+// An entry does not say which program proposed it, and released versions of kvorum replay the same
+// WAL, so the result of applying an entry never changes between kvorum releases. Instead, a request
+// is normalized or rejected before it is proposed, and an entry that arrives anyway is reported.
+// See docs/design/mixed-clusters.md.
+//
+// Threads: any.
+
+#include <string_view>
+
+#include "proto/raft_internal.pb.h"
+#include "server/auth/auth_store.h"
+#include "server/lease/lessor.h"
+
+namespace kvorum::server {
+
+enum class Divergence {
+  kNone,
+  kReversedRange,            // etcd denies a txn that kvorum's apply path permits.
+  kPermissionOrder,          // etcd's unstable sort orders a role's permissions differently.
+  kUnknownPermissionFields,  // etcd drops them, and kvorum stores them.
+  kPasswordEncoding,         // etcd rejects a password hash that is not strict base64.
+  kNameTooLong,              // etcd exits, because the name exceeds bbolt's key size limit.
+};
+
+// Returns how applying `request` to the current state could differ from etcd's result.
+Divergence FindDivergence(const etcdserverpb::InternalRaftRequest& request, const AuthStore& auth,
+                          const Lessor& lessor);
+
+// Returns an explanation for a client or the server log.
+std::string_view Explain(Divergence divergence);
+
+// Rewrites `request` so that etcd and kvorum apply it alike in every state. Only kPermissionOrder
+// and kNameTooLong can remain. Returns true if the request changed. REQUIRES: the header already
+// names the user, if there is one.
+bool Normalize(etcdserverpb::InternalRaftRequest* request);
+
+}  // namespace kvorum::server

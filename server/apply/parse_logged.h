@@ -1,0 +1,18 @@
+#pragma once
+// Decodes protobuf messages that an etcd member may have written.
+//
+// etcd copies the unknown fields of a client's request into the Raft log byte for byte, and Go's
+// decoder accepts encodings that the C++ decoder rejects: lengths and tags padded beyond five
+// bytes, field numbers of 2^29 or more inside a group, and deeper nesting.
+
+#include <google/protobuf/message.h>
+
+#include <string_view>
+
+namespace kvorum::server {
+
+// Parses an entry's data or a stored record. If only Go can decode its unknown fields, all unknown
+// fields are dropped. Returns false if `data` is not a message of this type.
+bool ParseLogged(std::string_view data, google::protobuf::Message* message);
+
+}  // namespace kvorum::server

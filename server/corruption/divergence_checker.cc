@@ -1,0 +1,67 @@
+#include "server/corruption/divergence_checker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+
+namespace kvorum::server {
+
+void DivergenceChecker::Arm() {
+  if (!armed_.exchange(true)) RunSoon();
+}
+
+TimePoint DivergenceChecker::Step(TimePoint now) {
+  if (checking_.load()) return TimePoint::max();
+  if (armed_.exchange(false)) {
+    interval_ = kFirstInterval;
+    check_at_ = std::min(check_at_, now + interval_);
+  }
+  if (interval_ == Duration::zero()) return TimePoint::max();
+  if (check_at_ == TimePoint::max()) check_at_ = now + interval_;  // A check has just ended.
+  if (now < check_at_) return check_at_;
+  check_at_ = TimePoint::max();
+  interval_ = std::min(2 * interval_, kMaxInterval);
+  checking_.store(true);
+  // Peers hash their own latest revision: one that rejected a write never reaches ours.
+  parts_.peers->Ask(Revision(0),
+                    [this](std::vector<PeerHash> answers) { OnPeerHashes(std::move(answers)); });
+  return TimePoint::max();
+}
+
+void DivergenceChecker::OnPeerHashes(std::vector<PeerHash> answers) {
+  std::erase_if(answers, [](const PeerHash& peer) { return !peer.hash; });
+  if (answers.empty()) return EndCheck();
+  const auto compare = [this, answers = std::move(answers)] {
+    if (std::ranges::any_of(answers, [this](const PeerHash& peer) { return DiffersFrom(peer); })) {
+      parts_.raise_corrupt();
+    }
+    EndCheck();
+  };
+  parts_.catch_up([this, compare](Error error) {
+    if (error != Error::kOk || !parts_.run_on_pool(compare)) EndCheck();
+  });
+}
+
+bool DivergenceChecker::DiffersFrom(const PeerHash& peer) const {
+  // Early releases of etcd 3.5 do not report the revision of the hash.
+  const Revision revision = peer.hash->revision > Revision(0) ? peer.hash->revision : peer.current;
+  etcdserverpb::HashKVResponse own;
+  const Error error = parts_.hash(revision, &own);
+  const bool comparable =
+      error == Error::kOk && Revision(own.compact_revision()) == peer.hash->compacted;
+  if (error != Error::kFutureRevision && (!comparable || own.hash() == peer.hash->hash)) {
+    return false;
+  }
+  LOG_ERROR("keys differ from a peer's after an entry that etcd applies differently",
+            {"remote-peer-id", HexId(peer.id)}, {"revision", revision.value()},
+            {"advice", "see \"Mixed clusters\" in docs/compatibility.md"});
+  return true;
+}
+
+void DivergenceChecker::EndCheck() {
+  checking_.store(false);
+  RunSoon();
+}
+
+}  // namespace kvorum::server
