@@ -17,5 +17,11 @@
 //	DIFFERENTIAL_REQUESTS=100000 go test ./differential so many in each run
 //	DIFFERENTIAL_GO_ON=20 go test ./differential        up to so many differences in each run
 //
+// The mixed_*_test.go files put etcd and kvorum into one cluster instead, send odd but legal writes to
+// every member, kill members, and compare keys, users, roles and leases across members. With
+// KVORUM_FORMER_BIN, a former release takes part too. DIFFERENTIAL_SEED and DIFFERENTIAL_REQUESTS apply.
+//
+//	go test ./differential -run TestMixed               the full form; add -short for the short form
+//
 // Requests that stop the reference are not generated; stoppers_test.go sends them to kvorum alone.
 package differential

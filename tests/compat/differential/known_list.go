@@ -105,17 +105,6 @@ var knownDifferences = []difference{
 		},
 	},
 	{
-		name:     "an interval that holds no key, of a user",
-		byChance: true,
-		reason: "Whether one may read from \xff to d depends, in the reference, on the shape of the tree that " +
-			"holds the user's permissions. kvorum looks for the first key and the end in one permission.",
-		applies: func(g *generator, s step, want, got answer) bool {
-			c, ok := s.(call)
-			return ok && g.kind.users && c.request != nil && asksForNothing(c.request.ProtoReflect()) &&
-				isAboutTheUser(want) != isAboutTheUser(got)
-		},
-	},
-	{
 		name:     "which of several alarms",
 		byChance: true,
 		reason: "With alarms of both kinds raised, the health page names one of them; the reference the " +

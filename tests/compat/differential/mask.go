@@ -15,9 +15,9 @@ import (
 // may only be a little different are reconcile's.
 func masked(s step, a answer) answer {
 	a.Error = oneKindOfSpace.Replace(a.Error)
-	if c, ok := s.(call); ok {
+	if _, ok := s.(call); ok {
 		for i, m := range a.Messages {
-			a.Messages[i] = maskedMessage(c.request, proto.Clone(m))
+			a.Messages[i] = maskedMessage(proto.Clone(m))
 		}
 	}
 	return a
@@ -28,7 +28,7 @@ var oneKindOfSpace = strings.NewReplacer("\u00a0", " ", "  ", " ")
 
 var simpleToken = regexp.MustCompile(`^[a-zA-Z]{16}\.[0-9]+$`)
 
-func maskedMessage(request, response proto.Message) proto.Message {
+func maskedMessage(response proto.Message) proto.Message {
 	switch r := response.(type) {
 	case *pb.StatusResponse:
 		maskStatus(r)
@@ -44,14 +44,6 @@ func maskedMessage(request, response proto.Message) proto.Message {
 		slices.SortFunc(r.Keys, bytes.Compare)
 	case *pb.LeaseLeasesResponse:
 		slices.SortFunc(r.Leases, func(a, b *pb.LeaseStatus) int { return cmp.Compare(a.ID, b.ID) })
-	case *pb.RangeResponse:
-		if request, ok := request.(*pb.RangeRequest); ok {
-			maskTies(request, r)
-		}
-	case *pb.TxnResponse:
-		if request, ok := request.(*pb.TxnRequest); ok {
-			maskTxn(request, r)
-		}
 	}
 	return response
 }
@@ -69,19 +61,4 @@ func maskStatus(r *pb.StatusResponse) {
 		r.Errors[i] = oneKindOfSpace.Replace(text)
 	}
 	slices.Sort(r.Errors)
-}
-
-func maskTxn(request *pb.TxnRequest, response *pb.TxnResponse) {
-	ops := request.Failure
-	if response.Succeeded {
-		ops = request.Success
-	}
-	for i, op := range ops[:min(len(ops), len(response.Responses))] {
-		switch r := response.Responses[i].Response.(type) {
-		case *pb.ResponseOp_ResponseRange:
-			maskTies(op.GetRequestRange(), r.ResponseRange)
-		case *pb.ResponseOp_ResponseTxn:
-			maskTxn(op.GetRequestTxn(), r.ResponseTxn)
-		}
-	}
 }

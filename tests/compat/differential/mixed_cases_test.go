@@ -1,0 +1,144 @@
+package differential
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"kvorum/tests/compat/peers"
+)
+
+func (c *mixedCluster) expectError(m *member, s call, want string) {
+	c.t.Helper()
+	if got := perform(s, m).Error; !strings.Contains(got, want) {
+		c.t.Errorf("%v at %s: got %q, want %q", s, m.Name, got, want)
+	}
+}
+
+// startBesideEtcd returns a cluster of two members, of which etcd is the leader.
+func startBesideEtcd(t *testing.T) (c *mixedCluster, etcd, kvorum *member) {
+	t.Helper()
+	t.Parallel()
+	// The long timeout keeps kvorum from taking over when etcd is slow on a loaded machine.
+	sites := []peers.Site{{}, {Flags: []string{"--election-timeout=30000"}}}
+	c = startMixedAt(t, func(i int) peers.Site { return sites[i] }, peers.EtcdProgram, peers.KvorumProgram)
+	c.makeLeader(c.members[0])
+	return c, c.members[0], c.members[1]
+}
+
+func TestMixedReversedRangeIsDeniedAsInEtcd(t *testing.T) {
+	c, _, kvorum := startBesideEtcd(t)
+	c.must(kvorum, reversedRangeSetup()...)
+	c.expectError(kvorum, reversedRangeWrite(), "PermissionDenied")
+	c.expectEqual("", c.members...)
+}
+
+func TestMixedGrantsThatEtcdReordersAreRejected(t *testing.T) {
+	c, _, kvorum := startBesideEtcd(t)
+	c.must(kvorum, permissionOrderSetup()...)
+	c.expectError(kvorum, permissionOrderGrants()[0], "FailedPrecondition: etcdserver: this grant")
+	c.must(kvorum, permissionOrderGrants()[1])
+	c.expectEqual("", c.members...)
+
+	// Each of these grants is harmless for an empty role, so each must be checked against the others.
+	c.must(kvorum, addRole(wideRole))
+	var grants sync.WaitGroup
+	for i := range 40 {
+		key := string(rune('z' - i/2))
+		grants.Go(func() { perform(permit(wideRole, authpb.Permission_READ, key, []string{"", "~"}[i%2]), kvorum) })
+	}
+	grants.Wait()
+	c.expectEqual("after concurrent grants", c.members...)
+}
+
+func TestMixedRequestsThatStopEtcdAreRejected(t *testing.T) {
+	c, _, kvorum := startBesideEtcd(t)
+	c.must(kvorum, callOf(put("b", "1")))
+	list := c.eventually(kvorum, call{method: "etcdserverpb.Cluster/MemberList", request: &pb.MemberListRequest{}})
+	rejected := []call{addUser(oversizedName), addRole(oversizedName),
+		txnOf(deleteFrom("a"), putOp(&pb.PutRequest{Key: []byte("b"), IgnoreValue: true}))}
+	for _, m := range list.Messages[0].(*pb.MemberListResponse).Members {
+		for _, urls := range [][]string{nil, {"no URL"}} {
+			rejected = append(rejected, call{method: "etcdserverpb.Cluster/MemberUpdate",
+				request: &pb.MemberUpdateRequest{ID: m.ID, PeerURLs: urls}})
+		}
+	}
+	for _, s := range rejected {
+		c.expectError(kvorum, s, "InvalidArgument")
+	}
+	c.expectEqual("", c.members...)
+}
+
+func TestMixedEntriesThatOnlyGoDecodesAreApplied(t *testing.T) {
+	c, etcd, kvorum := startBesideEtcd(t)
+	for _, fields := range goOnlyFields {
+		c.must(etcd, callOf(withUnknown(&pb.PutRequest{Key: []byte("a")}, fields)))
+	}
+	deepGroups := strings.Repeat("\xfb\x07", 500) + strings.Repeat("\xfc\x07", 500)
+	c.must(etcd, authCall("UserAdd",
+		&pb.AuthUserAddRequest{Name: "deep", Options: withUnknown(&authpb.UserAddOptions{}, deepGroups)}))
+	c.expectEqual("", c.members...)
+
+	kvorum.Stop() // After a clean stop, the user is read from the backend.
+	c.restart(kvorum, peers.KvorumProgram)
+	c.expectEqual("after a restart", c.members...)
+}
+
+func TestMixedDivergenceFromEtcdRaisesAnAlarm(t *testing.T) {
+	for name, requests := range map[string][]call{
+		"reversed range": append(reversedRangeSetup(), reversedRangeWrite(), callOf(put("next", "1"))),
+		"permission order": slices.Concat(permissionOrderSetup(), permissionOrderGrants(),
+			[]call{sentBy("a", callOf(put("/app/x", "1")))}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, etcd, kvorum := startBesideEtcd(t)
+			for _, s := range requests {
+				perform(s, etcd)
+			}
+			c.awaitReport(kvorum)
+			peers.Eventually(t, func() string {
+				if alarms := c.alarms(); len(alarms) != 1 || alarms[0].Alarm != pb.AlarmType_CORRUPT {
+					return "there is no CORRUPT alarm"
+				}
+				return ""
+			})
+		})
+	}
+}
+
+func TestMixedReplayKeepsWhatTheFormerReleaseAcknowledged(t *testing.T) {
+	t.Parallel()
+	c := startMixed(t, peers.FormerKvorumProgram)
+	m := c.members[0]
+	c.must(m, reversedRangeSetup()...)
+	if perform(reversedRangeWrite(), m).Error != "" {
+		t.Skip("the former release proposes no divergent entries")
+	}
+	c.must(m, authCall("RoleDelete", &pb.AuthRoleDeleteRequest{Role: "r"}))
+	c.must(m, append(permissionOrderSetup(), permissionOrderGrants()...)...)
+	before := c.state(m)
+	c.restart(m, peers.KvorumProgram)
+	if after := c.state(m); !slices.Equal(before, after) {
+		t.Fatalf("before the upgrade: %q\nafter it: %q", before, after)
+	}
+}
+
+func TestMixedOversizedNamesStayDeletable(t *testing.T) {
+	t.Parallel()
+	c := startMixed(t, peers.FormerKvorumProgram)
+	m := c.members[0]
+	if perform(addUser(oversizedName), m).Error != "" {
+		t.Skip("the former release rejects oversized names")
+	}
+	c.must(m, addRole(oversizedName))
+	c.restart(m, peers.KvorumProgram)
+	snapshot := call{method: "etcdserverpb.Maintenance/Snapshot", request: &pb.SnapshotRequest{}}
+	c.expectError(m, snapshot, "etcdctl user delete")
+	c.must(m, authCall("UserDelete", &pb.AuthUserDeleteRequest{Name: oversizedName}))
+	c.expectError(m, snapshot, "etcdctl role delete")
+	c.must(m, authCall("RoleDelete", &pb.AuthRoleDeleteRequest{Role: oversizedName}), snapshot)
+}
