@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/copy_file.h"
 #include "base/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/copy_log.h"
@@ -109,14 +110,15 @@ bool IsTakeoverUnfinished(Env& env, const DataPaths& paths) {
 
 Status FinishTakeover(Env& env, const DataPaths& paths) {
   const std::string unfinished = UnfinishedOriginal(paths);
-  if (!env.Exists(unfinished)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool is_unfinished, env.CheckExists(unfinished));
+  if (!is_unfinished) return absl::OkStatus();
   const std::string snap = JoinPath(unfinished, "member/snap");
   const std::string kept = JoinPath(snap, "db");
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
   // If the original was moved before a crash, a newer snap/db must not overwrite it.
   ASSIGN_OR_RETURN(const bool moved, env.CheckExists(kept));
   if (has_database && !moved) {
-    RETURN_IF_ERROR(env.Rename(paths.etcd_database(), kept));
+    RETURN_IF_ERROR(MoveFile(env, paths.etcd_database(), kept));
     RETURN_IF_ERROR(env.SyncDir(snap));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
   }

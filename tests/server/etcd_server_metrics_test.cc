@@ -89,6 +89,15 @@ TEST_F(MemberMetricsTest, WhatTheMemberTakesOfTheDiskAndWhatIsLeftIsShown) {
   EXPECT_EQ(values.at("kvorum_disk_free_bytes{part=\"wal\"}"), 123'456'789);
 }
 
+TEST_F(MemberMetricsTest, AFileSystemWithoutCapacityHasNoFreeSpaceMetric) {
+  member_.env.SetFreeBytes(Env::kUnlimitedBytes);
+  member_.OpenAndWaitReady();
+  member_.clock.Advance(DiskUsage::kInterval);
+  member_.StepUntilIdle();
+  EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
+  EXPECT_FALSE(Values().contains("kvorum_disk_free_bytes{part=\"data\"}"));
+}
+
 TEST_F(MemberMetricsTest, WritesAreCountedOnTheirWay) {
   member_.OpenAndWaitReady();
   auto before = Values();

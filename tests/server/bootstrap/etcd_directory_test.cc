@@ -121,6 +121,16 @@ TEST_F(EtcdDirectoryTest, WhatWasThereIsKept) {
   EXPECT_EQ(*member_.env.ReadFile(JoinPath(kKept, JoinPath("member/wal", kSegment))), log);
 }
 
+TEST_F(EtcdDirectoryTest, TheSnapshotDirectoryMayBeAnotherFileSystem) {
+  Leave(member_, Database());
+  const std::string database = *member_.env.ReadFile(kLeftDatabase);
+  member_.env.Inject({.op = FaultEnv::Op::kRename,
+                      .path_part = kLeftDatabase,
+                      .status = absl::InternalError("Invalid cross-device link")});
+  ExpectServes(member_);
+  EXPECT_EQ(*member_.env.ReadFile(JoinPath(kKept, "member/snap/db")), database);
+}
+
 TEST_F(EtcdDirectoryTest, AnInterruptedStartIsBegunAnewOrFinished) {
   int whole = 0;
   for (int64_t calls = 1; whole < 2; calls += 3) {

@@ -179,6 +179,46 @@ TEST_F(WalStageThreadTest, AnEntryForWhichAStandInFoundNoRoomIsTriedAgain) {
   await_writes();
 }
 
+// On a copy-on-write file system, writes into the preallocated segment can fail.
+FaultEnv::Fault SegmentWriteFindsNoSpace(bool and_all_after) {
+  return {.op = FaultEnv::Op::kWrite,
+          .and_all_after = and_all_after,
+          .path_part = "0000000000000000.wal",
+          .status = absl::ResourceExhaustedError("no space left on device")};
+}
+
+TEST_F(WalStageTest, AWriteThatFindsNoSpaceTakesThatOfTheNextSegment) {
+  Write();
+  ASSERT_EQ(stage_->spare_bytes(), wal::kSegmentBytes);
+  env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/false));
+  Write();
+  EXPECT_EQ(writes_, 2);
+  EXPECT_EQ(stage_->spare_bytes(), 0u);
+  EXPECT_FALSE(stage_->congested());
+}
+
+TEST_F(WalStageThreadTest, AWriteThatFindsNoSpaceWaitsForIt) {
+  env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/true));
+  const StageThread thread(*stage_, "wal");
+  Push("value", Wakeup::kNow);
+  while (!stage_->congested()) std::this_thread::yield();
+  EXPECT_EQ(writes_, 0);
+  env_.ClearFaults();
+  while (writes_ == 0 || stage_->congested()) std::this_thread::yield();
+  EXPECT_EQ(wal::ReadLog(env_, kWalDir, {})->entries.size(), 1u);
+}
+
+TEST_F(WalStageThreadTest, ShutdownAbandonsABlockedWriteWithoutAcknowledgingIt) {
+  env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/true));
+  StageThread thread(*stage_, "wal");
+  Push("blocked", Wakeup::kNow);
+  while (!stage_->congested()) std::this_thread::yield();
+  Push("queued", Wakeup::kNow);
+  stage_->StopWaitingForSpace();
+  thread.Stop();
+  EXPECT_EQ(writes_, 0);
+}
+
 TEST_F(WalStageTest, LendsTheRoomOfTheNextSegment) {
   Write();
   ASSERT_EQ(stage_->spare_bytes(), wal::kSegmentBytes);
