@@ -12,8 +12,8 @@ bool HasMember(const Config& config, Env& env) {
   // The log of a member that joins begins empty.
   if (config.initial_cluster_state == "existing") return true;
   const StatusOr<bool> has_store = HasStore(env, paths);
-  if (has_store.value_or(true) || env.CheckExists(paths.etcd_database()).value_or(true))
-    return true;
+  const StatusOr<bool> has_database = env.CheckExists(paths.etcd_database());
+  if (has_store.value_or(true) || has_database.value_or(true)) return true;
   // A log that does not begin at the beginning, or cannot be read, is for Bootstrap to judge.
   const StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, wal::WalSnapshot());
   return !log.ok() || !log->entries.empty() || !log->hard_state.empty();
