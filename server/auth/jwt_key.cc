@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "server/tls/file_hints.h"
 #include "server/tls/pem_blocks.h"
 
 namespace kvorum::server {
@@ -101,8 +102,9 @@ StatusOr<tls::KeyPtr> FindKey(const JwtMethod& method, std::string_view pem,
   }
   ERR_clear_error();
   if (!key || EVP_PKEY_get_base_id(key.get()) != KeyKind(method.family)) {
-    return absl::InvalidArgumentError(
-        StrCat("key is not a valid ", KeyName(method.family), " ", kind, " key"));
+    std::string error = StrCat("key is not a valid ", KeyName(method.family), " ", kind, " key");
+    if (!key && blocks.whole.back().encrypted) StrAppend(&error, ": ", tls::kEncryptedKeyHint);
+    return absl::InvalidArgumentError(error);
   }
   return key;
 }

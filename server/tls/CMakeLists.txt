@@ -5,6 +5,7 @@ kvorum_library(kvorum_server_tls
     ciphers.cc
     client_hello.cc
     context.cc
+    file_hints.cc
     files.cc
     flag_errors.cc
     go_errors.cc

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/strings.h"
+#include "server/tls/context.h"
 #include "server/tls/pem.h"
 
 namespace kvorum::server::tls {
@@ -39,6 +40,23 @@ Status WithFlags(const Status& error, const Options& options, std::string_view p
     return WithContext(error, FlagText(prefix, flag, options.crl_file));
   }
   return error;
+}
+
+Status CheckDiscoveryFiles(const Options& options) {
+  constexpr std::string_view kPrefix = "discovery-";
+  if (!options.empty()) {
+    const Status pair =
+        Context::New({.cert_file = options.cert_file, .key_file = options.key_file}).status();
+    RETURN_IF_ERROR(pair, StrCat(FlagText(kPrefix, "cert", options.cert_file), " ",
+                                 FlagText(kPrefix, "key", options.key_file)));
+  }
+  if (options.trusted_ca_file.empty()) return absl::OkStatus();
+  const StatusOr<std::vector<X509Ptr>> authorities = LoadAuthorities(options.trusted_ca_file);
+  Status status = authorities.status();
+  if (authorities.ok() && authorities->empty() && !options.skip_server_verification) {
+    status = absl::InvalidArgumentError("the CA file contains no certificates");
+  }
+  return WithContext(status, FlagText(kPrefix, "cacert", options.trusted_ca_file));
 }
 
 }  // namespace kvorum::server::tls

@@ -14,4 +14,9 @@ namespace kvorum::server::tls {
 // "peer-". Reads the files again.
 Status WithFlags(const Status& error, const Options& options, std::string_view prefix);
 
+// Checks the files of --discovery-cert, --discovery-key and --discovery-cacert, any of which may be
+// empty. An error names the flag. A CA file without certificates is an error unless
+// `options.skip_server_verification` is set, because gRPC would fall back to the system's CAs.
+Status CheckDiscoveryFiles(const Options& options);
+
 }  // namespace kvorum::server::tls

@@ -3,25 +3,40 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include "base/go_quote.h"
 #include "base/log.h"
+#include "base/strings.h"
+#include "server/tls/file_hints.h"
 #include "server/tls/files.h"
 #include "server/tls/pem_blocks.h"
 
 namespace kvorum::server::tls {
 namespace {
 
-StatusOr<std::vector<PemBlock>> ReadPem(const std::string& file) {
+struct PemFile {
+  std::vector<PemBlock> blocks;
+  std::string_view why_empty;  // if there are no blocks; may be empty
+};
+
+// Returns Go's error text, followed by `hint` if there is one.
+Status Explained(std::string_view error, std::string_view hint) {
+  return absl::InvalidArgumentError(StrCat(error, hint.empty() ? "" : ": ", hint));
+}
+
+StatusOr<PemFile> ReadPem(const std::string& file) {
   ASSIGN_OR_RETURN(std::string text, ReadWholeFile(file));
   PemBlocks blocks = ParsePem(text);
+  const std::string_view why_empty = blocks.whole.empty() ? WhyNotPem(text) : "";
   OPENSSL_cleanse(text.data(), text.size());  // it may hold a key
   if (!blocks.broken.empty()) {
     LOG_WARN("skipping broken PEM blocks", {"path", file}, {"first-line", blocks.broken.front()},
              {"count", blocks.broken.size()});
   }
-  return std::move(blocks.whole);
+  return PemFile{std::move(blocks.whole), why_empty};
 }
 
 // As Go prints a list of strings.
@@ -50,7 +65,8 @@ StatusOr<X509Ptr> ParseCertificate(const std::string& der) {
   return certificate;
 }
 
-StatusOr<std::vector<X509Ptr>> ParseChain(const std::vector<PemBlock>& blocks) {
+StatusOr<std::vector<X509Ptr>> ParseChain(const PemFile& file) {
+  const std::vector<PemBlock>& blocks = file.blocks;
   std::vector<X509Ptr> chain;
   for (const PemBlock& block : blocks) {
     if (block.type != "CERTIFICATE") continue;
@@ -59,7 +75,7 @@ StatusOr<std::vector<X509Ptr>> ParseChain(const std::vector<PemBlock>& blocks) {
   }
   if (!chain.empty()) return chain;
   if (blocks.empty()) {
-    return absl::InvalidArgumentError("tls: failed to find any PEM data in certificate input");
+    return Explained("tls: failed to find any PEM data in certificate input", file.why_empty);
   }
   if (blocks.size() == 1 && blocks[0].type.ends_with("PRIVATE KEY")) {
     return absl::InvalidArgumentError(
@@ -72,18 +88,24 @@ StatusOr<std::vector<X509Ptr>> ParseChain(const std::vector<PemBlock>& blocks) {
       TypesOf(blocks));
 }
 
-StatusOr<KeyPtr> ParseKey(std::vector<PemBlock> blocks) {
+std::string_view WhyNotAKey(const PemBlock& block) {
+  if (block.encrypted) return kEncryptedKeyHint;
+  return block.type == "OPENSSH PRIVATE KEY" ? "the file is an OpenSSH key, not a TLS key" : "";
+}
+
+StatusOr<KeyPtr> ParseKey(PemFile file) {
+  std::vector<PemBlock>& blocks = file.blocks;
   for (PemBlock& block : blocks) {
     if (!IsKey(block)) continue;
     const auto* at = reinterpret_cast<const unsigned char*>(block.der.data());
     KeyPtr key(d2i_AutoPrivateKey(nullptr, &at, static_cast<long>(block.der.size())));
     OPENSSL_cleanse(block.der.data(), block.der.size());
     ERR_clear_error();
-    if (!key) return absl::InvalidArgumentError("tls: failed to parse private key");
+    if (!key) return Explained("tls: failed to parse private key", WhyNotAKey(block));
     return key;
   }
   if (blocks.empty()) {
-    return absl::InvalidArgumentError("tls: failed to find any PEM data in key input");
+    return Explained("tls: failed to find any PEM data in key input", file.why_empty);
   }
   if (blocks.size() == 1 && blocks[0].type == "CERTIFICATE") {
     return absl::InvalidArgumentError(
@@ -95,6 +117,14 @@ StatusOr<KeyPtr> ParseKey(std::vector<PemBlock> blocks) {
       TypesOf(blocks));
 }
 
+std::string_view WhyNoMatch(const KeyPair& pair) {
+  const bool later = std::any_of(pair.chain.begin(), pair.chain.end(), [&](const X509Ptr& other) {
+    return X509_check_private_key(other.get(), pair.key.get()) == 1;
+  });
+  ERR_clear_error();
+  return later ? "the key belongs to a later certificate in the file, which must come first" : "";
+}
+
 Status CheckPair(const KeyPair& pair) {
   EVP_PKEY* const public_key = X509_get0_pubkey(pair.leaf.get());
   const int kind = public_key == nullptr ? EVP_PKEY_NONE : EVP_PKEY_get_base_id(public_key);
@@ -102,22 +132,40 @@ Status CheckPair(const KeyPair& pair) {
     return absl::InvalidArgumentError("tls: unknown public key algorithm");
   }
   if (kind != EVP_PKEY_get_base_id(pair.key.get())) {
-    return absl::InvalidArgumentError("tls: private key type does not match public key type");
+    return Explained("tls: private key type does not match public key type", WhyNoMatch(pair));
   }
   const bool equal = EVP_PKEY_eq(public_key, pair.key.get()) == 1;
   ERR_clear_error();
-  if (!equal) return absl::InvalidArgumentError("tls: private key does not match public key");
+  if (!equal) return Explained("tls: private key does not match public key", WhyNoMatch(pair));
   return absl::OkStatus();
+}
+
+// Explains why `bad`, one of `blocks`, cannot be in a CA file.
+std::string WhyNotACaFile(const std::vector<PemBlock>& blocks, const PemBlock& bad) {
+  const auto is_certificate = [](const PemBlock& block) { return block.type == "CERTIFICATE"; };
+  if (is_certificate(bad)) return "";
+  if (std::none_of(blocks.begin(), blocks.end(), is_certificate)) {
+    return "the CA file contains no certificates, only PEM blocks of the types " + TypesOf(blocks);
+  }
+  return "the CA file must contain only certificates, but has a block of type " + GoQuote(bad.type);
+}
+
+std::string_view WhyNotACrl(std::string_view contents) {
+  if (contents.empty()) return "the file is empty";
+  if (contents.find("-----BEGIN X509 CRL-----") != std::string_view::npos) {
+    return "the CRL must be DER, not PEM; convert it with `openssl crl -outform DER`";
+  }
+  return "";
 }
 
 }  // namespace
 
 StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file) {
-  ASSIGN_OR_RETURN(const std::vector<PemBlock> cert_blocks, ReadPem(cert_file));
-  ASSIGN_OR_RETURN(std::vector<PemBlock> key_blocks, ReadPem(key_file));
-  ASSIGN_OR_RETURN(std::vector<X509Ptr> chain, ParseChain(cert_blocks));
+  ASSIGN_OR_RETURN(const PemFile cert_pem, ReadPem(cert_file));
+  ASSIGN_OR_RETURN(PemFile key_pem, ReadPem(key_file));
+  ASSIGN_OR_RETURN(std::vector<X509Ptr> chain, ParseChain(cert_pem));
   KeyPair pair;
-  ASSIGN_OR_RETURN(pair.key, ParseKey(std::move(key_blocks)));
+  ASSIGN_OR_RETURN(pair.key, ParseKey(std::move(key_pem)));
   pair.leaf = std::move(chain.front());
   chain.erase(chain.begin());
   pair.chain = std::move(chain);
@@ -126,12 +174,18 @@ StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& k
 }
 
 StatusOr<std::vector<X509Ptr>> LoadAuthorities(const std::string& file) {
-  ASSIGN_OR_RETURN(const std::vector<PemBlock> blocks, ReadPem(file));
-  if (blocks.empty()) LOG_WARN("no certificate in the file of authorities", {"path", file});
+  ASSIGN_OR_RETURN(const PemFile pem, ReadPem(file));
+  if (pem.blocks.empty()) {
+    LOG_WARN("the CA file contains no certificates, so no certificate is trusted", {"path", file},
+             {"cause", pem.why_empty.empty() ? "the file is not PEM" : pem.why_empty});
+  }
   std::vector<X509Ptr> all;
-  for (const PemBlock& block : blocks) {
-    ASSIGN_OR_RETURN(X509Ptr certificate, ParseCertificate(block.der));
-    all.push_back(std::move(certificate));
+  for (const PemBlock& block : pem.blocks) {
+    StatusOr<X509Ptr> certificate = ParseCertificate(block.der);
+    if (!certificate.ok()) {
+      return Explained(ToStd(certificate.status().message()), WhyNotACaFile(pem.blocks, block));
+    }
+    all.push_back(*std::move(certificate));
   }
   return all;
 }
@@ -148,7 +202,7 @@ StatusOr<std::set<std::string>> LoadRevokedSerials(const std::string& file) {
   const auto* at = reinterpret_cast<const unsigned char*>(der.data());
   const CrlPtr list(d2i_X509_CRL(nullptr, &at, static_cast<long>(der.size())));
   ERR_clear_error();
-  if (!list) return absl::InvalidArgumentError("x509: malformed crl");
+  if (!list) return Explained("x509: malformed crl", WhyNotACrl(der));
   std::set<std::string> serials;
   const STACK_OF(X509_REVOKED)* const revoked = X509_CRL_get_REVOKED(list.get());
   for (int i = 0; i < sk_X509_REVOKED_num(revoked); ++i) {

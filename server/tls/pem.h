@@ -19,7 +19,8 @@ struct KeyPair {
 // Both files as PEM; the key's is never asked a passphrase for. Checks that they belong together.
 StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file);
 
-// All certificates of a PEM file. One that holds none is fine, as it is with Go.
+// All certificates of a PEM file. A file without PEM blocks only gets a warning, because etcd
+// starts with it.
 StatusOr<std::vector<X509Ptr>> LoadAuthorities(const std::string& file);
 
 // Serial numbers (big endian, without leading zeros) of a revocation list in DER. Its signature and

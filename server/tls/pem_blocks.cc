@@ -69,10 +69,13 @@ struct Begun {
 std::optional<PemBlock> Finish(const Begun& begun, std::string_view end_line) {
   if (!begun.label.ends_with(kDashes) || end_line.substr(kEnd.size()) != begun.label) return {};
   const auto size = static_cast<size_t>(end_line.data() - begun.rest.data());
-  std::optional<std::string> der = DecodeBody(WithoutHeaders(begun.rest.substr(0, size)));
+  const std::string_view body = begun.rest.substr(0, size);
+  std::optional<std::string> der = DecodeBody(WithoutHeaders(body));
   if (!der) return {};
   const std::string_view type = begun.label.substr(0, begun.label.size() - kDashes.size());
-  return PemBlock{.type = std::string(type), .der = *std::move(der)};
+  const bool encrypted =
+      type == "ENCRYPTED PRIVATE KEY" || body.find("4,ENCRYPTED") != std::string_view::npos;
+  return PemBlock{.type = std::string(type), .der = *std::move(der), .encrypted = encrypted};
 }
 
 }  // namespace

@@ -13,6 +13,7 @@ namespace kvorum::server::tls {
 struct PemBlock {
   std::string type;  // "CERTIFICATE"
   std::string der;
+  bool encrypted = false;  // by its type (PKCS #8) or by a Proc-Type header
 };
 
 struct PemBlocks {

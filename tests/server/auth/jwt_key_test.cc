@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "server/tls/file_hints.h"
 #include "tests/server/auth/test_keys.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"
@@ -89,7 +90,8 @@ TEST(JwtKeyTest, WhatCannotBeUsedIsRefused) {
   EXPECT_EQ(Refusal("EdDSA", "", PublicPem(ec.get())), "key is not a valid Ed25519 public key");
   EXPECT_EQ(Refusal("RS256", PublicPem(rsa.get())), "key is not a valid RSA private key");
   EXPECT_EQ(Refusal("RS256", "", PrivatePem(rsa.get())), "key is not a valid RSA public key");
-  EXPECT_EQ(Refusal("EdDSA", EncryptedPem(ed.get())), "key is not a valid Ed25519 private key");
+  EXPECT_EQ(Refusal("EdDSA", EncryptedPem(ed.get())),
+            "key is not a valid Ed25519 private key: " + std::string(tls::kEncryptedKeyHint));
 
   constexpr char kNoPair[] = "auth: public and private keys don't match";
   EXPECT_EQ(

@@ -42,7 +42,8 @@ TEST_F(ContextTest, FilesThatCannotBeUsedEndTheStart) {
   server_options_.cert_file = dir_.path();
   EXPECT_EQ(StartError(), "read " + dir_.path() + ": is a directory");
   server_options_.cert_file = Write("empty.pem", "");
-  EXPECT_EQ(StartError(), "tls: failed to find any PEM data in certificate input");
+  EXPECT_EQ(StartError(),
+            "tls: failed to find any PEM data in certificate input: the file is empty");
   server_options_.cert_file = key;
   EXPECT_EQ(StartError(),
             "tls: failed to find certificate PEM data in certificate input, but did find a private "
@@ -56,7 +57,7 @@ TEST_F(ContextTest, FilesThatCannotBeUsedEndTheStart) {
   EXPECT_EQ(StartError(),
             "tls: found a certificate rather than a key in the PEM for the private key");
   server_options_.key_file = Write("empty.pem", "");
-  EXPECT_EQ(StartError(), "tls: failed to find any PEM data in key input");
+  EXPECT_EQ(StartError(), "tls: failed to find any PEM data in key input: the file is empty");
   server_options_.key_file = Write("bad-key.pem",
                                    "-----BEGIN PRIVATE KEY-----\nAAAA\n"
                                    "-----END PRIVATE KEY-----\n");
@@ -71,7 +72,7 @@ TEST_F(ContextTest, FilesThatCannotBeUsedEndTheStart) {
   EXPECT_EQ(StartError(), "open " + (dir_ / "missing-ca.pem") + ": no such file or directory");
   server_options_.trusted_ca_file = "";
   server_options_.crl_file = Write("list.pem", "-----BEGIN X509 CRL-----\n");
-  EXPECT_EQ(StartError(), "x509: malformed crl");
+  EXPECT_THAT(StartError(), StartsWith("x509: malformed crl: the CRL must be DER, not PEM"));
   server_options_.crl_file = "";
   EXPECT_EQ(StartError(), "");
 }
@@ -81,7 +82,12 @@ TEST_F(ContextTest, AnEncryptedKeyIsRefusedWithoutAskingForAPassphrase) {
                                    "-----BEGIN EC PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n"
                                    "DEK-Info: AES-128-CBC,00112233445566778899AABBCCDDEEFF\n\n"
                                    "AAAAAAAAAAAAAAAAAAAAAA==\n-----END EC PRIVATE KEY-----\n");
-  EXPECT_EQ(StartError(), "tls: failed to parse private key");
+  const auto named = StartsWith("tls: failed to parse private key: the private key is encrypted");
+  EXPECT_THAT(StartError(), named);
+  server_options_.key_file = Write("pkcs8.pem",
+                                   "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"
+                                   "-----END ENCRYPTED PRIVATE KEY-----\n");
+  EXPECT_THAT(StartError(), named);
 }
 
 TEST_F(ContextTest, SettingsThatExcludeEachOther) {

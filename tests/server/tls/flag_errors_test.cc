@@ -46,6 +46,18 @@ TEST_F(FlagErrorsTest, OtherFilesAreNamedAlone) {
   EXPECT_EQ(Error("peer-"), "--peer-crl-file=" + bad + ": x509: malformed crl");
 }
 
+TEST_F(FlagErrorsTest, DiscoveryFilesAreNamedByTheirFlags) {
+  const std::string empty = Write("empty.pem", "");
+  EXPECT_EQ(CheckDiscoveryFiles({.trusted_ca_file = empty}).message(),
+            "--discovery-cacert=" + empty + ": the CA file contains no certificates");
+  EXPECT_TRUE(
+      CheckDiscoveryFiles({.trusted_ca_file = empty, .skip_server_verification = true}).ok());
+  const std::string cert = server_options_.cert_file;
+  EXPECT_THAT(std::string(CheckDiscoveryFiles({.cert_file = cert, .key_file = empty}).message()),
+              testing::StartsWith("--discovery-cert=" + cert + " --discovery-key=" + empty + ": "));
+  EXPECT_TRUE(CheckDiscoveryFiles({.cert_file = cert, .key_file = server_options_.key_file}).ok());
+}
+
 TEST_F(FlagErrorsTest, WhatIsAboutNoFileStaysAsItIs) {
   server_options_.crl_file = dir_ / "missing.pem";
   const Status taken = absl::UnavailableError("listen tcp 127.0.0.1:2379: address already in use");

@@ -2,6 +2,7 @@
 
 #include "server/tls/pem.h"
 
+#include <absl/strings/escaping.h>
 #include <gmock/gmock.h>
 
 #include <string>
@@ -122,12 +123,39 @@ TEST_F(PemFilesTest, APairSavedOnWindowsIsAPair) {
   EXPECT_EQ(loaded.chain.size(), 1u);
 }
 
+TEST_F(PemFilesTest, CommonMistakesInAPairAreNamed) {
+  const CertificatePair pair = first_.Issue({.common_name = "m"});
+  const auto load = [&](const std::string& cert, const std::string& key) {
+    return std::string(LoadKeyPair(Write("cert", cert), Write("key", key)).status().message());
+  };
+  const auto der = [](const std::string& pem) { return ParsePem(pem).whole.at(0).der; };
+  EXPECT_THAT(load(der(pair.cert_pem), pair.key_pem), HasSubstr("is a DER certificate"));
+  EXPECT_THAT(load(pair.cert_pem, der(pair.key_pem)), HasSubstr("is a DER private key"));
+  EXPECT_THAT(load(absl::Base64Escape(pair.cert_pem), pair.key_pem), HasSubstr("base64-encoded"));
+  EXPECT_THAT(load(Replaced(pair.cert_pem, "\n", " "), pair.key_pem), HasSubstr("line breaks"));
+  EXPECT_THAT(load("\xff\xfe-", pair.key_pem), HasSubstr("UTF-16"));
+  EXPECT_THAT(load(first_.cert_pem() + pair.cert_pem, pair.key_pem), HasSubstr("must come first"));
+}
+
+TEST_F(PemFilesTest, ACaFileWithoutCertificatesIsNamed) {
+  const std::string key = first_.Issue({.common_name = "m"}).key_pem;
+  const auto load = [&](const std::string& text) {
+    return std::string(LoadAuthorities(Write("ca", text)).status().message());
+  };
+  EXPECT_THAT(load(key), HasSubstr("the CA file contains no certificates"));
+  EXPECT_THAT(load(first_.cert_pem() + key), HasSubstr("must contain only certificates"));
+  testing::internal::CaptureStderr();
+  EXPECT_EQ(load(""), "") << "etcd starts with an empty file";
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("contains no certificates"));
+}
+
 TEST_F(PemFilesTest, AFileWithoutBlocksIsNoPair) {
   const CertificatePair pair = first_.Issue({.common_name = "m"});
   const auto load = [&](const std::string& cert, const std::string& key) {
     return std::string(LoadKeyPair(Write("cert", cert), Write("key", key)).status().message());
   };
-  EXPECT_EQ(load("", pair.key_pem), "tls: failed to find any PEM data in certificate input");
+  EXPECT_EQ(load("", pair.key_pem),
+            "tls: failed to find any PEM data in certificate input: the file is empty");
   EXPECT_EQ(load(pair.cert_pem, "x"), "tls: failed to find any PEM data in key input");
   EXPECT_THAT(load(pair.key_pem, pair.cert_pem), HasSubstr("PEM inputs may have been switched"));
 }
