@@ -13,7 +13,9 @@ kvorum_library(kvorum_base
     go_duration.cc
     go_errno.cc
     go_quote.cc
+    hosts_file.cc
     human_bytes.cc
+    ip_address.cc
     log.cc
     log_backups.cc
     log_buffer.cc

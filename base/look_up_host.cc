@@ -5,11 +5,18 @@
 
 #include <memory>
 
+#include "base/hosts_file.h"
 #include "base/strings.h"
 
 namespace kvorum {
 
+std::vector<std::string> LookUpAbsoluteNameInHostsFile(const std::string& host) {
+  if (!host.ends_with('.')) return {};
+  return AddressesInHostsFile(ReadHostsFile(), host);
+}
+
 StatusOr<std::vector<std::string>> LookUpHost(const std::string& host) {
+  if (auto listed = LookUpAbsoluteNameInHostsFile(host); !listed.empty()) return listed;
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;

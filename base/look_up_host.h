@@ -12,4 +12,8 @@ namespace kvorum {
 // Unavailable if there are none now.
 StatusOr<std::vector<std::string>> LookUpHost(const std::string& host);
 
+// Returns the addresses that /etc/hosts lists for a name with a trailing dot, and none for other
+// hosts. Go's resolver finds such names in that file, but the C library does not.
+std::vector<std::string> LookUpAbsoluteNameInHostsFile(const std::string& host);
+
 }  // namespace kvorum

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "server/flags/urls.h"
 #include "server/tls/ciphers.h"
 
 namespace kvorum::api {
@@ -16,6 +17,14 @@ std::string Unsecured(const std::string& url) {
   if (!IsSecure(url)) return url;
   std::string plain = url;
   return plain.erase(plain.find(':') - 1, 1);
+}
+
+// Returns true if two URLs without TLS differ at most in parts that a listener ignores.
+bool SameListenAddress(const std::string& a, const std::string& b) {
+  const StatusOr<server::flags::Url> one = server::flags::ParseUrl(a);
+  const StatusOr<server::flags::Url> other = server::flags::ParseUrl(b);
+  if (!one.ok() || !other.ok() || one->scheme != other->scheme) return false;
+  return one->is_unix() ? one->socket_path() == other->socket_path() : one->host == other->host;
 }
 
 void WarnOfIgnoredTls(const std::string& url, const tls::Options& options) {
@@ -48,7 +57,7 @@ Status CheckUrls(const std::vector<std::string>& urls, const tls::Options& optio
 Status Add(const std::string& url, const Endpoint& model, std::vector<Endpoint>* endpoints) {
   const std::string plain = Unsecured(url);
   auto it = std::find_if(endpoints->begin(), endpoints->end(),
-                         [&](const Endpoint& one) { return one.url == plain; });
+                         [&](const Endpoint& one) { return SameListenAddress(one.url, plain); });
   if (it == endpoints->end()) {
     it = endpoints->insert(it, model);
     it->url = plain;

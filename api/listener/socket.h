@@ -15,10 +15,7 @@ struct ListeningSocket {
   bool is_unix = false;
 };
 
-// From "http://host:port", "unix://path" or "unix:/path" (a file of that name is removed), or the
-// same with https and unixs. A name
-// listens on its first IPv4 address, else its first; "0.0.0.0" and "[::]" on all of both families.
-// `reuse_port`: other processes may listen on the same port if they say so, too.
+// Listens on an http, https, unix or unixs URL; see server/http/listen.h.
 StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port = false);
 
 // The next connection, non-blocking and with the options of port_mux.h; or -1 with errno.

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <utility>
 
 #include "base/log.h"
 #include "base/strings.h"
@@ -46,8 +46,8 @@ Urls Missing(const Urls& all, const Urls& from) {
 Status CheckAdvertised(const Config& config, const Urls& listed, const PlanParts& parts) {
   Urls advertised = config.initial_advertise_peer_urls;
   std::sort(advertised.begin(), advertised.end());
-  const Status same = CheckSameUrls(advertised, listed, parts.resolve, *parts.clock,
-                                    parts.clock->Now() + kResolveTimeout);
+  const Status same = CheckSameUrls(advertised, listed, UrlMatch::kAnyAddress, parts.resolve,
+                                    *parts.clock, parts.clock->Now() + kResolveTimeout);
   if (same.ok()) return same;
   const std::string prefix = config.name + "=";
   const std::string own = StrCat(prefix, absl::StrJoin(advertised, "," + prefix));
@@ -121,36 +121,25 @@ StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanParts& parts) {
   return plan;
 }
 
-// Gives each of ours the id of the existing member with the same URLs.
-Status TakeIds(const std::vector<MemberInfo>& existing, const PlanParts& parts,
-               std::vector<MemberInfo>* ours) {
-  if (existing.size() != ours->size()) {
-    return absl::FailedPreconditionError("member count is unequal");
-  }
-  const TimePoint deadline = parts.clock->Now() + kResolveTimeout;
-  for (const MemberInfo& member : existing) {
-    Status last = absl::OkStatus();
-    bool found = false;
-    for (MemberInfo& mine : *ours) {
-      last = CheckSameUrls(member.peer_urls, mine.peer_urls, parts.resolve, *parts.clock, deadline);
-      if (!last.ok()) continue;
-      mine.id = member.id;
-      mine.is_learner = member.is_learner;
-      found = true;
-      break;
+// Gives the ID of `member` to the one of `unpaired` that has the same URLs, and removes that one
+// from the list. Returns NotFound with the last comparison's error if none has them.
+Status TakeId(const MemberInfo& member, UrlMatch match, const PlanParts& parts, TimePoint deadline,
+              std::vector<MemberInfo*>* unpaired) {
+  MemberInfo* found = nullptr;
+  Status last;
+  for (MemberInfo* mine : *unpaired) {
+    last = CheckSameUrls(member.peer_urls, mine->peer_urls, match, parts.resolve, *parts.clock,
+                         deadline);
+    if (!last.ok()) continue;
+    if (found != nullptr) {
+      return absl::FailedPreconditionError("two members of --initial-cluster lead to the same one");
     }
-    if (!found) {
-      return absl::FailedPreconditionError(
-          StrCat("PeerURLs: no match found for existing member (", HexId(member.id), ", [",
-                 absl::StrJoin(member.peer_urls, " "), "]), last resolver error (",
-                 ToStd(last.message()), ")"));
-    }
+    found = mine;
   }
-  std::set<MemberId> ids;
-  for (const MemberInfo& mine : *ours) ids.insert(mine.id);
-  if (ids.size() != ours->size()) {
-    return absl::FailedPreconditionError("two members of --initial-cluster lead to the same one");
-  }
+  if (found == nullptr) return absl::NotFoundError(last.message());
+  found->id = member.id;
+  found->is_learner = member.is_learner;
+  std::erase(*unpaired, found);
   return absl::OkStatus();
 }
 
@@ -201,7 +190,8 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanParts& parts) {
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the "
         "given URLs");
   }
-  RETURN_IF_ERROR(TakeIds(existing->members, parts, &plan.members), "error validating peerURLs");
+  RETURN_IF_ERROR(AssignExistingIds(existing->members, parts, &plan.members),
+                  "error validating peerURLs");
   plan.cluster = existing->id;
   for (const MemberInfo& member : plan.members) {
     if (member.name == config.name) plan.self = member.id;
@@ -221,6 +211,33 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanParts& parts) {
 }
 
 }  // namespace
+
+Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanParts& parts,
+                         std::vector<MemberInfo>* ours) {
+  if (existing.size() != ours->size()) {
+    return absl::FailedPreconditionError("member count is unequal");
+  }
+  const TimePoint deadline = parts.clock->Now() + kResolveTimeout;
+  std::vector<MemberInfo*> unpaired;
+  for (MemberInfo& mine : *ours) unpaired.push_back(&mine);
+  // Closer matches are paired first, because the names of two members can share an address.
+  for (const UrlMatch match : {UrlMatch::kSameText, UrlMatch::kWithoutLookup,
+                               UrlMatch::kFirstAddress, UrlMatch::kAnyAddress}) {
+    for (const MemberInfo& member : std::exchange(existing, {})) {
+      const Status status = TakeId(member, match, parts, deadline, &unpaired);
+      if (status.ok()) continue;
+      if (!absl::IsNotFound(status)) return status;
+      if (match == UrlMatch::kAnyAddress) {
+        return absl::FailedPreconditionError(
+            StrCat("PeerURLs: no match found for existing member (", HexId(member.id), ", [",
+                   absl::StrJoin(member.peer_urls, " "), "]), last resolver error (",
+                   ToStd(status.message()), ")"));
+      }
+      existing.push_back(member);
+    }
+  }
+  return absl::OkStatus();
+}
 
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanParts& parts) {
   return config.initial_cluster_state == "existing" ? PlanJoin(config, parts)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/look_up_host.h"
 #include "base/status.h"
 #include "server/config.h"
 #include "server/membership/member.h"
@@ -26,12 +27,17 @@ struct ClusterPlan {
 struct PlanParts {
   Peers* peers = nullptr;
   const Clock* clock = nullptr;
-  Resolve resolve = ResolveHost;
+  Resolve resolve = LookUpHost;
 };
 
 // As --initial-cluster-state says. InvalidArgument if the settings contradict each other,
 // FailedPrecondition if the cluster's answer contradicts them, Unavailable if none came. The texts
 // are etcd's. Blocks for as long as the other members take to answer.
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanParts& parts);
+
+// Gives each member of `ours` the ID and the learner status of the `existing` member at the same
+// peer URLs. Returns FailedPrecondition unless the members pair up unambiguously.
+Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanParts& parts,
+                         std::vector<MemberInfo>* ours);
 
 }  // namespace kvorum::server

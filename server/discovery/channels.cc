@@ -1,5 +1,7 @@
 #include "server/discovery/channels.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/tls_credentials_options.h>
@@ -8,8 +10,8 @@
 #include <limits>
 
 #include "base/strings.h"
-#include "server/tls/context.h"
 #include "server/tls/files.h"
+#include "server/tls/flag_errors.h"
 
 namespace kvorum::server::discovery {
 namespace {
@@ -35,10 +37,10 @@ bool WantsTls(const ServiceOptions& options) {
 
 // Errors in Go's words, where gRPC would only fail each handshake.
 Status CheckFiles(const ServiceOptions& options) {
-  return tls::Context::New({.cert_file = options.cert_file,
-                            .key_file = options.key_file,
-                            .trusted_ca_file = options.trusted_ca_file})
-      .status();
+  return tls::CheckDiscoveryFiles({.cert_file = options.cert_file,
+                                   .key_file = options.key_file,
+                                   .trusted_ca_file = options.trusted_ca_file,
+                                   .skip_server_verification = options.skip_verification});
 }
 
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
@@ -69,22 +71,31 @@ StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const Service
   return grpc::experimental::TlsCredentials(settings);
 }
 
+// Returns gRPC's target for "host:port". The target is a URI, so the "%" of a zone is escaped
+// unless it already is. As in Go, an empty host means the local system.
+std::string DnsTarget(const std::string& address) {
+  return StrCat("dns:///", address.starts_with(':') ? "localhost" : "",
+                absl::StrReplaceAll(address, {{"%25", "%25"}, {"%", "%25"}}));
+}
+
 }  // namespace
 
 Target TargetOf(const std::string& endpoint, const ServiceOptions& options) {
   const size_t colon = endpoint.find(':');
-  const std::string scheme = endpoint.substr(0, colon);
+  const std::string scheme = absl::AsciiStrToLower(endpoint.substr(0, colon));
   if (scheme == "unix" || scheme == "unixs") {
     std::string path = endpoint.substr(colon + 1);
     if (path.starts_with("//")) path.erase(0, 2);
     return {.address = "unix:" + path, .tls = scheme == "unixs" || WantsTls(options)};
   }
-  const size_t host = endpoint.find("://");
-  if (host == std::string::npos) {
-    return {.address = "dns:///" + endpoint, .tls = WantsTls(options)};
+  const size_t separator = endpoint.find("://");
+  if (separator == std::string::npos) {
+    return {.address = DnsTarget(endpoint), .tls = WantsTls(options)};
   }
-  const size_t end = endpoint.find_first_of("/?#", host + 3);
-  return {.address = "dns:///" + endpoint.substr(host + 3, end - host - 3),
+  std::string authority = endpoint.substr(separator + 3);
+  authority = authority.substr(0, authority.find_first_of("/?#"));
+  if (const size_t at = authority.rfind('@'); at != std::string::npos) authority.erase(0, at + 1);
+  return {.address = DnsTarget(authority),
           .tls = scheme == "https" || (scheme != "http" && WantsTls(options))};
 }
 

@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
+#include <absl/strings/strip.h>
 
 #include <algorithm>
 #include <set>
@@ -9,17 +10,24 @@
 #include <utility>
 
 #include "base/go_quote.h"
+#include "base/ip_address.h"
 #include "base/log.h"
+#include "base/socket_address.h"
 #include "base/strings.h"
 #include "server/flags/urls.h"
 
 namespace kvorum::server::discovery {
 namespace {
 
-// "a.example.com:2380" of a host and a port; an IPv6 address gets its brackets.
-std::string WithPort(const std::string& host, const std::string& port) {
-  return host.find(':') == std::string::npos ? StrCat(host, ":", port)
-                                             : StrCat("[", host, "]:", port);
+std::string CanonicalName(const std::string& name) {
+  return absl::AsciiStrToLower(absl::StripSuffix(name, "."));
+}
+
+// Returns "host:port" in a form that is the same for all spellings of the host and the port.
+std::string CanonicalPlace(const std::string& host, const std::string& port) {
+  const StatusOr<uint16_t> number = ParsePort(port);
+  return JoinHostPort(CanonicalIp(host).value_or(CanonicalName(host)),
+                      number.ok() ? StrCat(*number) : port);
 }
 
 class DomainReader {
@@ -29,10 +37,7 @@ class DomainReader {
     for (const std::string& url : question.advertised_urls) {
       const StatusOr<flags::Url> parsed = flags::ParseUrl(url);
       if (!parsed.ok() || parsed->is_unix()) continue;
-      own_.push_back({.scheme = parsed->scheme,
-                      .text = absl::AsciiStrToLower(parsed->host),
-                      .places = PlacesOf(parsed->host),
-                      .url = url});
+      own_.push_back({.scheme = parsed->scheme, .places = PlacesOf(parsed->host), .url = url});
     }
   }
 
@@ -64,29 +69,30 @@ class DomainReader {
  private:
   struct OwnUrl {
     std::string scheme;
-    std::string text;              // host and port
-    std::set<std::string> places;  // the same with IP addresses
+    std::set<std::string> places;
     std::string url;
   };
 
   bool IsInDomain(const std::string& host) const {
-    const std::string domain = absl::AsciiStrToLower(question_.domain);
-    const std::string lower = absl::AsciiStrToLower(host);
+    const std::string domain = CanonicalName(question_.domain);
+    const std::string lower = CanonicalName(host);
     return lower == domain || lower.ends_with("." + domain);
   }
 
-  // A host with its port, by IP addresses; none if the host has none now.
+  // Returns the canonical "host:port" of the host itself and of each address that it has now.
   std::set<std::string> PlacesOf(const std::string& host_port) const {
     const StatusOr<flags::HostPort> parts = flags::SplitHostPort(host_port);
     if (!parts.ok()) return {};
+    std::set<std::string> places = {CanonicalPlace(parts->host, parts->port)};
     const StatusOr<std::vector<std::string>> addresses = names_.addresses(parts->host);
     if (!addresses.ok()) {
       LOG_WARN("failed to resolve URL Host", {"url", host_port}, {"host", parts->host},
                {"error", addresses.status()});
-      return {};
+      return places;
     }
-    std::set<std::string> places;
-    for (const std::string& address : *addresses) places.insert(WithPort(address, parts->port));
+    for (const std::string& address : *addresses) {
+      places.insert(CanonicalPlace(address, parts->port));
+    }
     return places;
   }
 
@@ -100,16 +106,14 @@ class DomainReader {
   }
 
   Status Add(const SrvRecord& record, const std::string& scheme, const std::string& service) {
-    const std::string place = WithPort(record.target, std::to_string(record.port));
+    const std::string place = JoinHostPort(record.target, std::to_string(record.port));
     if (question_.by_system_authorities && scheme == "https" && !IsInDomain(record.target)) {
       stranger_ = place;
     }
-    const std::string text = absl::AsciiStrToLower(place);
     const std::set<std::string> places = PlacesOf(place);
     const auto own = std::find_if(own_.begin(), own_.end(), [&](const OwnUrl& url) {
-      return url.text == text || std::any_of(places.begin(), places.end(), [&](const auto& one) {
-               return url.places.contains(one);
-             });
+      return std::any_of(places.begin(), places.end(),
+                         [&](const auto& one) { return url.places.contains(one); });
     });
     if (own == own_.end()) {
       members_.push_back(StrCat(others_++, "=", scheme, "://", place));

@@ -19,6 +19,7 @@ kvorum_library(kvorum_server_flags
     old_flags.cc
     passwords.cc
     tls_config.cc
+    url_escape.cc
     urls.cc
     validate.cc
     yaml.cc

@@ -7,6 +7,7 @@
 
 #include <boost/asio/ip/address.hpp>
 
+#include "base/ip_address.h"
 #include "server/flags/urls.h"
 
 namespace kvorum::server::flags {
@@ -36,7 +37,7 @@ std::string FirstRoutableHost(const std::vector<std::string>& urls) {
     const StatusOr<HostPort> address = SplitHostPort(url.ok() ? url->host : "");
     if (!address.ok()) continue;
     boost::system::error_code error;
-    const auto ip = boost::asio::ip::make_address(address->host, error);
+    const auto ip = boost::asio::ip::make_address(CanonicalIp(address->host).value_or(""), error);
     if (!error && !ip.is_loopback() && !ip.is_unspecified()) return ip.to_string();
   }
   return "";

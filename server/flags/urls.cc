@@ -1,11 +1,14 @@
 #include "server/flags/urls.h"
 
+#include <absl/strings/ascii.h>
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <cctype>
 
+#include "base/strings.h"
 #include "server/flags/go_value.h"
+#include "server/flags/url_escape.h"
 
 namespace kvorum::server::flags {
 namespace {
@@ -22,10 +25,19 @@ Cut CutAt(std::string_view text, char separator) {
   return {text.substr(0, at), text.substr(at + 1), true};
 }
 
+// Removes Unicode white space from both ends, as Go's strings.TrimSpace does.
 std::string_view Trim(std::string_view text) {
-  const auto blank = [](char c) { return std::isspace(static_cast<unsigned char>(c)) != 0; };
-  while (!text.empty() && blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && blank(text.back())) text.remove_suffix(1);
+  constexpr std::string_view kSpaces[] = {
+      " ",      "\t",     "\n",     "\v",     "\f",     "\r",     "\xc2\x85", "\u00a0", "\u1680",
+      "\u2000", "\u2001", "\u2002", "\u2003", "\u2004", "\u2005", "\u2006",   "\u2007", "\u2008",
+      "\u2009", "\u200a", "\u2028", "\u2029", "\u202f", "\u205f", "\u3000"};
+  for (size_t before = 0; before != text.size();) {
+    before = text.size();
+    for (const std::string_view space : kSpaces) {
+      if (text.starts_with(space)) text.remove_prefix(space.size());
+      if (text.ends_with(space)) text.remove_suffix(space.size());
+    }
+  }
   return text;
 }
 
@@ -46,34 +58,6 @@ StatusOr<Cut> CutScheme(std::string_view text) {
   return Cut{.after = text};
 }
 
-Status CheckEscapes(std::string_view text, bool in_host) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') continue;
-    const std::string_view escape = text.substr(i, 3);
-    const auto hex = [](char c) { return std::isxdigit(static_cast<unsigned char>(c)) != 0; };
-    const bool complete = escape.size() == 3 && hex(escape[1]) && hex(escape[2]);
-    // In a host only bytes beyond ASCII may be written so, and the sign of an IPv6 zone.
-    const bool ascii = complete && escape[1] < '8' && std::isdigit(escape[1]) != 0;
-    if (!complete || (in_host && ascii && escape != "%25")) {
-      return Invalid("invalid URL escape " + GoQuote(escape));
-    }
-    i += 2;
-  }
-  return absl::OkStatus();
-}
-
-Status CheckHostCharacters(std::string_view host) {
-  RETURN_IF_ERROR(CheckEscapes(host, true));
-  for (const char& c : host) {
-    const bool plain = IsAlnum(c) || static_cast<unsigned char>(c) >= 0x80;
-    if (plain || std::string_view("-_.~!$&'()*+,;=:[]<>\"%").find(c) != std::string_view::npos) {
-      continue;
-    }
-    return Invalid("invalid character " + GoQuote({&c, 1}) + " in host name");
-  }
-  return absl::OkStatus();
-}
-
 Status CheckPort(std::string_view colon_port) {
   if (colon_port.empty()) return absl::OkStatus();
   const bool digits = std::all_of(colon_port.begin() + 1, colon_port.end(),
@@ -87,63 +71,94 @@ bool IsIp(int family, std::string_view text) {
   return inet_pton(family, std::string(text).c_str(), &address) == 1;
 }
 
-Status CheckBracketedHost(std::string_view host) {
-  if (host[0] != '[') return Invalid("invalid IP-literal");
+StatusOr<std::string> DecodeBracketedHost(std::string_view host) {
+  if (host.rfind('[') != 0) return Invalid("invalid IP-literal");
   const size_t close = host.rfind(']');
   if (close == std::string_view::npos) return Invalid("missing ']' in host");
   RETURN_IF_ERROR(CheckPort(host.substr(close + 1)));
   const std::string_view literal = host.substr(1, close - 1);
-  RETURN_IF_ERROR(CheckHostCharacters(literal));
-  if (IsIp(AF_INET, literal)) return Invalid("invalid IP-literal");
-  const size_t zone = literal.find("%25");
-  if (zone != std::string_view::npos && zone + 3 == literal.size()) {
-    return Invalid("invalid host: ParseAddr(" + GoQuote(literal.substr(0, zone + 1)) +
-                   "): zone must be a non-empty string");
+  const size_t zone_at = std::min(literal.find("%25"), literal.size());
+  ASSIGN_OR_RETURN(const std::string ip,
+                   UnescapeUrlPart(literal.substr(0, zone_at), UrlPart::kHost));
+  ASSIGN_OR_RETURN(const std::string zone,
+                   UnescapeUrlPart(literal.substr(zone_at), UrlPart::kZone));
+  if (zone.empty() && IsIp(AF_INET, ip)) return Invalid("invalid IP-literal");
+  if (zone == "%" || !IsIp(AF_INET6, ip)) {
+    return Invalid(StrCat("invalid host: ParseAddr(", GoQuote(ip + zone), "): ",
+                          zone == "%" ? "zone must be a non-empty string" : "unable to parse IP"));
   }
-  if (!IsIp(AF_INET6, literal.substr(0, zone))) {
-    return Invalid("invalid host: ParseAddr(" + GoQuote(literal) + "): unable to parse IP");
+  return StrCat("[", ip, zone, host.substr(close));
+}
+
+StatusOr<std::string> DecodeHost(std::string_view scheme, std::string_view host) {
+  if (host.find('[') != std::string_view::npos) return DecodeBracketedHost(host);
+  // Only HTTP forbids further colons before the port.
+  const size_t colon = scheme == "http" || scheme == "https" ? host.find(':') : host.rfind(':');
+  if (colon != std::string_view::npos) RETURN_IF_ERROR(CheckPort(host.substr(colon)));
+  return UnescapeUrlPart(host, UrlPart::kHost);
+}
+
+// Returns "user" or "user:password" in Go's encoding.
+StatusOr<std::string> CanonicalUserinfo(std::string_view userinfo) {
+  const auto allowed = [](char c) {
+    return IsAlnum(c) || std::string_view("-._:~!$&'()*+,;=%@").find(c) != std::string_view::npos;
+  };
+  if (!std::all_of(userinfo.begin(), userinfo.end(), allowed)) {
+    return Invalid("net/url: invalid userinfo");
   }
+  const Cut parts = CutAt(userinfo, ':');
+  ASSIGN_OR_RETURN(const std::string user, UnescapeUrlPart(parts.before, UrlPart::kUserinfo));
+  ASSIGN_OR_RETURN(const std::string password, UnescapeUrlPart(parts.after, UrlPart::kUserinfo));
+  return StrCat(EscapeUrlPart(user, UrlPart::kUserinfo), parts.found ? ":" : "",
+                EscapeUrlPart(password, UrlPart::kUserinfo));
+}
+
+// Parses "userinfo@host:port" into url->host and appends it to url->text.
+Status ParseAuthority(std::string_view authority, Url* url) {
+  const size_t at = authority.rfind('@');
+  const bool has_userinfo = at != std::string_view::npos;
+  ASSIGN_OR_RETURN(url->host, DecodeHost(url->scheme, authority.substr(has_userinfo ? at + 1 : 0)));
+  if (has_userinfo) {
+    ASSIGN_OR_RETURN(const std::string userinfo, CanonicalUserinfo(authority.substr(0, at)));
+    StrAppend(&url->text, userinfo, "@");
+  }
+  url->text += EscapeUrlPart(url->host, UrlPart::kHost);
   return absl::OkStatus();
 }
 
-Status CheckHost(std::string_view host) {
-  if (host.find('[') != std::string_view::npos) return CheckBracketedHost(host);
-  const size_t colon = host.find(':');
-  if (colon != std::string_view::npos) RETURN_IF_ERROR(CheckPort(host.substr(colon)));
-  return CheckHostCharacters(host);
+// Parses the text between the scheme and the query, and appends it to url->text.
+Status ParseHierarchy(std::string_view rest, Url* url) {
+  const bool has_scheme = !url->scheme.empty();
+  if (has_scheme && !rest.starts_with('/')) {  // "localhost:2379" is a scheme and opaque text
+    url->opaque = rest;
+    url->text += rest;
+    return absl::OkStatus();
+  }
+  if (CutAt(rest, '/').before.find(':') != std::string_view::npos) {
+    return Invalid("first path segment in URL cannot contain colon");
+  }
+  if (rest.starts_with("//") && (has_scheme || !rest.starts_with("///"))) {
+    if (rest != "//") url->text += "//";
+    const std::string_view authority = CutAt(rest.substr(2), '/').before;
+    RETURN_IF_ERROR(ParseAuthority(authority, url));
+    rest.remove_prefix(2 + authority.size());
+  }
+  ASSIGN_OR_RETURN(url->path, UnescapeUrlPart(rest, UrlPart::kPath));
+  url->text += ReescapeUrlPart(rest, url->path, UrlPart::kPath);
+  return absl::OkStatus();
 }
 
-StatusOr<Url> ParseWithoutContext(std::string_view text) {
+StatusOr<Url> ParseWithoutFragment(std::string_view text) {
   const auto control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (std::any_of(text.begin(), text.end(), control)) {
     return Invalid("net/url: invalid control character in URL");
   }
-  ASSIGN_OR_RETURN(const Cut scheme, CutScheme(CutAt(text, '#').before));
-  Url url{.scheme = std::string(scheme.before)};
-  std::transform(url.scheme.begin(), url.scheme.end(), url.scheme.begin(),
-                 [](unsigned char c) { return std::tolower(c); });
-  url.text = url.scheme + std::string(text.substr(scheme.before.size()));
-
-  std::string_view rest = CutAt(scheme.after, '?').before;
-  if (!rest.starts_with('/')) {
-    if (scheme.found) return url;  // opaque: "localhost:2379" is scheme and rest
-    if (CutAt(rest, '/').before.find(':') != std::string_view::npos) {
-      return Invalid("first path segment in URL cannot contain colon");
-    }
-  }
-  if (rest.starts_with("//") && (scheme.found || !rest.starts_with("///"))) {
-    rest.remove_prefix(2);
-    const size_t slash = rest.find('/');
-    std::string_view authority = rest.substr(0, slash);
-    rest = slash == std::string_view::npos ? std::string_view() : rest.substr(slash);
-    if (const size_t at = authority.rfind('@'); at != std::string_view::npos) {
-      authority.remove_prefix(at + 1);
-    }
-    RETURN_IF_ERROR(CheckHost(authority));
-    url.host = std::string(authority);
-  }
-  RETURN_IF_ERROR(CheckEscapes(rest, false));
-  url.path = std::string(rest);
+  ASSIGN_OR_RETURN(const Cut scheme, CutScheme(text));
+  Url url{.scheme = absl::AsciiStrToLower(ToAbsl(scheme.before))};
+  if (scheme.found) url.text = url.scheme + ":";
+  const Cut query = CutAt(scheme.after, '?');
+  RETURN_IF_ERROR(ParseHierarchy(query.before, &url));
+  if (query.found) StrAppend(&url.text, "?", query.after);
   return url;
 }
 
@@ -173,13 +188,21 @@ StatusOr<HostPort> SplitHostPort(std::string_view text) {
   } else if (host.find(':') != std::string_view::npos) {
     return Invalid("too many colons in address");
   }
+  if (host.find_first_of("[]") != std::string_view::npos) {
+    return Invalid("unexpected bracket in address");
+  }
   return HostPort{std::string(host), std::string(text.substr(colon + 1))};
 }
 
 StatusOr<Url> ParseUrl(std::string_view text) {
-  StatusOr<Url> url = ParseWithoutContext(text);
-  if (url.ok()) return url;
-  return WithContext(url.status(), "parse " + GoQuote(text));
+  const Cut parts = CutAt(text, '#');
+  StatusOr<Url> url = ParseWithoutFragment(parts.before);
+  RETURN_IF_ERROR(url.status(), "parse " + GoQuote(parts.before));
+  if (parts.after.empty()) return url;
+  const StatusOr<std::string> fragment = UnescapeUrlPart(parts.after, UrlPart::kFragment);
+  RETURN_IF_ERROR(fragment.status(), "parse " + GoQuote(text));
+  StrAppend(&url->text, "#", ReescapeUrlPart(parts.after, *fragment, UrlPart::kFragment));
+  return url;
 }
 
 StatusOr<std::vector<Url>> ParseUrls(std::string_view list) {

@@ -13,11 +13,14 @@ namespace kvorum::server::flags {
 
 struct Url {
   std::string scheme;  // lower case
-  std::string host;    // with port: "127.0.0.1:2379", "[::1]:2379"; may hold user:password@ in text
-  std::string path;
-  std::string text;  // the whole, scheme in lower case
+  std::string host;    // decoded, with the port: "127.0.0.1:2379", "[fe80::1%eth0]:2379"
+  std::string path;    // decoded
+  std::string opaque;  // the text after the scheme if it has no leading slash, as in "unix:name"
+  std::string text;    // the whole URL as Go prints it; member IDs are hashes of this form
 
   bool is_unix() const { return scheme == "unix" || scheme == "unixs"; }
+  // The file name of a unix socket.
+  std::string socket_path() const { return opaque + host + path; }
 };
 
 struct HostPort {

@@ -1,6 +1,7 @@
 #include "server/http/client_connection.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <boost/asio/generic/stream_protocol.hpp>
@@ -8,6 +9,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 
+#include "base/ip_address.h"
 #include "base/socket_address.h"
 #include "base/strings.h"
 #include "server/http/message_stream.h"
@@ -20,12 +22,33 @@ using boost::system::error_code;
 
 namespace {
 
+// Returns the addresses of a host that needs no lookup. As in Go, an empty or unspecified host
+// means the local system.
+std::vector<asio::ip::address> LiteralAddresses(const std::string& host) {
+  const std::optional<std::string> ip = CanonicalIp(host.empty() ? "0.0.0.0" : host);
+  error_code invalid;
+  const asio::ip::address address = asio::ip::make_address(ip.value_or(""), invalid);
+  if (invalid) return {};
+  if (*ip == "::") return {address, asio::ip::address_v4::any()};
+  return {address};
+}
+
+// Moves the first address of the other family to the second place, so that it is tried in time
+// even if the preferred family has no connectivity.
+void PromoteOtherFamily(std::vector<asio::ip::address>* addresses) {
+  const auto other = std::find_if(addresses->begin(), addresses->end(), [&](const auto& address) {
+    return address.is_v4() != addresses->front().is_v4();
+  });
+  if (other != addresses->end()) std::rotate(addresses->begin() + 1, other, other + 1);
+}
+
 class Connection final : public ClientConnection, public std::enable_shared_from_this<Connection> {
  public:
   Connection(IoLoop* loop, const DialOptions& options)
       : loop_(loop->shared_from_this()),
         options_(options),
         deadline_(loop),
+        attempt_timer_(loop),
         http_(tls::Stream(asio::generic::stream_protocol::socket(loop->context())),
               kMaxAnswerHeadBytes) {}
 
@@ -33,13 +56,14 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     http_.SetOwner(weak_from_this());
     done_ = std::move(done);
     url_ = url;
-    where_ = url.is_unix ? "dial unix " + url.path : "dial tcp " + url.HostHeader();
+    where_ = url.is_unix ? "dial unix " + url.path
+                         : "dial tcp " + JoinHostPort(url.host, url.DialPort());
     if (loop_->finishing()) closed_ = true;
     if (closed_) {
       loop_->Post([self = shared_from_this()] { self->Connected(asio::error::operation_aborted); });
       return;
     }
-    const StatusOr<uint16_t> port = ParsePort(url.port);
+    const StatusOr<uint16_t> port = ParsePort(url.DialPort());
     if (!port.ok()) {
       loop_->Post([self = shared_from_this(), why = port.status()] {
         self->Close();
@@ -49,6 +73,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       return;
     }
     port_ = *port;
+    connect_by_ = SystemClock().Now() + timeout;
     deadline_.After(timeout, [self = shared_from_this()] {
       self->timed_out_ = true;
       self->Close();
@@ -58,10 +83,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       TryNext(asio::error::host_not_found);
       return;
     }
-    error_code no_literal;
-    const auto literal = asio::ip::make_address(url.host, no_literal);
-    if (!no_literal) {
-      TryAddresses({.error = {}, .addresses = {literal}});
+    if (auto literal = LiteralAddresses(url.host); !literal.empty()) {
+      TryAddresses({.error = {}, .addresses = std::move(literal)});
       return;
     }
     looking_up_ = true;
@@ -128,7 +151,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     if (std::exchange(looking_up_, false)) TryAddresses(found);  // else Close was faster
   }
 
-  void TryAddresses(const Resolver::Found& found) {
+  void TryAddresses(Resolver::Found found) {
+    PromoteOtherFamily(&found.addresses);
     for (const asio::ip::address& address : found.addresses) {
       endpoints_.emplace_back(asio::ip::tcp::endpoint(address, port_));
     }
@@ -150,7 +174,15 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       loop_->Post([self = shared_from_this(), failed] { self->TryNext(failed); });
       return;
     }
+    // An address that drops packets must leave time for the next one.
+    if (next_endpoint_ < endpoints_.size()) {
+      attempt_timer_.After((connect_by_ - SystemClock().Now()) / 2, [self = shared_from_this()] {
+        error_code ignored;
+        self->http_.socket().cancel(ignored);
+      });
+    }
     http_.socket().async_connect(endpoint, [self = shared_from_this()](error_code error) {
+      self->attempt_timer_.Cancel();
       error ? self->TryNext(error) : self->Connected({});
     });
   }
@@ -195,7 +227,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
 
   StatusOr<std::unique_ptr<tls::Session>> NewSession() {
     if (options_.tls == nullptr) return absl::FailedPreconditionError("no TLS between members");
-    return tls::Session::NewClient(options_.tls.get(), http_.socket().native_handle(), url_.host);
+    return tls::Session::NewClient(options_.tls.get(), http_.socket().native_handle(),
+                                   std::string(WithoutZone(url_.host)));
   }
 
   void OnHead(error_code error, Duration timeout, const Done& done) {
@@ -215,8 +248,10 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   bool looking_up_ = false;
   std::vector<asio::generic::stream_protocol::endpoint> endpoints_;
   size_t next_endpoint_ = 0;
-  Timer deadline_;  // of Connect
-  Done done_;       // of Connect
+  TimePoint connect_by_;
+  Timer deadline_;       // of Connect
+  Timer attempt_timer_;  // abandons the current address
+  Done done_;            // of Connect
   bool timed_out_ = false;
   bool refused_ = false;
 

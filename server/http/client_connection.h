@@ -44,8 +44,8 @@ class ClientConnection : public Closable {
 
   static std::shared_ptr<ClientConnection> New(IoLoop* loop, const DialOptions& options);
 
-  // Resolves, and tries the addresses until one takes it; `timeout` is for all of that. A TLS
-  // handshake follows, whose failure is in Go's words.
+  // Resolves the host and tries its addresses in turn, all within `timeout`. Each address but the
+  // last gets half of the remaining time. A TLS handshake follows, whose errors have Go's texts.
   virtual void Connect(const Url& url, Duration timeout, Done done) = 0;
   // Connect failed because nobody listens there.
   virtual bool refused() const = 0;

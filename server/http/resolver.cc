@@ -6,6 +6,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
+#include "base/look_up_host.h"
 #include "base/start_thread.h"
 
 namespace kvorum::server::http {
@@ -13,6 +14,10 @@ namespace {
 
 Resolver::Found AskSystem(const std::string& host) {
   Resolver::Found found;
+  for (const std::string& address : LookUpAbsoluteNameInHostsFile(host)) {
+    found.addresses.push_back(boost::asio::ip::make_address(address, found.error));
+  }
+  if (!found.addresses.empty()) return found;
   boost::asio::io_context context;
   boost::asio::ip::tcp::resolver resolver(context);
   for (const auto& one : resolver.resolve(host, "", found.error)) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ip_address.h"
 #include "base/strings.h"
 #include "server/flags/urls.h"
 
@@ -12,23 +13,22 @@ namespace kvorum::server::http {
 
 std::string Url::HostHeader() const {
   if (is_unix) return "localhost";
-  return host.find(':') == std::string::npos ? StrCat(host, ":", port)
-                                             : StrCat("[", host, "]:", port);
+  return JoinHostPort(WithoutZone(host), DialPort());
 }
 
+std::string Url::DialPort() const { return !port.empty() ? port : is_secure ? "443" : "80"; }
+
 StatusOr<Url> ParseUrl(std::string_view url) {
-  ASSIGN_OR_RETURN(const std::vector<flags::Url> parsed, flags::ParseUrls(url));
-  if (parsed.size() != 1) {
-    return absl::InvalidArgumentError(StrCat("not one URL: \"", url, "\""));
-  }
+  ASSIGN_OR_RETURN(const std::vector<flags::Url> parsed, flags::ParseUrlList({std::string(url)}));
   const flags::Url& one = parsed.front();
   Url result;
   result.text = url;
   result.is_secure = one.scheme == "https" || one.scheme == "unixs";
   result.is_unix = one.is_unix();
   if (result.is_unix) {
-    result.path = one.host + one.path;
-    if (result.path.empty() || result.path.size() >= sizeof(sockaddr_un::sun_path)) {
+    result.path = one.socket_path();
+    if (result.path.empty() || result.path.size() >= sizeof(sockaddr_un::sun_path) ||
+        result.path.find('\0') != std::string::npos) {
       return absl::InvalidArgumentError(StrCat("unusable socket path \"", result.path, "\""));
     }
     const StatusOr<flags::HostPort> host_port = flags::SplitHostPort(one.host);

@@ -14,11 +14,13 @@ struct Url {
   bool is_secure = false;  // with TLS
   bool is_unix = false;
   std::string host;  // without brackets; of a unix socket, the same part, or "localhost"
-  std::string port;
+  std::string port;  // as written; may be empty
   std::string path;  // of a unix socket
 
   // The value of the Host header.
   std::string HostHeader() const;
+  // Returns the port to connect to, which is the scheme's default if `port` is empty.
+  std::string DialPort() const;
 };
 
 // InvalidArgument for anything but "http://host:port" and "unix://path", or https and unixs.

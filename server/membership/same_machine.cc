@@ -1,7 +1,7 @@
 #include "server/membership/same_machine.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <unistd.h>
@@ -12,7 +12,8 @@
 
 #include <boost/asio/ip/address.hpp>
 
-#include "base/env.h"
+#include "base/hosts_file.h"
+#include "base/ip_address.h"
 #include "base/strings.h"
 #include "server/flags/urls.h"
 
@@ -23,23 +24,25 @@ using IpAddress = boost::asio::ip::address;
 
 std::optional<IpAddress> ParseAddress(const std::string& host) {
   boost::system::error_code error;
-  const IpAddress ip = boost::asio::ip::make_address(host, error);
+  const IpAddress ip =
+      boost::asio::ip::make_address(CanonicalIp(WithoutZone(host)).value_or(""), error);
   return error ? std::nullopt : std::optional(ip);
 }
 
 // A connection to the unspecified address is one to the machine itself.
 bool IsLocal(const std::string& host) {
-  if (host == "localhost" || host.ends_with(".localhost")) return true;
+  if (host.empty() || host == "localhost" || host.ends_with(".localhost")) return true;
   const std::optional<IpAddress> ip = ParseAddress(host);
   return ip && (ip->is_loopback() || ip->is_unspecified());
 }
 
-// The host of a URL in lower case; nothing for a socket of the file system, or what is no URL.
+// Returns the host of a URL in lower case and without a trailing dot, or nullopt for a unix socket
+// or an invalid URL.
 std::optional<std::string> HostOf(const std::string& text) {
   const StatusOr<flags::Url> url = flags::ParseUrl(text);
   if (!url.ok() || url->is_unix()) return std::nullopt;
   const StatusOr<flags::HostPort> address = flags::SplitHostPort(url->host);
-  return absl::AsciiStrToLower(address.ok() ? address->host : url->host);
+  return absl::AsciiStrToLower(absl::StripSuffix(address.ok() ? address->host : url->host, "."));
 }
 
 std::optional<std::string> AddressText(const sockaddr* address) {
@@ -71,19 +74,17 @@ std::set<std::string> AddressesOfInterfaces() {
 std::set<std::string> LocalHosts(const std::string& hosts_file,
                                  const std::set<std::string>& addresses) {
   std::set<std::string> hosts;
-  for (const absl::string_view line : absl::StrSplit(hosts_file, '\n')) {
-    const std::string entry(line.substr(0, line.find('#')));
-    const std::vector<std::string> words =
-        absl::StrSplit(entry, absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
-    if (words.empty() || !(IsLocal(words[0]) || addresses.contains(words[0]))) continue;
-    for (size_t i = 1; i < words.size(); ++i) hosts.insert(absl::AsciiStrToLower(words[i]));
+  for (const HostsEntry& entry : ParseHostsFile(hosts_file)) {
+    if (IsLocal(entry.address) || addresses.contains(std::string(WithoutZone(entry.address)))) {
+      hosts.insert(entry.name);
+    }
   }
   return hosts;
 }
 
 MachineNames NamesOfThisMachine() {
   MachineNames names{.addresses = AddressesOfInterfaces(), .hosts = {}};
-  names.hosts = LocalHosts(PosixEnv().ReadFile("/etc/hosts").value_or(""), names.addresses);
+  names.hosts = LocalHosts(ReadHostsFile(), names.addresses);
   char name[256] = "";
   if (gethostname(name, sizeof(name) - 1) == 0) names.hosts.insert(absl::AsciiStrToLower(name));
   return names;

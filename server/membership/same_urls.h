@@ -1,6 +1,9 @@
 #pragma once
-// Whether two lists of URLs lead to the same places, be one written with names and the other with
-// addresses. Follows etcd pkg/netutil/netutil.go.
+// Checks whether two lists of URLs name the same endpoints, however the hosts are spelled. Accepts
+// everything that etcd's pkg/netutil does, and also any address of a name instead of the first.
+//
+// This is only for validating settings at bootstrap. The result depends on DNS, so replicated state
+// must compare URLs as strings.
 
 #include <functional>
 #include <string>
@@ -11,16 +14,23 @@
 
 namespace kvorum::server {
 
-// The first address of a host, as text. Unavailable if it cannot be resolved now.
-using Resolve = std::function<StatusOr<std::string>(const std::string& host)>;
-// By the system's resolver; blocks.
-StatusOr<std::string> ResolveHost(const std::string& host);
+// Returns at least one address of a host, or an error if the host cannot be resolved now.
+using Resolve = std::function<StatusOr<std::vector<std::string>>(const std::string& host)>;
 
-// OK if they do, in any order. InvalidArgument, worded for an operator, if they do not. Texts are
-// compared first, then the resolved addresses; a name that does not resolve is asked again every
-// second until `deadline` of `clock` (a member may start before its name service), then it is an
-// Unavailable. "localhost" and unix sockets stand for themselves.
-Status CheckSameUrls(std::vector<std::string> a, std::vector<std::string> b, const Resolve& resolve,
-                     const Clock& clock, TimePoint deadline);
+// Each level accepts everything that the previous one accepts.
+enum class UrlMatch {
+  kSameText,
+  kWithoutLookup,  // ignores the case of names and the spelling of addresses and ports
+  kFirstAddress,   // a name also matches its first address
+  kAnyAddress,     // two hosts match if they have an address in common
+};
+
+// Returns OK if the URLs of `a` and `b` match in pairs, in any order, and InvalidArgument
+// otherwise. Names are resolved only if necessary. A failed lookup is retried every second until
+// `deadline`, because a member may start before its DNS record exists; then its error is returned.
+// As in etcd, "localhost" is not resolved.
+Status CheckSameUrls(const std::vector<std::string>& a, const std::vector<std::string>& b,
+                     UrlMatch match, const Resolve& resolve, const Clock& clock,
+                     TimePoint deadline);
 
 }  // namespace kvorum::server

@@ -8,6 +8,8 @@
 #include <memory>
 
 #include "base/go_quote.h"
+#include "base/ip_address.h"
+#include "base/look_up_host.h"
 #include "server/tls/names.h"
 
 namespace kvorum::server::tls {
@@ -43,6 +45,7 @@ StatusOr<std::vector<std::string>> NamesOf(const std::string& ip) {
 }
 
 StatusOr<std::vector<std::string>> AddressesOf(const std::string& name) {
+  if (auto listed = LookUpAbsoluteNameInHostsFile(name); !listed.empty()) return listed;
   ASSIGN_OR_RETURN(const AddressList list, Resolve(name, 0));
   std::vector<std::string> addresses;
   for (const addrinfo* at = list.get(); at != nullptr; at = at->ai_next) {
@@ -80,12 +83,15 @@ bool HasDnsName(const std::string& host, const std::vector<std::string>& pattern
       })) {
     return true;
   }
+  const auto is_host = [&host](const std::string& address) {
+    return CanonicalIp(WithoutZone(address)) == host;
+  };
   for (const std::string& name : patterns) {
     if (name.starts_with("*.")) continue;
     const StatusOr<std::vector<std::string>> addresses = lookup.addresses_of(name);
     if (!addresses.ok()) {
       *why = addresses.status();
-    } else if (std::find(addresses->begin(), addresses->end(), host) != addresses->end()) {
+    } else if (std::any_of(addresses->begin(), addresses->end(), is_host)) {
       return true;
     }
   }

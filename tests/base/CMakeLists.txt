@@ -11,7 +11,9 @@ kvorum_test(base_test
     env_posix_test.cc
     env_test.cc
     go_duration_test.cc
+    hosts_file_test.cc
     human_bytes_test.cc
+    ip_address_test.cc
     log_buffer_test.cc
     log_format_test.cc
     log_rotation_test.cc

@@ -27,6 +27,7 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     membership/member_test.cc
     membership/membership_test.cc
     membership/same_machine_test.cc
+    membership/same_urls_test.cc
     membership/strict_reconfig_test.cc
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc

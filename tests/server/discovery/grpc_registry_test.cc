@@ -282,6 +282,10 @@ TEST(TargetTest, EndpointsAreThoseOfClients) {
   EXPECT_EQ(target("h:1"), "dns:///h:1");
   EXPECT_EQ(target("http://h:1/"), "dns:///h:1");
   EXPECT_EQ(target("https://[::1]:1"), "dns:///[::1]:1 tls");
+  EXPECT_EQ(target("HTTPS://u:p@h:1"), "dns:///h:1 tls");
+  EXPECT_EQ(target("http://[fe80::1%25eth0]:1"), "dns:///[fe80::1%25eth0]:1");
+  EXPECT_EQ(target("[fe80::1%eth0]:1"), "dns:///[fe80::1%25eth0]:1");
+  EXPECT_EQ(target(":1"), "dns:///localhost:1");
   EXPECT_EQ(target("unix:///run/x.sock"), "unix:/run/x.sock");
   EXPECT_EQ(target("unixs:///run/x.sock"), "unix:/run/x.sock tls");
   EXPECT_EQ(target("h:1", {.insecure_transport = false}), "dns:///h:1 tls");

@@ -55,6 +55,15 @@ TEST_F(SrvClusterTest, AMemberKnowsItselfByItsAddress) {
             "1=https://3.example.com:2480");
 }
 
+TEST_F(SrvClusterTest, TheAdvertisedUrlMayHaveAnySpelling) {
+  records_[kPlain] = three_;
+  for (const char* url :
+       {"http://10.0.0.2:02480", "http://[::ffff:10.0.0.2]:2480", "http://2.Example.com.:2480"}) {
+    EXPECT_NE(Find(url).value_or("").find("me=http://2.example.com:2480"), std::string::npos)
+        << url;
+  }
+}
+
 TEST_F(SrvClusterTest, OrByItsNameWhenThatDoesNotResolveYet) {
   records_[kPlain] = three_;
   addresses_.clear();

@@ -5,6 +5,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/go_quote.h"
+#include "base/strings.h"
+#include "tests/server/flags/expectations.h"
+
 namespace kvorum::server::flags {
 namespace {
 
@@ -20,6 +24,21 @@ TEST(UrlsTest, SortedAndWithoutRepetitions) {
 
 TEST(UrlsTest, OnlyTheSchemeIsLowered) {
   EXPECT_THAT(Texts(*ParseUrls("HTTP://A:1")), ElementsAre("http://A:1"));
+}
+
+TEST(UrlsTest, EachUrlIsParsedAndPrintedAsInGo) {
+  for (const Expectation& want : ReadExpectations("urls.txt")) {
+    const StatusOr<std::vector<Url>> urls = ParseUrlList({want.setting});
+    const Url url = urls.ok() ? urls->front() : Url();
+    EXPECT_EQ(urls.ok() ? StrCat(url.text, " host=", GoQuote(url.host), " path=", GoQuote(url.path))
+                        : std::string(urls.status().message()),
+              want.error);
+  }
+}
+
+TEST(UrlsTest, UnicodeSpacesAreTrimmed) {
+  EXPECT_THAT(Texts(ParseUrls("\u00a0 http://a:1\u3000").value_or(std::vector<Url>())),
+              ElementsAre("http://a:1"));
 }
 
 TEST(UrlsTest, Accepted) {

@@ -2,11 +2,14 @@
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <future>
 #include <memory>
 #include <string>
 
+#include "server/http/listen.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/no_more_threads.h"
@@ -16,7 +19,7 @@ namespace {
 
 constexpr Duration kPatience = std::chrono::minutes(2);
 
-// Knows every name as this machine, but one has no answer before the test's end.
+// Resolves a few names to loopback addresses. "silent" gets no answer before the test ends.
 class ClientConnectionTest : public testing::Test {
  protected:
   ~ClientConnectionTest() override { end_->Notify(); }
@@ -40,6 +43,13 @@ class ClientConnectionTest : public testing::Test {
   const std::shared_ptr<http::Resolver> resolver_ = std::make_shared<http::Resolver>(
       [end = end_](const std::string& host) -> http::Resolver::Found {
         if (host == "silent") end->WaitForNotification();
+        if (host == "two") {
+          return {.error = {},
+                  .addresses = {boost::asio::ip::make_address("127.0.0.2"),
+                                boost::asio::ip::make_address("127.0.0.1")}};
+        }
+        if (host != "silent" && host != "other")
+          return {.error = boost::asio::error::host_not_found};
         return {.error = {}, .addresses = {boost::asio::ip::make_address("127.0.0.1")}};
       });
   RawListener listener_;
@@ -60,6 +70,30 @@ TEST_F(ClientConnectionTest, ALookupThatNoThreadCanBeStartedForFails) {
 
 TEST_F(ClientConnectionTest, ALookupCountsForTheTimeToConnect) {
   EXPECT_CODE(kDeadlineExceeded, Connect("silent", std::chrono::milliseconds(1)).get());
+}
+
+TEST_F(ClientConnectionTest, EverySpellingOfAnAddressIsDialedWithoutALookup) {
+  for (const char* host : {"", "[::ffff:127.0.0.1]", "[::FFFF:7f00:1]", "u:p,q@127.0.0.1"}) {
+    EXPECT_OK(Connect(host, kPatience).get()) << host;
+  }
+}
+
+TEST_F(ClientConnectionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
+  const std::string& address = listener_.address();
+  const auto url = http::ParseUrl("http://127.0.0.2" + address.substr(address.find(':')));
+  ASSERT_OK_AND_ASSIGN(const http::BoundSocket full, http::Listen(*url, false));
+  // With a backlog of 0, the kernel queues one connection and drops the SYNs of further ones.
+  ASSERT_EQ(listen(full.fd, 0), 0);
+  EXPECT_OK(Connect("127.0.0.2", kPatience).get());
+  EXPECT_OK(Connect("two", std::chrono::seconds(6)).get());
+  close(full.fd);
+}
+
+TEST(DialedUrlTest, TheZoneIsDecodedAndThePortHasADefault) {
+  ASSERT_OK_AND_ASSIGN(const http::Url url, http::ParseUrl("https://[fe80::1%25eth0]:"));
+  EXPECT_EQ(url.host, "fe80::1%eth0");
+  EXPECT_EQ(url.HostHeader(), "[fe80::1]:443");
+  EXPECT_EQ(http::ParseUrl("http://a:")->DialPort(), "80");
 }
 
 TEST_F(ClientConnectionTest, APortThatIsNoneIsNotCutToAnother) {

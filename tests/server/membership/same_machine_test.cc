@@ -11,7 +11,8 @@ using ::testing::UnorderedElementsAre;
 TEST(SameMachineTest, LoopbackUrlsLeadNowhereElse) {
   for (const char* url :
        {"http://localhost:2380", "https://127.0.0.1:1", "http://127.8.0.1:1", "http://[::1]:2380",
-        "http://0.0.0.0:1", "http://a.localhost:1", "unix://localhost:m1", "http://LOCALHOST:1"}) {
+        "http://0.0.0.0:1", "http://a.localhost:1", "unix://localhost:m1", "http://LOCALHOST:1",
+        "http://localhost.:1", "http://[::ffff:127.0.0.1]:1", "http://[::1%25lo]:1", "http://:1"}) {
     EXPECT_TRUE(OnlyOnSameMachine({url})) << url;
   }
   for (const char* url : {"http://10.0.0.1:2380", "http://m1:2380", "http://[2001:db8::1]:1"}) {
@@ -23,7 +24,8 @@ TEST(SameMachineTest, LoopbackUrlsLeadNowhereElse) {
 TEST(SameMachineTest, AMachineHasAddressesAndNamesOfItsOwn) {
   const MachineNames machine{.addresses = {"10.0.0.1", "2001:db8::1"}, .hosts = {"m1"}};
   for (const char* url : {"http://10.0.0.1:9", "http://[2001:DB8:0::1]:9", "http://M1:9",
-                          "http://localhost:9", "unix://a:1"}) {
+                          "http://localhost:9", "unix://a:1", "http://m1.:9",
+                          "http://[::ffff:10.0.0.1]:9", "http://[2001:db8::1%25eth0]:9"}) {
     EXPECT_TRUE(LeadsTo({url}, machine)) << url;
     EXPECT_TRUE(LeadsTo({"http://10.0.0.2:9", url}, machine)) << url;
   }

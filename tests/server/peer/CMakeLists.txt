@@ -3,6 +3,7 @@ kvorum_test(peer_test PROGRAM network_tests
   SOURCES
     ../http/client_connection_test.cc
     ../http/io_loop_test.cc
+    ../http/listen_test.cc
     ../http/tls_greeter_test.cc
     ../main/failpoint_port_test.cc
     cluster.cc
