@@ -3,6 +3,7 @@ kvorum_library(kvorum_server_flags
     config_file.cc
     config_keys.cc
     config_settings.cc
+    config_value.cc
     default_host.cc
     discovery_options.cc
     feature_gates.cc
@@ -18,6 +19,7 @@ kvorum_library(kvorum_server_flags
     make_config.cc
     old_flags.cc
     passwords.cc
+    removed_flags.cc
     tls_config.cc
     url_escape.cc
     urls.cc

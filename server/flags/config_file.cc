@@ -91,7 +91,7 @@ Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* r
   ASSIGN_OR_RETURN(const std::string text, ReadText(path));
   const StatusOr<Yaml> yaml = ParseYaml(text);
   RETURN_IF_ERROR(yaml.status(), "error converting YAML to JSON");
-  ASSIGN_OR_RETURN(ConfigSettings settings, DecodeConfig(yaml->json));
+  ASSIGN_OR_RETURN(ConfigSettings settings, DecodeConfig(*yaml));
   if (yaml->more) {
     result->lines.push_back({log::Level::kWarn,
                              "only the first document of the configuration file is read",
@@ -102,10 +102,14 @@ Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* r
                              "the configuration file has unknown keys, which are ignored",
                              {{"path", path}, {"keys", settings.unknown_keys}}});
   }
+  for (const RemovedFlag* flag : settings.removed_features) {
+    result->lines.push_back(IgnoredSettingWarning(*flag, StrCat("the key ", flag->name)));
+  }
   for (const auto& [flag, text] : settings.by_old_flag) RETURN_IF_ERROR(values->Set(*flag, text));
   if (const std::string gates = TakeText("feature-gates", &settings); !gates.empty()) {
     RETURN_IF_ERROR(values->Set(FindFlag("feature-gates"), gates));
   }
+  // An empty section is often an indentation mistake, which would turn off peer TLS.
   const auto peer_tls = yaml->json.find("peer-transport-security");
   if (peer_tls != yaml->json.end() && !peer_tls->is_object()) {
     return Invalid("invalid peer-transport-security");

@@ -1,20 +1,33 @@
 #pragma once
 // The keys of a configuration file: their types, and the flags that mean the same.
 //
-// Follows the structs that etcd decodes the file into (server/embed/config.go: configYAML), since
-// an error names the place of its field among them.
+// Follows the structs that etcd decodes the file into (server/embed/config.go: configYAML).
 
 #include <span>
 #include <string_view>
 
 namespace kvorum::server::flags {
 
+enum class KeyType {
+  kSection,
+  kText,
+  kCommaText,  // a string of comma-separated elements in etcd
+  kGates,      // as kCommaText, with elements of the form name=true
+  kList,
+  kNames,  // a list whose elements may contain commas
+  kBoolean,
+  kInt64,
+  kUint64,
+  kUint32,
+  kNanoseconds,   // its flag takes a duration
+  kMilliseconds,  // its flag takes an integer
+  kSeconds,       // its flag takes an integer
+};
+
 struct ConfigKey {
-  // The path of the struct: "Config" or "configJSON" for a key at the top of the file, and for one
-  // of a section that and the section's name.
-  std::string_view section;
+  std::string_view section;  // "discovery-config.client"; empty at the top level
   std::string_view name;
-  std::string_view type;       // Go's; of a section, its struct
+  KeyType type;
   std::string_view flag = {};  // empty: of the same name
 };
 

@@ -32,10 +32,10 @@ enum class Kind {
 };
 
 enum class Support {
-  kUsed,   // has its function here
-  kInert,  // without any effect: in etcd too, as long as other flags are at their defaults, or
-           // because what it would tune is not there
-  kOff,    // accepted only at its default, or at a value of `also` that means no more than that
+  kUsed,      // has its function here
+  kInert,     // without any effect: in etcd too, as long as other flags are at their defaults, or
+              // because what it would tune is not there
+  kNoEffect,  // has an effect in etcd but none here; a value other than the default gets a warning
 };
 
 struct FlagDefinition {
@@ -46,7 +46,6 @@ struct FlagDefinition {
   Support support;
   std::string_view help;
   std::string_view choices = {};  // separated by '|'
-  std::string_view also = {};     // separated by '|'
 };
 
 // In the order of the help text.
@@ -61,9 +60,6 @@ std::span<const FlagDefinition> OldFlags();
 // message of a Status is what Go's flag package prints behind the colon.
 StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view before,
                                 std::string_view text);
-
-// Whether a canonical value asks for nothing that this build lacks.
-bool Supported(const FlagDefinition& flag, std::string_view value);
 
 // "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
 std::string EnvironmentName(std::string_view flag);

@@ -111,18 +111,4 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
   return absl::InternalError("unknown kind of flag");
 }
 
-bool Supported(const FlagDefinition& flag, std::string_view value) {
-  if (flag.support != Support::kOff) return true;
-  const auto means = [&](std::string_view text) {
-    const StatusOr<std::string> canonical = Canonical(flag, "", text);
-    return (canonical.ok() && *canonical == value) || text == value;
-  };
-  if (means(flag.initial)) return true;
-  if (flag.also.empty()) return false;
-  for (const std::string& also : Split(flag.also, '|')) {
-    if (means(also)) return true;
-  }
-  return false;
-}
-
 }  // namespace kvorum::server::flags

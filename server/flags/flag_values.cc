@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "server/flags/go_value.h"
 #include "server/flags/passwords.h"
+#include "server/flags/removed_flags.h"
 
 namespace kvorum::server::flags {
 namespace {
@@ -40,6 +41,15 @@ LogLine Line(log::Level level, std::string message, std::string_view key, std::s
   return {level, std::move(message), {{std::string(key), std::string(value)}}};
 }
 
+// Adds a warning if the variable tries to enable a removed feature.
+void WarnOfRemovedFeature(const Variable& variable, std::vector<LogLine>* lines) {
+  for (const RemovedFlag& flag : RemovedFlags()) {
+    if (variable.value.empty() || variable.name != EnvironmentName(flag.name)) continue;
+    if (CheckRemovedFlag(flag, variable.value).ok()) continue;
+    lines->push_back(IgnoredSettingWarning(flag, variable.name));
+  }
+}
+
 // Variables that set nothing: strangers get a warning, those beside their flag are fatal.
 void CheckUnused(const std::vector<std::string>& environment, const std::set<std::string>& used,
                  const std::set<std::string>& flags_given, EnvironmentResult* result) {
@@ -57,7 +67,8 @@ void CheckUnused(const std::vector<std::string>& environment, const std::set<std
     }
     if (entry.starts_with(kPrefix)) {
       result->lines.push_back(Line(log::Level::kWarn, "unrecognized environment variable",
-                                   "environment-variable", entry));
+                                   "environment-variable", VariableWithoutPassword(entry)));
+      WarnOfRemovedFeature(Split(entry), &result->lines);
     }
   }
 }

@@ -56,7 +56,7 @@ struct EnvironmentResult {
 // Sets every flag that is not set yet from its ETCD_* variable; empty ones do not count.
 EnvironmentResult ReadEnvironment(const std::vector<std::string>& environment, FlagValues* values);
 
-// Contradictions, in etcd's order, then what is not supported.
+// Returns the first contradiction, in etcd's order.
 Status Validate(const FlagValues& values);
 
 inline constexpr char kAdvertiseClientUrlsMissing[] =

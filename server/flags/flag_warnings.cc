@@ -19,6 +19,18 @@ void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines) {
   for (const auto& [flag, text] : kDeprecated) {
     if (values.IsSet(flag)) lines->push_back({log::Level::kWarn, std::string(text), {}});
   }
+  const FlagValues defaults;
+  for (const FlagDefinition& flag : AllFlags()) {
+    const std::string& value = values.Text(flag.name);
+    if (flag.support != Support::kNoEffect || value == defaults.Text(flag.name)) continue;
+    lines->push_back(
+        {log::Level::kWarn,
+         StrCat("--", flag.name, "=", value, " is ignored: it has no effect in kvorum"),
+         {}});
+  }
+  if (values.Text("logger") == "capnslog") {
+    lines->push_back({log::Level::kWarn, "--logger=capnslog is removed in v3.5; using zap", {}});
+  }
   for (const FlagDefinition& flag : OldFlags()) {
     if (!values.IsSet(flag.name)) continue;
     std::string now = StrCat("--", flag.choices);

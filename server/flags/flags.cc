@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/strings.h"
 #include "server/flags/config_file.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
@@ -12,6 +13,7 @@
 #include "server/flags/log_flags.h"
 #include "server/flags/make_config.h"
 #include "server/flags/passwords.h"
+#include "server/flags/removed_flags.h"
 
 namespace kvorum::server::flags {
 namespace {
@@ -35,7 +37,8 @@ Outcome Refuse(Outcome outcome, const std::vector<std::string>& args, const Stat
   return outcome;
 }
 
-GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValues* values) {
+GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValues* values,
+                                  std::vector<LogLine>* warnings) {
   GoFlagSet set;
   const auto add = [&](const FlagDefinition& flag) {
     const Kind kind = flag.kind == Kind::kRenamed ? FindFlag(flag.choices).kind : flag.kind;
@@ -45,6 +48,13 @@ GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValu
   };
   for (const FlagDefinition& flag : AllFlags()) add(flag);
   for (const FlagDefinition& flag : OldFlags()) add(flag);
+  for (const RemovedFlag& flag : RemovedFlags()) {
+    set.Add(flag.name, flag.is_bool, [&flag, warnings](std::string_view text) {
+      const Status status = CheckRemovedFlag(flag, text);
+      if (status.ok()) warnings->push_back(IgnoredSettingWarning(flag, StrCat("--", flag.name)));
+      return status;
+    });
+  }
   return set.Parse({args.begin() + 1, args.end()});
 }
 
@@ -141,7 +151,8 @@ Outcome ParseFlags(const std::vector<std::string>& args,
     return outcome;
   }
   FlagValues values;
-  const GoFlagSet::Result read = ReadCommandLine(args, &values);
+  std::vector<LogLine> warnings;
+  const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings);
   if (read.help || !read.error.empty()) {
     // Help is what was asked for, and all of it can go into a pipe.
     if (read.help) {
@@ -171,11 +182,7 @@ Outcome ParseFlags(const std::vector<std::string>& args,
     return outcome;
   }
   if (!variables.status.ok()) return Refuse(std::move(outcome), args, variables.status);
-  if (values.Text("discovery-fallback") == "proxy") {
-    return Refuse(std::move(outcome), args,
-                  absl::InvalidArgumentError("v2 proxy is deprecated, and --discovery-fallback "
-                                             "can't be configured as \"proxy\""));
-  }
+  outcome.lines = std::move(warnings);
   return Conclude(std::move(outcome), values, args, default_host);
 }
 

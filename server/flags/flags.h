@@ -2,13 +2,12 @@
 // The command line and the environment of the server, made into a Config.
 //
 // A flag beats its ETCD_* variable, which beats the default; with a configuration file both are
-// ignored. Every flag of etcd is known. One whose function this build lacks is accepted at its
-// default, or at a value that means "off", and refused at any other, so that nobody believes to
-// have switched something on.
+// ignored. Every flag of etcd 3.4 to 3.7 is known. A flag that has no effect here gets a warning,
+// and a flag that enables a removed feature is an error (removed_flags.h).
 //
 // A start can end like this, before any server exists:
 //   exit 2, plain text   syntax: unknown flag, bad value; the text, then the usage
-//   exit 1, a log line   values that contradict each other or are not supported, a bad file:
+//   exit 1, a log line   values that contradict each other, a bad file:
 //                        "failed to verify flags"; a variable beside its flag
 //   exit 1, plain text   a bad URL in the file
 //   exit 0               --help, --version

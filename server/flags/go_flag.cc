@@ -45,6 +45,7 @@ GoFlagSet::Result GoFlagSet::Parse(const std::vector<std::string>& args) const {
     }
     const Status status = set(value.value_or("true"));
     if (status.ok()) continue;
+    if (absl::IsUnimplemented(status)) return fail(std::string(status.message()));
     return fail((is_bool ? "invalid boolean value " : "invalid value ") +
                 GoQuote(value.value_or("true")) + (is_bool ? " for -" : " for flag -") +
                 std::string(name) + ": " + std::string(status.message()));

@@ -17,6 +17,7 @@ namespace kvorum::server::flags {
 class GoFlagSet {
  public:
   // Takes a value's text; the message of its Status is what follows the colon in the error.
+  // The message of an Unimplemented status is the whole error, because the value is well-formed.
   using Setter = std::function<Status(std::string_view)>;
 
   void Add(std::string_view name, bool is_bool, Setter set);

@@ -51,7 +51,7 @@ std::string FlagListText() {
     }
     text += "  --" + std::string(flag.name) + " '" + std::string(flag.initial) + "'\n    " +
             std::string(flag.help) + "\n";
-    if (flag.support == Support::kOff) text += "    In this version only the default.\n";
+    if (flag.support == Support::kNoEffect) text += "    Has no effect in kvorum.\n";
   }
   return text + "\n";
 }

@@ -31,24 +31,17 @@ bool Has(const std::vector<std::string>& outputs, std::string_view name) {
   return std::find(outputs.begin(), outputs.end(), name) != outputs.end();
 }
 
-// The type of a JSON value in the words of Go's decoder.
-std::string GoTypeOf(const OrderedJson& value) {
-  return value.is_boolean() ? "bool" : value.is_number() ? "number" : value.type_name();
-}
-
-Status WrongType(const OrderedJson& value, std::string_view field, std::string_view wanted) {
-  // Go also says which number it could not take.
-  const std::string given = value.is_number() ? "number " + value.dump() : GoTypeOf(value);
-  return Invalid(StrCat("invalid log rotation config: json: cannot unmarshal ", given,
-                        " into Go struct field logRotationConfig.Logger.", field, " of type ",
-                        wanted));
+Status WrongType(const OrderedJson& value, std::string_view name, std::string_view expected) {
+  const std::string given = value.is_structured() ? StrCat("an ", value.type_name()) : value.dump();
+  return Invalid(
+      StrCat("invalid log rotation config: ", name, " must be ", expected, ", got ", given));
 }
 
 Status ReadCount(const OrderedJson& value, std::string_view field, int64_t* count) {
   const bool fits =
       value.is_number_integer() &&
       (!value.is_number_unsigned() || value.get<uint64_t>() <= std::numeric_limits<int64_t>::max());
-  if (!fits) return WrongType(value, field, "int");
+  if (!fits) return WrongType(value, field, "an integer");
   *count = value.get<int64_t>();
   if (*count >= 0) return absl::OkStatus();
   // etcd takes it, and then loses every line.
@@ -56,7 +49,7 @@ Status ReadCount(const OrderedJson& value, std::string_view field, int64_t* coun
 }
 
 Status ReadSwitch(const OrderedJson& value, std::string_view field, bool* on) {
-  if (!value.is_boolean()) return WrongType(value, field, "bool");
+  if (!value.is_boolean()) return WrongType(value, field, "true or false");
   *on = value.get<bool>();
   return absl::OkStatus();
 }
@@ -101,8 +94,9 @@ Status CheckJournal(const std::vector<std::string>& outputs) {
 
 Status ValidateLogging(const FlagValues& values) {
   const std::string& logger = values.Text("logger");
-  if (logger == "capnslog") return Invalid("--logger=capnslog is removed in v3.5");
-  if (logger != "zap") return Invalid("unknown logger option " + GoQuote(logger));
+  if (logger != "zap" && logger != "capnslog") {
+    return Invalid("unknown logger option " + GoQuote(logger));
+  }
   const std::vector<std::string> outputs = LogOutputs(values);
   if (outputs.size() > 1 && Has(outputs, kDefaultOutput)) {
     return Invalid("multi logoutput for \"default\" is not supported yet");
@@ -119,6 +113,7 @@ Status ValidateLogging(const FlagValues& values) {
 
 std::string LogLevel(const FlagValues& values) {
   const std::string level = ToLower(values.Text("log-level"));
+  if (level == "warning") return "warn";
   return level.empty() ? "info" : level;
 }
 
@@ -159,10 +154,7 @@ StatusOr<log::Rotation> ParseRotation(const std::string& json) {
   }
   log::Rotation rotation;
   if (settings.is_null()) return rotation;
-  if (!settings.is_object()) {
-    return Invalid(StrCat("invalid log rotation config: json: cannot unmarshal ",
-                          GoTypeOf(settings), " into Go value of type embed.logRotationConfig"));
-  }
+  if (!settings.is_object()) return WrongType(settings, "the value", "a JSON object");
   for (const auto& [key, value] : settings.items()) {
     RETURN_IF_ERROR(ReadSetting(key, value, &rotation));
   }

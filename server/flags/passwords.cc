@@ -17,6 +17,12 @@ std::string WithoutPassword(std::string_view flag, std::string_view value) {
   return std::string(value.substr(0, password)).append(kMask);
 }
 
+std::string VariableWithoutPassword(const std::string& entry) {
+  const std::string name = entry.substr(0, entry.find('='));
+  const bool has_value = name.size() + 1 < entry.size();
+  return has_value && name.ends_with("PASSWORD") ? (name + "=").append(kMask) : entry;
+}
+
 std::vector<std::string> WithoutPasswords(std::vector<std::string> args) {
   for (size_t i = 0; i < args.size(); ++i) {
     const std::string arg = args[i];

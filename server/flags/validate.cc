@@ -149,23 +149,6 @@ Status ValidateTexts(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-Status NotSupported(std::string_view what, std::string_view detail = {}) {
-  std::string text = std::string(what) + " is not supported by this version of kvorum";
-  if (!detail.empty()) text += " (" + std::string(detail) + ")";
-  return Invalid(std::move(text));
-}
-
-Status ValidateSupport(const FlagValues& values) {
-  for (const FlagDefinition& flag : AllFlags()) {
-    const std::string& value = values.Text(flag.name);
-    if (Supported(flag, value)) continue;
-    const std::string name = "--" + std::string(flag.name);
-    return NotSupported(
-        name, flag.initial.empty() ? std::string() : "only " + std::string(flag.initial) + " is");
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 Status Validate(const FlagValues& values) {
@@ -180,8 +163,7 @@ Status Validate(const FlagValues& values) {
   RETURN_IF_ERROR(ValidateMemory(values));
   RETURN_IF_ERROR(ValidateFeatures(values));
   RETURN_IF_ERROR(ValidateTls(values));
-  RETURN_IF_ERROR(ValidateTexts(values));
-  return ValidateSupport(values);
+  return ValidateTexts(values);
 }
 
 }  // namespace kvorum::server::flags

@@ -74,6 +74,10 @@ class EventReader {
 // Builds the JSON of one document from its events.
 class JsonBuilder {
  public:
+  enum class Scalars { kResolved, kAsWritten };
+
+  explicit JsonBuilder(Scalars scalars) : scalars_(scalars) {}
+
   Json Take() { return std::move(root_); }
 
   Status Add(const yaml_event_t& event) {
@@ -122,6 +126,7 @@ class JsonBuilder {
     }
     const std::string tag = scalar.tag != nullptr ? TextOf(scalar.tag) : plain ? "?" : "!";
     ASSIGN_OR_RETURN(Json value, ResolveScalar(text, tag));
+    if (scalars_ == Scalars::kAsWritten && !value.is_null()) value = text;
     return Add({.json = std::move(value)}, TextOf(scalar.anchor));
   }
 
@@ -203,6 +208,7 @@ class JsonBuilder {
     return absl::OkStatus();
   }
 
+  const Scalars scalars_;
   Json root_;
   std::vector<OpenNode> open_;
   std::map<std::string, Node> anchored_;
@@ -213,15 +219,18 @@ class JsonBuilder {
 
 StatusOr<Yaml> ParseYaml(std::string_view text) {
   EventReader events(text);
-  JsonBuilder builder;
+  JsonBuilder builder(JsonBuilder::Scalars::kResolved);
+  JsonBuilder as_written(JsonBuilder::Scalars::kAsWritten);
   Yaml yaml;
   for (yaml_event_type_t type = YAML_NO_EVENT; type != YAML_DOCUMENT_END_EVENT;) {
     ASSIGN_OR_RETURN(const yaml_event_t* const event, events.Next());
     type = event->type;
     if (type == YAML_STREAM_END_EVENT) return yaml;
     RETURN_IF_ERROR(builder.Add(*event));
+    RETURN_IF_ERROR(as_written.Add(*event));
   }
   yaml.json = builder.Take();
+  yaml.as_written = as_written.Take();
   const StatusOr<const yaml_event_t*> behind = events.Next();
   yaml.more = !behind.ok() || (*behind)->type != YAML_STREAM_END_EVENT;
   return yaml;

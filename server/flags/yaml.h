@@ -16,7 +16,9 @@ namespace kvorum::server::flags {
 
 struct Yaml {
   nlohmann::json json;  // null if there is nothing but comments
-  bool more = false;    // something follows the first document, which alone was read
+  // The same tree with each number and boolean as the string that the file has ("0123", "yes").
+  nlohmann::json as_written;
+  bool more = false;  // something follows the first document, which alone was read
 };
 
 // InvalidArgument with what etcd says: "yaml: line 3: mapping values are not allowed in this

@@ -67,6 +67,18 @@ std::string_view YamlKind(const Json& value) {
   return value.is_number() ? "int" : "str";
 }
 
+// Returns the number as Go's JSON package prints it: "1.5", "1e+21".
+std::string GoJsonNumber(double value) {
+  const double size = std::abs(value);
+  const bool plain = size == 0 || (size >= kLeastWithoutExponent && size < kLeastWithExponent);
+  char digits[64];
+  const auto format = plain ? std::chars_format::fixed : std::chars_format::scientific;
+  std::string text(digits, std::to_chars(digits, digits + sizeof(digits), value, format).ptr);
+  // "1e-07" is "1e-7" there.
+  if (const size_t zero = text.find("e-0"); zero != std::string::npos) text.erase(zero + 2, 1);
+  return text;
+}
+
 StatusOr<Json> JsonNumber(double value) {
   if (!std::isfinite(value)) {
     const char* name = std::isnan(value) ? "NaN" : value > 0 ? "+Inf" : "-Inf";
@@ -97,19 +109,6 @@ StatusOr<Json> ResolveScalar(std::string_view text, std::string_view tag) {
   }
   if (value->is_number_float()) return JsonNumber(value->get<double>());
   return *std::move(value);
-}
-
-std::string GoJsonNumber(const Json& number) {
-  if (!number.is_number_float()) return number.dump();
-  const double value = number.get<double>();
-  const double size = std::abs(value);
-  const bool plain = size == 0 || (size >= kLeastWithoutExponent && size < kLeastWithExponent);
-  char digits[64];
-  const auto format = plain ? std::chars_format::fixed : std::chars_format::scientific;
-  std::string text(digits, std::to_chars(digits, digits + sizeof(digits), value, format).ptr);
-  // "1e-07" is "1e-7" there.
-  if (const size_t zero = text.find("e-0"); zero != std::string::npos) text.erase(zero + 2, 1);
-  return text;
 }
 
 }  // namespace kvorum::server::flags

@@ -14,7 +14,4 @@ namespace kvorum::server::flags {
 // integer. InvalidArgument if the text does not fit the tag, or JSON has no such number.
 StatusOr<nlohmann::json> ResolveScalar(std::string_view text, std::string_view tag);
 
-// The number as Go's JSON package prints it, which is how errors show it: "1.5", "1e+21".
-std::string GoJsonNumber(const nlohmann::json& number);
-
 }  // namespace kvorum::server::flags

@@ -36,6 +36,12 @@ func TestConfigFilesArePardonedWhatTheOriginalPardons(t *testing.T) {
 	text := strings.Replace(string(sample), "heartbeat-interval: 100", "heartbeat-interval: 300", 1)
 	const read = "--election-timeout[1000ms] should be at least as 5 times as --heartbeat-interval[300ms]"
 	replaced := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
+	// Deliberate differences from etcd, by the name of the variant.
+	own := map[string]string{
+		"number in quotes": read,
+		"list":             "invalid configuration file: expected a mapping of keys to values, got a list",
+		"text":             "invalid configuration file: expected a mapping of keys to values, got a string",
+	}
 	for name, variant := range map[string]struct {
 		text string
 		read bool
@@ -82,7 +88,7 @@ func TestConfigFilesArePardonedWhatTheOriginalPardons(t *testing.T) {
 		if _, reason := refusedStart(t, peers.Tool(t, "etcd"), nil, "--config-file", path); (reason == read) != variant.read {
 			t.Errorf("%s: etcd says %s", name, reason)
 		}
-		refusedAlike(t, expectation{setting: name}, nil, "--config-file", path)
+		refusedAlike(t, expectation{setting: name, own: own[name]}, nil, "--config-file", path)
 	}
 }
 

@@ -43,8 +43,8 @@ func refusedStart(t *testing.T, binary string, environment []string, args ...str
 var verifyError = regexp.MustCompile(`failed to verify flags\b.*"error": ?("(?:[^"\\]|\\.)*")`)
 
 // expectation is a line of a golden file of our unit tests, and the error that follows it; that of
-// neverStarts if none does.
-type expectation struct{ setting, reason string }
+// neverStarts if none does. own is kvorum's error where it deliberately differs from etcd's.
+type expectation struct{ setting, reason, own string }
 
 func expectations(t *testing.T, name string) (all []expectation) {
 	t.Helper()
@@ -56,8 +56,13 @@ func expectations(t *testing.T, name string) (all []expectation) {
 		line = strings.TrimSuffix(line, "\n")
 		if reason, found := strings.CutPrefix(line, "  "); found {
 			all[len(all)-1].reason = reason
+		} else if own, found := strings.CutPrefix(line, "> "); found {
+			if own == "accepted" {
+				own = neverStartsError
+			}
+			all[len(all)-1].own = own
 		} else if line != "" && line[0] != '#' {
-			all = append(all, expectation{line, neverStartsError})
+			all = append(all, expectation{setting: line, reason: neverStartsError})
 		}
 	}
 	return all
@@ -75,7 +80,11 @@ func refusedAlike(t *testing.T, want expectation, environment []string, args ...
 		t.Errorf("etcd with %s\n got %s\nwant %s", want.setting, short, want.reason)
 	}
 	ownCode, own := refusedStart(t, peers.Kvorum(t), environment, args...)
-	if own != reason || ownCode != code {
+	if want.own != "" {
+		if own != want.own {
+			t.Errorf("%s\n got %s\nwant %s", want.setting, own, want.own)
+		}
+	} else if own != reason || ownCode != code {
 		t.Errorf("%s\n got %d %s\nwant %d %s", want.setting, ownCode, own, code, reason)
 	}
 }
@@ -89,7 +98,11 @@ func TestFlagsAreTakenAsTheOriginalTakesThem(t *testing.T) {
 		refusedAlike(t, want, nil, append(neverStarts, "--"+want.setting)...)
 		if !testing.Short() && !strings.Contains(strings.Join(neverStarts, " "), "--"+name+"=") {
 			variable := "ETCD_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_")) + "=" + value
-			refusedAlike(t, expectation{setting: variable}, []string{variable}, neverStarts...)
+			asVariable := expectation{setting: variable}
+			if want.own == neverStartsError {
+				asVariable.own = want.own
+			}
+			refusedAlike(t, asVariable, []string{variable}, neverStarts...)
 		}
 	}
 	help, err := exec.Command(peers.Tool(t, "etcd"), "--help").Output()

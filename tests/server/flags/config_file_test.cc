@@ -81,10 +81,8 @@ TEST_F(ConfigFileTest, EachKeyTakesAndRefusesWhatEtcdDoes) {
   const std::vector<Expectation> expectations = ReadExpectations("config_keys.txt");
   ASSERT_GT(expectations.size(), AllConfigKeys().size());
   for (const auto& [yaml, error] : expectations) {
-    const std::string text = absl::StrReplaceAll(
-        error, {{"...", "error unmarshaling JSON: while decoding JSON: json: cannot"}});
     EXPECT_EQ(Error("tls-min-version: TLS1.3\ncipher-suites: [a]\n" + yaml + "\n"),
-              text.empty() ? kNeverStartsError : text)
+              error.empty() ? kNeverStartsError : error)
         << yaml;
   }
 }
@@ -163,6 +161,57 @@ peer-transport-security:
   EXPECT_FALSE(config.peer_tls.verify_client_san);
 }
 
+TEST_F(ConfigFileTest, UnambiguousFormsThatEtcdRejectsAreAccepted) {
+  const Config config = Load(R"(
+auto-compaction-retention: 1000
+initial-cluster-token: 123456
+watch-progress-notify-interval: 10m
+experimental-corrupt-check-time: 1h
+log-outputs: stderr
+cipher-suites: A, B
+max-wals: "7"
+pre-vote: "false"
+election-timeout: 2s
+auth-token-ttl: 10m
+listen-peer-urls: [http://127.0.0.1:2, "http://[::1]:1"]
+initial-cluster:
+  - default=http://a:1
+  - b=http://b:1
+feature-gates: {InitialCorruptCheck: yes}
+client-transport-security: {allowed-cn: alice}
+)");
+  EXPECT_EQ(config.auto_compaction_retention, "1000");
+  EXPECT_EQ(config.initial_cluster_token, "123456");
+  EXPECT_EQ(config.watch_progress_notify_interval, std::chrono::minutes(10));
+  EXPECT_EQ(config.corrupt_check_time, std::chrono::hours(1));
+  EXPECT_THAT(config.log_outputs, ElementsAre("stderr"));
+  EXPECT_THAT(config.client_tls.cipher_suites, ElementsAre("A", "B"));
+  EXPECT_EQ(config.max_wals, 7u);
+  EXPECT_FALSE(config.pre_vote);
+  EXPECT_EQ(config.election_timeout_ms, 2000u);
+  EXPECT_EQ(config.auth_token_ttl, std::chrono::minutes(10));
+  EXPECT_THAT(config.listen_peer_urls, ElementsAre("http://127.0.0.1:2", "http://[::1]:1"));
+  EXPECT_EQ(config.initial_cluster, "default=http://a:1,b=http://b:1");
+  EXPECT_TRUE(config.initial_corrupt_check);
+  EXPECT_THAT(config.client_tls.allowed_cns, ElementsAre("alice"));
+}
+
+// The token is part of the cluster ID, so it must equal the flag's value on the other members.
+TEST_F(ConfigFileTest, ANumberForAStringKeepsItsSpelling) {
+  for (const std::string token :
+       {"0123", "1.50", "1e3", "0x1F", "1_000", "123456789012345678901234"}) {
+    EXPECT_EQ(Load("initial-cluster-token: " + token).initial_cluster_token, token);
+    EXPECT_EQ(Load("x: &x {name: " + token + "}\n<<: *x").name, token);
+  }
+}
+
+TEST_F(ConfigFileTest, AKeyOfARemovedFeatureOnlyGetsAWarning) {
+  const Outcome outcome = Run("enable-v2: yes\nproxy: off\ndiscovery:\ndebug: true\n");
+  ASSERT_TRUE(outcome.config.has_value()) << ErrorOf(outcome);
+  EXPECT_THAT(MessagesOf(outcome), Contains(HasSubstr(" is ignored: ")).Times(1));
+  EXPECT_THAT(MessagesOf(outcome), Contains(HasSubstr("enable-v2 is ignored: the v2 API")));
+}
+
 TEST_F(ConfigFileTest, OtherFlagsAndVariablesAreIgnored) {
   const Outcome outcome = Run("max-wals: 7\n", {"--name=flag", "--raft-read-timeout=30s"},
                               {"ETCD_NAME=variable", "ETCD_MAX_WALS=abc", "ETCD_FOO=1"});
@@ -205,9 +254,9 @@ TEST_F(ConfigFileTest, KeysOf36AreTakenByTheirOldNames) {
               Contains("--experimental-initial-corrupt-check is a flag of etcd 3.6 and gone in "
                        "3.7. Use --feature-gates=InitialCorruptCheck=true instead."));
   EXPECT_THAT(MessagesOf(outcome), Not(Contains(HasSubstr("unknown keys"))));
-  EXPECT_THAT(Error("experimental-compaction-batch-limit: a\n"),
-              EndsWith("cannot unmarshal string into Go struct field "
-                       "configYAML.Config.experimental-compaction-batch-limit of type int"));
+  EXPECT_EQ(Error("experimental-compaction-batch-limit: a\n"),
+            "invalid value for key experimental-compaction-batch-limit: expected a 64-bit integer "
+            "without a unit, got \"a\"");
 }
 
 TEST_F(ConfigFileTest, FilesThatCannotBeRead) {

@@ -78,7 +78,7 @@ TEST(FlagsTest, EachValueIsTakenOrRefusedAsByEtcd) {
     const std::string value = "value \"" + setting.substr(equals + 1) + "\" for ";
     const std::vector<std::string> args = {"--tls-min-version=TLS1.3", "--cipher-suites=a",
                                            "--" + setting};
-    if (error.starts_with("flag provided")) {
+    if (error.starts_with("flag provided") || error.find(" is not supported: ") != error.npos) {
       EXPECT_EQ(SyntaxError(args), error);
       continue;
     }
@@ -283,9 +283,6 @@ TEST(FlagsTest, HelpBeginsWithTheUsageAndFitsAPipe) {
 
 TEST(FlagsTest, SyntaxErrors) {
   EXPECT_EQ(SyntaxError({"--nosuch"}), "flag provided but not defined: -nosuch");
-  EXPECT_EQ(SyntaxError({"--experimental-enable-v2v3=/x"}),
-            "flag provided but not defined: -experimental-enable-v2v3");
-  EXPECT_EQ(SyntaxError({"--discovery=x"}), "flag provided but not defined: -discovery");
   EXPECT_EQ(SyntaxError({"--name"}), "flag needs an argument: -name");
   EXPECT_EQ(SyntaxError({"--listen-client-urls=localhost:2379"}),
             "invalid value \"localhost:2379\" for flag -listen-client-urls: URL scheme must be "
@@ -462,6 +459,7 @@ TEST(FlagsTest, MemberLocalAddressIsTheFirstOthersCouldUse) {
             "10.1.2.3");
   EXPECT_EQ(FirstRoutableHost({"http://[::1]:1", "http://a:1", "http://[2001:DB8::1]:1"}),
             "2001:db8::1");
+  EXPECT_EQ(FirstRoutableHost({"http://[::ffff:127.0.0.1]:1"}), "");
   const Outcome none = Start({"--feature-gates=SetMemberLocalAddr=true"});
   EXPECT_THAT(Messages(none.lines),
               ::testing::Contains("unable to set a member local address due to lack of suitable "
@@ -477,9 +475,6 @@ TEST(FlagsTest, UnknownLevelIsThePanicOfTheOriginal) {
 TEST(FlagsTest, Contradictions) {
   EXPECT_EQ(Refusal({"foo"}), "\"foo\" is not a valid flag");
   EXPECT_EQ(Refusal({"--pre-vote", "false"}), "\"false\" is not a valid flag");
-  EXPECT_EQ(Refusal({"--discovery-fallback=proxy"}),
-            "v2 proxy is deprecated, and --discovery-fallback can't be configured as \"proxy\"");
-  EXPECT_EQ(Refusal({"--logger=capnslog"}), "--logger=capnslog is removed in v3.5");
   EXPECT_EQ(Refusal({"--logger=foo"}), "unknown logger option \"foo\"");
   EXPECT_EQ(Refusal({"--log-outputs=default,stderr"}),
             "multi logoutput for \"default\" is not supported yet");
@@ -520,7 +515,8 @@ TEST(FlagsTest, Contradictions) {
 
 TEST(FlagsTest, WhatTheMemberPublishesHasToBeUtf8) {
   EXPECT_EQ(Refusal({"--name=caf\xe9"}), "--name \"caf\\xe9\" is not UTF-8");
-  EXPECT_THAT(Refusal({"--advertise-client-urls=http://caf\xe9:2379"}), HasSubstr("is not UTF-8"));
+  EXPECT_THAT(Refusal({"--advertise-client-urls=http://a:2379?caf\xe9"}),
+              HasSubstr("is not UTF-8"));
   EXPECT_EQ(Accept({"--name=caf\xc3\xa9"}).name, "caf\xc3\xa9");
 }
 
@@ -539,9 +535,46 @@ TEST(FlagsTest, EarlierCheckWins) {
             "--heartbeat-interval must be >0 (set to 0ms)");
 }
 
-TEST(FlagsTest, WhatIsNotThereIsRefusedByName) {
-  EXPECT_EQ(Refusal({"--backend-batch-limit=5"}),
-            "--backend-batch-limit is not supported by this version of kvorum (only 0 is)");
+TEST(FlagsTest, HarmlessFlagsWithoutAnEffectGetAWarning) {
+  for (const std::string flag :
+       {"--backend-batch-limit=1000", "--backend-batch-interval=50ms", "--enable-v2=false",
+        "--enable-v2=0", "--proxy=off", "--proxy-failure-wait=5000",
+        "--discovery=", "--discovery-fallback=proxy", "--logger=capnslog", "--debug",
+        "--log-output=stdout", "--log-package-levels=etcdserver=WARNING",
+        "--experimental-enable-v2v3=", "--experimental-backend-bbolt-freelist-type=map"}) {
+    const Outcome outcome = Start({"--name=a", "--data-dir=d", flag});
+    ASSERT_TRUE(outcome.config.has_value()) << flag << ": " << outcome.err;
+    EXPECT_EQ(outcome.lines.front().level, log::Level::kWarn) << flag;
+    EXPECT_THAT(outcome.lines.front().message, StartsWith(flag.substr(0, flag.find('='))));
+  }
+  EXPECT_THAT(Messages(Start({}, {"ETCD_BACKEND_BATCH_LIMIT=1000"}).lines),
+              Contains("--backend-batch-limit=1000 is ignored: it has no effect in kvorum"));
+  EXPECT_THAT(Messages(Start({"--backend-batch-interval=0"}).lines),
+              Not(Contains(HasSubstr("ignored"))));
+}
+
+TEST(FlagsTest, AFlagThatEnablesARemovedFeatureIsRejected) {
+  for (const char* flag : {"--enable-v2", "--enable-v2=true", "--experimental-enable-v2v3=/x"}) {
+    EXPECT_THAT(SyntaxError({flag}), HasSubstr("is not supported: the v2 API was removed"));
+  }
+  EXPECT_THAT(SyntaxError({"--proxy=on"}), HasSubstr("the v2 proxy was removed"));
+  EXPECT_EQ(SyntaxError({"--enable-v2=x"}),
+            "invalid boolean value \"x\" for -enable-v2: parse error");
+}
+
+TEST(FlagsTest, AVariableOfARemovedFeatureOnlyGetsAWarning) {
+  const Outcome outcome = Start({"--enable-v2=false"}, {"ETCD_ENABLE_V2=true", "ETCD_PROXY=off"});
+  EXPECT_TRUE(outcome.config.has_value());
+  EXPECT_THAT(Messages(outcome.early_lines),
+              ElementsAre("unrecognized environment variable",
+                          StartsWith("ETCD_ENABLE_V2 is ignored: the v2 API was removed"),
+                          "unrecognized environment variable"));
+}
+
+TEST(FlagsTest, AnUnknownVariableDoesNotLeakItsPassword) {
+  const Outcome outcome = Start({}, {"ETCD_ROOT_PASSWORD=secret"});
+  EXPECT_EQ(std::get<std::string>(outcome.early_lines.at(0).fields.at(0).second),
+            "ETCD_ROOT_PASSWORD=***");
 }
 
 TEST(FlagsTest, TracingIsOffUnlessItIsEnabled) {

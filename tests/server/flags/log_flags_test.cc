@@ -99,21 +99,17 @@ TEST(LogFlagsTest, RotationAsItIsSet) {
 
 TEST(LogFlagsTest, BadRotationSettings) {
   EXPECT_EQ(RotationError(R"({"maxsize": true})"),
-            "invalid log rotation config: json: cannot unmarshal bool into Go struct field "
-            "logRotationConfig.Logger.maxsize of type int");
+            "invalid log rotation config: maxsize must be an integer, got true");
   EXPECT_EQ(RotationError(R"({"compress": "yes"})"),
-            "invalid log rotation config: json: cannot unmarshal string into Go struct field "
-            "logRotationConfig.Logger.compress of type bool");
+            "invalid log rotation config: compress must be true or false, got \"yes\"");
   EXPECT_EQ(RotationError(R"({"maxage": 1.5})"),
-            "invalid log rotation config: json: cannot unmarshal number 1.5 into Go struct field "
-            "logRotationConfig.Logger.maxage of type int");
+            "invalid log rotation config: maxage must be an integer, got 1.5");
   EXPECT_EQ(RotationError(R"({"maxsize": -1})"),
             "invalid log rotation config: maxsize must not be negative");
   EXPECT_EQ(RotationError(R"({"maxsize": 1e999})"),
             "invalid log rotation config: json: a number is out of range");
   EXPECT_EQ(RotationError("[]"),
-            "invalid log rotation config: json: cannot unmarshal array into Go value of type "
-            "embed.logRotationConfig");
+            "invalid log rotation config: the value must be a JSON object, got an array");
   for (const char* cut : {R"({"maxsize": true)", "", "{"}) {
     EXPECT_EQ(RotationError(cut),
               "improperly formatted log rotation config: unexpected end of JSON input");
