@@ -10,6 +10,7 @@
 #include "proto/auth.pb.h"
 #include "proto/rpc.pb.h"
 #include "raft/types.h"
+#include "server/apply/parse_logged.h"
 #include "server/lease/lease.h"
 #include "server/membership/membership.h"
 
@@ -42,14 +43,15 @@ class BoltBucketIterator final : public mvcc::Iterator {
 
 template <typename Message>
 bool ParsesAs(std::string_view bytes) {
-  return Message().ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  Message message;
+  return ParseLogged(bytes, &message);
 }
 
 // Mirrors what AlarmStore, AuthStore and Lessor require when they load a backend.
 bool IsDecodableRecord(const mvcc::Iterator& record) {
   switch (record.bucket()) {
     case mvcc::Bucket::kAlarm:
-      return ParsesAs<etcdserverpb::AlarmMember>(record.key());
+      return etcdserverpb::AlarmMember().ParseFromString(std::string(record.key()));
     case mvcc::Bucket::kAuth:
       return record.key() != mvcc::kAuthRevisionKey || record.value().size() == sizeof(uint64_t);
     case mvcc::Bucket::kAuthRoles:
