@@ -13,6 +13,7 @@
 #include <ctime>
 #include <exception>
 
+#include "base/clock.h"
 #include "base/crash_line.h"
 
 namespace kvorum {
@@ -133,7 +134,7 @@ void OnCrashSignal(int number, siginfo_t* info, void*) {
 
 void InstallCrashHandler(const char* version) {
   crash_version = version;
-  const time_t now = time(nullptr);
+  const time_t now = SystemClock().WallNow().time_since_epoch() / std::chrono::seconds(1);
   tm local = {};
   if (localtime_r(&now, &local) != nullptr) crash_utc_offset_seconds = local.tm_gmtoff;
   // The first call loads the unwinder, which allocates memory.

@@ -6,7 +6,8 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
+
+#include "base/clock.h"
 
 namespace kvorum::log {
 namespace {
@@ -81,16 +82,17 @@ class CrashFormatter {
   }
 
   void AddTime(int64_t utc_offset_seconds) {
-    timespec now = {};
-    clock_gettime(CLOCK_REALTIME, &now);
-    const absl::CivilSecond local = absl::CivilSecond(1970) + now.tv_sec + utc_offset_seconds;
+    const int64_t micros =
+        SystemClock().WallNow().time_since_epoch() / std::chrono::microseconds(1);
+    const absl::CivilSecond local =
+        absl::CivilSecond(1970) + micros / 1'000'000 + utc_offset_seconds;
     AddNumber("", local.year(), 4);
     AddNumber("-", local.month(), 2);
     AddNumber("-", local.day(), 2);
     AddNumber("T", local.hour(), 2);
     AddNumber(":", local.minute(), 2);
     AddNumber(":", local.second(), 2);
-    AddNumber(".", now.tv_nsec / 1000, 6);
+    AddNumber(".", micros % 1'000'000, 6);
     if (utc_offset_seconds == 0) return Add("Z");
     const int64_t minutes = std::abs(utc_offset_seconds) / 60;
     AddNumber(utc_offset_seconds > 0 ? "+" : "-", minutes / 60 * 100 + minutes % 60, 4);

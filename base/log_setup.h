@@ -4,8 +4,8 @@
 // Until Install is called, and after Configure (log.h), lines are written by the thread that logs
 // them. After Install each output has a buffer and a thread of its own (log_buffer.h), so one that
 // stops taking lines holds up neither the server nor the other outputs. The price: a process that
-// is killed loses what is buffered, which is the last moments of a log that is read. A
-// line of level dpanic or above, a CHECK, a crash and exit() wait for it, a second at most; who ends the
+// is killed loses what is buffered, which is the last moments of a log that is read. A line of
+// level dpanic or above, a CHECK, a crash and exit() wait for it, a second at most; who ends the
 // process by other means calls Flush.
 
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
-// What a running member does when it reads damaged data from its own disk: it exits, so that it
-// neither serves that data nor remains a leader that cannot catch up its followers.
+// A running member exits when it reads damaged data from its own disk, so that it neither serves
+// that data nor remains a leader that cannot catch up its followers.
 
 #include "base/status.h"
 

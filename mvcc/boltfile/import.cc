@@ -234,8 +234,8 @@ Status CheckRows(const Reader& reader) {
   return absl::OkStatus();
 }
 
-// A directory with the new store's number is usually left from an interrupted import. It may also be
-// the real store after the loss of STORE, so it is removed only if the whole file can be read.
+// A directory with the new store's number is usually left from an interrupted import. It may also
+// be the real store after the loss of STORE, so it is removed only if the whole file can be read.
 Status RemoveEarlierStore(const ImportOptions& options, const Reader& reader) {
   Env& env = *options.store.env;
   const auto files = env.List(StoreDirPath(options.store.member_dir, options.number));
