@@ -19,6 +19,7 @@ kvorum_library(kvorum_mvcc
     backend/status_convert.cc
     backend/store_dir.cc
     backend/two_pass_tx.cc
+    backend/verify_sst.cc
     boltfile/checker.cc
     boltfile/export.cc
     boltfile/import.cc

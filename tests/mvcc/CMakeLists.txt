@@ -16,6 +16,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/corruption_test.cc
     backend/full_disk_test.cc
     backend/history_scan_test.cc
+    backend/read_only_test.cc
     backend/rocksdb_options_test.cc
     backend/room_file_system_test.cc
     backend/row_heads_test.cc

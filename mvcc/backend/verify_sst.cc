@@ -1,0 +1,36 @@
+#include "mvcc/backend/verify_sst.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
+
+#include <algorithm>
+#include <memory>
+
+#include "mvcc/backend/closable_env.h"
+#include "mvcc/backend/rocksdb_options.h"
+#include "mvcc/backend/status_convert.h"
+
+namespace kvorum::mvcc {
+
+StatusOr<std::vector<std::string>> ListLiveSstFiles(Env& env, const std::string& directory) {
+  const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
+  rocksdb::DB* opened = nullptr;
+  RETURN_IF_ERROR(FromRocksDb(
+      rocksdb::DB::OpenForReadOnly(MakeRocksDbOptions({}, rocksdb_env.get()), directory, &opened)));
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  std::vector<std::string> paths;
+  for (const auto& file : files) paths.push_back(JoinPath(directory, file.relative_filename));
+  std::ranges::sort(paths);
+  return paths;
+}
+
+Status VerifySstFile(Env& env, const std::string& path) {
+  const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
+  rocksdb::SstFileReader reader(MakeRocksDbOptions({}, rocksdb_env.get()));
+  RETURN_IF_ERROR(FromRocksDb(reader.Open(path)));
+  return FromRocksDb(reader.VerifyChecksum());
+}
+
+}  // namespace kvorum::mvcc
