@@ -10,8 +10,10 @@ kvorum_library(kvorum_utl
     console_log.cc
     database_file.cc
     defrag.cc
+    directory_lock.cc
     export.cc
     file_lock.cc
+    file_owner.cc
     hashkv.cc
     history_hash.cc
     log_version.cc

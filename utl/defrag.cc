@@ -8,6 +8,7 @@
 #include "utl/commands.h"
 #include "utl/console_log.h"
 #include "utl/database_file.h"
+#include "utl/file_owner.h"
 #include "utl/member_database.h"
 #include "utl/store_defrag.h"
 
@@ -41,6 +42,7 @@ Status DefragOurs(const std::string& member_dir, const Invocation& invocation,
                   const Surroundings& around, ConsoleLog& log) {
   const TimePoint began = around.clock->Now();
   ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*around.env, member_dir));
+  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
   ASSIGN_OR_RETURN(auto store, OpenOfflineStore(path, invocation.flags.Time("timeout"), around));
   const auto before = static_cast<uint64_t>(store->size_bytes());
   log.Info(

@@ -124,12 +124,6 @@ FlagSpec DataDirFlag() {
           .directory = true};
 }
 
-FlagSpec WalDirFlag() {
-  return {.name = "wal-dir",
-          .help = "Path to the WAL directory (use --data-dir if none given)",
-          .directory = true};
-}
-
 }  // namespace
 
 Command ExportCommand() {

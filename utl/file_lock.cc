@@ -20,6 +20,20 @@ Status Failed(std::string_view operation, const std::string& path) {
   return errno == ENOENT ? absl::NotFoundError(text) : absl::InternalError(text);
 }
 
+// Returns false, with errno set, if the lock was not acquired.
+bool AcquireLock(int fd, FileLock::Kind kind, bool block) {
+  if (kind == FileLock::Kind::kSharedFcntl) {
+    struct flock whole_file = {};
+    whole_file.l_type = F_RDLCK;
+    whole_file.l_whence = SEEK_SET;
+    if (fcntl(fd, block ? F_OFD_SETLKW : F_OFD_SETLK, &whole_file) == 0) return true;
+    // File::TryLock() also falls back to flock where these locks are not supported.
+    if (errno != EINVAL) return false;
+  }
+  const int operation = kind == FileLock::Kind::kExclusive ? LOCK_EX : LOCK_SH;
+  return flock(fd, block ? operation : operation | LOCK_NB) == 0;
+}
+
 }  // namespace
 
 FileLock::~FileLock() { close(fd_); }
@@ -38,11 +52,10 @@ StatusOr<std::unique_ptr<FileLock>> FileLock::Take(const std::string& path, Kind
 }
 
 Status FileLock::Wait(const std::string& path, Kind kind, TimePoint deadline) {
-  const int operation = kind == Kind::kShared ? LOCK_SH : LOCK_EX;
   const bool forever = deadline == TimePoint::max();
-  while (flock(fd_, forever ? operation : operation | LOCK_NB) != 0) {
+  while (!AcquireLock(fd_, kind, forever)) {
     if (errno == EINTR) continue;
-    if (errno != EWOULDBLOCK) return Failed("flock", path);
+    if (errno != EWOULDBLOCK && errno != EACCES) return Failed("flock", path);
     if (SystemClock().Now() >= deadline) return absl::DeadlineExceededError("timeout");
     constexpr Duration kRetryInterval = std::chrono::milliseconds(50);
     std::this_thread::sleep_for(kRetryInterval);

@@ -16,7 +16,12 @@ namespace kvorum::utl {
 // Held until it is destroyed.
 class FileLock {
  public:
-  enum class Kind { kShared, kExclusive };
+  enum class Kind {
+    kShared,
+    kExclusive,
+    // A shared fcntl(2) lock. It conflicts with File::TryLock() and RocksDB's lock; flock does not.
+    kSharedFcntl,
+  };
 
   // Waits up to `timeout`, for ever with 0. NotFound, Internal: the file cannot be opened.
   // DeadlineExceeded "timeout": somebody else has it.

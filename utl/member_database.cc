@@ -11,6 +11,7 @@
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/meta.h"
 #include "utl/database_file.h"
+#include "utl/file_owner.h"
 #include "utl/progress.h"
 
 namespace kvorum::utl {
@@ -25,7 +26,9 @@ Status OpenFailed(const Status& status) {
 }
 
 Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change, Env& env) {
-  RETURN_IF_ERROR(env.RemoveAll(to));
+  if (const Status removed = env.RemoveFile(to); !absl::IsNotFound(removed)) {
+    RETURN_IF_ERROR(removed);
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, env.Open(to, OpenMode::kCreateNew));
   RETURN_IF_ERROR(RewriteDatabase(from, change, *copy));
   RETURN_IF_ERROR(copy->Sync());
@@ -36,11 +39,24 @@ Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change
 
 }  // namespace
 
+server::DataPaths MemberPaths(const std::string& data_dir, const std::string& wal_dir) {
+  const std::string member = JoinPath(data_dir, "member");
+  return {.data = data_dir,
+          .member = member,
+          .wal = wal_dir.empty() ? JoinPath(member, "wal") : wal_dir,
+          .snap = JoinPath(member, "snap")};
+}
+
+FlagSpec WalDirFlag() {
+  return {.name = "wal-dir",
+          .help = "Path to the WAL directory (use --data-dir if none given)",
+          .directory = true};
+}
+
 MemberDatabase FindMemberDatabase(const std::string& data_dir, const Surroundings& around) {
-  MemberDatabase place;
-  place.member_dir = JoinPath(data_dir, "member");
-  place.wal_dir = JoinPath(place.member_dir, "wal");
-  place.database = JoinPath(JoinPath(place.member_dir, "snap"), "db");
+  const server::DataPaths paths = MemberPaths(data_dir);
+  MemberDatabase place{
+      .member_dir = paths.member, .wal_dir = paths.wal, .database = paths.etcd_database()};
   place.ours = !absl::IsNotFound(mvcc::CurrentStoreDir(*around.env, place.member_dir).status());
   return place;
 }
@@ -57,8 +73,9 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   RETURN_IF_ERROR(meta.status());
   StatusOr<std::unique_ptr<File>> replaced = env.Open(path, OpenMode::kReadWrite);
   if (!replaced.ok()) return OpenFailed(replaced.status());
+  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
   const std::string copy = StrCat(path, kCopySuffix);
-  absl::Cleanup remove = [&] { (void)env.RemoveAll(copy); };
+  absl::Cleanup remove = [&] { (void)env.RemoveFile(copy); };
   // To size the copy, and to write it.
   constexpr uint64_t kPasses = 2;
   Progress progress(around, what, meta->pages * meta->page_bytes * kPasses);

@@ -15,9 +15,9 @@
 #include "utl/commands.h"
 #include "utl/console_log.h"
 #include "utl/database_file.h"
+#include "utl/directory_lock.h"
 #include "utl/log_version.h"
 #include "utl/member_database.h"
-#include "utl/store_defrag.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {
@@ -65,12 +65,20 @@ class Migration {
 };
 
 Status Migration::RunOnOurs() {
+  const StatusOr<DirectoryLock> lock =
+      LockForReading(*around_.env, MemberPaths(invocation_.flags.Text("data-dir")),
+                     invocation_.flags.Time("timeout"));
+  if (absl::IsFailedPrecondition(lock.status())) {
+    return absl::FailedPreconditionError("failed to open database: timeout");
+  }
+  RETURN_IF_ERROR(lock.status());
   ASSIGN_OR_RETURN(const std::string directory,
                    mvcc::CurrentStoreDir(*around_.env, place_.member_dir));
-  ASSIGN_OR_RETURN(auto store,
-                   OpenOfflineStore(directory, invocation_.flags.Time("timeout"), around_));
+  ASSIGN_OR_RETURN(
+      const auto backend,
+      mvcc::OpenBackend({.env = around_.env, .directory = directory, .read_only = true}));
   ASSIGN_OR_RETURN(const std::optional<std::string> version,
-                   store->backend().Get(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey));
+                   backend->Get(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey));
   const std::optional<Release> current = ParseRelease(version.value_or(""));
   if (current == target_) {
     log_.Info("storage version up-to-date", {{"storage-version", target_.minor_text()}});

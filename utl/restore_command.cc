@@ -1,7 +1,7 @@
 #include "utl/restore_command.h"
 
-#include "base/env.h"
 #include "utl/commands.h"
+#include "utl/member_database.h"
 #include "utl/restore.h"
 
 namespace kvorum::utl {
@@ -17,10 +17,7 @@ RestoreOptions OptionsOf(const Invocation& invocation) {
                      .initial_advertise_peer_urls = flags.Text("initial-advertise-peer-urls")};
   options.data_dir = flags.Text("data-dir");
   if (options.data_dir.empty()) options.data_dir = options.cluster.name + ".etcd";
-  options.wal_dir = flags.Text("wal-dir");
-  if (options.wal_dir.empty()) {
-    options.wal_dir = JoinPath(JoinPath(options.data_dir, "member"), "wal");
-  }
+  options.wal_dir = MemberPaths(options.data_dir, flags.Text("wal-dir")).wal;
   options.skip_hash_check = flags.Bool("skip-hash-check");
   options.initial_memory_map_size = flags.Uint("initial-memory-map-size");
   options.bump_revision = flags.Uint("bump-revision");
@@ -69,9 +66,7 @@ std::vector<FlagSpec> RestoreFlags() {
            .kind = FlagKind::kBool,
            .initial = "false",
            .help = "Ignore snapshot integrity hash value (required if copied from data directory)"},
-          {.name = "wal-dir",
-           .help = "Path to the WAL directory (use --data-dir if none given)",
-           .directory = true}};
+          WalDirFlag()};
 }
 
 }  // namespace

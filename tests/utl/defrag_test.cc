@@ -2,12 +2,15 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "mvcc/boltfile/meta.h"
 #include "mvcc/store.h"
 #include "server/bootstrap/bootstrap.h"
 #include "tests/testing/temp_dir.h"
+#include "tests/testing/tree_state.h"
 #include "tests/utl/tool_fixture.h"
 #include "utl/file_lock.h"
 #include "utl/store_defrag.h"
@@ -27,6 +30,21 @@ class DefragTest : public ToolTest {
   Env& disk() override { return PosixEnv(); }
   int Defrag(const std::string& flags = "") {
     return Run("defrag --data-dir " + data_ + " " + flags);
+  }
+  // Expects that root's `command` leaves only files of the user who owns the data directory.
+  void ExpectKeepsOwner(const std::string& command) {
+    if (geteuid() != 0) GTEST_SKIP() << "requires root";
+    constexpr uid_t kUser = 12345;
+    constexpr gid_t kGroup = 23456;
+    const auto before = TreeState(dir_.path());
+    for (const auto& [path, state] : before) ASSERT_EQ(chown(path.c_str(), kUser, kGroup), 0);
+    ASSERT_EQ(Run(command + " --data-dir " + data_), 0) << err();
+    EXPECT_EQ(geteuid(), 0u);
+    for (const auto& [path, state] : TreeState(data_)) {
+      struct stat info = {};
+      ASSERT_EQ(stat(path.c_str(), &info), 0);
+      EXPECT_EQ(std::pair(info.st_uid, info.st_gid), std::pair(kUser, kGroup)) << path;
+    }
   }
   std::string Database() { return data_ + "/member/snap/db"; }
 
@@ -84,6 +102,11 @@ TEST_F(DefragTest, ADirectoryWithoutADatabaseIsTold) {
             "file or directory)\n");
 }
 
+TEST_F(DefragTest, RootKeepsTheOwnerOfTheBoltFile) {
+  ExpectKeepsOwner("defrag");
+  ExpectKeepsOwner("migrate --target-version 3.6");
+}
+
 // A store of ours with a compaction that nobody has carried out yet.
 class OurDefragTest : public DefragTest {
  protected:
@@ -117,6 +140,8 @@ TEST_F(OurDefragTest, AStoreOfOursIsCompactedToTheEnd) {
   EXPECT_EQ(store->key_count(), 2);  // "a" of the snapshot, and "k"
   EXPECT_TRUE(store->backend().Get(mvcc::Bucket::kMeta, mvcc::kFinishedCompactKey)->has_value());
 }
+
+TEST_F(OurDefragTest, RootKeepsTheOwnerOfTheBackend) { ExpectKeepsOwner("defrag"); }
 
 TEST_F(OurDefragTest, AStoreInUseIsLeftAlone) {
   ASSERT_OK_AND_ASSIGN(const auto store, Open());
