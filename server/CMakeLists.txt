@@ -47,6 +47,7 @@ kvorum_library(kvorum_server
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
     bootstrap/returned_directory.cc
+    bootstrap/verify_directory.cc
     calls/check_received_database.cc
     calls/database_snapshot.cc
     calls/lease_calls.cc

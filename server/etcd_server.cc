@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/verify_directory.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/wait/own_call.h"
@@ -85,11 +86,11 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
   }
-  ASSIGN_OR_RETURN(auto state,
-                   ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random()));
+  auto state = ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random());
+  RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
   ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
   return std::unique_ptr<EtcdServer>(
-      new EtcdServer(config, deps, std::move(recovered), std::move(state), std::move(raft)));
+      new EtcdServer(config, deps, std::move(recovered), *std::move(state), std::move(raft)));
 }
 
 EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,

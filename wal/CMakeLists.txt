@@ -4,11 +4,13 @@ kvorum_library(kvorum_wal
     decoder.cc
     encoder.cc
     file_pipeline.cc
+    inspect.cc
     log_reader.cc
     purge.cc
     repair.cc
     replay.cc
     segment.cc
+    segment_tail.cc
     snap/snap_db.cc
     snap/snapshotter.cc
     tail_writer.cc

@@ -30,10 +30,12 @@ Decoder::Decoder(std::vector<DecoderInput> inputs) : inputs_(std::move(inputs)) 
 
 StatusOr<bool> Decoder::Next(Record* record) {
   while (current_ < inputs_.size()) {
+    record_offset_ = valid_bytes_;
     ASSIGN_OR_RETURN(const uint64_t word, ReadWord());
     if (word == 0) {
       if (AtLastInput()) return false;
       ++current_;
+      previous_end_offset_ = valid_bytes_;
       valid_bytes_ = 0;
       window_.clear();
       continue;
@@ -60,6 +62,21 @@ void Decoder::Continue(DecoderInput next) {
   current_ = 0;
   valid_bytes_ = 0;
   window_.clear();
+}
+
+void Decoder::Seek(uint64_t offset, uint32_t crc) {
+  valid_bytes_ = offset;
+  crc_ = crc;
+}
+
+Status Decoder::WithPosition(const Status& status, const std::string& dir) const {
+  std::string position = StrCat(JoinPath(dir, input().name), " at offset ", record_offset_);
+  // A segment that ends too early is noticed only when the next one fails to continue the chain.
+  if (record_offset_ == 0 && current_ > 0) {
+    position = StrCat(JoinPath(dir, inputs_[current_ - 1].name), " at offset ",
+                      previous_end_offset_, ", or ", position);
+  }
+  return WithContext(status, position);
 }
 
 StatusOr<uint64_t> Decoder::ReadWord() {

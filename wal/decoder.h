@@ -3,9 +3,9 @@
 // torn end from damage.
 //
 // A segment ends at a zero length word or, on a frame boundary, with its bytes; the next one
-// follows. The other ends, and what they mean (wal/format.md, "Torn writes"):
+// follows. The other ends, and what they mean (wal/format.md):
 //   - unexpected EOF: a record that was being written when the machine stopped. Status kOutOfRange;
-//     IsRepairable() knows it.
+//     IsRepairable() knows it. Corruption can look the same; segment_tail.h tells them apart.
 //   - damage: kDataLoss.
 //   - the file could not be read: the Env's own error.
 // After an error the decoder must not be asked again; valid_bytes() still tells where the good part
@@ -53,6 +53,14 @@ class Decoder {
   // Goes on with `next`, which follows the last segment. REQUIRES: Next() has returned false.
   void Continue(DecoderInput next);
 
+  // Continues at the frame boundary `offset` of the current segment, with the chain at `crc`.
+  void Seek(uint64_t offset, uint32_t crc);
+
+  // Prefixes `status` with the path and offset of the record that Next() last returned or failed
+  // to read. `dir` is the directory of the segments.
+  Status WithPosition(const Status& status, const std::string& dir) const;
+
+  bool AtLastInput() const { return current_ + 1 == inputs_.size(); }
   // Where the good records of the segment being read end; after the end, of the last segment.
   uint64_t valid_bytes() const { return valid_bytes_; }
   // The chain's value after the last good record.
@@ -68,12 +76,13 @@ class Decoder {
   Status Check(std::string_view body, FrameSize size);
   Status CheckCrcRecord();
   bool IsTorn(std::string_view body) const;
-  bool AtLastInput() const { return current_ + 1 == inputs_.size(); }
   const DecoderInput& input() const { return inputs_[current_]; }
 
   std::vector<DecoderInput> inputs_;
   size_t current_ = 0;
   uint64_t valid_bytes_ = 0;
+  uint64_t record_offset_ = 0;        // of the last record that was read or attempted
+  uint64_t previous_end_offset_ = 0;  // where the records of the previous segment ended
   uint32_t crc_ = 0;
   walpb::Record message_;
 

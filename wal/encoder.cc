@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "proto/etcdserver.pb.h"
 #include "proto/record.pb.h"
+#include "wal/sync_mark.h"
 
 namespace kvorum::wal {
 namespace {
@@ -35,6 +36,14 @@ class Fields {
 }  // namespace
 
 Encoder::Frame Encoder::CrcFrame() { return RecordFrame(RecordType::kCrc, {}, {}); }
+
+// The mark comes last, so that the type and the checksum share one 8-byte word, which a power cut
+// cannot tear. Readers do not expect a checksum record with a torn checksum.
+Encoder::Frame Encoder::SyncMarkFrame(uint64_t value) {
+  std::string field(kSyncMarkTag);
+  AppendLittleEndian64(&field, value);
+  return RecordFrame(RecordType::kCrc, {}, {}, field);
+}
 
 Encoder::Frame Encoder::MetadataFrame(std::string_view bytes) {
   return RecordFrame(RecordType::kMetadata, {}, bytes);
@@ -67,7 +76,7 @@ Encoder::Frame Encoder::SnapshotFrame(const WalSnapshot& snapshot) {
 }
 
 Encoder::Frame Encoder::RecordFrame(RecordType type, std::string_view fields,
-                                    std::string_view payload) {
+                                    std::string_view payload, std::string_view extension) {
   crc_ = Crc32c(Crc32c(crc_, fields), payload);
 
   Fields record_head;
@@ -76,11 +85,12 @@ Encoder::Frame Encoder::RecordFrame(RecordType type, std::string_view fields,
   const size_t data_bytes = fields.size() + payload.size();
   if (data_bytes > 0) record_head.Add(kRecordData, data_bytes);
 
-  const FrameSize size = FrameSizeFor(record_head.view().size() + data_bytes);
+  const FrameSize size = FrameSizeFor(record_head.view().size() + data_bytes + extension.size());
   head_.clear();
   AppendLittleEndian64(&head_, EncodeFrameWord(size));
   head_ += record_head.view();
   head_ += fields;
+  head_ += extension;
   return {head_, payload, std::string_view(kPadding, size.padding_bytes)};
 }
 

@@ -28,6 +28,8 @@ class Encoder {
 
   // Head of a segment: repeats the chain's value.
   Frame CrcFrame();
+  // A checksum record that also carries a sync mark (wal/sync_mark.h).
+  Frame SyncMarkFrame(uint64_t value);
   // `bytes` is an encoded etcdserverpb.Metadata.
   Frame MetadataFrame(std::string_view bytes);
   Frame EntryFrame(const LogEntry& entry);
@@ -36,8 +38,10 @@ class Encoder {
   Frame SnapshotFrame(const WalSnapshot& snapshot);
 
  private:
-  // The record's data is `fields`, which are copied, and then `payload`.
-  Frame RecordFrame(RecordType type, std::string_view fields, std::string_view payload);
+  // The record's data is `fields`, which are copied, and then `payload`. `extension` holds encoded
+  // fields of the record itself, and requires an empty `payload`.
+  Frame RecordFrame(RecordType type, std::string_view fields, std::string_view payload,
+                    std::string_view extension = {});
 
   uint32_t crc_;
   std::string head_;  // of the last frame

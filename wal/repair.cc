@@ -1,5 +1,7 @@
-// Cutting off a torn end: see Repair in wal/wal.h. Follows etcd server/storage/wal/repair.go.
+// Removes a torn tail: see Repair in wal/wal.h. Follows etcd server/storage/wal/repair.go.
 
+#include <memory>
+#include <string>
 #include <vector>
 
 #include "base/copy_file.h"
@@ -8,7 +10,9 @@
 #include "base/missing_room.h"
 #include "base/strings.h"
 #include "wal/decoder.h"
+#include "wal/file_pipeline.h"
 #include "wal/segment.h"
+#include "wal/segment_tail.h"
 #include "wal/wal.h"
 
 namespace kvorum::wal {
@@ -22,16 +26,58 @@ Status ReadToEnd(Decoder& decoder) {
   }
 }
 
-Status CutOff(Env& env, const std::string& path, File& file, uint64_t size, uint64_t valid_bytes) {
-  // The copy is for whoever wants to know what was lost; it must be there before that is gone.
-  const std::string copy = path + ".broken";
-  if (const Status copied = CopyFile(env, file, size, copy); !copied.ok()) {
-    env.RemoveFile(copy).IgnoreError();  // half of it would take the last room of a full disk
-    return WithMissingRoom(copied, env, ParentDir(path), size);
+// Returns a name that keeps the copies of earlier repairs.
+StatusOr<std::string> UnusedCopyName(Env& env, const std::string& path) {
+  for (int n = 1;; ++n) {
+    std::string name = n == 1 ? path + ".broken" : StrCat(path, ".broken.", n);
+    ASSIGN_OR_RETURN(const bool exists, env.CheckExists(name));
+    if (!exists) return name;
   }
-  RETURN_IF_ERROR(env.SyncDir(ParentDir(path)));
-  RETURN_IF_ERROR(file.Truncate(valid_bytes));
-  return file.Sync();
+}
+
+// The fallback for a full disk, which must not prevent a start after a power cut: saves only the
+// bytes that the repair removes.
+Status SaveRemains(Env& env, File& file, const SegmentTail& tail, const std::string& copy) {
+  RETURN_IF_ERROR(file.Truncate(tail.data_bytes));  // frees the preallocated zeros
+  std::string remains(tail.data_bytes - tail.valid_bytes, '\0');
+  RETURN_IF_ERROR(file.ReadAt(tail.valid_bytes, remains).status());
+  return env.WriteFile(copy, remains);
+}
+
+// Returns the path of the copy, which is durable.
+StatusOr<std::string> SaveCopy(Env& env, const std::string& path, const DecoderInput& segment,
+                               const SegmentTail& tail) {
+  const std::string dir = ParentDir(path);
+  // The prepared next segment holds no data, and its space is enough for the copy.
+  FilePipeline(env, dir, 0).RemoveLeftovers();
+  ASSIGN_OR_RETURN(std::string copy, UnusedCopyName(env, path));
+  Status saved = CopyFile(env, *segment.file, segment.size, copy);
+  if (absl::IsResourceExhausted(saved)) {
+    env.RemoveFile(copy).IgnoreError();
+    ASSIGN_OR_RETURN(copy, UnusedCopyName(env, StrCat(path, ".from-", tail.valid_bytes)));
+    saved = SaveRemains(env, *segment.file, tail, copy);
+  }
+  if (!saved.ok()) {
+    env.RemoveFile(copy).IgnoreError();
+    return WithMissingRoom(saved, env, dir, tail.data_bytes - tail.valid_bytes);
+  }
+  RETURN_IF_ERROR(env.SyncDir(dir));
+  return copy;
+}
+
+Status RepairSegment(Env& env, const std::string& path, const DecoderInput& segment) {
+  Decoder decoder({segment});
+  const Status read = ReadToEnd(decoder);
+  if (!read.ok() && !IsUnexpectedEof(read)) return read;
+  ASSIGN_OR_RETURN(const SegmentTail tail, ReadSegmentTail(segment, decoder.valid_bytes()));
+  if (read.ok() && !tail.has_remains()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::string copy, SaveCopy(env, path, segment, tail));
+  RETURN_IF_ERROR(segment.file->Truncate(tail.valid_bytes));
+  RETURN_IF_ERROR(segment.file->Sync());
+  LOG_WARN("removed a torn write from the end of the WAL and kept a copy", {"path", path},
+           {"offset", tail.valid_bytes}, {"removed-bytes", tail.data_bytes - tail.valid_bytes},
+           {"copy", copy});
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -43,11 +89,7 @@ Status Repair(Env& env, const std::string& dir) {
   LOG_INFO("repairing", {"path", path});
   ASSIGN_OR_RETURN(const auto segments, OpenSegments(env, dir, names, SegmentAccess::kWriteLocked));
   ASSIGN_OR_RETURN(const auto inputs, DecoderInputs(segments));
-  Decoder decoder(inputs);
-  Status status = ReadToEnd(decoder);
-  if (IsUnexpectedEof(status)) {
-    status = CutOff(env, path, *segments.front().file, inputs.front().size, decoder.valid_bytes());
-  }
+  Status status = RepairSegment(env, path, inputs.front());
   if (status.ok()) {
     LOG_INFO("repaired", {"path", path});
   } else {

@@ -2,6 +2,8 @@
 
 #include <absl/strings/str_format.h>
 
+#include <limits>
+
 #include "proto/etcdserver.pb.h"
 #include "proto/raft.pb.h"
 #include "proto/record.pb.h"
@@ -106,6 +108,12 @@ StatusOr<LogEntry> DecodeEntry(std::string_view data) {
       return absl::DataLossError("wal: unknown entry type");
     }
   }
+  // The checksum does not cover a record's type, and one flipped bit turns a hard state into an
+  // entry: an empty configuration change whose term is the vote, which is 0 or a member ID.
+  if (message.type() != raftpb::EntryNormal && message.data().empty() &&
+      (message.term() == 0 || message.term() > std::numeric_limits<uint32_t>::max())) {
+    return absl::DataLossError("wal: a hard state record has the type of an entry");
+  }
   LogEntry entry{.type = static_cast<EntryType>(message.type()),
                  .term = Term(message.term()),
                  .index = Index(message.index())};
@@ -116,6 +124,11 @@ StatusOr<LogEntry> DecodeEntry(std::string_view data) {
 StatusOr<HardState> DecodeState(std::string_view data) {
   raftpb::HardState message;
   RETURN_IF_ERROR(Parse(data, "state", &message));
+  // The reverse of the case in DecodeEntry: the entry's type is read as the term, and its payload
+  // as an unknown field.
+  if (message.unknown_fields().field_count() > 0 || (message.term() == 0 && message.vote() != 0)) {
+    return absl::DataLossError("wal: an entry record has the type of a hard state");
+  }
   return HardState{.term = Term(message.term()),
                    .vote = MemberId(message.vote()),
                    .commit = Index(message.commit())};
@@ -148,19 +161,14 @@ StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& st
   return std::move(log.replay);
 }
 
-namespace {
-
-StatusOr<std::vector<WalSnapshot>> ScanSnapshots(Env& env, const std::string& dir) {
-  ASSIGN_OR_RETURN(const auto names, ListSegments(env, dir));
-  ASSIGN_OR_RETURN(const auto segments, OpenSegments(env, dir, names, SegmentAccess::kRead));
-  ASSIGN_OR_RETURN(auto inputs, DecoderInputs(segments));
-  Decoder decoder(std::move(inputs));
+StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder) {
   std::vector<WalSnapshot> snapshots;
   bool followed = true;  // by an entry, the last of them
   HardState state;
   for (Record record;;) {
     const StatusOr<bool> more = decoder.Next(&record);
     if (!more.ok() && !IsUnexpectedEof(more.status())) return more.status();
+    if (!more.ok() && !decoder.AtLastInput()) return absl::DataLossError(more.status().message());
     if (!more.ok() || !*more) break;
     if (record.type == RecordType::kState) {
       ASSIGN_OR_RETURN(state, DecodeState(record.data));
@@ -176,6 +184,18 @@ StatusOr<std::vector<WalSnapshot>> ScanSnapshots(Env& env, const std::string& di
     }
   }
   std::erase_if(snapshots, [&](const WalSnapshot& s) { return s.index > state.commit; });
+  return snapshots;
+}
+
+namespace {
+
+StatusOr<std::vector<WalSnapshot>> ScanSnapshots(Env& env, const std::string& dir) {
+  ASSIGN_OR_RETURN(const auto names, ListSegments(env, dir));
+  ASSIGN_OR_RETURN(const auto segments, OpenSegments(env, dir, names, SegmentAccess::kRead));
+  ASSIGN_OR_RETURN(auto inputs, DecoderInputs(segments));
+  Decoder decoder(std::move(inputs));
+  StatusOr<std::vector<WalSnapshot>> snapshots = ReadSnapshotRecords(decoder);
+  if (!snapshots.ok()) return decoder.WithPosition(snapshots.status(), dir);
   return snapshots;
 }
 

@@ -4,6 +4,7 @@
 // Follows ReadAll in etcd server/storage/wal/wal.go.
 
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "wal/decoder.h"
@@ -24,6 +25,10 @@ struct ReplayedLog {
 // tolerates a torn end uses that. DataLoss for a gap in the entries, metadata that changes, a
 // snapshot record that contradicts `start`, or a record of unknown kind.
 Status ReplayRecords(Decoder& decoder, const WalSnapshot& start, ReplayedLog* log);
+
+// Reads to the end of the last segment and returns the records that ValidSnapshotEntries()
+// describes. Only the last segment may end in a torn record.
+StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder);
 
 // The message of a record's data, or DataLoss.
 StatusOr<LogEntry> DecodeEntry(std::string_view data);

@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "base/missing_room.h"
+#include "base/random.h"
 #include "wal/encoder.h"
 #include "wal/file_pipeline.h"
 #include "wal/segment.h"
+#include "wal/sync_mark.h"
 
 namespace kvorum::wal {
 namespace {
@@ -45,6 +48,7 @@ Status Wal::Append(const HardState& state, std::span<const LogEntry> entries) {
 Status Wal::AppendRecords(const HardState& state, std::span<const LogEntry> entries) {
   if (entries.empty() && state.empty()) return absl::OkStatus();
   must_sync_ |= !entries.empty();
+  RETURN_IF_ERROR(AddSyncMarkIfDue());
   for (const LogEntry& entry : entries) {
     // A gap would make the log unreadable.
     CHECK_LE(entry.index, last_index_ + 1);
@@ -80,6 +84,7 @@ Status Wal::SaveSnapshot(const WalSnapshot& snapshot) {
                                       " term:" + std::to_string(snapshot.term.value()));
   }
   return Guarded([&]() -> Status {
+    RETURN_IF_ERROR(AddSyncMarkIfDue());
     RETURN_IF_ERROR(Add(encoder_->SnapshotFrame(snapshot)));
     last_index_ = std::max(last_index_, snapshot.index);
     return SyncTail();
@@ -88,7 +93,41 @@ Status Wal::SaveSnapshot(const WalSnapshot& snapshot) {
 
 Status Wal::Add(std::span<const std::string_view> frame) {
   dirty_ = true;
+  appended_ = true;
   return writer_.Add(frame);
+}
+
+Status Wal::AddSegmentHeader() {
+  if (options_.sync_marks) {
+    sync_key_ = ReadLittleEndian64(SecretBytes(sizeof(uint64_t)));
+    RETURN_IF_ERROR(Add(encoder_->SyncMarkFrame(SyncMarkValue(*sync_key_, 0))));
+  } else {
+    RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
+  }
+  return Add(encoder_->MetadataFrame(metadata_));
+}
+
+Status Wal::AddSyncMarkIfDue() {
+  if (!sync_key_ || dirty_) return absl::OkStatus();
+  return Add(encoder_->SyncMarkFrame(SyncMarkValue(*sync_key_, tail_bytes())));
+}
+
+// Proves the last batch, which no further write will follow. The mark is optional, so a full disk
+// is not an error.
+Status Wal::WriteFinalSyncMark() {
+  if (!sync_key_ || !appended_ || !Reserve(kMaxSyncMarkFrameBytes).ok()) return absl::OkStatus();
+  return Guarded([&]() -> Status {
+    RETURN_IF_ERROR(AddSyncMarkIfDue());
+    return SyncTail();
+  });
+}
+
+Status Wal::EnableSyncMarks() {
+  if (sync_key_ || !options_.sync_marks) return failure_;
+  const Status prepared = PrepareNext();
+  if (absl::IsResourceExhausted(prepared)) return failure_;
+  RETURN_IF_ERROR(prepared);
+  return Guarded([&] { return Cut(); });
 }
 
 void Wal::OnWritten(Duration took, uint64_t bytes) {
@@ -134,8 +173,7 @@ Status Wal::StartNextSegment() {
   zeros_end_ = 0;
   synced_end_ = 0;
 
-  RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
-  RETURN_IF_ERROR(Add(encoder_->MetadataFrame(metadata_)));
+  RETURN_IF_ERROR(AddSegmentHeader());
   if (!state_.empty()) RETURN_IF_ERROR(Add(encoder_->StateFrame(state_)));
   // Content before name: a segment that can be listed has a whole head.
   RETURN_IF_ERROR(SyncTail());
@@ -205,6 +243,7 @@ Status Wal::Reserve(uint64_t bytes) {
 
 Status Wal::Close() {
   Status status = Sync();
+  if (status.ok()) status = WriteFinalSyncMark();
   status.Update(pipeline_->Discard());
   for (Segment& segment : segments_) status.Update(segment.file->Close());
   segments_.clear();

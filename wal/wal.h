@@ -7,9 +7,10 @@
 // read what this writes and this reads what etcd wrote.
 //
 // Life of a Wal, and what the caller must do in which order:
-//   1. Create() once for a new member, or for an existing one: ValidSnapshotEntries() to choose the
-//      snapshot to start from, then Open() there; if IsRepairable(error), Repair() and Open() once
-//      more (OpenRepairing() does both). Any other error means the log is not to be trusted.
+//   1. Create() once for a new member, or for an existing one: Inspect() (wal/inspect.h) to verify it
+//      and choose the snapshot to start from, then Open() there; if IsRepairable(error), Repair()
+//      and Open() once more (OpenRepairing() does both). Any other error means that the WAL cannot
+//      be trusted.
 //   2. Append() any number of times, then Sync() once: that makes all of them durable. A promise to
 //      others (a vote, an append answer, "index i is durable") leaves only after Sync() returned
 //      OK. Write() will do instead while must_sync() is false: only the commit index has moved.
@@ -32,6 +33,8 @@
 //   6. After the first failed call that writes, every further one returns that same error and
 //      touches nothing: what reached the disk is unknown. The owner ends the process; `wal/` never
 //      does.
+//   7. The first record after a completed sync is a sync mark (wal/sync_mark.h), if the segment has
+//      a key. Nothing before a mark is ever treated as a torn write.
 //
 // Threads: a Wal belongs to one thread at a time (the WAL stage). The free functions below may be
 // called on any thread; those that only read also work beside a writer, in another process too.
@@ -86,6 +89,8 @@ struct WalSnapshot {
 struct Options {
   uint64_t segment_bytes = kSegmentBytes;  // smaller in tests
   Clock* clock = &SystemClock();           // measures syncs and writes, names broken directories
+  // Must be false if the Env's syncs do not make data durable, because the marks would be untrue.
+  bool sync_marks = true;
   // Called on the owner's thread after each fdatasync of a segment and each write to one. A sync's
   // time includes the writes of what must be synced: past the page cache, the disk works in those.
   std::function<void(Duration took)> on_fsync;
@@ -120,7 +125,7 @@ class Wal {
   // Locks and reads all segments needed from `start` on, readies the last one for appending and
   // makes everything returned durable. Errors: NotFound (no log, or none that reaches back to
   // `start`), FailedPrecondition (another process holds it), IsRepairable() (torn end), DataLoss
-  // (anything wrong before the end).
+  // (corruption). A torn end or corruption leaves the files unchanged.
   static StatusOr<OpenResult> Open(Env& env, const std::string& dir, const WalSnapshot& start,
                                    const Options& options = Options());
 
@@ -169,7 +174,12 @@ class Wal {
   // may call DiscardNext(), but nothing else that modifies this Wal.
   void SetWaitForSpace(WaitForSpace wait);
 
-  // Syncs, removes the prepared file, unlocks. The Wal can only be destroyed afterwards.
+  // Starts a new segment if etcd or an older release created the last one, which therefore has no
+  // key for sync marks. If the disk is full, marks begin with the next regular cut instead.
+  Status EnableSyncMarks();
+
+  // Syncs, writes a final sync mark, removes the prepared file, unlocks. The Wal can only be
+  // destroyed afterwards.
   Status Close();
 
   // Index of the last entry saved, or of the last snapshot if that is higher; 0 in a new log.
@@ -190,6 +200,9 @@ class Wal {
   Status Adopt(std::vector<Segment> segments, uint64_t valid_bytes);
 
   Status Add(std::span<const std::string_view> frame);  // at the end of the tail
+  Status AddSegmentHeader();  // the checksum record, with a new key, and the metadata
+  Status AddSyncMarkIfDue();  // must precede the encoding of other records
+  Status WriteFinalSyncMark();
   void OnWritten(Duration took, uint64_t bytes);
   Status SyncTail();  // write and fdatasync
   Status AppendRecords(const HardState& state, std::span<const LogEntry> entries);
@@ -224,6 +237,9 @@ class Wal {
   uint64_t last_sync_bytes_ = 0;
   Duration writing_for_sync_{};  // spent since must_sync_ was set
   Status failure_;
+
+  std::optional<uint64_t> sync_key_;  // of the tail; absent if it gets no sync marks
+  bool appended_ = false;             // true once this object has added a record
 };
 
 struct Wal::OpenResult {
@@ -231,7 +247,8 @@ struct Wal::OpenResult {
   Replay replay;
 };
 
-// Whether `dir` holds a log: a name that ends in ".wal".
+// Returns true if `dir` has a name that ends in ".wal". Also returns true if `dir` exists but cannot
+// be listed: it may hold a WAL, and the next read reports the cause.
 bool Exists(Env& env, const std::string& dir);
 
 // Reads the log from `start` on without locking or changing anything; a torn end ends it silently.
@@ -251,8 +268,9 @@ WalSnapshot FurthestSnapshot(std::span<const WalSnapshot> records);
 // Whether `status` from Open() is a torn end, which Repair() may mend.
 bool IsRepairable(const Status& status);
 
-// Cuts a torn end off the last segment, after copying that whole to "<name>.broken"; OK without a
-// change if the last segment reads to its end. DataLoss if it is damaged in another way.
+// Copies the last segment to "<name>.broken" (".broken.2" and so on, if that exists), removes its
+// torn tail and logs a warning. Changes nothing if the segment is intact, or if it is corrupt, which
+// is DataLoss. The caller rules out the proofs of corruption that lie outside the segment.
 Status Repair(Env& env, const std::string& dir);
 
 // Open; on a torn end Repair and Open once more. The text of an error begins with what etcd logs at

@@ -106,15 +106,14 @@ Status Wal::WriteFirstSegment(const std::string& path, const Metadata& metadata)
   RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   metadata_ = EncodeMetadata(metadata);
   encoder_ = std::make_unique<Encoder>(0);
-  RETURN_IF_ERROR(Add(encoder_->CrcFrame()));
-  RETURN_IF_ERROR(Add(encoder_->MetadataFrame(metadata_)));
+  RETURN_IF_ERROR(AddSegmentHeader());
   RETURN_IF_ERROR(Add(encoder_->SnapshotFrame(WalSnapshot())));
   return SyncTail();
 }
 
 bool Exists(Env& env, const std::string& dir) {
   const auto names = env.List(dir);
-  if (!names.ok()) return false;
+  if (!names.ok()) return !absl::IsNotFound(names.status());
   for (const std::string& name : *names) {
     if (name.ends_with(".wal")) return true;
   }

@@ -9,6 +9,7 @@
 #include "wal/file_pipeline.h"
 #include "wal/replay.h"
 #include "wal/segment.h"
+#include "wal/segment_tail.h"
 #include "wal/wal.h"
 
 namespace kvorum::wal {
@@ -35,24 +36,30 @@ StatusOr<std::vector<Segment>> OpenFrom(Env& env, const std::string& dir, Index 
 StatusOr<Wal::OpenResult> Wal::Open(Env& env, const std::string& dir, const WalSnapshot& start,
                                     const Options& options) {
   ASSIGN_OR_RETURN(auto segments, OpenFrom(env, dir, start.index));
-  ASSIGN_OR_RETURN(auto inputs, DecoderInputs(segments));
-  Decoder decoder(std::move(inputs));
+  ASSIGN_OR_RETURN(const auto inputs, DecoderInputs(segments));
+  Decoder decoder(inputs);
   ReplayedLog log;
-  RETURN_IF_ERROR(ReplayRecords(decoder, start, &log));
+  const Status read = ReplayRecords(decoder, start, &log);
+  if (!read.ok() && !(IsUnexpectedEof(read) && decoder.AtLastInput())) return read;
+  const StatusOr<SegmentTail> tail = ReadSegmentTail(inputs.back(), decoder.valid_bytes());
+  if (!tail.ok()) return decoder.WithPosition(tail.status(), dir);
+  RETURN_IF_ERROR(read);
+  // Later sectors of an unsynced write reached the disk before the one with this length word.
+  if (tail->has_remains()) return UnexpectedEof(": data follows the last record");
 
   std::unique_ptr<Wal> wal(new Wal(env, dir, options));
   wal->metadata_ = std::move(log.metadata_bytes);
   wal->state_ = log.replay.hard_state;
   wal->last_index_ = std::max(log.last_index, start.index);
   wal->encoder_ = std::make_unique<Encoder>(decoder.crc());
+  if (options.sync_marks) wal->sync_key_ = tail->sync_key;
   RETURN_IF_ERROR(wal->Adopt(std::move(segments), decoder.valid_bytes()));
   return OpenResult{.wal = std::move(wal), .replay = std::move(log.replay)};
 }
 
 Status Wal::Adopt(std::vector<Segment> segments, uint64_t valid_bytes) {
   segments_ = std::move(segments);
-  // Behind the zero word that ended the log, remains of a torn write may stand. Were they
-  // overwritten in part only, the rest would look like a damaged record one day.
+  // Only zeros follow the last record. Truncating them frees their space on a full disk.
   ASSIGN_OR_RETURN(const uint64_t old_size, tail().Size());
   if (old_size > valid_bytes) {
     RETURN_IF_ERROR(tail().Truncate(valid_bytes));

@@ -13,8 +13,10 @@
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
+#include "server/bootstrap/verify_directory.h"
 #include "server/metrics.h"
 #include "server/stages/log_retention.h"
+#include "wal/inspect.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
@@ -59,23 +61,16 @@ Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
 Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
                  const wal::Options& options, const PlanParts& parts,
                  std::vector<MemberInfo>* remotes) {
-  ASSIGN_OR_RETURN(const bool has_store, HasStore(env, paths));
-  if (has_store || env.Exists(paths.etcd_database())) {
-    return absl::FailedPreconditionError(
-        StrCat(paths.member, " holds a database but no raft log in ", paths.wal,
-               ": without its log a member cannot tell what it has promised. Restore the log, or "
-               "remove the member from the cluster and its directory, and add it again. If a "
-               "restore of a snapshot was cut short here, restore it again, into a new directory"));
-  }
   if (const std::vector<std::string> others = FindNearbyData(env, paths.data); !others.empty()) {
     LOG_WARN(
         "no data in this directory, but a member's data right above or below; is --data-dir right?",
         {"data-dir", paths.data}, {"found-data-dirs", others});
   }
   ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, parts));
-  ASSIGN_OR_RETURN(
-      const auto wal,
-      wal::Wal::Create(env, paths.wal, {.node = plan.self, .cluster = plan.cluster}, options));
+  const auto created =
+      wal::Wal::Create(env, paths.wal, {.node = plan.self, .cluster = plan.cluster}, options);
+  RETURN_IF_ERROR(WithNextStep(created.status(), paths));
+  const std::unique_ptr<wal::Wal>& wal = *created;
   if (plan.joins) {
     *remotes = plan.members;
     std::erase_if(*remotes, [&](const MemberInfo& member) { return member.id == plan.self; });
@@ -97,7 +92,9 @@ Status FinishLog(const Config& config, wal::Wal& wal, const PlanParts& parts, wa
   ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, parts));
   if (replay->metadata != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
     return absl::FailedPreconditionError(
-        "the raft log is empty and of another member than --name and --initial-cluster say");
+        StrCat("the WAL in ", DataPaths::Of(config).wal,
+               " has no entries and belongs to another member than --name and --initial-cluster "
+               "describe. Correct these flags, or start with an empty data directory"));
   }
   return WriteInitialLog(plan, wal);
 }
@@ -126,31 +123,17 @@ uint64_t LogBytesUpTo(const raft::MemoryStorage& storage, Index applied) {
   return bytes;
 }
 
-StatusOr<wal::WalSnapshot> ChooseStart(Env& env, const DataPaths& paths) {
-  ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env, paths.wal));
-  return wal::FurthestSnapshot(records);
-}
-
-// The store is never behind where the log begins.
-Status CheckReach(raft::EntryId store, const wal::WalSnapshot& start) {
-  if (store.index >= start.index) return absl::OkStatus();
-  return absl::FailedPreconditionError(StrCat("the store reaches to index ", store.index.value(),
-                                              ", but the raft log begins only after "
-                                              "index ",
-                                              start.index.value(),
-                                              ": one of them is not this member's latest"));
-}
-
-// Applied is only what is durable here. So a log that does not hold what the store has applied has
-// lost entries that this member acknowledged, and must not vote by what is left. (At the log's
-// beginning the term need not be known to a database that was received.)
-Status CheckLogHolds(raft::EntryId applied, const raft::MemoryStorage& storage) {
-  if (applied.index + 1 == storage.FirstIndex()) return absl::OkStatus();
-  if (storage.TermAt(applied.index) == applied.term) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      StrCat("the raft log ends at index ", storage.LastIndex().value(),
-             " and does not hold entry ", applied.index.value(), " of term ", applied.term.value(),
-             ", which the store has applied: one of them is not this member's latest"));
+// Performs only reads. Returns the snapshot record at which replay begins.
+StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
+  // A running etcd does not take our lock on the directory, and its writes would look like damage.
+  if (wal::IsLocked(env, paths.wal)) {
+    return absl::FailedPreconditionError(
+        StrCat("failed to open WAL: ", paths.wal,
+               ": fileutil: file already locked. Stop the server that is using this directory"));
+  }
+  RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
+  ASSIGN_OR_RETURN(DirectoryState state, VerifyDataDirectory(env, paths));
+  return std::move(state.start);
 }
 
 // On a full disk the log has left its room to the store, which is open now: the log takes it back
@@ -162,16 +145,16 @@ void ReserveTail(const wal::Options& options, wal::Wal& wal) {
 }
 
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& paths,
-                            const wal::Options& options, const PlanParts& parts, bool fresh) {
+                            const wal::WalSnapshot& start, const wal::Options& options,
+                            const PlanParts& parts, bool fresh) {
   Recovered result;
   result.fresh = fresh;
-  ASSIGN_OR_RETURN(const wal::WalSnapshot start, ChooseStart(env, paths));
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
   wal::Replay& replay = opened.replay;
   if (IsUnfinished(config, replay, start)) {
     if (env.Exists(paths.etcd_database())) {
       return absl::FailedPreconditionError(StrCat("there is a database, ", paths.etcd_database(),
-                                                  ", but no entry in the raft log. ",
+                                                  ", but no entry in the WAL in ", paths.wal, ". ",
                                                   kRestoreCutShort));
     }
     RETURN_IF_ERROR(FinishLog(config, *opened.wal, parts, &replay));
@@ -184,12 +167,12 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   result.identity = {.cluster = replay.metadata.cluster, .member = replay.metadata.node};
   ASSIGN_OR_RETURN(result.backend,
                    OpenMemberStore(env, paths, result.identity, start, replay.entries));
+  RETURN_IF_ERROR(result.wal->EnableSyncMarks());
   ReserveTail(options, *result.wal);
   result.membership = std::make_unique<Membership>(replay.metadata.node, config.max_learners);
   RETURN_IF_ERROR(result.membership->Load(*result.backend));
 
   ASSIGN_OR_RETURN(const raft::EntryId store, AppliedTo(*result.backend));
-  RETURN_IF_ERROR(CheckReach(store, start));
   if (config.force_new_cluster && !fresh) {
     const ForceParts force{.self = result.identity.member,
                            .cluster = result.identity.cluster,
@@ -202,7 +185,6 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   result.written = replay.hard_state;
   ASSIGN_OR_RETURN(result.storage,
                    FillStorage(start, *result.membership, std::move(replay.entries)));
-  RETURN_IF_ERROR(CheckLogHolds(store, *result.storage));
   HardState state = replay.hard_state;
   state.commit = std::max(state.commit, store.index);
   result.applied = store.index;
@@ -218,9 +200,18 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
 
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers) {
   const DataPaths paths = DataPaths::Of(config);
-  RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
-  RETURN_IF_ERROR(PrepareDirectories(env, paths));
+  const bool fresh = !wal::Exists(env, paths.wal);
+  wal::WalSnapshot start;
+  if (fresh) {
+    RETURN_IF_ERROR(WithNextStep(VerifyNoDataWithoutWal(env, paths), paths));
+  } else {
+    StatusOr<wal::WalSnapshot> verified = VerifyExisting(env, paths);
+    RETURN_IF_ERROR(WithNextStep(verified.status(), paths));
+    start = *std::move(verified);
+  }
+  RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
   wal::Options options;
+  options.sync_marks = !config.unsafe_no_fsync;
   options.clock = &clock;
   options.segment_bytes = config.log_bounds.segment_bytes;
   options.on_fsync = [](Duration took) { wal_fsync_seconds.Observe(took); };
@@ -228,12 +219,12 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
     wal_write_seconds.Observe(took);
     wal_write_bytes.Add(static_cast<int64_t>(bytes));
   };
-  const bool fresh = !wal::Exists(env, paths.wal);
   const PlanParts parts{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;
   if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, parts, &remotes));
-  ASSIGN_OR_RETURN(Recovered recovered, Recover(config, env, paths, options, parts, fresh));
-  recovered.remotes = std::move(remotes);
+  StatusOr<Recovered> recovered = Recover(config, env, paths, start, options, parts, fresh);
+  RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
+  recovered->remotes = std::move(remotes);
   return recovered;
 }
 

@@ -8,9 +8,9 @@
 // crash at any point of creation leaves either nothing, or a log that
 // the next start completes.
 //
-// Parts that do not belong together are refused, never mended by guessing: a store of another
-// member, a store without log, a log that was released further than the store reaches, or one that
-// lacks what the store has applied.
+// Nothing is written before verify_directory.h has accepted the directory. It refuses a corrupt WAL
+// and parts that do not belong together, such as another member's backend, a backend without a WAL,
+// or a WAL that lacks entries which the backend has applied.
 // Follows etcd server/etcdserver/bootstrap.go.
 
 #include <memory>

@@ -23,26 +23,6 @@ std::optional<Term> TermAt(const ForceParts& parts, const wal::Replay& replay, I
   return replay.entries[slot].term;
 }
 
-// Whether the log holds what is known to be committed: by its own word or by the store's.
-Status CheckLog(const ForceParts& parts, const wal::Replay& replay) {
-  const Index committed = std::max(replay.hard_state.commit, parts.applied.index);
-  const Index last = parts.start.index + replay.entries.size();
-  if (committed > last) {
-    LOG_ERROR("adjusted commit index is ahead of the last WAL entry",
-              {"adjusted-commit-index", committed.value()}, {"last-wal-entry-index", last.value()});
-    return absl::FailedPreconditionError(StrCat("adjusted commit index ", committed.value(),
-                                                " exceeds the last WAL entry index ", last.value(),
-                                                ": this is not the member's latest raft log"));
-  }
-  if (TermAt(parts, replay, parts.applied.index) != parts.applied.term) {
-    return absl::FailedPreconditionError(
-        StrCat("--force-new-cluster: the raft log does not hold entry ",
-               parts.applied.index.value(), " of term ", parts.applied.term.value(),
-               ", which the store has applied: one of them is not this member's latest"));
-  }
-  return absl::OkStatus();
-}
-
 StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
   raftpb::ConfChange change;
   const std::string_view data = entry.data.view();
@@ -164,7 +144,6 @@ std::vector<LogEntry> ToEntries(const std::vector<raftpb::ConfChange>& changes, 
 }  // namespace
 
 Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay) {
-  RETURN_IF_ERROR(CheckLog(parts, *replay));
   std::vector<LogEntry>& log = replay->entries;
   const Index former_commit = replay->hard_state.commit;
   RETURN_IF_ERROR(DropOwnRemoval(parts, std::max(former_commit, parts.applied.index), &log));

@@ -44,7 +44,8 @@ struct ForceParts {
 
 // Writes to `wal`, syncs it, and makes `replay` what a reader of it would find now. On an error of
 // the log nothing is to be relied on; FailedPrecondition and DataLoss come before anything is
-// written. REQUIRES: `wal` is open for writing, `replay` is what was read from it.
+// written. REQUIRES: `wal` is open for writing, `replay` is what was read from it, and
+// VerifyDataDirectory has found the applied and the committed entries in it.
 Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay);
 
 }  // namespace kvorum::server

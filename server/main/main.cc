@@ -48,9 +48,9 @@ using server::StopSignals;
 // Files and threads need these descriptors; a limit that leaves none for clients serves nobody.
 constexpr rlim_t kReservedDescriptors = 150;
 
-// etcd's last word on any failure to start.
+// etcd labels every such failure "discovery failed", which misleads for all but one cause.
 int FailStart(const Status& status) {
-  log::Write(log::Level::kFatal, "discovery failed", {{"error", status}});
+  log::Write(log::Level::kFatal, "failed to start", {{"error", status}});
   return EXIT_FAILURE;
 }
 

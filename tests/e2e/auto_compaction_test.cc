@@ -39,7 +39,7 @@ TEST(AutoCompactionTest, BadRetentionEndsTheStart) {
                   "--auto-compaction-retention=xx"},
                  {});
   EXPECT_EQ(server.Wait(), 1);
-  EXPECT_TRUE(server.WaitForOutput("\"discovery failed\""));
+  EXPECT_TRUE(server.WaitForOutput("\"failed to start\""));
   EXPECT_TRUE(server.WaitForOutput("error parsing CompactionRetention: time: invalid duration"));
 }
 

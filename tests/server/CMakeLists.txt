@@ -48,6 +48,7 @@ kvorum_test(server_test PROGRAM server_tests
   SOURCES
     bootstrap/bootstrap_test.cc
     bootstrap/has_member_test.cc
+    bootstrap/verify_directory_test.cc
     calls/database_snapshot_test.cc
     calls/lease_calls_test.cc
     calls/member_calls_test.cc

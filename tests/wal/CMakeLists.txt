@@ -3,6 +3,7 @@ kvorum_test(wal_test
     decoder_test.cc
     encoder_test.cc
     file_pipeline_test.cc
+    inspect_test.cc
     log_reader_test.cc
     purge_test.cc
     repair_test.cc

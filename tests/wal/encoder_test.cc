@@ -11,6 +11,7 @@
 #include "tests/wal/wal_fixture.h"
 #include "wal/decoder.h"
 #include "wal/replay.h"
+#include "wal/sync_mark.h"
 
 namespace kvorum::wal {
 namespace {
@@ -73,13 +74,25 @@ TEST_F(EncoderTest, SameRecordsGiveTheReferenceBytes) {
             absl::BytesToHexString(ReferenceBytes().substr(0, kNoOpOffset)));
 }
 
-TEST_F(EncoderTest, NewLogStartsWithTheReferenceBytes) {
-  auto wal = Create();
+TEST_F(EncoderTest, NewLogWithoutSyncMarksStartsWithTheReferenceBytes) {
+  auto wal = Create({.segment_bytes = 4096, .sync_marks = false});
   ASSERT_OK(wal->Save(State(1, 0, 1), std::vector{BootstrapEntry()}));
   ASSERT_OK(wal->Save(State(2, kMetadata.node.value(), 1), {}));
   EXPECT_EQ(wal->tail_bytes(), kNoOpOffset);
   EXPECT_EQ(absl::BytesToHexString(Bytes(kFirstSegment).substr(0, kNoOpOffset)),
             absl::BytesToHexString(ReferenceBytes().substr(0, kNoOpOffset)));
+}
+
+// Later releases must keep recognizing these bytes (wal/format.md, "Sync marks").
+TEST_F(EncoderTest, SyncMarkHasTheDocumentedBytes) {
+  const uint64_t value = SyncMarkValue(0x1122334455667788, 0x60);
+  const std::string bytes = Joined(Encoder(0x3e0922bf).SyncMarkFrame(value));
+  EXPECT_EQ(absl::BytesToHexString(bytes),
+            "1200000000000086"
+            "080410bfc5a4f003"
+            "c13ee877665544332211000000000000");
+  EXPECT_EQ(ParseSyncMark(bytes), value);
+  EXPECT_EQ(ParseSyncMark(Joined(Encoder(0x3e0922bf).CrcFrame())), std::nullopt);
 }
 
 // The one choice where we differ: `08 00` in front, so two bytes more and another checksum.

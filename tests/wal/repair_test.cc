@@ -1,11 +1,12 @@
 // Verdicts on a damaged log. testdata/verdicts.txt holds etcd's own answer for damage of several
 // kinds at every offset of a log written by etcd (testdata/verdicts.go wrote both); ours must be
-// the same, and a log that was accepted or repaired must take new entries.
+// the same or deliberately stricter, and a log that was accepted or repaired must take new entries.
 
 #include <fstream>
 #include <map>
 #include <sstream>
 
+#include "base/bytes.h"
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal {
@@ -109,6 +110,25 @@ class RepairTest : public WalTest {
     opened->wal.reset();
     EXPECT_EQ(Read().entries, expected);
   }
+  // Returns true for the two deliberate differences from etcd's verdict.
+  bool IsStricter(const std::string& ours, const Verdict& etcd, const std::string& segment,
+                  size_t at) {
+    // Data after a zero length word is kept in a copy, where etcd silently overwrites it.
+    if (ours.starts_with("torn: ") && etcd.answer == "ok: " + ours.substr(6)) {
+      return env_.Exists(PathOf(FileNames().back())) && FileNames().back().ends_with(".broken");
+    }
+    // No checksum covers a record's padding length or type. etcd loses records to such damage.
+    if (ours != "fatal") return false;
+    const std::string_view bytes = segments_[segment];
+    size_t frame = 0;
+    for (size_t next = 0; next <= at && next + kFrameWordBytes <= bytes.size();) {
+      frame = next;
+      next +=
+          kFrameWordBytes + DecodeFrameWord(ReadLittleEndian64(bytes.substr(next))).body_bytes();
+    }
+    constexpr size_t kPaddingLengthByte = 7, kTypeByte = 9;
+    return at == frame + kPaddingLengthByte || at == frame + kTypeByte;
+  }
   void ExpectVerdicts(const std::string& log, size_t damaged) {
     LoadLog(log);
     const std::string segment = std::next(segments_.begin(), damaged)->first;
@@ -116,7 +136,9 @@ class RepairTest : public WalTest {
       const size_t step = v.kind == "zero-sector" ? 512 : 1;
       for (size_t at = v.first; at <= v.last; at += step) {
         Lay(segment, v.kind, at);
-        ASSERT_EQ(Judge(), v.answer) << log << " " << v.kind << " at " << at;
+        const std::string ours = Judge();
+        ASSERT_TRUE(ours == v.answer || IsStricter(ours, v, segment, at))
+            << log << " " << v.kind << " at " << at << ": " << ours << ", etcd " << v.answer;
         if (at == v.first) ExpectAppendWorks();
       }
     }
@@ -188,9 +210,36 @@ TEST_F(RepairTest, RemainsBehindTheEndAreZeroed) {
   std::string bytes = Bytes(kFirstSegment);
   std::fill(bytes.begin() + end + 512, bytes.begin() + end + 2048, '\x5a');
   SetBytes(kFirstSegment, bytes);
-  EXPECT_EQ(Read().entries, Entries(1, 1, 1));
-  EXPECT_EQ(Bytes(kFirstSegment).find('\x5a'), std::string::npos);
-  EXPECT_EQ(Bytes(kFirstSegment).size(), 8192u);
+  EXPECT_TRUE(IsRepairable(Open().status()));
+  EXPECT_EQ(Bytes(kFirstSegment), bytes);
+  EXPECT_EQ(OpenRepairing(env_, dir_, {}, Small()).value().replay.entries, Entries(1, 1, 1));
+  EXPECT_EQ(Bytes(kFirstSegment).find("\x5a\x5a\x5a\x5a\x5a\x5a"), std::string::npos);
+  EXPECT_EQ(Bytes(kFirstSegment + ".broken"), bytes);
+}
+
+TEST_F(RepairTest, RepairLogsAWarningAndKeepsEarlierCopies) {
+  LoadLog("single");
+  Lay(kFirstSegment, "cut", 1000);
+  const std::string first = Bytes(kFirstSegment);
+  ASSERT_OK(Repair(env_, dir_));
+  const std::string second = first.substr(0, 340);
+  SetBytes(kFirstSegment, second);
+  ASSERT_OK(log::Configure({.level = log::Level::kWarn}));
+  testing::internal::CaptureStderr();
+  ASSERT_OK(Repair(env_, dir_));
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("removed a torn write"));
+  EXPECT_EQ(Bytes(kFirstSegment + ".broken"), first);
+  EXPECT_EQ(Bytes(kFirstSegment + ".broken.2"), second);
+}
+
+TEST_F(RepairTest, FullDiskKeepsOnlyTheRemovedBytes) {
+  LoadLog("single");
+  Lay(kFirstSegment, "cut", 1000);
+  const std::string torn = Bytes(kFirstSegment);
+  env_.SetDiskBytes(env_.UsedBytes() + 700);
+  ASSERT_OK(Repair(env_, dir_));
+  EXPECT_THAT(FileNames(), ElementsAre(kFirstSegment, kFirstSegment + ".from-352.broken"));
+  EXPECT_EQ(Bytes(kFirstSegment) + Bytes(FileNames().back()), torn);
 }
 
 }  // namespace

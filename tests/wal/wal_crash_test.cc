@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "tests/wal/wal_fixture.h"
+#include "wal/inspect.h"
 
 namespace kvorum::wal {
 namespace {
@@ -49,10 +50,9 @@ class Workload {
       created_ = true;
       return absl::OkStatus();
     }
-    auto snapshots = ValidSnapshotEntries(env_, dir_);
-    if (!snapshots.ok()) return snapshots.status();
-    if (snapshots->empty()) return absl::DataLossError("no snapshot record is left");
-    const WalSnapshot start = snapshots->back();
+    ASSIGN_OR_RETURN(const Inspection inspection, Inspect(env_, dir_));
+    if (!inspection.replay.snapshot_found) return absl::DataLossError("no snapshot record is left");
+    const WalSnapshot start = inspection.start;
     EXPECT_GE(start.index, promised_snapshot_) << "a synced snapshot record is gone";
     auto opened = OpenRepairing(env_, dir_, start, options_);
     if (!opened.ok()) return opened.status();

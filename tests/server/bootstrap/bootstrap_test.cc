@@ -90,7 +90,7 @@ TEST_F(BootstrapTest, TheLogMayHaveADirectoryOfItsOwn) {
   EXPECT_EQ(member_.Value("a"), "1");
   member_.Stop();
   config().wal_dir.clear();
-  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("no raft log in /data/member/wal"));
+  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("no WAL segment (*.wal) in /data/member/wal"));
 }
 
 TEST_F(BootstrapTest, AStartOnAnEmptyDirectoryNamesDataRightAboveOrBelow) {
@@ -133,7 +133,7 @@ TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) 
       EXPECT_THAT(std::string(status.message()),
                   ::testing::MatchesRegex("cannot open the state store: no space left on the disk "
                                           "of /data/member \\([0-9]+ bytes are free, 1048576 are "
-                                          "needed\\)"));
+                                          "needed\\)\\. Free disk space.*"));
     }
   }
   // With room for the store alone beside the log's, the log keeps its own.
@@ -154,7 +154,7 @@ TEST_F(BootstrapTest, DatabaseWithoutLogIsRefused) {
   member_.OpenAndWaitReady();
   member_.Stop();
   ASSERT_OK(member_.env.RemoveAll("/data/member/wal"));
-  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("no raft log"));
+  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("no WAL segment"));
 }
 
 TEST_F(BootstrapTest, StoreOfAnotherMemberIsRefused) {
@@ -188,7 +188,7 @@ TEST_F(BootstrapTest, ALogThatLacksWhatTheStoreHasAppliedIsRefused) {
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
   member_.Stop();
   ASSERT_OK(member_.env.WriteFile(segment, *older));
-  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("one of them is not this member's latest"));
+  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("has lost its last segment, or is an older copy"));
 }
 
 // The log writes its commit index down later than the store what it has applied.
@@ -285,7 +285,7 @@ TEST_F(ReleasedLogTest, StoreThatLagsBehindTheLogIsRefused) {
   mvcc::StoreDirOptions options{
       .env = &member_.env, .member_dir = "/data/member", .identity = identity};
   ASSERT_OK(mvcc::CreateStoreDir(options, 0));
-  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("the raft log begins only after index"));
+  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("begins only after entry"));
 }
 
 // A comparison of members covers this row, also where there are no users yet.

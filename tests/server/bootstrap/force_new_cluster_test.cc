@@ -305,7 +305,7 @@ TEST_F(ForceNewClusterTest, ALogThatEndsBeforeTheStoreIsRefusedAndLeftAlone) {
   WriteLog(env, {{.term = Term(1), .index = Index(1)}, {.term = Term(1), .index = Index(2)}});
   EXPECT_THAT(std::string(Open(i, /*force=*/true).message()),
               AllOf(StartsWith("adjusted commit index "),
-                    HasSubstr(" exceeds the last WAL entry index 2")));
+                    HasSubstr("the WAL ends with entry 2 in /data/member/wal/")));
   const auto found = wal::OpenRepairing(env, "/data/member/wal", {}, {});
   ASSERT_OK(found);
   EXPECT_EQ(found->replay.entries.size(), 2u);
@@ -329,7 +329,7 @@ TEST_F(ForceNewClusterTest, ALogWithOtherEntriesThanTheStoreHasIsRefused) {
   for (uint64_t n = 1; n <= 100; ++n) entries.push_back({.term = Term(99), .index = Index(n)});
   WriteLog(env, entries);
   EXPECT_THAT(std::string(Open(i, /*force=*/true).message()),
-              HasSubstr("which the store has applied"));
+              HasSubstr("has applied: the WAL is damaged"));
 }
 
 // Wherever the power goes, the directory starts again: as it was, or alone; and forced once more it

@@ -183,7 +183,7 @@ TEST_F(RestoredDirectoryTest, AuthenticationStaysEnabled) {
 TEST_F(RestoredDirectoryTest, ARestoreThatWasCutShortIsNotStartedOn) {
   Restore(member_, FormerDatabase());
   ASSERT_OK(member_.env.RemoveAll("/data/member/wal"));
-  EXPECT_THAT(std::string(Boot(member_).status().message()), HasSubstr("no raft log"));
+  EXPECT_THAT(std::string(Boot(member_).status().message()), HasSubstr("no WAL segment"));
   // etcdutl makes the log before it is filled.
   ASSERT_OK(wal::Wal::Create(
       member_.env, "/data/member/wal",

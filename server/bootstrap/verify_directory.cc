@@ -1,0 +1,264 @@
+#include "server/bootstrap/verify_directory.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/cord.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "mvcc/backend/store_dir.h"
+#include "mvcc/boltfile/import.h"
+#include "server/bootstrap/etcd_directory.h"
+#include "server/bootstrap/open_store.h"
+#include "server/bootstrap/restored_directory.h"
+#include "server/bootstrap/returned_directory.h"
+#include "wal/snap/snap_db.h"
+
+namespace kvorum::server {
+namespace {
+
+// A payload that marks a status whose text already ends with a next step.
+constexpr char kHasNextStep[] = "kvorum/has-next-step";
+
+Status Advise(const Status& status, std::string_view next_step) {
+  if (status.ok() || status.GetPayload(kHasNextStep)) return status;
+  Status advised(status.code(), StrCat(ToStd(status.message()), ". ", next_step));
+  advised.SetPayload(kHasNextStep, absl::Cord());
+  return advised;
+}
+
+std::string RecoverySteps(const DataPaths& paths) {
+  const bool own_wal_dir = paths.wal != JoinPath(paths.member, "wal");
+  return StrCat("Keep a copy of the data directory and run `kvorumutl check ", paths.data,
+                own_wal_dir ? " --wal-dir " + paths.wal : "",
+                "`. Then replace this member if the other members have a quorum, or else restore a "
+                "backup (see docs/corruption.md)");
+}
+
+Status Inconsistent(const std::string& text, const DataPaths& paths) {
+  return Advise(absl::FailedPreconditionError(text), RecoverySteps(paths));
+}
+
+// Names the backend together with the files that select its contents, since damage to any of them
+// can make it look missing or old.
+std::string DescribeBackend(Env& env, const DataPaths& paths, const std::string& dir) {
+  std::string files = StrCat(JoinPath(paths.member, "STORE"), ", ", JoinPath(dir, "CURRENT"));
+  const std::string current = env.ReadFile(JoinPath(dir, "CURRENT")).value_or("");
+  const std::string manifest(absl::StripTrailingAsciiWhitespace(current));
+  if (manifest.starts_with("MANIFEST-") && manifest.size() < 32 &&
+      std::ranges::all_of(manifest, absl::ascii_isgraph)) {
+    StrAppend(&files, ", ", JoinPath(dir, manifest));
+  }
+  return StrCat("the RocksDB backend ", dir, " (defined by ", files, ")");
+}
+
+std::string DescribeWalEnd(const wal::Inspection& log) {
+  return StrCat("the WAL ends with entry ", log.last_index().value(), " in ", log.last_segment,
+                " at offset ", log.end_offset);
+}
+
+// A member applies only entries that it has synced. A WAL without the applied entry has therefore
+// lost entries that the member acknowledged, and the member must not vote with the rest.
+Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
+                          const std::string& backend, const DataPaths& paths) {
+  // A database received from the leader need not know the term of its last entry.
+  if (applied.index == log.start.index) return absl::OkStatus();
+  if (applied.index < log.start.index) {
+    return Inconsistent(
+        StrCat(backend, " has applied entry ", applied.index.value(), ", but the WAL in ",
+               paths.wal, " begins only after entry ", log.start.index.value(),
+               ": the backend is damaged or is an older copy"),
+        paths);
+  }
+  if (applied.index <= log.last_index() &&
+      log.replay.entries[applied.index - log.start.index - 1].term == applied.term) {
+    return absl::OkStatus();
+  }
+  const std::string_view etcd_text = applied.index > log.last_index()
+                                         ? "adjusted commit index is ahead of the last WAL entry: "
+                                         : "";
+  return Inconsistent(
+      StrCat(etcd_text, DescribeWalEnd(log), " and lacks entry ", applied.index.value(),
+             " of term ", applied.term.value(), ", which ", backend,
+             " has applied: the WAL is damaged, has lost its last segment, or is "
+             "an older copy"),
+      paths);
+}
+
+class DirectoryVerifier {
+ public:
+  DirectoryVerifier(Env& env, const DataPaths& paths, const wal::Inspection& log)
+      : env_(env),
+        paths_(paths),
+        log_(log),
+        received_database_(JoinPath(paths.snap, wal::snap::SnapDbName(log.start.index))) {}
+
+  // Makes the same choice among the backend, a received database and snap/db as OpenMemberStore.
+  // Returns the backend's applied entry if the start will use the backend.
+  StatusOr<std::optional<raft::EntryId>> Run() {
+    ASSIGN_OR_RETURN(const bool received, env_.CheckExists(received_database_));
+    has_received_ = received && log_.start.index > Index(0);
+    ASSIGN_OR_RETURN(has_etcd_database_, env_.CheckExists(paths_.etcd_database()));
+    const StatusOr<std::string> dir = mvcc::CurrentStoreDir(env_, paths_.member);
+    if (!dir.ok() && !absl::IsNotFound(dir.status())) return dir.status();
+    if (dir.ok()) {
+      ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(*dir));
+      // A crash can interrupt the replacement of the backend by snap/db.
+      if (exists || !has_etcd_database_) {
+        ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, VerifyBackend(*dir));
+        if (applied) return applied;
+      }
+    }
+    if (has_received_) {
+      RETURN_IF_ERROR(VerifyReceivedDatabase());
+    } else if (has_etcd_database_) {
+      RETURN_IF_ERROR(VerifyEtcdDatabase());
+    } else {
+      RETURN_IF_ERROR(VerifyWalIsWhole());
+    }
+    return std::nullopt;
+  }
+
+ private:
+  // Returns nullopt if the received database will replace the backend.
+  StatusOr<std::optional<raft::EntryId>> VerifyBackend(const std::string& dir) {
+    const std::string backend = DescribeBackend(env_, paths_, dir);
+    const StatusOr<raft::EntryId> applied = ReadApplied();
+    if (absl::IsFailedPrecondition(applied.status())) {
+      return Advise(WithContext(applied.status(), backend),
+                    StrCat("Check that --data-dir and --wal-dir (", paths_.wal,
+                           ") belong to the same member"));
+    }
+    if (has_received_ && (!applied.ok() || applied->index < log_.start.index)) return std::nullopt;
+    RETURN_IF_ERROR(applied.status(), "cannot read " + backend);
+    const StatusOr<bool> replaced = DatabaseReplacesStore(
+        env_, paths_, log_.replay.metadata.node, *applied, log_.start, log_.replay.entries);
+    // Disk space is for the start to check, after it has removed temporary files.
+    if (absl::IsResourceExhausted(replaced.status())) return *applied;
+    RETURN_IF_ERROR(replaced.status(), DescribeWalEnd(log_));
+    if (!*replaced) RETURN_IF_ERROR(CheckWalHasApplied(log_, *applied, backend, paths_));
+    return *applied;
+  }
+
+  StatusOr<raft::EntryId> ReadApplied() {
+    const wal::Metadata& owner = log_.replay.metadata;
+    ASSIGN_OR_RETURN(
+        const std::unique_ptr<mvcc::Backend> backend,
+        mvcc::OpenStoreDir({.env = &env_,
+                            .member_dir = paths_.member,
+                            .identity = {.cluster = owner.cluster, .member = owner.node},
+                            .backend = {.read_only = true}}));
+    return AppliedTo(*backend);
+  }
+
+  // The old backend is removed before the new one is built, so its replacement is verified first.
+  Status VerifyReceivedDatabase() {
+    const StatusOr<mvcc::CommitPosition> position =
+        mvcc::boltfile::CheckDatabase(env_, received_database_);
+    RETURN_IF_ERROR(position.status(), "cannot read " + received_database_);
+    if (position->index == log_.start.index) return absl::OkStatus();
+    return Inconsistent(StrCat(received_database_, " has applied entry ", position->index.value(),
+                               ", but its name says ", log_.start.index.value()),
+                        paths_);
+  }
+
+  Status VerifyEtcdDatabase() {
+    const std::string database = paths_.etcd_database();
+    ASSIGN_OR_RETURN(const auto restored_members,
+                     ReadRestoredMembers(env_, paths_, log_.start, !log_.replay.entries.empty()));
+    if (restored_members.empty()) {
+      const auto head = mvcc::boltfile::ReadDatabaseHead(env_, database);
+      RETURN_IF_ERROR(head.status(), "cannot read " + database);
+      const raft::EntryId applied{.term = head->position.term, .index = head->position.index};
+      RETURN_IF_ERROR(PlaceInLog(database, applied, log_.start, log_.replay.entries).status(),
+                      DescribeWalEnd(log_));
+    }
+    return WithContext(mvcc::boltfile::CheckDatabaseRows(env_, database),
+                       "cannot read " + database);
+  }
+
+  // Without a backend or a database file, the start rebuilds the state from the WAL alone.
+  Status VerifyWalIsWhole() {
+    if (log_.start.index == Index(0)) return absl::OkStatus();
+    return Inconsistent(
+        StrCat("database of the backend is missing: none of ", JoinPath(paths_.member, "STORE"),
+               ", ", paths_.etcd_database(), " and ", received_database_,
+               " exists, and the WAL in ", paths_.wal, " begins only after entry ",
+               log_.start.index.value(),
+               ". If only STORE is lost, recreate it with the name of the store-<n> directory"),
+        paths_);
+  }
+
+  Env& env_;
+  const DataPaths& paths_;
+  const wal::Inspection& log_;
+  const std::string received_database_;
+  bool has_received_ = false;
+  bool has_etcd_database_ = false;
+};
+
+StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
+  const StatusOr<wal::Inspection> log = wal::Inspect(env, paths.wal);
+  // These are etcd's texts.
+  RETURN_IF_ERROR(log.status(), absl::IsDataLoss(log.status())
+                                    ? "failed to read WAL, cannot be repaired"
+                                    : "failed to open WAL");
+  ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied,
+                   DirectoryVerifier(env, paths, *log).Run());
+  return DirectoryState{.identity = log->replay.metadata,
+                        .start = log->start,
+                        .hard_state = log->replay.hard_state,
+                        .last_index = log->last_index(),
+                        .applied = applied,
+                        .torn_tail = log->torn_tail};
+}
+
+}  // namespace
+
+StatusOr<DirectoryState> VerifyDataDirectory(Env& env, const DataPaths& paths) {
+  StatusOr<DirectoryState> state = VerifyWalAndBackend(env, paths);
+  if (state.ok()) return state;
+  const Status advised = WithNextStep(state.status(), paths);
+  return Advise(advised, RecoverySteps(paths));
+}
+
+Status VerifyNoDataWithoutWal(Env& env, const DataPaths& paths) {
+  const StatusOr<std::vector<std::string>> names = env.List(paths.member);
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(names.status());
+  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
+  // The WAL is created before any backend, so no interrupted first start leaves these.
+  const bool has_backend = std::ranges::any_of(*names, [](const std::string& name) {
+    return name == "STORE" || name.starts_with("store-");
+  });
+  if (!has_database && !has_backend) return absl::OkStatus();
+  return Advise(
+      absl::FailedPreconditionError(
+          StrCat(paths.member, " holds a database, but there is no WAL segment (*.wal) in ",
+                 paths.wal, ", and a member cannot start without its Raft vote and entries")),
+      StrCat("Check --wal-dir and that its volume is mounted. If a snapshot restore was "
+             "interrupted here, restore again into a new directory. Otherwise the WAL is lost. ",
+             RecoverySteps(paths)));
+}
+
+Status WithNextStep(const Status& status, const DataPaths& paths) {
+  switch (status.code()) {
+    case absl::StatusCode::kDataLoss:
+    case absl::StatusCode::kNotFound:
+      return Advise(status, RecoverySteps(paths));
+    case absl::StatusCode::kInternal:
+      return Advise(status,
+                    "Check the owner and permissions of this path, and the kernel log for disk "
+                    "errors; if the file is damaged, see docs/corruption.md");
+    case absl::StatusCode::kResourceExhausted:
+      return Advise(status, "Free disk space, or enlarge the volume, and start again");
+    default:
+      return status;
+  }
+}
+
+}  // namespace kvorum::server

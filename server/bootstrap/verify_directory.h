@@ -1,0 +1,42 @@
+#pragma once
+// VerifyDataDirectory: the read-only checks that precede every write of a start.
+//
+// It decodes all WAL segments, tells a torn tail from corruption, opens the RocksDB backend
+// read-only, and checks that both belong to the same member and to the same point in time. If the
+// start will build the backend from a bbolt file, it checks that file too. A refused start
+// therefore leaves the directory as it was, for `kvorumutl check` and for recovery.
+//
+// It does not read the data blocks of SST files, whose checksums are verified when they are read,
+// nor `.snap` files, which kvorum writes only for etcd.
+
+#include <optional>
+
+#include "base/env.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "raft/types.h"
+#include "server/bootstrap/data_paths.h"
+#include "wal/inspect.h"
+#include "wal/wal.h"
+
+namespace kvorum::server {
+
+struct DirectoryState {
+  wal::Metadata identity;
+  wal::WalSnapshot start;  // where replay begins
+  HardState hard_state;
+  Index last_index;
+  std::optional<raft::EntryId> applied;    // absent if there is no usable RocksDB backend
+  std::optional<wal::TornTail> torn_tail;  // startup repairs it
+};
+
+// An error names the file, the cause and the next step. REQUIRES: no server runs on the directory.
+StatusOr<DirectoryState> VerifyDataDirectory(Env& env, const DataPaths& paths);
+
+// Returns FailedPrecondition if the directory holds data although `paths.wal` has no segment.
+Status VerifyNoDataWithoutWal(Env& env, const DataPaths& paths);
+
+// Appends the operator's next step to the error of a failed start, if the error's code implies one.
+Status WithNextStep(const Status& status, const DataPaths& paths);
+
+}  // namespace kvorum::server
