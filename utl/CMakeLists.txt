@@ -2,6 +2,7 @@
 kvorum_library(kvorum_utl
   SOURCES
     backup_archive.cc
+    check_command.cc
     command.cc
     command_line.cc
     commands.cc
@@ -10,8 +11,10 @@ kvorum_library(kvorum_utl
     console_log.cc
     database_file.cc
     defrag.cc
+    directory_check.cc
     directory_lock.cc
     export.cc
+    export_source.cc
     file_lock.cc
     file_owner.cc
     hashkv.cc

@@ -2,9 +2,12 @@
 
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
+
 #include "base/strings.h"
 #include "server/flags/flags.h"
 #include "server/version.h"
+#include "utl/check_command.h"
 #include "utl/command_line.h"
 #include "utl/complete.h"
 #include "utl/defrag.h"
@@ -111,7 +114,11 @@ Command EtcdutlCommands(const std::string& name) {
        .summary = "Prints the version of etcdutl",
        .run = PrintVersion},
   };
-  if (extended) root.commands.insert(root.commands.begin() + 2, ExportCommand());  // by name
+  if (extended) {
+    root.commands.push_back(CheckCommand());
+    root.commands.push_back(ExportCommand());
+    std::ranges::sort(root.commands, {}, &Command::name);
+  }
   AddHelpFlag(&root);
   return root;
 }

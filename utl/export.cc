@@ -1,44 +1,35 @@
 #include "utl/export.h"
 
-#include <absl/cleanup/cleanup.h>
-
+#include <algorithm>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/durable_dirs.h"
 #include "base/sha256.h"
 #include "base/strings.h"
-#include "mvcc/backend/store_dir.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/store.h"
 #include "server/bootstrap/copy_log.h"
 #include "utl/commands.h"
+#include "utl/export_source.h"
 #include "utl/member_database.h"
+#include "utl/output_dirs.h"
 #include "utl/progress.h"
-#include "utl/store_defrag.h"
-#include "wal/wal.h"
+#include "wal/segment.h"
 
 namespace kvorum::utl {
 namespace {
 
-constexpr std::string_view kPartSuffix = ".part";
-
-StatusOr<std::unique_ptr<mvcc::Store>> OpenStore(const MemberDatabase& member,
-                                                 const Invocation& invocation,
-                                                 const Surroundings& around) {
-  if (!member.ours) {
-    return absl::NotFoundError(StrCat("no store of kvorum below ", member.member_dir));
-  }
-  ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*around.env, member.member_dir));
-  return OpenOfflineStore(path, invocation.flags.Time("timeout"), around);
-}
+// Marks unfinished output. The name is distinctive because the next run removes such a leftover.
+constexpr std::string_view kPartSuffix = ".kvorumutl-part";
 
 // The store as etcd's database file, synced; `with_sum`: and the checksum of a snapshot behind it.
 Status WriteDatabase(const mvcc::Store& store, const std::string& path, bool with_sum,
                      const Surroundings& around) {
   mvcc::boltfile::DatabaseExport database(store.NewTwoPassIterator());
   RETURN_IF_ERROR(database.PlanAll());
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, around.env->Open(path, OpenMode::kTruncate));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, around.env->Open(path, OpenMode::kCreateNew));
   Progress progress(around, "writing " + path, database.bytes());
   Sha256 sum;
   RETURN_IF_ERROR(database.WriteTo(*file, [&](std::string_view piece) {
@@ -50,68 +41,68 @@ Status WriteDatabase(const mvcc::Store& store, const std::string& path, bool wit
   return file->Close();
 }
 
-// `write` makes it below another name; it gets its own once it is whole.
+// Fails if `path` exists, even as a dangling symbolic link, which a rename would replace.
+Status CheckOutputIsNew(Env& env, const std::string& path) {
+  ASSIGN_OR_RETURN(const bool exists, env.CheckExists(path));
+  const auto siblings = env.List(ParentDir(path)).value_or(std::vector<std::string>());
+  if (exists || std::ranges::binary_search(siblings, path.substr(path.rfind('/') + 1))) {
+    return absl::AlreadyExistsError(StrCat(path, " exists"));
+  }
+  return absl::OkStatus();
+}
+
+// Calls `write` with a temporary path, and renames the result to `path` once it is complete.
 template <typename Write>
 Status MakeWhole(const std::string& path, Env& env, const Write& write) {
-  if (env.Exists(path)) return absl::AlreadyExistsError(StrCat(path, " exists"));
+  RETURN_IF_ERROR(CheckOutputIsNew(env, path));
+  CreatedPaths created(env);
+  RETURN_IF_ERROR(created.EnsureDir(ParentDir(path)));
   const std::string part = StrCat(path, kPartSuffix);
   RETURN_IF_ERROR(env.RemoveAll(part));
-  absl::Cleanup remove = [&] { (void)env.RemoveAll(part); };
+  created.Add(part);
   RETURN_IF_ERROR(write(part));
   RETURN_IF_ERROR(env.Rename(part, path));
-  std::move(remove).Cancel();
+  created.Keep();
   return env.SyncDir(ParentDir(path));
 }
 
-Status Export(const MemberDatabase& member, const std::string& output, const Invocation& invocation,
+Status Export(const server::DataPaths& from, const std::string& output, Duration timeout,
               const Surroundings& around) {
   Env& env = *around.env;
-  // Held open, so that no server starts on the directory and writes to the log.
-  ASSIGN_OR_RETURN(const auto store, OpenStore(member, invocation, around));
-  server::DataPaths from;
-  from.wal = member.wal_dir;
-  from.snap = JoinPath(member.member_dir, "snap");
-  return MakeWhole(output, env, [&](const std::string& part) -> Status {
-    const std::string member_dir = JoinPath(part, "member");
-    RETURN_IF_ERROR(server::CopyLog(env, from, member_dir));
+  ASSIGN_OR_RETURN(const ExportSource source, OpenForExport(env, from, timeout));
+  const auto write_member = [&](const std::string& member_dir) -> Status {
+    RETURN_IF_ERROR(server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
     const std::string snap = JoinPath(member_dir, "snap");
-    RETURN_IF_ERROR(WriteDatabase(*store, JoinPath(snap, "db"), /*with_sum=*/false, around));
+    RETURN_IF_ERROR(WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, around));
     return env.SyncDir(snap);
-  });
+  };
+  // An existing directory may be a mount point, which a rename cannot replace.
+  if (IsUnusedDirectory(env, output, /*ignored=*/StrCat("member", kPartSuffix))) {
+    return MakeWhole(JoinPath(output, "member"), env, write_member);
+  }
+  return MakeWhole(wal::WithoutTrailingSlashes(output), env,
+                   [&](const std::string& part) { return write_member(JoinPath(part, "member")); });
 }
 
-// A server that was killed has more in its log than in its store, and has acknowledged it.
-Status CheckStoreIsWhole(const mvcc::Store& store, const MemberDatabase& member, Env& env) {
-  ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env, member.wal_dir));
-  ASSIGN_OR_RETURN(const wal::Replay log,
-                   wal::ReadLog(env, member.wal_dir, wal::FurthestSnapshot(records)));
-  const Index applied = store.opened_at().index;
-  if (applied >= log.hard_state.commit) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      StrCat("the store below ", member.member_dir, " ends at entry ", applied.value(),
-             ", but the raft log goes on to ", log.hard_state.commit.value(),
-             ", as the server was killed. Start it there once more and stop it, or export the "
-             "directory for an etcd"));
-}
-
-Status Save(const MemberDatabase& member, const std::string& output, const Invocation& invocation,
+Status Save(const server::DataPaths& from, const std::string& output, Duration timeout,
             const Surroundings& around) {
-  ASSIGN_OR_RETURN(const auto store, OpenStore(member, invocation, around));
-  RETURN_IF_ERROR(CheckStoreIsWhole(*store, member, *around.env));
-  return MakeWhole(output, *around.env, [&](const std::string& part) {
-    return WriteDatabase(*store, part, /*with_sum=*/true, around);
-  });
+  ASSIGN_OR_RETURN(const ExportSource source, OpenForSnapshot(*around.env, from, timeout));
+  RETURN_IF_ERROR(MakeWhole(output, *around.env, [&](const std::string& part) {
+    return WriteDatabase(*source.store, part, /*with_sum=*/true, around);
+  }));
+  if (!source.warning.empty()) *around.err << "Warning: " << source.warning << "\n";
+  return absl::OkStatus();
 }
 
-using Work = Status (*)(const MemberDatabase&, const std::string&, const Invocation&,
+using Work = Status (*)(const server::DataPaths&, const std::string&, Duration,
                         const Surroundings&);
 
 Ending Run(Work work, std::string_view done, const Invocation& invocation,
            const Surroundings& around) {
-  MemberDatabase member = FindMemberDatabase(invocation.flags.Text("data-dir"), around);
-  if (const std::string& dir = invocation.flags.Text("wal-dir"); !dir.empty()) member.wal_dir = dir;
+  const FlagValues& flags = invocation.flags;
   const std::string& output = invocation.args[0];
-  const Status status = work(member, output, invocation, around);
+  const Status status = work(MemberPaths(flags.Text("data-dir"), flags.Text("wal-dir")), output,
+                             flags.Time("timeout"), around);
   if (!status.ok()) return ErrorEnding(status);
   *around.out << done << output << "\n";
   return {};

@@ -6,7 +6,7 @@
 //                                    kill, when the store lacks what only the log has
 //
 // Both only read, and wait as long as somebody has the store open. Their output appears whole or
-// not at all.
+// not at all. export_source.h describes the sources that they refuse.
 
 #include "utl/command.h"
 

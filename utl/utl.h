@@ -9,6 +9,7 @@
 //   migrate            the version that a database says it is of
 //   export             a member's directory for etcd to go on with (not as etcdutl)
 //   snapshot save      a database file from a member's directory (not as etcdutl)
+//   check              finds damage in a member's directory (not as etcdutl)
 //   version, completion, help
 //
 // Command line, output, error texts and exit codes are those of etcdutl v3.7, under whichever of
@@ -20,6 +21,10 @@
 //   4. Memory does not grow with values: what is held is one row, a few pages and, where keys must
 //      be told apart, the keys.
 //   5. Long commands show their progress, on a terminal only.
+//   6. `snapshot status` verifies the SHA-256 hash, and warns if there is none.
+//   7. A snapshot may be given as an archive of kvorum-backup (backup_archive.h).
+//   8. `snapshot restore` accepts directories that are empty but for lost+found.
+//   9. Run by root, `defrag` and `migrate` keep the owner of the data (file_owner.h).
 //
 // Sees what a server's main.cc sees. One thread. Follows etcd etcdutl/.
 

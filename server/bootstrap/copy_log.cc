@@ -19,9 +19,16 @@ StatusOr<std::vector<std::string>> NamesWithEnding(Env& env, const std::string& 
   return names;
 }
 
+Status CopyLogFile(Env& env, const std::string& from, const std::string& to, LogCopyMode mode) {
+  if (mode == LogCopyMode::kLinkIfPossible) return LinkOrCopyFile(env, from, to);
+  ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  return CopyFile(env, *file, size, to);
+}
+
 }  // namespace
 
-Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir) {
+Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir, LogCopyMode mode) {
   const std::string wal = JoinPath(member_dir, "wal");
   const std::string snap = JoinPath(member_dir, "snap");
   RETURN_IF_ERROR(CreateDurableDirs(env, wal));
@@ -32,14 +39,13 @@ Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir) {
   const std::string last = std::move(segments.back());
   segments.pop_back();
   for (const std::string& name : segments) {
-    RETURN_IF_ERROR(LinkOrCopyFile(env, JoinPath(from.wal, name), JoinPath(wal, name)));
+    RETURN_IF_ERROR(CopyLogFile(env, JoinPath(from.wal, name), JoinPath(wal, name), mode));
   }
-  ASSIGN_OR_RETURN(const auto tail, env.Open(JoinPath(from.wal, last), OpenMode::kRead));
-  ASSIGN_OR_RETURN(const uint64_t size, tail->Size());
-  RETURN_IF_ERROR(CopyFile(env, *tail, size, JoinPath(wal, last)));
+  RETURN_IF_ERROR(
+      CopyLogFile(env, JoinPath(from.wal, last), JoinPath(wal, last), LogCopyMode::kIndependent));
   ASSIGN_OR_RETURN(const auto snapshots, NamesWithEnding(env, from.snap, ".snap"));
   for (const std::string& name : snapshots) {
-    RETURN_IF_ERROR(LinkOrCopyFile(env, JoinPath(from.snap, name), JoinPath(snap, name)));
+    RETURN_IF_ERROR(CopyLogFile(env, JoinPath(from.snap, name), JoinPath(snap, name), mode));
   }
   RETURN_IF_ERROR(env.SyncDir(wal));
   return env.SyncDir(snap);

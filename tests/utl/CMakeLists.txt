@@ -1,6 +1,7 @@
 kvorum_test(utl_test
   SOURCES
     backup_archive_test.cc
+    check_test.cc
     command_line_test.cc
     complete_test.cc
     console_log_test.cc
