@@ -58,8 +58,10 @@ void Decoder::Refresh(uint64_t size) {
 }
 
 void Decoder::Continue(DecoderInput next) {
-  inputs_ = {std::move(next)};
-  current_ = 0;
+  // The finished segment is kept only for its name, which WithPosition() may need.
+  inputs_ = {{.name = input().name}, std::move(next)};
+  current_ = 1;
+  previous_end_offset_ = valid_bytes_;
   valid_bytes_ = 0;
   window_.clear();
 }

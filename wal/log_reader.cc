@@ -27,9 +27,7 @@ StatusOr<std::vector<LogEntry>> LogReader::Read(const Range& range, uint64_t max
   if (entries.ok()) {
     next_ = entries->back().index + 1;
   } else {
-    if (decoder_ != nullptr) {
-      entries = WithContext(entries.status(), JoinPath(dir_, segment_.name.ToString()));
-    }
+    if (decoder_ != nullptr) entries = decoder_->WithPosition(entries.status(), dir_);
     Close();
   }
   return entries;

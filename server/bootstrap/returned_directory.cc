@@ -109,17 +109,20 @@ Status SetStoreAside(Env& env, const DataPaths& paths) {
   return mvcc::DisownStoreDir(env, paths.member);
 }
 
-Status FinishSettingAside(Env& env, const DataPaths& paths) {
-  const StatusOr<std::string> current = mvcc::CurrentStoreDir(env, paths.member);
-  if (!current.ok() || !env.Exists(paths.etcd_database()) ||
+StatusOr<bool> IsSettingAsideUnfinished(Env& env, const DataPaths& paths) {
+  if (!mvcc::CurrentStoreDir(env, paths.member).ok() || !env.Exists(paths.etcd_database()) ||
       !env.Exists(JoinPath(paths.member, kReplacedStore))) {
-    return absl::OkStatus();
+    return false;
   }
   // An interrupted SetStoreAside leaves no store directory. If there is one, STORE either names it
   // or is damaged.
   ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env, paths.member));
-  if (!stores.empty()) return absl::OkStatus();
-  return mvcc::DisownStoreDir(env, paths.member);
+  return stores.empty();
+}
+
+Status FinishSettingAside(Env& env, const DataPaths& paths) {
+  ASSIGN_OR_RETURN(const bool unfinished, IsSettingAsideUnfinished(env, paths));
+  return unfinished ? mvcc::DisownStoreDir(env, paths.member) : absl::OkStatus();
 }
 
 }  // namespace kvorum::server

@@ -37,6 +37,8 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
 
 // Sets the current store aside; it must not be open. There is none then.
 Status SetStoreAside(Env& env, const DataPaths& paths);
+// Returns true if a crash has interrupted SetStoreAside, so that STORE names a missing directory.
+StatusOr<bool> IsSettingAsideUnfinished(Env& env, const DataPaths& paths);
 // Does the rest if there was a crash in the midst of it.
 Status FinishSettingAside(Env& env, const DataPaths& paths);
 

@@ -105,13 +105,10 @@ class DirectoryVerifier {
     ASSIGN_OR_RETURN(has_etcd_database_, env_.CheckExists(paths_.etcd_database()));
     const StatusOr<std::string> dir = mvcc::CurrentStoreDir(env_, paths_.member);
     if (!dir.ok() && !absl::IsNotFound(dir.status())) return dir.status();
-    if (dir.ok()) {
-      ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(*dir));
-      // A crash can interrupt the replacement of the backend by snap/db.
-      if (exists || !has_etcd_database_) {
-        ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, VerifyBackend(*dir));
-        if (applied) return applied;
-      }
+    ASSIGN_OR_RETURN(const bool set_aside, IsSettingAsideUnfinished(env_, paths_));
+    if (dir.ok() && !set_aside) {
+      ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, VerifyBackend(*dir));
+      if (applied) return applied;
     }
     if (has_received_) {
       RETURN_IF_ERROR(VerifyReceivedDatabase());
@@ -227,15 +224,13 @@ StatusOr<DirectoryState> VerifyDataDirectory(Env& env, const DataPaths& paths) {
 }
 
 Status VerifyNoDataWithoutWal(Env& env, const DataPaths& paths) {
-  const StatusOr<std::vector<std::string>> names = env.List(paths.member);
-  if (absl::IsNotFound(names.status())) return absl::OkStatus();
-  RETURN_IF_ERROR(names.status());
+  ASSIGN_OR_RETURN(const bool has_member, env.CheckExists(paths.member));
+  if (!has_member) return absl::OkStatus();
+  // The WAL is created before any backend, so no interrupted first start leaves one of these.
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
-  // The WAL is created before any backend, so no interrupted first start leaves these.
-  const bool has_backend = std::ranges::any_of(*names, [](const std::string& name) {
-    return name == "STORE" || name.starts_with("store-");
-  });
-  if (!has_database && !has_backend) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool has_store, HasStore(env, paths));
+  ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env, paths.member));
+  if (!has_database && !has_store && stores.empty()) return absl::OkStatus();
   return Advise(
       absl::FailedPreconditionError(
           StrCat(paths.member, " holds a database, but there is no WAL segment (*.wal) in ",

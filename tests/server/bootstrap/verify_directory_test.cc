@@ -72,10 +72,12 @@ TEST_F(VerifyDirectoryTest, ZeroedSectorInTheWalOfAKilledMember) {
   ExpectRefused(std::string(kSegment) + " at offset ", "sync mark");
 }
 
-// The commit index that follows the last write carries its proof.
+// The commit index, which is written at the next tick, carries the proof for the last write.
 TEST_F(VerifyDirectoryTest, ZerosInTheLastAcknowledgedWriteOfAKilledMember) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("last", std::string(2000, 'v')), Error::kOk);
+  member_.clock.Advance(std::chrono::milliseconds(member_.config.heartbeat_interval_ms));
+  member_.StepUntilIdle();
   Kill();
   Edit(kSegment, [](std::string& bytes) {
     bytes.replace((bytes.find("vvvvvvvv") / 512 + 1) * 512, 512, 512, '\0');
@@ -95,6 +97,22 @@ TEST_F(VerifyDirectoryTest, FlippedBitInTheNameOfTheBackend) {
   member_.Stop();
   Edit("/data/member/STORE", [](std::string& bytes) { bytes[6] ^= 1; });
   ExpectRefused("/data/member/STORE", "store-1");
+}
+
+TEST_F(VerifyDirectoryTest, FlippedNameSelectsAStaleBackend) {
+  member_.config.snapshot_count = 10;
+  PutKeys();
+  member_.Stop();
+  const auto state = VerifyDataDirectory(member_.env, DataPaths::Of(member_.config));
+  ASSERT_OK(state);
+  ASSERT_GT(state->start.index, Index(0));
+  ASSERT_OK(mvcc::CreateStoreDir(
+      {.env = &member_.env,
+       .member_dir = "/data/member",
+       .identity = {.cluster = state->identity.cluster, .member = state->identity.node}},
+      1));
+  Edit("/data/member/STORE", [](std::string& bytes) { bytes[6] ^= 1; });
+  ExpectRefused("/data/member/STORE", "begins only after entry");
 }
 
 TEST_F(VerifyDirectoryTest, DamagedManifest) {
