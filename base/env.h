@@ -103,7 +103,7 @@ enum class OpenMode {
   kReadWrite,  // must exist
   kCreate,     // read-write; created (mode 0600 unless given) or opened as it is
   kCreateNew,  // read-write; must not exist
-  kTruncate,   // read-write; created or emptied
+  kTruncate,   // read-write; created or emptied; a symbolic link is replaced, not followed
 };
 
 class Env {

@@ -7,10 +7,10 @@
 // read what this writes and this reads what etcd wrote.
 //
 // Life of a Wal, and what the caller must do in which order:
-//   1. Create() once for a new member, or for an existing one: Inspect() (wal/inspect.h) to verify it
-//      and choose the snapshot to start from, then Open() there; if IsRepairable(error), Repair()
-//      and Open() once more (OpenRepairing() does both). Any other error means that the WAL cannot
-//      be trusted.
+//   1. Create() once for a new member. For an existing one, Inspect() (wal/inspect.h) verifies the
+//      WAL and chooses the snapshot to start from; then Open() there. If IsRepairable(error),
+//      Repair() and Open() once more (OpenRepairing() does both). Any other error means that the
+//      WAL cannot be trusted.
 //   2. Append() any number of times, then Sync() once: that makes all of them durable. A promise to
 //      others (a vote, an append answer, "index i is durable") leaves only after Sync() returned
 //      OK. Write() will do instead while must_sync() is false: only the commit index has moved.
@@ -247,8 +247,8 @@ struct Wal::OpenResult {
   Replay replay;
 };
 
-// Returns true if `dir` has a name that ends in ".wal". Also returns true if `dir` exists but cannot
-// be listed: it may hold a WAL, and the next read reports the cause.
+// Returns true if `dir` has a name that ends in ".wal". Also returns true if `dir` exists but
+// cannot be listed: it may hold a WAL, and the next read reports the cause.
 bool Exists(Env& env, const std::string& dir);
 
 // Reads the log from `start` on without locking or changing anything; a torn end ends it silently.
@@ -269,8 +269,8 @@ WalSnapshot FurthestSnapshot(std::span<const WalSnapshot> records);
 bool IsRepairable(const Status& status);
 
 // Copies the last segment to "<name>.broken" (".broken.2" and so on, if that exists), removes its
-// torn tail and logs a warning. Changes nothing if the segment is intact, or if it is corrupt, which
-// is DataLoss. The caller rules out the proofs of corruption that lie outside the segment.
+// torn tail and logs a warning. Changes nothing if the segment is intact, or if it is corrupt,
+// which is DataLoss. The caller rules out the proofs of corruption that lie outside the segment.
 Status Repair(Env& env, const std::string& dir);
 
 // Open; on a torn end Repair and Open once more. The text of an error begins with what etcd logs at
