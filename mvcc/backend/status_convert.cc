@@ -1,5 +1,7 @@
 #include "mvcc/backend/status_convert.h"
 
+#include <absl/strings/str_replace.h>
+
 #include <atomic>
 #include <string>
 
@@ -62,7 +64,9 @@ void SetCorruptionHandler(CorruptionHandler handler) { corruption_handler.store(
 
 Status FromRocksDb(const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
-  const std::string text = status.ToString();
+  // RocksDB looks for a missing SST file under LevelDB's extension too, and reports that name.
+  const std::string text =
+      absl::StrReplaceAll(status.ToString(), {{".ldb: No such file", ".sst: No such file"}});
   const Status converted(MeaningOf(status, text), text);
   const CorruptionHandler handler = corruption_handler.load();
   if (handler != nullptr && absl::IsDataLoss(converted)) handler(converted);

@@ -62,5 +62,11 @@ TEST(StatusConvertTest, AMissingFileIsNotABrokenDisk) {
   EXPECT_OK(FromRocksDb(ToRocksDb(absl::OkStatus())));
 }
 
+TEST(StatusConvertTest, AMissingSstFileHasItsOwnName) {
+  const Status missing =
+      FromRocksDb(rocksdb::Status::Corruption("open /s/000010.ldb: No such file or directory"));
+  EXPECT_EQ(missing.message(), "Corruption: open /s/000010.sst: No such file or directory");
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc
