@@ -22,6 +22,7 @@ kvorum_library(kvorum_mvcc
     backend/verify_sst.cc
     boltfile/checker.cc
     boltfile/export.cc
+    boltfile/file_checksum.cc
     boltfile/import.cc
     boltfile/meta.cc
     boltfile/node.cc

@@ -10,6 +10,7 @@
 #include "base/sha256.h"
 #include "base/strings.h"
 #include "mvcc/backend/schema.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/revision.h"
 #include "utl/backup_archive.h"
@@ -164,6 +165,7 @@ Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
   // From here on nobody takes the directory for a new member's.
   RETURN_IF_ERROR(env_.SyncDir(snap_dir_));
   RETURN_IF_ERROR(RewriteDatabase(snapshot, change, *database));
+  RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
   RETURN_IF_ERROR(database->Sync());
   return database->Close();
 }

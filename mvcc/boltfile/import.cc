@@ -9,6 +9,7 @@
 #include "base/human_bytes.h"
 #include "base/log.h"
 #include "base/strings.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/key_value_view.h"
 #include "mvcc/mvcc.h"
@@ -274,6 +275,7 @@ StatusOr<CommitPosition> CheckDatabase(Env& env, const std::string& path) {
   RETURN_IF_ERROR(meta.Read(*reader), path);
   RETURN_IF_ERROR(meta.RequirePosition(), path);
   RETURN_IF_ERROR(CheckRows(*reader), path);
+  RETURN_IF_ERROR(VerifyFileChecksum(env, path), path);
   return std::move(meta.position);
 }
 
@@ -282,6 +284,7 @@ Status CheckDatabaseRows(Env& env, const std::string& path) {
   const StatusOr<Reader> reader = Reader::Open(*file);
   RETURN_IF_ERROR(reader.status(), path);
   RETURN_IF_ERROR(CheckRows(*reader), path);
+  RETURN_IF_ERROR(VerifyFileChecksum(env, path), path);
   return absl::OkStatus();
 }
 

@@ -58,6 +58,7 @@ struct DatabaseHead {
 StatusOr<DatabaseHead> ReadDatabaseHead(Env& env, const std::string& path);
 
 // Whether ImportDatabase would take the file, and where its rows stand in the log. Reads all of it.
+// Also verifies the checksum of file_checksum.h, if the file has one.
 StatusOr<CommitPosition> CheckDatabase(Env& env, const std::string& path);
 // The same where the position is not for the file to say.
 Status CheckDatabaseRows(Env& env, const std::string& path);

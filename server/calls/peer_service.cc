@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "server/apply/applier.h"
 #include "server/apply/divergence.h"
 #include "server/auth/auth_store.h"
@@ -29,6 +30,7 @@ class SnapDbWriter final : public peer::SnapshotReceiver {
   // a damaged one is refused while its sender can send another.
   Status Commit() override {
     RETURN_IF_ERROR(CheckReceivedDatabase(env_, file_->tmp_path(), index_));
+    RETURN_IF_ERROR(mvcc::boltfile::AddFileChecksum(env_, file_->tmp_path()));
     RETURN_IF_ERROR(file_->Commit());
     database_save_seconds.Observe(std::chrono::steady_clock::now() - begin_);
     return absl::OkStatus();

@@ -48,6 +48,7 @@ kvorum_test(boltfile_test PROGRAM mvcc_tests
     boltfile/checker_test.cc
     boltfile/corruption_test.cc
     boltfile/export_test.cc
+    boltfile/file_checksum_test.cc
     boltfile/import_test.cc
     boltfile/meta_test.cc
     boltfile/reader_test.cc

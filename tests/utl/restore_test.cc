@@ -53,6 +53,15 @@ TEST_F(RestoreTest, RowsAreThoseOfTheSnapshotButForTheMembership) {
   EXPECT_EQ(out(), "");
 }
 
+TEST_F(RestoreTest, AValueThatIsDamagedBeforeTheFirstStartIsRefused) {
+  Save(WithSum(*WriteImage({{"key", {KeyRow(5, "a")}}, {"zoo", {{"lion", "roars"}}}})));
+  ASSERT_EQ(Run(kRestore), 0) << err();
+  std::string database = *env_.ReadFile(kDatabase);
+  database.at(database.find("roars")) ^= 1;
+  ASSERT_OK(env_.WriteFile(kDatabase, database));
+  EXPECT_THAT(Boot().status().ToString(), HasSubstr("snap/db: checksum mismatch"));
+}
+
 TEST_F(RestoreTest, UnknownBucketsAreCarriedOverAndMissingOnesMade) {
   Save(WithSum(*WriteImage({{"key", {KeyRow(5, "a")}}, {"zoo", {{"lion", "roars"}}}})));
   ASSERT_EQ(Run(kRestore), 0) << err();
