@@ -102,6 +102,12 @@ kvorum_test(server_crash_test PROGRAM server_tests
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600
   LABELS unit crash)
+# Power cuts that leave torn WAL tails; 1,000 and more of them with KVORUM_ALL_STEPS=1.
+kvorum_test(server_power_cut_test
+  SOURCES power_cut_test.cc
+  DEPS kvorum_server kvorum_testing
+  TIMEOUT 900
+  LABELS unit crash)
 kvorum_test_program(network_tests)  # those with Asio: http/, tls/, peer/
 foreach(part auth discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)

@@ -268,6 +268,14 @@ void FaultEnv::PowerOn(const CrashOptions& options) {
   powered_ = true;
 }
 
+void FaultEnv::PowerOnWithoutLoss() {
+  absl::MutexLock lock(&mutex_);
+  CHECK(!powered_) << "PowerOnWithoutLoss without PowerOff";
+  ++epoch_;
+  faults_.clear();
+  powered_ = true;
+}
+
 void FaultEnv::KillProcess() {
   absl::MutexLock lock(&mutex_);
   ++epoch_;
@@ -341,6 +349,10 @@ Status FaultEnv::Enter(Op op, std::string_view path, bool* half_written) {
     if (path.find(fault.path_part) == std::string_view::npos) continue;
     const int64_t n = ++armed.matching_calls;
     if (n < fault.nth || (n > fault.nth && !fault.and_all_after) || !status.ok()) continue;
+    if (fault.power_off) {
+      powered_ = false;
+      return Crashed();
+    }
     status = fault.status;
     if (half_written != nullptr) *half_written = fault.half_written;
   }
@@ -573,6 +585,7 @@ Status FaultEnv::SyncDir(const std::string& dir) {
   absl::MutexLock lock(&mutex_);
   if (!powered_) return Crashed();
   Status entered = Enter(Op::kSyncDir, dir);
+  if (!powered_) return entered;
   ASSIGN_OR_RETURN(const Place place, ResolveExisting("open", dir));
   if (!place.node->is_directory()) return Refused("open", dir, kNotADirectory);
   if (!entered.ok()) {

@@ -72,6 +72,9 @@ class FaultEnv : public Env {
     std::string path_part = {};  // the path must contain it; empty matches every path
     bool half_written = false;   // a failing WriteAt leaves the first half of its bytes
     Status status = absl::InternalError("injected fault");
+    // Calls PowerOff just before the call. Unlike a failed sync, this leaves the unsynced changes
+    // for PowerOn to keep in part.
+    bool power_off = false;
   };
 
   // `clock` gives modification times and must outlive this.
@@ -94,6 +97,8 @@ class FaultEnv : public Env {
   void PowerOff();
   // Loses what a crash loses, forgets the faults, and serves calls again. After PowerOff only.
   void PowerOn(const CrashOptions& options = {});
+  // Like PowerOn, but as if only the process had died at PowerOff: see KillProcess.
+  void PowerOnWithoutLoss();
   // The end of the process alone: open Files die and locks go, but nothing written is lost, and
   // what was not synced still is not.
   void KillProcess();

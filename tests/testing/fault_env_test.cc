@@ -581,6 +581,19 @@ TEST_F(FaultEnvTest, KilledProcessLosesItsFilesButNoBytes) {
 
 // --- Faults ---
 
+TEST_F(FaultEnvTest, PowerOffAtASyncLeavesItsWritesUnsynced) {
+  const auto file = DurableFile("abc");
+  env_.Inject({.op = Op::kSync, .power_off = true});
+  ASSERT_OK(file->WriteAt(0, "X"));
+  EXPECT_EQ(file->Sync(), absl::InternalError("crashed"));
+  EXPECT_FALSE(env_.Stat("f").ok());
+  env_.PowerOnWithoutLoss();
+  EXPECT_EQ(Get("f"), "Xbc");
+  EXPECT_EQ(env_.DurableContents("f").value(), "abc");
+  ASSERT_OK(Open("f")->Sync());  // After a failed sync, this one would skip the write.
+  EXPECT_EQ(env_.DurableContents("f").value(), "Xbc");
+}
+
 TEST_F(FaultEnvTest, NthCallOfAKindFailsOnceAndHasNoEffect) {
   const auto file = DurableFile("....");
   env_.FailNthCall(Op::kWrite, 2, kBoom);
