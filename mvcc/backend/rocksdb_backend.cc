@@ -20,6 +20,7 @@
 #include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/backend/status_convert.h"
 #include "mvcc/backend/two_pass_tx.h"
+#include "mvcc/backend/verify_sst.h"
 
 namespace kvorum::mvcc {
 
@@ -190,7 +191,15 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
       options.read_only ? rocksdb::DB::OpenForReadOnly(rocksdb_options, options.directory, &db)
                         : rocksdb::DB::Open(rocksdb_options, options.directory, &db);
   if (!opened.ok()) {
-    return WithContext(FromRocksDb(opened), "opening state store " + options.directory);
+    const Status failed = FromRocksDb(opened);
+    std::string context = "opening state store " + options.directory;
+    // For some damage to the metadata of an SST file, RocksDB names only the MANIFEST.
+    if (absl::IsDataLoss(failed) && opened.ToString().find(".sst") == std::string::npos) {
+      for (const std::string& path : FindUnreadableSstFiles(*options.env, options.directory)) {
+        context += " (" + path + " is damaged or incomplete)";
+      }
+    }
+    return WithContext(failed, context);
   }
   notifier->SetFlushed(db->GetLatestSequenceNumber());  // there is no log to read it from
   return std::make_unique<RocksDbBackend>(options, std::move(env), std::unique_ptr<rocksdb::DB>(db),

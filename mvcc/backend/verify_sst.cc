@@ -33,4 +33,16 @@ Status VerifySstFile(Env& env, const std::string& path) {
   return FromRocksDb(reader.VerifyChecksum());
 }
 
+std::vector<std::string> FindUnreadableSstFiles(Env& env, const std::string& directory) {
+  const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
+  std::vector<std::string> paths;
+  for (const std::string& name : env.List(directory).value_or(std::vector<std::string>())) {
+    if (!name.ends_with(".sst")) continue;
+    const std::string path = JoinPath(directory, name);
+    rocksdb::SstFileReader reader(MakeRocksDbOptions({}, rocksdb_env.get()));
+    if (!reader.Open(path).ok()) paths.push_back(path);
+  }
+  return paths;
+}
+
 }  // namespace kvorum::mvcc

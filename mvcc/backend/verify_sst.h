@@ -16,4 +16,8 @@ StatusOr<std::vector<std::string>> ListLiveSstFiles(Env& env, const std::string&
 // Reads the whole file in bounded memory. Returns DataLoss for the first damaged block.
 Status VerifySstFile(Env& env, const std::string& path);
 
+// Returns the paths of the SST files in `directory` whose metadata cannot be read, including any
+// that a crash left incomplete. Reads no data blocks.
+std::vector<std::string> FindUnreadableSstFiles(Env& env, const std::string& directory);
+
 }  // namespace kvorum::mvcc

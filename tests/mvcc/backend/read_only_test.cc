@@ -65,6 +65,21 @@ TEST_P(ReadOnlyBackendTest, ADamagedBlockIsAnErrorAndNotAMissingRecord) {
   EXPECT_CODE(kDataLoss, backend->Get(Bucket::kLease, "1"));
 }
 
+TEST_P(ReadOnlyBackendTest, AFailedOpenNamesTheDamagedSstFile) {
+  const std::string path = ListLiveSstFiles(env_, dir_.path())->front();
+  const std::string intact = *env_.ReadFile(path);
+  constexpr size_t kZeros = 64;
+  int failed = 0;
+  for (size_t offset = 0; offset + kZeros <= intact.size(); offset += kZeros) {
+    ASSERT_OK(env_.WriteFile(path, std::string(intact).replace(offset, kZeros, kZeros, '\0')));
+    const Status opened = OpenReadOnly(dir_.path()).status();
+    if (opened.ok()) continue;
+    ++failed;
+    EXPECT_NE(opened.ToString().find(path), std::string::npos) << opened;
+  }
+  EXPECT_GT(failed, 0);
+}
+
 INSTANTIATE_TEST_SUITE_P(SstFiles, ReadOnlyBackendTest, ::testing::Values(1, 3));
 
 }  // namespace
