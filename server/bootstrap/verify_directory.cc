@@ -137,7 +137,11 @@ class DirectoryVerifier {
     // Disk space is for the start to check, after it has removed temporary files.
     if (absl::IsResourceExhausted(replaced.status())) return *applied;
     RETURN_IF_ERROR(replaced.status(), DescribeWalEnd(log_));
-    if (!*replaced) RETURN_IF_ERROR(CheckWalHasApplied(log_, *applied, backend, paths_));
+    // A follower that was installing a snapshot needs the received database to close the gap.
+    const std::string subject = applied->index < log_.start.index
+                                    ? StrCat(received_database_, " does not exist, and ", backend)
+                                    : backend;
+    if (!*replaced) RETURN_IF_ERROR(CheckWalHasApplied(log_, *applied, subject, paths_));
     return *applied;
   }
 
