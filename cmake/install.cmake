@@ -72,8 +72,8 @@ set(CPACK_DEBIAN_KVORUM_PACKAGE_NAME kvorum)
 set(CPACK_DEBIAN_KVORUM_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_KVORUM_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_KVORUM_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers")
-set(CPACK_DEBIAN_KVORUM_PACKAGE_RECOMMENDS etcd-client)
-set(CPACK_DEBIAN_KVORUM_PACKAGE_SUGGESTS "openssl, curl")
+set(CPACK_DEBIAN_KVORUM_PACKAGE_RECOMMENDS "etcd-client, curl")
+set(CPACK_DEBIAN_KVORUM_PACKAGE_SUGGESTS openssl)
 set(CPACK_DEBIAN_KVORUM_DESCRIPTION "etcd-compatible key-value store, replicated by Raft
 It takes etcd's place under etcdctl, scripts and Kubernetes: the same API, flags, variables and
 protocol between members. The service is kvorum.service, its settings are in /etc/default/kvorum.")

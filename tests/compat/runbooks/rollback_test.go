@@ -29,6 +29,9 @@ func TestBackToEtcdByEachMethod(t *testing.T) {
 	m.refused(withoutReplace, "runs kvorum, and", "add --replace", "Nothing was changed.")
 	m.refused("curl() { return 127; }; export -f curl\n"+withoutReplace, "may run kvorum", "Nothing was changed.")
 	m.expectRuns("kvorum")
+	const plan = "ETCDCTL_ENDPOINTS=http://10.0.0.1:2379 kvorum-migrate --dry-run"
+	m.Run(0, plan+" --stop 'systemctl stop kvorum' --start 'systemctl start kvorum'")
+	m.refused(plan+" --stop 'docker rm -f kvorum' --start 'docker run --name kvorum images/etcd'", "add --replace")
 
 	m.MustPaste(1, blocks(t, "migrate.md", "Roll back in place")[0])
 	m.Run(2, kill)
@@ -36,6 +39,10 @@ func TestBackToEtcdByEachMethod(t *testing.T) {
 	m.MustPaste(0, rolling+" m3")
 	m.expectEqual(m.MustPaste(0, blocks(t, "migrate.md", "In place")[1]))
 	m.expectRuns("etcd")
+	// A migration to kvorum does not require curl.
+	if out := m.Run(0, "curl() { return 127; }; export -f curl\n"+plan); !strings.Contains(out, "warning: ") {
+		t.Errorf("no warning that the program is unknown:\n%s", out)
+	}
 }
 
 func TestBackToEtcdByReplacement(t *testing.T) {
