@@ -52,13 +52,20 @@ func TestTakeOverEtcd(t *testing.T) {
 			want: []string{`ETCD_INITIAL_CLUSTER_TOKEN="a&b\${OTHER}\$"`, "ETCD_NAME=100%H", "ETCD_SNAPSHOT_COUNT=5"},
 		},
 		{
+			name:  "an export line, which systemd did not pass to etcd",
+			setup: writeFile("/etc/default/etcd", "ETCD_NAME=m1\nexport ETCD_DATA_DIR=/srv/unused\n"),
+			want:  []string{"ETCD_NAME=m1"},
+		},
+		{
 			name: "a WAL directory inside the data directory",
 			setup: "mv " + data + "/member/wal " + data + "/log\n" +
 				writeFile("/etc/default/etcd", "ETCD_NAME=m1\nETCD_WAL_DIR="+data+"/log\n"),
 			want: []string{"ETCD_NAME=m1", "ETCD_WAL_DIR=/var/lib/kvorum/data/log"},
 		},
 	} {
-		m.Run(1, reset+c.setup+"take-over-etcd")
+		if out := m.Run(1, reset+c.setup+"take-over-etcd"); strings.Contains(out, "missing hash") {
+			t.Errorf("%s: needless warning:\n%s", c.name, out)
+		}
 		got := m.Run(1, "grep ^ETCD_ /etc/default/kvorum | grep -vx ETCD_DATA_DIR=/var/lib/kvorum/data")
 		if want := strings.Join(c.want, "\n") + "\n"; got != want {
 			t.Errorf("%s: got\n%swant\n%s", c.name, got, want)
@@ -73,8 +80,8 @@ func TestTakeOverEtcd(t *testing.T) {
 		grep -Fx 'ReadWritePaths="/srv/my 100%% wal"' /etc/systemd/system/kvorum.service.d/etcd-data.conf`)
 
 	out, err := m.Try(1, reset+writeFile("/etc/default/etcd", "\nETCD_NAME=$(hostname)\n")+"take-over-etcd")
-	if err == nil || !strings.Contains(out, "/etc/default/etcd:2: ") {
-		t.Errorf("a command substitution was accepted: %v\n%s", err, out)
+	if err == nil || !strings.Contains(out, "/etc/default/etcd:2: ") || !strings.Contains(out, "systemctl stop etcd && ") {
+		t.Errorf("want the line of the command substitution and the next step: %v\n%s", err, out)
 	}
 	m.Run(1, "diff -r original "+data+"; test ! -s /etc/default/kvorum")
 }
