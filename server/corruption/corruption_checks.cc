@@ -1,11 +1,27 @@
 #include "server/corruption/corruption_checks.h"
 
+#include <string>
 #include <utility>
 
 #include "server/corruption/initial_check.h"
 #include "server/wait/own_call.h"
 
 namespace kvorum::server {
+namespace {
+
+bool HasKeys(Server& server, Revision revision) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(std::string(1, '\0'));
+  request.set_range_end(request.key());
+  request.set_revision(revision.value());
+  request.set_limit(1);
+  request.set_keys_only(true);
+  RangeResult result;
+  return server.RangePiece(request, /*with_count=*/false, &result) == Error::kOk &&
+         !result.kvs.empty();
+}
+
+}  // namespace
 
 CorruptionChecks::CorruptionChecks(const Parts& parts) : parts_(parts) {
   if (parts.peers == nullptr) return;
@@ -34,6 +50,7 @@ void CorruptionChecks::AddDivergenceCheck() {
       .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
       .run_on_pool = [this](auto work) { return parts_.server->RunOnReadPool(std::move(work)); },
       .hash = [this](Revision at, auto* response) { return parts_.server->HashKv(at, response); },
+      .has_keys = [this](Revision at) { return HasKeys(*parts_.server, at); },
       .raise_corrupt = [this] { RaiseCorrupt(parts_.membership->self()); }});
   parts_.timers->Add(*divergence_);
 }

@@ -48,11 +48,12 @@ bool DivergenceChecker::DiffersFrom(const PeerHash& peer) const {
   const Revision revision = peer.hash->revision > Revision(0) ? peer.hash->revision : peer.current;
   etcdserverpb::HashKVResponse own;
   const Error error = parts_.hash(revision, &own);
-  const bool comparable =
-      error == Error::kOk && Revision(own.compact_revision()) == peer.hash->compacted;
-  if (error != Error::kFutureRevision && (!comparable || own.hash() == peer.hash->hash)) {
-    return false;
-  }
+  // If no key exists at the revision, etcd's hash also covers compacted revisions, so it depends on
+  // the progress of a compaction. Identical members can then have different hashes.
+  const bool other_hash = error == Error::kOk &&
+                          Revision(own.compact_revision()) == peer.hash->compacted &&
+                          own.hash() != peer.hash->hash && parts_.has_keys(revision);
+  if (!other_hash && error != Error::kFutureRevision) return false;
   LOG_ERROR("keys differ from a peer's after an entry that etcd applies differently",
             {"remote-peer-id", HexId(peer.id)}, {"revision", revision.value()},
             {"advice", "see \"Mixed clusters\" in docs/compatibility.md"});

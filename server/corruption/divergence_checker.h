@@ -38,6 +38,8 @@ class DivergenceChecker final : public Job {
     std::function<bool(std::function<void()>)> run_on_pool;
     // Hashes this member's keys up to a revision. Blocks.
     std::function<Error(Revision, etcdserverpb::HashKVResponse*)> hash;
+    // Returns true if this member is known to have had a key at a revision. Blocks.
+    std::function<bool(Revision)> has_keys;
     // Proposes the CORRUPT alarm for this member.
     std::function<void()> raise_corrupt;
   };

@@ -29,6 +29,7 @@ class DivergenceCheckerTest : public CheckerTest {
   }
 
   Error catch_up_ = Error::kOk;
+  bool has_keys_ = true;
   DivergenceChecker checker_{{.peers = &peers_,
                               .catch_up = [this](const OnDone& done) { done(catch_up_); },
                               .run_on_pool =
@@ -37,6 +38,7 @@ class DivergenceCheckerTest : public CheckerTest {
                                     return true;
                                   },
                               .hash = OwnHashAt,
+                              .has_keys = [this](Revision) { return has_keys_; },
                               .raise_corrupt = [this] { alarms_.push_back(1); }}};
 };
 
@@ -49,6 +51,12 @@ TEST_F(DivergenceCheckerTest, RaisesTheAlarmOnlyOnProof) {
   EXPECT_TRUE(RaisesAlarm(HashOf(21, 21)));
   catch_up_ = Error::kTimeout;
   EXPECT_FALSE(RaisesAlarm(HashOf(21, 21))) << "this member may lag";
+}
+
+TEST_F(DivergenceCheckerTest, DoesNotCompareHashesOfAnEmptyKeyspace) {
+  has_keys_ = false;
+  EXPECT_FALSE(RaisesAlarm(HashOf(99, 15)));
+  EXPECT_TRUE(RaisesAlarm(HashOf(21, 21))) << "the peer has a write that this member lacks";
 }
 
 TEST_F(DivergenceCheckerTest, ChecksOnlyOnceArmedAndThenBacksOff) {
