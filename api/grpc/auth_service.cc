@@ -32,6 +32,16 @@ grpc::Status Rejection(server::Divergence divergence) {
       StrCat("etcdserver: ", server::Explain(divergence)));
 }
 
+bool IsAlreadyGranted(const etcdserverpb::AuthRoleGrantPermissionRequest& grant,
+                      const server::AuthStore& auth) {
+  const std::optional<authpb::Role> role = auth.FindRole(grant.name());
+  return role && std::ranges::any_of(role->keypermission(), [&](const authpb::Permission& held) {
+           return held.key() == grant.perm().key() &&
+                  held.range_end() == grant.perm().range_end() &&
+                  held.permtype() == grant.perm().permtype();
+         });
+}
+
 }  // namespace
 
 AuthService::AuthService(const ServiceContext& context)
@@ -154,6 +164,11 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   server::Normalize(request.get());
   const server::Divergence divergence =
       server::FindDivergence(*request, server().auth(), server().lessor());
+  // Such a grant would only add a duplicate, so it succeeds without an entry.
+  if (divergence == server::Divergence::kPermissionOrder &&
+      IsAlreadyGranted(request->auth_role_grant_permission(), server().auth())) {
+    co_return NewResponse<Response>();
+  }
   if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
   WaitFor<server::ProposalWaiter> wait(call.queue());
   const TimePoint deadline = call.deadline();

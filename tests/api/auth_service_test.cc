@@ -161,6 +161,22 @@ TEST_F(AuthServiceTest, ChangesThatEtcdAppliesDifferentlyAreNotProposed) {
   EXPECT_THAT(server_.proposals(), testing::IsEmpty());
 }
 
+TEST_F(AuthServiceTest, RepeatingAGrantSucceedsEvenIfEtcdWouldReorderTheRole) {
+  AddUser("u", "r");
+  // As in etcd, each repeated grant of the second permission with a key adds a duplicate.
+  for (const char* key : {"/cfg", "/lock", "/svc"}) Permit("r", std::string("key: '") + key + "'");
+  for (int i = 0; i < 4; ++i) Permit("r", "key: '/cfg' range_end: '/cfh'");
+  for (int i = 0; i < 5; ++i) Permit("r", "key: '/svc' range_end: '/svd'");
+  auto grant = Make<etcdserverpb::AuthRoleGrantPermissionRequest>(
+      "name: 'r' perm { key: '/cfg' range_end: '/cfh' }");
+  etcdserverpb::AuthRoleGrantPermissionResponse granted;
+  EXPECT_TRUE(auth_->RoleGrantPermission(With("").get(), grant, &granted).ok());
+  grant.mutable_perm()->set_permtype(authpb::Permission::WRITE);
+  EXPECT_EQ(auth_->RoleGrantPermission(With("").get(), grant, &granted).error_code(),
+            StatusCode::FAILED_PRECONDITION);
+  EXPECT_THAT(server_.proposals(), testing::IsEmpty());
+}
+
 TEST_F(AuthServiceTest, ABackupNamesTheUserThatItCannotStore) {
   AddUser(std::string(32769, 'n'), "r");
   grpc::ClientContext context;
