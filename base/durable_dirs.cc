@@ -13,7 +13,8 @@ std::string ParentDir(const std::string& path) {
 Status CreateDurableDirs(Env& env, const std::string& dir) {
   if (env.Exists(dir)) return absl::OkStatus();
   const std::string parent = ParentDir(dir);
-  RETURN_IF_ERROR(CreateDurableDirs(env, parent));
+  // "." and "/" are their own parents. They exist even if the user may not search them.
+  if (ParentDir(parent) != parent) RETURN_IF_ERROR(CreateDurableDirs(env, parent));
   const Status created = env.CreateDir(dir);
   // Another process that starts on the same directory may have been faster.
   if (!created.ok() && !absl::IsAlreadyExists(created)) return created;

@@ -32,5 +32,14 @@ TEST(CreateDurableDirsTest, AnErrorIsTold) {
   EXPECT_FALSE(CreateDurableDirs(env, "/data/member").ok());
 }
 
+// This happens with a relative --data-dir after `sudo -u kvorum` in root's home directory.
+TEST(CreateDurableDirsTest, FailsIfTheWorkingDirectoryIsInaccessible) {
+  FaultEnv env;
+  const Status denied = absl::InternalError("Permission denied");
+  env.FailFromNthCall(FaultEnv::Op::kInspect, 1, denied);
+  env.FailFromNthCall(FaultEnv::Op::kCreateDir, 1, denied);
+  EXPECT_EQ(CreateDurableDirs(env, "default.etcd/member"), denied);
+}
+
 }  // namespace
 }  // namespace kvorum
