@@ -152,7 +152,8 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
   wal::Replay& replay = opened.replay;
   if (IsUnfinished(config, replay, start)) {
-    if (env.Exists(paths.etcd_database())) {
+    ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
+    if (has_database) {
       return absl::FailedPreconditionError(StrCat("there is a database, ", paths.etcd_database(),
                                                   ", but no entry in the WAL in ", paths.wal, ". ",
                                                   kRestoreCutShort));

@@ -55,9 +55,12 @@ Status CheckRelease(const mvcc::boltfile::DatabaseHead& head, const std::string&
 
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
   const std::string database = paths.etcd_database();
-  if (!env.Exists(database) || !wal::Exists(env, paths.wal)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(database));
+  if (!has_database || !wal::Exists(env, paths.wal)) return absl::OkStatus();
   if (mvcc::CurrentStoreDir(env, paths.member).ok()) return absl::OkStatus();
   const auto head = mvcc::boltfile::ReadDatabaseHead(env, database);
+  // A later read may succeed, and the takeover would then skip this check.
+  if (absl::IsInternal(head.status())) return WithContext(head.status(), "cannot read " + database);
   // A damaged file is another's to report; that of a restored snapshot has any version.
   if (!head.ok()) return absl::OkStatus();
   const Status followed = CheckRelease(*head, database);

@@ -81,8 +81,9 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap,
                                            [&start](Index index) { return index != start.index; }));
   // A snapshot from the leader that the log begins with: its store may not have been built yet.
-  const bool received = start.index > Index(0) &&
-                        env.Exists(JoinPath(paths.snap, wal::snap::SnapDbName(start.index)));
+  ASSIGN_OR_RETURN(const bool has_snap_db,
+                   env.CheckExists(JoinPath(paths.snap, wal::snap::SnapDbName(start.index))));
+  const bool received = has_snap_db && start.index > Index(0);
   RETURN_IF_ERROR(FinishSettingAside(env, paths));
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, paths));
   if (exists) {
@@ -113,7 +114,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
     RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
     return InstallReceivedDatabase(env, paths, identity, start.index);
   }
-  if (env.Exists(paths.etcd_database())) {
+  ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
+  if (has_database) {
     ASSIGN_OR_RETURN(const auto additions,
                      ReadRestoredMembers(env, paths, start, /*goes_on=*/!entries.empty()));
     if (additions.empty()) return TakeOverEtcdDirectory(env, paths, identity, start, entries);

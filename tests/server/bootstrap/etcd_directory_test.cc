@@ -173,6 +173,15 @@ TEST_F(EtcdDirectoryTest, OtherReleasesAreRefusedBeforeAnythingChanges) {
   }
 }
 
+TEST_F(EtcdDirectoryTest, AnIoErrorDoesNotSkipTheReleaseCheck) {
+  Leave(member_, Database("3.5.0"));
+  for (int64_t nth = 1; nth <= 4; ++nth) {
+    member_.env.Inject({.op = FaultEnv::Op::kInspect, .nth = nth, .path_part = kLeftDatabase});
+    ASSERT_FALSE(member_.Open().ok()) << "call " << nth << " failed";
+    member_.env.ClearFaults();
+  }
+}
+
 TEST_F(EtcdDirectoryTest, ADatabaseThatTheLogDoesNotHoldIsRefused) {
   for (const uint64_t index : {5, 900}) {
     MemberHarness member;

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "mvcc/backend/store_dir.h"
 #include "mvcc/key_value_view.h"
 #include "proto/lease.pb.h"
 #include "server/bootstrap/bootstrap.h"
@@ -170,6 +171,29 @@ TEST_F(RestoredDirectoryTest, ADatabaseLeftBesideItsStoreIsRemoved) {
   PutDatabase({});
   ASSERT_OK(Boot(member_));
   EXPECT_FALSE(member_.env.Exists(kDatabase));
+}
+
+// The restored database stands in for a snapshot that was received but not installed yet.
+TEST_F(RestoredDirectoryTest, AnIoErrorDoesNotDeleteAReceivedSnapshot) {
+  const std::string received = "/data/member/snap/0000000000000001.snap.db";
+  for (int64_t nth = 1; nth <= 8; ++nth) {
+    SCOPED_TRACE(nth);
+    MemberHarness member;
+    Restore(member, FormerDatabase());
+    ASSERT_OK(member.env.Rename(kDatabase, received));
+    ASSERT_OK(mvcc::CreateStoreDir({.env = &member.env,
+                                    .member_dir = "/data/member",
+                                    .identity = {.cluster = ClusterId(0xcdf818194e3a8c32),
+                                                 .member = MemberId(0x8e9e05c52164694d)}},
+                                   0));
+    ASSERT_OK(mvcc::PublishStoreDir(member.env, "/data/member", 0));
+    member.env.Inject({.op = FaultEnv::Op::kInspect, .nth = nth, .path_part = received});
+    Boot(member).IgnoreError();
+    member.env.ClearFaults();
+    const StatusOr<Recovered> recovered = Boot(member);
+    ASSERT_OK(recovered);
+    EXPECT_EQ(recovered->applied, Index(1));
+  }
 }
 
 TEST_F(RestoredDirectoryTest, AuthenticationStaysEnabled) {
