@@ -135,8 +135,15 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
         StrCat("cannot read the WAL directory: ", ToStd(listed.message()),
                ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
   }
-  Status damage = server::VerifyDataDirectory(env, paths).status();
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
+  // Neither must an error such as EACCES, which says nothing about the contents.
+  if (absl::IsInternal(wal.status())) {
+    return absl::InternalError(
+        StrCat("cannot read the WAL: ", ToStd(wal.status().message()),
+               ". Check the file's permissions or, if the WAL is lost, pass an empty directory as "
+               "--wal-dir"));
+  }
+  Status damage = server::VerifyDataDirectory(env, paths).status();
   damage.Update(wal.status());
   ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal));
   const mvcc::CommitPosition& applied = source.store->opened_at();

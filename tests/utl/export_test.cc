@@ -136,6 +136,15 @@ TEST_F(ExportTest, SaveDoesNotMistakeAForgottenWalDirForALostWal) {
   EXPECT_THAT(err(), HasSubstr("All later writes are missing"));
 }
 
+TEST_F(ExportTest, SaveDoesNotMistakeAnUnreadableWalForADamagedOne) {
+  Write(2, Stage::kCommitted);
+  // A symbolic link loop makes open() fail for root too, unlike missing permissions.
+  const std::string segment = Segments().back();
+  ASSERT_OK(PosixEnv().RemoveFile(segment));
+  std::filesystem::create_symlink(segment, segment);
+  ExpectBothRefuse(segment);
+}
+
 TEST_F(ExportTest, AcceptsANewVolume) {
   Start();
   ASSERT_OK(PosixEnv().CreateDirs(out_dir_ + "/lost+found"));
