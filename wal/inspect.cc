@@ -70,9 +70,11 @@ bool IsOnlyVoter(const Inspection& log) {
 // Returns the remains after the last record, unless they prove corruption.
 StatusOr<SegmentTail> CheckTail(const DecoderInput& segment, const Inspection& log) {
   ASSIGN_OR_RETURN(SegmentTail tail, ReadSegmentTail(segment, log.end_offset));
-  if (tail.has_remains() && !tail.sync_key && IsOnlyVoter(log)) {
-    RETURN_IF_ERROR(CheckNoLaterCommit(segment, tail, log.replay.metadata.node, log.last_index()));
-  }
+  if (!tail.has_remains() || !IsOnlyVoter(log)) return tail;
+  // A client's value can imitate a commit, so it counts only where there can be no sync mark.
+  const MemberId self = log.replay.metadata.node;
+  ASSIGN_OR_RETURN(const bool unmarked, EndsWithoutSyncMarks(segment, tail, self));
+  if (unmarked) RETURN_IF_ERROR(CheckNoLaterCommit(segment, tail, self, log.last_index()));
   return tail;
 }
 

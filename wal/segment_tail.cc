@@ -127,6 +127,23 @@ StatusOr<SegmentTail> ReadSegmentTail(const DecoderInput& segment, uint64_t vali
                                     *mark, " proves that it had been synced"));
 }
 
+StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTail& tail,
+                                    MemberId self) {
+  if (!tail.sync_key) return true;
+  uint64_t last_mark = 0;
+  const auto note_mark = [&](std::string_view bytes, uint64_t offset) {
+    if (ParseSyncMark(bytes) == SyncMarkValue(*tail.sync_key, offset)) last_mark = offset;
+    return false;
+  };
+  RETURN_IF_ERROR(FindSmallFrame(segment, 0, tail.valid_bytes, note_mark).status());
+  // The only voter syncs an entry before it commits it, so a writer with marks puts one in between.
+  Decoder decoder({segment});
+  decoder.Seek(last_mark, 0);
+  ASSIGN_OR_RETURN(const std::optional<Index> committed,
+                   FindCommittedEntry(decoder, self, Index(0)));
+  return committed.has_value();
+}
+
 Status CheckNoLaterCommit(const DecoderInput& segment, const SegmentTail& tail, MemberId self,
                           Index last_index) {
   uint64_t from = tail.valid_bytes + kFrameWordBytes;

@@ -29,7 +29,13 @@ struct SegmentTail {
 // power cut can explain `valid_bytes`.
 StatusOr<SegmentTail> ReadSegmentTail(const DecoderInput& segment, uint64_t valid_bytes);
 
-// For segments without sync marks. Returns DataLoss if records after the gap show that `self`
+// Returns true if the last readable records come from a writer without sync marks: etcd, an older
+// release, or --unsafe-no-fsync. Such a writer may have continued a segment that has a key.
+// REQUIRES: `self` is the only voter.
+StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTail& tail,
+                                    MemberId self);
+
+// For records without sync marks. Returns DataLoss if records after the gap show that `self`
 // committed an entry above `last_index`, the last readable entry.
 // REQUIRES: `self` is the only voter at the gap. Such a member commits only entries that it has
 // synced, whereas a follower can write entries and their commit index in one unsynced batch.

@@ -201,6 +201,34 @@ TEST_F(InspectTest, WithoutMarksTheOnlyVotersCommitIndexIsProof) {
   ExpectCorrupt(kFirstSegment, "the only voter");
 }
 
+TEST_F(InspectTest, CommitIndexIsProofWhereAWriterWithoutMarksContinuedTheSegment) {
+  auto wal = Create();
+  ASSERT_OK(wal->Save(State(1, 0, 1), std::vector{AddVoter(1, kSelf)}));
+  WriteCommitted(*wal, 2, 3);
+  ASSERT_OK(wal->Close());
+  WriteCommitted(*Open({}, {.segment_bytes = 64 << 10, .sync_marks = false}).value().wal, 4, 40);
+  ZeroSector(kFirstSegment, 2048);
+  ExpectCorrupt(kFirstSegment, "the only voter");
+}
+
+TEST_F(InspectTest, WithMarksValuesCannotImitateTheOnlyVotersCommitIndex) {
+  WriteCommitted(*CreateUnmarked({AddVoter(1, kSelf)}), 2, 30);
+  const std::string records = Bytes(kFirstSegment).substr(0, synced_bytes_);
+  ASSERT_OK(env_.RemoveAll(dir_));
+  auto wal = Create();
+  ASSERT_OK(wal->Save(State(1, 0, 1), std::vector{AddVoter(1, kSelf)}));
+  WriteCommitted(*wal, 2, 3);
+  ASSERT_OK(wal->Sync());
+  const uint64_t synced = wal->tail_bytes();
+  for (uint64_t i = 0; i < 8; ++i) {
+    ASSERT_OK(wal->Append({}, std::vector{Entry(2, 4 + i, std::string(600 + i, 'v') + records)}));
+  }
+  ASSERT_OK(wal->Write());
+  wal.reset();
+  ZeroSector(kFirstSegment, synced);
+  ExpectTornAt(synced, 3);
+}
+
 TEST_F(InspectTest, WithoutMarksTheCommitIndexOfOneOfSeveralVotersIsNoProof) {
   auto wal = CreateUnmarked({AddVoter(1, kSelf), AddVoter(2, 7), AddVoter(3, 8)});
   const uint64_t synced = wal->tail_bytes();
