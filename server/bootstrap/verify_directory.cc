@@ -234,7 +234,12 @@ Status VerifyNoDataWithoutWal(Env& env, const DataPaths& paths) {
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
   ASSIGN_OR_RETURN(const bool has_store, HasStore(env, paths));
   ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env, paths.member));
-  if (!has_database && !has_store && stores.empty()) return absl::OkStatus();
+  // An empty directory may be a mount point or a symbolic link that the operator has prepared.
+  const auto is_empty = [&](const std::string& name) {
+    const StatusOr<std::vector<std::string>> files = env.List(JoinPath(paths.member, name));
+    return files.ok() && files->empty();
+  };
+  if (!has_database && !has_store && std::ranges::all_of(stores, is_empty)) return absl::OkStatus();
   return Advise(
       absl::FailedPreconditionError(
           StrCat(paths.member, " holds a database, but there is no WAL segment (*.wal) in ",

@@ -132,6 +132,11 @@ TEST_F(VerifyDirectoryTest, MissingWal) {
   ExpectRefused("/data/member/wal", "no WAL segment");
 }
 
+TEST_F(VerifyDirectoryTest, EmptyBackendDirectoryDoesNotPreventTheFirstStart) {
+  ASSERT_OK(member_.env.CreateDirs("/data/member/store-0"));
+  EXPECT_EQ(member_.Open(), absl::OkStatus());
+}
+
 TEST_F(VerifyDirectoryTest, UnreadableWalDirectoryIsNotReportedAsMissing) {
   member_.config.wal_dir = "/fast/wal";
   PutKeys();
