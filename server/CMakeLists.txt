@@ -3,6 +3,7 @@ kvorum_library(kvorum_server_member
   SOURCES
     damage.cc
     error_text.cc
+    fatal.cc
     membership/member.cc
   DEPS
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
@@ -66,7 +67,6 @@ kvorum_library(kvorum_server
     etcd_server_calls.cc
     etcd_server_jobs.cc
     etcd_server_metrics.cc
-    fatal.cc
     jobs/auto_compactor.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc
