@@ -240,13 +240,11 @@ Status VerifyNoDataWithoutWal(Env& env, const DataPaths& paths) {
     return files.ok() && files->empty();
   };
   if (!has_database && !has_store && std::ranges::all_of(stores, is_empty)) return absl::OkStatus();
-  return Advise(
-      absl::FailedPreconditionError(
-          StrCat(paths.member, " holds a database, but there is no WAL segment (*.wal) in ",
-                 paths.wal, ", and a member cannot start without its Raft vote and entries")),
-      StrCat("Check --wal-dir and that its volume is mounted. If a snapshot restore was "
-             "interrupted here, restore again into a new directory. Otherwise the WAL is lost. ",
-             RecoverySteps(paths)));
+  return Advise(absl::FailedPreconditionError(StrCat(
+                    paths.member, " holds a database, but there is no WAL segment (*.wal) in ",
+                    paths.wal, ", and a member cannot start without its Raft vote and entries")),
+                StrCat("Check --wal-dir and that its volume is mounted. ", kRestoreCutShort,
+                       ". Otherwise the WAL is lost. ", RecoverySteps(paths)));
 }
 
 Status WithNextStep(const Status& status, const DataPaths& paths) {
