@@ -43,9 +43,13 @@ Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to) 
 }
 
 Status MoveFile(Env& env, const std::string& from, const std::string& to) {
-  if (env.Rename(from, to).ok()) return absl::OkStatus();
+  // A rename across directories can lose the file if only the source directory reaches the disk.
   const std::string tmp = to + ".tmp";
-  if (const Status copied = CopyWholeFile(env, from, tmp); !copied.ok()) {
+  // A leftover may be a hard link to `from`, which a copy would truncate.
+  if (const Status removed = env.RemoveFile(tmp); !absl::IsNotFound(removed)) {
+    RETURN_IF_ERROR(removed);
+  }
+  if (const Status copied = LinkOrCopyFile(env, from, tmp); !copied.ok()) {
     env.RemoveFile(tmp).IgnoreError();
     return copied;
   }

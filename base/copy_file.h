@@ -16,8 +16,8 @@ Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to);
 // The same file under a second name, or a copy where the file system cannot do that. As above.
 Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to);
 
-// Renames a file. If that fails, as it does across file systems, copies the file by way of
-// "<to>.tmp" and removes the source once the copy is durable. The caller syncs both directories.
+// Links the file, or copies it across file systems, by way of "<to>.tmp", and removes the source
+// once the new name is durable. The caller syncs the source's directory.
 Status MoveFile(Env& env, const std::string& from, const std::string& to);
 
 }  // namespace kvorum

@@ -122,7 +122,6 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
   ASSIGN_OR_RETURN(const bool moved, env.CheckExists(kept));
   if (has_database && !moved) {
     RETURN_IF_ERROR(MoveFile(env, paths.etcd_database(), kept));
-    RETURN_IF_ERROR(env.SyncDir(snap));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
   }
   // One may be there: etcd was started on this directory again since.

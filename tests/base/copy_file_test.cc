@@ -27,5 +27,21 @@ TEST(MoveFileTest, KeepsOneWholeCopyAtEveryStepAcrossFileSystems) {
   }
 }
 
+TEST(MoveFileTest, KeepsOneNameWhicheverDirectoryReachesTheDisk) {
+  for (int64_t trial = 0; trial < 200; ++trial) {
+    FaultEnv env;
+    ASSERT_OK(env.CreateDirs("/a"));
+    ASSERT_OK(env.CreateDirs("/b"));
+    ASSERT_OK(env.WriteFile("/a/db", "contents"));
+    ASSERT_OK(env.Link("/a/db", "/b/db.tmp"));  // left by an interrupted move
+    env.SyncEverything();
+    env.FailFromNthCall(FaultEnv::Op::kAny, 1 + trial % 8, absl::InternalError("power cut"));
+    MoveFile(env, "/a/db", "/b/db").IgnoreError();
+    env.Crash({.names = Unsynced::kPrefixKept, .seed = static_cast<uint64_t>(trial)});
+    const std::string survivor = env.Exists("/b/db") ? "/b/db" : "/a/db";
+    EXPECT_EQ(env.ReadFile(survivor).value_or(""), "contents") << "trial " << trial;
+  }
+}
+
 }  // namespace
 }  // namespace kvorum
