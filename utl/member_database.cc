@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/boltfile/checker.h"
+#include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/meta.h"
 #include "utl/database_file.h"
 #include "utl/file_owner.h"
@@ -31,6 +32,7 @@ Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, env.Open(to, OpenMode::kCreateNew));
   RETURN_IF_ERROR(RewriteDatabase(from, change, *copy));
+  RETURN_IF_ERROR(mvcc::boltfile::AddFileChecksum(env, to));
   RETURN_IF_ERROR(copy->Sync());
   // The copy is about to replace the only original.
   RETURN_IF_ERROR(mvcc::boltfile::Check(*copy).status(), to);
@@ -71,6 +73,8 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   StatusOr<mvcc::boltfile::Meta> meta = mvcc::boltfile::ReadMeta(*database->file);
   if (absl::IsDataLoss(meta.status())) return OpenFailed(meta.status());
   RETURN_IF_ERROR(meta.status());
+  // Otherwise damage would get a valid checksum in the copy.
+  RETURN_IF_ERROR(mvcc::boltfile::VerifyFileChecksum(env, path), path);
   StatusOr<std::unique_ptr<File>> replaced = env.Open(path, OpenMode::kReadWrite);
   if (!replaced.ok()) return OpenFailed(replaced.status());
   ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));

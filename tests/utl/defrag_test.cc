@@ -52,6 +52,15 @@ class DefragTest : public ToolTest {
   const std::string data_ = dir_ / "data";
 };
 
+TEST_F(DefragTest, ADamagedValueDoesNotGetAValidChecksum) {
+  std::string damaged = *PosixEnv().ReadFile(Database());
+  damaged[damaged.rfind("3.7.0") + 4] ^= 1;
+  ASSERT_OK(PosixEnv().WriteFile(Database(), damaged));
+  EXPECT_NE(Defrag(), 0);
+  EXPECT_THAT(err(), HasSubstr("checksum mismatch"));
+  EXPECT_TRUE(*PosixEnv().ReadFile(Database()) == damaged);
+}
+
 TEST_F(DefragTest, AnEtcdsFileIsWrittenAnewWithoutWhatIsFree) {
   const std::string tidy = *PosixEnv().ReadFile(Database());
   // As etcd grows it.
