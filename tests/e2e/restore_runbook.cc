@@ -113,7 +113,9 @@ TEST_P(RestoreRunbook, TheLogInAnotherDirectory) {
   cluster.Start();
   EXPECT_EQ(Ok("etcdctl get /registry/new"), "/registry/new\n1\n");
   EXPECT_FALSE(fs::exists(cluster.data_dir(0) + "/member/wal"));
-  EXPECT_EQ(Ok("ls " + wal_dir + " | grep -c '[.]wal$'"), "1\n");
+  // A segment that etcd's tools created has no key for sync marks, so the member starts another.
+  EXPECT_EQ(Ok("ls " + wal_dir + " | grep -c '[.]wal$'"),
+            GetParam() == "kvorumutl" ? "1\n" : "2\n");
 }
 
 TEST_P(RestoreRunbook, ThreeMembers) {
