@@ -78,9 +78,13 @@ Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
       log.replay.entries[applied.index - log.start.index - 1].term == applied.term) {
     return absl::OkStatus();
   }
-  const std::string_view etcd_text = applied.index > log.last_index()
-                                         ? "adjusted commit index is ahead of the last WAL entry: "
-                                         : "";
+  std::string etcd_text;  // its log message and its error, which scripts may search for
+  if (applied.index > log.last_index()) {
+    etcd_text =
+        StrCat("adjusted commit index is ahead of the last WAL entry: ", "adjusted commit index ",
+               applied.index.value(), " exceeds the last WAL entry index ",
+               log.last_index().value(), ": ");
+  }
   return Inconsistent(
       StrCat(etcd_text, DescribeWalEnd(log), " and lacks entry ", applied.index.value(),
              " of term ", applied.term.value(), ", which ", backend,
