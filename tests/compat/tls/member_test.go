@@ -26,7 +26,15 @@ func TestMemberOfForeignAuthority(t *testing.T) {
 		third.Launch()
 		ends[program] = fmt.Sprintf("status %d", third.WaitExit())
 		for _, entry := range third.EntriesOf("fatal") {
-			ends[program] += fmt.Sprintf(": %v: %v", entry["msg"], entry["error"])
+			// The label differs on purpose (docs/compatibility.md); the error must not.
+			label := "failed to start"
+			if program == etcd || peers.OriginalUnderTest(t) {
+				label = "discovery failed"
+			}
+			if entry["msg"] != label {
+				t.Errorf("%s: the fatal entry is %q, want %q", third.Name, entry["msg"], label)
+			}
+			ends[program] += fmt.Sprintf(": %v", entry["error"])
 		}
 		for _, m := range c.Members[:2] { // it tries one after the other
 			reason := fmt.Sprint(nextEntry(t, m, rejectedPeer, 0)["error"])
