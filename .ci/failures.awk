@@ -5,10 +5,17 @@ BEGIN { first = 16; last = 16 } # lines shown of a test that said more
 
 function begin(test) { name = test; lines[name] = 0 }
 
-function fail(test) { if (!(test in failed)) { failed[test]; order[++count] = test } }
+function fail(test) { if (!(test in failed)) order[++count] = test; failed[test] = 1 }
 
 function ended_early() { if (open != "") fail(open); open = "" }
 
+# A test of etcd's suites that is retried is judged by its second run. Its own output names it without
+# the package.
+/^[^ ]+ did not pass beside others and runs again/ {
+  short = substr($1, index($1, "/") + 1)
+  for (test in failed) if (index(test "/", $1 "/") == 1 || index(test "/", short "/") == 1) failed[test] = 0
+  next
+}
 /^=== (RUN|CONT|NAME|PAUSE) / { name = $3; next }
 /^ *--- FAIL: / { fail($3); next }
 /^ *--- (PASS|SKIP): / { next }
@@ -26,6 +33,7 @@ END {
   for (i = 1; i <= count; i++) {
     test = order[i]
     n = lines[test]
+    if (!failed[test]) continue
     if (n == 0) continue # one that only has parts, of which one failed
     print "---- failed: " test
     for (line = 1; line <= n; line++) {
@@ -33,4 +41,6 @@ END {
       else if (line == first + 1) print "[" n - first - last " lines left out]"
     }
   }
+  # The names come last, so that they survive when only the end of the output is kept.
+  for (i = 1; i <= count; i++) if (failed[order[i]]) print "--- FAIL: " order[i]
 }

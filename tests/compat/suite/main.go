@@ -6,7 +6,7 @@
 // something kvorum does not have (needs.go, needs.txt), and nothing else. The rest runs, each test in a
 // process of its own, several at a time (place.go, run.go), and each case must report a result.
 //
-//	go run ./suite [-list] [-delays] [-run REGEX] [-jobs N] [PACKAGE...]
+//	go run ./suite [-list] [-delays] [-run REGEX] [-share I/N] [-jobs N] [PACKAGE...]
 //
 // A package is common, e2e, or e2e-kvorumutl: those tests of e2e that use etcdutl, with kvorumutl in
 // its place. Where a test wants an older release beside the new one, it gets etcd 3.6.
@@ -32,6 +32,7 @@ import (
 type options struct {
 	list     bool
 	only     string
+	share    share
 	jobs     int
 	delays   bool
 	packages []string
@@ -41,6 +42,7 @@ func main() {
 	var o options
 	flag.BoolVar(&o.list, "list", false, "print every case, with what it lacks if it is excluded, and end")
 	flag.StringVar(&o.only, "run", "", "run only the cases that match, as `go test -run` does")
+	flag.Var(&o.share, "share", "run the core tests and part `I/N` of the others")
 	flag.IntVar(&o.jobs, "jobs", 2*runtime.NumCPU()+1, "tests at a time: they wait more than they work")
 	flag.BoolVar(&o.delays, "delays", false, "run also what measures delays; the machine has to be idle")
 	flag.Parse()
@@ -83,6 +85,7 @@ func suite(o options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	cases = o.share.filter(cases)
 	if o.list {
 		printList(cases)
 		return true, nil
