@@ -71,9 +71,9 @@ kvorum_library(kvorum_api
     http/gateway/websocket.cc
     http/gzip.cc
     http/health.cc
-    http/http2_connection.cc
     http/http2_exchange.cc
-    http/http2_session.cc
+    http/http2_headers.cc
+    http/http2_requests.cc
     http/io_executor.cc
     http/metrics.cc
     http/pprof_file.cc

@@ -3,10 +3,10 @@
 // its answers into etcd's bytes; it keeps no state of the store.
 //
 // A connection meets the folder in this order: listener/port_mux accepts it and finds out what it
-// speaks, with TLS by a handshake (server/http/tls_greeter); gRPC's go to grpc/transport/, others
-// to http/. In grpc/, service.h surrounds every handler with interceptors.h; validate.h checks
-// requests; errors.h is the one table of what clients are told; queue.h and task.h say how handlers
-// wait.
+// speaks, with TLS by a handshake (server/http/tls_greeter); HTTP/2 goes to grpc/transport/, and
+// HTTP requests of either version to http/. In grpc/, service.h surrounds every handler with
+// interceptors.h; validate.h checks requests; errors.h is the one table of what clients are told;
+// queue.h and task.h say how handlers wait.
 //
 // Duties of main, in this order:
 //   1. FrontEnd::Listen binds every client URL: a port in use is known before data is opened. The
@@ -27,7 +27,8 @@
 //   3. Memory held for a client is bounded: its calls, their heads and messages by
 //      grpc/transport/grpc_session.h, a watch stream by watch_queue.h, lists by response_budget.h,
 //      snapshots by backup_stream.h and kMaxSnapshots, a connection that says nothing by
-//      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, one of HTTP/2 by http2_session.h.
+//      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, HTTP/2 requests by
+//      http/http2_requests.h.
 //
 // Threads: one reads the sockets of gRPC's clients and runs unary calls, one runs streams, one
 // listener, handshakes and HTTP, one the calls of the JSON gateway; a call's coroutine may also run

@@ -13,7 +13,7 @@
 #include "api/grpc/grpc_front.h"
 #include "api/http/gateway/gateway.h"
 #include "api/http/health.h"
-#include "api/http/http2_connection.h"
+#include "api/http/http2_requests.h"
 #include "api/http/io_executor.h"
 #include "api/http/metrics.h"
 #include "api/http/probes.h"
@@ -72,9 +72,10 @@ class FrontEndImpl final : public FrontEnd {
     sinks.http = [this](Stream stream, const std::string& read) {
       metrics_http_.Serve(std::move(stream), read);
     };
-    sinks.http2 = [this](Stream stream, bool) {
-      ServeHttp2(&metrics_http_, std::move(stream), nullptr);
+    sinks.http2 = [this](Stream stream, const PortMux::ListenOptions& listener) {
+      ServeHttp2(std::move(stream), listener, &metrics_http_);
     };
+    if (std::ranges::any_of(options_.metrics_urls, IsSecure)) StartGrpc(server);
     metrics_mux_.Start(std::move(sinks));
     StartThread();
     for (const std::string& url : options_.metrics_urls) {
@@ -87,9 +88,7 @@ class FrontEndImpl final : public FrontEnd {
       LOG_INFO("starting with client TLS", {"tls-info", server::tls::Describe(options_.tls)},
                {"cipher-suites", options_.tls.cipher_suites});
     }
-    const server::Tracing& tracing = server->config().tracing;
-    if (tracing.enabled) tracer_ = std::make_unique<Tracer>(tracing);
-    grpc_ = GrpcFront::Start(options_, server, tracer_.get());
+    StartGrpc(server);
     AddChecks(&router_, server);
     AddVersion(&router_, server);
     AddVars(&router_, server);
@@ -179,30 +178,32 @@ class FrontEndImpl final : public FrontEnd {
   PortMux::Sinks ClientSinks() {
     PortMux::Sinks sinks;
     sinks.grpc = [this](int fd, std::string read) {
-      grpc_->Serve(fd, nullptr, std::move(read), GrpcSession::Settings::kNone);
+      grpc_->Serve(fd, nullptr, std::move(read), nullptr);
     };
     sinks.http = [this](Stream stream, const std::string& read) {
       http_.Serve(std::move(stream), read);
     };
-    sinks.secure_grpc = [this](Stream stream) {
-      ToGrpc(std::move(stream), "", GrpcSession::Settings::kNone);
-    };
-    sinks.http2 = [this](Stream stream, bool may_be_grpc) {
-      Http2Connection::ToGrpc to_grpc;
-      if (may_be_grpc) {
-        to_grpc = [this](Stream found, const std::string& read) {
-          ToGrpc(std::move(found), read, GrpcSession::Settings::kSentEmpty);
-        };
-      }
-      ServeHttp2(&http_, std::move(stream), std::move(to_grpc));
+    sinks.http2 = [this](Stream stream, const PortMux::ListenOptions& listener) {
+      ServeHttp2(std::move(stream), listener, &http_);
     };
     return sinks;
   }
-  void ToGrpc(Stream stream, const std::string& read, GrpcSession::Settings sent) {
+  // gRPC's transport runs all HTTP/2 connections, so a metrics port with TLS starts it early.
+  void StartGrpc(server::Server* server) {
+    if (grpc_ != nullptr) return;
+    const server::Tracing& tracing = server->config().tracing;
+    if (tracing.enabled) tracer_ = std::make_unique<Tracer>(tracing);
+    grpc_ = GrpcFront::Start(options_, server, tracer_.get());
+  }
+  void ServeHttp2(Stream stream, const PortMux::ListenOptions& listener, http::Server* server) {
+    std::shared_ptr<HttpStreams> requests;
+    if (listener.http) {
+      requests = std::make_shared<Http2Requests>(stream, server->state(), listener.grpc);
+    }
     std::unique_ptr<server::tls::Session> session = stream.ReleaseSession();
     boost::system::error_code error;
     const int fd = stream.socket().release(error);
-    if (!error) grpc_->Serve(fd, std::move(session), read, sent);
+    if (!error) grpc_->Serve(fd, std::move(session), "", std::move(requests));
   }
   // The routes that both ports have.
   void AddChecks(HttpRouter* router, server::Server* server) {

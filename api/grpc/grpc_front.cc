@@ -84,7 +84,7 @@ class GrpcFrontImpl final : public GrpcFront {
   }
 
   void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string read,
-             GrpcSession::Settings sent) override {
+             std::shared_ptr<HttpStreams> http) override {
     auto client = std::make_shared<ClientIdentity>();
     client->remote_address = RemoteAddress(fd).text;
     if (tls != nullptr) client->certificate = tls->peer();
@@ -94,7 +94,8 @@ class GrpcFrontImpl final : public GrpcFront {
       client->server_port = local.port;
     }
     auto connection =
-        std::make_shared<GrpcConnection>(&settings_, fd, std::move(tls), std::move(client), sent);
+        std::make_shared<GrpcConnection>(&settings_, fd, std::move(tls), std::move(client), http);
+    if (http != nullptr) http->Attach(connection);
     StartConnection(std::move(connection), std::move(read));
   }
 

@@ -10,7 +10,7 @@
 
 #include "api/api.h"
 #include "api/grpc/call_context.h"
-#include "api/grpc/transport/grpc_session.h"
+#include "api/grpc/transport/http_streams.h"
 #include "api/grpc/transport/local_call.h"
 #include "server/tls/session.h"
 
@@ -27,10 +27,10 @@ class GrpcFront : public LocalCaller {
   static std::unique_ptr<GrpcFront> Start(const FrontEndOptions& options, server::Server* server,
                                           Tracer* tracer);
 
-  // Takes over a connection that has begun to speak HTTP/2, with what was read of it, and sent;
-  // `tls` is null without. Any thread.
+  // Takes over a connection that has begun to speak HTTP/2, with the bytes already read from it.
+  // `tls` is null without TLS, and `http` on a port that serves only gRPC. Any thread.
   virtual void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string read,
-                     GrpcSession::Settings sent) = 0;
+                     std::shared_ptr<HttpStreams> http) = 0;
   // One message of a client, at most.
   virtual size_t max_request_bytes() const = 0;
   virtual void Shutdown(Duration grace) = 0;

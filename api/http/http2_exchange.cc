@@ -1,72 +1,174 @@
 #include "api/http/http2_exchange.h"
 
+#include <absl/strings/ascii.h>
+#include <nghttp2/nghttp2.h>
+
 #include <algorithm>
 #include <cstring>
 #include <utility>
+#include <vector>
 
 #include <boost/asio/dispatch.hpp>
+#include <boost/asio/post.hpp>
 
-#include "api/http/types.h"
+#include "api/errors.h"
 #include "base/check.h"
 
 namespace kvorum::api {
+namespace {
 
-using State = http::BodyPiece::State;
+// The highest charge for one response, so that a large download cannot exhaust the connection's
+// budget. The gateway limits the total size of its large responses.
+constexpr size_t kMaxResponseCharge = 256 << 10;
 
-Http2Exchange::Http2Exchange(std::shared_ptr<Http2Connection> connection, int32_t stream,
-                             http::Request request)
-    : connection_(std::move(connection)),
+// nghttp2 copies the name and the value when the field is submitted.
+nghttp2_nv HeaderField(std::string_view name, std::string_view value) {
+  nghttp2_nv field = {};
+  field.name = reinterpret_cast<uint8_t*>(const_cast<char*>(name.data()));
+  field.namelen = name.size();
+  field.value = reinterpret_cast<uint8_t*>(const_cast<char*>(value.data()));
+  field.valuelen = value.size();
+  return field;
+}
+
+}  // namespace
+
+// ---- The connection's side ----------------------------------------------------------------------
+
+Http2Exchange::Http2Exchange(std::shared_ptr<Http2Requests> requests, int32_t stream,
+                             http::Request request, size_t charged)
+    : requests_(std::move(requests)),
       stream_(stream),
       request_(std::move(request)),
-      is_head_(request_.method == "HEAD"),
-      expects_continue_(http::ExpectsContinue(request_)) {
-  ++connection_->server_->exchanges;
-  ++connection_->unfinished_;
-}
+      expects_continue_(http::ExpectsContinue(request_)),
+      charged_(charged) {}
 
 Http2Exchange::~Http2Exchange() { CHECK(ended_) << "an exchange was not ended"; }
 
+bool Http2Exchange::AddBody(std::string_view bytes) {
+  if (!requests_->budget().Take(bytes.size())) return false;
+  absl::MutexLock lock(&mutex_);
+  body_ += bytes;
+  Wake();
+  return true;
+}
+
+void Http2Exchange::EndBody() {
+  absl::MutexLock lock(&mutex_);
+  body_end_ = true;
+  Wake();
+}
+
+void Http2Exchange::Close() {
+  absl::MutexLock lock(&mutex_);
+  closed_ = true;
+  Wake();
+}
+
+ssize_t Http2Exchange::TakeOutput(uint8_t* into, size_t size, uint32_t* flags) {
+  absl::MutexLock lock(&mutex_);
+  const size_t n = std::min(size, output_.size() - output_at_);
+  std::memcpy(into, output_.data() + output_at_, n);
+  output_at_ += n;
+  if (output_at_ < output_.size()) return static_cast<ssize_t>(n);
+  if (output_end_) {
+    *flags |= NGHTTP2_DATA_FLAG_EOF;
+  } else if (n == 0) {
+    return NGHTTP2_ERR_DEFERRED;
+  } else {
+    Wake();
+  }
+  std::string().swap(output_);
+  output_at_ = 0;
+  return static_cast<ssize_t>(n);
+}
+
+bool Http2Exchange::closed() const {
+  absl::MutexLock lock(&mutex_);
+  return closed_;
+}
+
+void Http2Exchange::Wake() {
+  if (std::exchange(poll_posted_, true)) return;
+  boost::asio::post(requests_->executor(), [self = shared_from_this()] {
+    {
+      absl::MutexLock lock(&self->mutex_);
+      self->poll_posted_ = false;
+    }
+    self->Poll();
+  });
+}
+
+// ---- The handler's side -------------------------------------------------------------------------
+
 void Http2Exchange::OnHttpThread(std::function<void()> work) {
-  boost::asio::dispatch(connection_->stream_.get_executor(),
+  boost::asio::dispatch(requests_->executor(),
                         [self = shared_from_this(), work = std::move(work)] { work(); });
+}
+
+void Http2Exchange::Poll() {
+  DeliverBody();
+  bool closed = false;
+  bool body_end = false;
+  bool framed = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    closed = closed_;
+    body_end = body_end_;
+    framed = output_.empty();
+  }
+  if (on_sent_ && (framed || closed)) {
+    std::exchange(on_sent_, nullptr)(closed ? absl::UnavailableError("http2: stream closed")
+                                            : absl::OkStatus());
+  }
+  if (!closed) return;
+  if (body_end && !ended_ && on_gone_) std::exchange(on_gone_, nullptr)();
+  if (ended_) Finish();
 }
 
 void Http2Exchange::ReadBody(std::function<void(http::BodyPiece)> done) {
   OnHttpThread([this, done = std::move(done)]() mutable {
     CHECK(!on_piece_) << "one read at a time";
     on_piece_ = std::move(done);
-    if (expects_continue_ && unread_.empty() && !body_end_ && !closed_ && !head_sent_) {
-      connection_->session_.SendContinue(stream_);
+    if (std::exchange(expects_continue_, false) && !headers_sent_) {
+      requests_->WithSession(stream_, [this](nghttp2_session* session) {
+        const nghttp2_nv status = HeaderField(":status", "100");
+        nghttp2_submit_headers(session, NGHTTP2_FLAG_NONE, stream_, nullptr, &status, 1, nullptr);
+      });
     }
-    expects_continue_ = false;
-    Deliver();
-    connection_->Send();
+    DeliverBody();
   });
 }
 
-void Http2Exchange::Deliver() {
-  const bool over = body_end_ || closed_ || ended_;
-  if (!on_piece_ || (unread_.empty() && !over)) return;
+void Http2Exchange::DeliverBody() {
+  using State = http::BodyPiece::State;
+  if (!on_piece_) return;
   http::BodyPiece piece;
-  piece.state = body_end_ && !ended_ ? State::kEnd : over ? State::kBroken : State::kMore;
-  piece.bytes = std::exchange(unread_, "");
-  if (!closed_) connection_->session_.ConsumeBody(stream_, piece.bytes.size());
+  if (!ended_) {
+    absl::MutexLock lock(&mutex_);
+    if (body_.empty() && !body_end_ && !closed_) return;
+    piece.bytes = body_.substr(0, http::kPieceBytes);
+    body_.erase(0, piece.bytes.size());
+    piece.state = State::kMore;
+    if (body_.empty()) {
+      body_.shrink_to_fit();
+      if (body_end_ || closed_) piece.state = body_end_ ? State::kEnd : State::kBroken;
+    }
+  }
+  requests_->budget().GiveBack(piece.bytes.size());
+  if (piece.state == State::kMore) {
+    requests_->WithSession(stream_, [&](nghttp2_session* session) {
+      nghttp2_session_consume_stream(session, stream_, piece.bytes.size());
+    });
+  }
   std::exchange(on_piece_, nullptr)(std::move(piece));
 }
 
 void Http2Exchange::OnGone(std::function<void()> gone) {
   OnHttpThread([this, gone = std::move(gone)]() mutable {
     on_gone_ = std::move(gone);
-    Tell();
+    Poll();
   });
-}
-
-void Http2Exchange::Tell() {
-  Deliver();
-  if (!closed_) return;
-  if (on_sent_) std::exchange(on_sent_, nullptr)(absl::UnavailableError("http2: stream closed"));
-  if (body_end_ && !ended_ && on_gone_) std::exchange(on_gone_, nullptr)();
-  if (ended_) Finish();
 }
 
 void Http2Exchange::AddHeaders(const http::Headers& headers) {
@@ -75,13 +177,17 @@ void Http2Exchange::AddHeaders(const http::Headers& headers) {
 
 void Http2Exchange::Respond(http::Reply reply) {
   OnHttpThread([this, reply = std::move(reply)]() mutable {
+    const size_t charge = std::min(reply.body.size(), kMaxResponseCharge);
+    if (requests_->budget().Take(charge)) {
+      charged_ += charge;
+    } else {
+      reply = http::TextReply(429, ToStatus(server::Error::kTooManyRequests).error_message());
+    }
     status_ = reply.status;
     headers_ = std::move(reply.headers);
     headers_.emplace_back("Content-Length", std::to_string(reply.body.size()));
-    if (is_head_) reply.body.clear();
-    output_ = std::move(reply.body);
     charge_ = std::move(reply.charge);
-    EndAnswer();
+    Send(std::move(reply.body), /*last=*/true);
   });
 }
 
@@ -94,76 +200,70 @@ void Http2Exchange::StartAnswer(int status, http::Headers headers) {
 
 void Http2Exchange::Write(std::string bytes, std::function<void(Status)> done) {
   OnHttpThread([this, bytes = std::move(bytes), done = std::move(done)]() mutable {
-    WriteBytes(std::move(bytes), std::move(done));
+    CHECK(!on_sent_) << "one write at a time";
+    on_sent_ = std::move(done);
+    Send(std::move(bytes), /*last=*/false);
   });
 }
 
-void Http2Exchange::WriteBytes(std::string bytes, std::function<void(Status)> done) {
-  CHECK(!on_sent_) << "one write at a time";
-  if (closed_) {
-    done(absl::UnavailableError("http2: stream closed"));
-    return;
-  }
-  SendHead(true);
-  if (is_head_ || bytes.empty()) {
-    connection_->AfterWrite(std::move(done));
-  } else {
-    output_ = std::move(bytes);
-    output_at_ = 0;
-    on_sent_ = std::move(done);
-    connection_->session_.Resume(stream_);
-  }
-  connection_->Send();
-}
-
 void Http2Exchange::End() {
-  OnHttpThread([this] { EndAnswer(); });
+  OnHttpThread([this] { Send("", /*last=*/true); });
 }
 
-void Http2Exchange::EndAnswer() {
+void Http2Exchange::Send(std::string bytes, bool last) {
   CHECK(!ended_) << "an exchange ends once";
-  ended_ = true;
-  on_gone_ = nullptr;
-  if (closed_) {
-    Tell();
-    return;
+  ended_ = last;
+  if (last) on_gone_ = nullptr;
+  if (request_.method == "HEAD") bytes.clear();
+  const bool has_body = !last || !bytes.empty();
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!bytes.empty()) output_ = std::move(bytes);
+    output_end_ = last;
+    Wake();
   }
-  SendHead(output_at_ < output_.size());
-  connection_->session_.Resume(stream_);
-  Deliver();
-  connection_->Send();
+  requests_->WithSession(stream_, [&](nghttp2_session* session) {
+    if (std::exchange(headers_sent_, true)) {
+      nghttp2_session_resume_data(session, stream_);
+    } else {
+      SubmitHeaders(session, has_body);
+    }
+  });
 }
 
-void Http2Exchange::SendHead(bool has_body) {
-  if (std::exchange(head_sent_, true)) return;
-  http::Headers all = common_headers_;
+void Http2Exchange::SubmitHeaders(nghttp2_session* session, bool has_body) {
+  http::Headers all = {{":status", std::to_string(status_)}};
+  all.insert(all.end(), common_headers_.begin(), common_headers_.end());
   all.insert(all.end(), headers_.begin(), headers_.end());
-  for (auto& [name, value] : all) value = http::OneLine(std::move(value));
   all.emplace_back("Date", http::DateNow());
-  connection_->session_.SendHead(stream_, status_, all, has_body);
-}
-
-Http2Events::BodyPart Http2Exchange::TakeBody(char* into, size_t size) {
-  const size_t n = std::min(size, output_.size() - output_at_);
-  memcpy(into, output_.data() + output_at_, n);
-  output_at_ += n;
-  const bool all = output_at_ == output_.size();
-  if (all) {
-    output_.clear();
-    output_at_ = 0;
-    if (on_sent_) connection_->AfterWrite(std::exchange(on_sent_, nullptr));
+  std::vector<nghttp2_nv> fields;
+  for (auto& [name, value] : all) {
+    absl::AsciiStrToLower(&name);
+    value = http::OneLine(std::move(value));
+    fields.push_back(HeaderField(name, value));
   }
-  return {.size = n, .end = all && ended_};
+  nghttp2_data_provider body = {};
+  body.source.ptr = requests_.get();
+  body.read_callback = [](nghttp2_session*, int32_t stream, uint8_t* into, size_t size,
+                          uint32_t* flags, nghttp2_data_source* source, void*) -> ssize_t {
+    Http2Exchange* const exchange = static_cast<Http2Requests*>(source->ptr)->Find(stream);
+    if (exchange == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    return exchange->TakeOutput(into, size, flags);
+  };
+  nghttp2_submit_response(session, stream_, fields.data(), fields.size(),
+                          has_body ? &body : nullptr);
 }
 
 void Http2Exchange::Finish() {
   if (std::exchange(finished_, true)) return;
-  output_ = std::string();
+  {
+    absl::MutexLock lock(&mutex_);
+    requests_->budget().GiveBack(charged_ + body_.size());
+    std::string().swap(body_);
+    std::string().swap(output_);
+  }
   charge_ = nullptr;
-  --connection_->unfinished_;
-  // Its last bytes may be on their way.
-  connection_->AfterWrite(
-      [server = connection_->server_](const Status&) { server->EndExchange(); });
+  requests_->server().EndExchange();
 }
 
 }  // namespace kvorum::api

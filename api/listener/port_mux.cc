@@ -79,13 +79,10 @@ void PortMux::State::Greet(int fd, const ListenOptions& options) {
 }
 
 void PortMux::State::Route(Stream stream, const ListenOptions& options) {
-  server::tls::Session& session = *stream.session();
-  if (session.alpn() != "h2") {
-    if (options.http) sinks.http(std::move(stream), "");
-  } else if (options.grpc && (!options.http || !session.offered_http1())) {
-    sinks.secure_grpc(std::move(stream));
-  } else {
-    sinks.http2(std::move(stream), options.grpc);
+  if (stream.session()->alpn() == "h2") {
+    sinks.http2(std::move(stream), options);
+  } else if (options.http) {
+    sinks.http(std::move(stream), "");
   }
 }
 

@@ -3,12 +3,10 @@
 //
 // Without TLS the first bytes decide: "PRI" begins HTTP/2's preface and no HTTP/1 request, so
 // such a connection is gRPC's, with what was read of it; any other is HTTP's. With TLS a
-// handshake comes first (server/http/tls_greeter.h), and what was agreed on there decides: HTTP/2
-// with a client that offered nothing else is gRPC's; with one that offered HTTP/1.1, too, it may be
-// either's, which its first request will show (api/http/http2_connection.h); without HTTP/2 it is
-// HTTP/1.1. An address may take both kinds, told apart by the first byte. A TLS hello where there
-// is no TLS is closed, and so is a connection that does not send enough to tell within
-// kSniffTimeout.
+// handshake comes first (server/http/tls_greeter.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2
+// connection can then carry both gRPC and HTTP requests (api/http/http2_requests.h). An address may
+// take both kinds, told apart by the first byte. A TLS hello where there is no TLS is closed, and
+// so is a connection that does not send enough to tell within kSniffTimeout.
 //
 // Sockets are non-blocking, with TCP_NODELAY (without it gRPC's answers wait for the client's
 // delayed acknowledgement) and TCP keepalive. Accepting pauses when file descriptors run out,
@@ -42,13 +40,12 @@ int DescriptorLimit();
 class PortMux {
  public:
   using Stream = server::tls::Stream;
+  struct ListenOptions;
   // Receivers of connections; `read` is what was read of them already.
   struct Sinks {
-    std::function<void(int fd, std::string read)> grpc;  // non-blocking
-    std::function<void(Stream, std::string read)> http;  // HTTP/1.1
-    // With TLS.
-    std::function<void(Stream)> secure_grpc;
-    std::function<void(Stream, bool may_be_grpc)> http2;
+    std::function<void(int fd, std::string read)> grpc;       // non-blocking
+    std::function<void(Stream, std::string read)> http;       // HTTP/1.1
+    std::function<void(Stream, const ListenOptions&)> http2;  // with TLS
   };
 
   explicit PortMux(boost::asio::io_context* io, Duration sniff_timeout = kSniffTimeout);

@@ -189,12 +189,13 @@ void GrpcConnection::OnOver(GrpcStream* stream) {
 GrpcConnection::GrpcConnection(const Settings* settings, int fd,
                                std::unique_ptr<server::tls::Session> tls,
                                std::shared_ptr<const ClientIdentity> client,
-                               GrpcSession::Settings sent)
+                               std::shared_ptr<HttpStreams> http)
     : settings_(*settings),
       fd_(fd),
       client_(std::move(client)),
+      http_(std::move(http)),
       tls_(std::move(tls)),
-      session_(&settings->session, this, sent) {}
+      session_(&settings->session, this, http_.get()) {}
 
 GrpcConnection::~GrpcConnection() {
   if (!closed_) close(fd_);  // never started
@@ -309,6 +310,12 @@ void GrpcConnection::SendSoon() {
   if (in_batch_) return;
   in_batch_ = AddToOutputBatch(shared_from_this());
   if (!in_batch_) Send();
+}
+
+void GrpcConnection::RunLocked(absl::FunctionRef<void()> work) {
+  absl::MutexLock lock(&mutex_);
+  work();
+  if (session_.wants_to_send()) SendSoon();
 }
 
 void GrpcConnection::Flush() {

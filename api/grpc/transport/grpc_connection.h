@@ -17,6 +17,7 @@
 // Threads: Start, OnEvents and Close on the queue's; the rest on any.
 
 #include <absl/base/thread_annotations.h>
+#include <absl/functional/function_ref.h>
 #include <absl/synchronization/mutex.h>
 
 #include <functional>
@@ -61,15 +62,17 @@ class GrpcConnection final : public Watched,
     std::function<void(GrpcConnection*)> on_end;  // likewise; the last word of a connection
   };
 
-  // Takes over the socket, which is non-blocking. `tls`: null without.
+  // Takes over the socket, which is non-blocking. `tls` and `http` may be null.
   GrpcConnection(const Settings* settings, int fd, std::unique_ptr<server::tls::Session> tls,
-                 std::shared_ptr<const ClientIdentity> client, GrpcSession::Settings sent);
+                 std::shared_ptr<const ClientIdentity> client, std::shared_ptr<HttpStreams> http);
   ~GrpcConnection() override;
 
   // `read`: what was read from it already.
   void Start(std::string_view read);
   void OnEvents(uint32_t events) override;
   void Flush() override;
+  // Runs `work` under the connection's lock, then sends the frames that it has submitted.
+  void RunLocked(absl::FunctionRef<void()> work);
   // No further calls; closed once those that are there have ended.
   void GoAway();
   // Calls that have ended, but for a client that does not read, are over.
@@ -132,6 +135,7 @@ class GrpcConnection final : public Watched,
   const Settings& settings_;
   const int fd_;
   const std::shared_ptr<const ClientIdentity> client_;
+  const std::shared_ptr<HttpStreams> http_;
 
   // The queue's thread's.
   bool closed_ = false;

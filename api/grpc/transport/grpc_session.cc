@@ -99,6 +99,7 @@ struct GrpcSession::Callbacks {
       return nghttp2_submit_rst_stream(nghttp2, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
     }
     session.head_ = Head();
+    if (session.http_ != nullptr) session.http_->OnHeadersBegin();
     std::shared_ptr<GrpcStream> stream = session.events_.NewStream();
     stream->id_ = id;
     stream->cost_ = kStreamCostBytes;
@@ -204,9 +205,10 @@ GrpcStream::~GrpcStream() {
   if (calls_ != nullptr) calls_->GiveBack(cost_);
 }
 
-GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, Settings settings)
+GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, HttpStreams* http)
     : options_(*options),
       events_(*events),
+      http_(http),
       messages_(options->messages, 2 * options->max_message_bytes),
       last_stream_(kAnyStream) {
   nghttp2_session_callbacks* const callbacks = Callbacks::New();
@@ -214,11 +216,6 @@ GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, Settings se
   CHECK(nghttp2_session_server_new2(&session_, callbacks, this, library_options) == 0);
   nghttp2_option_del(library_options);
   nghttp2_session_callbacks_del(callbacks);
-  if (settings == Settings::kSentEmpty) {
-    const uint8_t* sent = nullptr;
-    nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, nullptr, 0);
-    nghttp2_session_mem_send(session_, &sent);
-  }
   const nghttp2_settings_entry streams = {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
                                           options_.max_concurrent_streams};
   const size_t count = options_.max_concurrent_streams == 0 ? 0 : 1;
@@ -249,6 +246,7 @@ bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::strin
         NGHTTP2_ENHANCE_YOUR_CALM);
     return false;
   }
+  if (http_ != nullptr) http_->OnHeader(name, value);
   CallContext& call = stream->head_;
   if (name.starts_with(':')) {
     if (name == ":path") head_.path = value;
@@ -270,6 +268,8 @@ bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::strin
 }
 
 void GrpcSession::FinishHead(GrpcStream* stream) {
+  stream->is_http_ = http_ != nullptr && http_->OnHeadersEnd(session_, stream->id_);
+  if (stream->is_http_) return;
   if (!IsGrpcContentType(head_.content_type)) {
     RefuseHead(stream, kUnsupportedMediaType,
                {StatusCode::INVALID_ARGUMENT,
@@ -310,6 +310,7 @@ void GrpcSession::RefuseHead(GrpcStream* stream, int http_status, const grpc::St
 }
 
 void GrpcSession::ReceiveData(GrpcStream* stream, std::string_view bytes) {
+  if (stream->is_http_) return http_->OnBody(stream->id_, bytes);
   while (!bytes.empty() && !stream->ignores_rest_) {
     if (stream->prefix_bytes_ < kPrefixBytes) {
       const size_t n = std::min<size_t>(kPrefixBytes - stream->prefix_bytes_, bytes.size());
@@ -381,6 +382,7 @@ void GrpcSession::RefuseMessage(GrpcStream* stream, grpc::Status why) {
 }
 
 void GrpcSession::HalfClose(GrpcStream* stream) {
+  if (stream->is_http_) return http_->OnBodyEnd(stream->id_);
   if (!stream->began_) return;
   if (stream->prefix_bytes_ > 0 && !stream->ignores_rest_) {
     RefuseMessage(stream, {StatusCode::INTERNAL, "unexpected EOF"});
@@ -491,7 +493,7 @@ void GrpcSession::ReceivePing(const uint8_t* payload) {
   AnswerPing();
   std::array<uint8_t, 8>& owed = owed_ping_.emplace();
   std::copy_n(payload, owed.size(), owed.begin());
-  CountPing();
+  if (http_ == nullptr) CountPing();
 }
 
 void GrpcSession::AnswerPing() {
@@ -530,6 +532,7 @@ void GrpcSession::SendPing() { nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, 
 void GrpcSession::GoAway() { SayGoodbye(session_, &last_stream_); }
 
 void GrpcSession::Close(GrpcStream* stream) {
+  if (stream->is_http_) http_->OnClosed(stream->id_);
   messages_.LetGo(std::exchange(stream->held_, 0));
   unread_ -= std::exchange(stream->unread_, 0);
   nghttp2_session_set_stream_user_data(session_, stream->id_, nullptr);

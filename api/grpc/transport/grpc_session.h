@@ -31,6 +31,7 @@
 #include "api/grpc/byte_buffer.h"
 #include "api/grpc/call_context.h"
 #include "api/grpc/server_stream.h"
+#include "api/grpc/transport/http_streams.h"
 #include "api/grpc/transport/output_buffer.h"
 #include "api/message_budget.h"
 #include "base/clock.h"
@@ -66,7 +67,8 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   std::shared_ptr<GrpcStream> self_;  // until then
   MessageBudget* calls_ = nullptr;    // charged with cost_
   size_t cost_ = 0;
-  bool began_ = false;  // OnCall has told of it
+  bool began_ = false;    // OnCall has told of it
+  bool is_http_ = false;  // its events go to HttpStreams
 
   // Of the message that is arriving.
   std::array<uint8_t, 5> prefix_;  // whether it is compressed, and its length
@@ -115,12 +117,9 @@ class GrpcSession {
     MemoryLimit* memory = &NoMemoryLimit();
   };
 
-  // Whether the client has been sent settings without any value, before it was known that it speaks
-  // gRPC; it will acknowledge them.
-  enum class Settings { kNone, kSentEmpty };
-
-  // Both outlive it.
-  GrpcSession(const Options* options, GrpcEvents* events, Settings settings = Settings::kNone);
+  // The arguments outlive the session. `http` is null on a port that serves only gRPC. Otherwise it
+  // receives the HTTP requests, and pings are not counted, as in etcd.
+  GrpcSession(const Options* options, GrpcEvents* events, HttpStreams* http = nullptr);
   // REQUIRES: EndAll, or no open stream.
   ~GrpcSession();
   GrpcSession(const GrpcSession&) = delete;
@@ -198,6 +197,7 @@ class GrpcSession {
 
   const Options& options_;
   GrpcEvents& events_;
+  HttpStreams* const http_;
   nghttp2_session* session_ = nullptr;
   ConnectionMessages messages_;
   OutputBuffer* out_ = nullptr;  // of the Frame that is running

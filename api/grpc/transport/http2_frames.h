@@ -1,6 +1,5 @@
 #pragma once
-// Nghttp2's frames, for both servers that speak HTTP/2: gRPC's (grpc_session.h) and that of HTTP
-// (api/http/http2_session.h).
+// Helpers for nghttp2's frames, used by grpc_session.h.
 
 #include <nghttp2/nghttp2.h>
 
