@@ -7,7 +7,7 @@
 namespace kvorum::server::flags {
 namespace {
 
-// Go's name of the processor.
+// Returns Go's name for the CPU architecture.
 std::string GoArch() {
 #if defined(__x86_64__)
   return "amd64";
@@ -24,18 +24,18 @@ std::string UsageText() {
   return R"(Usage:
 
   kvorum [flags]
-    Run a server. Flags and environment variables are etcd's.
+    Start a server. The flags and environment variables are the same as etcd's.
 
   kvorum --config-file FILE
-    Run a server with the settings of a file in etcd's YAML. Flags and variables are then ignored.
+    Start a server with a YAML configuration file in etcd's format. Flags and variables are ignored.
 
   kvorum --version
-    Say which version this is, and of which etcd release it is the equal.
+    Print kvorum's version and the etcd version that it is compatible with.
 
   kvorum -h | --help
     List the flags.
 
-Each flag can be given as a variable, too: --listen-client-urls as ETCD_LISTEN_CLIENT_URLS.
+Every flag has an environment variable, such as ETCD_LISTEN_CLIENT_URLS for --listen-client-urls.
 
 )";
 }

@@ -76,7 +76,7 @@ TEST_F(PagesRunbook, QuotaAndSpace) {
   const CommandResult full = Run(
       "for n in {1..60}; do head -c 1048576 /dev/urandom > value; etcdctl put key < value; done");
   ASSERT_THAT(full.err, HasSubstr("database space exceeded"));
-  Ok(Here(Blocks("space.md", "The quota is used up").at(0)));
+  Ok(Here(Blocks("space.md", "The quota is exceeded").at(0)));
   EXPECT_THAT(Ok("etcdctl alarm list"), IsEmpty());
   EXPECT_EQ(Ok("etcdctl put small 1"), "OK\n");
 }
@@ -99,7 +99,7 @@ TEST_F(PagesRunbook, ReplaceADeadMember) {
   cluster_.Start();
   cluster_.member(2).Signal(SIGKILL);
   cluster_.member(2).Wait();
-  Ok(Here(Blocks("replace-member.md", "The others have a quorum").at(0)));
+  Ok(Here(Blocks("replace-member.md", "The cluster still has a quorum").at(0)));
   std::filesystem::remove_all(cluster_.data_dir(2));
   cluster_.StartMember(2, "existing");
   EXPECT_TRUE(cluster_.member(2).WaitForOutput("ready to serve client requests", kPatience))

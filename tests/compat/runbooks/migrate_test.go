@@ -72,7 +72,7 @@ const endpoints = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2
 func startMigration(t testing.TB) *migration {
 	t.Helper()
 	m := &migration{machines.New(t, 3), t}
-	prepare := blocks(t, "migrate.md", "Prepare each machine")
+	prepare := blocks(t, "migrate.md", "Prepare each host")
 	for n := range 3 {
 		number := string(rune('1' + n))
 		m.Run(n+1, "n="+number+etcdSettings)
@@ -83,7 +83,7 @@ func startMigration(t testing.TB) *migration {
 }
 
 // inPlace has kvorum start on etcd's directory.
-func (m *migration) inPlace() { m.Each(blocks(m.t, "migrate.md", "Prepare each machine")[1]) }
+func (m *migration) inPlace() { m.Each(blocks(m.t, "migrate.md", "Prepare each host")[1]) }
 
 var hashes = regexp.MustCompile(`(?m)^http\S+, (\d+), \d+$`)
 
@@ -140,7 +140,7 @@ func TestMigrateByReplacementByHand(t *testing.T) {
 func TestMigrateBySnapshot(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t)
-	steps := blocks(t, "migrate.md", "By a snapshot")
+	steps := blocks(t, "migrate.md", "From a snapshot")
 	m.Run(0, steps[0])
 	m.Each("systemctl disable --now etcd; cp " + m.Run(0, "echo -n $PWD/backup.db") + " .")
 	restore := blocks(t, "backup.md", "Restore")

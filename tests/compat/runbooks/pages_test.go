@@ -21,7 +21,7 @@ func again(command string) string {
 func startThree(t testing.TB, count int) *machines.Machines {
 	t.Helper()
 	m := machines.New(t, count)
-	start := blocks(t, "cluster.md", "Three members at once")[0]
+	start := blocks(t, "cluster.md", "Bootstrap three members")[0]
 	for n := 1; n <= 3; n++ {
 		m.Run(n, on(n, start))
 	}
@@ -49,7 +49,7 @@ func expectMembers(t testing.TB, m *machines.Machines, machine int, names ...str
 func TestClusterGrowsAndShrinks(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 4)
-	status := blocks(t, "cluster.md", "Three members at once")[1]
+	status := blocks(t, "cluster.md", "Bootstrap three members")[1]
 	if table := m.Run(2, status); strings.Count(table, ":2379 │") != 3 {
 		t.Errorf("not three members:\n%s", table)
 	}
@@ -70,7 +70,7 @@ func TestMemberThatBeganWithLocalhostGrows(t *testing.T) {
 	if said, err := m.Try(1, add); err == nil || !strings.Contains(said, "loopback") {
 		t.Errorf("another machine was let in: %v\n%s", err, said)
 	}
-	m.Run(1, blocks(t, "cluster.md", "One member that can grow")[1])
+	m.Run(1, blocks(t, "cluster.md", "Start a single member that can grow")[1])
 	said := m.Run(1, again(add))
 	settings := regexp.MustCompile(`(?m)^ETCD_.*$`).FindAllString(said, -1)
 	m.Run(2, "cat >>/etc/default/kvorum <<'END'\n"+strings.Join(settings, "\n")+`
@@ -90,17 +90,17 @@ func TestMembersFindEachOther(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 4)
 	alone := strings.NewReplacer("m1", "m4", "10.0.0.1", "10.0.0.4")
-	m.Run(4, alone.Replace(blocks(t, "cluster.md", "One member that can grow")[0]))
+	m.Run(4, alone.Replace(blocks(t, "cluster.md", "Start a single member that can grow")[0]))
 	m.Run(4, "systemctl stop kvorum\n("+strings.TrimSpace(alone.Replace(blocks(t, "cluster.md", "Without systemd")[0]))+
 		") >/dev/null 2>&1 </dev/null &\n"+healthy)
 
 	service := strings.NewReplacer("10.0.0.9", "10.0.0.4")
-	find := blocks(t, "cluster.md", "Members that find each other")
+	find := blocks(t, "cluster.md", "Discovery")
 	token := strings.TrimSpace(m.Run(4, service.Replace(find[1])+"echo $token"))
 	token = token[strings.LastIndex(token, "\n")+1:]
 	settings := strings.Replace(service.Replace(find[2]), "=...", "="+token, 1)
 	given := regexp.MustCompile(`(?m)^ETCD_INITIAL_CLUSTER.*\n`)
-	start := given.ReplaceAllString(blocks(t, "cluster.md", "Three members at once")[0], "")
+	start := given.ReplaceAllString(blocks(t, "cluster.md", "Bootstrap three members")[0], "")
 	for n := 1; n <= 3; n++ {
 		m.Run(n, strings.Replace(on(n, start), "\nEND\n", "\n"+settings+"END\n", 1))
 	}
@@ -126,14 +126,14 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 	t.Parallel()
 	m := startThree(t, 3)
 	m.Run(3, kill)
-	steps := blocks(t, "replace-member.md", "The others have a quorum")
+	steps := blocks(t, "replace-member.md", "The cluster still has a quorum")
 	m.Run(1, steps[0])
 	m.Run(3, steps[1])
 	expectMembers(t, m, 3, "m1", "m2", "m3")
 
 	m.Run(1, kill)
 	m.Run(2, kill)
-	m.Run(3, blocks(t, "replace-member.md", "Most members are lost for good")[0])
+	m.Run(3, blocks(t, "replace-member.md", "Recover from quorum loss")[0])
 	expectMembers(t, m, 3, "m3")
 	m.Run(3, again("etcdctl member add m1 --peer-urls=http://10.0.0.1:2380"))
 }
@@ -142,10 +142,10 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 func TestTLSAndLogInByCertificate(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 3)
-	for _, commands := range blocks(t, "tls.md", "Make the certificates") {
+	for _, commands := range blocks(t, "tls.md", "Create the certificates") {
 		m.Run(0, commands)
 	}
-	bring := blocks(t, "tls.md", "Bring them to the members")[0]
+	bring := blocks(t, "tls.md", "Distribute the certificates")[0]
 	start := blocks(t, "tls.md", "Start the members")[0]
 	for n, name := range []string{"1", "2", "3"} {
 		m.Run(0, strings.NewReplacer("10.0.0.1", "10.0.0."+name, "/m1/", "/m"+name+"/").Replace(bring))
@@ -174,7 +174,7 @@ func TestSettings(t *testing.T) {
 	t.Parallel()
 	m := machines.New(t, 1)
 	m.Run(1, "systemctl enable --now kvorum; etcdctl put kept 1")
-	for _, commands := range blocks(t, "configuration.md", "The log on a disk of its own") {
+	for _, commands := range blocks(t, "configuration.md", "A dedicated WAL disk") {
 		m.Run(1, commands)
 	}
 	m.Run(1, "ls /srv/wal/log/*.wal; etcdctl get kept | grep 1")
@@ -186,16 +186,16 @@ func TestSettings(t *testing.T) {
 	if said := m.Run(1, "set +o pipefail\n"+blocks(t, "metrics.md", "Metrics")[0]); strings.Count(said, "\n") != 10 {
 		t.Errorf("not ten lines of metrics:\n%s", said)
 	}
-	if said := m.Run(1, blocks(t, "disk.md", "Watch the disk")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
+	if said := m.Run(1, blocks(t, "disk.md", "Disk usage and file systems")[0]); !strings.Contains(said, "kvorum_disk_free_bytes{") {
 		t.Errorf("the disk: %s", said)
 	}
 	m.Run(1, "etcdctl put kept 1")
-	for _, commands := range blocks(t, "slow-writes.md", "Look at the averages") {
+	for _, commands := range blocks(t, "slow-writes.md", "Check average latencies") {
 		if said := m.Run(1, commands); strings.Count(said, " ms  ") < 3 {
 			t.Errorf("averages of at least three steps:\n%s", said)
 		}
 	}
-	m.Run(1, blocks(t, "slow-writes.md", "Measure the disk alone")[0])
+	m.Run(1, blocks(t, "slow-writes.md", "Benchmark the disk")[0])
 
 	m.Run(1, blocks(t, "authentication.md", "Tokens")[0])
 	m.Run(1, "etcdctl user add root:PASSWORD; etcdctl auth enable; etcdctl --user root:PASSWORD get kept | grep 1")

@@ -11,7 +11,7 @@ import (
 // script is the line of the page that calls kvorum-migrate, which only looks.
 func script(t testing.TB) string {
 	t.Helper()
-	return strings.TrimSpace(blocks(t, "migrate.md", "Member by member")[0])
+	return strings.TrimSpace(blocks(t, "migrate.md", "Rolling migration")[0])
 }
 
 // forReal has it do the work, with further options.
@@ -129,7 +129,7 @@ PATH=$PWD/lying:$PATH
 
 	// A follower does not start: the others stay as they are, and the script goes on once it does.
 	m.refused(strings.Replace(forReal(line, "--no-backup"), "systemctl enable --now kvorum", "false", 1),
-		"has failed, with 1", "may be down. The others serve", "before you have read \"When it stops\"")
+		"has failed, with 1", "may be down. The others serve", "before you have read \"Troubleshooting\"")
 	m.Run(0, endpoints+"etcdctl put kept 1")
 	// All are asked, as it may be any of them that is down.
 	seeds := strings.TrimSpace(strings.TrimPrefix(endpoints, "export ETCDCTL_ENDPOINTS="))
