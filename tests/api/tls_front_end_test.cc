@@ -18,17 +18,21 @@
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/http2_client.h"
 #include "tests/api/http/raw_client.h"
+#include "tests/api/raw_http2.h"
 #include "tests/api/tls_client.h"
 #include "tests/testing/captured_log.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/row_batch.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::api {
 namespace {
 
+using testing::Contains;
 using testing::HasSubstr;
 using testing::Not;
+using testing::Pair;
 
 constexpr char kGet[] = "GET /version HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
 
@@ -107,6 +111,17 @@ class TlsFrontEndTest : public testing::Test {
     return std::make_unique<Http2Client>(
         [client](const std::string& bytes) { client->Send(bytes); },
         [client] { return client->ReadSome(); });
+  }
+  // Sends `count` pings, each after the previous one was acknowledged. Returns how many were.
+  int AcknowledgedPings(int count) {
+    const auto client = Connect({"h2"});
+    client->Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(FrameType::kSettings, 0, 0, ""));
+    for (int i = 0; i < count; ++i) {
+      client->Send(Frame(FrameType::kPing, 0, 0, BigEndian(i, 8)));
+      const std::string ack = Frame(FrameType::kPing, kAck, 0, BigEndian(i, 8));
+      if (client->ReadUntil(ack).find(ack) == std::string::npos) return i;
+    }
+    return count;
   }
   std::string LogOfRefused() {
     return LogOf([this] {
@@ -203,6 +218,76 @@ TEST_F(TlsFrontEndTest, GrpcOfAClientThatOffersBoth) {
     EXPECT_EQ(answer.headers.at("grpc-status"), "0");
     EXPECT_THAT(answer.body, HasSubstr(server::kServerVersion));
   }
+}
+
+TEST_F(TlsFrontEndTest, HttpAndGrpcShareAConnectionWithAnyAlpnList) {
+  Start();
+  const Http2Client::Headers grpc = {{"content-type", "application/grpc"}, {"te", "trailers"}};
+  etcdserverpb::PutRequest put;
+  put.set_key("a");
+  for (const std::vector<std::string>& alpn :
+       {std::vector<std::string>{"h2"}, {"h2", "http/1.1"}, {"grpc-exp", "h2"}}) {
+    for (const bool grpc_first : {false, true}) {
+      const auto client = Connect(alpn);
+      const auto http2 = Http2(client.get());
+      const auto expect_put = [&] {
+        const std::string message = Message(put.SerializeAsString());
+        EXPECT_THAT(http2->Ask("POST", "/etcdserverpb.KV/Put", message, grpc).headers,
+                    Contains(Pair("grpc-status", "0")));
+      };
+      if (grpc_first) expect_put();
+      EXPECT_THAT(http2->Ask("GET", "/health").headers, Contains(Pair(":status", "200")));
+      expect_put();
+      EXPECT_THAT(http2->Ask("POST", "/v3/kv/range", R"({"key":"YQ=="})").headers,
+                  Contains(Pair(":status", "200")));
+    }
+  }
+}
+
+TEST_F(TlsFrontEndTest, ASharedConnectionKeepsTheCertificateIdentity) {
+  RowBatch rows;
+  etcdserverpb::AuthUserAddRequest user;
+  user.set_name("root");
+  user.mutable_options()->set_no_password(true);
+  etcdserverpb::AuthUserGrantRoleRequest grant;
+  grant.set_user("root");
+  grant.set_role("root");
+  ASSERT_EQ(server_.users.AddUser(user, rows), server::Error::kOk);
+  ASSERT_EQ(server_.users.GrantRole(grant, rows), server::Error::kOk);
+  ASSERT_EQ(server_.users.Enable(rows), server::Error::kOk);
+  options_.tls.trusted_ca_file = client_.trusted_ca_file;
+  options_.tls.client_cert_auth = true;
+  Start();
+  // Status 9 is "user name not found".
+  for (const auto& [name, status] : {std::pair{"root", "0"}, std::pair{"stranger", "9"}}) {
+    UseForClient(ca_.Issue({.common_name = name}));
+    const auto client = Connect({"h2", "http/1.1"});
+    const auto http2 = Http2(client.get());
+    EXPECT_THAT(http2->Ask("POST", "/v3/auth/user/list", "{}").body,
+                HasSubstr("CommonName of client sending a request against gateway"));
+    const auto& response = http2->Ask("POST", "/etcdserverpb.Auth/UserList", Message(""),
+                                      {{"content-type", "application/grpc"}});
+    EXPECT_THAT(response.headers, Contains(Pair("grpc-status", status))) << name;
+  }
+}
+
+TEST_F(TlsFrontEndTest, PingsAreNotCountedOnAPortThatServesHttp) {
+  Start();
+  EXPECT_EQ(AcknowledgedPings(20), 20);
+}
+
+TEST_F(TlsFrontEndTest, SeparateHttpListenersDispatchByPort) {
+  options_.client_http_urls = {"https://localhost:0"};
+  Start();
+  EXPECT_LT(AcknowledgedPings(20), 20);
+  const auto grpc_only = Connect({"h2", "http/1.1"});
+  EXPECT_EQ(Http2(grpc_only.get())->Ask("GET", "/health").headers.at(":status"), "415");
+  const auto http_only = Connect({"h2"}, 1);
+  EXPECT_THAT(Http2(http_only.get())
+                  ->Ask("POST", "/etcdserverpb.KV/Range", Message(""),
+                        {{"content-type", "application/grpc"}})
+                  .headers,
+              Contains(Pair(":status", "404")));
 }
 
 TEST_F(TlsFrontEndTest, UnknownProtocolsAreRefusedByAlert) {
@@ -372,6 +457,15 @@ TEST_F(TlsFrontEndTest, MetricsOverHttp2) {
   const auto http2 = Http2(&client);
   EXPECT_THAT(http2->Ask("GET", "/metrics").body, HasSubstr("etcd_server_has_leader 1"));
   EXPECT_EQ(http2->Ask("GET", "/version").headers.at(":status"), "404");
+}
+
+TEST_F(TlsFrontEndTest, MetricsOverHttp2BeforeTheMemberIsReady) {
+  options_.metrics_urls = {"https://127.0.0.1:0"};
+  front_end_ = *FrontEnd::Listen(options_);
+  front_end_->ServeMetrics(&server_);
+  client_.client_alpn = {"h2"};
+  TlsClient client(front_end_->metrics_addresses()[0], client_);
+  EXPECT_EQ(Http2(&client)->Ask("GET", "/livez").headers.at(":status"), "200");
 }
 
 // -- who sends too much ----------------------------------------------------------------------
