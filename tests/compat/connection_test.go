@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,7 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"kvorum/tests/compat/peers"
+	"kvorum/tests/compat/route"
 )
 
 // rawConn is an HTTP/2 connection whose frames the test sends and sees itself.
@@ -38,17 +40,14 @@ type rawConn struct {
 	settings map[http2.SettingID]uint32
 }
 
-func dialRaw(t *testing.T, s *peers.Server) *rawConn {
+func dialRaw(t *testing.T, s route.Endpoint, ours ...http2.Setting) *rawConn {
 	t.Helper()
-	conn, err := net.Dial("tcp", s.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
+	conn := s.DialHTTP2(t)
 	conn.SetDeadline(time.Now().Add(peers.CallTimeout))
 	io.WriteString(conn, http2.ClientPreface)
 	raw := &rawConn{http2.NewFramer(conn, conn), conn, map[http2.SettingID]uint32{}}
-	raw.WriteSettings()
+	raw.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	raw.WriteSettings(ours...)
 	for {
 		frame, err := raw.ReadFrame()
 		if err != nil {
@@ -68,12 +67,22 @@ func dialRaw(t *testing.T, s *peers.Server) *rawConn {
 // openStream begins a call and leaves it open.
 func (c *rawConn) openStream(t *testing.T, id uint32, path string) {
 	t.Helper()
-	var block bytes.Buffer
-	encoder := hpack.NewEncoder(&block)
-	for _, field := range [][2]string{
+	c.sendHeaders(t, id, rpcHeaders(path))
+}
+
+func rpcHeaders(path string) [][2]string {
+	return [][2]string{
 		{":method", "POST"}, {":scheme", "http"}, {":path", path}, {":authority", "test"},
 		{"content-type", "application/grpc"}, {"te", "trailers"},
-	} {
+	}
+}
+
+// sendHeaders opens a stream. It does not validate the fields.
+func (c *rawConn) sendHeaders(t *testing.T, id uint32, fields [][2]string) {
+	t.Helper()
+	var block bytes.Buffer
+	encoder := hpack.NewEncoder(&block)
+	for _, field := range fields {
 		encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
 	}
 	if err := c.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block.Bytes(), EndHeaders: true}); err != nil {
@@ -81,194 +90,219 @@ func (c *rawConn) openStream(t *testing.T, id uint32, path string) {
 	}
 }
 
-// Too frequent pings end a connection after as many of them, and with the same words.
+// Too frequent pings end a connection after as many of them, and with the same words. A TLS port
+// that also serves HTTP does not count pings.
 func TestTooManyPingsAreAnsweredAlike(t *testing.T) {
-	servers := peers.StartBoth(t)
-	var shown [2]string
-	for i, s := range servers {
-		c := dialRaw(t, s)
-		acknowledged := 0
-		for shown[i] == "" {
-			// One at a time: each is counted before the next is sent.
-			if err := c.WritePing(false, [8]byte{byte(acknowledged)}); err != nil {
-				t.Fatalf("%s took %d pings: %v", s.Name, acknowledged, err)
-			}
-			for answered := false; !answered; {
-				frame, err := c.ReadFrame()
-				if err != nil {
-					t.Fatalf("%s after %d pings: %v", s.Name, acknowledged, err)
+	t.Parallel()
+	route.Each(t, route.Direct, func(t *testing.T, r route.Route) {
+		servers := r.StartBoth(t)
+		var shown [2]string
+		for i, s := range servers {
+			c := dialRaw(t, s)
+			acknowledged := 0
+			for shown[i] == "" && acknowledged < 10 {
+				// One at a time: each is counted before the next is sent.
+				if err := c.WritePing(false, [8]byte{byte(acknowledged)}); err != nil {
+					t.Fatalf("%s took %d pings: %v", s.Name, acknowledged, err)
 				}
-				switch f := frame.(type) {
-				case *http2.PingFrame:
-					if answered = f.IsAck(); answered {
-						acknowledged++
+				for answered := false; !answered; {
+					frame, err := c.ReadFrame()
+					if err != nil {
+						t.Fatalf("%s after %d pings: %v", s.Name, acknowledged, err)
 					}
-				case *http2.GoAwayFrame:
-					answered = true
-					shown[i] = fmt.Sprintf("%v %q", f.ErrCode, f.DebugData())
+					switch f := frame.(type) {
+					case *http2.PingFrame:
+						if answered = f.IsAck(); answered {
+							acknowledged++
+						}
+					case *http2.GoAwayFrame:
+						answered = true
+						shown[i] = fmt.Sprintf("%v %q", f.ErrCode, f.DebugData())
+					}
 				}
 			}
+			if (acknowledged > 4) != r.TLS {
+				t.Errorf("%s answers %d pings in a row", s.Name, acknowledged)
+			}
 		}
-		if acknowledged > 4 {
-			t.Errorf("%s answers %d pings in a row", s.Name, acknowledged)
+		if shown[0] != shown[1] {
+			t.Errorf("%s says %s, %s says %s", servers[0].Name, shown[0], servers[1].Name, shown[1])
 		}
-	}
-	if shown[0] != shown[1] {
-		t.Errorf("%s says %s, %s says %s", servers[0].Name, shown[0], servers[1].Name, shown[1])
-	}
+	})
 }
 
 // A client that a stream keeps open is pinged, and dropped if it does not answer.
 func TestSilentClientsArePingedAndDroppedAlike(t *testing.T) {
-	for _, s := range peers.StartBoth(t, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=1s") {
-		c := dialRaw(t, s)
-		c.openStream(t, 1, "/etcdserverpb.Watch/Watch")
-		start, pinged := time.Now(), time.Duration(0)
-		for {
-			frame, err := c.ReadFrame()
-			if err != nil {
-				break
+	t.Parallel()
+	route.Each(t, route.Direct, func(t *testing.T, r route.Route) {
+		for _, s := range r.StartBoth(t, "--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=1s") {
+			if r.TLS && (s.Name == "reference" || peers.OriginalUnderTest(t)) {
+				continue // etcd ignores these flags on a TLS port that also serves HTTP.
 			}
-			if ping, ok := frame.(*http2.PingFrame); ok && !ping.IsAck() && pinged == 0 {
-				pinged = time.Since(start)
+			c := dialRaw(t, s)
+			c.openStream(t, 1, "/etcdserverpb.Watch/Watch")
+			start, pinged := time.Now(), time.Duration(0)
+			for {
+				frame, err := c.ReadFrame()
+				if err != nil {
+					break
+				}
+				if ping, ok := frame.(*http2.PingFrame); ok && !ping.IsAck() && pinged == 0 {
+					pinged = time.Since(start)
+				}
+			}
+			dropped := time.Since(start)
+			if pinged == 0 || dropped < pinged+500*time.Millisecond || dropped > 8*time.Second {
+				t.Errorf("%s pinged after %v and dropped the connection after %v", s.Name, pinged, dropped)
 			}
 		}
-		dropped := time.Since(start)
-		if pinged == 0 || dropped < pinged+500*time.Millisecond || dropped > 8*time.Second {
-			t.Errorf("%s pinged after %v and dropped the connection after %v", s.Name, pinged, dropped)
-		}
-	}
+	})
 }
 
 func TestConcurrentStreamsAreLimitedAlike(t *testing.T) {
-	for _, flags := range [][]string{nil, {"--max-concurrent-streams=7"}, {"--max-concurrent-streams=0"}} {
-		var shown [2]string
-		for i, s := range peers.StartBoth(t, flags...) {
-			most, limited := dialRaw(t, s).settings[http2.SettingMaxConcurrentStreams]
-			shown[i] = fmt.Sprint(most, limited)
+	t.Parallel()
+	route.Each(t, route.Direct, func(t *testing.T, r route.Route) {
+		for _, flags := range [][]string{nil, {"--max-concurrent-streams=7"}, {"--max-concurrent-streams=0"}} {
+			if r.TLS && !slices.Contains(flags, "--max-concurrent-streams=7") {
+				continue // For "unlimited", Go's HTTP server advertises limits of its own on etcd's TLS port.
+			}
+			var shown [2]string
+			for i, s := range r.StartBoth(t, flags...) {
+				most, limited := dialRaw(t, s).settings[http2.SettingMaxConcurrentStreams]
+				shown[i] = fmt.Sprint(most, limited)
+			}
+			if shown[0] != shown[1] {
+				t.Errorf("%v: reference %s, kvorum %s", flags, shown[0], shown[1])
+			}
 		}
-		if shown[0] != shown[1] {
-			t.Errorf("%v: reference %s, kvorum %s", flags, shown[0], shown[1])
-		}
-	}
+	})
 }
 
 // Large metadata are no reason to refuse a call; but a single value may have no more than 64 KiB here.
 func TestLargeMetadataAreTakenAlike(t *testing.T) {
-	for _, s := range peers.StartBoth(t) {
-		large := string(bytes.Repeat([]byte{'x'}, 60_000))
-		ctx := metadata.AppendToOutgoingContext(peers.WithTimeout(t), "x-a", large, "x-b", large, "x-c", large)
-		if _, err := pb.NewKVClient(s.Client(t).ActiveConnection()).Range(ctx, &pb.RangeRequest{Key: []byte("k")}); err != nil {
-			t.Errorf("%s: %v", s.Name, err)
+	t.Parallel()
+	route.Each(t, route.All, func(t *testing.T, r route.Route) {
+		for _, s := range r.StartBoth(t) {
+			large := string(bytes.Repeat([]byte{'x'}, 60_000))
+			ctx := metadata.AppendToOutgoingContext(peers.WithTimeout(t), "x-a", large, "x-b", large, "x-c", large)
+			if _, err := pb.NewKVClient(s.GRPC(t)).Range(ctx, &pb.RangeRequest{Key: []byte("k")}); err != nil {
+				t.Errorf("%s: %v", s.Name, err)
+			}
 		}
-	}
+	})
 }
 
 // Compressed requests are taken, and limited by what they unpack to.
 func TestCompressedRequestsAreTakenAlike(t *testing.T) {
-	servers := peers.StartBoth(t)
-	for _, size := range []int{1_000_000, 3_000_000} {
-		var shown [2]string
-		for i, s := range servers {
-			kv := pb.NewKVClient(s.Client(t).ActiveConnection())
-			_, err := kv.Put(peers.WithTimeout(t), &pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)}, grpc.UseCompressor(gzip.Name))
-			shown[i] = status.Code(err).String()
+	t.Parallel()
+	route.Each(t, route.All, func(t *testing.T, r route.Route) {
+		servers := r.StartBoth(t)
+		for _, size := range []int{1_000_000, 3_000_000} {
+			var shown [2]string
+			for i, s := range servers {
+				kv := pb.NewKVClient(s.GRPC(t))
+				_, err := kv.Put(peers.WithTimeout(t), &pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)}, grpc.UseCompressor(gzip.Name))
+				shown[i] = status.Code(err).String()
+			}
+			if shown[0] != shown[1] {
+				t.Errorf("%d bytes: reference %s, kvorum %s", size, shown[0], shown[1])
+			}
 		}
-		if shown[0] != shown[1] {
-			t.Errorf("%d bytes: reference %s, kvorum %s", size, shown[0], shown[1])
-		}
-	}
+	})
 }
 
 // The answer of a defragmentation has no header.
 func TestDefragmentAnswersAlike(t *testing.T) {
-	var shown [2]answer
-	servers := peers.StartBoth(t)
-	for i, s := range servers {
-		response, err := newMember(t, s).maintenance.Defragment(peers.WithTimeout(t), &pb.DefragmentRequest{})
-		if err != nil {
-			t.Fatalf("%s: %v", s.Name, err)
+	t.Parallel()
+	route.Each(t, route.All, func(t *testing.T, r route.Route) {
+		var shown [2]answer
+		servers := r.StartBoth(t)
+		for i, s := range servers {
+			response, err := pb.NewMaintenanceClient(s.GRPC(t)).Defragment(peers.WithTimeout(t), &pb.DefragmentRequest{})
+			if err != nil {
+				t.Fatalf("%s: %v", s.Name, err)
+			}
+			shown[i].Response = response
 		}
-		shown[i].Response = response
-	}
-	if diff := cmp.Diff(shown[0], shown[1], protocmp.Transform()); diff != "" {
-		t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
-	}
+		if diff := cmp.Diff(shown[0], shown[1], protocmp.Transform()); diff != "" {
+			t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
+		}
+	})
 }
 
 func TestHealthServiceAnswersAlike(t *testing.T) {
-	var shown [2][]answer
-	servers := peers.StartBoth(t)
-	for i, s := range servers {
-		health := grpc_health_v1.NewHealthClient(s.Client(t).ActiveConnection())
-		show := func(response proto.Message, err error) {
-			a := answer{Response: response}
-			if err != nil {
-				a = answer{Error: status.Convert(err).String()}
+	t.Parallel()
+	route.Each(t, route.All, func(t *testing.T, r route.Route) {
+		var shown [2][]answer
+		servers := r.StartBoth(t)
+		for i, s := range servers {
+			health := grpc_health_v1.NewHealthClient(s.GRPC(t))
+			show := func(response proto.Message, err error) {
+				a := answer{Response: response}
+				if err != nil {
+					a = answer{Error: status.Convert(err).String()}
+				}
+				shown[i] = append(shown[i], a)
 			}
-			shown[i] = append(shown[i], a)
-		}
-		for _, service := range []string{"", "etcdserverpb.KV", "nothing"} {
-			response, err := health.Check(peers.WithTimeout(t), &grpc_health_v1.HealthCheckRequest{Service: service})
-			show(response, err)
-			ctx, cancel := context.WithCancel(peers.WithTimeout(t))
-			watch, err := health.Watch(ctx, &grpc_health_v1.HealthCheckRequest{Service: service})
-			if err != nil {
-				t.Fatal(err)
+			for _, service := range []string{"", "etcdserverpb.KV", "nothing"} {
+				response, err := health.Check(peers.WithTimeout(t), &grpc_health_v1.HealthCheckRequest{Service: service})
+				show(response, err)
+				ctx, cancel := context.WithCancel(peers.WithTimeout(t))
+				watch, err := health.Watch(ctx, &grpc_health_v1.HealthCheckRequest{Service: service})
+				if err != nil {
+					t.Fatal(err)
+				}
+				watched, err := watch.Recv()
+				show(watched, err)
+				cancel()
 			}
-			watched, err := watch.Recv()
-			show(watched, err)
-			cancel()
+			list, err := health.List(peers.WithTimeout(t), &grpc_health_v1.HealthListRequest{})
+			show(list, err)
 		}
-		list, err := health.List(peers.WithTimeout(t), &grpc_health_v1.HealthListRequest{})
-		show(list, err)
-	}
-	if diff := cmp.Diff(shown[0], shown[1], protocmp.Transform()); diff != "" {
-		t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
-	}
+		if diff := cmp.Diff(shown[0], shown[1], protocmp.Transform()); diff != "" {
+			t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
+		}
+	})
 }
 
 // Large responses of a watch that allows fragments are cut at the same events; of one that does
 // not, they are sent whole.
 func TestWatchFragmentsAreCutAlike(t *testing.T) {
-	servers := peers.StartBoth(t)
-	type fragment struct {
-		Events   int
-		Fragment bool
-		Revision int64
-	}
-	var shown [2][]fragment
-	for i, s := range servers {
-		kv := newMember(t, s)
-		for n := range 30 {
-			kv.do(t, &pb.PutRequest{Key: fmt.Appendf(nil, "k%d", n), Value: bytes.Repeat([]byte{'v'}, 60_000+n*777)})
+	t.Parallel()
+	route.Each(t, route.All, func(t *testing.T, r route.Route) {
+		servers := r.StartBoth(t)
+		type fragment struct {
+			Events   int
+			Fragment bool
+			Revision int64
 		}
-		kv.do(t, &pb.PutRequest{Key: []byte("k"), Value: bytes.Repeat([]byte{'v'}, 1_200_000)})
-		for _, fragments := range []bool{true, false} {
-			conn, err := grpc.NewClient(s.Addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
-				grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)))
-			if err != nil {
-				t.Fatal(err)
+		var shown [2][]fragment
+		for i, s := range servers {
+			kv := newMember(t, s.Server)
+			for n := range 30 {
+				kv.do(t, &pb.PutRequest{Key: fmt.Appendf(nil, "k%d", n), Value: bytes.Repeat([]byte{'v'}, 60_000+n*777)})
 			}
-			defer conn.Close()
-			watch, err := pb.NewWatchClient(conn).Watch(peers.WithTimeout(t))
-			if err != nil {
-				t.Fatal(err)
-			}
-			watch.Send(watchCreate(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), StartRevision: 1, Fragment: fragments}))
-			for events := 0; events < 31; {
-				response, err := watch.Recv()
+			kv.do(t, &pb.PutRequest{Key: []byte("k"), Value: bytes.Repeat([]byte{'v'}, 1_200_000)})
+			for _, fragments := range []bool{true, false} {
+				watch, err := pb.NewWatchClient(s.GRPC(t)).Watch(peers.WithTimeout(t))
 				if err != nil {
-					t.Fatalf("%s after %d events: %v", s.Name, events, err)
+					t.Fatal(err)
 				}
-				events += len(response.Events)
-				shown[i] = append(shown[i], fragment{len(response.Events), response.Fragment, response.Header.Revision})
+				watch.Send(watchCreate(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), StartRevision: 1, Fragment: fragments}))
+				for events := 0; events < 31; {
+					response, err := watch.Recv()
+					if err != nil {
+						t.Fatalf("%s after %d events: %v", s.Name, events, err)
+					}
+					events += len(response.Events)
+					shown[i] = append(shown[i], fragment{len(response.Events), response.Fragment, response.Header.Revision})
+				}
 			}
 		}
-	}
-	if diff := cmp.Diff(shown[0], shown[1]); diff != "" {
-		t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
-	}
+		if diff := cmp.Diff(shown[0], shown[1]); diff != "" {
+			t.Errorf("differs (- %s, + %s):\n%s", servers[0].Name, servers[1].Name, diff)
+		}
+	})
 }
 
 // A Unix socket serves clients; what lay in its place is removed first.

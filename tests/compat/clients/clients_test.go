@@ -7,10 +7,11 @@
 package clients
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"kvorum/tests/compat/peers"
 )
 
 const steps = "put_and_get txn watch lease lock refusal"
@@ -99,9 +100,6 @@ func (l language) requireTools(t *testing.T) {
 		if exec.Command(tool.command[0], tool.command[1:]...).Run() == nil {
 			continue
 		}
-		if os.Getenv("CI") != "" {
-			t.Fatalf("missing: %s", tool.missing)
-		}
-		t.Skipf("missing: %s", tool.missing)
+		peers.Missing(t, tool.missing)
 	}
 }

@@ -1,5 +1,5 @@
 // Package delay makes a distance between programs on one machine: connections through a Proxy are as
-// slow as the way to a far place, though not narrower.
+// slow as the way to a far place. A proxy can also limit the bandwidth, or hold one direction.
 package delay
 
 import (
@@ -24,8 +24,11 @@ const (
 type Proxy struct {
 	Addr string // what to connect to
 
+	Requests, Responses Direction // towards the server, and towards its clients
+
 	to    string
 	delay time.Duration // of each direction
+	rate  int           // bytes per second of each connection and direction; 0 is unlimited
 
 	mu     sync.Mutex
 	open   map[net.Conn]bool
@@ -36,11 +39,18 @@ type Proxy struct {
 // much in each direction.
 func NewProxy(t testing.TB, to string, delay time.Duration) *Proxy {
 	t.Helper()
+	return NewLimitedProxy(t, to, delay, 0)
+}
+
+// NewLimitedProxy is NewProxy with a bandwidth limit in bytes per second. The limit applies to
+// reading, so a fast sender sees TCP backpressure.
+func NewLimitedProxy(t testing.TB, to string, delay time.Duration, rate int) *Proxy {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{Addr: listener.Addr().String(), to: to, delay: delay, open: map[net.Conn]bool{}}
+	p := &Proxy{Addr: listener.Addr().String(), to: to, delay: delay, rate: rate, open: map[net.Conn]bool{}}
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
@@ -72,8 +82,8 @@ func (p *Proxy) serve(near net.Conn) {
 	}
 	defer p.forget(near, far)
 	var ways sync.WaitGroup
-	ways.Go(func() { p.carry(near, far) })
-	ways.Go(func() { p.carry(far, near) })
+	ways.Go(func() { p.carry(near, far, &p.Requests) })
+	ways.Go(func() { p.carry(far, near, &p.Responses) })
 	ways.Wait()
 }
 
@@ -111,23 +121,21 @@ type piece struct {
 	end   error
 }
 
-// carry brings what from sends to the other, with the delay, until it ends or to takes no more.
-func (p *Proxy) carry(from, to net.Conn) {
+// carry brings what from sends to the other, with the delay, until it ends.
+func (p *Proxy) carry(from, to net.Conn, direction *Direction) {
 	way := make(chan piece, piecesUnderWay)
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
-		deliver(way, to, from)
+		deliver(way, to, direction)
 	}()
 	buffer := make([]byte, pieceBytes)
+	limit := newPacer(from, p.rate)
 	for {
 		n, err := from.Read(buffer)
-		next := piece{due: time.Now().Add(p.delay), bytes: append([]byte(nil), buffer[:n]...), end: err}
-		select {
-		case way <- next:
-		case <-gone:
-			return
-		}
+		direction.received.Add(int64(n))
+		limit.wait(n)
+		way <- piece{due: time.Now().Add(p.delay), bytes: append([]byte(nil), buffer[:n]...), end: err}
 		if err != nil {
 			<-gone
 			return
@@ -136,13 +144,13 @@ func (p *Proxy) carry(from, to net.Conn) {
 }
 
 // deliver writes each piece when it is due.
-func deliver(way <-chan piece, to, from net.Conn) {
+func deliver(way <-chan piece, to net.Conn, direction *Direction) {
 	for next := range way {
 		<-time.After(time.Until(next.due))
-		if _, err := to.Write(next.bytes); err != nil {
-			from.Close()
-			return
-		}
+		direction.waitWhileHeld()
+		// A write fails if the receiver has closed. The opposite direction reports that to the
+		// sender, after the data that is still in flight.
+		to.Write(next.bytes)
 		switch {
 		case errors.Is(next.end, io.EOF):
 			to.(*net.TCPConn).CloseWrite()
