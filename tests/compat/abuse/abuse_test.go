@@ -72,7 +72,7 @@ func TestAbuseDisturbsNobodyElse(t *testing.T) {
 				tried := a.repeat(t, s, lasts)
 				others.awaitEvents(t, others.written.Load())
 				others.stop()
-				grown := peakMemory(t, s) - before
+				grown := s.PeakMemory() - before
 				longest := time.Duration(others.longest.Load())
 				t.Logf("%d times; memory grew by %d MiB, the longest get took %v", tried, grown>>20, longest)
 				if grown > mostGrowth {
@@ -373,20 +373,5 @@ func resetPeakMemory(t *testing.T, s *peers.Server) int64 {
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.Pid()), []byte("5"), 0); err != nil {
 		t.Fatal(err)
 	}
-	return peakMemory(t, s)
-}
-
-// peakMemory is the most that the server has held since resetPeakMemory, in bytes.
-func peakMemory(t *testing.T, s *peers.Server) int64 {
-	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Pid()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var kilobytes int64
-	_, rest, _ := strings.Cut(string(status), "\nVmHWM:")
-	if _, err := fmt.Sscan(rest, &kilobytes); err != nil {
-		t.Fatalf("no peak in\n%s", status)
-	}
-	return kilobytes << 10
+	return s.PeakMemory()
 }
