@@ -23,6 +23,7 @@ kvorum_library(kvorum_api
     grpc/call_metrics.cc
     grpc/client_watch.cc
     grpc/cluster_service.cc
+    grpc/contender.cc
     grpc/contest.cc
     grpc/downgrade_target.cc
     grpc/election_service.cc

@@ -58,6 +58,7 @@ class AuthStore;
 class Lessor;
 class Membership;
 class Peers;
+class TxnReceipt;
 
 // The surroundings of a server. All must outlive it.
 struct Dependencies {
@@ -85,6 +86,8 @@ struct ProposalWaiter : Waiter {
   uint64_t request_id = 0;  // the wait list's
   // Set by the caller who wants to know when its write passed each stage; filled in before Resume.
   WriteTimes* times = nullptr;
+  // Set by a caller that must learn the outcome of its txn even after an error.
+  std::weak_ptr<TxnReceipt> receipt;
 };
 
 // The result of a Range: rows are shared with the store's cache, in their canonical KeyValue bytes,

@@ -24,10 +24,12 @@ void StreamCall::Finish(const grpc::Status& status) {
   stream_->Finish(status);
 }
 
-void StreamCall::Stop(server::Error error) {
+void StreamCall::Stop(server::Error error) { Stop(ToStatus(error)); }
+
+void StreamCall::Stop(grpc::Status status) {
   if (stopped_ || finished_) return;
   stopped_ = true;
-  stop_status_ = ToStatus(error);
+  stop_status_ = std::move(status);
   Finish(stop_status_);
 }
 

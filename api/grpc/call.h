@@ -89,6 +89,7 @@ class StreamCall {
 
   // Ends the stream with `error`; nothing happens if it is ending already. The pending Read fails.
   void Stop(server::Error error);
+  void Stop(grpc::Status status);
   bool stopped() const { return stopped_; }
   // For the service, once the call has been received: Stop at the client's deadline. To be followed
   // by End.

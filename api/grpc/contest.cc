@@ -2,22 +2,26 @@
 
 #include <absl/strings/str_cat.h>
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
 #include "api/errors.h"
-#include "api/grpc/await_server.h"
-#include "api/grpc/key_watch.h"
 #include "api/validate.h"
+#include "server/lease/lessor.h"
 
 namespace kvorum::api {
 
+using etcdserverpb::InternalRaftRequest;
 using etcdserverpb::RangeRequest;
 using server::Error;
 
 namespace {
 
 constexpr int64_t kLeaseSeconds = 60;
+// The server chooses the number of operations in these txns, so --max-txn-ops does not apply.
+constexpr int64_t kMaxContestTxnOps = 2;
+constexpr Duration kMaxContestRetryDelay = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -34,6 +38,7 @@ Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* 
   ByteBuffer bytes;
   const bool received = co_await call.Read(&bytes);
   if (!received) co_return ToStatus(Error::kContextCanceled);
+  if (call.deadline() <= SystemClock().Now()) co_return ToStatus(Error::kDeadlineExceeded);
   co_return call.Parse(bytes, request);
 }
 
@@ -52,20 +57,35 @@ etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision) {
   return compare;
 }
 
-// In the order of their creation.
-RangeRequest Contest::OneOfAll(RangeRequest::SortOrder order) const {
-  RangeRequest request;
-  request.set_key(prefix_);
-  request.set_range_end(end_);
-  request.set_sort_target(RangeRequest::CREATE);
-  request.set_sort_order(order);
-  request.set_limit(1);
-  return request;
+etcdserverpb::TxnRequest DeleteIf(etcdserverpb::Compare condition, const std::string& key) {
+  etcdserverpb::TxnRequest txn;
+  *txn.add_compare() = std::move(condition);
+  txn.add_success()->mutable_request_delete_range()->set_key(key);
+  return txn;
 }
 
-mvcc::WatchCreate Contest::WatchAll(int64_t revision) const {
-  return {.key = prefix_, .range_end = end_, .start_revision = Revision(revision)};
+bool IsTimeout(Error error) {
+  return error == Error::kTimeout || error == Error::kTimeoutDueToLeaderFail ||
+         error == Error::kTimeoutDueToConnectionLost || error == Error::kDeadlineExceeded;
 }
+
+bool IsTransient(Error error) {
+  return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
+         error == Error::kLeaderChanged || error == Error::kProposalDropped ||
+         error == Error::kRebuilding;
+}
+
+Task<bool> RetryDelay::Wait() {
+  return Sleep(queue_, std::exchange(delay_, std::min(2 * delay_, kMaxContestRetryDelay)));
+}
+
+Contest::Contest(StreamCall* call, ContestState* state, std::string_view name)
+    : call_(*call),
+      state_(*state),
+      server_(*state->services.server),
+      authenticator_(*state->services.authenticator),
+      prefix_(std::string(name) + "/"),
+      prefix_end_(std::string(name) + "0") {}  // '0' follows '/'.
 
 // As Go prints the signed number.
 std::string Contest::KeyOf(int64_t lease) const {
@@ -73,162 +93,232 @@ std::string Contest::KeyOf(int64_t lease) const {
   return absl::StrCat(prefix_, lease < 0 ? "-" : "", absl::Hex(size));
 }
 
-void Contest::EndWhenForbidden() {
-  call_.on_users_changed = [this] {
-    if (user_.revision == 0) user_ = authenticator_.IdentifyNow(call_.context);
-    if (server_.auth().IsReadRevoked(user_.username, prefix_, end_)) {
-      call_.Stop(Error::kPermissionDenied);
-    }
-  };
+RangeRequest Contest::FirstInOrder(RangeRequest::SortOrder order) const {
+  RangeRequest request;
+  request.set_key(prefix_);
+  request.set_range_end(prefix_end_);
+  request.set_sort_target(RangeRequest::CREATE);
+  request.set_sort_order(order);
+  request.set_limit(1);
+  request.set_keys_only(true);  // The index answers this without reading any value.
+  return request;
+}
+
+etcdserverpb::ResponseHeader Contest::HeaderAt(int64_t revision) const {
+  etcdserverpb::ResponseHeader header;
+  header.set_revision(revision);
+  state_.services.interceptors->FillHeader(&header);
+  return header;
+}
+
+// ---- Authentication -----------------------------------------------------------------------------
+
+void Contest::BeginWaiting(std::string own_key) {
+  waiting_ = true;
+  own_key_ = std::move(own_key);
+  call_.on_users_changed = [this] { CheckStillPermitted(); };
+  CheckStillPermitted();  // The notification may have preceded the callback.
+}
+
+Error Contest::CheckStillPermitted() {
+  Error error = Error::kOk;
+  do {
+    error = CheckCurrentPermissions();
+  } while (error == Error::kAuthOldRevision);
+  if (error != Error::kOk) call_.Stop(error);
+  return error;
+}
+
+Error Contest::CheckCurrentPermissions() {
+  const server::AuthStore& auth = server_.auth();
+  if (!auth.enabled()) return Error::kOk;
+  if (user_.revision == 0) {  // The RPC began before authentication was enabled.
+    const server::AuthInfo user = authenticator_.IdentifyNow(call_.context);
+    const bool has_stale_token = TokenOf(call_.context) && authenticator_.IsStale(user);
+    if (user.revision == 0 || has_stale_token) return Error::kPermissionDenied;
+    user_ = user;
+  }
+  user_.revision = auth.revision();
+  const Error error = auth.MayRead(user_, prefix_, prefix_end_);
+  return error != Error::kOk || own_key_.empty() ? error : auth.MayWrite(user_, own_key_, {});
 }
 
 Task<Error> Contest::Identify() {
+  if (waiting_) co_return CheckStillPermitted();
   if (!authenticator_.enabled()) co_return Error::kOk;
   const Error error = co_await authenticator_.Identify(call_, &user_);
   co_await call_.queue().Switch();
   co_return error;
 }
 
-Task<grpc::Status> Contest::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
-                                    server::ApplyResponse* response) {
+// ---- Writes -------------------------------------------------------------------------------------
+
+Task<Error> Contest::ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
+                                     std::shared_ptr<server::TxnReceipt> receipt) {
   const Error identified = co_await Identify();
-  if (identified != Error::kOk) co_return ContestStatus(identified);
+  if (identified != Error::kOk) co_return identified;
+  if (call_.over()) co_return Error::kContextCanceled;
   request->mutable_header()->set_username(user_.username);
   request->mutable_header()->set_auth_revision(user_.revision);
   WaitFor<server::ProposalWaiter> wait(call_.executor());
-  const TimePoint deadline = call_.over() ? TimePoint::max() : call_.deadline();
-  co_await wait.Until([&] { server_.Propose(std::move(request), deadline, &wait); });
+  wait.receipt = receipt;
+  co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
   *response = std::move(wait.response);
-  co_return ContestStatus(wait.error);
+  co_return wait.error;
 }
 
-Task<grpc::Status> Contest::EnsureLease(int64_t* lease) {
-  if (*lease != 0) co_return grpc::Status::OK;
-  const Error identified = co_await Identify();
-  if (identified != Error::kOk) co_return ContestStatus(identified);
-  if (authenticator_.enabled() && user_.revision == 0) co_return ContestStatus(Error::kUserEmpty);
-  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
-  request->mutable_lease_grant()->set_id(server_.NewLeaseId().value());
+// Signs the request as the leader signs the revocation of an expired lease.
+Task<Error> Contest::ProposeAsRoot(RaftRequest request) {
+  if (server_.auth().enabled()) {
+    request->mutable_header()->set_username(std::string(server::kRootName));
+    request->mutable_header()->set_auth_revision(server_.auth().revision());
+  }
+  WaitFor<server::ProposalWaiter> wait(call_.executor());
+  co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
+  co_return wait.error;
+}
+
+Task<Error> Contest::EnsureLease(int64_t* lease) {
+  if (*lease != 0) co_return Error::kOk;
+  Error error = co_await Identify();
+  if (error != Error::kOk) co_return error;
+  if (authenticator_.enabled() && user_.revision == 0) co_return Error::kUserEmpty;
+  const int64_t id = server_.NewLeaseId().value();
+  auto request = std::make_unique<InternalRaftRequest>();
+  request->mutable_lease_grant()->set_id(id);
   request->mutable_lease_grant()->set_ttl(kLeaseSeconds);
-  *lease = request->lease_grant().id();
   server::ApplyResponse granted;
-  co_return co_await Propose(std::move(request), &granted);
+  error = co_await ProposeAsClient(std::move(request), &granted, nullptr);
+  if (error == Error::kOk) *lease = granted_lease_ = id;
+  co_return error;
 }
 
-Task<grpc::Status> Contest::Enter(int64_t lease, std::string value, Place* place) {
-  grpc::Status status = co_await EnsureLease(&lease);
-  if (!status.ok()) co_return status;
-  place->lease = lease;
-  place->key = KeyOf(lease);
-  etcdserverpb::TxnRequest enter;
-  *enter.add_compare() = CreatedAt(place->key, 0);
-  etcdserverpb::PutRequest* const put = enter.add_success()->mutable_request_put();
-  put->set_key(place->key);
-  put->set_value(std::move(value));
-  put->set_lease(lease);
-  enter.add_failure()->mutable_request_range()->set_key(place->key);
-  for (auto* const branch : {enter.mutable_success(), enter.mutable_failure()}) {
-    *branch->Add()->mutable_request_range() = OneOfAll(RangeRequest::ASCEND);
-  }
-  etcdserverpb::TxnResponse entered;
-  status = co_await Txn(std::move(enter), &entered);
-  if (!status.ok()) co_return status;
-  place->header = entered.header();
-  place->revision = entered.header().revision();
-  if (!entered.succeeded()) {
-    place->was = entered.responses(0).response_range().kvs(0);
-    place->revision = place->was->create_revision();
-  }
-  const mvccpb::KeyValue& first = entered.responses(1).response_range().kvs(0);
-  place->is_first = first.create_revision() == place->revision;
-  EndWhenForbidden();
-  co_return grpc::Status::OK;
+Task<Error> Contest::RevokeUnusedLease() {
+  const LeaseId lease(granted_lease_);
+  if (granted_lease_ == 0 || !server_.lessor().Keys(lease).empty()) co_return Error::kOk;
+  auto request = std::make_unique<InternalRaftRequest>();
+  request->mutable_lease_revoke()->set_id(granted_lease_);
+  const Error error = co_await ProposeAsRoot(std::move(request));
+  co_return error == Error::kLeaseNotFound ? Error::kOk : error;
 }
 
-Task<grpc::Status> Contest::Txn(etcdserverpb::TxnRequest request,
-                                etcdserverpb::TxnResponse* response) {
-  auto proposal = std::make_unique<etcdserverpb::InternalRaftRequest>();
+Task<Error> Contest::Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
+                         std::shared_ptr<server::TxnReceipt> receipt) {
+  Error error = CheckTxn(request, kMaxContestTxnOps);
+  if (error != Error::kOk) co_return error;
+  auto proposal = std::make_unique<InternalRaftRequest>();
   *proposal->mutable_txn() = std::move(request);
   server::ApplyResponse applied;
-  const grpc::Status status = co_await Propose(std::move(proposal), &applied);
-  if (status.ok()) {
-    *response = std::get<etcdserverpb::TxnResponse>(std::move(applied));
-    interceptors_.FillHeader(response->mutable_header());
-  }
-  co_return status;
+  error = co_await ProposeAsClient(std::move(proposal), &applied, std::move(receipt));
+  if (error != Error::kOk) co_return error;
+  *response = std::get<etcdserverpb::TxnResponse>(std::move(applied));
+  state_.services.interceptors->FillHeader(response->mutable_header());
+  co_return Error::kOk;
 }
 
-Task<grpc::Status> Contest::Delete(std::string key, etcdserverpb::ResponseHeader* header) {
-  auto proposal = std::make_unique<etcdserverpb::InternalRaftRequest>();
+Task<Error> Contest::CleanupTxn(etcdserverpb::TxnRequest request) {
+  auto proposal = std::make_unique<InternalRaftRequest>();
+  *proposal->mutable_txn() = std::move(request);
+  return ProposeAsRoot(std::move(proposal));
+}
+
+Task<Error> Contest::Delete(std::string key, etcdserverpb::ResponseHeader* header) {
+  auto proposal = std::make_unique<InternalRaftRequest>();
   proposal->mutable_delete_range()->set_key(std::move(key));
-  const Error error = CheckDeleteRange(proposal->delete_range());
-  if (error != Error::kOk) co_return ContestStatus(error);
+  Error error = CheckDeleteRange(proposal->delete_range());
+  if (error != Error::kOk) co_return error;
   server::ApplyResponse applied;
-  const grpc::Status status = co_await Propose(std::move(proposal), &applied);
-  if (status.ok()) {
-    *header = std::get<etcdserverpb::DeleteRangeResponse>(applied).header();
-    interceptors_.FillHeader(header);
-  }
-  co_return status;
+  error = co_await ProposeAsClient(std::move(proposal), &applied, nullptr);
+  if (error != Error::kOk) co_return error;
+  *header = HeaderAt(std::get<etcdserverpb::DeleteRangeResponse>(applied).header().revision());
+  co_return Error::kOk;
 }
 
-// On the read pool: there may be many keys to sort.
-Task<grpc::Status> Contest::Find(RangeRequest request, FoundKey* found) {
+// ---- Reads --------------------------------------------------------------------------------------
+
+Task<Error> Contest::BeginLinearizableRead() {
   Error error = co_await WaitLinearizable(server_, call_.queue(), call_.deadline());
   if (error == Error::kOk) error = co_await Identify();
-  if (error == Error::kOk) {
-    error = server_.auth().MayRead(user_, request.key(), request.range_end());
-  }
-  if (error == Error::kOk) error = co_await EnterReadPool(server_);
-  if (error != Error::kOk) co_return ContestStatus(error);
-  server::RangeResult result;
-  error = server_.Range(request, &result);
+  if (error != Error::kOk || waiting_) co_return error;
+  co_return server_.auth().MayRead(user_, prefix_, prefix_end_);
+}
+
+Task<Error> Contest::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
+  const std::optional<Error> in_memory = server_.RangeInMemory(request, result);
+  if (in_memory) co_return *in_memory;
+  const Error entered = co_await EnterReadPool(server_);
+  if (entered != Error::kOk) co_return entered;
+  const Error error = server_.Range(request, result);
   co_await call_.queue().Switch();
-  if (error != Error::kOk) co_return ContestStatus(error);
-  found->header.set_revision(result.revision.value());
-  interceptors_.FillHeader(&found->header);
+  co_return error;
+}
+
+// An RPC that waits retries for as long as it lasts, and any other for the request timeout.
+Task<Error> Contest::Read(RangeRequest request, FoundKey* found) {
+  const TimePoint last_retry = SystemClock().Now() + server_.config().request_timeout();
+  RetryDelay delay(&call_.queue());
+  server::RangeResult result;
+  for (;;) {
+    if (call_.over()) co_return Error::kContextCanceled;
+    const Error error = co_await ReadOnce(request, &result);
+    if (error == Error::kOk) break;
+    const bool retries = waiting_
+                             ? IsTransient(error)
+                             : error == Error::kTooManyRequests && SystemClock().Now() < last_retry;
+    if (!retries) co_return error;
+    co_await delay.Wait();
+  }
+  found->revision = result.revision.value();
   found->kv.reset();
   if (!result.kvs.empty()) {
     const std::string_view bytes = result.kvs.front().bytes.view();
     found->kv.emplace().ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   }
-  co_return grpc::Status::OK;
+  co_return Error::kOk;
 }
 
-Task<grpc::Status> Contest::Get(std::string key, FoundKey* found) {
+Task<Error> Contest::ReadKey(std::string key, FoundKey* found) {
   RangeRequest request;
   request.set_key(std::move(key));
-  co_return co_await Find(std::move(request), found);
+  return Read(std::move(request), found);
 }
 
-Task<grpc::Status> Contest::GetFirst(FoundKey* found) {
-  const grpc::Status status = co_await Find(OneOfAll(RangeRequest::ASCEND), found);
-  if (status.ok()) EndWhenForbidden();
-  co_return status;
+Task<Error> Contest::ReadPredecessor(int64_t create_revision, FoundKey* found) {
+  KeyedLock::Guard guard(state_.predecessor_scans, prefix_, call_.queue());
+  co_await guard.Lock();
+  RangeRequest request = FirstInOrder(RangeRequest::DESCEND);
+  request.set_max_create_revision(create_revision - 1);
+  co_return co_await Read(std::move(request), found);
 }
 
-// Only the last of those before is watched: whoever goes wakes one other.
-Task<grpc::Status> Contest::AwaitTurn(int64_t revision) {
-  RangeRequest last_before = OneOfAll(RangeRequest::DESCEND);
-  last_before.set_max_create_revision(revision - 1);
+Task<Error> Contest::ScanForLeader(FoundKey* found) {
   for (;;) {
-    FoundKey last;
-    const grpc::Status found = co_await Find(last_before, &last);
-    if (!found.ok() || !last.kv) co_return found;
-    const grpc::Status gone = co_await AwaitDeletion(last.kv->key(), last.header.revision());
-    if (!gone.ok()) co_return gone;
+    Error error = co_await Read(FirstInOrder(RangeRequest::ASCEND), found);
+    if (error != Error::kOk || !found->kv) co_return error;
+    const int64_t revision = found->revision;
+    RangeRequest with_value;
+    with_value.set_key(found->kv->key());
+    with_value.set_revision(revision);
+    error = co_await Read(std::move(with_value), found);
+    found->revision = revision;
+    if (error != Error::kCompacted) co_return error;
   }
 }
 
-Task<grpc::Status> Contest::AwaitDeletion(std::string key, int64_t revision) {
-  mvcc::WatchCreate create;
-  create.key = std::move(key);
-  create.start_revision = Revision(revision);
-  create.no_put = true;
-  KeyWatch watch(&call_, &server_.watchable_store(), std::move(create));
-  mvcc::WatchResponse response;
-  const Error error = co_await watch.Next(&response);
-  co_return ContestStatus(error);
+Task<Error> Contest::ReadLeader(int64_t min_revision, FoundKey* found) {
+  if (shared_leader_ == nullptr) shared_leader_ = state_.leaders.Get(prefix_);
+  const auto is_fresh = [&] {
+    return shared_leader_->revision >= std::max<int64_t>(min_revision, 1);
+  };
+  KeyedLock::Guard guard(state_.leader_scans, prefix_, call_.queue());
+  if (!is_fresh()) co_await guard.Lock();
+  if (!is_fresh()) {
+    const Error error = co_await ScanForLeader(found);
+    if (error == Error::kOk) *shared_leader_ = *found;
+    co_return error;
+  }
+  *found = *shared_leader_;
+  co_return Error::kOk;
 }
 
 }  // namespace kvorum::api

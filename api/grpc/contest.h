@@ -1,116 +1,135 @@
 #pragma once
-// Contest: the keys by which clients agree on one of them, as locks and elections do.
+// Contest: the requests that a lock or election RPC makes on behalf of its client.
 //
-// Each contender has a key below "<name>/", named after its lease, with which it goes. The key that
-// was created first has won; the others wait until all that were created before them are gone.
-// Clients that keep such keys by themselves, as etcd's Go package `concurrency` does, stand in the
-// same line.
+// Each contender has a key under "<name>/" that is named after its lease and attached to it. The
+// key with the lowest create revision holds the lock or leads the election. Clients that manage
+// such keys themselves, like etcd's Go package `concurrency`, join the same queue.
 //
-// These calls are unary to their clients. But they may wait for hours, and watch keys meanwhile: so
-// each is served as a stream of one message, on the streams' thread.
+// Lock and Campaign are unary RPCs, but they can wait for hours and watch keys meanwhile, so all
+// RPCs of both services are served as streams on the streams' queue. etcd serves them through an
+// in-process client, so their errors have the code `Unknown` and the usual text.
 //
-// etcd's server makes them through a client of its own. Their errors are therefore `Unknown`, with
-// the text that any other call would have.
+// Every request passes the validation and the permission checks of the KV service. An RPC that
+// waits is authenticated once (see BeginWaiting). Only cleanup runs as root, because the user may
+// have lost the permission by then.
 //
-// Each step is taken as the call's user, who needs to read all keys of the contest and to write the
-// own one. A wait ends when the right to read is taken away.
-//
-// Threads: the polling thread of the streams' queue. Follows etcd client/v3/concurrency
-// (session.go, mutex.go, election.go, key.go).
+// Threads: the streams' queue. Follows etcd client/v3/concurrency (session.go, mutex.go,
+// election.go, key.go).
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "api/grpc/authenticator.h"
+#include "api/grpc/await_server.h"
 #include "api/grpc/call.h"
-#include "api/grpc/interceptors.h"
+#include "api/grpc/contest_state.h"
 #include "api/grpc/task.h"
-#include "mvcc/watch/watchable_store.h"
-#include "proto/kv.pb.h"
-#include "proto/raft_internal.pb.h"
 #include "proto/rpc.pb.h"
 #include "server/server.h"
 
 namespace kvorum::api {
 
-// The status of these calls for an error of the server; `text` likewise.
+// Returns the status with which these RPCs report a server error or an error text.
 grpc::Status ContestStatus(server::Error error);
 grpc::Status ContestStatus(const char* text);
 
-// The request of a call that has one, and its answer.
+// Reads the only request of an RPC. Fails if the deadline has already passed.
 Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* request);
 Task<grpc::Status> Answer(StreamCall& call, const google::protobuf::MessageLite& response);
 
-// A key, or none, and the store's header at that moment.
-struct FoundKey {
-  etcdserverpb::ResponseHeader header;
-  std::optional<mvccpb::KeyValue> kv;
-};
+// Returns a comparison that holds if `key` was created at `revision`, or is absent if that is 0.
+etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision);
+// Returns a txn that deletes `key` if `condition` holds.
+etcdserverpb::TxnRequest DeleteIf(etcdserverpb::Compare condition, const std::string& key);
 
-// A place in the line.
-struct Place {
-  std::string key;
-  int64_t lease = 0;
-  int64_t revision = 0;                 // of the key's creation
-  std::optional<mvccpb::KeyValue> was;  // the lease had this place already, with this value
-  bool is_first = false;
-  etcdserverpb::ResponseHeader header;
+// Returns true if `error` leaves open whether a proposal will still be applied.
+bool IsTimeout(server::Error error);
+// Returns true if `error` is caused by overload, a leader change or a snapshot install.
+bool IsTransient(server::Error error);
+
+// Exponential backoff between the attempts of one operation.
+class RetryDelay {
+ public:
+  explicit RetryDelay(CallQueue* queue) : queue_(*queue) {}
+  Task<bool> Wait();
+
+ private:
+  CallQueue& queue_;
+  Duration delay_ = std::chrono::milliseconds(5);
 };
 
 class Contest {
  public:
-  // All outlive this. `name`: that of the lock or election.
-  Contest(StreamCall* call, server::Server* server, const Interceptors* interceptors,
-          Authenticator* authenticator, std::string_view name)
-      : call_(*call),
-        server_(*server),
-        interceptors_(*interceptors),
-        authenticator_(*authenticator),
-        prefix_(std::string(name) + "/"),
-        end_(std::string(name) + "0") {}  // which follows the slash
+  // `call` and `state` must outlive this object. `name` is the name of the lock or election.
+  Contest(StreamCall* call, ContestState* state, std::string_view name);
   ~Contest() { call_.on_users_changed = nullptr; }
   Contest(const Contest&) = delete;
 
-  // Takes a place with this lease, or with a new one of a minute if it is 0. A place that the lease
-  // has already stays, with its value.
-  Task<grpc::Status> Enter(int64_t lease, std::string value, Place* place);
-  // Grants a lease for a minute if there is none: `*lease` is 0.
-  Task<grpc::Status> EnsureLease(int64_t* lease);
-  Task<grpc::Status> Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response);
-  Task<grpc::Status> Delete(std::string key, etcdserverpb::ResponseHeader* header);
+  StreamCall& call() const { return call_; }
+  ContestState& state() const { return state_; }
+  const std::string& prefix() const { return prefix_; }
+  const std::string& prefix_end() const { return prefix_end_; }
+  std::string KeyOf(int64_t lease) const;
+  // Returns a request for the contender that is first in `order` of creation, without its value.
+  etcdserverpb::RangeRequest FirstInOrder(etcdserverpb::RangeRequest::SortOrder order) const;
+  etcdserverpb::ResponseHeader HeaderAt(int64_t revision) const;
 
-  // Linearizable.
-  Task<grpc::Status> Get(std::string key, FoundKey* found);
-  // The contender that has won.
-  Task<grpc::Status> GetFirst(FoundKey* found);
-  // Waits until no contender is left that was created before `revision`.
-  Task<grpc::Status> AwaitTurn(int64_t revision);
-  // A watch of all contenders from `revision` on.
-  mvcc::WatchCreate WatchAll(int64_t revision) const;
+  // Stops checking the token, which has authorized an earlier request. From now on only the user's
+  // current permissions count: the RPC is stopped when the user may no longer read the contenders,
+  // or write `own_key` if that is not empty.
+  void BeginWaiting(std::string own_key);
+  // Returns kPermissionDenied, and stops the RPC, if the user has lost those permissions.
+  // REQUIRES: BeginWaiting has been called.
+  server::Error CheckStillPermitted();
+
+  // --- Writes as the client ---
+
+  // Grants a lease of 60 seconds if `*lease` is 0.
+  Task<server::Error> EnsureLease(int64_t* lease);
+  Task<server::Error> Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
+                          std::shared_ptr<server::TxnReceipt> receipt = nullptr);
+  Task<server::Error> Delete(std::string key, etcdserverpb::ResponseHeader* header);
+
+  // --- Cleanup, which also runs after the RPC has ended ---
+
+  Task<server::Error> CleanupTxn(etcdserverpb::TxnRequest request);
+  // Revokes the lease that EnsureLease has granted, unless a key is attached to it.
+  Task<server::Error> RevokeUnusedLease();
+
+  // --- Reads of the local store ---
+
+  // Waits until reads are linearizable, and checks that the user may read the contenders.
+  Task<server::Error> BeginLinearizableRead();
+  // Returns true if users or roles have changed since the last permission check.
+  bool IsAuthStale() const { return authenticator_.IsStale(user_); }
+  Task<server::Error> ReadKey(std::string key, FoundKey* found);
+  // Reads the last contender that was created before `create_revision`, without its value.
+  Task<server::Error> ReadPredecessor(int64_t create_revision, FoundKey* found);
+  // Reads the first contender at `min_revision` or later. RPCs for the same name share one read.
+  Task<server::Error> ReadLeader(int64_t min_revision, FoundKey* found);
 
  private:
-  std::string KeyOf(int64_t lease) const;
-  etcdserverpb::RangeRequest OneOfAll(etcdserverpb::RangeRequest::SortOrder order) const;
-  // Has the call, which was permitted to read all contenders, end when it is so no more.
-  void EndWhenForbidden();
   Task<server::Error> Identify();
-  Task<grpc::Status> Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
-                             server::ApplyResponse* response);
-  Task<grpc::Status> Find(etcdserverpb::RangeRequest request, FoundKey* found);
-  Task<grpc::Status> AwaitDeletion(std::string key, int64_t revision);
+  server::Error CheckCurrentPermissions();
+  Task<server::Error> ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
+                                      std::shared_ptr<server::TxnReceipt> receipt);
+  Task<server::Error> ProposeAsRoot(RaftRequest request);
+  Task<server::Error> ScanForLeader(FoundKey* found);
+  Task<server::Error> Read(etcdserverpb::RangeRequest request, FoundKey* found);
+  Task<server::Error> ReadOnce(const etcdserverpb::RangeRequest& request,
+                               server::RangeResult* result);
 
   StreamCall& call_;
+  ContestState& state_;
   server::Server& server_;
-  const Interceptors& interceptors_;
   Authenticator& authenticator_;
-  server::AuthInfo user_;
   const std::string prefix_;
-  const std::string end_;
+  const std::string prefix_end_;
+  server::AuthInfo user_;
+  bool waiting_ = false;
+  std::string own_key_;
+  int64_t granted_lease_ = 0;
+  std::shared_ptr<FoundKey> shared_leader_;
 };
-
-// "The key was created at this revision", 0: "there is no such key".
-etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision);
 
 }  // namespace kvorum::api

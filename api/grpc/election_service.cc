@@ -1,9 +1,12 @@
 #include "api/grpc/election_service.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "api/grpc/contender.h"
 #include "api/grpc/key_watch.h"
+#include "proto/election.pb.h"
 
 namespace kvorum::api {
 
@@ -14,44 +17,119 @@ namespace {
 constexpr char kMissingLeader[] = "\"leader\" field must be provided";
 constexpr char kNotLeader[] = "election: not leader";
 constexpr char kNoLeader[] = "election: no leader";
+constexpr char kCandidateKeyLost[] = "election: session is expired";
 
-// Changes the leader's value, if it still leads.
-Task<grpc::Status> SetValue(Contest& contest, const v3electionpb::LeaderKey& leader, int64_t lease,
-                            const std::string& value, etcdserverpb::ResponseHeader* header) {
-  etcdserverpb::TxnRequest txn;
-  *txn.add_compare() = CreatedAt(leader.key(), leader.rev());
-  etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
-  put->set_key(leader.key());
-  put->set_value(value);
-  put->set_lease(lease);
-  etcdserverpb::TxnResponse response;
-  const grpc::Status status = co_await contest.Txn(txn, &response);
-  if (!status.ok()) co_return status;
-  if (!response.succeeded()) co_return ContestStatus(kNotLeader);
-  *header = response.header();
-  co_return grpc::Status::OK;
-}
+// Sends the successive leaders of an election, and their values, to one client.
+class ElectionObserver {
+ public:
+  // REQUIRES: the client has been authorized, and reads are linearizable.
+  explicit ElectionObserver(Contest* contest)
+      : contest_(*contest),
+        services_(contest->state().services),
+        revision_(services_.server->revision().value()) {}
 
-// Deletes the leader's key, unless it is another's by now.
-Task<grpc::Status> Leave(Contest& contest, const v3electionpb::LeaderKey& leader,
-                         etcdserverpb::ResponseHeader* header) {
-  etcdserverpb::TxnRequest txn;
-  *txn.add_compare() = CreatedAt(leader.key(), leader.rev());
-  txn.add_success()->mutable_request_delete_range()->set_key(leader.key());
-  etcdserverpb::TxnResponse response;
-  const grpc::Status status = co_await contest.Txn(txn, &response);
-  *header = response.header();
-  co_return status;
-}
+  // Returns the error that ends the stream.
+  Task<Error> Run() {
+    for (;;) {
+      Error error = co_await SendCurrentLeader();
+      if (error == Error::kOk && leader_key_.empty()) error = co_await SendFirstCandidate();
+      if (error == Error::kOk) error = co_await SendProclamations();
+      if (error == Error::kCompacted) {
+        revision_ = services_.server->revision().value();
+      } else if (error != Error::kOk) {
+        co_return error;
+      }
+    }
+  }
 
-void Parse(const SharedBytes& bytes, mvccpb::KeyValue* kv) {
-  kv->ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()));
-}
+ private:
+  Task<Error> SendCurrentLeader() {
+    FoundKey leader;
+    const Error error = co_await contest_.ReadLeader(revision_, &leader);
+    if (error != Error::kOk) co_return error;
+    revision_ = leader.revision;
+    leader_key_.clear();
+    if (!leader.kv) co_return Error::kOk;
+    co_return co_await Send(*std::move(leader.kv), revision_);
+  }
+
+  // Waits for a candidate of an election that had none at `revision_`.
+  Task<Error> SendFirstCandidate() {
+    mvcc::WatchResponse puts;
+    const Error error = co_await AwaitPuts(&puts);
+    if (error != Error::kOk) co_return error;
+    mvccpb::KeyValue kv = KeyValueOf(puts.events.front());
+    revision_ = kv.mod_revision();
+    co_return co_await Send(std::move(kv), revision_);
+  }
+
+  Task<Error> AwaitPuts(mvcc::WatchResponse* puts) {
+    mvcc::WatchCreate create = WatchAfterRevision(contest_.prefix());
+    create.range_end = contest_.prefix_end();
+    create.no_delete = true;
+    KeyWatch watch(&contest_.call(), services_);
+    watch.Add(std::move(create));
+    co_return co_await watch.Next(puts);
+  }
+
+  // Sends each new value of the leader. Returns kOk when its key is deleted.
+  Task<Error> SendProclamations() {
+    KeyWatch watch(&contest_.call(), services_);
+    watch.Add(WatchAfterRevision(leader_key_));
+    for (;;) {
+      mvcc::WatchResponse changes;
+      Error error = co_await watch.Next(&changes);
+      if (error != Error::kOk) co_return error;
+      for (const mvcc::WatchEvent& event : changes.events) {
+        mvccpb::KeyValue kv = KeyValueOf(event);
+        revision_ = kv.mod_revision();
+        if (event.is_delete) co_return Error::kOk;
+        error = co_await Send(std::move(kv), changes.revision.value());
+        if (error != Error::kOk) co_return error;
+      }
+    }
+  }
+
+  Task<Error> Send(mvccpb::KeyValue kv, int64_t header_revision) {
+    leader_key_ = kv.key();
+    // The read after a compaction can return the value that was sent last.
+    if (kv.key() == sent_key_ && kv.mod_revision() == sent_revision_) co_return Error::kOk;
+    sent_key_ = kv.key();
+    sent_revision_ = kv.mod_revision();
+    const Error error = contest_.CheckStillPermitted();
+    if (error != Error::kOk) co_return error;
+    v3electionpb::LeaderResponse response;
+    *response.mutable_header() = contest_.HeaderAt(header_revision);
+    *response.mutable_kv() = std::move(kv);
+    const grpc::Status status = co_await Answer(contest_.call(), response);
+    co_return status.ok() ? Error::kOk : Error::kContextCanceled;
+  }
+
+  mvcc::WatchCreate WatchAfterRevision(const std::string& key) const {
+    mvcc::WatchCreate create;
+    create.key = key;
+    create.start_revision = Revision(revision_ + 1);
+    return create;
+  }
+
+  static mvccpb::KeyValue KeyValueOf(const mvcc::WatchEvent& event) {
+    mvccpb::KeyValue kv;
+    kv.ParseFromArray(event.kv.view().data(), static_cast<int>(event.kv.size()));
+    return kv;
+  }
+
+  Contest& contest_;
+  const ServiceContext& services_;
+  int64_t revision_;        // Changes up to this revision need no further response.
+  std::string leader_key_;  // Empty while the election has no candidate.
+  std::string sent_key_;
+  int64_t sent_revision_ = 0;
+};
 
 }  // namespace
 
-ElectionService::ElectionService(const ServiceContext& context)
-    : Service(context, "v3electionpb.Election") {
+ElectionService::ElectionService(ContestState* state)
+    : Service(state->services, "v3electionpb.Election"), state_(*state) {
   const auto add = [this](const char* name,
                           Task<grpc::Status> (ElectionService::*method)(StreamCall&),
                           CallKind kind) {
@@ -67,135 +145,103 @@ ElectionService::ElectionService(const ServiceContext& context)
   add("Resign", &ElectionService::Resign, CallKind::kUnary);
 }
 
-// A lease that stands already keeps its place, with the new value.
+// A lease that is already a candidate keeps its position and gets the new value.
 Task<grpc::Status> ElectionService::Campaign(StreamCall& call) {
   v3electionpb::CampaignRequest request;
   grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &server(), &interceptors(), &authenticator(), request.name());
-  Place place;
-  status = co_await contest.Enter(request.lease(), request.value(), &place);
-  if (!status.ok()) co_return status;
-
-  v3electionpb::CampaignResponse response;
-  *response.mutable_header() = place.header;
-  v3electionpb::LeaderKey& own = *response.mutable_leader();
-  own.set_name(request.name());
-  own.set_key(place.key);
-  own.set_rev(place.revision);
-  own.set_lease(place.lease);
-  etcdserverpb::ResponseHeader ignored;
-  if (place.was && place.was->value() != request.value()) {
-    status = co_await SetValue(contest, own, place.lease, request.value(), &ignored);
+  Contest contest(&call, &state_, request.name());
+  Contender contender(&contest, kCandidateKeyLost);
+  std::optional<std::string> value = std::move(*request.mutable_value());
+  status = co_await contender.Acquire(request.lease(), std::move(value));
+  if (status.ok()) {
+    v3electionpb::CampaignResponse response;
+    *response.mutable_header() = contender.entry_header();
+    v3electionpb::LeaderKey& leader = *response.mutable_leader();
+    leader.set_name(request.name());
+    leader.set_key(contender.key());
+    leader.set_rev(contender.create_revision());
+    leader.set_lease(contender.lease());
+    status = co_await Answer(call, response);
   }
-  const bool stands = status.ok();
-  if (stands && !place.is_first) status = co_await contest.AwaitTurn(place.revision);
-  if (!status.ok()) {
-    if (!stands || call.over()) co_await Leave(contest, own, &ignored);
-    co_return status;
-  }
-  co_return co_await Answer(call, response);
+  co_return co_await contender.Finish(status);
 }
 
 Task<grpc::Status> ElectionService::Proclaim(StreamCall& call) {
   v3electionpb::ProclaimRequest request;
-  grpc::Status status = co_await ReadRequest(call, &request);
+  const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
   if (!request.has_leader()) co_return ContestStatus(kMissingLeader);
-  Contest contest(&call, &server(), &interceptors(), &authenticator(), request.leader().name());
-  int64_t lease = request.leader().lease();
-  status = co_await contest.EnsureLease(&lease);
-  if (!status.ok()) co_return status;
+  const v3electionpb::LeaderKey& leader = request.leader();
+  Contest contest(&call, &state_, leader.name());
+  int64_t lease = leader.lease();
+  Error error = co_await contest.EnsureLease(&lease);
+  if (error != Error::kOk) co_return ContestStatus(error);
+  etcdserverpb::TxnRequest txn;
+  *txn.add_compare() = CreatedAt(leader.key(), leader.rev());
+  etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
+  put->set_key(leader.key());
+  put->set_value(request.value());
+  put->set_lease(lease);
+  etcdserverpb::TxnResponse applied;
+  error = co_await contest.Txn(std::move(txn), &applied);
+  if (error != Error::kOk || !applied.succeeded()) {
+    // The put may still be applied after these errors, and then it needs the lease.
+    if (!IsTimeout(error) && error != Error::kNoSpace) co_await contest.RevokeUnusedLease();
+    co_return error != Error::kOk ? ContestStatus(error) : ContestStatus(kNotLeader);
+  }
   v3electionpb::ProclaimResponse response;
-  status = co_await SetValue(contest, request.leader(), lease, request.value(),
-                             response.mutable_header());
-  if (!status.ok()) co_return status;
+  *response.mutable_header() = applied.header();
   co_return co_await Answer(call, response);
 }
 
 Task<grpc::Status> ElectionService::Leader(StreamCall& call) {
   v3electionpb::LeaderRequest request;
-  grpc::Status status = co_await ReadRequest(call, &request);
+  const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &server(), &interceptors(), &authenticator(), request.name());
-  FoundKey first;
-  status = co_await contest.GetFirst(&first);
-  if (!status.ok()) co_return status;
-  if (!first.kv) co_return ContestStatus(kNoLeader);
+  Contest contest(&call, &state_, request.name());
+  Error error = co_await contest.BeginLinearizableRead();
+  if (error != Error::kOk) co_return ContestStatus(error);
+  FoundKey leader;
+  const int64_t revision = server().revision().value();
+  error = co_await contest.ReadLeader(revision, &leader);
+  if (contest.IsAuthStale()) error = Error::kAuthOldRevision;
+  if (error != Error::kOk) co_return ContestStatus(error);
+  if (!leader.kv) co_return ContestStatus(kNoLeader);
   v3electionpb::LeaderResponse response;
-  *response.mutable_header() = std::move(first.header);
-  *response.mutable_kv() = *std::move(first.kv);
+  *response.mutable_header() = contest.HeaderAt(leader.revision);
+  *response.mutable_kv() = *std::move(leader.kv);
   co_return co_await Answer(call, response);
 }
 
 Task<grpc::Status> ElectionService::Resign(StreamCall& call) {
   v3electionpb::ResignRequest request;
-  grpc::Status status = co_await ReadRequest(call, &request);
+  const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
   if (!request.has_leader()) co_return ContestStatus(kMissingLeader);
-  Contest contest(&call, &server(), &interceptors(), &authenticator(), request.leader().name());
+  const v3electionpb::LeaderKey& leader = request.leader();
+  Contest contest(&call, &state_, leader.name());
+  etcdserverpb::TxnRequest txn = DeleteIf(CreatedAt(leader.key(), leader.rev()), leader.key());
+  etcdserverpb::TxnResponse applied;
+  const Error error = co_await contest.Txn(std::move(txn), &applied);
+  if (error != Error::kOk) co_return ContestStatus(error);
   v3electionpb::ResignResponse response;
-  status = co_await Leave(contest, request.leader(), response.mutable_header());
-  if (!status.ok()) co_return status;
+  *response.mutable_header() = applied.header();
   co_return co_await Answer(call, response);
 }
 
-// Each leader is sent, and its newest value; values in between may be left out while it changes.
+// When leaders change quickly, an observer can miss a leader whose key is already deleted.
 Task<grpc::Status> ElectionService::Observe(StreamCall& call) {
   v3electionpb::LeaderRequest request;
-  grpc::Status status = co_await ReadRequest(call, &request);
+  const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &server(), &interceptors(), &authenticator(), request.name());
-  for (;;) {
-    FoundKey first;
-    status = co_await contest.GetFirst(&first);
-    if (!status.ok()) co_return status;
-    if (!first.kv) {
-      status = co_await AwaitFirst(call, contest, &first);
-      if (!status.ok()) co_return status;
-    }
-    v3electionpb::LeaderResponse response;
-    *response.mutable_header() = first.header;
-    *response.mutable_kv() = *first.kv;
-    status = co_await Answer(call, response);
-    if (!status.ok()) co_return status;
-    status = co_await Follow(call, first.kv->key(), first.header.revision() + 1);
-    if (!status.ok()) co_return status;
-  }
-}
-
-Task<grpc::Status> ElectionService::AwaitFirst(StreamCall& call, const Contest& contest,
-                                               FoundKey* found) {
-  mvcc::WatchCreate create = contest.WatchAll(found->header.revision());
-  create.no_delete = true;
-  KeyWatch watch(&call, &server().watchable_store(), std::move(create));
-  mvcc::WatchResponse response;
-  const Error error = co_await watch.Next(&response);
+  Contest contest(&call, &state_, request.name());
+  Error error = co_await contest.BeginLinearizableRead();
   if (error != Error::kOk) co_return ContestStatus(error);
-  Parse(response.events.front().kv, &found->kv.emplace());
-  found->header.set_revision(found->kv->mod_revision());
-  co_return grpc::Status::OK;
-}
-
-Task<grpc::Status> ElectionService::Follow(StreamCall& call, std::string key, int64_t revision) {
-  mvcc::WatchCreate create;
-  create.key = std::move(key);
-  create.start_revision = Revision(revision);
-  KeyWatch watch(&call, &server().watchable_store(), std::move(create));
-  for (;;) {
-    mvcc::WatchResponse changes;
-    const Error error = co_await watch.Next(&changes);
-    if (error != Error::kOk) co_return ContestStatus(error);
-    for (const mvcc::WatchEvent& event : changes.events) {
-      if (event.is_delete) co_return grpc::Status::OK;
-      v3electionpb::LeaderResponse response;
-      response.mutable_header()->set_revision(changes.revision.value());
-      interceptors().FillHeader(response.mutable_header());
-      Parse(event.kv, response.mutable_kv());
-      const grpc::Status sent = co_await Answer(call, response);
-      if (!sent.ok()) co_return sent;
-    }
-  }
+  contest.BeginWaiting(/*own_key=*/"");
+  ElectionObserver observer(&contest);
+  error = co_await observer.Run();
+  co_return ContestStatus(error);
 }
 
 }  // namespace kvorum::api

@@ -3,15 +3,15 @@
 // the key's value is what it proclaims (contest.h). Follows etcd
 // server/etcdserver/api/v3election/election.go.
 
-#include "api/grpc/contest.h"
+#include "api/grpc/contest_state.h"
 #include "api/grpc/service.h"
-#include "proto/election.pb.h"
 
 namespace kvorum::api {
 
 class ElectionService final : public Service {
  public:
-  explicit ElectionService(const ServiceContext& context);
+  // `state` must outlive this object.
+  explicit ElectionService(ContestState* state);
 
  private:
   Task<grpc::Status> Campaign(StreamCall& call);
@@ -20,10 +20,7 @@ class ElectionService final : public Service {
   Task<grpc::Status> Observe(StreamCall& call);
   Task<grpc::Status> Resign(StreamCall& call);
 
-  // Sends what the leader proclaims until its key is deleted.
-  Task<grpc::Status> Follow(StreamCall& call, std::string key, int64_t revision);
-  // Waits for a contender of an election that had none when `found` was looked for.
-  Task<grpc::Status> AwaitFirst(StreamCall& call, const Contest& contest, FoundKey* found);
+  ContestState& state_;
 };
 
 }  // namespace kvorum::api

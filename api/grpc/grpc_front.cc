@@ -129,6 +129,7 @@ class GrpcFrontImpl final : public GrpcFront {
 
   void Join() override {
     if (std::exchange(joined_, true)) return;
+    contests_.stopped = true;
     // Clients that do not take their answers are not waited for.
     calls_.AwaitIdle(kLastAnswers);
     streams_.AwaitIdle(kLastAnswers);
@@ -203,8 +204,9 @@ class GrpcFrontImpl final : public GrpcFront {
   HealthService health_{context_};
   MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
   AuthService auth_{context_};
-  LockService lock_{context_};
-  ElectionService election_{context_};
+  ContestState contests_{context_};
+  LockService lock_{&contests_};
+  ElectionService election_{&contests_};
   Service* const services_[9] = {&kv_,     &watch_, &lease_, &cluster_, &maintenance_,
                                  &health_, &auth_,  &lock_,  &election_};
   Routes routes_;

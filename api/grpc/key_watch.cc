@@ -6,10 +6,13 @@ namespace kvorum::api {
 
 using server::Error;
 
-KeyWatch::KeyWatch(StreamCall* call, mvcc::WatchableStore* store, mvcc::WatchCreate create)
-    : call_(*call), queue_(&call->queue()), stream_(store->NewStream(&queue_)) {
+KeyWatch::KeyWatch(StreamCall* call, const ServiceContext& services)
+    : call_(*call), queue_(&call->queue(), services.memory), stream_(services.server->watchable_store().NewStream(&queue_)) {
   call_.OnDone([this] { queue_.Close(); });
   if (call_.over()) queue_.Close();
+}
+
+void KeyWatch::Add(mvcc::WatchCreate create) {
   queue_.ExpectAnswer();
   stream_->Create(std::move(create));
 }

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "api/grpc/call.h"
+#include "api/grpc/service.h"
 #include "api/grpc/task.h"
 #include "api/grpc/watch_queue.h"
 #include "mvcc/watch/watchable_store.h"
@@ -15,10 +16,13 @@ namespace kvorum::api {
 
 class KeyWatch {
  public:
-  // Both outlive this.
-  KeyWatch(StreamCall* call, mvcc::WatchableStore* store, mvcc::WatchCreate create);
+  // `call` must outlive this object.
+  KeyWatch(StreamCall* call, const ServiceContext& services);
   ~KeyWatch();
   KeyWatch(const KeyWatch&) = delete;
+
+  // Starts watching another key or range.
+  void Add(mvcc::WatchCreate create);
 
   // The next response with events. kContextCanceled: the call is over; kCompacted: what the watch
   // has yet to see is gone.

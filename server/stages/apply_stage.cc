@@ -169,6 +169,7 @@ void ApplyStage::GoOn() {
 // Those of this batch and those behind it. The alarm that would tell them cannot be applied before
 // there is space.
 void ApplyStage::AnswerNoSpace() {
+  options_.wait_list->RecordReceipts(batch_.results);
   options_.wait_list->FailAll(Error::kNoSpace);
   batch_.results.clear();
   batch_.raise_no_space.clear();

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "server/wait/own_call.h"
+#include "server/wait/txn_receipt.h"
 #include "server/wait/write_steps.h"
 
 namespace kvorum::server {
@@ -21,6 +22,7 @@ bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Erro
   const TimePoint now = clock_.Now();
   absl::MutexLock lock(&mutex_);
   if (closed_) return false;
+  if (!waiter->receipt.expired()) receipts_.emplace(id, waiter->receipt);
   Insert(id, {.waiter = waiter,
               .deadline = deadline,
               .answer = answer,
@@ -31,7 +33,20 @@ bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Erro
 
 bool WaitList::Contains(uint64_t id) const {
   absl::MutexLock lock(&mutex_);
-  return entries_.contains(id);
+  return entries_.contains(id) || (!receipts_.empty() && receipts_.contains(id));
+}
+
+void WaitList::RecordReceipt(const Result& result) {
+  const auto node = receipts_.extract(result.id);
+  if (node.empty()) return;
+  const auto* const txn = std::get_if<etcdserverpb::TxnResponse>(&result.response);
+  const std::shared_ptr<TxnReceipt> receipt = node.mapped().lock();
+  if (receipt != nullptr && txn != nullptr && txn->succeeded()) receipt->Record(*txn);
+}
+
+void WaitList::RecordReceipts(const std::vector<Result>& results) {
+  absl::MutexLock lock(&mutex_);
+  for (const Result& result : results) RecordReceipt(result);
 }
 
 namespace {
@@ -61,6 +76,7 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
   {
     absl::MutexLock lock(&mutex_);
     for (Result& result : results) {
+      if (!receipts_.empty()) RecordReceipt(result);
       const auto [first, last] = entries_.equal_range(result.id);
       for (auto it = first; it != last; ++it) {
         ProposalWaiter* const waiter = it->second.waiter;
@@ -136,6 +152,7 @@ std::vector<WaitList::Entry> WaitList::TakeLate(TimePoint now) {
   absl::MutexLock lock(&mutex_);
   if (now < earliest_deadline_) return late;
   earliest_deadline_ = TimePoint::max();
+  std::erase_if(receipts_, [](const auto& receipt) { return receipt.second.expired(); });
   for (auto it = entries_.begin(); it != entries_.end();) {
     if (it->second.deadline > now) {
       earliest_deadline_ = std::min(earliest_deadline_, it->second.deadline);

@@ -72,6 +72,8 @@ class WaitList {
   // Hands results to the waiters that are still there, each group of a resumer at once. Moves the
   // responses from `results`. Returns those that succeeded, but slowly.
   std::vector<SlowCall> Complete(std::vector<Result>& results);
+  // Fills in the receipts of these results (txn_receipt.h). Complete does this, too.
+  void RecordReceipts(const std::vector<Result>& results);
   // Keeps the waiters of `from` waiting under `to`, to be told `answer` when that is applied.
   void Redirect(uint64_t from, uint64_t to, Error answer);
   // Ends the wait for `id` with `error`.
@@ -99,6 +101,7 @@ class WaitList {
   using Entries = std::unordered_multimap<uint64_t, Entry>;
 
   void CountFailure(const Entry& entry) const;
+  void RecordReceipt(const Result& result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Takes out those whose deadline has passed.
   std::vector<Entry> TakeLate(TimePoint now);
   void Insert(uint64_t id, const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -107,6 +110,8 @@ class WaitList {
   const std::unique_ptr<LogTimeline> timeline_;
   mutable absl::Mutex mutex_;
   Entries entries_ ABSL_GUARDED_BY(mutex_);
+  // A receipt outlasts its waiter, until the entry is applied or the caller drops the receipt.
+  std::unordered_map<uint64_t, std::weak_ptr<TxnReceipt>> receipts_ ABSL_GUARDED_BY(mutex_);
   // No deadline is earlier; so a sweep that would find nothing costs nothing.
   TimePoint earliest_deadline_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;

@@ -35,6 +35,11 @@ std::string PresentPath(const std::string& path) {
   return std::string(kPrefix) + path.substr(kOldPrefix.size());
 }
 
+// Returns true for the RPCs that wait for a lock or an election, possibly for hours.
+bool WaitsForTurn(const GatewayRoute& route) {
+  return route.method == "/v3lockpb.Lock/Lock" || route.method == "/v3electionpb.Election/Campaign";
+}
+
 }  // namespace
 
 Gateway::Gateway(LocalCaller* services, const Options& options)
@@ -106,7 +111,9 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   call->SetOnlyRequest(Encode(*request));
   services_.Begin(call, route.method);
   ByteBuffer answer;
+  if (WaitsForTurn(route)) waiters_.insert(call.get());
   bool more = co_await Operation([&](Tag* tag) { return call->Receive(&answer, tag); });
+  waiters_.erase(call.get());
   ByteBuffer ignored;
   while (more) more = co_await Operation([&](Tag* tag) { return call->Receive(&ignored, tag); });
   co_return ToReply(call->status(), answer, route.descriptor->output_type());
@@ -166,6 +173,8 @@ Detached Gateway::Stop() {
   stopping_ = true;
   slots_.Close();
   for (GatewayStream* stream : streams_) stream->Cancel();
+  // Waiters would use up the grace period, which they need to remove their keys.
+  for (LocalCall* waiter : waiters_) waiter->Finish(ToStatus(server::Error::kStopped));
   NoteIfQuiet();
 }
 

@@ -122,6 +122,7 @@ class Gateway {
   int64_t unary_calls_ = 0;
   size_t held_bytes_ = 0;
   std::unordered_set<GatewayStream*> streams_;
+  std::unordered_set<LocalCall*> waiters_;  // Lock and Campaign requests without a response.
 
   // Of unary answers; those who let go of them may outlive the gateway.
   const std::shared_ptr<std::atomic<size_t>> unread_bytes_ =

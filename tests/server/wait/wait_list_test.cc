@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/wait/txn_receipt.h"
 #include "tests/testing/manual_clock.h"
 
 namespace kvorum::server {
@@ -47,6 +48,35 @@ class WaitListTest : public ::testing::Test {
   TimePoint added_at_;  // the last call that expired
   CountingCall call_;
 };
+
+TEST_F(WaitListTest, ReceiptRecordsATxnThatSucceedsAfterItsTimeout) {
+  for (const bool succeeded : {false, true}) {
+    const auto receipt = std::make_shared<TxnReceipt>();
+    CountingCall call;
+    call.receipt = receipt;
+    ASSERT_TRUE(list_.Add(1, In(0), &call));
+    Expire();
+    EXPECT_EQ(call.error, Error::kTimeout);
+    EXPECT_TRUE(list_.Contains(1));
+    etcdserverpb::TxnResponse response;
+    response.set_succeeded(succeeded);
+    std::vector<WaitList::Result> results(1);
+    results[0] = {.id = 1, .response = response};
+    list_.Complete(results);
+    EXPECT_EQ(receipt->response().has_value(), succeeded);
+    EXPECT_EQ(call.resumed, 1);
+    EXPECT_FALSE(list_.Contains(1));
+  }
+}
+
+TEST_F(WaitListTest, ForgetsAReceiptThatItsCallerHasDropped) {
+  auto receipt = std::make_shared<TxnReceipt>();
+  call_.receipt = receipt;
+  ASSERT_TRUE(list_.Add(1, In(0), &call_));
+  receipt.reset();
+  Expire();
+  EXPECT_FALSE(list_.Contains(1));
+}
 
 TEST_F(WaitListTest, ResultReachesItsCall) {
   ASSERT_TRUE(list_.Add(1, In(1), &call_));
