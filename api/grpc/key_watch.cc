@@ -7,7 +7,9 @@ namespace kvorum::api {
 using server::Error;
 
 KeyWatch::KeyWatch(StreamCall* call, const ServiceContext& services)
-    : call_(*call), queue_(&call->queue(), services.memory), stream_(services.server->watchable_store().NewStream(&queue_)) {
+    : call_(*call),
+      queue_(&call->queue(), services.memory),
+      stream_(services.server->watchable_store().NewStream(&queue_)) {
   call_.OnDone([this] { queue_.Close(); });
   if (call_.over()) queue_.Close();
 }

@@ -5,7 +5,8 @@
 
 namespace kvorum::api {
 
-LockService::LockService(ContestState* state) : Service(state->services, "v3lockpb.Lock"), state_(*state) {
+LockService::LockService(ContestState* state)
+    : Service(state->services, "v3lockpb.Lock"), state_(*state) {
   Add(StreamMethod{.name = "Lock",
                    .handle = Handler(&LockService::Lock),
                    .kind = CallKind::kUnary,
