@@ -45,9 +45,17 @@ bool MemoryLimit::Reached() {
 
 bool MemoryLimit::Refuses() {
   if (!Reached()) return false;
-  refused.Add();
+  CountRefusal();
   return true;
 }
+
+bool MemoryLimit::HasRoomFor(int64_t bytes) {
+  if (bytes_ == 0) return true;
+  return !Reached() &&
+         static_cast<double>(resident_() + bytes) < static_cast<double>(bytes_) * kReached;
+}
+
+void MemoryLimit::CountRefusal() { refused.Add(); }
 
 void MemoryLimit::Look() {
   const int64_t resident = resident_();

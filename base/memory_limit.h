@@ -31,6 +31,10 @@ class MemoryLimit {
   bool Reached();
   // The same, for one who then refuses a request: it is counted.
   bool Refuses();
+  // Returns false if Reached(), or if it would be true with `bytes` more.
+  bool HasRoomFor(int64_t bytes);
+  // Counts a request that the caller rejects because of the limit.
+  void CountRefusal();
 
  private:
   void Look();

@@ -18,7 +18,7 @@ void WorkerPool::Start(size_t threads, Urgency urgency) {
 
 bool WorkerPool::Run(std::function<void()> work) {
   absl::MutexLock lock(&mutex_);
-  if (!running_ || queue_.size() >= kQueueLength) return false;
+  if (!running_ || queue_.size() >= queue_length_) return false;
   queue_.push_back(std::move(work));
   not_empty_.Signal();
   return true;

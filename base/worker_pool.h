@@ -21,6 +21,7 @@ class WorkerPool {
   static constexpr size_t kQueueLength = 1024;
 
   WorkerPool() = default;
+  explicit WorkerPool(size_t queue_length) : queue_length_(queue_length) {}
   ~WorkerPool() { Stop(); }
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
@@ -35,6 +36,7 @@ class WorkerPool {
  private:
   void Loop(Urgency urgency);
 
+  const size_t queue_length_ = kQueueLength;
   absl::Mutex mutex_;
   absl::CondVar not_empty_;
   std::deque<std::function<void()>> queue_ ABSL_GUARDED_BY(mutex_);

@@ -101,6 +101,16 @@ struct RangeResult {
   Revision current;            // of the store when the read began
 };
 
+// The amount of data that a range read returns.
+struct RangeSize {
+  int64_t rows = 0;
+  int64_t bytes = 0;
+  int64_t keys_visited = 0;  // in the index, to determine the above
+};
+
+// Removes the bound on the keys that Store::MeasureRange visits.
+inline constexpr int64_t kAllKeys = int64_t{1} << 62;
+
 // Metadata of a live key, as the index has it without the value.
 struct KeyMeta {
   RowRevision modified;

@@ -85,6 +85,12 @@ class Store {
   // longer than the index lock is held.
   std::optional<RangeResult> TryRangeInMemory(const KeyRange& range, const RangeOptions& options,
                                               int64_t max_rows = 64) const;
+  // Returns the size of Range's result from the index alone, or nullopt if that takes more than
+  // `max_keys` keys. If `max_keys` is at most 1,000, a result also means that Range visits no more
+  // keys. The size is an estimate if the store changes meanwhile, and for
+  // keys_only. It is zero if Range would fail.
+  std::optional<RangeSize> MeasureRange(const KeyRange& range, const RangeOptions& options,
+                                        int64_t max_keys) const;
   // Keeps compactions applied from now on from removing anything while the guard lives, for who
   // reads in several steps. Each single call above and below does so by itself. Let go soon.
   ReadEpochs::Guard HoldRemovals() const { return epochs_.Enter(); }

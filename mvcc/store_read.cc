@@ -41,6 +41,16 @@ std::optional<RowKey> KeyAt(const Iterator& it) {
   return it.Valid() ? ParseRowKey(it.key()) : std::nullopt;
 }
 
+// Adds the row of `key` at revision `at` to `size`, if the key existed then.
+void AddRowSize(const KeyIndex& key, Revision at, bool keys_only, RangeSize* size) {
+  constexpr int64_t kKeyOnlyFieldBytes = 16;  // typical, for the revisions and the version
+  const size_t count = key.CountUpTo(at);
+  if (count == 0 || key.entries()[count - 1].tombstone) return;
+  ++size->rows;
+  size->bytes += keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes
+                           : int64_t{key.entries()[count - 1].row_bytes};
+}
+
 }  // namespace
 
 // Checks the revision, pins it and counts; done at once when no rows are wanted.
@@ -157,6 +167,37 @@ std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
   if (!scan.done) ScanSlice(&scan, max_rows + 1);
   if (!scan.done || !scan.missing.empty()) return std::nullopt;
   return std::move(scan.result);
+}
+
+std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeOptions& options,
+                                             int64_t max_keys) const {
+  RangeSize size;
+  const auto full = [&] {
+    return options.count_only || (options.limit > 0 && size.rows >= options.limit);
+  };
+  std::string resume;
+  for (std::string_view from = range.key;; from = resume) {
+    absl::ReaderMutexLock lock(&mutex_);
+    const Revision current = current_revision();
+    const Revision at = options.revision.value() > 0 ? options.revision : current;
+    if (at > current || at < compacted_) return RangeSize();
+    if (range.single()) {
+      const KeyIndex* key = index_.Find(range.key);
+      if (key != nullptr && !full()) AddRowSize(*key, at, options.keys_only, &size);
+      return size;
+    }
+    // At a past revision Range visits every key for its count. Only a small bound can notice that.
+    const bool visits_all = at != current && !options.uncounted && max_keys <= kSliceKeys;
+    TreeIndex::Cursor cursor = index_.Seek(from);
+    for (int64_t n = 0;; ++n, cursor.Next()) {
+      if (!cursor.valid() || BeyondEnd(range, cursor->key()) || (full() && !visits_all))
+        return size;
+      if (n == kSliceKeys) break;
+      if (++size.keys_visited > max_keys) return std::nullopt;
+      if (!full()) AddRowSize(*cursor, at, options.keys_only, &size);
+    }
+    resume = cursor->key();
+  }
 }
 
 // Reads the missing rows from the backend, outside the lock, and offers them to the cache. In the

@@ -85,6 +85,9 @@ class EtcdServer final : public Server {
                                      RangeResult* result) override;
   Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
                    RangeResult* result) override;
+  std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
+                                              const mvcc::RangeOptions& options,
+                                              int64_t max_keys) override;
   Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                     etcdserverpb::TxnResponse* response) override;
   std::optional<Error> ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
@@ -93,6 +96,9 @@ class EtcdServer final : public Server {
   Error Hash(etcdserverpb::HashResponse* response) override;
   bool RunOnReadPool(std::function<void()> work) override {
     return read_pool_.Run(std::move(work));
+  }
+  bool RunOnShortReadPool(std::function<void()> work) override {
+    return read_pool_.RunShort(std::move(work));
   }
   bool RunYielding(std::function<void()> work) override {
     return read_pool_.RunYielding(std::move(work));

@@ -101,6 +101,14 @@ Error EtcdServer::RangePiece(const etcdserverpb::RangeRequest& request, bool wit
   return error.ok() ? *error : OnReadFault(error.status());
 }
 
+std::optional<mvcc::RangeSize> EtcdServer::MeasureRange(const mvcc::KeyRange& range,
+                                                        const mvcc::RangeOptions& options,
+                                                        int64_t max_keys) {
+  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
+  if (store == nullptr) return mvcc::RangeSize();
+  return store->MeasureRange(range, options, max_keys);
+}
+
 Error EtcdServer::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                               etcdserverpb::TxnResponse* response) {
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();

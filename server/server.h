@@ -202,6 +202,10 @@ class Server {
   // returns. Unlike the two above it is in no metric: see CountRange in server/metrics.h.
   virtual Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
                            RangeResult* result) = 0;
+  // Predicts the size of a range read from the index: see mvcc::Store::MeasureRange.
+  virtual std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
+                                                      const mvcc::RangeOptions& options,
+                                                      int64_t max_keys) = 0;
   // A txn without writes; may touch the disk.
   virtual Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                             etcdserverpb::TxnResponse* response) = 0;
@@ -213,6 +217,8 @@ class Server {
   virtual Error Hash(etcdserverpb::HashResponse* response) = 0;
   // Runs `work` on a read pool thread; false (nothing done) when its queue is full.
   [[nodiscard]] virtual bool RunOnReadPool(std::function<void()> work) = 0;
+  // The same on threads that are reserved for short work, such as reading one key from disk.
+  [[nodiscard]] virtual bool RunOnShortReadPool(std::function<void()> work) = 0;
   // The same on threads that yield to all others; `work` may hold no lock that these want.
   [[nodiscard]] virtual bool RunYielding(std::function<void()> work) = 0;
 

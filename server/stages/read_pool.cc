@@ -27,11 +27,13 @@ void ReadPool::Start() {
   started_ = true;
   const size_t threads = std::max(2u, std::thread::hardware_concurrency());
   urgent_.Start(threads);
+  short_.Start(threads);
   yielding_.Start(threads, WorkerPool::Urgency::kYielding);
 }
 
 void ReadPool::Stop() {
   urgent_.Stop();
+  short_.Stop();
   yielding_.Stop();
 }
 
@@ -39,6 +41,11 @@ bool ReadPool::Run(std::function<void()> work) {
   // The one thread of a stepped server must never rest.
   if (started_) pace_.OnClientRead(SystemClock().Now());
   return RunOn(urgent_, std::move(work));
+}
+
+bool ReadPool::RunShort(std::function<void()> work) {
+  if (started_) pace_.OnClientRead(SystemClock().Now());
+  return RunOn(short_, std::move(work));
 }
 
 bool ReadPool::RunYielding(std::function<void()> work) {

@@ -1,7 +1,7 @@
 #pragma once
 // ReadPool: the threads on which reads run that need the disk or take long, and others that give
 // way to everything else. Until Start, work runs at once: a server whose stages are stepped has one
-// thread.
+// thread. Short reads have separate threads, so that they never wait behind long ones.
 //
 // Niceness does not reach the disk, the network or whoever takes the bytes. So while other work
 // comes here (clients' reads, but also hashes for peers), yielding work rests between its pieces.
@@ -37,11 +37,15 @@ class YieldingPace {
 
 class ReadPool {
  public:
+  // Exceeds the number of RPCs that the front end admits, so that its budgets bound the queues.
+  static constexpr size_t kQueueLength = 128 << 10;
+
   void Start();
   void Stop();
 
   // See WorkerPool::Run.
   [[nodiscard]] bool Run(std::function<void()> work);
+  [[nodiscard]] bool RunShort(std::function<void()> work);
   [[nodiscard]] bool RunYielding(std::function<void()> work);
 
  private:
@@ -49,7 +53,8 @@ class ReadPool {
 
   bool started_ = false;
   YieldingPace pace_;
-  WorkerPool urgent_;
+  WorkerPool urgent_{kQueueLength};
+  WorkerPool short_{kQueueLength};
   WorkerPool yielding_;
 };
 

@@ -11,6 +11,7 @@ FakeServer::FakeServer() {
   settings.heartbeat_interval_ms = 10;
   settings.election_timeout_ms = 50;
   pool_.Start(4);
+  short_pool_.Start(2);
 }
 
 void FakeServer::AwaitHeld(size_t count) {
@@ -177,6 +178,21 @@ Error FakeServer::RangePiece(const etcdserverpb::RangeRequest& request, bool wit
   return error;
 }
 
+std::optional<mvcc::RangeSize> FakeServer::MeasureRange(const mvcc::KeyRange& range,
+                                                        const mvcc::RangeOptions& options,
+                                                        int64_t max_keys) {
+  absl::MutexLock lock(&mutex_);
+  mvcc::RangeSize size;
+  for (const auto& [key, kv] : keys_) {
+    if (options.count_only || (options.limit > 0 && size.rows == options.limit)) break;
+    if (!range.Contains(key)) continue;
+    if (++size.keys_visited > max_keys) return std::nullopt;
+    ++size.rows;
+    size.bytes += static_cast<int64_t>(kv.ByteSizeLong());
+  }
+  return size;
+}
+
 std::optional<Error> FakeServer::ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
                                                      etcdserverpb::TxnResponse* response) {
   if (wants_pool) return std::nullopt;
@@ -251,6 +267,12 @@ bool FakeServer::RunOnReadPool(std::function<void()> work) {
   if (pool_full) return false;
   ++pool_runs_;
   return pool_.Run(std::move(work));
+}
+
+bool FakeServer::RunOnShortReadPool(std::function<void()> work) {
+  if (pool_full) return false;
+  ++pool_runs_;
+  return short_pool_.Run(std::move(work));
 }
 
 void FakeServer::LeaseRenew(LeaseId id, TimePoint, server::LeaseRenewWaiter* waiter) {

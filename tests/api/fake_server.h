@@ -96,6 +96,9 @@ class FakeServer final : public server::Server {
                                              server::RangeResult* result) override;
   server::Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
                            server::RangeResult* result) override;
+  std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
+                                              const mvcc::RangeOptions& options,
+                                              int64_t max_keys) override;
   server::Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                             etcdserverpb::TxnResponse* response) override;
   std::optional<server::Error> ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
@@ -109,6 +112,7 @@ class FakeServer final : public server::Server {
   void MoveLeader(MemberId target, TimePoint deadline, server::Waiter* waiter) override;
   bool AbandonMoveLeader(server::Waiter* waiter) override { return Abandon(waiter); }
   bool RunOnReadPool(std::function<void()> work) override;
+  bool RunOnShortReadPool(std::function<void()> work) override;
   bool RunYielding(std::function<void()> work) override { return RunOnReadPool(std::move(work)); }
   mvcc::WatchableStore& watchable_store() override { return watches; }
   LeaseId NewLeaseId() override { return LeaseId(4711); }
@@ -151,6 +155,7 @@ class FakeServer final : public server::Server {
   std::vector<server::Waiter*> held_;
   std::vector<etcdserverpb::InternalRaftRequest> proposals_;
   WorkerPool pool_;
+  WorkerPool short_pool_;
 };
 
 }  // namespace kvorum::api

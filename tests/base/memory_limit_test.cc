@@ -43,6 +43,15 @@ TEST_F(MemoryLimitTest, IsReachedShortOfItAndLeftALittleBelow) {
   EXPECT_FALSE(limit_.Refuses());
 }
 
+TEST_F(MemoryLimitTest, HasRoomOnlyForBytesThatFit) {
+  Take(600);
+  EXPECT_TRUE(limit_.HasRoomFor(299));
+  EXPECT_FALSE(limit_.HasRoomFor(301));
+  Take(900);
+  EXPECT_FALSE(limit_.HasRoomFor(1));
+  EXPECT_TRUE(NoMemoryLimit().HasRoomFor(int64_t{1} << 50));
+}
+
 TEST_F(MemoryLimitTest, TheProcessIsLookedAtOnceInAnInterval) {
   for (int i = 0; i < 100; ++i) limit_.Reached();
   EXPECT_EQ(looks_, 1);

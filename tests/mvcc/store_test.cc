@@ -195,6 +195,33 @@ TEST_F(StoreTest, UnflushedCommitIsLostInACrashAsAWhole) {
   EXPECT_EQ(store_->opened_at().index, Index(1));
 }
 
+TEST_F(StoreTest, MeasureRangePredictsTheRowsOfRange) {
+  for (int i = 0; i < 2500; ++i) Put("k" + std::to_string(i), std::string(i % 50, 'v'));
+  const Revision before = store_->current_revision();
+  Delete("k1", "k2");
+  Put("k2", std::string(5000, 'v'));
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    for (const KeyRange& range : {KeyRange{"k", "l"}, KeyRange{"k2"}, KeyRange{"k1"}}) {
+      for (const RangeOptions& options :
+           {RangeOptions{}, RangeOptions{.limit = 1200}, RangeOptions{.revision = before},
+            RangeOptions{.count_only = true}}) {
+        const RangeResult result = Range(range.key, range.end, options);
+        int64_t bytes = 0;
+        for (const Row& row : result.rows) bytes += static_cast<int64_t>(row.bytes.size());
+        const std::optional<RangeSize> size = store_->MeasureRange(range, options, kAllKeys);
+        ASSERT_TRUE(size.has_value());
+        EXPECT_EQ(size->rows, std::ssize(result.rows));
+        EXPECT_EQ(size->bytes, bytes);
+      }
+    }
+    CommitAndReopen();
+  }
+  EXPECT_TRUE(store_->MeasureRange({"k2", "l"}, {.limit = 10}, 100).has_value());
+  EXPECT_FALSE(store_->MeasureRange({"k2", "l"}, {}, 100).has_value());
+  EXPECT_FALSE(store_->MeasureRange({"k2", "l"}, {.limit = 10, .revision = before}, 100))
+      << "Range counts every key at a past revision";
+}
+
 TEST_F(StoreTest, AnotherMembersStoreIsRefused) {
   store_.reset();
   StoreDirOptions options = DirOptions();

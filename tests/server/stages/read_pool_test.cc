@@ -15,6 +15,20 @@ using std::chrono::milliseconds;
 
 constexpr TimePoint AtMs(int ms) { return TimePoint(std::chrono::hours(1) + milliseconds(ms)); }
 
+TEST(ReadPoolTest, QueuesABurstAndRunsShortReadsBesideIt) {
+  absl::Notification release;
+  absl::Notification short_read_done;
+  ReadPool pool;
+  pool.Start();
+  int queued = 0;
+  while (queued < 5000 && pool.Run([&] { release.WaitForNotification(); })) ++queued;
+  EXPECT_EQ(queued, 5000);
+  EXPECT_TRUE(pool.RunShort([&] { short_read_done.Notify(); }));
+  short_read_done.WaitForNotification();
+  release.Notify();
+  pool.Stop();
+}
+
 TEST(YieldingPaceTest, NoRestWithoutClients) {
   YieldingPace pace;
   pace.OnYieldingWork(AtMs(0), AtMs(5));
