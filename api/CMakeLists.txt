@@ -44,6 +44,10 @@ kvorum_library(kvorum_api
     grpc/queue.cc
     grpc/request_stats.cc
     grpc/range_calls.cc
+    grpc/admission.cc
+    grpc/read_size.cc
+    grpc/client_evictor.cc
+    grpc/eviction.cc
     grpc/page_blocks.cc
     grpc/response_budget.cc
     grpc/service.cc
@@ -59,6 +63,7 @@ kvorum_library(kvorum_api
     http/access_policy.cc
     http/gateway/gateway.cc
     http/gateway/gateway_stream.cc
+    http/gateway/large_responses.cc
     http/gateway/json_cutter.cc
     http/gateway/json_parser.cc
     http/gateway/json_printer.cc

@@ -79,8 +79,11 @@ struct FrontEndOptions {
   // Memory for all calls of gRPC's clients, beyond which new ones are refused. A quarter of it is
   // for messages that have not arrived whole.
   size_t grpc_memory_bytes = 512 << 20;
-  // Memory for lists until they are read; beyond it others wait (grpc/response_budget.h).
+  // Memory for range reads until their responses are sent. Short reads have half as much in
+  // addition. Further reads wait (grpc/admission.h).
   size_t list_memory_bytes = 512 << 20;
+  // A client that holds scarce memory and makes no progress for this long is disconnected.
+  Duration stall_timeout = std::chrono::seconds(5);
   // Of the process; outlives Join.
   MemoryLimit* memory = &NoMemoryLimit();
 };

@@ -16,7 +16,7 @@ bool ConnectionMessages::Hold(size_t bytes) {
   if (budget_.exhausted()) return false;
   if (beyond_own > taken_) {
     const size_t more = std::max(beyond_own - taken_, kShareBytes);
-    if (!budget_.Take(more)) return false;
+    if (!budget_.TakeShare(more, taken_)) return false;
     taken_ += more;
   }
   held_ += bytes;

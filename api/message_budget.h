@@ -20,10 +20,19 @@ class MessageBudget {
     GiveBack(bytes);
     return false;
   }
+  // Like Take, for a client that already has `held` bytes. A client may have seven times as much as
+  // is free, so that one client leaves an eighth of the budget to the others.
+  bool TakeShare(size_t bytes, size_t held) {
+    constexpr size_t kHeldPerFreeByte = 7;
+    const size_t reserve = held / kHeldPerFreeByte;
+    return (reserve < bytes || taken() + bytes + reserve <= bytes_) && Take(bytes);
+  }
   // Whether or not there is room.
   void Add(size_t bytes) { taken_.fetch_add(bytes, std::memory_order_relaxed); }
   void GiveBack(size_t bytes) { taken_.fetch_sub(bytes, std::memory_order_relaxed); }
   size_t taken() const { return taken_.load(std::memory_order_relaxed); }
+  // Returns true if more than three quarters are taken.
+  bool scarce() const { return taken() > bytes_ - bytes_ / 4; }
   // Twice as much as there was room for is taken: nobody should send another large one.
   bool exhausted() const { return taken() > 2 * bytes_; }
 
@@ -66,6 +75,7 @@ class ConnectionMessages {
   // False, and nothing is held: there is no room.
   bool Hold(size_t bytes);
   void LetGo(size_t bytes);
+  size_t held() const { return held_; }
 
  private:
   MessageBudget& budget_;

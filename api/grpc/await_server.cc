@@ -100,6 +100,11 @@ Task<Error> EnterReadPool(server::Server& server) {
   co_return co_await PoolSwitch(run);
 }
 
+Task<Error> EnterShortReadPool(server::Server& server) {
+  const auto run = [&server](auto work) { return server.RunOnShortReadPool(work); };
+  co_return co_await PoolSwitch(run);
+}
+
 Task<Error> EnterYieldingPool(server::Server& server) {
   const auto run = [&server](auto work) { return server.RunYielding(work); };
   co_return co_await PoolSwitch(run);

@@ -36,6 +36,8 @@ Task<bool> Sleep(CallQueue& queue, Duration duration);
 
 // Goes on on a read pool thread; kTooManyRequests, on the same thread, when the pool is full.
 Task<server::Error> EnterReadPool(server::Server& server);
+// The same with the threads for short work: see Server::RunOnShortReadPool.
+Task<server::Error> EnterShortReadPool(server::Server& server);
 // The same with the threads that yield to all others: see Server::RunYielding.
 Task<server::Error> EnterYieldingPool(server::Server& server);
 // The same with a pool of the caller's own.

@@ -40,6 +40,7 @@ class Reply {
 
   grpc::Status status;
   ByteBuffer bytes;
+  bool charged = false;  // `bytes` are charged to a ResponseBudget
   // Of Range, for the log, which need not go through a long list then.
   int64_t rows = 0;   // in `bytes`
   int64_t count = 0;  // in the store
@@ -59,6 +60,7 @@ class UnaryCall {
   CallQueue& queue() { return *queue_; }
 
   const CallContext& context;
+  const ServerStream* stream = nullptr;  // null if the member itself makes the call
   ByteBuffer request;
   std::unique_ptr<PutSummary> put;    // of a large one, which lets go of `request`
   std::optional<ClientWatch> client;  // of methods that may wait long

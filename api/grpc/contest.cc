@@ -246,7 +246,8 @@ Task<Error> Contest::BeginLinearizableRead() {
 Task<Error> Contest::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
   const std::optional<Error> in_memory = server_.RangeInMemory(request, result);
   if (in_memory) co_return *in_memory;
-  const Error entered = co_await EnterReadPool(server_);
+  const auto enter_pool = request.range_end().empty() ? &EnterShortReadPool : &EnterReadPool;
+  const Error entered = co_await enter_pool(server_);
   if (entered != Error::kOk) co_return entered;
   const Error error = server_.Range(request, result);
   co_await call_.queue().Switch();

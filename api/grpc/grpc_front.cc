@@ -7,6 +7,7 @@
 
 #include "api/grpc/auth_service.h"
 #include "api/grpc/call_metrics.h"
+#include "api/grpc/client_evictor.h"
 #include "api/grpc/cluster_service.h"
 #include "api/grpc/election_service.h"
 #include "api/grpc/health_service.h"
@@ -46,7 +47,14 @@ class GrpcFrontImpl final : public GrpcFront {
         authenticator_(server, options.tls.client_cert_auth),
         registry_(&streams_, server),
         short_registry_(&calls_, server),
-        responses_(static_cast<int64_t>(options.list_memory_bytes)),
+        responses_(static_cast<int64_t>(options.list_memory_bytes), server->config(),
+                   options.memory),
+        evictor_({.queue = &calls_,
+                  .connections = &connections_,
+                  .responses = &responses_,
+                  .requests = &message_budget_,
+                  .calls = &call_budget_,
+                  .stall_timeout = options.stall_timeout}),
         context_{.server = server,
                  .interceptors = &interceptors_,
                  .authenticator = &authenticator_,
@@ -77,6 +85,7 @@ class GrpcFrontImpl final : public GrpcFront {
     const Duration tick = std::chrono::milliseconds(server->config().election_timeout_ms);
     registry_.StartMonitor(tick);
     short_registry_.StartMonitor(tick);
+    evictor_.Start();
   }
   ~GrpcFrontImpl() override {
     Shutdown(Duration::zero());
@@ -110,12 +119,17 @@ class GrpcFrontImpl final : public GrpcFront {
     BeginLocal(std::move(begun));
   }
 
+  bool HoldsAwaitedMemory(const ClientIdentity* client) const override {
+    return responses_.range_reads.IsBlocking(client) || responses_.short_reads.IsBlocking(client);
+  }
+
   size_t max_request_bytes() const override { return context_.max_request_bytes; }
 
   // GOAWAY comes before the streams end: a client that opens its watch again must not do so on the
   // connection that is going.
   void Shutdown(Duration grace) override {
     if (shut_down_.exchange(true)) return;
+    evictor_.Stop();
     const TimePoint end = SystemClock().Now() + grace;
     TellConnections(&GrpcConnection::GoAway);
     calls_.AwaitIdle(std::min(grace, kGoAwayLead));
@@ -195,7 +209,8 @@ class GrpcFrontImpl final : public GrpcFront {
   Authenticator authenticator_;
   StreamRegistry registry_;
   StreamRegistry short_registry_;
-  ResponseBudget responses_;  // of lists
+  AdmissionBudgets responses_;
+  ClientEvictor evictor_;
   const ServiceContext context_;
   KvService kv_{context_};
   WatchService watch_{context_};

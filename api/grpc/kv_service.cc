@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/grpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/validate.h"
 #include "server/auth/permissions.h"
@@ -20,12 +21,36 @@ constexpr size_t kLongFlatRequestBytes = 128 << 10;
 // Such a value is not kept twice while its put waits for the log. The entry then finds the
 // request's memory free, and still in the processor's cache.
 constexpr size_t kLargeValueBytes = 32 << 10;
+// Writes of at least this size wait for their share of the raft loop's queue.
+constexpr size_t kLargeWriteBytes = 16 << 10;
+
+// Measures the rows that the response to a Put, DeleteRange or Txn can contain.
+std::optional<mvcc::RangeSize> MeasureWrite(server::Server& server,
+                                            const etcdserverpb::InternalRaftRequest& request,
+                                            int64_t max_keys) {
+  if (request.has_put()) return MeasureRead(server, request.put(), max_keys);
+  if (request.has_txn()) return MeasureRead(server, request.txn(), max_keys);
+  return MeasureRead(server, request.delete_range(), max_keys);
+}
+
+Error CheckWritePermission(const server::Permissions& permissions,
+                           const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_put()) return permissions.MayPut(request.put());
+  if (request.has_txn()) return permissions.MayTxn(request.txn());
+  return permissions.MayDelete(request.delete_range());
+}
+
+Reply Charged(Reply reply, Admission& admission) {
+  reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
+  reply.charged = true;
+  return reply;
+}
 
 }  // namespace
 
 KvService::KvService(const ServiceContext& context)
     : Service(context, "etcdserverpb.KV"),
-      ranges_(context.server, context.interceptors, context.responses, context.memory) {
+      ranges_(context.server, context.interceptors, context.responses) {
   // Their permissions depend on the keys.
   Add(UnaryMethod{.name = "Range",
                   .handle = Handler(&KvService::Range),
@@ -118,7 +143,7 @@ Task<Reply> KvService::Put(UnaryCall& call) {
   }
   const Error error = CheckPut(request->put());
   if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
-  co_return co_await Propose(call, std::move(request));
+  co_return co_await Write(call, std::move(request));
 }
 
 Task<Reply> KvService::DeleteRange(UnaryCall& call) {
@@ -127,7 +152,7 @@ Task<Reply> KvService::DeleteRange(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   const Error error = CheckDeleteRange(request->delete_range());
   if (error != Error::kOk) co_return error;
-  co_return co_await Propose(call, std::move(request));
+  co_return co_await Write(call, std::move(request));
 }
 
 Task<Reply> KvService::Txn(UnaryCall& call) {
@@ -137,7 +162,47 @@ Task<Reply> KvService::Txn(UnaryCall& call) {
   const Error error = CheckTxn(request->txn(), server().config().max_txn_ops);
   if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
   if (IsReadOnly(request->txn())) co_return co_await ReadOnlyTxn(call, request->txn());
+  co_return co_await Write(call, std::move(request));
+}
+
+// This is not a coroutine, which saves an ordinary write an allocation.
+Task<Reply> KvService::Write(UnaryCall& call, RaftRequest request) {
+  const auto size = MeasureWrite(server(), *request, kInlineMeasureKeys);
+  if (size && size->bytes <= kUnchargedBytes) return ProposeInTurn(call, std::move(request));
+  return WriteWithLargeResponse(call, std::move(request));
+}
+
+Task<Reply> KvService::ProposeInTurn(UnaryCall& call, RaftRequest request) {
+  const bool large = call.put != nullptr || call.request.size() >= kLargeWriteBytes;
+  return large ? ProposeLarge(call, std::move(request)) : Propose(call, std::move(request));
+}
+
+Task<Reply> KvService::ProposeLarge(UnaryCall& call, RaftRequest request) {
+  Admission admission(&server(), &budgets(), &call);
+  const auto bytes = static_cast<int64_t>(request->ByteSizeLong());
+  const Error error = co_await admission.ReserveProposal(bytes);
+  if (error != Error::kOk) co_return error;
   co_return co_await Propose(call, std::move(request));
+}
+
+// The memory is reserved before the proposal, because an applied write cannot be rejected.
+Task<Reply> KvService::WriteWithLargeResponse(UnaryCall& call, RaftRequest request) {
+  if (authenticator().enabled()) {
+    server::AuthInfo user;
+    Error denied = co_await authenticator().Identify(call, &user);
+    const server::Permissions permissions(server().auth(), server().lessor(), user);
+    if (denied == Error::kOk) denied = CheckWritePermission(permissions, *request);
+    // An unauthorized request must not hold memory. The apply stage still decides its result.
+    if (denied != Error::kOk) co_return co_await Propose(call, std::move(request));
+  }
+  Admission admission(&server(), &budgets(), &call);
+  const Admission::Measure measure = [&](int64_t keys) {
+    return MeasureWrite(server(), *request, keys);
+  };
+  const Error error = co_await admission.Reserve(measure, Admission::Encoding::kMessage);
+  if (error != Error::kOk) co_return error;
+  Reply reply = co_await ProposeInTurn(call, std::move(request));
+  co_return Charged(std::move(reply), admission);
 }
 
 Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request) {
@@ -159,8 +224,17 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   server::RequestMeter meter(server::Operation::kReadonlyTxn);
   etcdserverpb::TxnResponse response;
   std::optional<Error> error = server().ReadOnlyTxnInMemory(request, &response);
+  Admission admission(&server(), &budgets(), &call);
+  const int64_t cached_bytes = error ? static_cast<int64_t>(response.ByteSizeLong()) : 0;
+  bool reserved = cached_bytes > kUnreservedBytes;
+  if (reserved && !admission.TryReserve({.rows = 1, .bytes = cached_bytes})) error.reset();
   if (!error) {
-    error = co_await EnterReadPool(server());
+    reserved = true;
+    response = etcdserverpb::TxnResponse();  // A request must not hold rows while it waits.
+    const Admission::Measure measure = [&](int64_t keys) {
+      return MeasureRead(server(), request, keys);
+    };
+    error = co_await admission.Admit(measure, Admission::Encoding::kMessage);
     if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
   }
   WarnIfSlowTxn(request, *error, response, TimeOf(meter));
@@ -168,7 +242,8 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
   interceptors().FillHeader(response.mutable_header());
-  co_return response;
+  if (!reserved) co_return response;
+  co_return Charged(response, admission);
 }
 
 // With physical = true the answer, also an error about the revision, waits until the store has let

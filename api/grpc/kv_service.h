@@ -21,6 +21,12 @@ class KvService final : public Service {
   Task<Reply> Txn(UnaryCall& call);
   Task<Reply> Compact(UnaryCall& call);
 
+  // Proposes a valid Put, DeleteRange or Txn.
+  Task<Reply> Write(UnaryCall& call, RaftRequest request);
+  Task<Reply> WriteWithLargeResponse(UnaryCall& call, RaftRequest request);
+  // Like Propose, but applies backpressure to large requests.
+  Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
+  Task<Reply> ProposeLarge(UnaryCall& call, RaftRequest request);
   Task<Reply> ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request);
   // Of a read so far, and how long it may take without a word.
   ReadTime TimeOf(const server::RequestMeter& meter);

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "mvcc/key_value_view.h"
+#include "server/apply/range.h"
 #include "server/metrics.h"
 
 namespace kvorum::api {
@@ -25,11 +26,6 @@ ListReader::ListReader(server::Server* server, RangeRequest request, Form form)
       request_(std::move(request)),
       form_(form),
       limit_(std::max<int64_t>(request_.limit(), 0)) {}
-
-ListReader::ListReader(server::Server* server, RangeRequest request, server::RangeResult answer)
-    : ListReader(server, std::move(request), Form::kWhole) {
-  answer_ = std::move(answer);
-}
 
 ListReader::~ListReader() {
   if (form_ == Form::kPieces && reading_) server::CountRange(done_, *reading_);
@@ -51,13 +47,20 @@ Error ListReader::Next(int64_t max_rows, server::RangeResult* piece) {
   return Error::kOk;
 }
 
+std::optional<mvcc::RangeSize> ListReader::Measure(int64_t max_rows, int64_t max_keys) const {
+  mvcc::RangeOptions options = server::StoreOptionsOf(request_);
+  if (form_ != Form::kWhole) {
+    options.limit = limited() ? limit_ - rows_ : 0;
+    if (max_rows > 0 && (options.limit == 0 || max_rows < options.limit)) options.limit = max_rows;
+    options.uncounted = started_ || !limited();
+  }
+  return server_.MeasureRange({.key = request_.key(), .end = request_.range_end()}, options,
+                              max_keys);
+}
+
 // The count of a list that is cut by its limit comes with the first piece, where it is cheapest; of
 // one that is read to its end it is known then.
 Error ListReader::Read(int64_t max_rows, server::RangeResult* piece) {
-  if (answer_) {
-    *piece = *std::exchange(answer_, std::nullopt);
-    return Error::kOk;
-  }
   if (form_ == Form::kWhole) return server_.Range(request_, piece);
   const TimePoint begin = SystemClock().Now();
   const Error error = ReadPiece(max_rows, piece);

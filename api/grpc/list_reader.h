@@ -31,14 +31,16 @@ class ListReader {
   ListReader(server::Server* server, etcdserverpb::RangeRequest request, Form form);
   ListReader(const ListReader&) = delete;
   ~ListReader();
-  // With what RangeInMemory answered: the only piece.
-  ListReader(server::Server* server, etcdserverpb::RangeRequest request,
-             server::RangeResult answer);
 
   // At most `max_rows` rows (in pieces), 1 or more. piece->more: there are rows behind them, be it
   // beyond the request's limit. REQUIRES: !done().
   server::Error Next(int64_t max_rows, server::RangeResult* piece);
 
+  // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
+  // that is positive and the read is in pieces. See read_size.h for `max_keys`.
+  std::optional<mvcc::RangeSize> Measure(int64_t max_rows, int64_t max_keys) const;
+
+  Form form() const { return form_; }
   // Nothing is left, or the request's limit is reached.
   bool done() const { return done_; }
   // Of all pieces so far.
@@ -56,7 +58,6 @@ class ListReader {
   etcdserverpb::RangeRequest request_;  // of the next piece
   const Form form_;
   const int64_t limit_;
-  std::optional<server::RangeResult> answer_;
   bool started_ = false;
   bool done_ = false;
   int64_t rows_ = 0;

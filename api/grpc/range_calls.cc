@@ -22,15 +22,11 @@ constexpr size_t kPieceBytes = 16 << 20;
 // Rows that lie together need no large piece, and a small one stays in the processor's cache.
 constexpr size_t kOrderedPieceBytes = 1 << 20;
 constexpr int64_t kFirstPieceRows = 256;
-constexpr int64_t kFirstPieceRowsWithLimit = 16;  // of memory: rows may have 1.5 MiB each
 constexpr int64_t kMaxPieceRows = 32 << 10;
-// Of a list, which is made whatever the process has of memory.
-constexpr size_t kPageBytes = 1 << 20;
 constexpr int64_t kPieceGrowth = 4;
 // Of a stream's first message.
 constexpr int64_t kFirstChunkRows = 10;
 constexpr size_t kMaxMessageBytes = std::numeric_limits<int32_t>::max();
-constexpr Duration kAdmitInterval = std::chrono::milliseconds(10);
 
 grpc::Status Unimplemented(const char* text) {
   return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, text);
@@ -102,63 +98,78 @@ RangeResponse RangeCalls::RestOf(const ListReader& list) const {
   return rest;
 }
 
-// Returns on a pool thread, unless with an error. The pool has a queue, in which the room may go: a
-// thousand lists that were all let in before the first was read would hold a piece each.
-Task<Error> RangeCalls::EnterPoolWithRoom(RangeEncoder& encoder, CallQueue& queue,
-                                          TimePoint deadline) {
-  auto tries = server_.config().request_timeout() / kAdmitInterval;
-  for (;;) {
-    while (!encoder.Admit()) {
-      if (SystemClock().Now() >= deadline) co_return Error::kDeadlineExceeded;
-      if (tries-- == 0) co_return Error::kTooManyRequests;
-      co_await Sleep(queue, kAdmitInterval);
-    }
-    const Error entered = co_await EnterReadPool(server_);
-    if (entered != Error::kOk || encoder.Admit()) co_return entered;
-    co_await queue.Switch();
+// `reservation` is null for a response of at most kUnreservedBytes.
+Reply RangeCalls::EncodeResult(server::RangeResult result,
+                               ResponseBudget::Reservation* reservation) const {
+  RangeResponse rest;
+  rest.mutable_header()->set_revision(result.revision.value());
+  rest.set_more(result.more);
+  rest.set_count(result.count);
+  FillHeader(&rest);
+  Reply reply;
+  reply.rows = std::ssize(result.kvs);
+  reply.count = result.count;
+  if (reservation == nullptr) {
+    reply.bytes = EncodeRangeResponse(rest, result.kvs);
+    return reply;
   }
+  RangeEncoder encoder(reservation);
+  encoder.Add(std::move(result.kvs));
+  reply.bytes = encoder.RangeResponse(rest);
+  reply.charged = true;
+  return reply;
 }
 
 Task<Reply> RangeCalls::Range(UnaryCall& call, const RangeRequest& request) {
-  server::RangeResult answer;
-  const std::optional<Error> error = server_.RangeInMemory(request, &answer);
+  server::RangeResult result;
+  const std::optional<Error> error = server_.RangeInMemory(request, &result);
   if (error && *error != Error::kOk) co_return *error;
-  if (error && RowBytes(answer.kvs) <= kUnchargedBytes) {
-    RangeResponse rest;
-    rest.mutable_header()->set_revision(answer.revision.value());
-    rest.set_more(answer.more);
-    rest.set_count(answer.count);
-    FillHeader(&rest);
-    Reply reply = EncodeRangeResponse(rest, answer.kvs);
-    reply.rows = static_cast<int64_t>(answer.kvs.size());
-    reply.count = answer.count;
-    co_return reply;
+  if (error && RowBytes(result.kvs) <= size_t{kUnreservedBytes}) {
+    co_return EncodeResult(std::move(result), nullptr);
   }
   if (error) {
-    ListReader list(&server_, request, std::move(answer));
-    co_return co_await LongRange(call, list);
+    std::optional<Reply> cached = co_await EncodeCachedRows(call, &result);
+    if (cached) co_return *std::move(cached);
+    result.kvs.clear();  // A request must not pin rows while it waits.
   }
   const bool plain = IsPlainList(request);
-  ListReader list(&server_, request, plain ? ListReader::Form::kPieces : ListReader::Form::kWhole);
-  Reply reply = co_await LongRange(call, list);
+  const auto form = plain ? ListReader::Form::kPieces : ListReader::Form::kWhole;
+  Reply reply = co_await RangeOnPool(call, request, form);
   // Nobody can ask too late for the current revision: a compaction overtook the pieces.
   const bool overtaken = plain && request.revision() <= 0 &&
                          reply.status.error_code() == grpc::StatusCode::OUT_OF_RANGE;
   if (!overtaken) co_return reply;
-  ListReader whole(&server_, request, ListReader::Form::kWhole);
-  co_return co_await LongRange(call, whole);
+  co_return co_await RangeOnPool(call, request, ListReader::Form::kWhole);
 }
 
-Task<Reply> RangeCalls::LongRange(UnaryCall& call, ListReader& list) {
-  RangeEncoder encoder(&budget_);
-  int64_t rows = memory_.exists() ? kFirstPieceRowsWithLimit : kFirstPieceRows;
-  bool in_pool = false;
+// Returns nullopt if the budget has no memory for the rows now.
+Task<std::optional<Reply>> RangeCalls::EncodeCachedRows(UnaryCall& call,
+                                                        server::RangeResult* result) {
+  mvcc::RangeSize size;
+  size.rows = std::ssize(result->kvs);
+  for (const mvcc::Row& row : result->kvs) size.bytes += static_cast<int64_t>(row.bytes.size());
+  Admission admission(&server_, &budgets_, &call);
+  if (!admission.TryReserve(size)) co_return std::nullopt;
+  // Encoding a short read copies at most kSmallResponseBytes, because a large row is shared.
+  if (!admission.is_short()) {
+    const Error entered = co_await admission.EnterPool();
+    if (entered != Error::kOk) co_return Reply(entered);
+  }
+  co_return EncodeResult(std::move(*result), &admission.reservation());
+}
+
+Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request,
+                                    ListReader::Form form) {
+  ListReader list(&server_, request, form);
+  Admission admission(&server_, &budgets_, &call);
+  const Admission::Measure measure = [&list](int64_t keys) { return list.Measure(0, keys); };
+  const auto encoding = form == ListReader::Form::kPieces ? Admission::Encoding::kPieces
+                                                          : Admission::Encoding::kWhole;
+  const Error admitted = co_await admission.Admit(measure, encoding);
+  if (admitted != Error::kOk) co_return admitted;
+  RangeEncoder encoder(&admission.reservation());
+  int64_t rows = kFirstPieceRows;
   while (!list.done()) {
-    if (!in_pool || !encoder.Admit()) {
-      const Error entered = co_await EnterPoolWithRoom(encoder, call.queue(), call.deadline());
-      if (entered != Error::kOk) co_return entered;
-      in_pool = true;
-    }
     server::RangeResult piece;
     const Error error = list.Next(rows, &piece);
     if (error != Error::kOk) co_return error;
@@ -168,11 +179,10 @@ Task<Reply> RangeCalls::LongRange(UnaryCall& call, ListReader& list) {
     }
     rows = NextPieceRows(piece.kvs, bytes);
     encoder.Add(std::move(piece.kvs));
-    const bool goes_on = !list.done() && encoder.row_bytes() > kPageBytes;
-    if (goes_on && memory_.Refuses()) co_return Error::kTooManyRequests;
   }
   const RangeResponse rest = RestOf(list);
   Reply reply = encoder.RangeResponse(rest);
+  reply.charged = true;
   reply.rows = list.rows();
   reply.count = rest.count();
   co_return reply;
@@ -184,8 +194,8 @@ class RangeCalls::ChunkReader {
  public:
   ChunkReader(RangeCalls* calls, StreamCall* call, RangeRequest request)
       : calls_(*calls),
+        call_(*call),
         queue_(call->queue()),
-        deadline_(call->deadline()),
         list_(&calls->server_, request, FormOf(request)),
         target_bytes_(calls->server_.config().max_request_bytes) {}
   ChunkReader(const ChunkReader&) = delete;
@@ -195,13 +205,8 @@ class RangeCalls::ChunkReader {
   Detached Start() {
     const CallQueue::Hold hold(&queue_);
     ready_.emplace();
-    RangeEncoder encoder(&calls_.budget_);
-    const Error entered = co_await calls_.EnterPoolWithRoom(encoder, queue_, deadline_);
-    status_ = ToStatus(entered);
-    if (status_.ok()) {
-      Read(encoder);
-      co_await queue_.Switch();
-    }
+    status_ = co_await AdmitAndRead();
+    co_await queue_.Switch();
     ready_->Set();  // may end *this
   }
   Signal::Awaiter Ready() { return ready_->Wait(); }
@@ -217,22 +222,28 @@ class RangeCalls::ChunkReader {
   static ListReader::Form FormOf(const RangeRequest& request) {
     return IsPlainList(request) ? ListReader::Form::kStream : ListReader::Form::kWhole;
   }
-  void Read(RangeEncoder& encoder) {
+  // Returns on any thread.
+  Task<grpc::Status> AdmitAndRead() {
+    Admission admission(&calls_.server_, &calls_.budgets_, &call_);
+    const Admission::Measure measure = [this](int64_t keys) { return list_.Measure(rows_, keys); };
+    const auto encoding = list_.form() == ListReader::Form::kStream ? Admission::Encoding::kChunk
+                                                                    : Admission::Encoding::kWhole;
+    Error error = co_await admission.Admit(measure, encoding);
     server::RangeResult piece;
-    status_ = ToStatus(list_.Next(rows_, &piece));
-    if (!status_.ok()) return;
-    if (const size_t bytes = RowBytes(piece.kvs); bytes > kMaxMessageBytes) {
-      status_ = TooLargeToSend(bytes);
-      return;
-    }
+    if (error == Error::kOk) error = list_.Next(rows_, &piece);
+    if (error != Error::kOk) co_return ToStatus(error);
+    const size_t bytes = RowBytes(piece.kvs);
+    if (bytes > kMaxMessageBytes) co_return TooLargeToSend(bytes);
     rows_ = NextChunkRows(rows_, ChunkBytes(piece), target_bytes_);
+    RangeEncoder encoder(&admission.reservation());
     encoder.Add(std::move(piece.kvs));
     chunk_ = encoder.RangeStreamResponse(calls_.RestOf(list_));
+    co_return grpc::Status::OK;
   }
 
   RangeCalls& calls_;
+  StreamCall& call_;
   CallQueue& queue_;
-  const TimePoint deadline_;
   ListReader list_;
   const size_t target_bytes_;
   int64_t rows_ = kFirstChunkRows;

@@ -8,10 +8,12 @@
 //
 // Follows etcd server/etcdserver/v3_server.go (Range, RangeStream).
 
+#include <optional>
+
+#include "api/grpc/admission.h"
 #include "api/grpc/call.h"
 #include "api/grpc/interceptors.h"
 #include "api/grpc/list_reader.h"
-#include "api/grpc/response_budget.h"
 #include "api/grpc/splice.h"
 #include "proto/rpc.pb.h"
 #include "server/server.h"
@@ -28,13 +30,11 @@ int64_t NextChunkRows(int64_t rows, size_t bytes, size_t target_bytes);
 class RangeCalls {
  public:
   // All must outlive this.
-  RangeCalls(server::Server* server, const Interceptors* interceptors, ResponseBudget* budget,
-             MemoryLimit* memory)
-      : server_(*server), interceptors_(*interceptors), budget_(*budget), memory_(*memory) {}
+  RangeCalls(server::Server* server, const Interceptors* interceptors, AdmissionBudgets* budgets)
+      : server_(*server), interceptors_(*interceptors), budgets_(*budgets) {}
 
-  // Both with a valid request whose read index has been waited for. A list that finds no room in
-  // the budget within the request timeout is refused as one request too many; so is a long one, but
-  // no stream, once the memory limit is reached.
+  // Both require a valid request whose read index has been waited for. Both wait for memory as
+  // admission.h describes.
   Task<Reply> Range(UnaryCall& call, const etcdserverpb::RangeRequest& request);
   // A negative limit is none, and sort_target is of no meaning without an order.
   Task<grpc::Status> RangeStream(StreamCall& call, etcdserverpb::RangeRequest request);
@@ -42,16 +42,16 @@ class RangeCalls {
  private:
   class ChunkReader;
 
-  Task<Reply> LongRange(UnaryCall& call, ListReader& list);
-  Task<server::Error> EnterPoolWithRoom(RangeEncoder& encoder, CallQueue& queue,
-                                        TimePoint deadline);
+  Reply EncodeResult(server::RangeResult result, ResponseBudget::Reservation* reservation) const;
+  Task<Reply> RangeOnPool(UnaryCall& call, const etcdserverpb::RangeRequest& request,
+                          ListReader::Form form);
+  Task<std::optional<Reply>> EncodeCachedRows(UnaryCall& call, server::RangeResult* result);
   void FillHeader(etcdserverpb::RangeResponse* response) const;
   etcdserverpb::RangeResponse RestOf(const ListReader& list) const;
 
   server::Server& server_;
   const Interceptors& interceptors_;
-  ResponseBudget& budget_;
-  MemoryLimit& memory_;
+  AdmissionBudgets& budgets_;
 };
 
 }  // namespace kvorum::api

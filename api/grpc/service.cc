@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/grpc/admission.h"
 #include "api/grpc/request_stats.h"
 #include "api/message_budget.h"
 #include "api/tracing/tracer.h"
@@ -37,6 +38,7 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
   Expand(stream->context().encoding, context_.max_request_bytes, &request);
   const grpc::Status received = request.refusal;
   UnaryCall call(context_.calls, &stream->context(), std::move(request));
+  call.stream = stream.get();
   const WholeMessage message(context_.messages, call.request.size());
   if (unary_[method].may_wait_long) {
     stream->Bind(context_.calls);
@@ -51,6 +53,12 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
   Reply reply = co_await Serve(method, call, received);
   const TimePoint answered = SystemClock().Now();
   LogIfSlow(method, call, reply, answered - begin);
+  if (!reply.charged && reply.bytes.size() > size_t{kUnchargedBytes}) {
+    // The size of this response was not known in advance. The session charges smaller ones.
+    ResponseBudget::Reservation reservation(call.context.client.get());
+    reservation.Force(&budgets().range_reads);
+    reply.bytes = reservation.Attach(std::move(reply.bytes));
+  }
   if (reply.status.ok()) {
     stream->Answer(std::move(reply.bytes));
   } else {
@@ -68,7 +76,7 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   if (!received.ok()) co_return received;
   const UnaryMethod& served = unary_[method];
   if (call.request.size() > served.long_request_bytes) {
-    co_await EnterReadPool(server());  // without room there it is decoded here
+    co_await EnterShortReadPool(server());  // without room there it is decoded here
   }
   const server::Error refused =
       context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);

@@ -18,7 +18,6 @@
 #include "api/grpc/call.h"
 #include "api/grpc/call_metrics.h"
 #include "api/grpc/interceptors.h"
-#include "api/grpc/response_budget.h"
 #include "api/grpc/routes.h"
 #include "api/grpc/server_stream.h"
 #include "api/grpc/stream_registry.h"
@@ -28,6 +27,7 @@ namespace kvorum::api {
 
 class MessageBudget;
 class Tracer;
+struct AdmissionBudgets;
 
 // Parts that all services share. Everything pointed to outlives them.
 struct ServiceContext {
@@ -38,7 +38,7 @@ struct ServiceContext {
   CallQueue* streams = nullptr;              // all others: a thread of their own
   StreamRegistry* registry = nullptr;        // of the streams on `streams`
   StreamRegistry* short_registry = nullptr;  // of those on `calls`
-  ResponseBudget* responses = nullptr;       // of lists
+  AdmissionBudgets* responses = nullptr;     // of responses
   MessageBudget* messages = nullptr;         // of requests
   MemoryLimit* memory = nullptr;             // of the process
   Tracer* tracer = nullptr;                  // null: no call is traced
@@ -50,7 +50,7 @@ struct UnaryMethod {
   std::string name;  // without the service's
   std::function<Task<Reply>(UnaryCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
-  size_t long_request_bytes = SIZE_MAX;  // longer ones are decoded on the read pool
+  size_t long_request_bytes = SIZE_MAX;  // longer ones are decoded on a pool thread
   bool may_wait_long = false;            // has a UnaryCall::client
   // Asked before the handler. A method that does not say whom it serves is root's.
   Audience audience = Audience::kRoot;
@@ -95,6 +95,7 @@ class Service {
   server::Server& server() const { return *context_.server; }
   Interceptors& interceptors() const { return *context_.interceptors; }
   Authenticator& authenticator() const { return *context_.authenticator; }
+  AdmissionBudgets& budgets() const { return *context_.responses; }
   MemoryLimit& memory() const { return *context_.memory; }
   size_t max_request_bytes() const { return context_.max_request_bytes; }
 

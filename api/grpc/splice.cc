@@ -29,8 +29,6 @@ constexpr uint32_t kStreamRange = 1 << 3 | 2;
 constexpr uint32_t kSnapshotBlob = 3 << 3 | 2;
 
 constexpr size_t kSliceBytes = PageBlocks::kBlockBytes;
-// From here on a row is cheaper to refer to than to copy, and its slice's own cost is little.
-constexpr size_t kSharedRowBytes = 16 << 10;
 constexpr size_t kMaxHeadBytes = 1 + 10;  // tag and varint
 
 // All tags above are below 128: one byte.
@@ -179,7 +177,7 @@ class RangeEncoder::Writer {
     room_ = std::min(left_, kSliceBytes);
     CHECK(room_ > 0) << "rows are longer than they were";
     left_ -= room_;
-    encoder_.slices_.push_back(encoder_.maker_.NewSlice(room_, &out_));
+    encoder_.slices_.push_back(encoder_.reservation_.NewSlice(room_, &out_));
   }
 
   RangeEncoder& encoder_;
@@ -187,8 +185,6 @@ class RangeEncoder::Writer {
   char* out_ = nullptr;
   size_t room_ = 0;  // in the current slice
 };
-
-RangeEncoder::RangeEncoder(ResponseBudget* budget) : maker_(budget) {}
 
 void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
   for (size_t first = 0; first < rows.size();) {
@@ -208,7 +204,7 @@ void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
     SharedBytes shared = std::exchange(rows[first++].bytes, {});
     row_bytes_ += shared.size();
     writer.WriteHead(shared.size());
-    slices_.push_back(maker_.ShareSlice(std::move(shared)));
+    slices_.push_back(reservation_.ShareSlice(std::move(shared)));
   }
 }
 

@@ -24,15 +24,17 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
 
 class RangeEnds;
 
+// RangeEncoder refers to rows of at least this size instead of copying them.
+inline constexpr size_t kSharedRowBytes = 16 << 10;
+
 // A RangeResponse of any size that grows row by row, in slices of bounded size that are freed one
 // by one as they are sent. At no time are rows held twice: they are taken one by one, and large
 // ones are shown where they are. One thread at a time.
 class RangeEncoder {
  public:
-  explicit RangeEncoder(ResponseBudget* budget);
+  // `reservation` must be granted, and must outlive this.
+  explicit RangeEncoder(ResponseBudget::Reservation* reservation) : reservation_(*reservation) {}
 
-  // See ResponseBudget: to be asked before each Add.
-  bool Admit() { return maker_.Admit(); }
   void Add(std::vector<mvcc::Row> rows);
   // Of the rows so far.
   size_t row_bytes() const { return row_bytes_; }
@@ -47,7 +49,7 @@ class RangeEncoder {
 
   ByteBuffer Assemble(std::string head, const RangeEnds& ends);
 
-  ResponseBudget::Maker maker_;
+  ResponseBudget::Reservation& reservation_;
   std::vector<Slice> slices_;
   size_t row_bytes_ = 0;
 };

@@ -35,6 +35,8 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     page_blocks_test.cc
     ping_test.cc
     response_budget_test.cc
+    client_isolation_test.cc
+    stall_detector_test.cc
     slow_read_test.cc
     splice_test.cc
     watch_service_test.cc

@@ -211,11 +211,12 @@ TEST_F(KvServiceTest, WhatIsNotInKeyOrderIsReadWhole) {
 // Few rows, but large: memory has them, and still they are not copied on a polling thread.
 TEST_F(KvServiceTest, ManyBytesFromMemoryGoToThePool) {
   ASSERT_TRUE(Put("a", std::string(100000, 'x')).ok());
+  ASSERT_TRUE(Put("b", "1").ok());
   const int64_t before = server_.pool_runs();
   RangeResponse response;
   ASSERT_TRUE(Range(Everything(), &response).ok());
   EXPECT_EQ(response.kvs(0).value().size(), 100000u);
-  EXPECT_EQ(response.count(), 1);
+  EXPECT_EQ(response.count(), 2);
   EXPECT_EQ(server_.pool_runs(), before + 1);
   EXPECT_EQ(server_.ranges().size(), 1u) << "read once";
 }

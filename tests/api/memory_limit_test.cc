@@ -17,6 +17,7 @@ using etcdserverpb::RangeResponse;
 using grpc::StatusCode;
 
 constexpr char kTooManyRequests[] = "etcdserver: too many requests";
+constexpr int64_t kLimitBytes = 64 << 20;
 
 class FrontEndMemoryTest : public FrontEndTest {
  protected:
@@ -25,7 +26,7 @@ class FrontEndMemoryTest : public FrontEndTest {
     server_.wants_pool = true;  // nothing is so short that memory answers it
     FrontEndTest::SetUp();
     kv_ = etcdserverpb::KV::NewStub(NewChannel());
-    for (int i = 0; i < 1000; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), 4 << 10).ok());
+    for (int i = 0; i < 1000; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), 5 << 10).ok());
   }
   grpc::Status Put(const std::string& key, size_t value_bytes) {
     etcdserverpb::PutRequest request;
@@ -47,7 +48,7 @@ class FrontEndMemoryTest : public FrontEndTest {
   }
 
   std::atomic<int64_t> resident_{0};
-  MemoryLimit limit_{1000, &SystemClock(), [this] { return resident_.load(); }};
+  MemoryLimit limit_{kLimitBytes, &SystemClock(), [this] { return resident_.load(); }};
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
@@ -55,7 +56,7 @@ TEST_F(FrontEndMemoryTest, LongListsAreRefusedAndShortOnesAreNot) {
   int rows = 0;
   EXPECT_TRUE(Get("k", "l", &rows).ok());
   EXPECT_EQ(rows, 1000);
-  resident_ = 1000;
+  resident_ = kLimitBytes;
   while (!limit_.Reached()) {
   }
   EXPECT_STATUS(Get("k", "l", &rows), StatusCode::UNKNOWN, kTooManyRequests);
@@ -63,8 +64,44 @@ TEST_F(FrontEndMemoryTest, LongListsAreRefusedAndShortOnesAreNot) {
   EXPECT_EQ(rows, 111);
 }
 
+TEST_F(FrontEndMemoryTest, RequestsThatWouldExceedTheLimitAreRejectedBeforeAnyRowIsRead) {
+  resident_ = kLimitBytes - (8 << 20);  // The limit is not reached, but a copy does not fit.
+  const size_t proposals = server_.proposals().size();
+  RangeRequest sorted;
+  sorted.set_key("k");
+  sorted.set_range_end("l");
+  sorted.set_sort_order(RangeRequest::DESCEND);
+  RangeResponse rows;
+  grpc::ClientContext range_context;
+  EXPECT_STATUS(kv_->Range(&range_context, sorted, &rows), StatusCode::UNKNOWN, kTooManyRequests);
+
+  etcdserverpb::TxnRequest txn;
+  *txn.add_success()->mutable_request_range() = sorted;
+  for (const bool writes : {false, true}) {
+    if (writes) txn.add_success()->mutable_request_put()->set_key("a");
+    etcdserverpb::TxnResponse response;
+    grpc::ClientContext context;
+    EXPECT_STATUS(kv_->Txn(&context, txn, &response), StatusCode::UNKNOWN, kTooManyRequests);
+  }
+
+  etcdserverpb::DeleteRangeRequest deletion;
+  deletion.set_key("k");
+  deletion.set_range_end("l");
+  deletion.set_prev_kv(true);
+  etcdserverpb::DeleteRangeResponse deleted;
+  grpc::ClientContext with_values;
+  EXPECT_STATUS(kv_->DeleteRange(&with_values, deletion, &deleted), StatusCode::UNKNOWN,
+                kTooManyRequests);
+  EXPECT_TRUE(server_.ranges().empty());
+  EXPECT_EQ(server_.proposals().size(), proposals);
+
+  deletion.set_prev_kv(false);
+  grpc::ClientContext without_values;
+  EXPECT_TRUE(kv_->DeleteRange(&without_values, deletion, &deleted).ok());
+}
+
 TEST_F(FrontEndMemoryTest, AStreamedListGoesOn) {
-  resident_ = 1000;
+  resident_ = kLimitBytes;
   while (!limit_.Reached()) {
   }
   RangeRequest request;
@@ -80,7 +117,7 @@ TEST_F(FrontEndMemoryTest, AStreamedListGoesOn) {
 }
 
 TEST_F(FrontEndMemoryTest, LargeRequestsAreRefusedBeforeTheyAreThere) {
-  resident_ = 1000;
+  resident_ = kLimitBytes;
   while (!limit_.Reached()) {
   }
   const size_t before = server_.proposals().size();

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -97,7 +98,8 @@ class RawHttp2Client {
   std::string ReadUntil(std::string_view text) {
     std::string all;
     char bytes[4096];
-    while (all.find(text) == std::string::npos) {
+    for (size_t searched = 0; all.find(text, searched) == std::string::npos;) {
+      searched = all.size() - std::min(all.size(), text.size());
       const ssize_t received = recv(fd_, bytes, sizeof(bytes), 0);
       if (received <= 0) break;
       all.append(bytes, static_cast<size_t>(received));

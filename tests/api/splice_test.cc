@@ -60,7 +60,9 @@ TEST(SpliceTest, ShortRangeResponseIsWhatProtobufWrites) {
 // Sizes to both sides of what is shared instead of copied, and rows across the borders of slices.
 TEST(RangeEncoderTest, PiecesTogetherAreWhatProtobufWrites) {
   ResponseBudget budget{1 << 20};
-  RangeEncoder encoder(&budget);
+  ResponseBudget::Reservation reservation(nullptr);
+  reservation.Force(&budget);
+  RangeEncoder encoder(&reservation);
   etcdserverpb::RangeResponse expected = Rest();
   encoder.Add(Rows({0, 1, 127, 128, 300000, 20000, 16000, 5}, &expected));
   encoder.Add({});
@@ -73,13 +75,15 @@ TEST(RangeEncoderTest, PiecesTogetherAreWhatProtobufWrites) {
 
 TEST(RangeEncoderTest, AChunkOfAStreamIsWrapped) {
   ResponseBudget budget{1 << 20};
+  ResponseBudget::Reservation reservation(nullptr);
+  reservation.Force(&budget);
   for (const size_t size : {0, 100, 40000}) {
     etcdserverpb::RangeStreamResponse expected;
-    RangeEncoder middle(&budget);
+    RangeEncoder middle(&reservation);
     middle.Add(Rows({size}, expected.mutable_range_response()));
     EXPECT_EQ(middle.RangeStreamResponse({}).ToString(), expected.SerializeAsString());
     *expected.mutable_range_response() = Rest();
-    RangeEncoder last(&budget);
+    RangeEncoder last(&reservation);
     last.Add(Rows({size}, expected.mutable_range_response()));
     EXPECT_EQ(last.RangeStreamResponse(Rest()).ToString(), expected.SerializeAsString());
   }
@@ -87,7 +91,9 @@ TEST(RangeEncoderTest, AChunkOfAStreamIsWrapped) {
 
 TEST(RangeEncoderTest, LargeRowsAreSharedAndRowsAreLetGoOneByOne) {
   ResponseBudget budget{1 << 20};
-  RangeEncoder encoder(&budget);
+  ResponseBudget::Reservation reservation(nullptr);
+  reservation.Force(&budget);
+  RangeEncoder encoder(&reservation);
   etcdserverpb::RangeResponse expected;
   std::vector<mvcc::Row> rows = Rows({100000, 10}, &expected);
   const std::string_view where = rows[0].bytes.view();
@@ -99,10 +105,12 @@ TEST(RangeEncoderTest, LargeRowsAreSharedAndRowsAreLetGoOneByOne) {
 
 TEST(RangeEncoderTest, BytesAreChargedUntilTheLastReferenceIsGone) {
   ResponseBudget budget{1 << 20};
+  ResponseBudget::Reservation reservation(nullptr);
+  reservation.Force(&budget);
   etcdserverpb::RangeResponse expected;
   ByteBuffer message;
   {
-    RangeEncoder encoder(&budget);
+    RangeEncoder encoder(&reservation);
     encoder.Add(Rows({300000, 10000, 10000}, &expected));
     EXPECT_EQ(budget.held_bytes(), static_cast<int64_t>(encoder.row_bytes()));
     message = encoder.RangeResponse({});

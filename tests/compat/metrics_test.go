@@ -35,6 +35,7 @@ var ownMetrics = map[string]string{
 	"kvorum_divergent_entries_total":             "applied entries that etcd applies differently",
 	"kvorum_log_lines_dropped_total":             "lines that no output has taken",
 	"kvorum_memory_allocated_bytes":              "what is in use of the resident memory",
+	"kvorum_client_evictions_total":              "etcd evicts no clients",
 	"kvorum_memory_limit_refused_total":          "requests refused at the limit that is ours",
 	"kvorum_mvcc_index_bytes":                    "what the key index takes of the memory",
 	"kvorum_mvcc_rows_fetched_total":             "reads that memory could not answer",

@@ -1,6 +1,8 @@
 #include "api/grpc/transport/grpc_connection.h"
 
+#include <linux/sockios.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -348,6 +350,15 @@ void GrpcConnection::SayEnd() {
   said_all_ = true;
   if (tls_ != nullptr && record_.empty()) tls_->SendEnd();
   shutdown(fd_, SHUT_WR);
+}
+
+TransferSample GrpcConnection::SampleTransfers() {
+  absl::MutexLock lock(&mutex_);
+  TransferSample sample = session_.SampleTransfers();
+  int in_socket = 0;
+  if (ioctl(fd_, SIOCOUTQ, &in_socket) != 0) in_socket = 0;
+  sample.unacknowledged_bytes = out_.size() + record_.size() + static_cast<size_t>(in_socket);
+  return sample;
 }
 
 bool GrpcConnection::WritePlain() {

@@ -73,6 +73,9 @@ class GrpcConnection final : public Watched,
   void Flush() override;
   // Runs `work` under the connection's lock, then sends the frames that it has submitted.
   void RunLocked(absl::FunctionRef<void()> work);
+  const ClientIdentity& client() const { return *client_; }
+  // Runs on the queue's thread. REQUIRES: the connection is not closed.
+  TransferSample SampleTransfers();
   // No further calls; closed once those that are there have ended.
   void GoAway();
   // Calls that have ended, but for a client that does not read, are over.

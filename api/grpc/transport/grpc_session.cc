@@ -95,7 +95,8 @@ struct GrpcSession::Callbacks {
     if (!IsRequestHead(frame)) return 0;
     GrpcSession& session = Self(self);
     const int32_t id = frame->hd.stream_id;
-    if (id > session.last_stream_ || !session.options_.calls->Take(kStreamCostBytes)) {
+    if (id > session.last_stream_ ||
+        !session.options_.calls->TakeShare(kStreamCostBytes, session.call_budget_bytes())) {
       return nghttp2_submit_rst_stream(nghttp2, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
     }
     session.head_ = Head();
@@ -290,8 +291,6 @@ void GrpcSession::FinishHead(GrpcStream* stream) {
   } else if (!head_.is_post) {
     RefuseHead(stream, kMethodNotAllowed,
                {StatusCode::INTERNAL, "Received a HEADERS frame which should be POST"});
-  } else if (unread_ > kMostUnreadBytes) {
-    RefuseHead(stream, kOk, ToStatus(server::Error::kTooManyRequests));
   } else {
     stream->began_ = true;
     events_.OnCall(stream, head_.path);
@@ -448,6 +447,7 @@ void GrpcSession::Respond(GrpcStream* stream) {
 
 void GrpcSession::TakeOutgoing(GrpcStream* stream, size_t bytes) {
   stream->outgoing_bytes_ -= bytes;
+  if (std::exchange(stream->sampled_, false)) framed_sampled_stream_ = true;
   while (bytes > 0) {
     Slice& slice = stream->outgoing_[stream->next_];
     const size_t n = std::min(bytes, slice.size() - stream->begin_);
@@ -479,6 +479,21 @@ void GrpcSession::Frame(size_t most, OutputBuffer* out) {
     if (out->size() == before) break;
   }
   out_ = nullptr;
+}
+
+size_t GrpcSession::call_budget_bytes() const { return open_streams_ * kStreamCostBytes + unread_; }
+
+TransferSample GrpcSession::SampleTransfers() {
+  TransferSample sample;
+  sample.framed_waiting_response = std::exchange(framed_sampled_stream_, false);
+  sample.request_budget_bytes = messages_.held();
+  sample.call_budget_bytes = call_budget_bytes();
+  for (GrpcStream& stream : streams_) {
+    stream.sampled_ = stream.outgoing_bytes_ > 0;
+    sample.unframed_bytes += stream.outgoing_bytes_;
+    if (stream.held_ > 0) sample.missing_request_bytes += stream.message_left_;
+  }
+  return sample;
 }
 
 bool GrpcSession::wants_to_send() const { return nghttp2_session_want_write(session_) != 0; }

@@ -8,7 +8,7 @@
 //   a message     max_message_bytes: its call ends, as soon as the message has announced itself
 //   all messages that have not arrived whole, and all calls: the budgets of all connections
 //   pings         as often as keepalive_min_time allows: GOAWAY
-//   answers that it does not read, kMostUnreadBytes: its further calls are refused
+//   calls and small responses that it does not read: its share of the budget of calls
 // Of a message the client may send what is to come, of a stream a window of 64 KiB ahead of its
 // handler.
 //
@@ -33,6 +33,7 @@
 #include "api/grpc/server_stream.h"
 #include "api/grpc/transport/http_streams.h"
 #include "api/grpc/transport/output_buffer.h"
+#include "api/grpc/transport/transfer_sample.h"
 #include "api/message_budget.h"
 #include "base/clock.h"
 #include "base/memory_limit.h"
@@ -44,9 +45,6 @@ namespace kvorum::api {
 // Of one call, as decoded.
 inline constexpr size_t kMostHeadBytes = 256 << 10;
 inline constexpr size_t kMostHeadFields = 1000;
-
-// Of answers of usual size (response_budget.h bounds the others).
-inline constexpr size_t kMostUnreadBytes = 16 << 20;
 
 // A call as its session knows it. The owner adds what it needs by inheritance.
 class GrpcStream : public boost::intrusive::list_base_hook<> {
@@ -87,7 +85,8 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   bool deferred_ = false;  // nghttp2 waits to be told that there is more
   bool has_status_ = false;
   grpc::Status status_;
-  size_t unread_ = 0;  // of an answer that waits to be read
+  size_t unread_ = 0;     // of an answer that waits to be read
+  bool sampled_ = false;  // SampleTransfers has seen it waiting, and nothing was framed since.
 };
 
 class GrpcEvents {
@@ -138,6 +137,8 @@ class GrpcSession {
   // Why the connection ends before its time; or empty.
   std::string_view end_reason() const { return end_reason_; }
   size_t open_streams() const { return open_streams_; }
+  // Leaves unacknowledged_bytes at 0. Takes time proportional to the number of streams.
+  TransferSample SampleTransfers();
 
   // Both for a stream that is not over.
   void SendMessage(GrpcStream* stream, ByteBuffer message);
@@ -194,6 +195,7 @@ class GrpcSession {
   void End(std::string_view reason, uint32_t code);
   void Close(GrpcStream* stream);
   void ChargeAnswer(GrpcStream* stream);
+  size_t call_budget_bytes() const;
 
   const Options& options_;
   GrpcEvents& events_;
@@ -206,6 +208,7 @@ class GrpcSession {
   boost::intrusive::list<GrpcStream> streams_;
   size_t open_streams_ = 0;
   size_t unread_ = 0;  // of all streams
+  bool framed_sampled_stream_ = false;
   int faults_ = 0;
   int32_t last_stream_;  // see SayGoodbye
   bool greeted_ = false;

@@ -1,14 +1,23 @@
 #include "api/grpc/transport/local_call.h"
 
+#include <array>
+#include <functional>
 #include <utility>
 
 namespace kvorum::api {
 namespace {
 
-std::shared_ptr<const ClientIdentity> GatewayIdentity() {
-  static const auto gateway = std::make_shared<const ClientIdentity>(
-      ClientIdentity{.remote_address = "", .certificate = {}, .is_gateway = true, .server_ip = ""});
-  return gateway;
+// The budgets distinguish clients by the address of their identity. Hosts are hashed to a fixed set
+// of equal identities, so that no state is kept per host.
+std::shared_ptr<const ClientIdentity> GatewayIdentity(std::string_view remote_host) {
+  using Identities = std::array<ClientIdentity, 256>;
+  static const std::shared_ptr<const Identities> identities = [] {
+    auto all = std::make_shared<Identities>();
+    for (ClientIdentity& identity : *all) identity.is_gateway = true;
+    return all;
+  }();
+  const size_t index = std::hash<std::string_view>()(remote_host) % identities->size();
+  return {identities, &(*identities)[index]};
 }
 
 void Complete(CallQueue* queue, Tag** tag, bool ok) {
@@ -17,7 +26,9 @@ void Complete(CallQueue* queue, Tag** tag, bool ok) {
 
 }  // namespace
 
-LocalCall::LocalCall(CallQueue* caller) : caller_(caller) { context_.client = GatewayIdentity(); }
+LocalCall::LocalCall(CallQueue* caller, std::string_view remote_host) : caller_(caller) {
+  context_.client = GatewayIdentity(remote_host);
+}
 
 // ---- The caller ---------------------------------------------------------------------------------
 

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "api/grpc/server_stream.h"
 
@@ -17,8 +18,8 @@ namespace kvorum::api {
 
 class LocalCall final : public ServerStream {
  public:
-  // Tags of the caller complete on `caller`.
-  explicit LocalCall(CallQueue* caller);
+  // Tags of the caller complete on `caller`. Calls from one `remote_host` share their budgets.
+  explicit LocalCall(CallQueue* caller, std::string_view remote_host = "");
 
   // ---- For the caller. One of each at a time.
   // Before the call begins.
@@ -72,6 +73,8 @@ class LocalCaller {
   virtual ~LocalCaller() = default;
   // `path`: "/etcdserverpb.KV/Put". Any thread.
   virtual void Begin(std::shared_ptr<LocalCall> call, std::string path) = 0;
+  // Returns true if the responses of `client` hold memory that a request waits for. Any thread.
+  virtual bool HoldsAwaitedMemory(const ClientIdentity* client) const = 0;
 };
 
 }  // namespace kvorum::api

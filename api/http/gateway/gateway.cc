@@ -47,7 +47,8 @@ Gateway::Gateway(LocalCaller* services, const Options& options)
       routes_(MakeGatewayRoutes()),
       queue_({"gateway", 0}),
       services_(*services),
-      slots_(options.max_concurrent_streams) {}
+      slots_(options.max_concurrent_streams),
+      large_responses_(&queue_, services, options.max_held_bytes, options.stall_timeout) {}
 
 void Gateway::Mount(HttpRouter* router) {
   router->Mount(std::string(kPrefix),
@@ -70,7 +71,8 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
     exchange->Respond(http::TextReply(400, kNameIgnored));
     return;
   }
-  if (WantsWebSocket(exchange->request())) exchange = OpenWebSocket(exchange);
+  const bool is_websocket = WantsWebSocket(exchange->request());
+  if (is_websocket) exchange = OpenWebSocket(exchange);
   if (exchange == nullptr) return;
   const auto route = routes_.find(PresentPath(exchange->request().path));
   if (route == routes_.end()) {
@@ -79,21 +81,33 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
     exchange->Respond(ErrorReply(grpc::Status(StatusCode::UNIMPLEMENTED, "Method Not Allowed")));
   } else if (route->second.descriptor->server_streaming()) {
     GatewayStream::Serve(
-        std::make_shared<GatewayStream>(this, std::move(exchange), &route->second));
+        std::make_shared<GatewayStream>(this, std::move(exchange), &route->second, is_websocket));
   } else {
-    ServeUnary(std::move(exchange), &route->second);
+    ServeUnary(std::move(exchange), &route->second, is_websocket);
   }
 }
 
-Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route) {
+Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
+                             bool is_websocket) {
   const CallQueue::Hold hold(&queue_);
   co_await queue_.Switch();
-  http::Reply reply = co_await CallUnary(*exchange, *route);
-  exchange->Respond(std::move(reply));
+  const auto call = std::make_shared<LocalCall>(&queue_, exchange->request().remote_host);
+  ResponseBudget::Reservation reservation(call->context().client.get());
+  http::Reply reply = co_await CallUnary(*exchange, *route, call, &reservation);
+  if (!reservation.granted()) {
+    exchange->Respond(std::move(reply));
+    co_return;
+  }
+  exchange->StartAnswer(reply.status, std::move(reply.headers));
+  const LargeResponses::Recipient recipient = {exchange.get(), call.get(), is_websocket};
+  const LargeResponses::Outcome outcome =
+      co_await large_responses_.Write(&recipient, std::move(reply.body), &reservation);
+  if (outcome != LargeResponses::Outcome::kEvicted) exchange->End();
 }
 
-Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRoute& route) {
-  const auto call = std::make_shared<LocalCall>(&queue_);
+Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRoute& route,
+                                     std::shared_ptr<LocalCall> call,
+                                     ResponseBudget::Reservation* reservation) {
   const grpc::Status headers = AddMetadata(exchange.request(), call->mutable_context());
   if (!headers.ok()) co_return ErrorReply(headers);
   exchange.OnGone([call] { call->Cancel(); });
@@ -116,26 +130,21 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   waiters_.erase(call.get());
   ByteBuffer ignored;
   while (more) more = co_await Operation([&](Tag* tag) { return call->Receive(&ignored, tag); });
+  if (answer.size() > kUnchargedBytes) {
+    co_await large_responses_.Reserve(reservation, answer.size());
+  }
   co_return ToReply(call->status(), answer, route.descriptor->output_type());
 }
 
 http::Reply Gateway::ToReply(const grpc::Status& status, const ByteBuffer& answer,
                              const google::protobuf::Descriptor* type) {
   if (!status.ok()) return ErrorReply(InGatewayWords(status));
-  const bool large = answer.size() > kUnchargedBytes;
-  if (large && *unread_bytes_ >= options_.max_held_bytes) return ErrorReply(AnswerDropped());
   StatusOr<std::string> json = PrintAnswer(answer, type);
   if (!json.ok()) return ErrorReply(ToGrpc(json.status()));
   http::Reply reply;
   reply.headers = AnswerHeaders();
   reply.body = *std::move(json);
-  reply.charge = ChargeUnread(reply.body.size());
   return reply;
-}
-
-std::shared_ptr<const void> Gateway::ChargeUnread(size_t bytes) {
-  *unread_bytes_ += bytes;
-  return {nullptr, [unread = unread_bytes_, bytes](const void*) { *unread -= bytes; }};
 }
 
 Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, Message* request) {

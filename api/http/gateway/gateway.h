@@ -8,17 +8,15 @@
 // line {"result":{...}} a message, and {"error":{...}} if they fail.
 //
 // Bounds: a request's JSON, twice what its message may have; `max_held_bytes` of bodies still
-// arriving, above which who sends more gets "too many requests"; as many of unary answers that
-// clients have not read yet, above which a further large one is dropped, though its call was made:
-// before that nobody knows its size; `max_concurrent_streams` calls at once, as all of etcd's
-// gateway calls share one connection; a stream reads its next message when the client has taken the
-// last.
+// arriving, above which who sends more gets "too many requests"; as many of large responses
+// that clients have not read, above which further ones wait (large_responses.h);
+// `max_concurrent_streams` calls at once, as all of etcd's gateway calls share one connection; a
+// stream reads its next message when the client has taken the last.
 //
 // Threads: one of its own, on which all coroutines run and JSON is read and written, so that a
 // large answer holds up neither the listener nor gRPC. Follows grpc-gateway's runtime and etcd
 // server/embed/serve.go (registerGateway).
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +27,7 @@
 #include "api/grpc/transport/local_call.h"
 #include "api/http/gateway/call_slots.h"
 #include "api/http/gateway/json_cutter.h"
+#include "api/http/gateway/large_responses.h"
 #include "api/http/gateway/routes.h"
 #include "api/http/router.h"
 #include "base/notification.h"
@@ -43,6 +42,7 @@ class Gateway {
     uint32_t max_concurrent_streams = 0;  // 0: no limit
     size_t max_request_bytes = 0;         // of a message, as the services have it
     size_t max_held_bytes = 0;            // of all bodies that are not complete yet, and answers
+    Duration stall_timeout{};             // see FrontEndOptions
     // Whether a certificate's name says who calls elsewhere: it does not here, so that clients with
     // one are told. Null: never.
     std::function<bool()> knows_users_by_name;
@@ -97,12 +97,14 @@ class Gateway {
   };
 
   void Handle(std::shared_ptr<http::Exchange> exchange);
-  Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route);
-  Task<http::Reply> CallUnary(http::Exchange& exchange, const GatewayRoute& route);
+  Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
+                      bool is_websocket);
+  // Waits for `reservation` before it prints a large response.
+  Task<http::Reply> CallUnary(http::Exchange& exchange, const GatewayRoute& route,
+                              std::shared_ptr<LocalCall> call,
+                              ResponseBudget::Reservation* reservation);
   http::Reply ToReply(const grpc::Status& status, const ByteBuffer& answer,
                       const google::protobuf::Descriptor* type);
-  // Counts them in unread_bytes_ until the result is gone.
-  std::shared_ptr<const void> ChargeUnread(size_t bytes);
   // The whole body; its first value is the request, without one it is empty.
   Task<grpc::Status> ReadRequest(http::Exchange& exchange, google::protobuf::Message* request);
   // The error of a value that the cutter refused.
@@ -123,10 +125,7 @@ class Gateway {
   size_t held_bytes_ = 0;
   std::unordered_set<GatewayStream*> streams_;
   std::unordered_set<LocalCall*> waiters_;  // Lock and Campaign requests without a response.
-
-  // Of unary answers; those who let go of them may outlive the gateway.
-  const std::shared_ptr<std::atomic<size_t>> unread_bytes_ =
-      std::make_shared<std::atomic<size_t>>(0);
+  LargeResponses large_responses_;
 
   Notification quiet_;  // stopping, and no unary call left
 };

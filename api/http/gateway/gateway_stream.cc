@@ -17,11 +17,12 @@ namespace kvorum::api {
 using google::protobuf::Message;
 
 GatewayStream::GatewayStream(Gateway* gateway, std::shared_ptr<http::Exchange> exchange,
-                             const GatewayRoute* route)
+                             const GatewayRoute* route, bool is_websocket)
     : gateway_(*gateway),
       exchange_(std::move(exchange)),
       route_(*route),
-      call_(std::make_shared<LocalCall>(&gateway->queue_)) {}
+      is_websocket_(is_websocket),
+      call_(std::make_shared<LocalCall>(&gateway->queue_, exchange_->request().remote_host)) {}
 
 Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
   const CallQueue::Hold hold(&self->queue());
@@ -129,7 +130,8 @@ Task<bool> GatewayStream::ForwardAnswers() {
     if (json.ok()) {
       if (!std::exchange(answered_, true)) exchange_->StartAnswer(200, AnswerHeaders());
       std::string line = "{\"result\":" + *json + "}\n";
-      client_there = co_await AnswerWrite(exchange_.get(), &queue(), std::move(line));
+      bytes = ByteBuffer();  // releases its part of the budget
+      client_there = co_await WriteLine(std::move(line));
     } else {
       failure_ = ToGrpc(json.status());
     }
@@ -137,7 +139,20 @@ Task<bool> GatewayStream::ForwardAnswers() {
   }
 }
 
+// The messages of a bidirectional stream hold no memory of the response budgets.
+Task<bool> GatewayStream::WriteLine(std::string line) {
+  if (route_.descriptor->client_streaming() || line.size() <= kUnchargedBytes) {
+    co_return co_await AnswerWrite(exchange_.get(), &queue(), std::move(line));
+  }
+  const LargeResponses::Recipient recipient = {exchange_.get(), call_.get(), is_websocket_};
+  const LargeResponses::Outcome outcome =
+      co_await gateway_.large_responses_.Write(&recipient, std::move(line), nullptr);
+  evicted_ = outcome == LargeResponses::Outcome::kEvicted;
+  co_return outcome == LargeResponses::Outcome::kWritten;
+}
+
 Task<bool> GatewayStream::EndAnswer(grpc::Status status) {
+  if (evicted_) co_return false;
   if (gateway_.stopping_ && status.error_code() == grpc::StatusCode::CANCELLED) {
     status = ToStatus(server::Error::kStopped);
   }

@@ -16,7 +16,7 @@ namespace kvorum::api {
 class GatewayStream {
  public:
   GatewayStream(Gateway* gateway, std::shared_ptr<http::Exchange> exchange,
-                const GatewayRoute* route);
+                const GatewayRoute* route, bool is_websocket);
   GatewayStream(const GatewayStream&) = delete;
 
   static Detached Serve(std::shared_ptr<GatewayStream> self);
@@ -46,17 +46,21 @@ class GatewayStream {
   Task<bool> SendValue(std::string value);
   Task<bool> CloseRequests();
   Task<bool> ForwardAnswers();
+  // Returns false if the client is gone or has been evicted.
+  Task<bool> WriteLine(std::string line);
   Task<bool> EndAnswer(grpc::Status status);
   CallQueue& queue() { return gateway_.queue_; }
 
   Gateway& gateway_;
   const std::shared_ptr<http::Exchange> exchange_;
   const GatewayRoute& route_;
+  const bool is_websocket_;
   // Shared with the HTTP thread, which cancels.
   const std::shared_ptr<LocalCall> call_;
   ByteBuffer only_request_;  // of a method that takes one
   grpc::Status failure_;     // ours, which goes before the service's
   bool answered_ = false;
+  bool evicted_ = false;
   bool over_ = false;  // the last answer is read: nothing can be sent any more
 };
 

@@ -14,12 +14,6 @@ grpc::Status TooMuchHeld() {
   return grpc::Status(StatusCode::RESOURCE_EXHAUSTED, "etcdserver: too many requests");
 }
 
-grpc::Status AnswerDropped() {
-  return grpc::Status(StatusCode::RESOURCE_EXHAUSTED,
-                      "etcdserver: request was carried out, but its answer dropped: clients leave "
-                      "too many large ones unread");
-}
-
 grpc::Status InGatewayWords(grpc::Status status) {
   if (status.error_code() == StatusCode::DEADLINE_EXCEEDED) return DeadlineExceeded();
   if (status.error_code() == StatusCode::CANCELLED) {

@@ -10,8 +10,6 @@ namespace kvorum::api {
 grpc::Status DeadlineExceeded();
 // Too many bodies are arriving at once.
 grpc::Status TooMuchHeld();
-// A call was made, but its answer has no place beside those that are not read.
-grpc::Status AnswerDropped();
 
 // A failed call's status, in the words of etcd's gateway for errors of its own side of the call.
 grpc::Status InGatewayWords(grpc::Status status);

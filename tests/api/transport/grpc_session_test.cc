@@ -222,20 +222,20 @@ TEST_F(GrpcSessionTest, CallsShareABudget) {
   call_costs_.GiveBack(31 << 20);
 }
 
-TEST_F(GrpcSessionTest, WhoReadsNoAnswersIsAnsweredNoFurther) {
+TEST_F(GrpcSessionTest, UnreadResponsesAreBoundedByAShareOfTheCallBudget) {
   Talk();
   const std::string answer(60 << 10, 'x');
   while (calls_.size() < 1000) {
     const size_t before = calls_.size();
     client_.Submit("POST", "/a.Service/Method", Message(""), kGrpc);
     client_.Flush();
-    ASSERT_EQ(calls_.size(), before + 1);
-    if (calls_.back()->path.empty()) break;
+    if (calls_.size() == before) break;
+    ASSERT_FALSE(calls_.back()->path.empty()) << "rejected after " << before << " calls";
     session_.SendMessage(calls_.back().get(), ByteBuffer(answer));
     session_.SendStatus(calls_.back().get(), grpc::Status::OK);
   }
-  EXPECT_GT(calls_.size(), kMostUnreadBytes / answer.size());
-  EXPECT_LT(calls_.size(), kMostUnreadBytes / answer.size() + 10);
+  EXPECT_GT(call_costs_.taken(), 27u << 20);
+  EXPECT_LT(call_costs_.taken(), 29u << 20) << "an eighth of 32 MiB is left for other clients";
 }
 
 TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {

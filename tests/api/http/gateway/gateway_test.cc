@@ -262,7 +262,10 @@ TEST_F(LimitedGatewayTest, ACallOfAClientThatIsGoneIsGivenUp) {
 
 class SmallGatewayTest : public GatewayTest {
  protected:
-  SmallGatewayTest() { options_.gateway_memory_bytes = 100000; }
+  SmallGatewayTest() {
+    options_.gateway_memory_bytes = 100000;
+    options_.stall_timeout = std::chrono::milliseconds(500);
+  }
 };
 
 TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
@@ -288,10 +291,10 @@ TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
   while (Status(answer) != "HTTP/1.1 200") answer = Ask("/v3/kv/put", body);
 }
 
-TEST_F(SmallGatewayTest, AnswersThatNobodyReadsAreBounded) {
+TEST_F(SmallGatewayTest, AClientThatDoesNotReadIsEvictedWhenAnotherWaits) {
   // More than the sockets take.
   const auto kv = etcdserverpb::KV::NewStub(NewChannel());
-  for (int i = 0; i < 24; ++i) {
+  for (int i = 0; i < 12; ++i) {
     etcdserverpb::PutRequest put;
     put.set_key("k" + std::to_string(i));
     put.set_value(std::string(1 << 20, 'v'));
@@ -300,15 +303,13 @@ TEST_F(SmallGatewayTest, AnswersThatNobodyReadsAreBounded) {
     ASSERT_TRUE(kv->Put(&context, put, &ignored).ok());
   }
   const std::string everything = R"({"key":"AA==","range_end":"AA=="})";
-  {
-    RawClient client = RawClient::Connect(address());
-    client.Send(Post("/v3/kv/range", everything));
-    EXPECT_EQ(Status(client.ReadUntil("\r\n\r\n")), "HTTP/1.1 200") << "one may be of any size";
-    EXPECT_EQ(Status(Ask("/v3/kv/range", everything)), "HTTP/1.1 429");
-    EXPECT_EQ(Status(Ask("/v3/kv/put", R"({"key":"YQ=="})")), "HTTP/1.1 200");
-  }
-  std::string answer;
-  while (Status(answer) != "HTTP/1.1 200") answer = Ask("/v3/kv/range", everything);
+  RawClient frozen = RawClient::Connect(address());
+  frozen.Send(Post("/v3/kv/range", everything));
+  EXPECT_EQ(Status(frozen.ReadUntil("\r\n\r\n")), "HTTP/1.1 200") << "one may be of any size";
+  EXPECT_EQ(Status(Ask("/v3/kv/range", R"({"key":"azA="})")), "HTTP/1.1 200");
+  const std::string complete = R"("count":"12"})";
+  EXPECT_NE(Ask("/v3/kv/range", everything).find(complete), std::string::npos);
+  EXPECT_EQ(frozen.ReadAll().find(complete), std::string::npos);
 }
 
 class NoGatewayTest : public GatewayTest {

@@ -1,0 +1,59 @@
+#pragma once
+// LargeResponses bounds the memory of JSON responses that clients have not read, and evicts the
+// clients that hold it without reading.
+//
+// It divides memory as ResponseBudget does, with all requests from one host as one client.
+// Responses of about the size of one value have their own budget, so they never wait behind large
+// ranges. A response is written in chunks, and each chunk that the socket accepts is progress.
+//
+// Threads: the gateway's event loop.
+
+#include <memory>
+#include <string>
+
+#include "api/grpc/queue.h"
+#include "api/grpc/response_budget.h"
+#include "api/grpc/task.h"
+#include "api/grpc/transport/local_call.h"
+#include "api/http/types.h"
+
+namespace kvorum::api {
+
+class LargeResponses {
+ public:
+  struct Recipient {
+    http::Exchange* exchange = nullptr;
+    LocalCall* call = nullptr;
+    bool is_websocket = false;  // Each write is a message there, so a response cannot be split.
+  };
+  enum class Outcome {
+    kWritten,
+    kClientGone,
+    kEvicted,  // The exchange has been ended, and the call cancelled.
+  };
+
+  // `queue` and `services` must outlive this.
+  LargeResponses(CallQueue* queue, const LocalCaller* services, size_t max_bytes,
+                 Duration stall_timeout);
+
+  // Waits until there is memory for the JSON form of a message of `message_bytes`. Returns true.
+  Task<bool> Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes);
+  // Writes `text`, after Exchange::StartAnswer. The text takes over `reservation`, unless that is
+  // null.
+  Task<Outcome> Write(const Recipient* recipient, std::string text,
+                      ResponseBudget::Reservation* reservation);
+
+ private:
+  struct Transfer;
+
+  Detached EvictIfStalled(std::shared_ptr<Transfer> transfer);
+  bool BlocksOthers(const ClientIdentity* client) const;
+
+  CallQueue& queue_;
+  const LocalCaller& services_;
+  const Duration stall_timeout_;
+  ResponseBudget values_;
+  ResponseBudget ranges_;
+};
+
+}  // namespace kvorum::api
