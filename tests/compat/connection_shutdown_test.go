@@ -23,6 +23,16 @@ func beginShutdown(t *testing.T, e route.Endpoint) {
 	}
 }
 
+// gracePeriodFlags lengthens the shutdown grace period, which is 5 s plus two election timeouts, so
+// that a busy host does not use it up. The full form tests the default. etcd keeps the default too,
+// because it would wait for an election timeout at startup.
+func gracePeriodFlags(t *testing.T) []string {
+	if !testing.Short() || peers.OriginalUnderTest(t) {
+		return nil
+	}
+	return []string{"--election-timeout=40000"}
+}
+
 // awaitTraffic returns when the link has received more than this many bytes in total.
 func awaitTraffic(t *testing.T, direction *delay.Direction, bytes int64) {
 	t.Helper()
@@ -73,7 +83,7 @@ func TestConnectionShutdownServesARequestInFlight(t *testing.T) {
 	t.Parallel()
 	route.Each(t, route.WithoutLink, func(t *testing.T, r route.Route) {
 		skipEtcdWithTLS(t, r, "sends only one GOAWAY")
-		e := r.Over(route.Link{}).Start(t)
+		e := r.Over(route.Link{}).Start(t, gracePeriodFlags(t)...)
 		kv, ctx := pb.NewKVClient(e.GRPC(t)), peers.WithTimeout(t)
 		// The value is larger than all control frames together, so the byte count identifies it.
 		request := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, 8000)}
@@ -102,7 +112,7 @@ func TestConnectionShutdownDeliversASlowResponse(t *testing.T) {
 	t.Parallel()
 	const values, valueBytes = 12, 1 << 20
 	route.Each(t, route.WithoutLink, func(t *testing.T, r route.Route) {
-		e := r.Over(route.Link{BytesPerSecond: values * valueBytes / 3}).Start(t)
+		e := r.Over(route.Link{BytesPerSecond: values * valueBytes / 3}).Start(t, gracePeriodFlags(t)...)
 		direct := newMember(t, e.Server)
 		for i := range values {
 			must(direct.kv.Put(peers.WithTimeout(t), &pb.PutRequest{Key: []byte{'k', byte(i)}, Value: make([]byte, valueBytes)}))(t)

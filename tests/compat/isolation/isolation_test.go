@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -245,22 +246,29 @@ func TestIsolationFromAStuckClient(t *testing.T) {
 // stay within the memory limit and its documented tolerance of 10%.
 func TestIsolationFromSortedRangesUnderAMemoryLimit(t *testing.T) {
 	const ranges = 64
-	keys := size(largeRangeKeys/2, largeRangeKeys)
 	site := peers.Site{Enter: []string{"env", "LD_PRELOAD=" + peers.Helper(t, "libmany_cpus.so")}}
 	e := route.TCP.To(t, peers.StartKvorumAt(t, site, memoryLimitFlag(t)))
-	fill(t, e, keys, largeRangeValueBytes)
+	fill(t, e, largeRangeKeys, largeRangeValueBytes)
 	request := heavyRange()
 	request.SortTarget, request.SortOrder = pb.RangeRequest_VALUE, pb.RangeRequest_DESCEND
 	beside(t, e, func(ctx context.Context, _ *bystanders) {
-		served := make([]bool, ranges)
-		concurrently(t, ranges, func(i int) error {
-			err := readRange(ctx, grpcProtocol{e.GRPC(t)}, request, keys)
-			if served[i] = err == nil; status.Convert(err).Message() == rpctypes.ErrTooManyRequests.Error() {
-				return nil
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		// The short form cancels the remaining reads when a few have been served.
+		enough := size[int64](4, ranges)
+		var served atomic.Int64
+		concurrently(t, ranges, func(int) error {
+			switch err := readRange(ctx, grpcProtocol{e.GRPC(t)}, request, largeRangeKeys); {
+			case err == nil:
+				if served.Add(1) == enough {
+					cancel()
+				}
+			case served.Load() < enough && status.Convert(err).Message() != rpctypes.ErrTooManyRequests.Error():
+				return err
 			}
-			return err
+			return nil
 		})
-		if !slices.Contains(served, true) {
+		if served.Load() == 0 {
 			t.Error("all range reads were rejected")
 		}
 	})

@@ -24,7 +24,7 @@ const (
 	sharedKey   = "shared"
 	sharedBytes = 100_000
 
-	maxUrgentLatency = 500 * time.Millisecond
+	maxUrgentLatency = 200 * time.Millisecond
 )
 
 // The short form leaves more time for a busy host.
