@@ -19,6 +19,7 @@ kvorum_library(kvorum_base
     log.cc
     log_backups.cc
     log_buffer.cc
+    log_descriptor.cc
     log_format.cc
     log_journal.cc
     log_rotation.cc
@@ -50,6 +51,8 @@ kvorum_library(kvorum_base
     PkgConfig::PROMETHEUS PkgConfig::SYSTEMD
     Threads::Threads
     ZLIB::ZLIB)
+# Private, because only the log sinks include spdlog's headers.
+target_link_libraries(kvorum_base PRIVATE spdlog::spdlog)
 # Compiled by themselves, so that only programs with failpoints are linked with them.
 target_sources(kvorum_base PRIVATE failpoint_registry.cc failpoint_terms.cc)
 

@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "base/crash_handler.h"
 #include "base/log.h"
+#include "base/log_descriptor.h"
 #include "base/log_setup.h"
-#include "base/log_sink.h"
 #include "base/stack_trace.h"
 #include "base/strings.h"
 

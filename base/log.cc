@@ -1,7 +1,9 @@
 #include "base/log.h"
 
+#include <spdlog/logger.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <memory>
@@ -10,6 +12,7 @@
 #include "base/crash_handler.h"
 #include "base/crash_line.h"
 #include "base/log_buffer.h"
+#include "base/log_descriptor.h"
 #include "base/log_format.h"
 #include "base/log_journal.h"
 #include "base/log_rotation.h"
@@ -25,17 +28,61 @@ std::atomic<int> g_level{static_cast<int>(Level::kInfo)};
 
 namespace {
 
-constexpr Duration kFlushPatience = std::chrono::seconds(1);
+constexpr Duration kFlushTimeout = std::chrono::seconds(1);
 
-struct Logger {
-  LineFormat format = LineFormat::kJson;
-  std::vector<std::unique_ptr<Sink>> sinks;
+// The process's synchronous spdlog logger. Its sinks are outputs, or buffers in front of outputs.
+class Logger final : public spdlog::logger {
+ public:
+  explicit Logger(LineFormat format) : spdlog::logger(""), format_(format) {
+    set_level(spdlog::level::trace);  // The LOG_* macros have already checked the level.
+    set_error_handler([](const std::string& cause) { ReportLostLine(cause); });
+  }
+
+  LineFormat format() const { return format_; }
+
+  // Adds an output. Must not be called once the logger is shared.
+  Status Add(std::shared_ptr<Output> output, bool buffered) {
+    output->set_formatter(NewFormatter(format_));
+    std::shared_ptr<Buffer> buffer;
+    if (buffered) {
+      ASSIGN_OR_RETURN(buffer, Buffer::Start(output, format_));
+    }
+    sinks().push_back(buffered ? spdlog::sink_ptr(buffer) : output);
+    destinations_.push_back({std::move(output), std::move(buffer)});
+    return absl::OkStatus();
+  }
+
+  // Unlike log(), this keeps the logger name of `message`, so that one logger serves all names.
+  void Write(const spdlog::details::log_msg& message) { sink_it_(message); }
+
+  void FlushBefore(TimePoint deadline) const {
+    for (const auto& [output, buffer] : destinations_) {
+      if (buffer != nullptr) buffer->FlushBefore(deadline);
+    }
+  }
+
+  // Async-signal-safe.
+  void WriteCrashLine(std::string_view line) const {
+    for (const auto& [output, buffer] : destinations_) {
+      if (buffer != nullptr) buffer->FlushAfterCrash();
+      output->WriteCrashLine(line);
+    }
+  }
+
+ private:
+  struct Destination {
+    std::shared_ptr<Output> output;
+    std::shared_ptr<Buffer> buffer;  // Null if the output is unbuffered.
+  };
+
+  const LineFormat format_;
+  std::vector<Destination> destinations_;
 };
 
 // CurrentLogger() takes a lock, so the crash handler uses this pointer. Null until the first setup.
 std::atomic<const Logger*> crash_logger = nullptr;
 
-// One frame a line, innermost first, without the logger's own.
+// Returns one frame per line, innermost first, without the logger's own frames.
 std::string StackTrace() {
   constexpr size_t kFramesMax = 16;
   void* frames[kFramesMax];
@@ -46,23 +93,23 @@ std::string StackTrace() {
   return text;
 }
 
-StatusOr<std::unique_ptr<Sink>> OpenSink(const std::string& output,
-                                         const std::optional<Rotation>& rotation) {
-  if (output == "stderr" || output == "default") return NewStreamSink(STDERR_FILENO);
-  if (output == "stdout") return NewStreamSink(STDOUT_FILENO);
-  if (output == kJournalOutput) return OpenJournalSink();
-  StatusOr<std::unique_ptr<Sink>> file =
-      rotation ? OpenRotatingSink(output, *rotation) : OpenFileSink(output);
+StatusOr<std::unique_ptr<Output>> OpenOutput(const std::string& name,
+                                             const std::optional<Rotation>& rotation) {
+  if (name == "stderr" || name == "default") return NewStreamOutput(STDERR_FILENO);
+  if (name == "stdout") return NewStreamOutput(STDOUT_FILENO);
+  if (name == kJournalOutput) return OpenJournalOutput();
+  StatusOr<std::unique_ptr<Output>> file =
+      rotation ? OpenRotatingOutput(name, *rotation) : OpenFileOutput(name);
   if (file.ok()) return file;
-  return WithContext(file.status(), StrCat("open sink \"", output, "\""));
+  return WithContext(file.status(), StrCat("open sink \"", name, "\""));
 }
 
-// Both live as long as the process: destructors of statics may log.
-std::atomic<std::shared_ptr<const Logger>>& CurrentLogger() {
+// The logger and the sampler are never destroyed, because destructors of statics may log.
+std::atomic<std::shared_ptr<Logger>>& CurrentLogger() {
   static auto* const current = [] {
-    auto logger = std::make_shared<Logger>();
-    logger->sinks.push_back(NewStreamSink(STDERR_FILENO));
-    return new std::atomic<std::shared_ptr<const Logger>>(std::move(logger));
+    auto logger = std::make_shared<Logger>(LineFormat::kJson);
+    logger->Add(NewStreamOutput(STDERR_FILENO), /*buffered=*/false).IgnoreError();  // Cannot fail.
+    return new std::atomic<std::shared_ptr<Logger>>(std::move(logger));
   }();
   return *current;
 }
@@ -71,7 +118,7 @@ Sampler& CurrentSampler() {
   return *sampler;
 }
 
-// Threads started meanwhile take no signal: those are for the threads that the process chooses.
+// Blocks signals within its scope, so that the threads started there never handle any.
 class SignalsBlocked {
  public:
   SignalsBlocked() {
@@ -91,18 +138,17 @@ class SignalsBlocked {
 
 Status Replace(const Setup& setup, bool buffered) {
   const SignalsBlocked signals_blocked;
-  auto logger = std::make_shared<Logger>();
-  logger->format = setup.format;
-  for (const std::string& output : setup.outputs) {
-    ASSIGN_OR_RETURN(std::unique_ptr<Sink> sink, OpenSink(output, setup.rotation));
-    if (buffered) {
-      ASSIGN_OR_RETURN(sink, Buffer::Start(std::move(sink), setup.format));
-    }
-    // Streams come first, so that a file on a hung disk cannot keep a crash report from them.
-    const bool is_stream = output == "stderr" || output == "stdout";
-    logger->sinks.insert(is_stream ? logger->sinks.begin() : logger->sinks.end(), std::move(sink));
+  auto logger = std::make_shared<Logger>(setup.format);
+  // Streams come first, so that a file on a hung disk cannot keep a crash report from them.
+  std::vector<std::string> names = setup.outputs;
+  std::stable_partition(names.begin(), names.end(), [](const std::string& name) {
+    return name == "stderr" || name == "stdout" || name == "default";
+  });
+  for (const std::string& name : names) {
+    ASSIGN_OR_RETURN(std::unique_ptr<Output> output, OpenOutput(name, setup.rotation));
+    RETURN_IF_ERROR(logger->Add(std::move(output), buffered));
   }
-  Flush();  // both may write to the same place
+  Flush();  // The old and the new logger may write to the same place.
   crash_logger.store(logger.get());
   CurrentLogger().store(std::move(logger));
   g_level.store(static_cast<int>(setup.level), std::memory_order_relaxed);
@@ -120,10 +166,7 @@ Status Install(const Setup& setup) {
   return Replace(setup, /*buffered=*/true);
 }
 
-void Flush() {
-  const TimePoint deadline = SystemClock().Now() + kFlushPatience;
-  for (const auto& sink : CurrentLogger().load()->sinks) sink->Flush(deadline);
-}
+void Flush() { CurrentLogger().load()->FlushBefore(SystemClock().Now() + kFlushTimeout); }
 
 void WriteCrash(const Crash& crash) {
   static char buffer[kCrashLineBytes];
@@ -131,8 +174,7 @@ void WriteCrash(const Crash& crash) {
   if (logger == nullptr) {
     return WriteCrashLineTo(STDERR_FILENO, FormatCrash(LineFormat::kJson, crash, buffer));
   }
-  const std::string_view text = FormatCrash(logger->format, crash, buffer);
-  for (const auto& sink : logger->sinks) sink->WriteCrashLine(text);
+  logger->WriteCrashLine(FormatCrash(logger->format(), crash, buffer));
 }
 
 void Write(Level level, std::string_view msg, Fields fields, const Location& where) {
@@ -142,18 +184,10 @@ void Write(Level level, std::string_view msg, Fields fields, const Location& whe
 void WriteNamed(std::string_view name, Level level, std::string_view msg, Fields fields,
                 const Location& where) {
   if (!CurrentSampler().Admit(static_cast<int>(level), msg, SystemClock().Now())) return;
-  const WallTime now = SystemClock().WallNow();
-  const std::shared_ptr<const Logger> logger = CurrentLogger().load();
-  Line line = {.level = level, .caller = Caller(where.file, where.line)};
-  line.text =
-      FormatEntry(logger->format, {.level = level,
-                                   .time = now,
-                                   .logger = name,
-                                   .caller = line.caller,
-                                   .msg = msg,
-                                   .fields = fields,
-                                   .stack = level >= Level::kError ? StackTrace() : std::string()});
-  for (const auto& sink : logger->sinks) WriteOrReport(*sink, line);
+  const std::shared_ptr<Logger> logger = CurrentLogger().load();
+  const std::string payload = FormatPayload(logger->format(), msg, fields,
+                                            level >= Level::kError ? StackTrace() : std::string());
+  logger->Write(MakeMessage(name, level, payload, where));
   if (level >= Level::kDpanic) Flush();
 }
 

@@ -1,20 +1,28 @@
 #pragma once
-// The files that a rotated log leaves behind (log_rotation.h): "etcd-2026-11-21T00-05-55.000.log"
-// of "etcd.log", with ".gz" behind it once it is compressed.
+// Names, retention and compression of rotated log files (log_rotation.h). A backup of "etcd.log" is
+// named like "etcd-2026-11-21T00-05-55.000.log", with ".gz" appended once it is compressed.
 
+#include <cstdint>
 #include <string>
 
 #include "base/clock.h"
-#include "base/log_rotation.h"
 #include "base/status.h"
 
 namespace kvorum::log {
 
-// The path for what is set aside at `time`. UTC, or the local time.
+struct Rotation {
+  int64_t file_bytes_max = 100 << 20;
+  int64_t age_days_max = 0;  // Maximum age of a backup; 0 is unlimited.
+  int64_t backups_max = 0;   // Maximum number of backups; 0 is unlimited.
+  bool local_time = false;   // Name backups by local time instead of UTC.
+  bool compress = false;     // Compress backups with gzip.
+};
+
+// Returns the path of the backup that is rotated at `time`.
 std::string BackupPath(const std::string& path, WallTime time, bool local_time);
 
-// Removes the backups of the log `path` that are too old or too many, and compresses the others if
-// that is wanted. Goes on after an error, and returns the first.
+// Deletes the backups of the log file `path` that exceed the age or count limit, and compresses the
+// others if `rotation` says so. Continues after an error, and returns the first one.
 Status TidyBackups(const std::string& path, const Rotation& rotation, WallTime now);
 
 }  // namespace kvorum::log

@@ -1,8 +1,10 @@
 #include "base/log_buffer.h"
 
 #include <poll.h>
+#include <spdlog/details/log_msg_buffer.h>
 
 #include <atomic>
+#include <exception>
 #include <utility>
 #include <vector>
 
@@ -11,59 +13,61 @@
 #include "base/start_thread.h"
 
 namespace kvorum::log {
-namespace {
-
-Line DroppedLine(LineFormat format, uint64_t count) {
-  Line line = {.level = Level::kWarn, .caller = Caller(__FILE__, __LINE__)};
-  line.text = FormatEntry(format, {.level = line.level,
-                                   .time = SystemClock().WallNow(),
-                                   .caller = line.caller,
-                                   .msg = "dropped log lines that the output did not take in time",
-                                   .fields = {{"dropped-lines", count}}});
-  return line;
-}
-
-}  // namespace
 
 struct Buffer::Shared {
-  // A line, or a wish to know when the lines before are written.
+  // A message, or a flush request if `flushed` is set.
   struct Item {
-    Line line;
-    std::shared_ptr<Notification> written;
+    spdlog::details::log_msg_buffer message;
+    std::shared_ptr<Notification> flushed;
   };
 
-  Shared(std::unique_ptr<Sink> output, LineFormat format, int64_t capacity)
+  Shared(std::shared_ptr<Output> output, LineFormat format, int64_t capacity)
       : output(std::move(output)), format(format), queue(capacity) {}
 
-  // Until the queue is closed and empty.
+  // Runs until the queue is closed and empty.
   void WriteLines() {
     for (bool closed = false; !closed;) {
-      closed = queue.closed();  // so what is there now is all
+      closed = queue.closed();  // Read first, so that the last PopAll() misses nothing.
       const std::vector<Item> items = queue.PopAll();
-      const uint64_t missing = dropped.exchange(0);  // the queue was full of the lines before them
+      // These were dropped because the queue was full of `items`, so their warning follows them.
+      const uint64_t missing = dropped.exchange(0);
       for (const Item& item : items) {
-        if (item.written != nullptr) continue;
-        WriteOrReport(*output, item.line);
+        if (item.flushed != nullptr) continue;
+        Write(item.message);
         ++lines_written;
       }
-      if (missing > 0) WriteOrReport(*output, DroppedLine(format, missing));
+      if (missing > 0) {
+        const std::string payload =
+            FormatPayload(format, "dropped log lines because the output was too slow",
+                          {{"dropped-lines", missing}});
+        Write(MakeMessage("", Level::kWarn, payload));
+      }
       for (const Item& item : items) {
-        if (item.written != nullptr) item.written->Notify();
+        if (item.flushed != nullptr) item.flushed->Notify();
       }
     }
   }
 
-  const std::unique_ptr<Sink> output;
+  // The logger's error handler does not cover this thread.
+  void Write(const spdlog::details::log_msg& message) const {
+    try {
+      output->log(message);
+    } catch (const std::exception& exception) {
+      ReportLostLine(exception.what());
+    }
+  }
+
+  const std::shared_ptr<Output> output;
   const LineFormat format;
   BoundedQueue<Item> queue;
   std::atomic<uint64_t> lines_queued{0};
   std::atomic<uint64_t> lines_written{0};
-  std::atomic<uint64_t> dropped{0};  // since a line last told of them
+  std::atomic<uint64_t> dropped{0};  // Since the last warning.
 };
 
-StatusOr<std::unique_ptr<Buffer>> Buffer::Start(std::unique_ptr<Sink> output, LineFormat format,
+StatusOr<std::unique_ptr<Buffer>> Buffer::Start(std::shared_ptr<Output> output, LineFormat format,
                                                 int64_t capacity) {
-  LinesDroppedTotal();  // scraped as 0 until it counts
+  LinesDroppedTotal();  // Registers the metric, so that it is scraped as 0.
   auto shared = std::make_shared<Shared>(std::move(output), format, capacity);
   ASSIGN_OR_RETURN(std::thread thread, StartThread("log", [shared] { shared->WriteLines(); }));
   thread.detach();
@@ -72,32 +76,36 @@ StatusOr<std::unique_ptr<Buffer>> Buffer::Start(std::unique_ptr<Sink> output, Li
 
 Buffer::~Buffer() { shared_->queue.Close(); }
 
-Status Buffer::Write(const Line& line) {
-  const auto cost = static_cast<int64_t>(sizeof(Shared::Item) + line.text.size());
-  if (shared_->queue.TryPush({.line = line}, cost)) {
+void Buffer::log(const spdlog::details::log_msg& message) {
+  const auto cost = static_cast<int64_t>(sizeof(Shared::Item) + message.payload.size());
+  if (shared_->queue.TryPush({.message = spdlog::details::log_msg_buffer(message)}, cost)) {
     ++shared_->lines_queued;
   } else {
     LinesDroppedTotal().Add();
-    // The thread may have emptied the queue since, and would wait for a line before it tells.
+    // The thread may have emptied the queue meanwhile, and would not warn until the next message.
     if (shared_->dropped.fetch_add(1) == 0) shared_->queue.Wake();
   }
-  return absl::OkStatus();
 }
 
-bool Buffer::Flush(TimePoint deadline) {
-  auto written = std::make_shared<Notification>();
-  if (!shared_->queue.Push({.written = written})) return false;
-  return written->WaitUntil(deadline);
+void Buffer::set_pattern(const std::string& pattern) { shared_->output->set_pattern(pattern); }
+
+void Buffer::set_formatter(std::unique_ptr<spdlog::formatter> formatter) {
+  shared_->output->set_formatter(std::move(formatter));
 }
 
-void Buffer::WriteCrashLine(std::string_view text) {
+bool Buffer::FlushBefore(TimePoint deadline) {
+  auto flushed = std::make_shared<Notification>();
+  if (!shared_->queue.Push({.flushed = flushed})) return false;
+  return flushed->WaitUntil(deadline);
+}
+
+void Buffer::FlushAfterCrash() const {
   constexpr int kPollMs = 10;
   const uint64_t queued = shared_->lines_queued;
   for (int waited_ms = 0; waited_ms < 1000 && shared_->lines_written < queued;
        waited_ms += kPollMs) {
     poll(nullptr, 0, kPollMs);
   }
-  shared_->output->WriteCrashLine(text);
 }
 
 }  // namespace kvorum::log

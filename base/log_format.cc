@@ -147,30 +147,24 @@ void AppendField(std::string* out, std::string_view key, const Value& value,
   std::visit(AppendValue{out, punctuation}, value);
 }
 
-std::string FormatJson(const Entry& entry) {
+std::string FormatJsonLine(const LineHeader& header, std::string_view payload) {
   std::string line;
-  line.reserve(256);  // what most need
+  line.reserve(payload.size() + 128);  // Enough for a typical header.
   line.push_back('{');
-  AppendField(&line, "level", LevelName(entry.level));
-  AppendField(&line, "ts", entry.time);
-  if (!entry.logger.empty()) AppendField(&line, "logger", entry.logger);
-  AppendField(&line, "caller", entry.caller);
-  AppendField(&line, "msg", entry.msg);
-  for (const Field& field : entry.fields) AppendField(&line, field.key, field.value);
-  if (!entry.stack.empty()) AppendField(&line, "stacktrace", entry.stack);
-  line.append("}\n");
+  AppendField(&line, "level", LevelName(header.level));
+  AppendField(&line, "ts", header.time);
+  if (!header.logger.empty()) AppendField(&line, "logger", header.logger);
+  AppendField(&line, "caller", header.caller);
+  StrAppend(&line, ",", payload, "}\n");
   return line;
 }
 
-std::string FormatConsole(const Entry& entry) {
+std::string FormatConsoleLine(const LineHeader& header, std::string_view payload) {
   std::string line;
-  AppendTime(&line, entry.time);
-  StrAppend(&line, "\t", LevelName(entry.level), "\t");
-  if (!entry.logger.empty()) StrAppend(&line, entry.logger, "\t");
-  StrAppend(&line, entry.caller, "\t", entry.msg);
-  if (entry.fields.size() > 0) StrAppend(&line, "\t", FormatFields(entry.fields));
-  if (!entry.stack.empty()) StrAppend(&line, "\n", entry.stack);
-  line.push_back('\n');
+  AppendTime(&line, header.time);
+  StrAppend(&line, "\t", LevelName(header.level), "\t");
+  if (!header.logger.empty()) StrAppend(&line, header.logger, "\t");
+  StrAppend(&line, header.caller, "\t", payload, "\n");
   return line;
 }
 
@@ -191,18 +185,32 @@ std::string FormatFields(Fields fields) {
   return text;
 }
 
-std::string FormatEntry(LineFormat format, const Entry& entry) {
-  return format == LineFormat::kJson ? FormatJson(entry) : FormatConsole(entry);
+std::string FormatPayload(LineFormat format, std::string_view msg, Fields fields,
+                          std::string_view stack) {
+  std::string payload;
+  if (format == LineFormat::kJson) {
+    payload = "\"msg\":";
+    AppendString(&payload, msg);
+    for (const Field& field : fields) AppendField(&payload, field.key, field.value);
+    if (!stack.empty()) AppendField(&payload, "stacktrace", stack);
+  } else {
+    payload = msg;
+    if (fields.size() > 0) StrAppend(&payload, "\t", FormatFields(fields));
+    if (!stack.empty()) StrAppend(&payload, "\n", stack);
+  }
+  return payload;
+}
+
+std::string FormatLine(LineFormat format, const LineHeader& header, std::string_view payload) {
+  return format == LineFormat::kJson ? FormatJsonLine(header, payload)
+                                     : FormatConsoleLine(header, payload);
 }
 
 std::string Format(Level level, WallTime ts, std::string_view caller, std::string_view msg,
                    Fields fields, std::string_view logger) {
-  std::string line = FormatJson({.level = level,
-                                 .time = ts,
-                                 .logger = logger,
-                                 .caller = caller,
-                                 .msg = msg,
-                                 .fields = fields});
+  std::string line =
+      FormatJsonLine({.level = level, .time = ts, .logger = logger, .caller = caller},
+                     FormatPayload(LineFormat::kJson, msg, fields));
   line.pop_back();
   return line;
 }

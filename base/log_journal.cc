@@ -12,6 +12,7 @@
 
 #include "base/crash_line.h"
 #include "base/go_errno.h"
+#include "base/log_descriptor.h"
 #include "base/strings.h"
 
 // syslog.h, which this header includes, has a LOG_DEBUG and a LOG_INFO of its own.
@@ -19,7 +20,7 @@
 #pragma push_macro("LOG_INFO")
 #undef LOG_DEBUG
 #undef LOG_INFO
-#define SD_JOURNAL_SUPPRESS_LOCATION  // lines have their own
+#define SD_JOURNAL_SUPPRESS_LOCATION  // Each line names its own caller.
 #include <systemd/sd-journal.h>
 #pragma pop_macro("LOG_DEBUG")
 #pragma pop_macro("LOG_INFO")
@@ -29,57 +30,57 @@ namespace {
 
 constexpr char kJournalSocket[] = "/run/systemd/journal/socket";
 
-// By their numbers in syslog(3).
-int PriorityOf(Level level) {
+// Returns the syslog(3) priority of `level`.
+int PriorityOf(spdlog::level::level_enum level) {
   switch (level) {
-    case Level::kDebug:
+    case spdlog::level::debug:
       return 7;
-    case Level::kInfo:
+    case spdlog::level::info:
       return 6;
-    case Level::kWarn:
+    case spdlog::level::warn:
       return 4;
-    case Level::kError:
+    case spdlog::level::err:
       return 3;
     default:
-      return 2;  // critical
+      return 2;  // Critical.
   }
 }
 
-iovec Piece(std::string_view text) {
+iovec ToIovec(std::string_view text) {
   return {.iov_base = const_cast<char*>(text.data()), .iov_len = text.size()};
 }
 
-class JournalSink final : public Sink {
+class JournalOutput final : public Output {
  public:
-  Status Write(const Line& line) override {
-    const std::string_view text = std::string_view(line.text).substr(0, line.text.size() - 1);
-    const std::string message = StrCat("MESSAGE=", text);
-    const std::string priority = StrCat("PRIORITY=", PriorityOf(line.level));
-    const std::string package = StrCat("PACKAGE=", line.caller.substr(0, line.caller.rfind('/')));
-    const iovec fields[] = {Piece(message), Piece(priority), Piece(package), Piece(name_)};
-    // Also 0 when the socket has gone: libsystemd takes that for a machine without a journal.
-    if (sd_journal_sendv(fields, std::size(fields)) == 0) return absl::OkStatus();
-    return WriteAll(STDERR_FILENO, line.text);
-  }
-
   // sd_journal_print(3) documents sd_journal_sendv as async-signal-safe.
   void WriteCrashLine(std::string_view text) override {
     static char message[kCrashLineBytes + 16] = "MESSAGE=";
     constexpr size_t kKeyBytes = 8;
     const size_t size = kKeyBytes + text.copy(message + kKeyBytes, text.size() - 1);
-    const iovec fields[] = {Piece({message, size}), Piece(critical_), Piece("PACKAGE=base"),
-                            Piece(name_)};
+    const iovec fields[] = {ToIovec({message, size}), ToIovec(critical_), ToIovec("PACKAGE=base"),
+                            ToIovec(name_)};
     if (sd_journal_sendv(fields, std::size(fields)) != 0) WriteCrashLineTo(STDERR_FILENO, text);
   }
 
  private:
+  Status WriteLine(const spdlog::details::log_msg& message, std::string_view line) override {
+    const std::string caller = Caller(message.source.filename, message.source.line);
+    const std::string text = StrCat("MESSAGE=", line.substr(0, line.size() - 1));
+    const std::string priority = StrCat("PRIORITY=", PriorityOf(message.level));
+    const std::string package = StrCat("PACKAGE=", caller.substr(0, caller.rfind('/')));
+    const iovec fields[] = {ToIovec(text), ToIovec(priority), ToIovec(package), ToIovec(name_)};
+    // This also returns 0 if the socket is gone, which libsystemd treats as having no journal.
+    if (sd_journal_sendv(fields, std::size(fields)) == 0) return absl::OkStatus();
+    return WriteAll(STDERR_FILENO, line);
+  }
+
   const std::string name_ = StrCat("SYSLOG_IDENTIFIER=", program_invocation_short_name);
-  const std::string critical_ = StrCat("PRIORITY=", PriorityOf(Level::kFatal));
+  const std::string critical_ = StrCat("PRIORITY=", PriorityOf(spdlog::level::critical));
 };
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Sink>> OpenJournalSink() {
+StatusOr<std::unique_ptr<Output>> OpenJournalOutput() {
   const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   const absl::Cleanup close_fd = [fd] { close(fd); };
   sockaddr_un address = {.sun_family = AF_UNIX};
@@ -88,7 +89,7 @@ StatusOr<std::unique_ptr<Sink>> OpenJournalSink() {
     return absl::UnavailableError(StrCat("can't find journal (dial unixgram ", kJournalSocket,
                                          ": connect: ", GoErrno(errno), ")"));
   }
-  return std::make_unique<JournalSink>();
+  return std::make_unique<JournalOutput>();
 }
 
 }  // namespace kvorum::log

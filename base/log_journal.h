@@ -1,5 +1,5 @@
 #pragma once
-// The systemd journal as an output, by its own protocol: lines keep their level as PRIORITY.
+// A log output for the systemd journal's native protocol. Each line's level becomes its PRIORITY.
 //
 // Follows etcd client/pkg/logutil/zap_journal.go.
 
@@ -9,7 +9,7 @@
 
 namespace kvorum::log {
 
-// Lines that the journal refuses go to the standard error. Unavailable if there is no journal here.
-StatusOr<std::unique_ptr<Sink>> OpenJournalSink();
+// Returns Unavailable if the host has no journal. Lines that it rejects go to standard error.
+StatusOr<std::unique_ptr<Output>> OpenJournalOutput();
 
 }  // namespace kvorum::log

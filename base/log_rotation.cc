@@ -1,7 +1,5 @@
 #include "base/log_rotation.h"
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 #include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,7 +9,7 @@
 #include <utility>
 
 #include "base/env.h"
-#include "base/log_backups.h"
+#include "base/log_descriptor.h"
 #include "base/worker_pool.h"
 
 namespace kvorum::log {
@@ -19,7 +17,7 @@ namespace {
 
 constexpr mode_t kNewFilePermissions = 0600;
 
-// A path for what is set aside now; two of one millisecond get two names.
+// Returns an unused backup path, even if several rotations happen in one millisecond.
 std::string FreeBackupPath(const std::string& path, WallTime time, bool local_time) {
   for (;; time += std::chrono::milliseconds(1)) {
     std::string backup = BackupPath(path, time, local_time);
@@ -27,45 +25,46 @@ std::string FreeBackupPath(const std::string& path, WallTime time, bool local_ti
   }
 }
 
-class RotatingSink final : public Sink {
+class RotatingOutput final : public Output {
  public:
-  RotatingSink(std::string path, const Rotation& rotation, const Clock& clock, int fd)
+  RotatingOutput(std::string path, const Rotation& rotation, const Clock& clock, int fd)
       : path_(std::move(path)), rotation_(rotation), clock_(clock), fd_(fd) {
     tidier_.Start(1, WorkerPool::Urgency::kYielding);
     struct stat info = {};
     if (fstat(fd_, &info) == 0 && S_ISREG(info.st_mode)) {
       bytes_ = info.st_size;
     } else {
-      bytes_max_ = std::numeric_limits<int64_t>::max();  // /dev/null has to stay where it is
+      bytes_max_ = std::numeric_limits<int64_t>::max();  // Never rotate a device such as /dev/null.
     }
     Tidy();
   }
-  ~RotatingSink() override {
+  ~RotatingOutput() override {
     tidier_.Stop();
     close(fd_);
   }
 
-  Status Write(const Line& line) override {
-    absl::MutexLock lock(&mutex_);
-    const auto more = static_cast<int64_t>(line.text.size());
-    if (bytes_ > 0 && bytes_ + more > bytes_max_) BeginNext();
-    bytes_ += more;
-    return WriteAll(fd_, line.text);
-  }
-  void WriteCrashLine(std::string_view text) override { WriteCrashLineTo(fd_, text); }
+  void WriteCrashLine(std::string_view line) override { WriteCrashLineTo(fd_, line); }
 
  private:
-  void BeginNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  Status WriteLine(const spdlog::details::log_msg&, std::string_view line) override {
+    const auto more = static_cast<int64_t>(line.size());
+    if (bytes_ > 0 && bytes_ + more > bytes_max_) BeginNext();
+    bytes_ += more;
+    return WriteAll(fd_, line);
+  }
+
+  void BeginNext() {
     const Status status = Rotate();
     if (status.ok()) return Tidy();
-    // Better a file that is too large than no log. The warning is a line of it, too.
+    // An oversized file is better than no log. Logging the warning here would deadlock.
     bytes_max_ = bytes_ + rotation_.file_bytes_max;
     (void)tidier_.Run([status] {
-      LOG_WARN("failed to rotate the log file; it goes on for as long again", {"error", status});
+      LOG_WARN("failed to rotate the log file; will retry when it has grown by the size limit",
+               {"error", status});
     });
   }
 
-  Status Rotate() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  Status Rotate() {
     struct stat old = {};
     const bool known = fstat(fd_, &old) == 0;
     const Status renamed =
@@ -73,7 +72,7 @@ class RotatingSink final : public Sink {
     if (!renamed.ok() && !absl::IsNotFound(renamed)) return renamed;
     ASSIGN_OR_RETURN(const int next, OpenLogFile(path_, kNewFilePermissions));
     if (known) {
-      // Ours to give away or not, the file is there.
+      // The new file is usable even if we may not change its owner.
       [[maybe_unused]] const int owned = fchown(next, old.st_uid, old.st_gid);
       fchmod(next, old.st_mode & 0777);
     }
@@ -87,7 +86,8 @@ class RotatingSink final : public Sink {
     (void)tidier_.Run([this] {
       pthread_setname_np(pthread_self(), "log-backups");
       const Status status = TidyBackups(path_, rotation_, clock_.WallNow());
-      if (!status.ok()) LOG_WARN("failed to tidy up old log files", {"error", status});
+      if (!status.ok())
+        LOG_WARN("failed to remove or compress rotated log files", {"error", status});
     });
   }
 
@@ -96,18 +96,18 @@ class RotatingSink final : public Sink {
   const Clock& clock_;
   WorkerPool tidier_;
 
-  absl::Mutex mutex_;
-  std::atomic<int> fd_;  // changed under the mutex; the crash handler reads it without
-  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  int64_t bytes_max_ ABSL_GUARDED_BY(mutex_) = rotation_.file_bytes_max;
+  // These change only in WriteLine(), which base_sink serializes. The crash handler reads `fd_`.
+  std::atomic<int> fd_;
+  int64_t bytes_ = 0;
+  int64_t bytes_max_ = rotation_.file_bytes_max;
 };
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Sink>> OpenRotatingSink(const std::string& path, const Rotation& rotation,
-                                                 const Clock& clock) {
+StatusOr<std::unique_ptr<Output>> OpenRotatingOutput(const std::string& path,
+                                                     const Rotation& rotation, const Clock& clock) {
   ASSIGN_OR_RETURN(const int fd, OpenLogFile(path, kNewFilePermissions));
-  return std::make_unique<RotatingSink>(path, rotation, clock, fd);
+  return std::make_unique<RotatingOutput>(path, rotation, clock, fd);
 }
 
 }  // namespace kvorum::log

@@ -1,29 +1,24 @@
 #pragma once
-// A log file that is set aside when it is full: "etcd.log" becomes
-// "etcd-2026-11-21T00-05-55.000.log", and a new "etcd.log" begins.
+// A log output that rotates its file when it is full: "etcd.log" is renamed to
+// "etcd-2026-11-21T00-05-55.000.log", and a new "etcd.log" is started. A low-priority thread
+// deletes and compresses the rotated files.
 //
-// Old files are removed and compressed by a thread of its own, which gives way to all others. Names
-// and rules are those of lumberjack, which rotates etcd's logs.
+// The names and rules are those of lumberjack, which rotates etcd's logs. spdlog's rotating sink
+// has no timestamped names, age limit or compression, and truncates the log if a rename fails.
 
-#include <cstdint>
 #include <memory>
 #include <string>
 
+#include "base/log_backups.h"
 #include "base/log_sink.h"
 
 namespace kvorum::log {
 
-struct Rotation {
-  int64_t file_bytes_max = 100 << 20;
-  int64_t age_days_max = 0;  // of files set aside; 0: any age
-  int64_t backups_max = 0;   // files set aside; 0: any number
-  bool local_time = false;   // in their names, instead of UTC
-  bool compress = false;     // with gzip
-};
-
-// Appends to what is there. A new file gets 0600; each next one the permissions of the last. A line
-// longer than a file may be gets a file of its own. `clock` must outlive the sink.
-StatusOr<std::unique_ptr<Sink>> OpenRotatingSink(const std::string& path, const Rotation& rotation,
-                                                 const Clock& clock = SystemClock());
+// Appends to an existing file. The first file gets mode 0600, and each later one inherits the mode
+// of its predecessor. A line longer than the size limit gets a file of its own. `clock` must
+// outlive the output.
+StatusOr<std::unique_ptr<Output>> OpenRotatingOutput(const std::string& path,
+                                                     const Rotation& rotation,
+                                                     const Clock& clock = SystemClock());
 
 }  // namespace kvorum::log

@@ -1,64 +1,95 @@
 #include "base/log_sink.h"
 
-#include <absl/synchronization/mutex.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
-#include <cerrno>
-#include <climits>
-#include <filesystem>
-#include <utility>
+#include <iterator>
 
-#include "base/go_errno.h"
-#include "base/strings.h"
+#include "base/log_descriptor.h"
 
 namespace kvorum::log {
 namespace {
 
-// Writes as much of `text` as `fd` accepts before `deadline`. Async-signal-safe.
-void WriteBefore(int fd, TimePoint deadline, std::string_view text) {
-  while (!text.empty()) {
-    const Duration left = std::max(deadline - std::chrono::steady_clock::now(), Duration::zero());
-    const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
-    pollfd ready = {fd, POLLOUT, 0};
-    const int is_ready = poll(&ready, 1, static_cast<int>(left_ms));
-    if (is_ready < 0 && errno == EINTR) continue;
-    if (is_ready <= 0) return;
-    // A pipe that is ready takes this much without a wait.
-    const ssize_t n = write(fd, text.data(), std::min<size_t>(text.size(), PIPE_BUF));
-    if (n <= 0) return;
-    text.remove_prefix(static_cast<size_t>(n));
-  }
+// Indexed by Level. The last element stands for dpanic, panic and fatal.
+constexpr spdlog::level::level_enum kSpdlogLevels[] = {spdlog::level::debug, spdlog::level::info,
+                                                       spdlog::level::warn, spdlog::level::err,
+                                                       spdlog::level::critical};
+
+Level FromSpdlogLevel(spdlog::level::level_enum level) {
+  if (level == spdlog::level::critical) return Level::kFatal;
+  return static_cast<Level>(std::ranges::lower_bound(kSpdlogLevels, level) - kSpdlogLevels);
 }
 
-class DescriptorSink final : public Sink {
+class LineFormatter final : public spdlog::formatter {
  public:
-  // `owned`: closed at the end.
-  DescriptorSink(int fd, bool owned) : fd_(fd), owned_(owned) {}
-  ~DescriptorSink() override {
+  explicit LineFormatter(LineFormat format) : format_(format) {}
+
+  void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
+    const std::string caller = Caller(message.source.filename, message.source.line);
+    out.append(FormatLine(format_,
+                          {.level = FromSpdlogLevel(message.level),
+                           .time = message.time,
+                           .logger = {message.logger_name.data(), message.logger_name.size()},
+                           .caller = caller},
+                          {message.payload.data(), message.payload.size()}));
+  }
+
+  std::unique_ptr<spdlog::formatter> clone() const override { return NewFormatter(format_); }
+
+ private:
+  const LineFormat format_;
+};
+
+class DescriptorOutput final : public Output {
+ public:
+  // If `owned`, the destructor closes `fd`.
+  DescriptorOutput(int fd, bool owned) : fd_(fd), owned_(owned) {}
+  ~DescriptorOutput() override {
     if (owned_) close(fd_);
   }
 
-  Status Write(const Line& line) override {
-    absl::MutexLock lock(&mutex_);  // a long line may take several writes
-    return WriteAll(fd_, line.text);
-  }
-  void WriteCrashLine(std::string_view text) override { WriteCrashLineTo(fd_, text); }
+  void WriteCrashLine(std::string_view line) override { WriteCrashLineTo(fd_, line); }
 
  private:
+  Status WriteLine(const spdlog::details::log_msg&, std::string_view line) override {
+    return WriteAll(fd_, line);
+  }
+
   const int fd_;
   const bool owned_;
-  absl::Mutex mutex_;
 };
 
 }  // namespace
 
-void WriteOrReport(Sink& sink, const Line& line) {
-  const Status status = sink.Write(line);
-  if (status.ok()) return;
+void Output::sink_it_(const spdlog::details::log_msg& message) {
+  spdlog::memory_buf_t line;
+  formatter_->format(message, line);
+  const Status status = WriteLine(message, {line.data(), line.size()});
+  if (!status.ok()) ReportLostLine(ToStd(status.message()));
+}
+
+std::unique_ptr<Output> NewStreamOutput(int fd) {
+  return std::make_unique<DescriptorOutput>(fd, /*owned=*/false);
+}
+
+StatusOr<std::unique_ptr<Output>> OpenFileOutput(const std::string& path) {
+  ASSIGN_OR_RETURN(const int fd, OpenLogFile(path, 0666));
+  return std::make_unique<DescriptorOutput>(fd, /*owned=*/true);
+}
+
+std::unique_ptr<spdlog::formatter> NewFormatter(LineFormat format) {
+  return std::make_unique<LineFormatter>(format);
+}
+
+spdlog::details::log_msg MakeMessage(std::string_view logger, Level level, std::string_view payload,
+                                     const Location& where) {
+  const size_t index = std::min(static_cast<size_t>(level), std::size(kSpdlogLevels) - 1);
+  return {SystemClock().WallNow(), spdlog::source_loc(where.file, static_cast<int>(where.line), ""),
+          logger, kSpdlogLevels[index], payload};
+}
+
+void ReportLostLine(std::string_view cause) {
   LinesDroppedTotal().Add();
   static std::atomic<int64_t> last_second{0};
   const WallTime now = SystemClock().WallNow();
@@ -66,57 +97,16 @@ void WriteOrReport(Sink& sink, const Line& line) {
   if (last_second.exchange(second) == second) return;
   WriteToStderrBefore(SystemClock().Now(),
                       Format(Level::kError, now, Caller(__FILE__, __LINE__),
-                             "failed to write a log line", {{"error", status}}) +
+                             "failed to write a log line", {{"error", cause}}) +
                           "\n");
 }
 
 metrics::Counter& LinesDroppedTotal() {
-  // Not a global, since globals may log before it would be there.
+  // Function-local, because constructors of globals may log.
   static metrics::Counter& counter = metrics::Default().AddCounter(
-      "kvorum_log_lines_dropped_total", "Total number of log lines that an output did not take.");
+      "kvorum_log_lines_dropped_total",
+      "Total number of log lines dropped because an output was blocked or failed.");
   return counter;
-}
-
-std::unique_ptr<Sink> NewStreamSink(int fd) {
-  return std::make_unique<DescriptorSink>(fd, /*owned=*/false);
-}
-
-StatusOr<std::unique_ptr<Sink>> OpenFileSink(const std::string& path) {
-  ASSIGN_OR_RETURN(const int fd, OpenLogFile(path, 0666));
-  return std::make_unique<DescriptorSink>(fd, /*owned=*/true);
-}
-
-StatusOr<int> OpenLogFile(const std::string& path, mode_t permissions) {
-  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
-  std::error_code ignored;  // open() says what is wrong
-  if (!folder.empty()) std::filesystem::create_directories(folder, ignored);
-  const int fd = open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, permissions);
-  if (fd >= 0) return fd;
-  return absl::InternalError(StrCat("open ", path, ": ", GoErrno(errno)));
-}
-
-Status WriteAll(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t n = write(fd, text.data(), text.size());
-    if (n >= 0) {
-      text.remove_prefix(static_cast<size_t>(n));
-    } else if (errno == EAGAIN) {
-      // Whoever shares a terminal or a pipe with us may have made it so.
-      pollfd ready = {fd, POLLOUT, 0};
-      poll(&ready, 1, /*timeout=*/-1);
-    } else if (errno != EINTR) {
-      return absl::InternalError(StrCat("write: ", GoErrno(errno)));
-    }
-  }
-  return absl::OkStatus();
-}
-
-void WriteToStderrBefore(TimePoint deadline, std::string_view text) {
-  WriteBefore(STDERR_FILENO, deadline, text);
-}
-
-void WriteCrashLineTo(int fd, std::string_view text) {
-  WriteBefore(fd, std::chrono::steady_clock::now() + std::chrono::seconds(1), text);
 }
 
 }  // namespace kvorum::log

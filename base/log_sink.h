@@ -1,66 +1,60 @@
 #pragma once
-// Where log lines end up: a stream or a file here, a file that is rotated (log_rotation.h), the
-// journal (log_journal.h). A buffer before one of them (log_buffer.h) is a sink as well.
+// The spdlog sinks that write the server log. Streams and plain files are declared here; see also
+// log_rotation.h, log_journal.h and log_buffer.h.
+//
+// spdlog's stock sinks are not used: its stream sinks ignore write errors, its systemd sink sends
+// no PACKAGE field, and none of them can be written from a signal handler.
 
-#include <sys/types.h>
+#include <spdlog/formatter.h>
+#include <spdlog/sinks/base_sink.h>
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
 #include "base/log.h"
+#include "base/log_format.h"
 #include "base/metrics.h"
 #include "base/status.h"
 
 namespace kvorum::log {
 
-struct Line {
-  Level level = Level::kInfo;
-  std::string caller;  // "stages/raft_loop.cc:12"
-  std::string text;    // with its end
-};
-
-// Thread-safe.
-class Sink {
+// Formats each message as a line and writes it before log() returns, however long that takes.
+// Write errors are counted and reported on standard error, and are never thrown. Thread-safe.
+class Output : public spdlog::sinks::base_sink<std::mutex> {
  public:
-  virtual ~Sink() = default;
-  // Returns when the kernel has the line, however long that takes.
-  virtual Status Write(const Line& line) = 0;
-  // For sinks that return earlier: waits until the kernel has what was written so far. False if it
-  // has not by `deadline`.
-  virtual bool Flush(TimePoint deadline) {
-    (void)deadline;
-    return true;
-  }
   // Writes a fatal line from a signal handler. Async-signal-safe: takes no lock and allocates no
   // memory. Waits a bounded time for a pipe, but may block on a hung disk.
-  virtual void WriteCrashLine(std::string_view text) { (void)text; }
+  virtual void WriteCrashLine(std::string_view line) = 0;
+
+ protected:
+  // Writes `line`, which is the formatted `message` and ends in a newline. Calls are serialized.
+  virtual Status WriteLine(const spdlog::details::log_msg& message, std::string_view line) = 0;
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) final;
+  void flush_() final {}  // Nothing is buffered.
 };
 
-// Writes a line or counts it as lost. Why it was lost is told on the standard error, at most once a
+// Returns an output for STDERR_FILENO or STDOUT_FILENO.
+std::unique_ptr<Output> NewStreamOutput(int fd);
+// Returns an output that appends to a file. A new file gets mode 0666 & ~umask.
+StatusOr<std::unique_ptr<Output>> OpenFileOutput(const std::string& path);
+
+// Returns the formatter for messages whose payload came from FormatPayload(format, ...).
+std::unique_ptr<spdlog::formatter> NewFormatter(LineFormat format);
+
+// Returns a message stamped with the current time. It refers to `logger` and `payload` without
+// copying them. Levels dpanic, panic and fatal all become spdlog's critical level.
+spdlog::details::log_msg MakeMessage(std::string_view logger, Level level, std::string_view payload,
+                                     const Location& where = Location::Current());
+
+// Counts a line that could not be written, and reports `cause` on standard error at most once a
 // second.
-void WriteOrReport(Sink& sink, const Line& line);
+void ReportLostLine(std::string_view cause);
 
-// kvorum_log_lines_dropped_total: lines that an output did not take.
+// Returns the counter kvorum_log_lines_dropped_total.
 metrics::Counter& LinesDroppedTotal();
-
-// STDERR_FILENO or STDOUT_FILENO.
-std::unique_ptr<Sink> NewStreamSink(int fd);
-// Appends; a new file gets 0666 & ~umask, and its folder is made.
-StatusOr<std::unique_ptr<Sink>> OpenFileSink(const std::string& path);
-
-// Opens a file to append to, with O_CREAT; the errors are Go's ("open /x: permission denied").
-StatusOr<int> OpenLogFile(const std::string& path, mode_t permissions);
-
-// All of `text`, also where the descriptor does not block. A pipe takes up to 4 KiB as one piece;
-// so a line that is no longer is there as a whole or not at all, even if the process is killed.
-Status WriteAll(int fd, std::string_view text);
-
-// For words that must not be late to the end of the process: what the standard error takes before
-// `deadline`, past every lock and buffer of the logger.
-void WriteToStderrBefore(TimePoint deadline, std::string_view text);
-
-// Implements Sink::WriteCrashLine for a file descriptor.
-void WriteCrashLineTo(int fd, std::string_view text);
 
 }  // namespace kvorum::log

@@ -15,11 +15,11 @@ kvorum_test(base_test
     human_bytes_test.cc
     ip_address_test.cc
     log_buffer_test.cc
+    log_descriptor_test.cc
     log_format_test.cc
     log_rotation_test.cc
     log_sampler_test.cc
     log_setup_test.cc
-    log_sink_test.cc
     log_test.cc
     memory_limit_test.cc
     metrics_test.cc
@@ -35,7 +35,7 @@ kvorum_test(base_test
     wakeup_batch_test.cc
     yielding_thread_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
-    ZLIB::ZLIB)
+    spdlog::spdlog ZLIB::ZLIB)
 if(NOT KVORUM_SANITIZE)  # the sanitizers handle these signals themselves
   kvorum_test(crash_handler_test
     SOURCES crash_handler_test.cc

@@ -4,16 +4,18 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "tests/testing/expect_ok.h"
+#include "tests/base/log_output.h"
 
 namespace kvorum::log {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 
 constexpr TimePoint kForEver = TimePoint::max();
@@ -37,22 +39,24 @@ class Gate {
   }
   void AwaitEnd() { absl::MutexLock lock(&mutex_, absl::Condition(&ended_)); }
 
-  std::unique_ptr<Sink> NewSink() { return std::make_unique<GatedSink>(*this); }
+  std::unique_ptr<Output> NewSink() { return std::make_unique<GatedSink>(*this); }
 
  private:
-  class GatedSink final : public Sink {
+  class GatedSink final : public Output {
    public:
     explicit GatedSink(Gate& gate) : gate_(gate) {}
     ~GatedSink() override {
       absl::MutexLock lock(&gate_.mutex_);
       gate_.ended_ = true;
     }
-    Status Write(const Line& line) override {
+    void WriteCrashLine(std::string_view) override {}
+    Status WriteLine(const spdlog::details::log_msg&, std::string_view line) override {
+      if (line == "throw\n") throw std::runtime_error("thrown by the output");
       absl::MutexLock lock(&gate_.mutex_);
       gate_.waiting_ = !gate_.open_;
       gate_.mutex_.Await(absl::Condition(&gate_.open_));
       gate_.waiting_ = false;
-      gate_.lines_.push_back(line.text);
+      gate_.lines_.emplace_back(line);
       return absl::OkStatus();
     }
 
@@ -71,13 +75,14 @@ class LogBufferTest : public ::testing::Test {
  protected:
   static constexpr int64_t kCapacity = 10000;
 
+  LogBufferTest() { UseBarePayloads(*buffer_); }
   ~LogBufferTest() override {
     buffer_.reset();
     gate_.Open();
     gate_.AwaitEnd();
   }
 
-  void Write(const std::string& text) { EXPECT_OK(buffer_->Write({.text = text + "\n"})); }
+  void Write(const std::string& text) { LogPayload(*buffer_, text + "\n"); }
   uint64_t Dropped() const { return LinesDroppedTotal().value() - dropped_before_; }
   // Writes until there is no room, and as many again; returns how many in all.
   int Overfill() {
@@ -95,8 +100,16 @@ class LogBufferTest : public ::testing::Test {
 TEST_F(LogBufferTest, LinesArriveInTheirOrder) {
   Write("a");
   Write("b");
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   EXPECT_THAT(gate_.lines(), ElementsAre("a\n", "b\n"));
+}
+
+TEST_F(LogBufferTest, AnExceptionFromTheOutputLosesOnlyOneLine) {
+  Write("throw");
+  Write("b");
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
+  EXPECT_THAT(gate_.lines(), ElementsAre("b\n"));
+  EXPECT_EQ(Dropped(), 1u);
 }
 
 TEST_F(LogBufferTest, AnOutputThatStandsStillStopsNobody) {
@@ -107,10 +120,10 @@ TEST_F(LogBufferTest, AnOutputThatStandsStillStopsNobody) {
   const auto dropped = static_cast<int>(Dropped());
   EXPECT_GT(dropped, written / 2);
   EXPECT_LT(dropped, written);
-  EXPECT_FALSE(buffer_->Flush(TimePoint()));
+  EXPECT_FALSE(buffer_->FlushBefore(TimePoint()));
 
   gate_.Open();
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   const std::vector<std::string> lines = gate_.lines();
   ASSERT_EQ(lines.size(), static_cast<size_t>(written - dropped + 2));
   EXPECT_EQ(lines.front(), "first\n");
@@ -118,7 +131,7 @@ TEST_F(LogBufferTest, AnOutputThatStandsStillStopsNobody) {
     EXPECT_EQ(lines[i], "line " + std::to_string(i - 1) + "\n");
   }
   EXPECT_THAT(lines.back(), HasSubstr("dropped log lines"));
-  EXPECT_THAT(lines.back(), HasSubstr("\"dropped-lines\":" + std::to_string(dropped) + "}"));
+  EXPECT_THAT(lines.back(), EndsWith("\"dropped-lines\":" + std::to_string(dropped)));
 }
 
 TEST_F(LogBufferTest, LinesGoOnAfterSomeWereDropped) {
@@ -127,17 +140,17 @@ TEST_F(LogBufferTest, LinesGoOnAfterSomeWereDropped) {
   gate_.AwaitWriter();
   Overfill();
   gate_.Open();
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   const uint64_t dropped = Dropped();
   Write("last");
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   EXPECT_EQ(gate_.lines().back(), "last\n");
   EXPECT_EQ(Dropped(), dropped);
 }
 
 TEST_F(LogBufferTest, ALineLargerThanTheBufferStillFitsAnEmptyOne) {
   Write(std::string(2 * kCapacity, 'x'));
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   EXPECT_EQ(gate_.lines().size(), 1u);
   EXPECT_EQ(Dropped(), 0u);
 }
@@ -160,7 +173,7 @@ TEST_F(LogBufferTest, ThreadsMayWriteAtOnce) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  EXPECT_TRUE(buffer_->Flush(kForEver));
+  EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   const size_t notes = Dropped() > 0 ? 1 : 0;  // at least one, where the machine is slow
   EXPECT_GE(gate_.lines().size(), 400 - Dropped() + notes);
 }

@@ -13,11 +13,17 @@ namespace {
 // 2023-11-14T22:13:20.000042Z
 constexpr WallTime kMoment{std::chrono::microseconds(1700000000000042)};
 
-std::string Console(Entry entry) {
-  entry.level = Level::kInfo;
-  entry.time = kMoment;
-  entry.caller = "main/main.cc:12";
-  const std::string line = FormatEntry(LineFormat::kConsole, entry);
+struct ConsoleEntry {
+  std::string_view logger = {};
+  std::string_view msg;
+  Fields fields = {};
+  std::string_view stack = {};
+};
+
+std::string Console(const ConsoleEntry& entry) {
+  const std::string line = FormatLine(
+      LineFormat::kConsole, {.time = kMoment, .logger = entry.logger, .caller = "main/main.cc:12"},
+      FormatPayload(LineFormat::kConsole, entry.msg, entry.fields, entry.stack));
   const std::string begin = "\tinfo\t";
   const size_t at = line.find(begin);
   EXPECT_EQ(line.find("2023-11-1"), 0u) << line;

@@ -9,6 +9,7 @@
 
 #include "base/env.h"
 #include "base/log_backups.h"
+#include "tests/base/log_output.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/manual_clock.h"
 #include "tests/testing/temp_dir.h"
@@ -26,9 +27,10 @@ class LogRotationTest : public ::testing::Test {
   // Ends the sink that there is, with all that it has to do.
   void Open(const Rotation& rotation) {
     sink_.reset();
-    sink_ = *OpenRotatingSink(path_, rotation, clock_);
+    sink_ = *OpenRotatingOutput(path_, rotation, clock_);
+    UseBarePayloads(*sink_);
   }
-  void Write(const std::string& text) { EXPECT_OK(sink_->Write({.text = text})); }
+  void Write(const std::string& text) { LogPayload(*sink_, text); }
   std::string Read(const std::string& name) { return *PosixEnv().ReadFile(dir_ / name); }
   std::vector<std::string> Names() { return *PosixEnv().List(dir_.path()); }
   void Make(const std::string& name, const std::string& text = "old\n") {
@@ -38,7 +40,7 @@ class LogRotationTest : public ::testing::Test {
   const TempDir dir_;
   const std::string path_ = dir_ / "etcd.log";
   ManualClock clock_;  // 2024-01-01T00:00:00Z
-  std::unique_ptr<Sink> sink_;
+  std::unique_ptr<Output> sink_;
 };
 
 TEST_F(LogRotationTest, AFullFileIsSetAside) {
@@ -119,7 +121,8 @@ TEST_F(LogRotationTest, BackupsAreCompressed) {
 TEST_F(LogRotationTest, AFileThatCannotBeSetAsideGoesOn) {
   // There is no room for the time in the name.
   const std::string name(250, 'x');
-  sink_ = *OpenRotatingSink(dir_ / name, {.file_bytes_max = 2}, clock_);
+  sink_ = *OpenRotatingOutput(dir_ / name, {.file_bytes_max = 2}, clock_);
+  UseBarePayloads(*sink_);
   for (const char* line : {"a\n", "b\n", "c\n"}) Write(line);
   sink_.reset();
   EXPECT_THAT(Names(), ElementsAre(name));

@@ -95,6 +95,7 @@ struct Corner {
 const std::vector<Corner>& Corners() {
   static const std::vector<Corner> corners = {
       {"RocksDB", {"rocksdb/"}, {"mvcc/backend/"}},
+      {"spdlog", {"spdlog/", "base/log_sink.h"}, {"base/log"}},
       {"Beast", {"boost/beast"}, {"server/http/"}},
       {"gRPC", {"grpc/", "grpcpp/", "grpc++/"}, {"api/", "server/discovery/"}},
       {"OpenSSL", {"openssl/", "boost/asio/ssl"}, {"server/tls/", "server/auth/", "base/sha"}},

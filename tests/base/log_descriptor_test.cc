@@ -1,4 +1,4 @@
-#include "base/log_sink.h"
+#include "base/log_descriptor.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
