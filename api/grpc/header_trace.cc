@@ -5,13 +5,19 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <iterator>
 
 #include "api/grpc/authenticator.h"
 #include "base/go_quote.h"
 
 namespace kvorum::api {
 namespace {
+
+// Proxies and external gateways forward credentials under names such as `proxy-authorization`.
+bool IsCredential(std::string_view name) {
+  return name.ends_with("cookie") || std::ranges::any_of(kTokenKeys, [name](std::string_view key) {
+           return name.ends_with(key);
+         });
+}
 
 void AppendLine(const std::string& time, std::string_view name, std::string_view value,
                 std::string* lines) {
@@ -32,8 +38,7 @@ std::string HeaderTrace(WallTime now, const CallContext& context) {
                        absl::LocalTimeZone());
   std::string lines;
   context.ForEach([&](std::string_view name, std::string_view value) {
-    const bool secret = std::ranges::find(kTokenKeys, name) != std::end(kTokenKeys);
-    AppendLine(time, name, secret ? "(hidden)" : value, &lines);
+    AppendLine(time, name, IsCredential(name) ? "(hidden)" : value, &lines);
   });
   return lines;
 }

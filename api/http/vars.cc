@@ -9,9 +9,12 @@
 #include <iterator>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <nlohmann/json.hpp>
+
+#include "server/flags/passwords.h"
 
 namespace kvorum::api {
 namespace {
@@ -28,7 +31,7 @@ Json CommandLine() {
   const std::string all{std::istreambuf_iterator<char>(file), {}};
   std::vector<std::string> arguments = absl::StrSplit(all, '\0');
   if (!arguments.empty() && arguments.back().empty()) arguments.pop_back();  // each ends in a zero
-  return arguments;
+  return server::flags::WithoutPasswords(std::move(arguments));
 }
 
 uint64_t SoftDescriptorLimit() {

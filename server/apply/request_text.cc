@@ -60,7 +60,8 @@ std::string ScalarText(const Message& message, const FieldDescriptor* field, int
 }
 
 bool IsSecret(const FieldDescriptor* field) {
-  return field->name() == "password" || field->name() == "hashedPassword";
+  return field->name() == "password" || field->name() == "hashedPassword" ||
+         field->name() == "simple_token";
 }
 
 // Values that clients store, or compare with stored ones.

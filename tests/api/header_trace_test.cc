@@ -34,6 +34,8 @@ TEST(HeaderTraceTest, LinesAreGos) {
 TEST(HeaderTraceTest, HidesTokens) {
   CallContext context;
   context.Add("token", "tok3n");
+  context.Add("grpcgateway-authorization", "tok3n");
+  context.Add("cookie", "tok3n");
   context.Add("authorization", "Bearer tok3n");
   const std::string lines = HeaderTrace(WallTime(), context);
   EXPECT_NE(lines.find("\"authorization\" = \"(hidden)\""), std::string::npos);

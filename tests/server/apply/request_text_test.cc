@@ -90,6 +90,13 @@ TEST(EntryTextTest, LeasesHaveTheirOwnForm) {
   EXPECT_EQ(EntryText(revoke), "header:<ID:1> lease_revoke:<id:000000000000002a>");
 }
 
+TEST(EntryTextTest, ALoginOmitsItsToken) {
+  etcdserverpb::InternalRaftRequest entry;
+  entry.mutable_authenticate()->set_name("ann");
+  entry.mutable_authenticate()->set_simple_token("secret");
+  EXPECT_EQ(EntryText(entry), "authenticate:{name:\"ann\"}");
+}
+
 TEST(EntryTextTest, OthersAreShownWhole) {
   etcdserverpb::InternalRaftRequest entry;
   entry.mutable_header()->set_id(1);
