@@ -24,6 +24,14 @@ std::string_view TextOf(Error error) {
       return "not a primary lessor";
     case Error::kUserEmpty:
       return "auth: user name is empty";
+    case Error::kUserNotFound:
+      return "auth: user not found";
+    case Error::kPermissionDenied:
+      return "auth: permission denied";
+    case Error::kInvalidAuthToken:
+      return "auth: invalid auth token";
+    case Error::kAuthOldRevision:
+      return "auth: revision in header is old";
     case Error::kTokenVerifyOnly:
       return "auth: token signing attempted with verify-only key";
     case Error::kMemberNotEnoughStarted:

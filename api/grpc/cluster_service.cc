@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "server/auth/forwarded_credential.h"
 #include "server/flags/urls.h"
 
 namespace kvorum::api {
@@ -123,7 +124,10 @@ Task<Reply> ClusterService::MemberPromote(UnaryCall& call) {
   server::MemberChange change;
   change.kind = server::MemberChange::Kind::kPromote;
   change.id = MemberId(request.id());
-  change.token = TokenOf(call.context).value_or("");
+  const std::optional<std::string_view> token = TokenOf(call.context);
+  change.token =
+      token ? server::ForwardToken(*token)
+            : server::ForwardCertificateUser(authenticator().IdentifyNow(call.context).username);
   co_return co_await Change<etcdserverpb::MemberPromoteResponse>(call, change);
 }
 

@@ -2,6 +2,7 @@
 # kvorum_server, since they are kept in the store.
 kvorum_library(kvorum_server_tokens
   SOURCES
+    forwarded_credential.cc
     jwt_format.cc
     jwt_key.cc
     jwt_tokens.cc

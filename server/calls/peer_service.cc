@@ -8,6 +8,7 @@
 #include "server/apply/applier.h"
 #include "server/apply/divergence.h"
 #include "server/auth/auth_store.h"
+#include "server/auth/forwarded_credential.h"
 #include "server/calls/check_received_database.h"
 #include "server/damage.h"
 #include "server/version.h"
@@ -295,23 +296,33 @@ void PeerService::DowngradeEnabled(peer::Completion<bool> done) {
 // that member has applied.
 void PeerService::PromoteMember(MemberId id, const std::string& token,
                                 peer::Completion<std::vector<MemberInfo>> done) {
-  if (!parts_.server->auth().enabled()) return Promote(id, std::move(done));
+  if (!parts_.server->auth().enabled()) return Promote(id, token, std::move(done));
   parts_.server->ReadIndex(Deadline(),
                            NewOwnWait([this, id, token, done = std::move(done)](Error error) {
-                             const AuthStore& auth = parts_.server->auth();
-                             AuthInfo user;
-                             if (error == Error::kOk && !token.empty())
-                               error = auth.FindToken(token, &user);
-                             if (error == Error::kOk) error = auth.MayAdminister(user);
+                             if (error == Error::kOk) error = AuthorizeForwarded(token);
                              if (error != Error::kOk) return done({.error = error, .value = {}});
-                             Promote(id, done);
+                             Promote(id, token, done);
                            }));
 }
 
-void PeerService::Promote(MemberId id, peer::Completion<std::vector<MemberInfo>> done) {
+Error PeerService::AuthorizeForwarded(const std::string& credential) const {
+  const AuthStore& auth = parts_.server->auth();
+  AuthInfo user;
+  if (std::optional<std::string> name = ForwardedCertificateUser(credential)) {
+    if (!parts_.config->client_tls.client_cert_auth) return Error::kPermissionDenied;
+    user.username = *std::move(name);
+  } else if (!credential.empty()) {
+    if (const Error error = auth.FindToken(credential, &user); error != Error::kOk) return error;
+  }
+  return auth.MayAdminister(user);
+}
+
+void PeerService::Promote(MemberId id, const std::string& token,
+                          peer::Completion<std::vector<MemberInfo>> done) {
   MemberChange change;
   change.kind = MemberChange::Kind::kPromote;
   change.id = id;
+  change.token = token;  // Forwarded again if this member has lost leadership.
   parts_.server->ChangeMember(change, Deadline(),
                               NewOwnProposal([this, done = std::move(done)](Error error) {
                                 done({.error = error, .value = Members()});

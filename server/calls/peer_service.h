@@ -89,7 +89,10 @@ class PeerService final : public peer::Handler {
  private:
   // Several ways lead here, in any order: the change itself, a snapshot, and what peers say.
   void NoteRemoval();
-  void Promote(MemberId id, peer::Completion<std::vector<MemberInfo>> done);
+  // Returns kOk if the credential of a forwarded request identifies a user with the root role.
+  Error AuthorizeForwarded(const std::string& credential) const;
+  void Promote(MemberId id, const std::string& token,
+               peer::Completion<std::vector<MemberInfo>> done);
   // True if nothing is left of it.
   static bool DropWhatIsRefused(raft::Message& message);
   // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.

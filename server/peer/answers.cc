@@ -13,6 +13,22 @@
 namespace kvorum::server::peer {
 namespace {
 
+// etcd's status 500 carries no cause. kvorum adds the cause in this header, which etcd ignores.
+constexpr char kPromoteErrorHeader[] = "X-Kvorum-Error";
+constexpr Error kReportedPromoteErrors[] = {Error::kUserEmpty,
+                                            Error::kUserNotFound,
+                                            Error::kPermissionDenied,
+                                            Error::kInvalidAuthToken,
+                                            Error::kAuthOldRevision,
+                                            Error::kMemberNotEnoughStarted,
+                                            Error::kTooManyRequests,
+                                            Error::kNoLeader,
+                                            Error::kLeaderChanged,
+                                            Error::kTimeout,
+                                            Error::kTimeoutDueToLeaderFail,
+                                            Error::kTimeoutDueToConnectionLost,
+                                            Error::kTimeoutWaitAppliedIndex};
+
 http::Reply ProtobufReply(const google::protobuf::MessageLite& message) {
   return {.headers = {{"Content-Type", "application/protobuf"}},
           .body = message.SerializeAsString()};
@@ -56,9 +72,18 @@ http::Reply PromoteReply(const Answer<std::vector<MemberInfo>>& answer) {
       return http::TextReply(412, TextOf(answer.error));
     default:
       return {.status = 500,
-              .headers = {{"Content-Type", "application/json"}},
+              .headers = {{"Content-Type", "application/json"},
+                          {kPromoteErrorHeader, std::string(TextOf(answer.error))}},
               .body = R"({"message":"Internal Server Error"})"};
   }
+}
+
+Error PromoteFailureOf(const http::Reply& reply) {
+  const std::string* const text = http::FindHeader(reply.headers, kPromoteErrorHeader);
+  for (const Error error : kReportedPromoteErrors) {
+    if (text != nullptr && *text == TextOf(error)) return error;
+  }
+  return Error::kNotLeader;
 }
 
 std::string VersionsJson(const Versions& versions) {

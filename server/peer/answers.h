@@ -18,6 +18,9 @@ std::optional<uint64_t> ParseDecimal(std::string_view text);
 
 std::string MembersJson(const std::vector<MemberInfo>& members);
 http::Reply PromoteReply(const Answer<std::vector<MemberInfo>>& answer);
+// Returns the cause of a PromoteReply with status 500. If the reply names none, returns kNotLeader,
+// which directs the client to the leader, where it gets the actual result.
+Error PromoteFailureOf(const http::Reply& reply);
 std::string VersionsJson(const Versions& versions);
 
 std::optional<Revision> ParseHashKvRequest(std::string_view json);

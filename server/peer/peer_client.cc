@@ -27,6 +27,7 @@ constexpr size_t kMaxLeaseReplyBytes = 100 << 20;
 constexpr Duration kIoTimeout = std::chrono::minutes(10);
 
 constexpr int kRequestTimeout = 408;
+constexpr int kInternalServerError = 500;
 
 // Discarded if it is no JSON, or nested deeper than any answer: the functions that walk a value
 // recurse.
@@ -106,7 +107,7 @@ Error PromoteError(const http::Reply& reply) {
       if (Says(reply, error)) return error;
     }
   }
-  return Error::kNoLeader;
+  return reply.status == kInternalServerError ? PromoteFailureOf(reply) : Error::kNoLeader;
 }
 
 // Another URL would say the same.

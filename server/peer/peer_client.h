@@ -66,7 +66,7 @@ class PeerClient {
 
   // POST /members/promote/<id>, with the caller's token (may be empty). kMemberNotFound,
   // kMemberNotLearner and kLearnerNotReady are final; kTimeout (time ran out, or the other side's
-  // did) and kNoLeader (no usable answer) may be tried again.
+  // did) and kNoLeader (no usable answer) may be tried again. PromoteFailureOf gives other errors.
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token, Duration timeout,
                      Completion<std::vector<MemberInfo>> done);
   // POST /leases. kLeaseNotFound is final; kTimeout (time ran out), kTimeoutWaitAppliedIndex,

@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc/metadata"
 
 	"kvorum/tests/compat/peers"
 )
@@ -37,6 +38,14 @@ func TestUsersByCertificate(t *testing.T) {
 		}
 	}
 	t.Run("GRPC", func(t *testing.T) { usersOverGRPC(t, a, both) })
+	t.Run("ProxiedByAGateway", func(t *testing.T) {
+		ctx := metadata.AppendToOutgoingContext(peers.WithTimeout(t), "grpcgateway-accept", "*/*")
+		for _, s := range both {
+			if _, err := s.Client(t).Get(ctx, "g"); fmt.Sprint(err) != "etcdserver: user name is empty" {
+				t.Errorf("%s responds to a proxied request with %v", s.Name, err)
+			}
+		}
+	})
 	t.Run("Gateway", func(t *testing.T) {
 		for _, said := range gatewayAnswers(t, both, named, "") {
 			if !strings.HasPrefix(said, "400 Bad Request: CommonName of client sending a request against gateway") {

@@ -95,12 +95,13 @@ TEST_F(PeerClientTest, PromotionAndItsRefusals) {
   EXPECT_EQ(answer.value, member_.handler.promoted.value);
   EXPECT_EQ(member_.handler.promote_token, "secret");
   for (const Error error :
-       {Error::kMemberNotFound, Error::kMemberNotLearner, Error::kLearnerNotReady}) {
+       {Error::kMemberNotFound, Error::kMemberNotLearner, Error::kLearnerNotReady,
+        Error::kInvalidAuthToken, Error::kPermissionDenied, Error::kTimeout}) {
     member_.handler.promoted.error = error;
     EXPECT_EQ(Promote("").error, error);
   }
   member_.handler.promoted.error = Error::kUnhealthy;
-  EXPECT_EQ(Promote("").error, Error::kNoLeader);
+  EXPECT_EQ(Promote("").error, Error::kNotLeader) << "a cause that is not reported";
 }
 
 TEST_F(PeerClientTest, HashesAndTheirRefusals) {
