@@ -155,7 +155,9 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                  .apply = &apply_,
                  .room = &room_,
                  .memory = deps.memory}),
-      publisher_(config_, identity_.cluster, state_->membership(), proposer_),
+      // Entries have no timestamp, so the token of a replayed login may have expired long ago.
+      publisher_(config_, identity_.cluster, state_->membership(), proposer_,
+                 [this] { state_->auth().tokens().InvalidateAll(); }),
       versions_({.membership = &state_->membership(),
                  .raft = &raft_,
                  .proposer = &proposer_,

@@ -120,6 +120,7 @@ Error AuthStore::AddUser(const etcdserverpb::AuthUserAddRequest& request, mvcc::
   }
   Put(user, batch);
   CountChange(batch);
+  password_revisions_[request.name()] = revision();
   LOG_INFO("added a user", {"user-name", request.name()});
   return Error::kOk;
 }
@@ -130,6 +131,7 @@ Error AuthStore::DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request,
   {
     absl::MutexLock lock(&mutex_);
     if (users_.erase(request.name()) == 0) return Error::kUserNotFound;
+    password_revisions_.erase(request.name());
     batch.Delete(mvcc::Bucket::kAuthUsers, request.name());
     CountChange(batch);
   }
@@ -153,6 +155,7 @@ Error AuthStore::ChangePassword(const etcdserverpb::AuthUserChangePasswordReques
     }
     Put(user, batch);
     CountChange(batch);
+    password_revisions_[request.name()] = revision();
   }
   tokens_->InvalidateUser(request.name());
   LOG_INFO("changed a password of a user", {"user-name", request.name()});

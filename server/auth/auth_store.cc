@@ -56,24 +56,47 @@ Status AuthStore::Load(mvcc::Backend& backend) {
   if (revision && revision->size() != sizeof(uint64_t)) {
     return absl::DataLossError("the revision of users and roles is no number");
   }
-  tokens_->InvalidateAll();
-  absl::MutexLock lock(&mutex_);
-  users_.clear();
-  roles_.clear();
-  permitted_.clear();
-  RETURN_IF_ERROR(ReadRows(backend, mvcc::Bucket::kAuthUsers, &users_));
-  RETURN_IF_ERROR(ReadRows(backend, mvcc::Bucket::kAuthRoles, &roles_));
-  enabled_.store(enabled == kOn, std::memory_order_release);
   // Without the row it is a new store's.
-  revision_.store(revision ? ReadBigEndian64(*revision) : 1, std::memory_order_release);
+  const uint64_t loaded_revision = revision ? ReadBigEndian64(*revision) : 1;
+  std::map<std::string, authpb::User, std::less<>> users;
+  std::map<std::string, authpb::Role, std::less<>> roles;
+  RETURN_IF_ERROR(ReadRows(backend, mvcc::Bucket::kAuthUsers, &users));
+  RETURN_IF_ERROR(ReadRows(backend, mvcc::Bucket::kAuthRoles, &roles));
+
+  // Tokens are revoked first, so that none of them is accepted at the new revision.
+  if (enabled != kOn) tokens_->InvalidateAll();
+  std::vector<std::string> changed;
+  for (std::string& name : Users()) {
+    const auto loaded = users.find(name);
+    if (loaded != users.end() && loaded->second.password() == FindUser(name)->password()) continue;
+    tokens_->InvalidateUser(name);
+    changed.push_back(std::move(name));
+  }
+
+  absl::MutexLock lock(&mutex_);
+  permitted_.clear();
+  users_ = std::move(users);
+  roles_ = std::move(roles);
+  for (const std::string& name : changed) password_revisions_.erase(name);
+  for (const auto& [name, unused] : users_) password_revisions_.try_emplace(name, loaded_revision);
+  enabled_.store(enabled == kOn, std::memory_order_release);
+  revision_.store(loaded_revision, std::memory_order_release);
   return absl::OkStatus();
 }
 
 Error AuthStore::FindToken(std::string_view token, AuthInfo* user) const {
   std::optional<AuthInfo> found = tokens_->Find(WithoutScheme(token), revision());
   if (!found) return Error::kInvalidAuthToken;
+  if (PredatesPassword(*found)) return Error::kAuthOldRevision;
   *user = *std::move(found);
   return Error::kOk;
+}
+
+bool AuthStore::PredatesPassword(const AuthInfo& user) const {
+  if (user.revision >= revision()) return false;  // The common case takes no lock.
+  absl::MutexLock lock(&mutex_);
+  const auto since = password_revisions_.find(user.username);
+  return since == password_revisions_.end() || user.revision < since->second;
 }
 
 Index AuthStore::EntryOfToken(std::string_view token) const {

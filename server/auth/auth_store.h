@@ -14,7 +14,9 @@
 // A few changes have another result in etcd. Those results must stay as released, so such requests
 // are kept out of the Raft log instead (server/apply/divergence.h).
 //
-// Tokens of users are void when their user is deleted or gets another password.
+// A token is revoked when its user is deleted or gets a new password. Simple tokens are dropped. A
+// JWT cannot be dropped, so FindToken rejects it if its revision predates that change. Only the
+// member that receives a request makes this check: applying an entry must not depend on it.
 //
 // Threads: Load before the stages start or, like all changes, on the apply stage; the rest on any.
 // Follows etcd server/auth/store.go, server/storage/schema/auth*.go.
@@ -62,7 +64,8 @@ class AuthStore {
  public:
   explicit AuthStore(std::unique_ptr<TokenProvider> tokens) : tokens_(std::move(tokens)) {}
 
-  // Reads the rows, in place of what was known. DataLoss if one is no user or no role.
+  // Replaces all users and roles with those in `backend`. A user's tokens stay valid if the password
+  // hash is unchanged. Returns DataLoss if a record does not parse.
   Status Load(mvcc::Backend& backend);
 
   // --- Changes. On an error nothing has changed. ---
@@ -97,7 +100,7 @@ class AuthStore {
 
   TokenProvider& tokens() const { return *tokens_; }
   // Whose token it is, as a client sends it, with "Bearer" before it or without. kInvalidAuthToken:
-  // nobody's.
+  // nobody's. Returns kAuthOldRevision for a revoked JWT.
   Error FindToken(std::string_view token, AuthInfo* user) const;
   // The entry of the log that has to be applied before this member can know the token.
   Index EntryOfToken(std::string_view token) const;
@@ -132,6 +135,9 @@ class AuthStore {
     Access writes;
   };
 
+  // Returns true if the user was deleted or got a new password after `user.revision`, or may have.
+  bool PredatesPassword(const AuthInfo& user) const;
+
   Error May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
             std::string_view end) const;
   Permitted& PermittedTo(const authpb::User& user) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -148,6 +154,9 @@ class AuthStore {
   mutable absl::Mutex mutex_;
   std::map<std::string, authpb::User, std::less<>> users_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, authpb::Role, std::less<>> roles_ ABSL_GUARDED_BY(mutex_);
+  // For each user in `users_`, the oldest revision at which this member knows that the user had the
+  // current password. It is not persisted, because the records must stay identical to etcd's.
+  std::map<std::string, uint64_t, std::less<>> password_revisions_ ABSL_GUARDED_BY(mutex_);
   // By user; made when first asked for, and anew after each change.
   mutable std::map<std::string, Permitted, std::less<>> permitted_ ABSL_GUARDED_BY(mutex_);
 };

@@ -1,7 +1,7 @@
 #pragma once
 // The signed kind of tokens: JSON Web Tokens with the user's name and the revision of users and
 // roles at the login. Members that have the key agree on them without a word, so nothing is logged,
-// and none can be taken back: a change of users or roles makes all older ones useless.
+// and this class cannot revoke a token. AuthStore rejects outdated tokens by their revision.
 //
 // Checking a signature costs more than the rest of a call. So tokens that were found good are
 // remembered until they end.

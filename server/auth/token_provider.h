@@ -55,7 +55,7 @@ class TokenProvider {
 
   // The user was deleted or has a new password: its tokens are void, as far as that can be done.
   virtual void InvalidateUser(std::string_view /*username*/) {}
-  // Authentication was disabled, or the users are another store's.
+  // Called when authentication is disabled, and when a starting member has replayed the log.
   virtual void InvalidateAll() {}
 };
 

@@ -7,8 +7,12 @@
 namespace kvorum::server {
 
 Publisher::Publisher(const Config& config, ClusterId cluster, const Membership& membership,
-                     Proposer& proposer)
-    : config_(config), cluster_(cluster), membership_(membership), proposer_(proposer) {}
+                     Proposer& proposer, std::function<void()> on_caught_up)
+    : config_(config),
+      cluster_(cluster),
+      membership_(membership),
+      proposer_(proposer),
+      on_caught_up_(std::move(on_caught_up)) {}
 
 TimePoint Publisher::Step(TimePoint now) {
   {
@@ -49,6 +53,7 @@ void Publisher::PublishAttributes() {
                {"local-member-id", HexId(membership_.self())}, {"local-member-name", config_.name},
                {"local-member-client-urls", config_.advertise_client_urls},
                {"cluster-id", HexId(cluster_)}, {"publish-timeout", config_.request_timeout()});
+      on_caught_up_();
       return Advance(State::kPublishing, State::kPublished);
     }
     if (error != Error::kStopped) {

@@ -9,6 +9,8 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <functional>
+
 #include "base/clock.h"
 #include "base/types.h"
 #include "server/calls/proposer.h"
@@ -22,9 +24,10 @@ class Publisher final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(20);
 
-  // All must outlive this.
+  // All must outlive this. `on_caught_up` is called once, before the member becomes ready, when it
+  // has applied every entry that was committed before it started.
   Publisher(const Config& config, ClusterId cluster, const Membership& membership,
-            Proposer& proposer);
+            Proposer& proposer, std::function<void()> on_caught_up);
 
   // Proposes what is missing.
   TimePoint Step(TimePoint now) override;
@@ -45,6 +48,7 @@ class Publisher final : public Job {
   const ClusterId cluster_;
   const Membership& membership_;
   Proposer& proposer_;
+  const std::function<void()> on_caught_up_;
 
   mutable absl::Mutex mutex_;
   absl::CondVar changed_;  // state_

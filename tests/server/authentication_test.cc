@@ -4,10 +4,12 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/check.h"
+#include "server/auth/forwarded_credential.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/wal.h"
 
@@ -27,6 +29,7 @@ class AuthenticationTest : public ::testing::Test {
     cluster_.Configure([](Config* config) {
       config->snapshot_count = 50;
       config->snapshot_catchup_entries = 10;
+      config->client_tls.client_cert_auth = true;
     });
     cluster_.OpenAndWaitReady();
     FindLeader();
@@ -72,6 +75,39 @@ class AuthenticationTest : public ::testing::Test {
     CommitAsEtcd({Entry("auth_user_add { name: 'root' }"),
                   Entry("auth_user_grant_role { user: 'root' role: 'root' }"),
                   Entry("auth_enable { }")});
+  }
+  // Applies a request as root at the leader, and returns the completed call.
+  std::unique_ptr<TestCall> ProposeAsRoot(const std::string& text) {
+    auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+    CHECK(request->ParseFromString(Entry(text)));
+    request->mutable_header()->set_username("root");
+    request->mutable_header()->set_auth_revision(cluster_.at(leader_).auth().revision());
+    auto call = std::make_unique<TestCall>();
+    cluster_.at(leader_).Propose(std::move(request), TimePoint::max(), call.get());
+    EXPECT_TRUE(cluster_.StepUntil([&] { return call->done(); }));
+    EXPECT_EQ(call->error, Error::kOk) << text;
+    return call;
+  }
+  std::string LogIn(const std::string& user) {
+    return ProposeAsRoot("authenticate { name: '" + user + "' simple_token: 'abcdefghijklmnop' }")
+        ->As<etcdserverpb::AuthenticateResponse>()
+        .token();
+  }
+  Error CheckToken(size_t member, const std::string& token) {
+    AuthInfo user;
+    return cluster_.at(member).auth().FindToken(token, &user);
+  }
+  // Applies `changes` while `late_` is partitioned, and then lets it catch up from a snapshot.
+  void InstallSnapshotWith(const std::vector<std::string>& changes) {
+    cluster_.StepFor(std::chrono::seconds(1));
+    cluster_.network.Cut(cluster_.IdOf(late_));
+    for (const std::string& change : changes) ProposeAsRoot(change);
+    for (int i = 0; i < 200; ++i) ProposeAsRoot("put { key: 'k' }");
+    const auto* const old_store = cluster_.at(late_).state().store().Get().get();
+    const Revision revision = cluster_.at(leader_).revision();
+    cluster_.network.Mend(cluster_.IdOf(late_));
+    ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.at(late_).revision() == revision; }));
+    ASSERT_NE(cluster_.at(late_).state().store().Get().get(), old_store);
   }
   bool AllAre(bool enabled) {
     for (size_t i = 0; i < 3; ++i) {
@@ -181,6 +217,51 @@ TEST_F(AuthenticationTest, ATokenIsGoodAtEveryMember) {
         [&] { return cluster_.at(i).auth().FindToken("Bearer " + token, &user) == Error::kOk; }));
     EXPECT_EQ(user.username, "root");
   }
+}
+
+TEST_F(AuthenticationTest, ATokenSurvivesASnapshotIfThePasswordIsUnchanged) {
+  EnableAuthentication();
+  for (const std::string name : {"kept", "changed", "deleted"}) {
+    ProposeAsRoot("auth_user_add { name: '" + name + "' hashedPassword: 'b2xk' }");
+  }
+  const std::string kept = LogIn("kept");
+  const std::string changed = LogIn("changed");
+  const std::string deleted = LogIn("deleted");
+  InstallSnapshotWith({"auth_user_change_password { name: 'changed' hashedPassword: 'bmV3' }",
+                       "auth_user_delete { name: 'deleted' }"});
+  EXPECT_EQ(CheckToken(late_, kept), Error::kOk);
+  EXPECT_EQ(CheckToken(late_, changed), Error::kInvalidAuthToken);
+  EXPECT_EQ(CheckToken(late_, deleted), Error::kInvalidAuthToken);
+  InstallSnapshotWith({"auth_disable { }"});
+  EXPECT_EQ(CheckToken(late_, kept), Error::kInvalidAuthToken);
+}
+
+TEST_F(AuthenticationTest, LoginsFromBeforeAStartCreateNoTokens) {
+  EnableAuthentication();
+  const std::string replayed = LogIn("root");
+  cluster_.StepFor(std::chrono::seconds(1));
+  cluster_.Crash(late_);
+  const std::string missed = LogIn("root");
+  ASSERT_OK(cluster_.Open(late_));
+  ASSERT_TRUE(cluster_.StepUntil([this] { return cluster_.AllReady(); }));
+  EXPECT_EQ(CheckToken(late_, replayed), Error::kInvalidAuthToken);
+  EXPECT_EQ(CheckToken(late_, missed), Error::kInvalidAuthToken);
+  const std::string fresh = LogIn("root");
+  EXPECT_TRUE(cluster_.StepUntil([&] { return CheckToken(late_, fresh) == Error::kOk; }));
+}
+
+TEST_F(AuthenticationTest, TheLeaderAuthorizesAForwardedCertificateUser) {
+  EnableAuthentication();
+  ProposeAsRoot("auth_user_add { name: 'guest' }");
+  const auto promote = [this](const std::string& credential) {
+    return cluster_.Change(
+        late_,
+        {.kind = MemberChange::Kind::kPromote, .id = cluster_.IdOf(late_), .token = credential});
+  };
+  EXPECT_EQ(promote(ForwardCertificateUser("root")), Error::kMemberNotLearner);
+  EXPECT_EQ(promote(ForwardCertificateUser("guest")), Error::kPermissionDenied);
+  EXPECT_EQ(promote(ForwardCertificateUser("")), Error::kUserEmpty);
+  EXPECT_EQ(promote(ForwardToken(ForwardCertificateUser("root"))), Error::kUserEmpty);
 }
 
 TEST_F(AuthenticationTest, ADowngradeLowersTheVersionUntilItIsCancelled) {

@@ -192,6 +192,51 @@ TEST_F(AuthStoreTest, AUserMayWhatItsRolesMay) {
   EXPECT_EQ(auth_.MayWrite({}, "b", ""), Error::kUserEmpty);
 }
 
+// Like a JWT, each token carries the revision of its login.
+class RevisionTokens : public TokenProvider {
+ public:
+  Error Assign(const AuthInfo& user, std::string_view, Index, std::string* token) override {
+    *token = std::to_string(issued_.size());
+    issued_.emplace(*token, user);
+    return Error::kOk;
+  }
+  std::optional<AuthInfo> Find(std::string_view token, uint64_t) override {
+    return issued_.at(std::string(token));
+  }
+
+ private:
+  std::map<std::string, AuthInfo> issued_;
+};
+
+TEST_F(AuthStoreTest, ASignedTokenIsRevokedOnlyByChangesOfItsUsersPassword) {
+  AuthStore auth(std::make_unique<RevisionTokens>());
+  const auto add = [&](const std::string& name) {
+    ASSERT_EQ(auth.AddUser(Make<etcdserverpb::AuthUserAddRequest>("name: '" + name + "'"), batch_),
+              Error::kOk);
+  };
+  const auto log_in = [&](const std::string& name) {
+    std::string token;
+    auth.tokens().Assign({.username = name, .revision = auth.revision()}, "", Index(0), &token);
+    return token;
+  };
+  AuthInfo user;
+  add("ann");
+  const std::string first = log_in("ann");
+  add("bob");
+  EXPECT_EQ(auth.FindToken(first, &user), Error::kOk);
+  ASSERT_EQ(
+      auth.ChangePassword(Make<etcdserverpb::AuthUserChangePasswordRequest>("name: 'ann'"), batch_),
+      Error::kOk);
+  EXPECT_EQ(auth.FindToken(first, &user), Error::kAuthOldRevision);
+  const std::string second = log_in("ann");
+  EXPECT_EQ(auth.FindToken(second, &user), Error::kOk);
+  ASSERT_EQ(auth.DeleteUser(Make<etcdserverpb::AuthUserDeleteRequest>("name: 'ann'"), batch_),
+            Error::kOk);
+  EXPECT_EQ(auth.FindToken(second, &user), Error::kAuthOldRevision);
+  add("ann");
+  EXPECT_EQ(auth.FindToken(second, &user), Error::kAuthOldRevision);
+}
+
 TEST_F(AuthStoreTest, IsReadBackFromTheStore) {
   ManualClock clock;
   FaultEnv env(clock);
