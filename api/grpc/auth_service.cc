@@ -32,6 +32,12 @@ grpc::Status Rejection(server::Divergence divergence) {
       StrCat("etcdserver: ", server::Explain(divergence)));
 }
 
+// Returns kOk while the client still waits for the response.
+Error AbandonmentOf(UnaryCall& call) {
+  if (SystemClock().Now() >= call.deadline()) return Error::kDeadlineExceeded;
+  return call.client->reason();
+}
+
 bool IsAlreadyGranted(const etcdserverpb::AuthRoleGrantPermissionRequest& grant,
                       const server::AuthStore& auth) {
   const std::optional<authpb::Role> role = auth.FindRole(grant.name());
@@ -50,6 +56,7 @@ AuthService::AuthService(const ServiceContext& context)
   guesses_.Start(1);
   Add(UnaryMethod{.name = "Authenticate",
                   .handle = Handler(&AuthService::Authenticate),
+                  .may_wait_long = true,
                   .audience = Audience::kAnybody});
   Add(UnaryMethod{.name = "AuthStatus",
                   .handle = Handler(&AuthService::AuthStatus),
@@ -98,11 +105,30 @@ Task<Reply> AuthService::Authenticate(UnaryCall& call) {
     AuthInfo user{.username = request.name()};
     const Error error = co_await CheckPassword(call, request, &user);
     if (error != Error::kOk) co_return error;
+    if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
     Reply reply = co_await GiveToken(call, user);
     if (!reply.status.ok() || user.revision == server().auth().revision()) co_return reply;
     LOG_INFO("revision when password checked became stale; retrying");
-    if (SystemClock().Now() >= call.deadline()) co_return Error::kDeadlineExceeded;
   }
+}
+
+// Throttling is rechecked after each wait. A burst of guesses thereby leaves the shared pool after
+// its first failures, and a burst of valid logins returns to it after the first success.
+Task<Error> AuthService::AwaitHashTurn(UnaryCall& call, const std::string& user,
+                                       const std::string& host,
+                                       std::optional<KeyedLock::Guard>* turn) {
+  if (!limiter_.IsThrottled(user, host)) {
+    const Error entered = co_await EnterPool(passwords_);
+    if (entered != Error::kOk || !limiter_.IsThrottled(user, host)) co_return entered;
+  }
+  co_await Sleep(call.queue(), limiter_.DelayOf(user, host));
+  if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
+  KeyedLock::Guard& guard = turn->emplace(guess_lock_, StrCat(host, " ", user), call.queue());
+  co_await guard.Lock();
+  if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
+  if (limiter_.IsThrottled(user, host)) co_return co_await EnterPool(guesses_);
+  turn->reset();
+  co_return co_await EnterPool(passwords_);
 }
 
 Task<Error> AuthService::CheckPassword(UnaryCall& call,
@@ -110,19 +136,19 @@ Task<Error> AuthService::CheckPassword(UnaryCall& call,
                                        AuthInfo* user) {
   if (!authenticator().enabled()) co_return Error::kAuthNotEnabled;
   const std::string host = authenticator().HostOf(call.context);
-  const Duration delay = limiter_.DelayOf(request.name(), host);
-  if (delay > Duration::zero()) co_await Sleep(call.queue(), delay);
+  std::optional<KeyedLock::Guard> turn;
+  const Error entered = co_await AwaitHashTurn(call, request.name(), host, &turn);
+  if (entered != Error::kOk) co_return entered;
+  if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
   user->revision = server().auth().revision();
   const std::optional<authpb::User> known = server().auth().FindUser(request.name());
   Error error = Error::kAuthFailed;
   if (known && known->options().no_password()) {
     error = Error::kNoPasswordUser;
   } else {
-    const Error entered = co_await EnterPool(delay > Duration::zero() ? guesses_ : passwords_);
-    if (entered != Error::kOk) co_return entered;
     const std::string hash =
         known ? known->password() : HashOfNobody(server().config().bcrypt_cost);
-    if (server::IsPassword(request.password(), hash)) {
+    if (limiter_.Verify(request.name(), request.password(), hash)) {
       limiter_.OnSuccess(request.name(), host);
       co_return Error::kOk;
     }
@@ -159,6 +185,11 @@ Response AuthService::NewResponse() const {
 
 template <typename Response>
 Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
+  // The entry is applied even if its token was revoked, so a lagging member must catch up first.
+  if (authenticator().enabled()) {
+    const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    if (current != Error::kOk) co_return current;
+  }
   const Error known = co_await authenticator().Sign(call, request.get());
   if (known != Error::kOk) co_return known;
   server::Normalize(request.get());

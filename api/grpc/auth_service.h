@@ -6,12 +6,13 @@
 // some 50 ms, by design. Only the hash goes into the log, and a login's entry has neither.
 //
 // Differs: an unknown user takes as long as a wrong password, and failed logins of one user from
-// one host are slowed down. The passwords of those who have failed often are looked at on one
-// thread, so that others need not wait behind them.
+// one host are slowed down. Throttled logins share one thread, so that other logins do not wait
+// behind them. A login whose client has gone is dropped before its password is hashed.
 //
 // Follows etcd server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go (Authenticate,
 // UserAdd and what follows it).
 
+#include <optional>
 #include <string>
 
 #include "api/grpc/keyed_lock.h"
@@ -59,12 +60,18 @@ class AuthService final : public Service {
   Task<server::Error> CheckPassword(UnaryCall& call,
                                     const etcdserverpb::AuthenticateRequest& request,
                                     server::AuthInfo* user);
+  // Waits until a password of `user` from `host` may be hashed, and resumes on the thread that is to
+  // hash it. `turn` holds the pair's place on the thread for throttled logins.
+  Task<server::Error> AwaitHashTurn(UnaryCall& call, const std::string& user,
+                                    const std::string& host, std::optional<KeyedLock::Guard>* turn);
   Task<Reply> GiveToken(UnaryCall& call, const server::AuthInfo& user);
 
   // Serializes the changes of a role's permissions, so that each grant is checked against the list
   // to which it will be applied.
   KeyedLock role_lock_;
   server::LoginLimiter limiter_;
+  // Admits one throttled login per user and host to `guesses_`, which makes its queue round-robin.
+  KeyedLock guess_lock_;
   WorkerPool passwords_;
   WorkerPool guesses_;
 };

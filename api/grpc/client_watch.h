@@ -54,6 +54,11 @@ class ClientWatch final : public Tag {
   void OnGone(std::function<bool()> leave, Resume resume);
   // Not called any more, and not running.
   void Clear() { OnGone(nullptr, nullptr); }
+  // Returns why the client is gone, or kOk if it is still waiting.
+  server::Error reason() {
+    absl::MutexLock lock(&mutex_);
+    return reason_;
+  }
 
   // On the queue's thread: when the call has been received, and before its end.
   Detached WatchDeadline(CallQueue* queue, TimePoint deadline);

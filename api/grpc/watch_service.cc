@@ -1,5 +1,6 @@
 #include "api/grpc/watch_service.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,15 @@ void CountSent(const mvcc::WatchResponse& response, Duration took) {
   }
 }
 
+// Returns true if `response` refuses or cancels a watch because of the stream's credentials.
+bool IsAuthRejection(const mvcc::WatchResponse& response) {
+  constexpr Error kAuthErrors[] = {Error::kUserEmpty, Error::kPermissionDenied,
+                                   Error::kInvalidAuthToken, Error::kAuthOldRevision};
+  return response.canceled && std::ranges::any_of(kAuthErrors, [&](Error error) {
+           return response.cancel_reason == GoErrorText(ToStatus(error));
+         });
+}
+
 // One client's stream, from its first request to its last answer.
 class WatchSession {
  public:
@@ -66,6 +76,7 @@ class WatchSession {
         auth_(server->auth()),
         interceptors_(*interceptors),
         authenticator_(*authenticator),
+        predates_auth_(!authenticator->enabled()),
         fragment_bytes_(fragment_bytes),
         spans_(call->trace.get()),
         queue_(&call->queue(), memory),
@@ -102,7 +113,11 @@ class WatchSession {
       if (request.has_create_request()) {
         spans_.OnCreate(request.create_request());
         mvcc::WatchCreate create = ToWatchCreate(*request.mutable_create_request());
-        if (authenticator_.enabled()) co_await Admit(&create);
+        if (authenticator_.enabled()) {
+          co_await Admit(&create);
+        } else {
+          predates_auth_ = true;
+        }
         queue_.ExpectAnswer();
         stream_->Create(std::move(create));
       } else {
@@ -155,6 +170,11 @@ class WatchSession {
       mvcc::WatchResponse response;
       bool more = false;
       if (!queue_.Pop(&response, &more)) break;
+      if (predates_auth_ && IsAuthRejection(response)) {
+        call_.Stop(grpc::Status(grpc::StatusCode::UNAVAILABLE,
+                                "etcdserver: authentication was enabled; reopen the watch stream"));
+        break;
+      }
       spans_.OnResponse(response);
       const TimePoint begin = std::chrono::steady_clock::now();
       alive = co_await Write(response, more);
@@ -184,6 +204,10 @@ class WatchSession {
   const Interceptors& interceptors_;
   Authenticator& authenticator_;
   server::AuthInfo user_;  // of the last watch that was created
+  // True if the stream was used while authentication was disabled, when its client could not get a
+  // token. Metadata is fixed per stream, so a rejection closes such a stream with Unavailable:
+  // clients then log in and resume their watches, whereas they treat a cancellation as final.
+  bool predates_auth_;
   const size_t fragment_bytes_;
   WatchSpans spans_;
   WatchQueue queue_;

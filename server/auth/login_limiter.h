@@ -1,12 +1,14 @@
 #pragma once
-// LoginLimiter: makes guessing passwords slow, and nothing else.
+// LoginLimiter: tracks failed logins, so that the caller can slow down password guessing.
 //
-//   login: wait DelayOf(user, address), then look at the password, then OnFailure or OnSuccess
+// Failures are counted per user and client address. After kFreeFailures the pair is throttled: each
+// attempt is delayed, twice as long after every failure, up to kLongestDelay from the last failure.
+// No user is locked out. Concurrent attempts wait concurrently, so the caller must also limit the
+// rate at which it verifies the passwords of throttled pairs.
 //
-// Failures count for one user from one address. The first few cost nothing; from then on the next
-// attempt waits, twice as long each time, up to a few seconds from the last failure. So nobody is
-// ever locked out, and a guesser disturbs no other user and no other address. Attempts that are
-// made at once wait side by side: the caller bounds their number.
+// The limiter also remembers wrong passwords, so that a client that retries an outdated password
+// costs one bcrypt hash. Correct passwords are deliberately not remembered: a fast success would let
+// a client test a guess without waiting for its hash.
 //
 // Threads: any.
 
@@ -27,19 +29,27 @@ class LoginLimiter {
  public:
   static constexpr uint64_t kFreeFailures = 5;
   static constexpr Duration kFirstDelay = std::chrono::milliseconds(100);
-  static constexpr Duration kLongestDelay = std::chrono::milliseconds(3200);
+  // Leaves time to verify the correct password within etcdctl's dial timeout of 2 s.
+  static constexpr Duration kLongestDelay = std::chrono::milliseconds(800);
   // After the last failure.
   static constexpr Duration kMemory = std::chrono::minutes(10);
   // Some 2 MB. Beyond that the pair that failed longest ago is forgotten early.
   static constexpr size_t kPairsMax = 10'000;
+  // About 2 MB. The oldest wrong password is evicted first.
+  static constexpr size_t kWrongPasswordsMax = 10'000;
 
   // `clock` must outlive this.
-  explicit LoginLimiter(const Clock* clock) : clock_(clock) {}
+  explicit LoginLimiter(const Clock* clock);
 
   // `address`: without the port, which is new with each connection.
   Duration DelayOf(std::string_view user, std::string_view address);
+  bool IsThrottled(std::string_view user, std::string_view address);
   void OnFailure(std::string_view user, std::string_view address);
   void OnSuccess(std::string_view user, std::string_view address);
+
+  // Returns true if `password` matches `hash`, the stored hash of `user`. It computes a bcrypt hash
+  // unless the same arguments failed within kMemory.
+  bool Verify(std::string_view user, std::string_view password, const std::string& hash);
 
  private:
   struct Failures {
@@ -47,13 +57,17 @@ class LoginLimiter {
     TimePoint last;
   };
 
+  Failures FailuresOf(std::string_view user, std::string_view address);
   void ForgetOld(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock* const clock_;
+  const std::string salt_;  // For the keys of `wrong_passwords_`.
 
   absl::Mutex mutex_;
   // By a hash of the pair, since names may be long.
   LruMap<Failures> pairs_ ABSL_GUARDED_BY(mutex_);
+  // The time of each failed verification, by a salted digest of its arguments.
+  LruMap<TimePoint> wrong_passwords_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "base/check.h"
 #include "proto/lock.grpc.pb.h"
@@ -13,6 +14,7 @@
 #include "server/auth/password.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http_get.h"
+#include "tests/testing/captured_log.h"
 #include "tests/testing/row_batch.h"
 
 namespace kvorum::api {
@@ -142,6 +144,50 @@ TEST_F(AuthServiceTest, GuessesAreSlowedDownAndOthersAreNot) {
   EXPECT_GE(SystemClock().Now() - begin, 2 * server::LoginLimiter::kFirstDelay);
   EXPECT_TRUE(LogIn("reader", "pw").ok());
   EXPECT_TRUE(LogIn("root", "pw").ok()) << "late, but not refused";
+}
+
+TEST_F(AuthServiceTest, AnAbandonedLoginIsNotVerified) {
+  Enable();
+  server_.read_index_now = false;
+  server_.hold = true;
+  grpc::ClientContext context;
+  std::thread client([&] {
+    etcdserverpb::AuthenticateResponse response;
+    auth_->Authenticate(
+        &context, Make<etcdserverpb::AuthenticateRequest>("name: 'root' password: 'x'"), &response);
+  });
+  server_.AwaitHeld(1);
+  context.TryCancel();
+  client.join();
+  server_.read_index_now = true;
+  // Round trips on the same connection ensure that the server has processed the cancellation.
+  for (int i = 0; i < 2; ++i) Get("", "a");
+  const std::string log = LogOf([this] {
+    server_.Release();
+    TearDown();
+    front_end_.reset();
+  });
+  EXPECT_THAT(log, testing::Not(testing::HasSubstr("invalid authentication was requested")));
+}
+
+TEST_F(AuthServiceTest, ALaggingMemberDoesNotProposeAChangeWithARevokedToken) {
+  Enable();
+  const std::string token = TokenFor("root");
+  server_.read_index_now = false;
+  server_.hold = true;
+  std::thread client([&] {
+    etcdserverpb::AuthDisableResponse response;
+    EXPECT_EQ(auth_->AuthDisable(With(token).get(), {}, &response).error_code(),
+              StatusCode::UNAUTHENTICATED);
+  });
+  server_.AwaitHeld(1);
+  EXPECT_EQ(server_.users.ChangePassword(
+                Make<etcdserverpb::AuthUserChangePasswordRequest>("name: 'root'"), rows_),
+            Error::kOk);
+  server_.hold = false;
+  server_.Release();
+  client.join();
+  EXPECT_FALSE(server_.proposals().back().has_auth_disable());
 }
 
 TEST_F(AuthServiceTest, ChangesThatEtcdAppliesDifferentlyAreNotProposed) {
@@ -365,8 +411,21 @@ TEST_F(WatchUnderAuthTest, OfNobodyEndsWhenAuthenticationBegins) {
   etcdserverpb::WatchResponse response;
   ASSERT_TRUE(watch->Write(Create("key: 'a'")) && watch->Read(&response));
   Enable();
-  ASSERT_TRUE(watch->Read(&response));
-  EXPECT_TRUE(response.canceled());
+  ASSERT_FALSE(watch->Read(&response));
+  EXPECT_EQ(watch->Finish().error_code(), StatusCode::UNAVAILABLE) << "so that the client retries";
+}
+
+TEST_F(WatchUnderAuthTest, AStreamFromBeforeAuthenticationIsReopenedForANewWatch) {
+  grpc::ClientContext context;
+  const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(&context);
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(watch->Write(Create("key: 'a'")) && watch->Read(&response));
+  ASSERT_TRUE(watch->Write(Make<etcdserverpb::WatchRequest>("cancel_request { }")) &&
+              watch->Read(&response));
+  Enable();
+  ASSERT_TRUE(watch->Write(Create("key: 'a'")));
+  ASSERT_FALSE(watch->Read(&response));
+  EXPECT_EQ(watch->Finish().error_code(), StatusCode::UNAVAILABLE);
 }
 
 }  // namespace

@@ -2,8 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <string>
 
+#include "server/auth/password.h"
 #include "tests/testing/manual_clock.h"
 
 namespace kvorum::server {
@@ -22,7 +24,7 @@ class LoginLimiterTest : public ::testing::Test {
 };
 
 TEST_F(LoginLimiterTest, DelaysDoubleAfterAFewFailures) {
-  for (const int expected : {0, 0, 0, 0, 0, 100, 200, 400, 800, 1600, 3200, 3200, 3200}) {
+  for (const int expected : {0, 0, 0, 0, 0, 100, 200, 400, 800, 800, 800}) {
     EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), expected * kMs);
     EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), expected * kMs) << "asking costs nothing";
     limiter_.OnFailure("ann", "10.0.0.1");
@@ -36,7 +38,28 @@ TEST_F(LoginLimiterTest, TheDelayCountsFromTheLastFailure) {
   clock_.Advance(500 * kMs);
   EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 0 * kMs);
   Fail("ann", "10.0.0.1", 1);
-  EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 1600 * kMs) << "waiting is no forgiveness";
+  EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 800 * kMs) << "waiting is no forgiveness";
+}
+
+TEST_F(LoginLimiterTest, APairStaysThrottledAfterItsDelayUntilItSucceeds) {
+  Fail("ann", "a", LoginLimiter::kFreeFailures - 1);
+  EXPECT_FALSE(limiter_.IsThrottled("ann", "a"));
+  Fail("ann", "a", 1);
+  clock_.Advance(LoginLimiter::kLongestDelay);
+  EXPECT_TRUE(limiter_.IsThrottled("ann", "a"));
+  limiter_.OnSuccess("ann", "a");
+  EXPECT_FALSE(limiter_.IsThrottled("ann", "a"));
+}
+
+TEST_F(LoginLimiterTest, ARepeatedWrongPasswordIsHashedOnce) {
+  const std::string hash = *HashPassword("right", 8);
+  const std::clock_t start = std::clock();  // CPU time does not depend on the host's load.
+  EXPECT_FALSE(limiter_.Verify("ann", "wrong", hash));
+  const std::clock_t first = std::clock() - start;
+  for (int i = 0; i < 50; ++i) EXPECT_FALSE(limiter_.Verify("ann", "wrong", hash));
+  EXPECT_LT(std::clock() - start, 10 * first);
+  EXPECT_TRUE(limiter_.Verify("ann", "right", hash));
+  EXPECT_TRUE(limiter_.Verify("ann", "wrong", *HashPassword("wrong", kBcryptCostMin)));
 }
 
 TEST_F(LoginLimiterTest, OthersAreNotDelayed) {
@@ -63,7 +86,7 @@ TEST_F(LoginLimiterTest, FailuresAreForgottenAfterAWhile) {
   Fail("ann", "10.0.0.1", 100);
   clock_.Advance(LoginLimiter::kMemory - Duration(1));
   Fail("ann", "10.0.0.1", 1);
-  EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 3200 * kMs);
+  EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), LoginLimiter::kLongestDelay);
   clock_.Advance(LoginLimiter::kMemory);
   Fail("ann", "10.0.0.1", 1);
   EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 0 * kMs);
