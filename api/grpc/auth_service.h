@@ -60,8 +60,8 @@ class AuthService final : public Service {
   Task<server::Error> CheckPassword(UnaryCall& call,
                                     const etcdserverpb::AuthenticateRequest& request,
                                     server::AuthInfo* user);
-  // Waits until a password of `user` from `host` may be hashed, and resumes on the thread that is to
-  // hash it. `turn` holds the pair's place on the thread for throttled logins.
+  // Waits until a password of `user` from `host` may be hashed, and resumes on the thread that
+  // hashes it. `turn` holds the pair's place on the thread for throttled logins.
   Task<server::Error> AwaitHashTurn(UnaryCall& call, const std::string& user,
                                     const std::string& host, std::optional<KeyedLock::Guard>* turn);
   Task<Reply> GiveToken(UnaryCall& call, const server::AuthInfo& user);

@@ -64,8 +64,8 @@ class AuthStore {
  public:
   explicit AuthStore(std::unique_ptr<TokenProvider> tokens) : tokens_(std::move(tokens)) {}
 
-  // Replaces all users and roles with those in `backend`. A user's tokens stay valid if the password
-  // hash is unchanged. Returns DataLoss if a record does not parse.
+  // Replaces all users and roles with those in `backend`. A user's tokens stay valid if the
+  // password hash is unchanged. Returns DataLoss if a record does not parse.
   Status Load(mvcc::Backend& backend);
 
   // --- Changes. On an error nothing has changed. ---

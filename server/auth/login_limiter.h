@@ -7,8 +7,8 @@
 // rate at which it verifies the passwords of throttled pairs.
 //
 // The limiter also remembers wrong passwords, so that a client that retries an outdated password
-// costs one bcrypt hash. Correct passwords are deliberately not remembered: a fast success would let
-// a client test a guess without waiting for its hash.
+// costs one bcrypt hash. Correct passwords are deliberately not remembered: a fast success would
+// let a client test a guess without waiting for its hash.
 //
 // Threads: any.
 

@@ -103,11 +103,11 @@ class AuthenticationTest : public ::testing::Test {
     cluster_.network.Cut(cluster_.IdOf(late_));
     for (const std::string& change : changes) ProposeAsRoot(change);
     for (int i = 0; i < 200; ++i) ProposeAsRoot("put { key: 'k' }");
-    const auto* const old_store = cluster_.at(late_).state().store().Get().get();
+    const auto old_store = cluster_.at(late_).state().store().Get();
     const Revision revision = cluster_.at(leader_).revision();
     cluster_.network.Mend(cluster_.IdOf(late_));
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.at(late_).revision() == revision; }));
-    ASSERT_NE(cluster_.at(late_).state().store().Get().get(), old_store);
+    ASSERT_NE(cluster_.at(late_).state().store().Get(), old_store);
   }
   bool AllAre(bool enabled) {
     for (size_t i = 0; i < 3; ++i) {
@@ -232,8 +232,13 @@ TEST_F(AuthenticationTest, ATokenSurvivesASnapshotIfThePasswordIsUnchanged) {
   EXPECT_EQ(CheckToken(late_, kept), Error::kOk);
   EXPECT_EQ(CheckToken(late_, changed), Error::kInvalidAuthToken);
   EXPECT_EQ(CheckToken(late_, deleted), Error::kInvalidAuthToken);
+}
+
+TEST_F(AuthenticationTest, ASnapshotWithAuthenticationDisabledRevokesAllTokens) {
+  EnableAuthentication();
+  const std::string token = LogIn("root");
   InstallSnapshotWith({"auth_disable { }"});
-  EXPECT_EQ(CheckToken(late_, kept), Error::kInvalidAuthToken);
+  EXPECT_EQ(CheckToken(late_, token), Error::kInvalidAuthToken);
 }
 
 TEST_F(AuthenticationTest, LoginsFromBeforeAStartCreateNoTokens) {
