@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/serialize.h"
 #include "raft/confchange/restore.h"
 
 namespace kvorum::raft {
@@ -86,7 +87,7 @@ Status RaftCore::Bootstrap(std::span<const Peer> peers) {
     entries.push_back({.type = EntryType::kConfChange,
                        .term = term_,
                        .index = Index(entries.size() + 1),
-                       .data = SharedBytes(change.SerializeAsString())});
+                       .data = SharedBytes(SerializeBounded(change))});
   }
   log_.Append(std::move(entries));
   log_.CommitTo(Index(peers.size()));

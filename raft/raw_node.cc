@@ -1,6 +1,7 @@
 #include "raft/raw_node.h"
 
 #include "base/check.h"
+#include "base/serialize.h"
 #include "raft/raft_core.h"
 
 namespace kvorum::raft {
@@ -58,14 +59,14 @@ ProposeResult RawNode::ProposeBatch(std::vector<SharedBytes> data) {
 ProposeResult RawNode::ProposeConfChange(const ConfChange& change) {
   Message m{.type = MessageType::kProp, .from = id()};
   m.entries.push_back(
-      {.type = EntryType::kConfChange, .data = SharedBytes(change.SerializeAsString())});
+      {.type = EntryType::kConfChange, .data = SharedBytes(SerializeBounded(change))});
   return core_->Propose(std::move(m));
 }
 
 ProposeResult RawNode::ProposeConfChange(const ConfChangeV2& change) {
   Message m{.type = MessageType::kProp, .from = id()};
   m.entries.push_back(
-      {.type = EntryType::kConfChangeV2, .data = SharedBytes(change.SerializeAsString())});
+      {.type = EntryType::kConfChangeV2, .data = SharedBytes(SerializeBounded(change))});
   return core_->Propose(std::move(m));
 }
 

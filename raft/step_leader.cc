@@ -3,6 +3,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "base/check.h"
+#include "base/serialize.h"
 #include "raft/raft_core.h"
 
 namespace kvorum::raft {
@@ -16,11 +17,10 @@ std::optional<ConfChangeV2> ParseConfChange(const Entry& e, bool* ok) {
   if (e.type == EntryType::kConfChange) {
     ConfChange v1;
     // A type we do not know would be kept as an unknown field, and read as "add".
-    *ok = v1.ParseFromArray(data.data(), static_cast<int>(data.size())) &&
-          v1.unknown_fields().empty();
+    *ok = ParseMessage(data, &v1) && v1.unknown_fields().empty();
     v2 = confchange::AsV2(v1);
   } else if (e.type == EntryType::kConfChangeV2) {
-    *ok = v2.ParseFromArray(data.data(), static_cast<int>(data.size()));
+    *ok = ParseMessage(data, &v2);
   } else {
     return std::nullopt;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/serialize.h"
 #include "mvcc/backend/backend.h"
 #include "server/bootstrap/cluster_plan.h"
 #include "server/flags/urls.h"
@@ -72,7 +73,7 @@ StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const C
     restored.entries.push_back({.type = EntryType::kConfChange,
                                 .term = kTerm,
                                 .index = Index(restored.entries.size() + 1),
-                                .data = SharedBytes(change.SerializeAsString())});
+                                .data = SharedBytes(SerializeBounded(change))});
     metadata.mutable_conf_state()->add_voters(member.id.value());
   }
   const Index last = restored.entries.back().index;

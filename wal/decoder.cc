@@ -3,10 +3,10 @@
 #include <absl/strings/str_format.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 
 namespace kvorum::wal {
@@ -118,8 +118,7 @@ StatusOr<std::string_view> Decoder::ReadAt(uint64_t offset, uint64_t n) {
 }
 
 Status Decoder::Check(std::string_view body, FrameSize size) {
-  const bool parsed = size.record_bytes <= std::numeric_limits<int>::max() &&
-                      message_.ParseFromArray(body.data(), static_cast<int>(size.record_bytes));
+  const bool parsed = ParseMessage(body.substr(0, size.record_bytes), &message_);
   if (!parsed) {
     if (IsTorn(body)) return UnexpectedEof();
     return absl::DataLossError("proto: cannot parse invalid wire-format data");

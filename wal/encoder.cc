@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/serialize.h"
 #include "proto/etcdserver.pb.h"
 #include "proto/record.pb.h"
 #include "wal/sync_mark.h"
@@ -72,7 +73,7 @@ Encoder::Frame Encoder::SnapshotFrame(const WalSnapshot& snapshot) {
   message.set_index(snapshot.index.value());
   message.set_term(snapshot.term.value());
   if (snapshot.conf_state) *message.mutable_conf_state() = *snapshot.conf_state;
-  return RecordFrame(RecordType::kSnapshot, message.SerializeAsString(), {});
+  return RecordFrame(RecordType::kSnapshot, SerializeBounded(message), {});
 }
 
 Encoder::Frame Encoder::RecordFrame(RecordType type, std::string_view fields,
@@ -98,7 +99,7 @@ std::string EncodeMetadata(const Metadata& metadata) {
   etcdserverpb::Metadata message;
   message.set_nodeid(metadata.node.value());
   message.set_clusterid(metadata.cluster.value());
-  return message.SerializeAsString();
+  return SerializeBounded(message);
 }
 
 }  // namespace kvorum::wal

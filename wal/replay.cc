@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "base/serialize.h"
 #include "proto/etcdserver.pb.h"
 #include "proto/raft.pb.h"
 #include "proto/record.pb.h"
@@ -15,7 +16,7 @@ namespace {
 // The checksum held, so this was written so: no torn write, but a writer unlike any we know.
 template <typename Message>
 Status Parse(std::string_view data, std::string_view what, Message* message) {
-  if (message->ParseFromArray(data.data(), static_cast<int>(data.size()))) return absl::OkStatus();
+  if (ParseMessage(data, message)) return absl::OkStatus();
   return absl::DataLossError(absl::StrFormat("wal: cannot parse %s record", what));
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/record.pb.h"
 #include "wal/replay.h"
@@ -72,7 +73,7 @@ std::optional<uint64_t> ParseStateFrame(std::string_view bytes, walpb::Record* r
   bytes.remove_prefix(kFrameWordBytes);
   const bool is_state = size.record_bytes > 0 && size.record_bytes <= bytes.size() &&
                         size.body_bytes() % kFrameWordBytes == 0 &&
-                        record->ParseFromArray(bytes.data(), static_cast<int>(size.record_bytes)) &&
+                        ParseMessage(bytes.substr(0, size.record_bytes), record) &&
                         static_cast<RecordType>(record->type()) == RecordType::kState;
   return is_state ? std::optional(kFrameWordBytes + size.body_bytes()) : std::nullopt;
 }

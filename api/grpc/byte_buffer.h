@@ -50,6 +50,13 @@ class ByteBuffer {
  public:
   ByteBuffer() = default;
   explicit ByteBuffer(std::string bytes) { Append(Slice(std::move(bytes))); }
+  // Returns a placeholder for a message that is too large to encode. It has a size but no slices,
+  // and CheckSendSize and Decode (wire.h) reject it because of that size.
+  static ByteBuffer Oversized(size_t size) {
+    ByteBuffer placeholder;
+    placeholder.size_ = size;
+    return placeholder;
+  }
   ByteBuffer(ByteBuffer&& other) noexcept
       : slices_(std::exchange(other.slices_, {})), size_(std::exchange(other.size_, 0)) {}
   ByteBuffer& operator=(ByteBuffer&& other) noexcept {

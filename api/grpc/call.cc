@@ -1,5 +1,7 @@
 #include "api/grpc/call.h"
 
+#include "base/serialize.h"
+
 namespace kvorum::api {
 
 StreamCall::StreamCall(CallQueue* queue, std::shared_ptr<ServerStream> stream,
@@ -17,6 +19,14 @@ void StreamCall::OnRead(bool ok, ByteBuffer* bytes) {
   if (ok) Expand(context.encoding, max_request_bytes_, &received_);
   if (counts != nullptr) counts->OnReceived(ok ? received_.bytes.size() : 0);
   if (ok) *bytes = std::move(received_.bytes);
+}
+
+Progress StreamCall::StartWrite(ByteBuffer message, bool more_follows, Tag* tag) {
+  if (message.size() > kMaxProtobufBytes) {
+    Stop(CheckSendSize(message.size()));
+    return Progress::kFailed;
+  }
+  return stream_->Write(std::move(message), more_follows, tag);
 }
 
 void StreamCall::Finish(const grpc::Status& status) {

@@ -35,8 +35,11 @@ class Reply {
   Reply() = default;                                         // OK, and nothing yet
   Reply(grpc::Status status) : status(std::move(status)) {}  // NOLINT
   Reply(server::Error error) : status(ToStatus(error)) {}    // NOLINT
-  Reply(ByteBuffer bytes) : bytes(std::move(bytes)) {}       // NOLINT
-  Reply(const google::protobuf::MessageLite& message) : bytes(Encode(message)) {}  // NOLINT
+  // These fail with ResourceExhausted if the response is too large to send.
+  Reply(ByteBuffer message) : status(CheckSendSize(message.size())) {  // NOLINT
+    if (status.ok()) bytes = std::move(message);
+  }
+  Reply(const google::protobuf::MessageLite& message) : Reply(Encode(message)) {}  // NOLINT
 
   grpc::Status status;
   ByteBuffer bytes;
@@ -80,7 +83,8 @@ class StreamCall {
   // False: no further request; the client has closed its side or is gone.
   auto Read(ByteBuffer* bytes) { return ReadOperation(this, bytes); }
   // Takes what `message` holds, and completes when the client's flow control has taken it.
-  // `more_follows`: it need not leave at once. False: the stream is dead.
+  // `more_follows`: it need not leave at once. False: the stream is dead. A message that is too
+  // large to send stops the stream with ResourceExhausted.
   auto Write(ByteBuffer* message, bool more_follows = false) {
     return WriteOperation(this, message, more_follows);
   }
@@ -120,6 +124,7 @@ class StreamCall {
   const CallContext& context;
   // Called when users or roles have changed, as a wait may have lost its permission; may be null.
   std::function<void()> on_users_changed;
+  bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;
   const MethodMetrics* counts = nullptr;  // of messages, from when it is set
   std::unique_ptr<CallTrace> trace;       // null: not sampled
@@ -129,6 +134,7 @@ class StreamCall {
     return stopped_ ? stop_status_ : status;
   }
   void OnRead(bool ok, ByteBuffer* bytes);
+  Progress StartWrite(ByteBuffer message, bool more_follows, Tag* tag);
   void Finish(const grpc::Status& status);
 
   struct DoneTag final : public Tag {
@@ -190,7 +196,7 @@ class StreamCall {
           message_(message),
           size_(message->size()),
           more_follows_(more_follows) {}
-    Progress Start() { return call_.stream_->Write(std::move(*message_), more_follows_, this); }
+    Progress Start() { return call_.StartWrite(std::move(*message_), more_follows_, this); }
     // A failed one counts, too, as etcd's does.
     void OnEnd(bool ok) const {
       if (call_.counts != nullptr) call_.counts->OnSent(ok ? size_ : 0);

@@ -8,6 +8,7 @@
 
 #include "api/errors.h"
 #include "api/validate.h"
+#include "base/serialize.h"
 #include "server/lease/lessor.h"
 
 namespace kvorum::api {
@@ -273,7 +274,7 @@ Task<Error> Contest::Read(RangeRequest request, FoundKey* found) {
   found->kv.reset();
   if (!result.kvs.empty()) {
     const std::string_view bytes = result.kvs.front().bytes.view();
-    found->kv.emplace().ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+    if (!ParseMessage(bytes, &found->kv.emplace())) co_return Error::kInternal;
   }
   co_return Error::kOk;
 }

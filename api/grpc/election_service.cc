@@ -6,6 +6,7 @@
 
 #include "api/grpc/contender.h"
 #include "api/grpc/key_watch.h"
+#include "base/serialize.h"
 #include "proto/election.pb.h"
 
 namespace kvorum::api {
@@ -58,7 +59,8 @@ class ElectionObserver {
     mvcc::WatchResponse puts;
     const Error error = co_await AwaitPuts(&puts);
     if (error != Error::kOk) co_return error;
-    mvccpb::KeyValue kv = KeyValueOf(puts.events.front());
+    mvccpb::KeyValue kv;
+    if (!ParseMessage(puts.events.front().kv.view(), &kv)) co_return Error::kInternal;
     revision_ = kv.mod_revision();
     co_return co_await Send(std::move(kv), revision_);
   }
@@ -81,7 +83,8 @@ class ElectionObserver {
       Error error = co_await watch.Next(&changes);
       if (error != Error::kOk) co_return error;
       for (const mvcc::WatchEvent& event : changes.events) {
-        mvccpb::KeyValue kv = KeyValueOf(event);
+        mvccpb::KeyValue kv;
+        if (!ParseMessage(event.kv.view(), &kv)) co_return Error::kInternal;
         revision_ = kv.mod_revision();
         if (event.is_delete) co_return Error::kOk;
         error = co_await Send(std::move(kv), changes.revision.value());
@@ -110,12 +113,6 @@ class ElectionObserver {
     create.key = key;
     create.start_revision = Revision(revision_ + 1);
     return create;
-  }
-
-  static mvccpb::KeyValue KeyValueOf(const mvcc::WatchEvent& event) {
-    mvccpb::KeyValue kv;
-    kv.ParseFromArray(event.kv.view().data(), static_cast<int>(event.kv.size()));
-    return kv;
   }
 
   Contest& contest_;

@@ -3,6 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "api/grpc/wire.h"
 #include "base/log.h"
 #include "proto/rpc.pb.h"
 #include "server/apply/request_text.h"
@@ -28,11 +29,11 @@ int64_t VarintField(const ByteBuffer& bytes, int field) {
   return static_cast<int64_t>(value);
 }
 
+// Returns an empty message for a malformed request, so that no partially parsed data is logged.
 template <typename Message>
 Message Parse(const ByteBuffer& bytes) {
   Message message;
-  ByteBufferReader reader(&bytes);
-  message.ParseFromZeroCopyStream(&reader);
+  if (!Decode(bytes, &message).ok()) message.Clear();
   return message;
 }
 

@@ -9,6 +9,7 @@
 
 #include "api/grpc/page_blocks.h"
 #include "base/check.h"
+#include "base/serialize.h"
 
 namespace kvorum::api {
 namespace {
@@ -77,6 +78,7 @@ ByteBuffer EncodePiece(const etcdserverpb::WatchResponse& head,
                        std::span<const WatchEvent> events) {
   size_t size = head.ByteSizeLong();
   for (const WatchEvent& event : events) size += FieldBytes(EventBytes(event));
+  if (size > kMaxProtobufBytes) return ByteBuffer::Oversized(size);
   std::string bytes(size, '\0');
   uint8_t* out = head.SerializeWithCachedSizesToArray(Begin(bytes));
   for (const WatchEvent& event : events) out = WriteEvent(event, out);
@@ -242,7 +244,7 @@ ByteBuffer EncodeSnapshotResponse(uint64_t remaining_bytes, Slice blob,
   tail.set_version(version);
   ByteBuffer whole(std::move(bytes));
   whole.Append(std::move(blob));
-  whole.Append(Slice(tail.SerializeAsString()));
+  whole.Append(Slice(SerializeBounded(tail)));
   return whole;
 }
 

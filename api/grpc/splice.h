@@ -56,7 +56,7 @@ class RangeEncoder {
 
 // etcdserverpb.WatchResponse, in one message; or, if the watch allows fragments and the whole is
 // not smaller than `fragment_bytes`, in several, each below that unless a single event is larger.
-// All but the last then say fragment = true.
+// All but the last then say fragment = true. A message of 2 GiB or more is ByteBuffer::Oversized.
 std::vector<ByteBuffer> EncodeWatchResponse(const etcdserverpb::ResponseHeader& header,
                                             const mvcc::WatchResponse& response,
                                             size_t fragment_bytes);

@@ -1,17 +1,18 @@
 #include "api/grpc/wire.h"
 
+#include <optional>
 #include <string>
+#include <utility>
 
+#include "base/serialize.h"
 #include "base/strings.h"
 
 namespace kvorum::api {
 namespace {
 
 bool Parse(const ByteBuffer& bytes, google::protobuf::MessageLite* message) {
-  if (bytes.slices().size() == 1) {
-    const std::string_view whole = bytes.slices().front().view();
-    return message->ParseFromArray(whole.data(), static_cast<int>(whole.size()));
-  }
+  if (bytes.size() > kMaxProtobufBytes) return false;
+  if (bytes.slices().size() == 1) return ParseMessage(bytes.slices().front().view(), message);
   ByteBufferReader reader(&bytes);
   return message->ParseFromZeroCopyStream(&reader);
 }
@@ -30,7 +31,15 @@ grpc::Status Decode(const ByteBuffer& bytes, google::protobuf::MessageLite* mess
 }
 
 ByteBuffer Encode(const google::protobuf::MessageLite& message) {
-  return ByteBuffer(message.SerializeAsString());
+  std::optional<std::string> bytes = TrySerialize(message);
+  return bytes ? ByteBuffer(*std::move(bytes)) : ByteBuffer::Oversized(message.ByteSizeLong());
+}
+
+grpc::Status CheckSendSize(size_t size) {
+  if (size <= kMaxProtobufBytes) return grpc::Status::OK;
+  return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED,
+                      StrCat("grpc: trying to send message larger than max (", size, " vs. ",
+                             kMaxProtobufBytes, ")"));
 }
 
 grpc::Status TooLarge(size_t size, size_t max_bytes) {

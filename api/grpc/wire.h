@@ -21,7 +21,12 @@ inline constexpr std::string_view kNoStreamMessage =
 grpc::Status Decode(const ByteBuffer& bytes, google::protobuf::MessageLite* message,
                     std::string_view failure = kNoRequest);
 
+// Returns ByteBuffer::Oversized for a message of 2 GiB or more.
 ByteBuffer Encode(const google::protobuf::MessageLite& message);
+
+// Returns ResourceExhausted, with etcd's text, for a response of 2 GiB or more. Every response
+// passes this check, in Reply or in StreamCall::Write.
+grpc::Status CheckSendSize(size_t size);
 
 // ResourceExhausted, for a message that announced itself as larger than `max_bytes`.
 grpc::Status TooLarge(size_t size, size_t max_bytes);

@@ -14,6 +14,7 @@
 #include "api/tracing/otlp.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/serialize.h"
 #include "server/discovery/rpc_timeout.h"
 
 namespace kvorum::api {
@@ -62,7 +63,7 @@ int64_t BytesInQueue(const EndedSpans& spans) {
 bool Parse(const grpc::ByteBuffer& bytes, google::protobuf::MessageLite* message) {
   grpc::Slice slice;
   if (bytes.Length() > kMaxAnswerBytes || !bytes.DumpToSingleSlice(&slice).ok()) return false;
-  return message->ParseFromArray(slice.begin(), static_cast<int>(slice.size()));
+  return ParseMessage({reinterpret_cast<const char*>(slice.begin()), slice.size()}, message);
 }
 
 size_t CountSpans(const std::vector<EndedSpans>& batch) {
@@ -147,7 +148,7 @@ void SpanExporter::End() {
 
 void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   const ClockPair clocks = {.now = SystemClock().Now(), .wall_now = SystemClock().WallNow()};
-  const grpc::Slice bytes(ToOtlp(batch, options_.settings, clocks).SerializeAsString());
+  const grpc::Slice bytes(SerializeBounded(ToOtlp(batch, options_.settings, clocks)));
   const grpc::ByteBuffer request(&bytes, 1);
   grpc::GenericStub stub(channel_);
   grpc::ClientContext context;

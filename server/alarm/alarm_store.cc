@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/metrics.h"
+#include "base/serialize.h"
 
 namespace kvorum::server {
 namespace {
@@ -21,7 +22,7 @@ AlarmMember MakeAlarm(MemberId member, int type) {
 
 // The whole row is its key.
 std::string RowOf(MemberId member, AlarmType type) {
-  return MakeAlarm(member, type).SerializeAsString();
+  return SerializeBounded(MakeAlarm(member, type));
 }
 
 void Show(MemberId member, AlarmType type, bool raised) {
@@ -43,7 +44,7 @@ Status AlarmStore::Load(mvcc::Backend& backend) {
   const auto rows = backend.NewIterator(mvcc::Bucket::kAlarm);
   for (; rows->Valid(); rows->Next()) {
     AlarmMember alarm;
-    if (!alarm.ParseFromArray(rows->key().data(), static_cast<int>(rows->key().size()))) {
+    if (!ParseMessage(rows->key(), &alarm)) {
       return absl::DataLossError("an alarm's row does not parse");
     }
     alarms_.emplace(alarm.alarm(), MemberId(alarm.memberid()));

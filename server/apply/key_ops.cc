@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/serialize.h"
 
 namespace kvorum::server {
 namespace {
 
 void Decode(const mvcc::Row& row, mvccpb::KeyValue* kv) {
   const std::string_view bytes = row.bytes.view();
-  CHECK(kv->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-      << "a row of the store is no KeyValue, at " << row.revision;
+  CHECK(ParseMessage(bytes, kv)) << "a row of the store is no KeyValue, at " << row.revision;
 }
 
 }  // namespace

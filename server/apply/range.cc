@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/serialize.h"
 #include "server/go_sort.h"
 
 namespace kvorum::server {
@@ -160,7 +161,7 @@ void FillRangeResponse(const RangeResult& result, etcdserverpb::RangeResponse* r
   response->set_more(result.more);
   for (const mvcc::Row& row : result.kvs) {
     const std::string_view bytes = row.bytes.view();
-    CHECK(response->add_kvs()->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
+    CHECK(ParseMessage(bytes, response->add_kvs()));
   }
 }
 

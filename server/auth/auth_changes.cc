@@ -8,11 +8,16 @@
 
 #include "base/bytes.h"
 #include "base/log.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "server/auth/auth_store.h"
 
 namespace kvorum::server {
 namespace {
+
+// Grants accumulate in the record of a user or role, which must remain serializable. The other half
+// of Protobuf's limit is left for a password hash, which is bounded by the size of a request.
+constexpr size_t kMaxAuthRecordBytes = kMaxProtobufBytes / 2;
 
 // Releases before 3.5 logged the password itself, and each member made a hash of its own. None is
 // made here, so nobody can log in with it.
@@ -53,12 +58,12 @@ std::optional<int> FindPermissionToUpdate(const authpb::Role& role,
 
 void AuthStore::Put(const authpb::User& user, mvcc::Batch& batch) {
   users_.insert_or_assign(user.name(), user);
-  batch.Put(mvcc::Bucket::kAuthUsers, user.name(), user.SerializeAsString());
+  batch.Put(mvcc::Bucket::kAuthUsers, user.name(), SerializeBounded(user));
 }
 
 void AuthStore::Put(const authpb::Role& role, mvcc::Batch& batch) {
   roles_.insert_or_assign(role.name(), role);
-  batch.Put(mvcc::Bucket::kAuthRoles, role.name(), role.SerializeAsString());
+  batch.Put(mvcc::Bucket::kAuthRoles, role.name(), SerializeBounded(role));
 }
 
 void AuthStore::CountChange(mvcc::Batch& batch) {
@@ -174,6 +179,7 @@ Error AuthStore::GrantRole(const etcdserverpb::AuthUserGrantRoleRequest& request
   if (std::ranges::find(*roles, request.role()) != roles->end()) return Error::kOk;
   roles->Add(std::string(request.role()));
   std::sort(roles->begin(), roles->end());
+  if (user.ByteSizeLong() > kMaxAuthRecordBytes) return Error::kRequestTooLarge;
   Put(user, batch);
   CountChange(batch);
   LOG_INFO("granted a role to a user", {"user-name", request.user()},
@@ -220,7 +226,7 @@ Error AuthStore::DeleteRole(const etcdserverpb::AuthRoleDeleteRequest& request,
   batch.Delete(mvcc::Bucket::kAuthRoles, request.role());
   for (auto& [name, user] : users_) {
     if (!RemoveRole(request.role(), &user)) continue;
-    batch.Put(mvcc::Bucket::kAuthUsers, name, user.SerializeAsString());
+    batch.Put(mvcc::Bucket::kAuthUsers, name, SerializeBounded(user));
   }
   CountChange(batch);
   LOG_INFO("deleted a role", {"role-name", request.role()});
@@ -244,6 +250,7 @@ Error AuthStore::GrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequ
     std::stable_sort(permissions->begin(), permissions->end(),
                      [](const auto& a, const auto& b) { return a.key() < b.key(); });
   }
+  if (role.ByteSizeLong() > kMaxAuthRecordBytes) return Error::kRequestTooLarge;
   Put(role, batch);
   CountChange(batch);
   LOG_INFO("granted/updated a permission to a user", {"user-name", request.name()},

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/durable_dirs.h"
 #include "base/log.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/etcd_directory.h"
@@ -52,7 +53,7 @@ Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
     entries.push_back({.type = EntryType::kConfChange,
                        .term = Term(1),
                        .index = Index(entries.size() + 1),
-                       .data = SharedBytes(change.SerializeAsString())});
+                       .data = SharedBytes(SerializeBounded(change))});
   }
   RETURN_IF_ERROR(wal.Append({.term = Term(1), .commit = Index(entries.size())}, entries));
   return wal.Sync();

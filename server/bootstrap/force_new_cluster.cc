@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/raft.pb.h"
 
@@ -26,7 +27,7 @@ std::optional<Term> TermAt(const ForceParts& parts, const wal::Replay& replay, I
 StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
   raftpb::ConfChange change;
   const std::string_view data = entry.data.view();
-  if (!change.ParseFromArray(data.data(), static_cast<int>(data.size()))) {
+  if (!ParseMessage(data, &change)) {
     return absl::DataLossError(StrCat("entry ", entry.index.value(), " does not parse"));
   }
   return change;
@@ -136,7 +137,7 @@ std::vector<LogEntry> ToEntries(const std::vector<raftpb::ConfChange>& changes, 
     entries.push_back({.type = EntryType::kConfChange,
                        .term = term,
                        .index = after + entries.size() + 1,
-                       .data = SharedBytes(change.SerializeAsString())});
+                       .data = SharedBytes(SerializeBounded(change))});
   }
   return entries;
 }

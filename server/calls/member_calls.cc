@@ -226,6 +226,11 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
 void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
   raftpb::ConfChange proposal = ToConfChange(change);
   proposal.set_id(parts_.request_ids->Next());
+  // JSON escapes can multiply the size of a URL by six. The default request limit stays below this.
+  constexpr size_t kMaxConfChangeBytes = 16 << 20;
+  if (proposal.ByteSizeLong() > kMaxConfChangeBytes) {
+    return ResumeOne(waiter, Error::kRequestTooLarge);
+  }
   deadline = std::min(deadline, parts_.clock->Now() + parts_.config->request_timeout());
   if (!parts_.wait_list->Add(proposal.id(), deadline, waiter)) {
     return ResumeOne(waiter, Error::kStopped);

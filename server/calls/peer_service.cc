@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/serialize.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "server/apply/applier.h"
 #include "server/apply/divergence.h"
@@ -208,7 +209,7 @@ bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
   }
   etcdserverpb::InternalRaftRequest request;
   if (!ParseLogged(entry->data.view(), &request)) return false;
-  if (Normalize(&request)) entry->data = SharedBytes(request.SerializeAsString());
+  if (Normalize(&request)) entry->data = SharedBytes(SerializeBounded(request));
   const Divergence divergence = FindDivergence(request, auth, parts_.server->lessor());
   if (divergence == Divergence::kNone) return true;
   LOG_WARN("dropped a forwarded proposal that etcd and kvorum would apply differently",

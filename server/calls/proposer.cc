@@ -1,10 +1,12 @@
 #include "server/calls/proposer.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "base/log.h"
+#include "base/serialize.h"
 #include "server/apply/divergence.h"
 
 namespace kvorum::server {
@@ -106,8 +108,8 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
                       TimePoint deadline, ProposalWaiter* waiter, const How& how) {
   const uint64_t id = parts_.request_ids->Next();
   request.mutable_header()->set_id(id);
-  std::string data = request.SerializeAsString();
-  if (data.size() > parts_.config->max_request_bytes) {
+  std::optional<std::string> data = TrySerialize(request);
+  if (!data || data->size() > parts_.config->max_request_bytes) {
     ObserveRequest(OperationOf(kind), /*success=*/false, Duration::zero());
     return ResumeOne(waiter, Error::kRequestTooLarge);
   }
@@ -117,7 +119,7 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
   }
   const bool queued = parts_.raft->Propose({.request_id = id,
                                             .deadline = deadline,
-                                            .data = SharedBytes(std::move(data)),
+                                            .data = SharedBytes(*std::move(data)),
                                             .leads_in = how.leads_in});
   if (!queued) parts_.wait_list->Fail(id, Error::kTooManyRequests);
 }

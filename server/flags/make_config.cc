@@ -27,6 +27,10 @@ const Config& Defaults() {
   return *defaults;
 }
 
+// Larger values of --max-request-bytes are lowered to this. A record above 1 GiB cannot be exported
+// to a snapshot, and a WAL record above 2 GiB cannot be read back.
+constexpr uint64_t kRequestBytesCeiling = uint64_t{1023} << 20;
+
 uint32_t Saturate(uint64_t value) {
   return static_cast<uint32_t>(std::min<uint64_t>(value, std::numeric_limits<uint32_t>::max()));
 }
@@ -193,7 +197,8 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   config.max_wals = values.Uint("max-wals");
   config.raft_timeout = RaftTimeout(values, lines);
   config.max_txn_ops = Saturate(values.Uint("max-txn-ops"));
-  config.max_request_bytes = Saturate(values.Uint("max-request-bytes"));
+  config.max_request_bytes =
+      Saturate(std::min(values.Uint("max-request-bytes"), kRequestBytesCeiling));
   config.enable_grpc_gateway = values.Bool("enable-grpc-gateway");
   config.heartbeat_interval_ms = Saturate(values.Uint("heartbeat-interval"));
   config.election_timeout_ms = Saturate(values.Uint("election-timeout"));

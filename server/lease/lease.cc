@@ -1,6 +1,7 @@
 #include "server/lease/lease.h"
 
 #include "base/bytes.h"
+#include "base/serialize.h"
 #include "proto/lease.pb.h"
 
 namespace kvorum::server {
@@ -16,12 +17,12 @@ std::string EncodeLease(const Lease& lease) {
   row.set_id(lease.id.value());
   row.set_ttl(lease.ttl_seconds);
   row.set_remainingttl(lease.remaining_seconds);
-  return row.SerializeAsString();
+  return SerializeBounded(row);
 }
 
 std::optional<Lease> DecodeLease(std::string_view value) {
   leasepb::Lease row;
-  if (!row.ParseFromArray(value.data(), static_cast<int>(value.size()))) return std::nullopt;
+  if (!ParseMessage(value, &row)) return std::nullopt;
   Lease lease;
   lease.id = LeaseId(row.id());
   lease.ttl_seconds = row.ttl();

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/lease.pb.h"
 #include "proto/rpc.pb.h"
@@ -30,8 +31,9 @@ constexpr Error kReportedPromoteErrors[] = {Error::kUserEmpty,
                                             Error::kTimeoutWaitAppliedIndex};
 
 http::Reply ProtobufReply(const google::protobuf::MessageLite& message) {
-  return {.headers = {{"Content-Type", "application/protobuf"}},
-          .body = message.SerializeAsString()};
+  std::optional<std::string> body = TrySerialize(message);
+  if (!body) return http::TextReply(500, "the response exceeds 2 GiB");
+  return {.headers = {{"Content-Type", "application/protobuf"}}, .body = *std::move(body)};
 }
 
 // `otherwise`: the status of an error that has none of its own.

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "server/peer/limits.h"
 
@@ -83,7 +84,7 @@ size_t SnapshotSize(const raft::Snapshot& snapshot) {
 void AppendSnapshot(std::string* out, const raft::Snapshot& snapshot) {
   AppendHead(out, kSnapshot, SnapshotSize(snapshot));
   AppendBytes(out, 1, snapshot.data.view());
-  const std::string metadata = MetadataOf(snapshot).SerializeAsString();
+  const std::string metadata = SerializeBounded(MetadataOf(snapshot));
   AppendHead(out, 2, metadata.size());
   out->append(metadata);
 }
@@ -158,7 +159,7 @@ Status ReadSnapshot(std::string_view bytes, raft::Snapshot* snapshot) {
       snapshot->data = SharedBytes(std::string(field.bytes));
     } else if (field.number == 2) {
       raftpb::SnapshotMetadata metadata;
-      if (!metadata.ParseFromArray(field.bytes.data(), static_cast<int>(field.bytes.size()))) {
+      if (!ParseMessage(field.bytes, &metadata)) {
         return Malformed("malformed snapshot metadata");
       }
       snapshot->metadata.index = Index(metadata.index());

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/log.h"
+#include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/lease.pb.h"
 #include "proto/rpc.pb.h"
@@ -333,7 +334,7 @@ void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
   etcdserverpb::LeaseKeepAliveRequest question;
   question.set_id(id.value());
   AskUntil<int64_t>(
-      urls, LeaseRequest("/leases", question.SerializeAsString()), timeout,
+      urls, LeaseRequest("/leases", SerializeBounded(question)), timeout,
       [id](const http::Reply& reply, int64_t* ttl_seconds) {
         const Error error = LeaseError(reply);
         etcdserverpb::LeaseKeepAliveResponse response;
@@ -353,7 +354,7 @@ void PeerClient::LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Durati
   question.mutable_leasetimetoliverequest()->set_id(id.value());
   question.mutable_leasetimetoliverequest()->set_keys(keys);
   AskUntil<LeaseTtl>(
-      urls, LeaseRequest("/leases/internal", question.SerializeAsString()), timeout,
+      urls, LeaseRequest("/leases/internal", SerializeBounded(question)), timeout,
       [id](const http::Reply& reply, LeaseTtl* ttl) {
         const Error error = LeaseError(reply);
         leasepb::LeaseInternalResponse response;

@@ -40,6 +40,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     slow_read_test.cc
     splice_test.cc
     watch_service_test.cc
+    wire_test.cc
   DEPS kvorum_api_testing
   TIMEOUT 120)
 

@@ -181,6 +181,20 @@ TEST_F(WatchServiceTest, AStalledReaderFillsItsQueueAndNoMore) {
   EXPECT_TRUE(server_.watches.Send(EventResponse(0, 6 + accepted)));
 }
 
+// One revision, such as a large delete with prev_kv, is never split without the fragment option.
+TEST_F(WatchServiceTest, AResponseOfTwoGibibytesEndsTheStreamWithAnError) {
+  Create("k");
+  mvcc::WatchResponse huge = EventResponse(0, 6, 1 << 20);
+  huge.events.resize(2048, mvcc::WatchEvent(huge.events.front()));  // They share one value.
+  ASSERT_TRUE(server_.watches.Send(std::move(huge)));
+  WatchResponse response;
+  ASSERT_FALSE(stream_->Read(&response));
+  const grpc::Status status = stream_->Finish();
+  EXPECT_EQ(status.error_code(), StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_TRUE(status.error_message().starts_with("grpc: trying to send message larger than max ("))
+      << status.error_message();
+}
+
 TEST_F(WatchServiceTest, AStalledReaderIsCutOffWhenTheServerStops) {
   Create("k");
   int accepted = 0;

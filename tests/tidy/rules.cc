@@ -157,6 +157,23 @@ void FindWords(const SourceFile& f, std::string_view code, std::string_view word
   }
 }
 
+// Returns true if the method call whose name starts at code[at] is a statement of its own.
+bool IsCallStatement(std::string_view code, size_t at) {
+  int depth = 0;
+  // Skips the object, such as "a.b(c)->".
+  for (; at > 0; --at) {
+    const char c = code[at - 1];
+    if (c == ')') ++depth;
+    if (c == '(' && --depth < 0) return false;  // an argument or a condition
+    const bool in_object =
+        IsIdentifierChar(c) || std::string_view("(.->:[]").find(c) != std::string_view::npos;
+    if (depth == 0 && !in_object) break;
+  }
+  while (at > 0 && std::isspace(static_cast<unsigned char>(code[at - 1]))) --at;
+  return at == 0 || std::string_view(";{})").find(code[at - 1]) != std::string_view::npos ||
+         code.substr(0, at).ends_with("else");
+}
+
 using ListsByFolder = std::map<std::string, const SourceFile*, std::less<>>;
 
 // True if a list of a neighbouring folder has the file, as "../folder/file".
@@ -398,6 +415,26 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file) {
     if (IsAnyOf(file.path, ban.exempt_files)) continue;
     for (std::string_view word : ban.words) FindWords(file, code, word, ban.why, &found);
     for (std::string_view name : ban.calls) FindCalls(file, code, name, ban.why, &found);
+  }
+  return found;
+}
+
+Findings CheckProtobufResults(const SourceFile& file) {
+  Findings found;
+  if (!IsCpp(file) || IsTest(file) || file.path == "base/serialize.h") return found;
+  const std::string code = CodeView(file.text);
+  for (std::string_view word : {"SerializeAsString", "SerializePartialAsString", "ParseFromArray",
+                                "ParsePartialFromArray", "SerializeToArray"}) {
+    FindWords(file, code, word, "mishandles 2 GiB or more; use base/serialize.h", &found);
+  }
+  for (std::string_view word :
+       {"ParseFromString", "ParsePartialFromString", "MergeFromString", "ParseFromCodedStream",
+        "MergeFromCodedStream", "ParseFromZeroCopyStream", "SerializeToString", "AppendToString",
+        "SerializePartialToString", "SerializeToCodedStream", "SerializeToZeroCopyStream"}) {
+    for (size_t at : FindWord(code, word)) {
+      if (!IsCallStatement(code, at)) continue;
+      found.push_back({file.path, LineOf(code, at), std::string(word) + ": its result is ignored"});
+    }
   }
   return found;
 }

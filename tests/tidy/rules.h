@@ -43,6 +43,10 @@ Findings CheckSubjects(const SourceFile& file);
 // that use CLOCK_REALTIME, and reading that clock other than through Clock::WallNow().
 Findings CheckNoWallClockTimeouts(const SourceFile& file);
 
+// Protobuf messages are serialized and parsed through base/serialize.h. Bans the library calls that
+// hide a failure or truncate a size, and ignoring the result of the others.
+Findings CheckProtobufResults(const SourceFile& file);
+
 // Tests wait for a condition or move a clock.
 Findings CheckNoSleepInTests(const SourceFile& file);
 

@@ -229,6 +229,23 @@ TEST(NoWallClockTimeouts, FindsTimedWaitsAndClockReads) {
       << "an exemption covers one kind of use only";
 }
 
+TEST(ProtobufResults, UncheckedCallsAreFound) {
+  for (std::string_view code :
+       {"return m.SerializeAsString();", "if (!m->ParseFromArray(p, n)) return;",
+        "f(); m.ParseFromString(s);", "{ a->kv.emplace().ParseFromString(s); }",
+        "if (x) m.SerializeToString(&s);", "else m.AppendToString(&s);",
+        "(void)m.ParseFromZeroCopyStream(&in);"}) {
+    EXPECT_EQ(CheckProtobufResults(File("server/a.cc", code)).size(), 1u) << code;
+    EXPECT_TRUE(CheckProtobufResults(File("tests/a_test.cc", code)).empty()) << code;
+  }
+  for (std::string_view code :
+       {"return m.ParseFromString(s);", "if (!m.ParseFromString(s)) return;",
+        "if (m.ParseFromString(s)) f();", "ok = a() &&\n m.SerializeToString(&s);",
+        "CHECK(m.ParseFromString(s));", "// m.SerializeAsString()"}) {
+    EXPECT_TRUE(CheckProtobufResults(File("server/a.cc", code)).empty()) << code;
+  }
+}
+
 TEST(NoSleepInTests, WaitForAConditionInstead) {
   for (std::string_view code : {"std::this_thread::sleep_for(1s);", "usleep(10);", "::sleep(1);",
                                 "if (x) sleep(1);", "absl::SleepFor(d);"}) {

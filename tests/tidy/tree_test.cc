@@ -98,6 +98,8 @@ TEST(TidyTest, CommentsNameTheirSubjects) { EXPECT_CLEAN(CheckAll(CheckSubjects)
 
 TEST(TidyTest, NoTimeoutUsesTheWallClock) { EXPECT_CLEAN(CheckAll(CheckNoWallClockTimeouts)); }
 
+TEST(TidyTest, ProtobufResultsAreChecked) { EXPECT_CLEAN(CheckAll(CheckProtobufResults)); }
+
 TEST(TidyTest, TestsDoNotSleep) { EXPECT_CLEAN(CheckAll(CheckNoSleepInTests)); }
 
 TEST(TidyTest, EverySourceIsNamedByCMake) { EXPECT_CLEAN(CheckNamedByCMake(Tree())); }

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/serialize.h"
 #include "proto/snap.pb.h"
 
 namespace kvorum::wal::snap {
@@ -111,9 +112,9 @@ StatusOr<raftpb::Snapshot> ReadSnapFile(Env& env, const std::string& path) {
 
 std::string EncodeSnapFile(const raftpb::Snapshot& snapshot) {
   snappb::snapshot file;
-  file.set_data(snapshot.SerializeAsString());
+  file.set_data(SerializeBounded(snapshot));
   file.set_crc(Crc32c(0, file.data()));
-  return file.SerializeAsString();
+  return SerializeBounded(file);
 }
 
 StatusOr<raftpb::Snapshot> DecodeSnapFile(std::string_view bytes) {
@@ -122,10 +123,7 @@ StatusOr<raftpb::Snapshot> DecodeSnapFile(std::string_view bytes) {
     return absl::DataLossError("proto: cannot parse invalid wire-format data");
   };
   snappb::snapshot file;
-  if (bytes.size() > std::numeric_limits<int>::max() ||
-      !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return unparsable();
-  }
+  if (!ParseMessage(bytes, &file)) return unparsable();
   if (file.data().empty() || file.crc() == 0) return absl::DataLossError("snap: empty snapshot");
   if (Crc32c(0, file.data()) != file.crc()) return absl::DataLossError("snap: crc mismatch");
   raftpb::Snapshot snapshot;

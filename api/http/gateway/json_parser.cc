@@ -11,6 +11,7 @@
 #include "api/http/gateway/json_reader.h"
 #include "api/http/gateway/json_values.h"
 #include "base/check.h"
+#include "base/serialize.h"
 
 namespace kvorum::api {
 namespace {

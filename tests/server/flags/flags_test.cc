@@ -163,6 +163,10 @@ TEST(FlagsTest, EveryFlagWithAFunctionReachesTheConfig) {
   EXPECT_THAT(config.log_outputs, ElementsAre("/tmp/x", "stdout"));
 }
 
+TEST(FlagsTest, RequestLimitStaysWithinTheFileFormats) {
+  EXPECT_EQ(Accept({"--max-request-bytes=3000000000"}).max_request_bytes, 1023u << 20);
+}
+
 TEST(FlagsTest, ZeroSnapshotCountsMeanTheDefaults) {
   const Config config = Accept({"--snapshot-count=0", "--snapshot-catchup-entries=0"});
   EXPECT_EQ(config.snapshot_count, 10000u);
