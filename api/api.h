@@ -13,11 +13,13 @@
 //      kernel completes connections from here on; nobody answers them.
 //   2. ServeMetrics(server) once the server runs: the metrics port answers, ready or not.
 //   3. Start(server) once server->WaitReady() has returned true. Calls are served.
-//   4. Shutdown(grace): no new connections, GOAWAY to clients, open watch and keepalive streams end
-//      with "etcdserver: server stopped", running calls may finish for `grace`, then are cancelled.
+//   4. Shutdown(grace): no new connections, two GOAWAYs with a PING between them, open watch and
+//      keepalive streams end with "etcdserver: server stopped", running calls may finish for
+//      `grace`, then are cancelled.
 //   5. server->Stop(): what calls still wait for completes with kStopped.
 //   6. Join() (or the destructor) waits for the last call, which now cannot wait for anything, and
-//      stops the threads. The server object must live until here.
+//      for responses to be delivered, until `grace` has expired but at least for one second. It
+//      then stops the threads. The server object must live until here.
 //
 // Invariants:
 //   1. Every call that has begun is answered exactly once or its client is gone, and no queue ends

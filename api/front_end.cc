@@ -37,7 +37,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-// For HTTP answers to leave, once nothing waits for the server any more.
+// Minimum time for the last responses to be delivered, even if the grace period has expired.
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 constexpr size_t kLookupThreads = 2;
 
@@ -117,6 +117,7 @@ class FrontEndImpl final : public FrontEnd {
 
   void Shutdown(Duration grace) override {
     if (!thread_.joinable() || std::exchange(shut_down_, true)) return;
+    grace_end_ = SystemClock().Now() + grace;
     OnIoThread([this] {
       mux_.Stop();
       metrics_mux_.Stop();
@@ -125,27 +126,19 @@ class FrontEndImpl final : public FrontEnd {
       if (profiles_ != nullptr) profiles_->EndEarly();
     });
     if (grpc_ == nullptr) return;
+    grpc_->Drain(grace);
     // Calls of the gateway come to an end before gRPC does, which would cut them.
-    const TimePoint deadline = std::chrono::steady_clock::now() + grace;
-    if (gateway_ != nullptr) gateway_->Shutdown(grace);
-    grpc_->Shutdown(std::max(Duration::zero(), deadline - std::chrono::steady_clock::now()));
+    if (gateway_ != nullptr) gateway_->Shutdown(RemainingGrace());
+    grpc_->Shutdown(RemainingGrace());
   }
 
   void Join() override {
     if (!thread_.joinable()) return;
     CHECK(shut_down_) << "Shutdown comes before Join";
-    if (grpc_ != nullptr) grpc_->Join();
+    const TimePoint deadline = std::max(grace_end_, SystemClock().Now() + kLastAnswers);
+    if (grpc_ != nullptr) grpc_->Join(deadline);
     if (tracer_ != nullptr) tracer_->Stop();
-    // Calls that waited for the server have been answered or are about to be; clients that do not
-    // take their answers are not waited for.
-    for (http::Server* const server : {&http_, &metrics_http_}) {
-      Notification idle;
-      OnIoThread([&] { server->WhenIdle([&idle] { idle.Notify(); }); });
-      if (!idle.WaitFor(kLastAnswers)) {
-        OnIoThread([&] { server->CloseAll(); });
-        idle.Wait();
-      }
-    }
+    for (http::Server* const server : {&http_, &metrics_http_}) CloseHttp(server, deadline);
     if (gateway_ != nullptr) gateway_->Join();
     io_.stop();
     thread_.join();
@@ -154,6 +147,22 @@ class FrontEndImpl final : public FrontEnd {
  private:
   using Stream = server::tls::Stream;
 
+  Duration RemainingGrace() const {
+    return std::max(Duration::zero(), grace_end_ - SystemClock().Now());
+  }
+  // Waits until the connections have delivered their responses and closed themselves. Closes those
+  // that are left at `deadline`.
+  void CloseHttp(http::Server* server, TimePoint deadline) {
+    Notification closed;
+    OnIoThread([&] { server->WhenClosed([&closed] { closed.Notify(); }); });
+    closed.WaitUntil(deadline);
+    Notification idle;
+    OnIoThread([&] {
+      server->CloseAll();
+      server->WhenIdle([&idle] { idle.Notify(); });
+    });
+    idle.Wait();
+  }
   Status OpenEndpoint(const Endpoint& endpoint) {
     PortMux::ListenOptions listen;
     listen.grpc = endpoint.grpc;
@@ -247,6 +256,7 @@ class FrontEndImpl final : public FrontEnd {
   std::unique_ptr<Profiles> profiles_;  // null without the option
   std::thread thread_;
   bool shut_down_ = false;
+  TimePoint grace_end_;  // set by Shutdown
 };
 
 }  // namespace

@@ -1,7 +1,8 @@
 #include "api/grpc/grpc_front.h"
 
 #include <algorithm>
-#include <atomic>
+#include <optional>
+#include <ranges>
 #include <unordered_map>
 #include <utility>
 
@@ -19,6 +20,7 @@
 #include "api/grpc/unserved_method.h"
 #include "api/grpc/watch_service.h"
 #include "api/message_budget.h"
+#include "base/notification.h"
 #include "base/socket_address.h"
 
 namespace kvorum::api {
@@ -30,8 +32,10 @@ constexpr size_t kDirectResumes = 2;
 constexpr int kStreamsBetweenFlushes = 128;
 // Between GOAWAY and the end of the open streams, so that clients have heard of the first by then.
 constexpr Duration kGoAwayLead = std::chrono::milliseconds(50);
-// For clients to take their last answers, once no call waits for the member.
-constexpr Duration kLastAnswers = std::chrono::seconds(1);
+// Clients have this fraction of the grace period to acknowledge the first GOAWAY: 0.44 s of the
+// default 7 s. That covers a long round trip, and an idle client does not delay the exit by more.
+constexpr int kGraceToPingTimeout = 16;
+constexpr Duration kMaxDrainPingTimeout = std::chrono::seconds(5);  // grpc-go's timeout
 // Of the memory for connections, the part that is for messages which have not arrived whole.
 constexpr size_t kMessagesPart = 4;
 
@@ -89,7 +93,7 @@ class GrpcFrontImpl final : public GrpcFront {
   }
   ~GrpcFrontImpl() override {
     Shutdown(Duration::zero());
-    Join();
+    Join(SystemClock().Now());
   }
 
   void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string read,
@@ -125,34 +129,50 @@ class GrpcFrontImpl final : public GrpcFront {
 
   size_t max_request_bytes() const override { return context_.max_request_bytes; }
 
+  void Drain(Duration grace) override {
+    if (std::exchange(drained_, true)) return;
+    Notification in_flight_calls_arrived;
+    DrainConnections(std::min(grace / kGraceToPingTimeout, kMaxDrainPingTimeout),
+                     &in_flight_calls_arrived);
+    in_flight_calls_arrived.Wait();
+  }
+
   // GOAWAY comes before the streams end: a client that opens its watch again must not do so on the
   // connection that is going.
   void Shutdown(Duration grace) override {
-    if (shut_down_.exchange(true)) return;
+    if (std::exchange(shut_down_, true)) return;
     evictor_.Stop();
     const TimePoint end = SystemClock().Now() + grace;
-    TellConnections(&GrpcConnection::GoAway);
+    Drain(grace);
     calls_.AwaitIdle(std::min(grace, kGoAwayLead));
-    registry_.StopAll(server::Error::kStopped);
-    short_registry_.StopAll(server::Error::kStopped);
+    StopStreams(StreamRegistry::Finite::kContinue);
+    HoldWhileConnectionsNeedServer(end);
     const bool no_calls = calls_.AwaitIdle(end - SystemClock().Now());
-    if (!streams_.AwaitIdle(end - SystemClock().Now()) || !no_calls) {
-      TellConnections(&GrpcConnection::CutOffSlowReaders);
-    }
+    const bool no_streams = streams_.AwaitIdle(end - SystemClock().Now());
+    StopStreams(StreamRegistry::Finite::kStop);
+    if (no_calls && no_streams) return;
+    streams_.AwaitIdle(kGoAwayLead);  // for the streams that were just stopped
+    TellConnections(&GrpcConnection::CutOffSlowReaders);
   }
 
-  void Join() override {
+  void Join(TimePoint deadline) override {
     if (std::exchange(joined_, true)) return;
     contests_.stopped = true;
-    // Clients that do not take their answers are not waited for.
-    calls_.AwaitIdle(kLastAnswers);
-    streams_.AwaitIdle(kLastAnswers);
-    CloseConnections();
+    Notification closed;
+    CloseConnections(deadline, &closed);
+    closed.Wait();
+    // A call that has just arrived may still be on its way to streams_, which must outlive it.
+    calls_.AwaitIdle(std::chrono::seconds(1));
     streams_.Finish();
     calls_.Finish();
   }
 
  private:
+  void StopStreams(StreamRegistry::Finite finite) {
+    registry_.StopAll(server::Error::kStopped, finite);
+    short_registry_.StopAll(server::Error::kStopped, finite);
+  }
+
   // These run on the thread of calls_, where the connections live.
   Detached StartConnection(std::shared_ptr<GrpcConnection> connection, std::string read) {
     const CallQueue::Hold hold(&calls_);
@@ -160,7 +180,8 @@ class GrpcFrontImpl final : public GrpcFront {
     if (closed_) co_return;
     connections_.emplace(connection.get(), connection);
     connection->Start(read);
-    if (shut_down_) connection->GoAway();
+    const bool started = connections_.contains(connection.get());
+    if (started && drain_ping_timeout_) connection->Drain(*drain_ping_timeout_);
   }
   Detached BeginLocal(GrpcConnection::Begun call) {
     const CallQueue::Hold hold(&calls_);
@@ -172,22 +193,42 @@ class GrpcFrontImpl final : public GrpcFront {
     co_await calls_.Switch();
     for (const auto& [key, connection] : connections_) (connection.get()->*what)();
   }
-  // Each, once it has sent its last answers, but for no longer than kLastAnswers.
-  Detached CloseConnections() {
+  // Waits until no connection satisfies `predicate`. Returns false if `deadline` passes first.
+  template <typename Predicate>
+  Task<bool> AwaitNoConnection(Predicate predicate, TimePoint deadline) {
+    constexpr Duration kPollInterval = std::chrono::milliseconds(5);
+    while (std::ranges::any_of(std::views::keys(connections_), predicate)) {
+      if (SystemClock().Now() >= deadline) co_return false;
+      co_await Sleep(calls_, kPollInterval);
+    }
+    co_return true;
+  }
+  Detached DrainConnections(Duration ping_timeout, Notification* done) {
+    const CallQueue::Hold hold(&calls_);
+    co_await calls_.Switch();
+    drain_ping_timeout_ = ping_timeout;
+    for (const auto& [key, connection] : connections_) connection->Drain(ping_timeout);
+    co_await AwaitNoConnection(&GrpcConnection::accepts_calls, SystemClock().Now() + ping_timeout);
+    done->Notify();
+  }
+  // Keeps calls_ from being idle while a request is still being received.
+  Detached HoldWhileConnectionsNeedServer(TimePoint deadline) {
+    const CallQueue::Hold hold(&calls_);
+    co_await calls_.Switch();
+    co_await AwaitNoConnection(&GrpcConnection::needs_server, deadline);
+  }
+  // Drained connections close themselves. This closes those that are left at `deadline`.
+  Detached CloseConnections(TimePoint deadline, Notification* done) {
     const CallQueue::Hold hold(&calls_);
     co_await calls_.Switch();
     closed_ = true;
-    const TimePoint end = SystemClock().Now() + kLastAnswers;
-    constexpr Duration kInterval = std::chrono::milliseconds(5);
-    const auto says = [](const auto& entry) { return !entry.second->quiet(); };
-    while (std::any_of(connections_.begin(), connections_.end(), says) &&
-           SystemClock().Now() < end) {
-      co_await Sleep(calls_, kInterval);
-    }
+    const auto any = [](GrpcConnection*) { return true; };
+    co_await AwaitNoConnection(any, deadline);
     while (!connections_.empty()) {
       const std::shared_ptr<GrpcConnection> next = connections_.begin()->second;
       next->Close();
     }
+    done->Notify();
   }
 
   void BeginCall(GrpcConnection::Begun call) {
@@ -226,11 +267,13 @@ class GrpcFrontImpl final : public GrpcFront {
                                  &health_, &auth_,  &lock_,  &election_};
   Routes routes_;
   const GrpcConnection::Settings settings_;
-  std::atomic<bool> shut_down_ = false;
+  bool drained_ = false;
+  bool shut_down_ = false;
   bool joined_ = false;
 
   // Of the thread of calls_.
   std::unordered_map<GrpcConnection*, std::shared_ptr<GrpcConnection>> connections_;
+  std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool closed_ = false;
 };
 

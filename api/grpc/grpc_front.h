@@ -1,9 +1,8 @@
 #pragma once
 // The gRPC half of the front end: its settings, its queues, its connections and services.
 //
-// It listens on nothing itself: the port brings connections. Shutdown ends streams, sends GOAWAY
-// and waits for running calls; Join may be called when no call can be waiting for the member any
-// more.
+// It listens on nothing itself: the port brings connections. It stops in three steps: Drain,
+// Shutdown and Join.
 
 #include <memory>
 #include <string>
@@ -33,8 +32,13 @@ class GrpcFront : public LocalCaller {
                      std::shared_ptr<HttpStreams> http) = 0;
   // One message of a client, at most.
   virtual size_t max_request_bytes() const = 0;
+  // Sends GOAWAY to all clients and waits briefly for the calls that were already in flight.
+  virtual void Drain(Duration grace) = 0;
+  // Stops open-ended streams, and waits up to `grace` for all other calls to finish.
   virtual void Shutdown(Duration grace) = 0;
-  virtual void Join() = 0;
+  // Delivers the remaining responses until `deadline`, then closes the connections and stops the
+  // threads. REQUIRES: no call can be waiting for the member.
+  virtual void Join(TimePoint deadline) = 0;
 };
 
 }  // namespace kvorum::api

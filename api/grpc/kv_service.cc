@@ -73,7 +73,8 @@ KvService::KvService(const ServiceContext& context)
       .name = "Compact", .handle = Handler(&KvService::Compact), .may_wait_long = true});
   Add(StreamMethod{.name = "RangeStream",
                    .handle = Handler(&KvService::RangeStream),
-                   .audience = Audience::kAnybody});
+                   .audience = Audience::kAnybody,
+                   .is_finite = true});
 }
 
 ReadTime KvService::TimeOf(const server::RequestMeter& meter) {

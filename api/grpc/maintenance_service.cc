@@ -35,7 +35,8 @@ MaintenanceService::MaintenanceService(const ServiceContext& context,
   Add(UnaryMethod{"Downgrade", Handler(&MaintenanceService::Downgrade)});
   Add(StreamMethod{.name = "Snapshot",
                    .handle = Handler(&MaintenanceService::Snapshot),
-                   .on_learner = OnLearner::kServed});
+                   .on_learner = OnLearner::kServed,
+                   .is_finite = true});
 }
 
 // Every action goes through the log, also GET. An action without a name would be applied as nothing

@@ -1,12 +1,12 @@
 #include "api/grpc/range_calls.h"
 
 #include <algorithm>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "api/grpc/await_server.h"
+#include "base/serialize.h"
 
 namespace kvorum::api {
 
@@ -26,16 +26,9 @@ constexpr int64_t kMaxPieceRows = 32 << 10;
 constexpr int64_t kPieceGrowth = 4;
 // Of a stream's first message.
 constexpr int64_t kFirstChunkRows = 10;
-constexpr size_t kMaxMessageBytes = std::numeric_limits<int32_t>::max();
 
 grpc::Status Unimplemented(const char* text) {
   return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, text);
-}
-
-grpc::Status TooLargeToSend(size_t bytes) {
-  return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED,
-                      "grpc: trying to send message larger than max (" + std::to_string(bytes) +
-                          " vs. " + std::to_string(kMaxMessageBytes) + ")");
 }
 
 // Whether nearly all of them were written right behind the one before.
@@ -116,6 +109,7 @@ Reply RangeCalls::EncodeResult(server::RangeResult result,
   RangeEncoder encoder(reservation);
   encoder.Add(std::move(result.kvs));
   reply.bytes = encoder.RangeResponse(rest);
+  if (reply.bytes.size() > kMaxProtobufBytes) return CheckSendSize(reply.bytes.size());
   reply.charged = true;
   return reply;
 }
@@ -174,8 +168,8 @@ Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request
     const Error error = list.Next(rows, &piece);
     if (error != Error::kOk) co_return error;
     const size_t bytes = RowBytes(piece.kvs);
-    if (bytes + encoder.row_bytes() > kMaxMessageBytes) {
-      co_return TooLargeToSend(bytes + encoder.row_bytes());
+    if (bytes + encoder.row_bytes() > kMaxProtobufBytes) {
+      co_return CheckSendSize(bytes + encoder.row_bytes());
     }
     rows = NextPieceRows(piece.kvs, bytes);
     encoder.Add(std::move(piece.kvs));
@@ -233,7 +227,7 @@ class RangeCalls::ChunkReader {
     if (error == Error::kOk) error = list_.Next(rows_, &piece);
     if (error != Error::kOk) co_return ToStatus(error);
     const size_t bytes = RowBytes(piece.kvs);
-    if (bytes > kMaxMessageBytes) co_return TooLargeToSend(bytes);
+    if (bytes > kMaxProtobufBytes) co_return CheckSendSize(bytes);
     rows_ = NextChunkRows(rows_, ChunkBytes(piece), target_bytes_);
     RangeEncoder encoder(&admission.reservation());
     encoder.Add(std::move(piece.kvs));

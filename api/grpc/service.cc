@@ -137,6 +137,7 @@ Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> strea
   grpc::Status status = ToStatus(refused);
   TimePoint began;
   if (status.ok()) {
+    call.is_finite = served.is_finite;
     call.requires_leader = RequiresLeader(call.context);
     StreamRegistry* const registry = served.is_short ? context_.short_registry : context_.registry;
     const StreamRegistry::Entry entry(registry, &call);

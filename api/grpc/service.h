@@ -67,6 +67,8 @@ struct StreamMethod {
   // To the client: a call that may wait for long can be served as a stream of one message.
   CallKind kind = CallKind::kStream;
   Audience audience = Audience::kRoot;  // as a unary method's
+  // The stream carries one response in chunks. Like a unary call, it may finish during a shutdown.
+  bool is_finite = false;
 };
 
 class Service {

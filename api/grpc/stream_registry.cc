@@ -11,15 +11,20 @@ using server::Error;
 
 StreamRegistry::Entry::Entry(StreamRegistry* registry, StreamCall* call) : call_(call) {
   registry->streams_.push_back(*this);
-  if (registry->stopped_ != Error::kOk) call_->Stop(registry->stopped_);
+  registry->StopIfRequired(*call_);
 }
 
-Detached StreamRegistry::StopAll(Error error) {
+void StreamRegistry::StopIfRequired(StreamCall& call) const {
+  if (stopped_ != Error::kOk && (!call.is_finite || finite_ == Finite::kStop)) call.Stop(stopped_);
+}
+
+Detached StreamRegistry::StopAll(Error error, Finite finite) {
   const CallQueue::Hold hold(queue_);
   co_await queue_->Switch();
   stopped_ = error;
+  finite_ = finite;
   // Stop starts operations and resumes nobody, so the list does not change under the loop.
-  for (Entry& entry : streams_) entry.call().Stop(error);
+  for (Entry& entry : streams_) StopIfRequired(entry.call());
   monitor_alarm_.Cancel();
 }
 

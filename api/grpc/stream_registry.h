@@ -39,12 +39,15 @@ class StreamRegistry {
   // Both outlive this object.
   StreamRegistry(CallQueue* queue, server::Server* server) : queue_(queue), server_(server) {}
 
-  // Ends every stream, and every later one at once, with `error`. Ends the monitor.
-  Detached StopAll(server::Error error);
+  enum class Finite { kContinue, kStop };
+  // Ends every stream, and every later one at once, with `error`. Ends the monitor. `finite` says
+  // whether that includes the streams that end by themselves (StreamCall::is_finite).
+  Detached StopAll(server::Error error, Finite finite = Finite::kStop);
 
   Detached StartMonitor(Duration election_timeout);
 
  private:
+  void StopIfRequired(StreamCall& call) const;
   void StopLeaderless();
   void TellOfUsers();
 
@@ -52,6 +55,7 @@ class StreamRegistry {
   server::Server* const server_;
   boost::intrusive::list<Entry, boost::intrusive::constant_time_size<false>> streams_;
   server::Error stopped_ = server::Error::kOk;
+  Finite finite_ = Finite::kContinue;
   uint64_t users_seen_ = 0;  // revision of users and roles that the streams know of
   Alarm monitor_alarm_;
 };

@@ -8,6 +8,7 @@ kvorum_library(kvorum_server_http
     client_connection.cc
     connection_exchange.cc
     io_loop.cc
+    linger.cc
     listen.cc
     message.cc
     message_stream.cc

@@ -99,6 +99,7 @@ void ConnectionExchange::SendContinue() {
 }
 
 void ConnectionExchange::ReadPiece() {
+  connection_->awaits_body_ = !answering_;
   connection_->stream_.ReadPiece(io_timeout(),
                                  [self = shared_from_this()](ErrorCode error, std::string bytes) {
                                    self->OnPiece(error, std::move(bytes));
@@ -107,6 +108,7 @@ void ConnectionExchange::ReadPiece() {
 
 void ConnectionExchange::OnPiece(ErrorCode error, std::string bytes) {
   using State = BodyPiece::State;
+  connection_->awaits_body_ = false;
   body_broken_ = static_cast<bool>(error);
   BodyPiece piece = {.state = error                ? State::kBroken
                               : parser().is_done() ? State::kEnd
@@ -117,7 +119,7 @@ void ConnectionExchange::OnPiece(ErrorCode error, std::string bytes) {
   } else if (error) {
     piece.error = std::string(connection_->stream_.StatusOf(error).message());
   }
-  if (finished_) connection_->Linger();
+  if (finished_) connection_->CloseGracefully();
   std::exchange(on_piece_, nullptr)(std::move(piece));
   WatchForClose();
 }
@@ -167,7 +169,7 @@ void ConnectionExchange::DrainThenRespond() {
     });
     return;
   }
-  keep_alive_ = keep_alive_ && parser().is_done();
+  keep_alive_ = keep_alive_ && parser().is_done() && !connection_->closing_;
   Output output;
   output.head = Head(
       reply_.status, reply_.headers,
@@ -179,7 +181,8 @@ void ConnectionExchange::DrainThenRespond() {
 void ConnectionExchange::StartAnswer(int status, Headers headers) {
   OnThread([this, status, headers = std::move(headers)] {
     answering_ = true;
-    keep_alive_ = keep_alive_ && parser().is_done() && !is_http_10_ && !Closes(headers);
+    keep_alive_ = keep_alive_ && parser().is_done() && !is_http_10_ && !Closes(headers) &&
+                  !connection_->closing_;
     stream_head_ = Head(status, headers, is_http_10_ ? "" : "Transfer-Encoding: chunked\r\n");
   });
 }
@@ -245,6 +248,7 @@ std::string ConnectionExchange::Head(int status, const Headers& headers,
 
 void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
   CHECK(!on_sent_) << "one write at a time";
+  connection_->awaits_body_ = false;
   output_ = std::move(output);
   on_sent_ = std::move(done);
   if (continuing_) {

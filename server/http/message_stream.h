@@ -144,12 +144,6 @@ class MessageStream {
     Error ignored;
     socket().shutdown(boost::asio::socket_base::shutdown_send, ignored);
   }
-  // Drops what comes until the other side has closed, for `timeout` in all. Only Close may follow.
-  void DropInput(Duration timeout, std::function<void()> done) {
-    Expect(&read_deadline_, timeout);
-    input_.resize(kPieceBytes);
-    Drop(std::move(done));
-  }
 
   // All of `parts`, whose bytes stay until `done`; the timeout is for each piece that the kernel
   // takes.
@@ -179,14 +173,6 @@ class MessageStream {
       bytes -= n;
     }
     return boost::asio::buffer_size(*parts) > 0;
-  }
-
-  // Past TLS: what nobody looks at need not be decrypted.
-  void Drop(std::function<void()> done) {
-    socket().async_read_some(boost::asio::buffer(input_),
-                             [this, done = std::move(done)](Error error, size_t) mutable {
-                               error ? done() : Drop(std::move(done));
-                             });
   }
 
   void Expect(TimePoint* deadline, Duration timeout) {

@@ -29,8 +29,13 @@ struct ServerState {
   const std::function<void(std::shared_ptr<Exchange>)> handle;
   std::atomic<size_t> connections = 0;  // any thread
   int64_t exchanges = 0;                // that have not been ended
+  int64_t open_sockets = 0;             // of HTTP/1.1 connections
   std::function<void()> on_idle;
+  std::function<void()> on_closed;
 
+  void OnSocketClosed() {
+    if (--open_sockets == 0 && on_closed) std::exchange(on_closed, nullptr)();
+  }
   void EndExchange() {
     if (--exchanges == 0 && on_idle) std::exchange(on_idle, nullptr)();
   }

@@ -36,10 +36,16 @@ void Server::WhenIdle(std::function<void()> idle) {
   if (state_->exchanges == 0) std::exchange(state_->on_idle, nullptr)();
 }
 
+void Server::WhenClosed(std::function<void()> closed) {
+  state_->on_closed = std::move(closed);
+  if (state_->open_sockets == 0) std::exchange(state_->on_closed, nullptr)();
+}
+
 void Server::CloseAll() {
   for (const auto& one : connections_) {
     if (const auto connection = one.lock()) connection->Close();
   }
+  if (state_->on_closed) std::exchange(state_->on_closed, nullptr)();
 }
 
 }  // namespace kvorum::server::http

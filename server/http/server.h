@@ -40,6 +40,8 @@ class Server {
   void CloseAll();
   // `idle` runs when no request is without its answer, perhaps at once.
   void WhenIdle(std::function<void()> idle);
+  // Runs `closed` when no HTTP/1.1 connection is open: possibly at once, at the latest in CloseAll.
+  void WhenClosed(std::function<void()> closed);
 
  private:
   static constexpr size_t kFirstSweep = 64;

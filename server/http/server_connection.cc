@@ -50,6 +50,7 @@ ServerConnection::ServerConnection(tls::Stream stream, std::shared_ptr<ServerSta
       server_(std::move(server)),
       remote_host_(RemoteAddress(stream_.socket().native_handle()).ip) {
   ++server_->connections;
+  ++server_->open_sockets;
 }
 
 void ServerConnection::Start(std::string_view read) {
@@ -60,12 +61,26 @@ void ServerConnection::Start(std::string_view read) {
 
 void ServerConnection::EndWhenIdle() {
   closing_ = true;
-  if (idle_) Close();
+  if (closed_ || linger_) return;
+  if (!idle_) return ScheduleBodyCheck();
+  // The previous response may still be in the kernel's send queue.
+  pending_output().has_backlog() ? CloseGracefully() : Close();
+}
+
+void ServerConnection::ScheduleBodyCheck() {
+  linger_timer_.expires_after(std::chrono::seconds(1));
+  linger_timer_.async_wait([self = shared_from_this()](error_code error) {
+    if (error || self->closed_ || self->linger_) return;
+    const bool stalled = self->awaits_body_ && !self->pending_output().has_backlog();
+    stalled ? self->Close() : self->ScheduleBodyCheck();
+  });
 }
 
 void ServerConnection::Close() {
-  closed_ = true;
+  if (std::exchange(closed_, true)) return;
+  linger_timer_.cancel();
   stream_.Close();
+  server_->OnSocketClosed();
 }
 
 void ServerConnection::WatchForEnd(std::function<void()> gone) {
@@ -94,8 +109,9 @@ void ServerConnection::ReadHead() {
 }
 
 void ServerConnection::OnHead(error_code error) {
+  if (linger_) return;
   if (error == boost::beast::http::error::end_of_stream) {
-    Linger();
+    CloseGracefully();
     return;
   }
   std::string refusal = RefusalOf(error, stream_.parser(), stream_.unread());
@@ -124,9 +140,10 @@ void ServerConnection::Handle(Request request) {
 }
 
 void ServerConnection::EndWith(std::string last_words) {
+  idle_ = false;
   last_words_ = std::move(last_words);
   stream_.Write({asio::buffer(last_words_)}, server_->options.io_timeout,
-                [self = shared_from_this()](error_code) { self->Linger(); });
+                [self = shared_from_this()](error_code) { self->CloseGracefully(); });
 }
 
 void ServerConnection::Next(bool keep_alive) {
@@ -135,14 +152,41 @@ void ServerConnection::Next(bool keep_alive) {
   if (keep_alive && !closing_) {
     ReadHead();
   } else {
-    Linger();
+    CloseGracefully();
   }
 }
 
-void ServerConnection::Linger() {
-  stream_.EndOutput();
-  AfterReadingAhead(kLingerTimeout, [this] {
-    stream_.DropInput(kLingerTimeout, [self = shared_from_this()] { self->Close(); });
+void ServerConnection::CloseGracefully() {
+  if (closed_ || linger_) return;
+  linger_.emplace(kLingerTimeout, SystemClock().Now());
+  after_reading_ahead_ = nullptr;
+  error_code ignored;
+  stream_.socket().cancel(ignored);  // a read of the next request
+  if (stream_.socket().is_open()) stream_.EndOutput();
+  DiscardInput();
+  ScheduleLingerCheck();
+}
+
+// Bypasses TLS, because discarded bytes need not be decrypted.
+void ServerConnection::DiscardInput() {
+  discarded_.resize(kPieceBytes);
+  stream_.socket().async_read_some(asio::buffer(discarded_),
+                                   [self = shared_from_this()](error_code error, size_t size) {
+                                     if (error) return self->Close();
+                                     self->linger_->OnInput(size, SystemClock().Now());
+                                     self->DiscardInput();
+                                   });
+}
+
+void ServerConnection::ScheduleLingerCheck() {
+  linger_timer_.expires_after(linger_->check_interval());
+  linger_timer_.async_wait([self = shared_from_this()](error_code error) {
+    if (error || self->closed_) return;
+    if (self->linger_->ShouldClose(self->pending_output(), SystemClock().Now())) {
+      self->Close();
+    } else {
+      self->ScheduleLingerCheck();
+    }
   });
 }
 

@@ -10,12 +10,15 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "base/clock.h"
+#include "server/http/linger.h"
 #include "server/http/message_stream.h"
 #include "server/http/served_connection.h"
 #include "server/tls/stream.h"
@@ -23,8 +26,7 @@
 namespace kvorum::server::http {
 
 inline constexpr size_t kDrainBytes = 256 << 10;  // Go's
-// How long a connection that is being closed is read from, so that the client gets the answer
-// before the reset that unread bytes cause; Go's.
+// The quiet period of a closing connection (linger.h). Go waits equally long.
 inline constexpr Duration kLingerTimeout = std::chrono::milliseconds(500);
 
 class ServerConnection final : public ServedConnection,
@@ -48,7 +50,13 @@ class ServerConnection final : public ServedConnection,
   void EndWith(std::string last_words);
   // After an answer.
   void Next(bool keep_alive);
-  void Linger();
+  // Ends the output, and closes the socket once the last response is safe (linger.h).
+  void CloseGracefully();
+  // During a shutdown, closes the connection if its request is still incomplete after a second.
+  void ScheduleBodyCheck();
+  void DiscardInput();
+  void ScheduleLingerCheck();
+  PendingOutput pending_output() { return PendingOutput::Of(stream_.socket().native_handle(), 0); }
 
   // Reads ahead, once, what comes while a request is answered; `gone` runs if it is the end of the
   // stream. Any bytes that come instead are the next request: behind it an end is not seen.
@@ -63,10 +71,14 @@ class ServerConnection final : public ServedConnection,
   bool idle_ = true;  // between two requests
   bool closing_ = false;
   bool closed_ = false;
+  bool awaits_body_ = false;  // The handler is reading the request and has not begun to respond.
   bool reading_ahead_ = false;
   std::function<void()> on_gone_;
   std::function<void()> after_reading_ahead_;
   std::string last_words_;
+  std::optional<Linger> linger_;  // set by CloseGracefully
+  boost::asio::steady_timer linger_timer_{io_};
+  std::string discarded_;
 };
 
 }  // namespace kvorum::server::http

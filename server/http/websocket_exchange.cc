@@ -98,6 +98,7 @@ class WebSocketExchange final : public Exchange,
   std::string piece_;
   std::string message_;  // of Write
   std::function<void(Status)> on_sent_;
+  bool responding_ = false;
   bool ended_ = false;   // by the handler
   bool closed_ = false;  // nothing is left but a read that is about to fail
   bool finished_ = false;
@@ -153,6 +154,7 @@ void WebSocketExchange::ReadSome() {
     std::exchange(on_piece_, nullptr)(BodyPiece());
     return;
   }
+  connection_->awaits_body_ = !responding_;
   piece_.resize(kPieceBytes - 1);
   socket_.async_read_some(
       asio::buffer(piece_),
@@ -160,6 +162,7 @@ void WebSocketExchange::ReadSome() {
 }
 
 void WebSocketExchange::OnSome(error_code error, size_t size) {
+  connection_->awaits_body_ = false;
   BodyPiece piece;
   if (error) {
     state_ = State::kBroken;
@@ -182,6 +185,8 @@ void WebSocketExchange::Write(std::string bytes, std::function<void(Status)> don
 }
 
 void WebSocketExchange::SendMessage() {
+  responding_ = true;
+  connection_->awaits_body_ = false;
   if (state_ == State::kBroken) {
     std::exchange(on_sent_, nullptr)(absl::UnavailableError("websocket: closed"));
     return;

@@ -65,6 +65,7 @@ kvorum_test(api_transport_test PROGRAM api_tests
 
 kvorum_test(api_tls_test PROGRAM api_tests
   SOURCES
+    graceful_close_test.cc
     listener/endpoints_test.cc
     tls_front_end_test.cc
   DEPS kvorum_api_testing kvorum_testing

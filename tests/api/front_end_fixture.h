@@ -18,7 +18,7 @@ class FrontEndTest : public testing::Test {
   void SetUp() override { StartFrontEnd(); }
   void TearDown() override {
     if (front_end_ == nullptr) return;
-    front_end_->Shutdown(std::chrono::seconds(1));
+    front_end_->Shutdown(std::chrono::milliseconds(200));
     server_.Stop();
     front_end_->Join();
   }

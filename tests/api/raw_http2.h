@@ -19,7 +19,9 @@ enum class FrameType : uint8_t {
   kHeaders = 1,
   kRstStream = 3,
   kSettings = 4,
-  kPing = 6
+  kPing = 6,
+  kGoAway = 7,
+  kWindowUpdate = 8
 };
 inline constexpr uint8_t kAck = 0x1;
 inline constexpr uint8_t kEndStream = 0x1;

@@ -29,6 +29,9 @@ constexpr size_t kTurnBytes = 512 << 10;
 constexpr size_t kAheadBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
 constexpr size_t kMostParts = 64;
+// A closing connection waits this many times longer for its client after a large response. A TCP
+// proxy may have acknowledged megabytes that it is still forwarding, and a reset would abort it.
+constexpr int kBulkQuietFactor = 8;
 
 }  // namespace
 
@@ -218,9 +221,9 @@ void GrpcConnection::Start(std::string_view read) {
 void GrpcConnection::OnEvents(uint32_t events) {
   if (closed_) return;
   const bool ends = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
-  if (!deaf_) {
+  if (!stopped_reading_) {
     Receive(ends);
-  } else if (ends) {
+  } else if ((events & (EPOLLHUP | EPOLLERR)) != 0) {
     Close();
   }
   bool blocked = false;
@@ -235,22 +238,28 @@ void GrpcConnection::OnEvents(uint32_t events) {
 // but an end that is there already is not.
 void GrpcConnection::Receive(bool to_the_end) {
   static thread_local std::array<char, kReadBytes> buffer;
-  for (size_t received = 0; received < kTurnBytes && !closed_ && !deaf_;) {
+  for (size_t received = 0; received < kTurnBytes && !closed_;) {
     size_t n = 0;
     switch (Read(buffer.data(), buffer.size(), &n)) {
       case Reading::kNothing:
         return;
       case Reading::kEnd:
-        Close();
+        OnEndOfInput();
         return;
       case Reading::kSome:
         heard_ = true;
         received += n;
-        Take({buffer.data(), n});
+        if (linger_) {
+          linger_->OnInput(n, SystemClock().Now());
+          stopped_reading_ = linger_->is_flooded();
+          if (stopped_reading_) return;
+        } else {
+          Take({buffer.data(), n});
+        }
         if (!to_the_end && tls_ == nullptr && n < buffer.size()) return;
     }
   }
-  if (closed_ || deaf_) return;
+  if (closed_) return;
   absl::MutexLock lock(&mutex_);
   PostTurn();  // there may be more, of which the kernel will not tell again
 }
@@ -291,18 +300,14 @@ void GrpcConnection::Take(std::string_view bytes) {
                {"reason", session_.end_reason()});
     }
     if (!goes_on) {
-      Send();
-      SayEnd();
+      StartClosing();
     } else if (session_.wants_to_send() || (session_.owes_ping() && begun.empty())) {
       SendSoon();
     } else if (session_.owes_ping()) {
       SetPingTimer();
     }
   }
-  if (!goes_on) {
-    deaf_ = true;
-    SetTimer(kLingering);
-  }
+  if (!goes_on) StartLinger();
   for (Begun& call : begun) settings_.begin(std::move(call));
 }
 
@@ -341,7 +346,7 @@ void GrpcConnection::Send() {
       return;
     }
   }
-  if (broken_ || said_all_ || !session_.over()) return;
+  if (broken_ || said_all_ || !(closing_ || session_.over())) return;
   SayEnd();
   PostTurn();
 }
@@ -369,6 +374,7 @@ bool GrpcConnection::WritePlain() {
   const ssize_t n = sendmsg(fd_, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
   if (n >= 0) {
     out_.Consume(static_cast<size_t>(n));
+    CountWritten(static_cast<size_t>(n));
     return true;
   }
   if (errno == EINTR) return true;
@@ -390,6 +396,7 @@ bool GrpcConnection::WriteTls() {
   switch (tls_->Write(record_.data(), record_.size(), &n)) {
     case TlsProgress::kDone:
       record_.erase(0, n);
+      CountWritten(n);
       return true;
     case TlsProgress::kWantRead:
     case TlsProgress::kWantWrite:
@@ -400,6 +407,11 @@ bool GrpcConnection::WriteTls() {
   }
 }
 
+void GrpcConnection::CountWritten(size_t bytes) {
+  written_bytes_ += static_cast<int64_t>(bytes);
+  if (bytes >= kRecordBytes) last_bulk_write_ = SystemClock().Now();
+}
+
 // The queue's thread hears of it by the socket, and closes.
 void GrpcConnection::Break() {
   broken_ = true;
@@ -408,21 +420,103 @@ void GrpcConnection::Break() {
 
 // ---- Its end ------------------------------------------------------------------------------------
 
-void GrpcConnection::GoAway() {
+void GrpcConnection::Drain(Duration ping_timeout) {
+  if (closed_ || linger_ || drain_ping_timeout_) return;
+  drain_ping_timeout_ = ping_timeout;
+  heard_ = asked_ = false;
+  SetTimer(ping_timeout);
   absl::MutexLock lock(&mutex_);
-  session_.GoAway();
+  idle_at_drain_ =
+      session_.open_streams() == 0 && !pending_output().has_backlog() && !SentBulkRecently();
+  session_.AnnounceShutdown();
   SendSoon();
+}
+
+// Some idle clients, such as those of gRPC's C++ library, do not read their sockets at all.
+void GrpcConnection::OnDrainTimeout() {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!IsReadingBacklog()) session_.GoAway();
+    Send();
+  }
+  if (idle_at_drain_ && !heard_) {
+    Close();
+  } else {
+    SetTimer(accepts_calls() ? *drain_ping_timeout_ : settings_.keepalive_interval);
+  }
+}
+
+bool GrpcConnection::accepts_calls() {
+  absl::MutexLock lock(&mutex_);
+  return !closing_ && !said_all_ && session_.accepts_calls();
+}
+
+bool GrpcConnection::needs_server() {
+  if (accepts_calls()) return true;
+  absl::MutexLock lock(&mutex_);
+  return !closing_ && session_.has_unfinished_calls();
+}
+
+void GrpcConnection::StartClosing() {
+  closing_ = true;
+  session_.AbandonUnfinishedCalls();
+  Send();
+}
+
+// A half-close cannot be told from a close, except by writing to the socket.
+void GrpcConnection::OnEndOfInput() {
+  stopped_reading_ = true;
+  bool flushing = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    StartClosing();
+    flushing = !said_all_ && !broken_;
+  }
+  flushing ? StartLinger() : Close();
+}
+
+void GrpcConnection::StartLinger() {
+  if (linger_) return;
+  absl::MutexLock lock(&mutex_);
+  linger_.emplace(quiet_period() * (SentBulkRecently() ? kBulkQuietFactor : 1),
+                  SystemClock().Now());
+  SetTimer(linger_->check_interval());
+}
+
+Duration GrpcConnection::quiet_period() const {
+  return std::min(kLingering, drain_ping_timeout_.value_or(kLingering));
+}
+
+bool GrpcConnection::SentBulkRecently() const {
+  return last_bulk_write_ > SystemClock().Now() - quiet_period() * kBulkQuietFactor;
+}
+
+void GrpcConnection::CheckLinger() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const server::http::PendingOutput pending = pending_output();
+  lock.Release();
+  if (linger_->ShouldClose(pending, SystemClock().Now())) {
+    Close();
+  } else {
+    SetTimer(linger_->check_interval());
+  }
+}
+
+server::http::PendingOutput GrpcConnection::pending_output() const {
+  return server::http::PendingOutput::Of(fd_, out_.size() + record_.size());
+}
+
+bool GrpcConnection::IsReadingBacklog() {
+  const server::http::PendingOutput pending = pending_output();
+  const int64_t delivered = written_bytes_ - static_cast<int64_t>(pending.unacknowledged_bytes);
+  const bool advanced = delivered > std::exchange(delivered_bytes_, delivered);
+  return advanced && pending.has_backlog();
 }
 
 void GrpcConnection::CutOffSlowReaders() {
   absl::MutexLock lock(&mutex_);
   session_.CutOffSlowReaders();
   SendSoon();
-}
-
-bool GrpcConnection::quiet() {
-  absl::MutexLock lock(&mutex_);
-  return session_.open_streams() == 0 && out_.empty() && record_.empty();
 }
 
 void GrpcConnection::Close() {
@@ -457,8 +551,8 @@ void GrpcConnection::Turn::Complete(bool /*ok*/) {
     said_all = of.said_all_;
   }
   if (self->closed_) return;
-  if (said_all) self->SetTimer(kLingering);
-  if (!self->deaf_) self->OnEvents(EPOLLRDHUP);
+  if (said_all) self->StartLinger();
+  self->OnEvents(EPOLLRDHUP);
 }
 
 // Rings once, unless it is cancelled, and lives until then.
@@ -471,7 +565,8 @@ class GrpcConnection::Timer final : public Tag {
   void Cancel() { alarm_.Cancel(); }
   void Complete(bool ok) override {
     const std::unique_ptr<Timer> self(this);
-    if (!ok) return;
+    // A timer that was stopped after it had expired still completes with `ok`.
+    if (!ok || connection_->timer_ != this) return;
     connection_->timer_ = nullptr;
     connection_->OnTimer();
   }
@@ -503,16 +598,17 @@ void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
 }
 
 void GrpcConnection::OnTimer() {
+  if (linger_) return CheckLinger();
+  if (drain_ping_timeout_ && accepts_calls()) return OnDrainTimeout();
   bool greeted = false;
-  bool said_all = false;
+  bool heard = std::exchange(heard_, false);
   {
     absl::MutexLock lock(&mutex_);
     greeted = session_.greeted();
-    said_all = said_all_;
+    if (IsReadingBacklog()) heard = true;
   }
-  const bool heard = std::exchange(heard_, false);
   const bool late = !greeted && SystemClock().Now() >= end_of_greeting_;
-  if (said_all || late || (asked_ && !heard)) {
+  if (late || (asked_ && !heard)) {
     Close();
     return;
   }

@@ -7,14 +7,16 @@
 //
 // A client that says nothing within kGreetingTimeout is closed. One that falls silent for the
 // keepalive interval, or up to twice that, is sent a ping, and closed if it does not answer.
-// When both sides have said everything, the client is given kLingering to close first, so that it
-// reads the last answers.
+//
+// A connection starts closing when its session is over, after a protocol error, or when the client
+// half-closes it. Unfinished calls are cancelled, and the remaining output is flushed. The socket
+// is closed only when that cannot discard a response (server/http/linger.h).
 //
 // Go's clients send a ping behind each answer, to measure the way. One that comes with a call is
 // answered with whatever is sent next, within kPingDelay: a write of its own costs as much as the
 // call's.
 //
-// Threads: Start, OnEvents and Close on the queue's; the rest on any.
+// Threads: Start, OnEvents, Drain and Close on the queue's; the rest on any.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/functional/function_ref.h>
@@ -22,6 +24,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +34,7 @@
 #include "api/grpc/server_stream.h"
 #include "api/grpc/transport/grpc_session.h"
 #include "api/grpc/transport/output_buffer.h"
+#include "server/http/linger.h"
 #include "server/tls/session.h"
 
 namespace kvorum::api {
@@ -76,12 +80,15 @@ class GrpcConnection final : public Watched,
   const ClientIdentity& client() const { return *client_; }
   // Runs on the queue's thread. REQUIRES: the connection is not closed.
   TransferSample SampleTransfers();
-  // No further calls; closed once those that are there have ended.
-  void GoAway();
+  // Starts a graceful shutdown. Calls are accepted until the client acknowledges the first GOAWAY,
+  // or `ping_timeout` passes without progress. The connection closes after its last response.
+  void Drain(Duration ping_timeout);
+  // Returns whether the client may still start a call.
+  bool accepts_calls();
+  // Returns whether the client may still start a call, or has one that may need the server.
+  bool needs_server();
   // Calls that have ended, but for a client that does not read, are over.
   void CutOffSlowReaders();
-  // Whether it has no call, and nothing left to send.
-  bool quiet();
   void Close();
 
  private:
@@ -117,6 +124,12 @@ class GrpcConnection final : public Watched,
   Reading Read(char* bytes, size_t size, size_t* n);
   // Begins the calls that have come with `bytes`.
   void Take(std::string_view bytes);
+  void OnEndOfInput();
+  void StartLinger();
+  void CheckLinger();
+  Duration quiet_period() const;
+  bool SentBulkRecently() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnDrainTimeout();
   void SetTimer(Duration duration);
   void StopTimer();
   void OnTimer();
@@ -131,7 +144,14 @@ class GrpcConnection final : public Watched,
   // False: the socket takes no more for now.
   bool WritePlain() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool WriteTls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void CountWritten(size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Break() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Ignores further input, cancels unfinished calls and flushes the output.
+  void StartClosing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  server::http::PendingOutput pending_output() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Returns whether output is backed up but has advanced since the previous call. The client is
+  // then alive, and a PING is delayed by that output.
+  bool IsReadingBacklog() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Tells the client that nothing follows.
   void SayEnd() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
@@ -142,7 +162,10 @@ class GrpcConnection final : public Watched,
 
   // The queue's thread's.
   bool closed_ = false;
-  bool deaf_ = false;  // for a client that has said something wrong, nothing more is read
+  bool stopped_reading_ = false;  // after the end of the input, or a flood while closing
+  std::optional<server::http::Linger> linger_;  // set while the connection is closing
+  std::optional<Duration> drain_ping_timeout_;  // set by Drain
+  bool idle_at_drain_ = false;
   TimePoint end_of_greeting_;
   bool heard_ = false;      // something, since the timer was set
   bool asked_ = false;      // by a ping, whether the client is still there
@@ -158,6 +181,10 @@ class GrpcConnection final : public Watched,
   bool said_all_ ABSL_GUARDED_BY(mutex_) = false;  // and the client has been told
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // of some thread
   bool blocked_ ABSL_GUARDED_BY(mutex_) = false;   // by a socket that is full
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;   // see StartClosing
+  int64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t delivered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last IsReadingBacklog
+  TimePoint last_bulk_write_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();
   Turn turn_ ABSL_GUARDED_BY(mutex_);
   std::vector<Begun> begun_ ABSL_GUARDED_BY(mutex_);
 };

@@ -127,6 +127,7 @@ struct GrpcSession::Callbacks {
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
       session.ReceivePing(frame->ping.opaque_data);
     }
+    if (AcknowledgesShutdownPing(frame)) session.GoAway();
     if (frame->hd.stream_id == 0) return 0;
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
     if (stream == nullptr) return 0;
@@ -155,6 +156,7 @@ struct GrpcSession::Callbacks {
       session.sent_since_ping_ = true;
     }
     StopReadingAfter(frame, nghttp2);
+    PingAfterShutdownNotice(frame, nghttp2);
     return 0;
   }
   // Says how much the next frame of data has; WriteData puts it where it belongs.
@@ -544,7 +546,13 @@ void GrpcSession::End(std::string_view reason, uint32_t code) {
 
 void GrpcSession::SendPing() { nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr); }
 
-void GrpcSession::GoAway() { SayGoodbye(session_, &last_stream_); }
+void GrpcSession::AnnounceShutdown() { nghttp2_submit_shutdown_notice(session_); }
+
+void GrpcSession::GoAway() {
+  if (accepts_calls()) SayGoodbye(session_, &last_stream_);
+}
+
+bool GrpcSession::accepts_calls() const { return last_stream_ == kAnyStream; }
 
 void GrpcSession::Close(GrpcStream* stream) {
   if (stream->is_http_) http_->OnClosed(stream->id_);
@@ -564,6 +572,16 @@ void GrpcSession::CutOffSlowReaders() {
     if (!stream.has_status_) continue;
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream.id_, NGHTTP2_CANCEL);
     Close(&stream);
+  }
+}
+
+bool GrpcSession::has_unfinished_calls() const {
+  return std::ranges::any_of(streams_, [](const GrpcStream& s) { return !s.has_status_; });
+}
+
+void GrpcSession::AbandonUnfinishedCalls() {
+  for (GrpcStream& stream : streams_) {
+    if (!stream.has_status_ && std::exchange(stream.began_, false)) events_.OnOver(&stream);
   }
 }
 

@@ -157,8 +157,18 @@ class GrpcSession {
   bool owes_ping() const { return owed_ping_.has_value(); }
   // Asks for an answer, so that a dead connection shows.
   void SendPing();
+  // Sends a GOAWAY that still admits every stream, and then a PING. Its acknowledgement shows that
+  // no further call is in flight, and triggers GoAway.
+  void AnnounceShutdown();
   // No call after those that are there.
   void GoAway();
+  // Returns false after GoAway.
+  bool accepts_calls() const;
+  // Returns whether any open stream has no status yet.
+  bool has_unfinished_calls() const;
+  // Reports the calls without a status as over, for a connection that is closing. Their streams are
+  // not reset, so the client sees the connection's error. REQUIRES: Receive is not called again.
+  void AbandonUnfinishedCalls();
   // Ends the streams whose status waits for the client to read what comes before it.
   void CutOffSlowReaders();
   // The connection is gone: each stream is over.

@@ -52,6 +52,22 @@ inline void SayGoodbye(nghttp2_session* session, int32_t* last, uint32_t code = 
                         reinterpret_cast<const uint8_t*>(reason.data()), reason.size());
 }
 
+// Payload of the PING between the two GOAWAY frames of a graceful shutdown (RFC 9113, 6.8).
+inline constexpr std::string_view kShutdownPing = "shutdown";
+
+// Submits that PING if `sent` is the first GOAWAY. If both were queued together, nghttp2 would send
+// the PING first, and its acknowledgement would not show that the client has seen the GOAWAY.
+inline void PingAfterShutdownNotice(const nghttp2_frame* sent, nghttp2_session* session) {
+  if (sent->hd.type != NGHTTP2_GOAWAY || sent->goaway.last_stream_id != kAnyStream) return;
+  nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE,
+                      reinterpret_cast<const uint8_t*>(kShutdownPing.data()));
+}
+
+inline bool AcknowledgesShutdownPing(const nghttp2_frame* frame) {
+  return frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
+         ViewOf(frame->ping.opaque_data, sizeof(frame->ping.opaque_data)) == kShutdownPing;
+}
+
 // nghttp2's callback for a frame that is not sent: a head may be too large for the client.
 inline int ResetUnsentHead(nghttp2_session* session, const nghttp2_frame* frame, int, void*) {
   if (frame->hd.type != NGHTTP2_HEADERS) return 0;

@@ -181,9 +181,12 @@ Detached Gateway::Stop() {
   co_await queue_.Switch();
   stopping_ = true;
   slots_.Close();
-  for (GatewayStream* stream : streams_) stream->Cancel();
   // Waiters would use up the grace period, which they need to remove their keys.
   for (LocalCall* waiter : waiters_) waiter->Finish(ToStatus(server::Error::kStopped));
+  // GrpcFront::Shutdown stops the other streams, and lets a snapshot or a range read finish.
+  for (GatewayStream* stream : streams_) {
+    if (stream->streams_requests()) stream->Cancel();
+  }
   NoteIfQuiet();
 }
 

@@ -21,6 +21,7 @@ class GatewayStream {
 
   static Detached Serve(std::shared_ptr<GatewayStream> self);
   void Cancel() { call_->Cancel(); }
+  bool streams_requests() const { return route_.descriptor->client_streaming(); }
 
  private:
   // In the gateway's set of open streams, for as long as this object lives.

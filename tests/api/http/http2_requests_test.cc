@@ -57,7 +57,7 @@ class Http2Test : public HttpTest {
     LetGo();
     grpc_->Shutdown(Duration::zero());
     member_.Stop();
-    grpc_->Join();
+    grpc_->Join(SystemClock().Now());
     OnHttpThread([] {});  // The HTTP thread may still hold a connection.
   }
   void LetGo() {

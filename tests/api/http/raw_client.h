@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/time.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -22,8 +23,9 @@ class RawClient {
     setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
     setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
   }
-  // "127.0.0.1:1234"
+  // "127.0.0.1:1234", or the absolute path of a Unix socket.
   static RawClient Connect(const std::string& address) {
+    if (address.starts_with('/')) return ConnectUnix(address);
     const size_t colon = address.rfind(':');
     sockaddr_in to = {};
     to.sin_family = AF_INET;
@@ -73,6 +75,14 @@ class RawClient {
   }
 
  private:
+  static RawClient ConnectUnix(const std::string& path) {
+    sockaddr_un to = {};
+    to.sun_family = AF_UNIX;
+    path.copy(to.sun_path, sizeof(to.sun_path) - 1);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    EXPECT_EQ(connect(fd, reinterpret_cast<sockaddr*>(&to), sizeof(to)), 0);
+    return RawClient(fd);
+  }
   bool ReadMore() {
     char bytes[65536];
     const ssize_t n = recv(fd_, bytes, sizeof(bytes), 0);

@@ -1,4 +1,5 @@
 kvorum_test(http1_test PROGRAM network_tests
   SOURCES
+    linger_test.cc
     parser_test.cc
   DEPS kvorum_server_http)
