@@ -50,6 +50,7 @@ kvorum_library(kvorum_api
     grpc/eviction.cc
     grpc/page_blocks.cc
     grpc/response_budget.cc
+    grpc/response_compressor.cc
     grpc/service.cc
     grpc/authenticator.cc
     grpc/await_server.cc
@@ -96,7 +97,7 @@ kvorum_library(kvorum_api
     validate.cc
   DEPS
     kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base
-    gRPC::grpc++ absl::synchronization absl::strings
+    gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
     PkgConfig::NGHTTP2
     Threads::Threads)

@@ -58,10 +58,13 @@ class ByteBuffer {
     return placeholder;
   }
   ByteBuffer(ByteBuffer&& other) noexcept
-      : slices_(std::exchange(other.slices_, {})), size_(std::exchange(other.size_, 0)) {}
+      : slices_(std::exchange(other.slices_, {})),
+        size_(std::exchange(other.size_, 0)),
+        compressed_(std::exchange(other.compressed_, false)) {}
   ByteBuffer& operator=(ByteBuffer&& other) noexcept {
     slices_ = std::exchange(other.slices_, {});
     size_ = std::exchange(other.size_, 0);
+    compressed_ = std::exchange(other.compressed_, false);
     return *this;
   }
 
@@ -71,6 +74,9 @@ class ByteBuffer {
   }
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
+  // Whether a response is sent with gRPC's Compressed-Flag.
+  bool compressed() const { return compressed_; }
+  void MarkCompressed() { compressed_ = true; }
   std::span<const Slice> slices() const { return {slices_.data(), slices_.size()}; }
   // All of them; nothing is left.
   absl::InlinedVector<Slice, 1> TakeSlices() {
@@ -83,6 +89,7 @@ class ByteBuffer {
  private:
   absl::InlinedVector<Slice, 1> slices_;
   size_t size_ = 0;
+  bool compressed_ = false;
 };
 
 // Reads a buffer, which must outlive it, as protobuf reads streams.

@@ -1,5 +1,6 @@
 #include "api/grpc/call.h"
 
+#include "api/grpc/response_compressor.h"
 #include "base/serialize.h"
 
 namespace kvorum::api {
@@ -19,6 +20,8 @@ void StreamCall::OnRead(bool ok, ByteBuffer* bytes) {
   if (ok) Expand(context.encoding, max_request_bytes_, &received_);
   if (counts != nullptr) counts->OnReceived(ok ? received_.bytes.size() : 0);
   if (ok) *bytes = std::move(received_.bytes);
+  received_request_ |= ok;
+  closed_without_request_ = !received_request_ && !finished_ && !stream_->cancelled();
 }
 
 Progress StreamCall::StartWrite(ByteBuffer message, bool more_follows, Tag* tag) {
@@ -26,7 +29,21 @@ Progress StreamCall::StartWrite(ByteBuffer message, bool more_follows, Tag* tag)
     Stop(CheckSendSize(message.size()));
     return Progress::kFailed;
   }
-  return stream_->Write(std::move(message), more_follows, tag);
+  if (compressor == nullptr || ResponseCompressor::CompressIfSmall(&message)) {
+    return stream_->Write(std::move(message), more_follows, tag);
+  }
+  CompressAndWrite(std::move(message), more_follows, tag);
+  return Progress::kPending;
+}
+
+// The handler waits for `tag`, which keeps this object alive.
+Detached StreamCall::CompressAndWrite(ByteBuffer message, bool more_follows, Tag* tag) {
+  const CallQueue::Hold hold(queue_);
+  ByteBuffer compressed = co_await compressor->Compress(std::move(message), *stream_);
+  co_await queue_->Switch();
+  const Progress progress =
+      finished_ ? Progress::kFailed : stream_->Write(std::move(compressed), more_follows, tag);
+  if (progress != Progress::kPending) tag->Complete(progress == Progress::kDone);
 }
 
 void StreamCall::Finish(const grpc::Status& status) {
@@ -46,7 +63,9 @@ void StreamCall::Stop(grpc::Status status) {
 Detached StreamCall::StopAtDeadline() {
   const CallQueue::Hold hold(queue_);
   if (deadline() != TimePoint::max()) {
-    const bool passed = co_await Ring(&deadline_, queue_, deadline());
+    // An RPC that has already expired stops before its handler can read a request.
+    bool passed = SystemClock().Now() >= deadline();
+    if (!passed) passed = co_await Ring(&deadline_, queue_, deadline());
     if (passed) Stop(server::Error::kDeadlineExceeded);
   }
   deadline_over_.Set();  // may end *this

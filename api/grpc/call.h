@@ -29,6 +29,8 @@
 
 namespace kvorum::api {
 
+class ResponseCompressor;
+
 // The outcome of a unary handler: bytes, or a status that is not OK.
 class Reply {
  public:
@@ -97,6 +99,8 @@ class StreamCall {
   void Stop(server::Error error);
   void Stop(grpc::Status status);
   bool stopped() const { return stopped_; }
+  // Returns whether a Read found that the client had closed its side without sending any message.
+  bool closed_without_request() const { return closed_without_request_; }
   // For the service, once the call has been received: Stop at the client's deadline. To be followed
   // by End.
   Detached StopAtDeadline();
@@ -126,8 +130,9 @@ class StreamCall {
   std::function<void()> on_users_changed;
   bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;
-  const MethodMetrics* counts = nullptr;  // of messages, from when it is set
-  std::unique_ptr<CallTrace> trace;       // null: not sampled
+  const MethodMetrics* counts = nullptr;     // of messages, from when it is set
+  std::unique_ptr<CallTrace> trace;          // null: not sampled
+  ResponseCompressor* compressor = nullptr;  // null: responses are not compressed
 
  private:
   const grpc::Status& FinalStatus(const grpc::Status& status) const {
@@ -135,6 +140,7 @@ class StreamCall {
   }
   void OnRead(bool ok, ByteBuffer* bytes);
   Progress StartWrite(ByteBuffer message, bool more_follows, Tag* tag);
+  Detached CompressAndWrite(ByteBuffer message, bool more_follows, Tag* tag);
   void Finish(const grpc::Status& status);
 
   struct DoneTag final : public Tag {
@@ -217,6 +223,8 @@ class StreamCall {
   Signal deadline_over_;
   bool stopped_ = false;
   bool finished_ = false;
+  bool received_request_ = false;
+  bool closed_without_request_ = false;
   grpc::Status stop_status_;
 };
 

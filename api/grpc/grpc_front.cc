@@ -16,6 +16,7 @@
 #include "api/grpc/lease_service.h"
 #include "api/grpc/lock_service.h"
 #include "api/grpc/maintenance_service.h"
+#include "api/grpc/response_compressor.h"
 #include "api/grpc/transport/grpc_connection.h"
 #include "api/grpc/unserved_method.h"
 #include "api/grpc/watch_service.h"
@@ -69,6 +70,7 @@ class GrpcFrontImpl final : public GrpcFront {
                  .responses = &responses_,
                  .messages = &message_budget_,
                  .memory = options.memory,
+                 .compressor = &compressor_,
                  .tracer = tracer,
                  .max_request_bytes = server->config().max_request_bytes + kGrpcOverheadBytes},
         settings_{.queue = &calls_,
@@ -252,6 +254,7 @@ class GrpcFrontImpl final : public GrpcFront {
   StreamRegistry short_registry_;
   AdmissionBudgets responses_;
   ClientEvictor evictor_;
+  ResponseCompressor compressor_;
   const ServiceContext context_;
   KvService kv_{context_};
   WatchService watch_{context_};

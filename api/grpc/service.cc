@@ -1,13 +1,27 @@
 #include "api/grpc/service.h"
 
+#include <google/protobuf/descriptor.h>
+
 #include <utility>
 
 #include "api/grpc/admission.h"
 #include "api/grpc/request_stats.h"
+#include "api/grpc/response_compressor.h"
+#include "api/grpc/transport/grpc_head.h"
 #include "api/message_budget.h"
 #include "api/tracing/tracer.h"
 
 namespace kvorum::api {
+namespace {
+
+// Returns whether clients of the method send any number of requests instead of exactly one.
+bool IsClientStreaming(const std::string& service, const std::string& method) {
+  const google::protobuf::MethodDescriptor* const found =
+      google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(service + "." + method);
+  return found != nullptr && found->client_streaming();
+}
+
+}  // namespace
 
 Service::Service(const ServiceContext& context, std::string full_name)
     : context_(context), full_name_(std::move(full_name)) {}
@@ -60,6 +74,9 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
     reply.bytes = reservation.Attach(std::move(reply.bytes));
   }
   if (reply.status.ok()) {
+    if (RespondsWithGzip(call.context)) {
+      reply.bytes = co_await context_.compressor->Compress(std::move(reply.bytes), *stream);
+    }
     stream->Answer(std::move(reply.bytes));
   } else {
     stream->Finish(reply.status);
@@ -77,6 +94,9 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   const UnaryMethod& served = unary_[method];
   if (call.request.size() > served.long_request_bytes) {
     co_await EnterShortReadPool(server());  // without room there it is decoded here
+  }
+  if (call.deadline() != TimePoint::max() && SystemClock().Now() >= call.deadline()) {
+    co_return server::Error::kDeadlineExceeded;
   }
   const server::Error refused =
       context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);
@@ -126,6 +146,7 @@ Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> strea
   const CallQueue::Hold hold(own);
   if (own != context_.calls) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
+  if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
   call.StopAtDeadline();
   if (context_.tracer != nullptr) {
     const std::string path = PathOf(served.name);
@@ -150,6 +171,9 @@ Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> strea
       co_await own->Switch();
     }
     if (status.ok()) status = co_await served.handle(call);
+    if (call.closed_without_request() && !IsClientStreaming(full_name_, served.name)) {
+      status = MissingRequest(served.kind == CallKind::kUnary);
+    }
     if (served.kind == CallKind::kUnary && !status.ok()) call.counts->OnSent(0);
   }
   co_await call.End(status);

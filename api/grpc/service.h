@@ -41,7 +41,8 @@ struct ServiceContext {
   AdmissionBudgets* responses = nullptr;     // of responses
   MessageBudget* messages = nullptr;         // of requests
   MemoryLimit* memory = nullptr;             // of the process
-  Tracer* tracer = nullptr;                  // null: no call is traced
+  ResponseCompressor* compressor = nullptr;
+  Tracer* tracer = nullptr;  // null: no call is traced
   // One message of a client, at most (etcd: max-request-bytes and half a MiB on top).
   size_t max_request_bytes = 0;
 };

@@ -48,4 +48,10 @@ grpc::Status TooLarge(size_t size, size_t max_bytes) {
       StrCat("grpc: received message larger than max (", size, " vs. ", max_bytes, ")"));
 }
 
+grpc::Status MissingRequest(bool is_unary) {
+  if (is_unary) return {grpc::StatusCode::UNKNOWN, "EOF"};
+  return {grpc::StatusCode::INTERNAL,
+          "cardinality violation: received no request message from non-client-streaming RPC"};
+}
+
 }  // namespace kvorum::api

@@ -31,4 +31,7 @@ grpc::Status CheckSendSize(size_t size);
 // ResourceExhausted, for a message that announced itself as larger than `max_bytes`.
 grpc::Status TooLarge(size_t size, size_t max_bytes);
 
+// Returns grpc-go's status for a unary or server-streaming RPC that has no request message.
+grpc::Status MissingRequest(bool is_unary);
+
 }  // namespace kvorum::api

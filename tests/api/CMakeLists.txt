@@ -35,6 +35,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     page_blocks_test.cc
     ping_test.cc
     response_budget_test.cc
+    response_compressor_test.cc
     client_isolation_test.cc
     stall_detector_test.cc
     slow_read_test.cc
@@ -61,6 +62,10 @@ kvorum_test(api_transport_test PROGRAM api_tests
     transport/grpc_head_test.cc
     transport/grpc_session_test.cc
     transport/output_buffer_test.cc
+  DEPS kvorum_api)
+
+kvorum_test(api_session_property_test
+  SOURCES transport/grpc_session_property_test.cc
   DEPS kvorum_api)
 
 kvorum_test(api_tls_test PROGRAM api_tests

@@ -9,6 +9,9 @@
 
 #include "proto/rpc.grpc.pb.h"
 #include "tests/api/front_end_fixture.h"
+#include "tests/api/http/http2_client.h"
+#include "tests/api/http/raw_client.h"
+#include "tests/api/raw_http2.h"
 
 namespace kvorum::api {
 namespace {
@@ -115,6 +118,26 @@ TEST_F(DeadlineTest, AMessageOnItsWayIsNotCutOff) {
   ASSERT_TRUE(call.Read(&message));
   EXPECT_GT(message.Length(), static_cast<size_t>(kRows) << 20);
   EXPECT_TRUE(call.Finish().ok());
+}
+
+TEST_F(DeadlineTest, RequestsThatArriveExpiredOrResetAreNotExecuted) {
+  RawClient socket = RawClient::Connect(address());
+  Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
+                     [&] { return socket.ReadSome(); });
+  constexpr char kPut[] = "/etcdserverpb.KV/Put";
+  // Field 1 is the key of a put and the name of a lock.
+  const std::string request = Message("\x0a\x01k");
+  const Http2Client::Headers fresh = {{"content-type", "application/grpc"}};
+  const Http2Client::Headers expired = {fresh[0], {"grpc-timeout", "1n"}};
+  for (const char* const path : {kPut, "/v3lockpb.Lock/Lock"}) {
+    EXPECT_EQ(client.Ask("POST", path, request, expired).headers.at("grpc-message"), kExceeded);
+  }
+  const auto cancelled = static_cast<uint32_t>(client.Submit("POST", kPut, request, fresh));
+  socket.Send(client.TakeOutput() +
+              Frame(FrameType::kRstStream, 0, cancelled, BigEndian(NGHTTP2_CANCEL, 4)));
+
+  EXPECT_EQ(client.Ask("POST", kPut, request, fresh).headers.at("grpc-status"), "0");
+  EXPECT_EQ(server_.proposals().size(), 1u);
 }
 
 TEST_F(DeadlineTest, EndsAWatch) {

@@ -37,6 +37,7 @@ func (c *rawConn) sendRequest(t *testing.T, id uint32, request proto.Message) {
 // streamResult describes how the server ended a stream.
 type streamResult struct {
 	status    string // grpc-status; empty after RST_STREAM
+	message   string // grpc-message
 	reset     http2.ErrCode
 	dataBytes int
 }
@@ -64,8 +65,11 @@ func (c *rawConn) awaitEnd(t *testing.T, id uint32) streamResult {
 			return result
 		case *http2.MetaHeadersFrame:
 			for _, field := range f.RegularFields() {
-				if field.Name == "grpc-status" {
+				switch field.Name {
+				case "grpc-status":
 					result.status = field.Value
+				case "grpc-message":
+					result.message = field.Value
 				}
 			}
 			if f.StreamEnded() {

@@ -42,7 +42,7 @@ kvorum_fuzz(gateway_fuzz.cc
     http/gateway/json_scanner.cc
     http/gateway/json_values.cc)
 kvorum_fuzz(http2_fuzz.cc
-  DEPS absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::NGHTTP2
+  DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::NGHTTP2
   API
     errors.cc
     grpc/byte_buffer.cc

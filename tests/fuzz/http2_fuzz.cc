@@ -43,12 +43,14 @@ class Client final : private GrpcEvents {
   void OnCall(GrpcStream*, std::string_view) override {}
   void OnMessage(GrpcStream* stream, ReceivedMessage) override {
     if (std::find(asked_.begin(), asked_.end(), stream) == asked_.end()) asked_.push_back(stream);
+    if (++messages_ % 2 == 1) session_.ResumeReading(stream);  // The others leave a backlog.
   }
   void OnHalfClosed(GrpcStream*) override {}
   void OnWritten(GrpcStream*) override {}
   void OnOver(GrpcStream* stream) override { std::erase(asked_, stream); }
 
   std::vector<GrpcStream*> asked_;
+  size_t messages_ = 0;
   GrpcSession session_;
 };
 

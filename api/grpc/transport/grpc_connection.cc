@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "api/errors.h"
+#include "api/grpc/wire.h"
 #include "base/log.h"
 
 namespace kvorum::api {
@@ -51,7 +52,7 @@ class GrpcConnection::Call final : public ServerStream, public GrpcStream {
       *message = std::move(received_.front());
       received_.pop_front();
       connection_->session_.LetGo(message->bytes.size());
-      connection_->session_.OpenWindowAgain(this, message->bytes.size());
+      connection_->session_.ResumeReading(this);
       if (connection_->session_.wants_to_send()) connection_->SendSoon();
       return Progress::kDone;
     }
@@ -143,9 +144,9 @@ void GrpcConnection::OnMessage(GrpcStream* stream, ReceivedMessage message) {
   if (!call.route_->is_stream) {
     BeginUnary(&call, std::move(message));
   } else if (call.reader_ != nullptr) {
-    session_.OpenWindowAgain(stream, message.bytes.size());
     *call.read_into_ = std::move(message);
     call.CompleteRead(true);
+    session_.ResumeReading(stream);
   } else {
     if (!session_.Hold(message.bytes.size())) {
       message = ReceivedMessage();
@@ -158,7 +159,11 @@ void GrpcConnection::OnMessage(GrpcStream* stream, ReceivedMessage message) {
 void GrpcConnection::OnHalfClosed(GrpcStream* stream) {
   Call& call = static_cast<Call&>(*stream);
   call.half_closed_ = true;
-  if (call.route_ != nullptr && !call.route_->is_stream) BeginUnary(&call, {});
+  if (call.route_ != nullptr && !call.route_->is_stream && !call.begun_) {
+    ReceivedMessage missing;
+    missing.refusal = MissingRequest(/*is_unary=*/true);
+    BeginUnary(&call, std::move(missing));
+  }
   call.CompleteRead(false);
 }
 
@@ -295,6 +300,8 @@ void GrpcConnection::Take(std::string_view bytes) {
     if (said_all_ || broken_) return;
     goes_on = session_.Receive(bytes);
     begun.swap(begun_);
+    // An RPC whose reset has already arrived, typically after its deadline, is not executed.
+    std::erase_if(begun, [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
     if (!goes_on && !session_.end_reason().empty()) {
       LOG_WARN("closing the connection of a client", {"remote-addr", client_->remote_address},
                {"reason", session_.end_reason()});

@@ -3,6 +3,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <limits>
 #include <span>
@@ -29,7 +30,12 @@ constexpr size_t kContinuations = kMostHeadBytes >> 14;  // of the usual size of
 constexpr size_t kAnswersWaiting = 1000;                 // to pings and settings
 // Of all streams together: what each may send ahead is bounded by its own window.
 constexpr int32_t kConnectionWindowBytes = 1 << 30;
-constexpr int32_t kStreamWindowBytes = 64 << 10;
+constexpr size_t kFirstStreamWindowBytes = NGHTTP2_INITIAL_WINDOW_SIZE;
+constexpr size_t kMaxStreamWindowBytes = 16 << 20;  // as in grpc-go
+// Messages up to the size of a frame bypass the memory limit, however they are split.
+constexpr size_t kSmallMessageBytes = 16 << 10;
+// Limit on RST_STREAM frames for rejected streams that wait for the client to read.
+constexpr size_t kMaxQueuedRejections = 10000;
 // Streams of one connection that we may have to reset since the client breaks the rules.
 constexpr int kFaults = 100;
 // Beside its head; for the budget of calls.
@@ -57,6 +63,33 @@ nghttp2_nv Field(std::string_view name, std::string_view value, bool copied = fa
 
 const nghttp2_nv kContentType = Field("content-type", "application/grpc");
 
+// Builds the fields that every response starts with.
+absl::InlinedVector<nghttp2_nv, 5> ResponseHeaders(const CallContext& call) {
+  absl::InlinedVector<nghttp2_nv, 5> fields = {Field(":status", "200"), kContentType};
+  if (!call.encoding.empty()) {
+    fields.push_back(Field("grpc-accept-encoding", "identity,deflate,gzip"));
+  }
+  return fields;
+}
+
+void AppendBigEndian(size_t number, int bytes, std::string* out) {
+  while (bytes-- > 0) *out += static_cast<char>(number >> (8 * bytes));
+}
+
+// Returns a SETTINGS frame that advertises the limit on concurrent streams; 0 means unlimited.
+std::string ServerPreface(uint32_t max_concurrent_streams) {
+  std::string payload;
+  if (max_concurrent_streams > 0) {
+    AppendBigEndian(NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, 2, &payload);
+    AppendBigEndian(max_concurrent_streams, 4, &payload);
+  }
+  std::string frame;
+  AppendBigEndian(payload.size(), 3, &frame);
+  AppendBigEndian(NGHTTP2_SETTINGS, 1, &frame);
+  AppendBigEndian(0, 5, &frame);  // flags and stream ID
+  return frame + payload;
+}
+
 nghttp2_nv StatusField(StatusCode code) {
   static constexpr std::string_view kNumbers[] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
                                                   "9", "10", "11", "12", "13", "14", "15", "16"};
@@ -68,9 +101,15 @@ GrpcStream* StreamOf(nghttp2_session* session, int32_t id) {
   return static_cast<GrpcStream*>(nghttp2_session_get_stream_user_data(session, id));
 }
 
+// Returns whether a complete HEADERS frame is a valid start or end of a request (RFC 9113, 8.1).
+bool IsWellFormed(const nghttp2_frame* frame, const HeaderValidator& fields) {
+  if (IsRequestHead(frame)) return fields.IsValidRequest();
+  return EndsStream(frame) && fields.IsValidTrailers();
+}
+
 // Clients cancel calls all the time, so resets are not counted: a call that has not begun costs
-// next to nothing. Heads are not held against the rules of HTTP: etcd's older clients name as their
-// authority "#initially=[127.0.0.1:2379]".
+// next to nothing. HeaderValidator replaces nghttp2's checks of HTTP messages, which reject the
+// authority that older etcd clients send: "#initially=[127.0.0.1:2379]".
 nghttp2_option* NewOptions() {
   nghttp2_option* options = nullptr;
   CHECK(nghttp2_option_new(&options) == 0);
@@ -92,14 +131,16 @@ struct GrpcSession::Callbacks {
   static GrpcSession& Self(void* self) { return *static_cast<GrpcSession*>(self); }
 
   static int OnBeginHead(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
-    if (!IsRequestHead(frame)) return 0;
     GrpcSession& session = Self(self);
-    const int32_t id = frame->hd.stream_id;
-    if (id > session.last_stream_ ||
-        !session.options_.calls->TakeShare(kStreamCostBytes, session.call_budget_bytes())) {
-      return nghttp2_submit_rst_stream(nghttp2, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
-    }
     session.head_ = Head();
+    if (!IsRequestHead(frame)) return 0;
+    const int32_t id = frame->hd.stream_id;
+    const uint32_t limit = session.options_.max_concurrent_streams;
+    if (id > session.last_stream_ || (limit > 0 && session.open_streams_ >= limit) ||
+        !session.options_.calls->TakeShare(kStreamCostBytes, session.call_budget_bytes())) {
+      session.RejectStream(id, NGHTTP2_REFUSED_STREAM);
+      return 0;
+    }
     if (session.http_ != nullptr) session.http_->OnHeadersBegin();
     std::shared_ptr<GrpcStream> stream = session.events_.NewStream();
     stream->id_ = id;
@@ -116,7 +157,9 @@ struct GrpcSession::Callbacks {
                      size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                      void* self) {
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
-    if (stream == nullptr || !IsRequestHead(frame)) return 0;  // trailers, which nobody looks at
+    if (stream == nullptr) return 0;
+    Self(self).head_.validator.Add(ViewOf(name, name_size), ViewOf(value, value_size));
+    if (!IsRequestHead(frame)) return 0;  // Trailers are only validated.
     const bool goes_on =
         Self(self).AddField(stream, ViewOf(name, name_size), ViewOf(value, value_size));
     return goes_on ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
@@ -131,6 +174,11 @@ struct GrpcSession::Callbacks {
     if (frame->hd.stream_id == 0) return 0;
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
     if (stream == nullptr) return 0;
+    if (frame->hd.type == NGHTTP2_HEADERS && !IsWellFormed(frame, session.head_.validator)) {
+      stream->ignores_rest_ = true;
+      session.RejectStream(frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
+      return 0;
+    }
     if (IsRequestHead(frame)) session.FinishHead(stream);
     if (EndsStream(frame)) session.HalfClose(stream);
     return 0;
@@ -161,23 +209,19 @@ struct GrpcSession::Callbacks {
   }
   // Says how much the next frame of data has; WriteData puts it where it belongs.
   static ssize_t SizeData(nghttp2_session* nghttp2, int32_t id, uint8_t*, size_t most,
-                          uint32_t* flags, nghttp2_data_source*, void*) {
+                          uint32_t* flags, nghttp2_data_source*, void* self) {
     GrpcStream* const found = StreamOf(nghttp2, id);
     if (found == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     GrpcStream& stream = *found;
     const size_t size = std::min(most, stream.outgoing_bytes_);
-    const bool ends = stream.has_status_ && size == stream.outgoing_bytes_;
-    if (size == 0 && !ends) {
+    if (size == 0) {
       stream.deferred_ = true;
       return NGHTTP2_ERR_DEFERRED;
     }
-    if (size > 0) *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
-    if (ends) {
+    *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    if (stream.has_status_ && size == stream.outgoing_bytes_) {
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      const std::string text = EncodeGrpcMessage(stream.status_.error_message());
-      const nghttp2_nv trailers[] = {StatusField(stream.status_.error_code()),
-                                     Field("grpc-message", text, /*copied=*/true)};
-      nghttp2_submit_trailer(nghttp2, id, trailers, text.empty() ? 1 : 2);
+      Self(self).SubmitTrailers(&stream);
     }
     return static_cast<ssize_t>(size);
   }
@@ -213,16 +257,20 @@ GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, HttpStreams
       events_(*events),
       http_(http),
       messages_(options->messages, 2 * options->max_message_bytes),
-      last_stream_(kAnyStream) {
+      last_stream_(kAnyStream),
+      stream_window_bytes_(kFirstStreamWindowBytes),
+      preface_(ServerPreface(options->max_concurrent_streams)) {
   nghttp2_session_callbacks* const callbacks = Callbacks::New();
   nghttp2_option* const library_options = NewOptions();
   CHECK(nghttp2_session_server_new2(&session_, callbacks, this, library_options) == 0);
   nghttp2_option_del(library_options);
   nghttp2_session_callbacks_del(callbacks);
-  const nghttp2_settings_entry streams = {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
-                                          options_.max_concurrent_streams};
-  const size_t count = options_.max_concurrent_streams == 0 ? 0 : 1;
-  CHECK(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &streams, count) == 0);
+  // nghttp2 closes the connection of a client that exceeds an acknowledged stream limit, whereas
+  // RFC 9113, 5.1.2 refuses only the stream. So nghttp2 never learns the limit: preface_ replaces
+  // its first SETTINGS frame.
+  const uint8_t* discarded = nullptr;
+  CHECK(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, nullptr, 0) == 0);
+  CHECK(nghttp2_session_mem_send(session_, &discarded) > 0);
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
 }
 
@@ -253,12 +301,20 @@ bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::strin
   CallContext& call = stream->head_;
   if (name.starts_with(':')) {
     if (name == ":path") head_.path = value;
-    if (name == ":method") head_.is_post = value == "POST";
+    if (name == ":method") head_.method = value;
     if (name == CallContext::kAuthority) call.Add(name, value);
   } else if (name == "content-type") {
     head_.content_type = value;
   } else if (name == "grpc-timeout") {
-    head_.timeout = value;
+    std::string error;
+    if (const std::optional<Duration> timeout = ParseGrpcTimeout(value, &error)) {
+      call.deadline = SystemClock().Now() + *timeout;
+    } else {
+      head_.error = {StatusCode::INTERNAL, "malformed grpc-timeout: " + error};
+    }
+  } else if (name == "host") {
+    head_.host = value;
+    ++head_.hosts;
   } else if (name == "grpc-encoding") {
     call.encoding = value;
   } else if (name.ends_with("-bin") && !IsBase64(value)) {
@@ -279,23 +335,42 @@ void GrpcSession::FinishHead(GrpcStream* stream) {
                 StrCat("invalid gRPC request content-type ", GoQuote(head_.content_type))});
     return;
   }
-  if (!head_.timeout.empty() && head_.error.ok()) {
-    std::string error;
-    const std::optional<Duration> timeout = ParseGrpcTimeout(head_.timeout, &error);
-    if (timeout) {
-      stream->head_.deadline = SystemClock().Now() + *timeout;
-    } else {
-      head_.error = {StatusCode::INTERNAL, "malformed grpc-timeout: " + error};
-    }
-  }
+  if (head_.error.ok()) head_.error = ResolveAuthority(&stream->head_);
   if (!head_.error.ok()) {
     RefuseHead(stream, kBadRequest, head_.error);
-  } else if (!head_.is_post) {
+  } else if (head_.method != "POST") {
     RefuseHead(stream, kMethodNotAllowed,
-               {StatusCode::INTERNAL, "Received a HEADERS frame which should be POST"});
+               {StatusCode::INTERNAL, StrCat("Received a HEADERS frame with :method ",
+                                             GoQuote(head_.method), " which should be POST")});
   } else {
     stream->began_ = true;
     events_.OnCall(stream, head_.path);
+  }
+}
+
+// Uses the Host header if :authority is missing. Returns an error if the request has neither, or
+// has several Host headers.
+grpc::Status GrpcSession::ResolveAuthority(CallContext* call) const {
+  const bool has_authority = head_.validator.has_authority();
+  if (head_.hosts > 1) {
+    return {StatusCode::INTERNAL, StrCat("num values of :authority: ", has_authority ? 1 : 0,
+                                         ", num values of host: ", head_.hosts,
+                                         ", both must only have 1 value as per HTTP/2 spec")};
+  }
+  if (has_authority) return grpc::Status::OK;
+  if (head_.hosts == 0) return {StatusCode::INTERNAL, "no host or :authority header present"};
+  call->Add(CallContext::kAuthority, head_.host);
+  return grpc::Status::OK;
+}
+
+// Resets a stream. Each reset occupies memory until it is sent, so the connection is closed if the
+// client keeps opening streams without reading.
+void GrpcSession::RejectStream(int32_t id, uint32_t code) {
+  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, code);
+  queued_rejections_ =
+      std::min(queued_rejections_ + 1, nghttp2_session_get_outbound_queue_size(session_));
+  if (queued_rejections_ > kMaxQueuedRejections) {
+    End("the client keeps opening streams without reading their resets", NGHTTP2_ENHANCE_YOUR_CALM);
   }
 }
 
@@ -312,13 +387,31 @@ void GrpcSession::RefuseHead(GrpcStream* stream, int http_status, const grpc::St
 
 void GrpcSession::ReceiveData(GrpcStream* stream, std::string_view bytes) {
   if (stream->is_http_) return http_->OnBody(stream->id_, bytes);
-  while (!bytes.empty() && !stream->ignores_rest_) {
+  if (stream->backlog_.empty()) bytes.remove_prefix(DecodeMessages(stream, bytes, 0));
+  if (bytes.empty()) return;
+  const bool large = stream->backlog_.size() + bytes.size() > kFirstStreamWindowBytes;
+  if ((large && options_.memory->Refuses()) || !messages_.Hold(bytes.size())) {
+    RefuseMessage(stream, ToStatus(server::Error::kTooManyRequests));
+    nghttp2_session_consume_stream(session_, stream->id_, bytes.size());
+    DecodeBacklog(stream);  // discards it
+    return;
+  }
+  stream->backlog_.Append(ToAbsl(bytes));
+}
+
+// Decodes `bytes` until the stream pauses, and returns the number of bytes decoded or discarded.
+// `following` bytes of the stream have already been received after them.
+size_t GrpcSession::DecodeMessages(GrpcStream* stream, std::string_view bytes, size_t following) {
+  const size_t size = bytes.size();
+  decoding_ = true;
+  while (!bytes.empty() && !stream->ignores_rest_ && !stream->paused_) {
     if (stream->prefix_bytes_ < kPrefixBytes) {
       const size_t n = std::min<size_t>(kPrefixBytes - stream->prefix_bytes_, bytes.size());
       std::copy_n(bytes.begin(), n, stream->prefix_.begin() + stream->prefix_bytes_);
       stream->prefix_bytes_ += static_cast<uint8_t>(n);
       bytes.remove_prefix(n);
-      if (stream->prefix_bytes_ < kPrefixBytes || !BeginMessage(stream, bytes.size())) continue;
+      if (stream->prefix_bytes_ < kPrefixBytes) break;
+      if (!BeginMessage(stream, bytes.size() + following)) break;
     }
     const size_t n = std::min(stream->message_left_, bytes.size());
     stream->message_ += bytes.substr(0, n);
@@ -326,10 +419,26 @@ void GrpcSession::ReceiveData(GrpcStream* stream, std::string_view bytes) {
     bytes.remove_prefix(n);
     if (stream->message_left_ == 0) EndMessage(stream);
   }
+  decoding_ = false;
+  const size_t consumed = stream->ignores_rest_ ? size : size - bytes.size();
+  nghttp2_session_consume_stream(session_, stream->id_, consumed);
+  return consumed;
 }
 
-// False: it is not let in.
-bool GrpcSession::BeginMessage(GrpcStream* stream, size_t rest_of_chunk) {
+void GrpcSession::DecodeBacklog(GrpcStream* stream) {
+  absl::Cord& backlog = stream->backlog_;
+  while (!backlog.empty() && (stream->ignores_rest_ || !stream->paused_)) {
+    const absl::string_view chunk = *backlog.chunk_begin();
+    const size_t consumed =
+        DecodeMessages(stream, {chunk.data(), chunk.size()}, backlog.size() - chunk.size());
+    backlog.RemovePrefix(consumed);
+    messages_.LetGo(consumed);
+  }
+  if (std::exchange(stream->half_close_pending_, false)) HalfClose(stream);
+}
+
+// Admits a message of which `received` bytes, or all, have arrived. Returns false if it is refused.
+bool GrpcSession::BeginMessage(GrpcStream* stream, size_t received) {
   const std::array<uint8_t, 5>& prefix = stream->prefix_;
   const size_t size = size_t{prefix[1]} << 24 | size_t{prefix[2]} << 16 | size_t{prefix[3]} << 8 |
                       size_t{prefix[4]};
@@ -344,26 +453,26 @@ bool GrpcSession::BeginMessage(GrpcStream* stream, size_t rest_of_chunk) {
   }
   stream->message_left_ = size;
   stream->message_.clear();
-  if (size > rest_of_chunk) {
-    if (options_.memory->Refuses() || !messages_.Hold(size)) {
+  if (size > received) {
+    if ((size > kSmallMessageBytes && options_.memory->Refuses()) || !messages_.Hold(size)) {
       RefuseMessage(stream, ToStatus(server::Error::kTooManyRequests));
       return false;
     }
     stream->held_ = size;
-    if (size > kStreamWindowBytes / 2) OpenWindow(stream, size - rest_of_chunk);
+    GrowStreamWindows(kPrefixBytes + size);
   }
   stream->message_.reserve(size);
   return true;
 }
 
-// For so many bytes more, and the usual window behind them.
-void GrpcSession::OpenWindow(GrpcStream* stream, size_t bytes) {
-  constexpr int64_t kMost = std::numeric_limits<int32_t>::max();
-  const int64_t ahead =
-      nghttp2_session_get_stream_effective_recv_data_length(session_, stream->id_);
-  const int64_t wanted = ahead + static_cast<int64_t>(bytes) + kStreamWindowBytes;
-  nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, stream->id_,
-                                        static_cast<int32_t>(std::min(wanted, kMost)));
+// Raises the window of all present and future streams to at least `bytes`. Windows never shrink.
+void GrpcSession::GrowStreamWindows(size_t bytes) {
+  bytes = std::min(bytes, kMaxStreamWindowBytes);
+  if (bytes <= stream_window_bytes_) return;
+  stream_window_bytes_ = std::bit_ceil(bytes);
+  const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                         static_cast<uint32_t>(stream_window_bytes_)};
+  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
 }
 
 void GrpcSession::EndMessage(GrpcStream* stream) {
@@ -372,6 +481,7 @@ void GrpcSession::EndMessage(GrpcStream* stream) {
   ReceivedMessage message;
   message.bytes = ByteBuffer(std::exchange(stream->message_, std::string()));
   message.compressed = stream->prefix_[0] != 0;
+  stream->paused_ = true;
   events_.OnMessage(stream, std::move(message));
 }
 
@@ -385,23 +495,26 @@ void GrpcSession::RefuseMessage(GrpcStream* stream, grpc::Status why) {
 void GrpcSession::HalfClose(GrpcStream* stream) {
   if (stream->is_http_) return http_->OnBodyEnd(stream->id_);
   if (!stream->began_) return;
+  stream->half_close_pending_ = !stream->backlog_.empty();
+  if (stream->half_close_pending_) return;
   if (stream->prefix_bytes_ > 0 && !stream->ignores_rest_) {
     RefuseMessage(stream, {StatusCode::INTERNAL, "unexpected EOF"});
   }
   events_.OnHalfClosed(stream);
 }
 
-void GrpcSession::OpenWindowAgain(GrpcStream* stream, size_t bytes) {
+void GrpcSession::ResumeReading(GrpcStream* stream) {
   if (stream->id_ == 0) return;
-  nghttp2_session_consume_stream(session_, stream->id_, bytes + kPrefixBytes);
+  stream->paused_ = false;
+  if (!decoding_) DecodeBacklog(stream);
 }
 
 // ---- Out ----------------------------------------------------------------------------------------
 
 void GrpcSession::SendMessage(GrpcStream* stream, ByteBuffer message) {
   const size_t size = message.size();
-  std::string prefix(1, '\0');
-  for (int shift = 24; shift >= 0; shift -= 8) prefix += static_cast<char>(size >> shift);
+  std::string prefix(1, message.compressed() ? '\1' : '\0');
+  AppendBigEndian(size, 4, &prefix);
   stream->outgoing_.push_back(Slice(std::move(prefix)));
   stream->outgoing_bytes_ += kPrefixBytes + size;
   for (Slice& slice : message.TakeSlices()) {
@@ -414,17 +527,27 @@ void GrpcSession::SendStatus(GrpcStream* stream, const grpc::Status& status) {
   stream->ignores_rest_ = true;
   stream->has_status_ = true;
   stream->status_ = status;
-  if (stream->head_sent_ || stream->outgoing_bytes_ > 0) {
-    ChargeAnswer(stream);
-    Respond(stream);
-    return;
+  DecodeBacklog(stream);  // discards it
+  if (stream->outgoing_bytes_ > 0) {
+    ChargeAnswer(stream);  // SizeData submits the trailers with the last DATA frame.
+  } else {
+    SubmitTrailers(stream);
   }
-  const std::string text = EncodeGrpcMessage(status.error_message());
-  const nghttp2_nv head[] = {Field(":status", "200"), kContentType,
-                             StatusField(status.error_code()),
-                             Field("grpc-message", text, /*copied=*/true)};
-  nghttp2_submit_response(session_, stream->id_, head, std::size(head) - (text.empty() ? 1 : 0),
-                          nullptr);
+}
+
+// Submits the status as trailers, or as a Trailers-Only response if no message was sent. HEADERS
+// frames are not flow controlled, so the status is sent even if the client's windows are closed.
+void GrpcSession::SubmitTrailers(GrpcStream* stream) {
+  absl::InlinedVector<nghttp2_nv, 5> fields;
+  if (!stream->head_sent_) fields = ResponseHeaders(stream->head_);
+  fields.push_back(StatusField(stream->status_.error_code()));
+  const std::string text = EncodeGrpcMessage(stream->status_.error_message());
+  if (!text.empty()) fields.push_back(Field("grpc-message", text, /*copied=*/true));
+  if (stream->head_sent_) {
+    nghttp2_submit_trailer(session_, stream->id_, fields.data(), fields.size());
+  } else {
+    nghttp2_submit_response(session_, stream->id_, fields.data(), fields.size(), nullptr);
+  }
 }
 
 // Large ones are charged where they are made.
@@ -441,10 +564,11 @@ void GrpcSession::Respond(GrpcStream* stream) {
     if (std::exchange(stream->deferred_, false)) nghttp2_session_resume_data(session_, stream->id_);
     return;
   }
-  const nghttp2_nv head[] = {Field(":status", "200"), kContentType};
+  absl::InlinedVector<nghttp2_nv, 5> head = ResponseHeaders(stream->head_);
+  if (RespondsWithGzip(stream->head_)) head.push_back(Field("grpc-encoding", "gzip"));
   nghttp2_data_provider data = {};
   data.read_callback = Callbacks::SizeData;
-  nghttp2_submit_response(session_, stream->id_, head, std::size(head), &data);
+  nghttp2_submit_response(session_, stream->id_, head.data(), head.size(), &data);
 }
 
 void GrpcSession::TakeOutgoing(GrpcStream* stream, size_t bytes) {
@@ -473,6 +597,7 @@ void GrpcSession::TakeOutgoing(GrpcStream* stream, size_t bytes) {
 
 void GrpcSession::Frame(size_t most, OutputBuffer* out) {
   out_ = out;
+  if (!preface_.empty()) out->Append(std::exchange(preface_, std::string()));
   while (out->size() < most) {
     const uint8_t* bytes = nullptr;
     const size_t before = out->size();
@@ -556,7 +681,9 @@ bool GrpcSession::accepts_calls() const { return last_stream_ == kAnyStream; }
 
 void GrpcSession::Close(GrpcStream* stream) {
   if (stream->is_http_) http_->OnClosed(stream->id_);
-  messages_.LetGo(std::exchange(stream->held_, 0));
+  messages_.LetGo(std::exchange(stream->held_, 0) + stream->backlog_.size());
+  stream->backlog_.Clear();
+  std::string().swap(stream->message_);
   unread_ -= std::exchange(stream->unread_, 0);
   nghttp2_session_set_stream_user_data(session_, stream->id_, nullptr);
   stream->id_ = 0;

@@ -9,13 +9,19 @@
 //   all messages that have not arrived whole, and all calls: the budgets of all connections
 //   pings         as often as keepalive_min_time allows: GOAWAY
 //   calls and small responses that it does not read: its share of the budget of calls
-// Of a message the client may send what is to come, of a stream a window of 64 KiB ahead of its
-// handler.
+//   streams       max_concurrent_streams: further streams are refused
+//
+// Flow control: a stream is decoded one message ahead of its handler. Decoded bytes are returned to
+// the stream's window at once, so a message of any size arrives. Later bytes stay undecoded in a
+// backlog, which the window bounds and the message budget is charged for. Stream windows start at
+// 64 KiB and grow to fit the largest message of the connection, which then needs no WINDOW_UPDATE.
 //
 // Follows, in what clients are told, grpc-go internal/transport/http2_server.go.
-// Threads: one at a time. Events come inside Receive and Frame, and must not call back.
+// Threads: one at a time. Events are raised inside Receive, Frame, ResumeReading and SendStatus.
+// They may call only Hold, LetGo and ResumeReading.
 
 #include <absl/container/inlined_vector.h>
+#include <absl/strings/cord.h>
 #include <grpcpp/support/status.h>
 
 #include <array>
@@ -31,6 +37,7 @@
 #include "api/grpc/byte_buffer.h"
 #include "api/grpc/call_context.h"
 #include "api/grpc/server_stream.h"
+#include "api/grpc/transport/grpc_head.h"
 #include "api/grpc/transport/http_streams.h"
 #include "api/grpc/transport/output_buffer.h"
 #include "api/grpc/transport/transfer_sample.h"
@@ -76,6 +83,10 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   std::string message_;
   size_t message_left_ = 0;
 
+  bool paused_ = false;              // The handler has not taken the last message.
+  absl::Cord backlog_;               // Bytes received while paused.
+  bool half_close_pending_ = false;  // END_STREAM follows the backlog.
+
   // To be sent.
   absl::InlinedVector<Slice, 4> outgoing_;
   size_t next_ = 0;   // of these
@@ -96,6 +107,7 @@ class GrpcEvents {
   virtual std::shared_ptr<GrpcStream> NewStream() = 0;
   // Its head is there. `path`: "/etcdserverpb.KV/Put".
   virtual void OnCall(GrpcStream* stream, std::string_view path) = 0;
+  // The stream's next message is not delivered before ResumeReading, but a refusal may be.
   virtual void OnMessage(GrpcStream* stream, ReceivedMessage message) = 0;
   // The client has said all it wants to say.
   virtual void OnHalfClosed(GrpcStream* stream) = 0;
@@ -149,8 +161,8 @@ class GrpcSession {
   // A message that no handler wants yet counts as held; false: there is no room for it.
   bool Hold(size_t bytes) { return messages_.Hold(bytes); }
   void LetGo(size_t bytes) { messages_.LetGo(bytes); }
-  // A handler has taken a message of so many bytes: the client may send as much again.
-  void OpenWindowAgain(GrpcStream* stream, size_t bytes);
+  // Decodes the stream's next message, because the handler has taken the previous one.
+  void ResumeReading(GrpcStream* stream);
 
   // The client's last ping waits for this, or for its next one; it is then framed like the rest.
   void AnswerPing();
@@ -182,8 +194,10 @@ class GrpcSession {
   struct Head {
     std::string path;
     std::string content_type;
-    std::string timeout;
-    bool is_post = false;
+    std::string method;
+    std::string host;
+    size_t hosts = 0;  // number of Host headers
+    HeaderValidator validator;
     size_t bytes = 0;
     size_t fields = 0;
     grpc::Status error;  // not OK: it is malformed
@@ -191,14 +205,19 @@ class GrpcSession {
 
   bool AddField(GrpcStream* stream, std::string_view name, std::string_view value);
   void FinishHead(GrpcStream* stream);
+  grpc::Status ResolveAuthority(CallContext* call) const;
+  void RejectStream(int32_t id, uint32_t code);
   void RefuseHead(GrpcStream* stream, int http_status, const grpc::Status& status);
   void ReceiveData(GrpcStream* stream, std::string_view bytes);
-  bool BeginMessage(GrpcStream* stream, size_t rest_of_chunk);
-  void OpenWindow(GrpcStream* stream, size_t bytes);
+  size_t DecodeMessages(GrpcStream* stream, std::string_view bytes, size_t following);
+  void DecodeBacklog(GrpcStream* stream);
+  bool BeginMessage(GrpcStream* stream, size_t received);
+  void GrowStreamWindows(size_t bytes);
   void EndMessage(GrpcStream* stream);
   void RefuseMessage(GrpcStream* stream, grpc::Status why);
   void HalfClose(GrpcStream* stream);
   void Respond(GrpcStream* stream);
+  void SubmitTrailers(GrpcStream* stream);
   void TakeOutgoing(GrpcStream* stream, size_t bytes);
   void ReceivePing(const uint8_t* payload);
   void CountPing();
@@ -222,6 +241,10 @@ class GrpcSession {
   int faults_ = 0;
   int32_t last_stream_;  // see SayGoodbye
   bool greeted_ = false;
+  bool decoding_ = false;         // DecodeMessages is running.
+  size_t stream_window_bytes_;    // the last SETTINGS_INITIAL_WINDOW_SIZE submitted
+  size_t queued_rejections_ = 0;  // upper bound; see RejectStream
+  std::string preface_;           // The first SETTINGS frame, until it has been framed.
 
   std::optional<std::array<uint8_t, 8>> owed_ping_;  // its payload
 

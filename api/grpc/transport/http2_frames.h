@@ -71,6 +71,8 @@ inline bool AcknowledgesShutdownPing(const nghttp2_frame* frame) {
 // nghttp2's callback for a frame that is not sent: a head may be too large for the client.
 inline int ResetUnsentHead(nghttp2_session* session, const nghttp2_frame* frame, int, void*) {
   if (frame->hd.type != NGHTTP2_HEADERS) return 0;
+  // The client has reset the stream, and RFC 9113, 5.4.2 forbids a reset in response.
+  if (nghttp2_session_find_stream(session, frame->hd.stream_id) == nullptr) return 0;
   nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                             NGHTTP2_INTERNAL_ERROR);
   return 0;

@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +13,7 @@
 
 #include "tests/api/http/http2_client.h"
 #include "tests/api/raw_http2.h"
+#include "tests/api/transport/take_output.h"
 
 namespace kvorum::api {
 namespace {
@@ -50,6 +50,7 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
   void OnMessage(GrpcStream* stream, ReceivedMessage message) override {
     if (message.refusal.ok()) {
       Of(stream).messages.push_back(message.bytes.ToString());
+      if (handlers_read_) session_.ResumeReading(stream);
     } else {
       Of(stream).refusals.push_back(message.refusal);
     }
@@ -59,22 +60,7 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
   void OnOver(GrpcStream* stream) override { Of(stream).over = true; }
   static Call& Of(GrpcStream* stream) { return *static_cast<Call*>(stream); }
 
-  std::string TakeOutput() {
-    OutputBuffer out;
-    session_.Frame(1 << 20, &out);
-    std::string bytes;
-    std::array<iovec, 64> parts;
-    while (!out.empty()) {
-      const size_t count = out.Front(parts);
-      size_t size = 0;
-      for (size_t i = 0; i < count; ++i) {
-        bytes.append(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
-        size += parts[i].iov_len;
-      }
-      out.Consume(size);
-    }
-    return bytes;
-  }
+  std::string TakeOutput() { return api::TakeOutput(&session_, 1 << 20); }
   // Lets both sides talk until neither has anything to say.
   void Talk() {
     client_.RunUntil([] { return false; });
@@ -89,13 +75,14 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
 
   MessageBudget messages_{8 << 20};
   MessageBudget call_costs_{32 << 20};
-  const GrpcSession::Options options_ = {.max_message_bytes = kMostMessageBytes,
-                                         .max_concurrent_streams = 0,
-                                         .keepalive_min_time = std::chrono::hours(1),
-                                         .messages = &messages_,
-                                         .calls = &call_costs_};
+  GrpcSession::Options options_ = {.max_message_bytes = kMostMessageBytes,
+                                   .max_concurrent_streams = 0,
+                                   .keepalive_min_time = std::chrono::hours(1),
+                                   .messages = &messages_,
+                                   .calls = &call_costs_};
   std::vector<std::shared_ptr<Call>> calls_;
   bool goes_on_ = true;
+  bool handlers_read_ = true;
   GrpcSession session_{&options_, this};
   Http2Client client_{
       [this](const std::string& bytes) { goes_on_ = session_.Receive(bytes) && goes_on_; },
@@ -159,15 +146,156 @@ TEST_F(GrpcSessionTest, TheLargestMessageFindsItsWindow) {
 }
 
 TEST_F(GrpcSessionTest, WhatNobodyReadsStopsAtTheWindow) {
+  handlers_read_ = false;
   std::string body;
   for (int i = 0; i < 200; ++i) body += Message(std::string(1000, 'x'));
-  Begin(body, {}, /*open=*/true);
-  const size_t ahead = calls_[0]->messages.size();
-  EXPECT_GT(ahead, 50u);
-  EXPECT_LT(ahead, 70u);
-  for (size_t i = 0; i < ahead; ++i) session_.OpenWindowAgain(calls_[0].get(), 1000);
+  const int32_t stream = Begin(body);
+  Call& call = *calls_[0];
+  EXPECT_EQ(call.messages.size(), 1u);
+  EXPECT_EQ(nghttp2_session_get_stream_remote_window_size(client_.session(), stream), 0);
+  for (size_t taken = 1; taken < 200; ++taken) {
+    EXPECT_FALSE(call.half_closed);
+    session_.ResumeReading(&call);
+    Talk();
+    ASSERT_EQ(call.messages.size(), taken + 1);
+  }
+  EXPECT_TRUE(call.half_closed);
+}
+
+TEST_F(GrpcSessionTest, LargeMessagesOfDifferentSizesAllArrive) {
+  const int32_t stream = Begin("", {}, /*open=*/true);
+  for (const size_t size : {200'000, 100'000, 200'000, 40'000, 1'000'000, 70'000, 1'000'000}) {
+    client_.SendMore(stream, Message(std::string(size, 'x')), true);
+    Talk();
+    ASSERT_EQ(calls_[0]->messages.back().size(), size);
+  }
+}
+
+TEST_F(GrpcSessionTest, OnlyTheFirstLargeRequestWaitsForAWindow) {
+  const std::string request = Message(std::string(200'000, 'x'));
+  Begin(request);
+  client_.Submit("POST", "/a.Service/Method", request, kGrpc);
+  client_.Flush();  // The client receives nothing meanwhile.
+  EXPECT_EQ(calls_.at(1)->messages.size(), 1u);
+}
+
+TEST_F(GrpcSessionTest, BacklogsInGrownWindowsShareTheMessageBudget) {
+  Begin(Message(std::string(kMostMessageBytes - 5, 'x')));
+  handlers_read_ = false;
+  const std::string empty_messages(kMostMessageBytes, '\0');
+  while (calls_.back()->refusals.empty() && calls_.size() < 20) {
+    Begin(empty_messages, {}, /*open=*/true);
+    EXPECT_EQ(calls_.back()->messages.size(), 1u) << "the backlog stays undecoded";
+  }
+  // The first RPC, 2 MiB of the connection's own, most of the budget's 8 MiB, and the refused RPC.
+  EXPECT_GE(calls_.size(), 10u);
+  EXPECT_LE(calls_.size(), 12u);
+  ASSERT_EQ(calls_.back()->refusals.size(), 1u);
+  EXPECT_EQ(calls_.back()->refusals[0].error_message(), "etcdserver: too many requests");
+  session_.EndAll();
+  EXPECT_EQ(messages_.taken(), 0u);
+}
+
+TEST_F(GrpcSessionTest, TheMemoryLimitRefusesOnlyLargeMessages) {
+  MemoryLimit reached(1, &SystemClock());
+  options_.memory = &reached;
+  const std::string small = Message("a keepalive");
+  const int32_t stream = Begin(small.substr(0, 7), {}, /*open=*/true);
+  client_.SendMore(stream, small.substr(7) + Message(std::string(20'000, 'x')), true);
+  EXPECT_THAT(calls_[0]->messages, ElementsAre("a keepalive"));
+  EXPECT_EQ(calls_[0]->refusals.size(), 1u);
+}
+
+TEST_F(GrpcSessionTest, TrailersNeedNoWindow) {
+  const std::string response(100, 'x');
+  const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, 0};
+  const int32_t stream = Begin(Message(""));
+  session_.SendMessage(calls_[0].get(), ByteBuffer(response));
   Talk();
-  EXPECT_GT(calls_[0]->messages.size(), ahead + 20);
+  nghttp2_submit_settings(client_.session(), NGHTTP2_FLAG_NONE, &window, 1);
+  Talk();
+  session_.SendStatus(calls_[0].get(), {StatusCode::UNAVAILABLE, "stopped"});
+  EXPECT_EQ(client_.Await(stream).headers.at("grpc-status"), "14");
+  EXPECT_TRUE(calls_[0]->over);
+}
+
+TEST_F(GrpcSessionTest, ResponseHeadersNameTheEncodings) {
+  const int32_t stream = Begin(Message(""), {{"grpc-encoding", "gzip"}});
+  ByteBuffer response(std::string("zipped"));
+  response.MarkCompressed();
+  session_.SendMessage(calls_[0].get(), std::move(response));
+  session_.SendStatus(calls_[0].get(), grpc::Status::OK);
+  EXPECT_EQ(client_.Await(stream).headers.at("grpc-encoding"), "gzip");
+  EXPECT_EQ(client_.Await(stream).body, Message("zipped", /*compressed=*/true));
+
+  const int32_t unsupported = Begin(Message(""), {{"grpc-encoding", "snappy"}});
+  session_.SendStatus(calls_[1].get(), {StatusCode::UNIMPLEMENTED, ""});
+  EXPECT_EQ(client_.Await(unsupported).headers.at("grpc-accept-encoding"), "identity,deflate,gzip");
+}
+
+// For frames that nghttp2's client would not send. The session allows one stream at a time.
+class RawGrpcSessionTest : public GrpcSessionTest {
+ protected:
+  RawGrpcSessionTest() {
+    options_.max_concurrent_streams = 1;
+    raw_.emplace(&options_, static_cast<GrpcEvents*>(this));
+    settings_ = Exchange(NGHTTP2_CLIENT_MAGIC + Frame(FrameType::kSettings, 0, 0, ""));
+    Exchange(Frame(FrameType::kSettings, kAck, 0, ""));
+  }
+  ~RawGrpcSessionTest() override { raw_->EndAll(); }
+
+  // Returns the session's response to `frames`.
+  std::string Exchange(const std::string& frames) {
+    EXPECT_TRUE(raw_->Receive(frames));
+    return api::TakeOutput(&*raw_, 1 << 20);
+  }
+  static std::string Open(uint32_t stream, const std::string& more = "") {
+    return Frame(FrameType::kHeaders, kEndHeaders, stream, CallHead("/a/B") + more);
+  }
+  static std::string Reset(uint32_t stream, uint32_t code) {
+    return Frame(FrameType::kRstStream, 0, stream, BigEndian(code, 4));
+  }
+
+  std::optional<GrpcSession> raw_;
+  std::string settings_;  // the session's first output
+};
+
+TEST_F(RawGrpcSessionTest, OnlyTheStreamAboveTheLimitIsRefused) {
+  const std::string limit = BigEndian(NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, 2) + BigEndian(1, 4);
+  EXPECT_TRUE(settings_.starts_with(Frame(FrameType::kSettings, 0, 0, limit)));
+  EXPECT_EQ(Exchange(Open(1) + Open(3)), Reset(3, NGHTTP2_REFUSED_STREAM));
+  EXPECT_FALSE(calls_.at(0)->over);
+  EXPECT_EQ(Exchange(Reset(1, NGHTTP2_CANCEL) + Open(5)), "");
+  EXPECT_EQ(calls_.at(1)->path, "/a/B");
+}
+
+TEST_F(RawGrpcSessionTest, UnreadRefusalsAreBounded) {
+  uint32_t stream = 1;
+  for (; stream < 30'000; stream += 2) Exchange(Open(stream));
+  while (stream < 60'000 && raw_->Receive(Open(stream))) stream += 2;
+  EXPECT_GT(stream, 40'000u) << "refusals that the client has read do not count";
+  EXPECT_THAT(std::string(raw_->end_reason()), HasSubstr("without reading"));
+}
+
+TEST_F(RawGrpcSessionTest, MalformedHeadersResetOnlyTheirStream) {
+  const std::string request = Frame(FrameType::kData, kEndStream, 1, Message("ignored"));
+  EXPECT_EQ(Exchange(Open(1, HeadLine("Token", "x")) + request), Reset(1, NGHTTP2_PROTOCOL_ERROR));
+  EXPECT_EQ(calls_.at(0)->path, "");
+  EXPECT_THAT(calls_[0]->messages, ElementsAre());
+  EXPECT_EQ(Exchange(Open(3)), "");
+  EXPECT_EQ(calls_.at(1)->path, "/a/B");
+}
+
+TEST_F(RawGrpcSessionTest, TrailersMustEndTheStreamAndHaveNoPseudoHeaders) {
+  const std::string field = HeadLine("x", "y");
+  constexpr uint8_t kLast = kEndHeaders | kEndStream;
+  EXPECT_EQ(Exchange(Open(1) + Frame(FrameType::kHeaders, kEndHeaders, 1, field)),
+            Reset(1, NGHTTP2_PROTOCOL_ERROR));
+  EXPECT_EQ(Exchange(Open(3) + Frame(FrameType::kHeaders, kLast, 3, HeadLine(":path", "/"))),
+            Reset(3, NGHTTP2_PROTOCOL_ERROR));
+  EXPECT_TRUE(calls_.at(0)->over && calls_.at(1)->over);
+  EXPECT_EQ(Exchange(Open(5) + Frame(FrameType::kHeaders, kLast, 5, field)), "");
+  EXPECT_TRUE(calls_.at(2)->half_closed);
 }
 
 TEST_F(GrpcSessionTest, ATooLargeMessageIsRefusedByItsLengthAlone) {
@@ -250,7 +378,11 @@ TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
        {{"content-type", "text/plain"}},
        "415",
        "invalid gRPC request content-type \"text/plain\""},
-      {"GET", kGrpc, "405", "Received a HEADERS frame which should be POST"},
+      {"GET", kGrpc, "405", "Received a HEADERS frame with :method \"GET\" which should be POST"},
+      {"POST",
+       {{"content-type", "application/grpc"}, {"grpc-timeout", ""}},
+       "400",
+       "malformed grpc-timeout: transport: timeout string is too short: \"\""},
       {"POST",
        {{"content-type", "application/grpc"}, {"grpc-timeout", "12x"}},
        "400",
@@ -272,7 +404,11 @@ TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
 // As etcd's clients before 3.5 send it.
 TEST_F(GrpcSessionTest, AnyAuthorityWillDo) {
   const std::string authority = "#initially=[http://127.0.0.1:2379]";
-  Begin(Message(""), {{":authority", authority}});
+  const std::string head = HeadLine(":method", "POST") + HeadLine(":scheme", "http") +
+                           HeadLine(":path", "/a/B") + HeadLine(":authority", authority) +
+                           HeadLine("content-type", "application/grpc");
+  Talk();
+  session_.Receive(Frame(FrameType::kHeaders, kEndHeaders | kEndStream, 1, head));
   ASSERT_EQ(calls_.size(), 1u);
   EXPECT_TRUE(calls_[0]->half_closed);
 }
