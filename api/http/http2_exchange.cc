@@ -208,10 +208,10 @@ void Http2Exchange::Write(std::string bytes, std::function<void(Status)> done) {
 
 void Http2Exchange::End() {
   OnHttpThread([this] {
-    if (on_sent_) {  // The response is incomplete, and must not end as if it were complete.
-      requests_->WithSession(stream_, [this](nghttp2_session* session) {
-        nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, stream_, NGHTTP2_CANCEL);
-      });
+    // A response that is cut short must not look complete. Other streams are not affected.
+    if (on_sent_) {
+      requests_->WithSession(
+          stream_, [this](nghttp2_session*) { requests_->Reset(stream_, NGHTTP2_CANCEL); });
     }
     Send("", /*last=*/true);
   });

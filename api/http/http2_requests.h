@@ -60,8 +60,10 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
   // Runs `work` under the connection's lock and sends the frames that it submits. Does nothing if
   // the stream is closed.
   void WithSession(int32_t stream, absl::FunctionRef<void(nghttp2_session*)> work);
-  // Returns null if the stream is closed. REQUIRES: the connection's lock is held.
+  // These two require the connection's lock. Find returns null if the stream is closed. Reset
+  // closes the exchange at once, even if the RST_STREAM frame cannot be sent yet.
   Http2Exchange* Find(int32_t stream) const;
+  void Reset(int32_t stream, uint32_t error_code);
 
  private:
   struct OpenStream {
@@ -74,7 +76,6 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
     std::optional<http::Reply> rejection;  // sent instead of calling the handler
   };
 
-  void Reset(int32_t stream, uint32_t error_code);
   void Enqueue(Pending request);
   void HandleNext();
 

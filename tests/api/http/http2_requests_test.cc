@@ -257,6 +257,23 @@ TEST_F(Http2Test, AHeadThatIsTooLargeIsRefused) {
   EXPECT_EQ(client->Ask("GET", "/show/a").headers.at(":status"), "200");
 }
 
+TEST_F(Http2Test, EndDuringAWriteResetsOnlyThatStream) {
+  std::promise<Status> written;
+  OnHttpThread([&] {
+    router_.Mount("/cut/", [&](auto exchange) {
+      exchange->StartAnswer(200, {});
+      exchange->Write(std::string(10 * kHttp2WindowBytes, 'x'),
+                      [&](const Status& status) { written.set_value(status); });
+      exchange->End();
+    });
+  });
+  const auto raw = ConnectHttp2();
+  const auto client = Client(raw.get());
+  EXPECT_EQ(client->Ask("GET", "/cut/").error_code, uint32_t{NGHTTP2_CANCEL});
+  EXPECT_FALSE(written.get_future().get().ok());
+  EXPECT_EQ(CallGrpc(client.get()), "0");
+}
+
 TEST_F(Http2Test, ABodyMustMatchItsContentLength) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
