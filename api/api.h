@@ -32,7 +32,7 @@
 //      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, HTTP/2 requests by
 //      http/http2_requests.h.
 //
-// Threads: one reads the sockets of gRPC's clients and runs unary calls, one runs streams, one
+// Threads: one reads the sockets of HTTP/2 clients and runs unary calls, one runs streams, one
 // listener, handshakes and HTTP, one the calls of the JSON gateway; a call's coroutine may also run
 // where the server finished what it waited for (grpc/queue.h).
 //

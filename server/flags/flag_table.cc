@@ -72,7 +72,8 @@ constexpr FlagDefinition kFlags[] = {
     {kMember, "max-concurrent-streams", kUint32, "4294967295", kUsed,
      "Maximum number of concurrent streams (requests) on one client connection."},
     {kMember, "grpc-keepalive-min-time", kDuration, "5s", kUsed,
-     "Minimum interval that a client must leave between pings."},
+     "Minimum interval that a client must leave between pings. Not enforced with TLS on a port "
+     "that also serves HTTP."},
     {kMember, "grpc-keepalive-interval", kDuration, "2h", kUsed,
      "Interval between the server's pings on an idle connection; 0 disables them."},
     {kMember, "grpc-keepalive-timeout", kDuration, "20s", kUsed,

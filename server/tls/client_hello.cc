@@ -80,9 +80,4 @@ StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours,
                                     list + "])");
 }
 
-bool OffersAlpn(std::string_view offered, std::string_view name) {
-  const std::vector<std::string_view> theirs = AlpnNames(offered);
-  return std::find(theirs.begin(), theirs.end(), name) != theirs.end();
-}
-
 }  // namespace kvorum::server::tls

@@ -25,7 +25,4 @@ uint16_t PickVersion(const std::vector<uint16_t>& offered, Version min, Version 
 // empty: none, which is fine. An error in Go's words if the two sides do not go together.
 StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours, std::string_view offered);
 
-// Whether `name` is in `offered`, as it travels.
-bool OffersAlpn(std::string_view offered, std::string_view name);
-
 }  // namespace kvorum::server::tls

@@ -61,8 +61,6 @@ class Session {
   virtual std::string TimeoutError() const = 0;
   // After the handshake.
   virtual std::string_view alpn() const = 0;
-  // Of a server's: the client would have spoken HTTP/1.1 as well.
-  virtual bool offered_http1() const = 0;
   // Known as soon as its authority is, so of those who are refused for their names as well.
   virtual const PeerIdentity& peer() const = 0;
   // The name that a client asked for by SNI; of those who are refused as well.

@@ -125,7 +125,6 @@ bool SessionImpl::OnCertificateNeeded() {
 
 int SessionImpl::OnAlpn(std::string_view offered, const unsigned char** picked,
                         unsigned char* length) {
-  offered_http1_ = OffersAlpn(offered, "http/1.1");
   const StatusOr<std::string_view> name = PickAlpn(material_->options->alpn, offered);
   if (!name.ok()) {
     refusal_ = std::string(name.status().message());

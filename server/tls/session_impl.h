@@ -34,7 +34,6 @@ class SessionImpl : public Session {
   const std::string& error() const override { return error_; }
   std::string TimeoutError() const override;
   std::string_view alpn() const override { return alpn_; }
-  bool offered_http1() const override { return offered_http1_; }
   const PeerIdentity& peer() const override { return peer_; }
   std::string_view server_name() const override { return server_name_; }
 
@@ -79,7 +78,6 @@ class SessionImpl : public Session {
   std::string refusal_;  // by a hook; what goes before all else
   std::string error_;
   std::string alpn_;
-  bool offered_http1_ = false;
   std::string server_name_;
   PeerIdentity peer_;
   std::vector<uint16_t> ciphers_offered_;
