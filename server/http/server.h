@@ -3,8 +3,8 @@
 // function. It serves the clients' port, behind api/listener/port_mux.h, and the members' own,
 // behind acceptor.h; the two differ in their options.
 //
-// HTTP/1.1 is here: one request at a time a connection, keep-alive (server_connection.h). Other
-// versions bring connections of their own.
+// HTTP/1.1 is here: one request at a time a connection, keep-alive (server_connection.h). HTTP/2
+// connections are served elsewhere and pass their requests to state().
 //
 // Threads: one runs the io_context of the connections; all methods run on it, and so does what
 // answers the requests.
@@ -30,8 +30,6 @@ class Server {
 
   // Takes over a connection, of which `read` was read already.
   void Serve(tls::Stream stream, std::string_view read = "");
-  // One that speaks another version, and shares state().
-  void Add(const std::shared_ptr<ServedConnection>& connection);
   const std::shared_ptr<ServerState>& state() const { return state_; }
 
   // No further requests: idle connections are closed, the others after their answer.
@@ -45,6 +43,8 @@ class Server {
 
  private:
   static constexpr size_t kFirstSweep = 64;
+
+  void Add(const std::shared_ptr<ServedConnection>& connection);
 
   const std::shared_ptr<ServerState> state_;
   std::vector<std::weak_ptr<ServedConnection>> connections_;  // some of them gone
