@@ -45,7 +45,7 @@ struct FoundKey {
   std::optional<mvccpb::KeyValue> kv;
 };
 
-// What this member knows about the newest generation of a contender's key. See contender.h.
+// This member's record of the newest generation of a contender's key. See contender.h.
 struct ContenderKey {
   int64_t create_revision = 0;
   // The revision of this member's last write to the key, or 0. The member owns the key while this
