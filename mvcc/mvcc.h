@@ -19,8 +19,8 @@
 // Maintenance calls Compactor::Step (compaction.h) until it says done.
 //
 // Invariants.
-//   1. Readers see the changes of a log entry all or none: the index, the current revision and the
-//      pending rows change together under one exclusive hold of Store's lock, in WriteTxn::End.
+//   1. Readers see the changes of a log entry all or none: WriteTxn::End advances the current
+//      revision only when all of them are in the index and the pending rows.
 //   2. A row that the index names can be read: it is in the value cache, else among the pending
 //      rows, else in the backend. Commit writes the backend first and clears pending rows after.
 //   3. A read at revision R is exact if R was not compacted when it began: what compaction C

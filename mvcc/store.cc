@@ -41,20 +41,22 @@ int64_t Store::index_bytes() const {
   return index_.memory_bytes();
 }
 
+// A large transaction enters the index in slices. Readers run in between and ignore its entries,
+// which are above the current revision until the last slice.
 void Store::Publish(WriteTxn& txn) {
   CHECK_EQ(txn.base_revision(), current_revision());
-  for (const WriteTxn::Change& change : txn.changes_) {
-    const std::string key = EncodeRowKey(change.revision, change.tombstone);
-    backend_->batch().Put(Bucket::kKey, key, change.row.view());
-    size_in_use_.fetch_add(LogicalRowBytes(key.size(), change.row.size()),
-                           std::memory_order_relaxed);
-  }
-  EventBatch events;
-  {
+  EventBatch events{.revision = txn.revision()};
+  if (options_.events != nullptr) events.events.reserve(txn.changes_.size());
+  for (Changes left = txn.changes_; !left.empty();) {
+    const Changes slice = left.first(std::min(left.size(), kPublishSliceChanges));
+    left = left.subspan(slice.size());
+    // The mutex is not fair: this work between two holds gives waiting readers time to acquire it.
+    AddToBatch(slice);
     absl::MutexLock lock(&mutex_);
     FAILPOINT(beforeWritebackBuf);
-    events = ApplyToIndex(txn);
-    current_revision_.store(txn.revision().value(), std::memory_order_release);
+    ApplyToIndex(slice, &events);
+    index_ahead_ = !left.empty();
+    if (!index_ahead_) current_revision_.store(txn.revision().value(), std::memory_order_release);
     FAILPOINT(afterWritebackBuf);
   }
   TellLeases(txn);
@@ -62,10 +64,17 @@ void Store::Publish(WriteTxn& txn) {
   if (options_.events != nullptr) options_.events->Publish(std::move(events));
 }
 
-EventBatch Store::ApplyToIndex(WriteTxn& txn) {
-  EventBatch batch{.revision = txn.revision()};
-  if (options_.events != nullptr) batch.events.reserve(txn.changes_.size());
-  for (const WriteTxn::Change& change : txn.changes_) {
+void Store::AddToBatch(Changes changes) {
+  for (const WriteTxn::Change& change : changes) {
+    const std::string key = EncodeRowKey(change.revision, change.tombstone);
+    backend_->batch().Put(Bucket::kKey, key, change.row.view());
+    size_in_use_.fetch_add(LogicalRowBytes(key.size(), change.row.size()),
+                           std::memory_order_relaxed);
+  }
+}
+
+void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
+  for (const WriteTxn::Change& change : changes) {
     if (options_.events != nullptr) {
       Event event{.type = change.tombstone ? EventType::kDelete : EventType::kPut,
                   .revision = change.revision,
@@ -75,7 +84,7 @@ EventBatch Store::ApplyToIndex(WriteTxn& txn) {
         if (const KeyIndex* key = index_.Find(change.key))
           event.previous_row = ValueCache::Get(*key);
       }
-      batch.events.push_back(std::move(event));
+      batch->events.push_back(std::move(event));
     }
     if (change.tombstone) {
       cache_.Remove(index_.Tombstone(change.key, change.revision));
@@ -90,7 +99,6 @@ EventBatch Store::ApplyToIndex(WriteTxn& txn) {
     }
     pending_.Append({change.revision, change.tombstone, change.row});
   }
-  return batch;
 }
 
 void Store::TellLeases(const WriteTxn& txn) {

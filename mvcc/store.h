@@ -145,6 +145,8 @@ class Store {
 
   // Index keys visited under one hold of the lock: about 100 us.
   static constexpr int64_t kSliceKeys = 1000;
+  // Maximum number of changes that enter the index under one exclusive hold of the lock.
+  static constexpr size_t kPublishSliceChanges = 256;
 
   // A compaction whose removal has not begun.
   struct ScheduledCompaction {
@@ -178,8 +180,10 @@ class Store {
   std::unique_ptr<LogicalRows> NewLogicalRows(NewRows new_rows) const;
 
   // store.cc
+  using Changes = std::span<const WriteTxn::Change>;
   void Publish(WriteTxn& txn);
-  EventBatch ApplyToIndex(WriteTxn& txn) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AddToBatch(Changes changes);
+  void ApplyToIndex(Changes changes, EventBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void TellLeases(const WriteTxn& txn);
   Counters MakeCounters();
   void NoteFinishedCompaction();
@@ -204,6 +208,9 @@ class Store {
   // Lock order: no other lock of this module is taken while this one is held.
   mutable absl::Mutex mutex_;
   TreeIndex index_ ABSL_GUARDED_BY(mutex_);
+  // True while the index holds a part of the next revision. Its counters of live keys then match no
+  // revision.
+  bool index_ahead_ ABSL_GUARDED_BY(mutex_) = false;
   mutable ValueCache cache_ ABSL_GUARDED_BY(mutex_);
   PendingRows pending_ ABSL_GUARDED_BY(mutex_);
   Revision compacted_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;

@@ -72,7 +72,7 @@ void Store::StartScan(Scan* scan) const {
     if (key != nullptr) Visit(*key, scan);
     return;
   }
-  if (!scan->counted && scan->at == scan->result.current) {
+  if (!scan->counted && scan->at == scan->result.current && !index_ahead_) {
     scan->result.count = index_.CountLive(scan->range);
     scan->counted = true;
     if (scan->options.count_only || scan->result.count == 0) return;

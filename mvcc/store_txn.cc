@@ -144,6 +144,13 @@ void WriteTxn::Delete(std::string_view key, const KeyMeta& previous) {
 
 StatusOr<int64_t> WriteTxn::DeleteRange(const KeyRange& range, std::vector<Row>* previous) {
   ++counts_.deletes;
+  // Read visits all earlier changes of the transaction. A lease revocation deletes its keys one by
+  // one, and would take quadratic time.
+  if (range.single() && previous == nullptr) {
+    const std::optional<KeyMeta> meta = Lookup(range.key);
+    if (meta) Delete(range.key, *meta);
+    return meta ? 1 : 0;
+  }
   if (previous != nullptr) ++counts_.ranges;
   ASSIGN_OR_RETURN(RangeResult found, Read(range, {.keys_only = previous == nullptr}));
   for (const Row& row : found.rows) {

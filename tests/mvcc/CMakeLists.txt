@@ -25,6 +25,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     compaction_test.cc
     key_index_test.cc
     key_value_view_test.cc
+    large_txn_test.cc
     large_values_test.cc
     model.cc
     read_epochs_test.cc
