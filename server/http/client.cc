@@ -1,8 +1,20 @@
 #include "server/http/client.h"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace kvorum::server::http {
+
+// The queued and running requests to one URL.
+struct Client::Host {
+  explicit Host(IoLoop* loop) : growth_timer(loop) {}
+
+  std::list<std::shared_ptr<PendingCall>> queue;
+  size_t active = 0;   // Requests that have a connection or are establishing one.
+  size_t dialing = 0;  // Active requests that are establishing a connection.
+  Timer growth_timer;
+};
 
 // Shared with the calls under way.
 struct Client::State : std::enable_shared_from_this<State> {
@@ -19,8 +31,16 @@ struct Client::State : std::enable_shared_from_this<State> {
     return nullptr;
   }
 
+  bool HasIdle(const std::string& url) const {
+    return std::ranges::any_of(idle, [&](const auto& one) { return one.first == url; });
+  }
+
+  // Starts the queued requests to `url` that can get a connection now.
+  void Dispatch(const std::string& url);
+
   void Keep(const std::string& url, std::shared_ptr<ClientConnection> connection) {
-    if (loop->finishing() || closed || idle.size() >= kMaxIdleConnections) {
+    const size_t max_idle = std::max(kMaxIdleConnections, options.max_connections);
+    if (loop->finishing() || closed || idle.size() >= max_idle) {
       connection->Close();
       return;
     }
@@ -40,6 +60,7 @@ struct Client::State : std::enable_shared_from_this<State> {
       if (old) one.second.connection->Close();
       return old;
     });
+    std::erase_if(hosts, [](const auto& one) { return one.second.active == 0; });
     if (!idle.empty()) ScheduleSweep();
   }
   void CloseIdle() {
@@ -51,6 +72,7 @@ struct Client::State : std::enable_shared_from_this<State> {
   const std::shared_ptr<IoLoop> loop;
   const Options options;
   std::list<std::pair<std::string, Idle>> idle;  // by URL, the latest first
+  std::map<std::string, Host> hosts;  // By URL. A host with a queue has an active request.
   Timer sweep_timer;
   bool closed = false;
 };
@@ -64,7 +86,19 @@ class Client::PendingCall final : public Closable,
         call_(std::move(call)),
         done_(std::move(done)) {}
 
+  void Enqueue() {
+    host_ = &state_->hosts.try_emplace(url_.text, state_->loop.get()).first->second;
+    enqueued_at_ = SystemClock().Now();
+    position_ = host_->queue.insert(host_->queue.end(), shared_from_this());
+    state_->Dispatch(url_.text);
+  }
+  TimePoint enqueued_at() const { return enqueued_at_; }
+
   void Start() {
+    if (position_) {
+      LeaveQueue();
+      ++host_->active;
+    }
     if (call_.may_repeat) connection_ = state_->TakeIdle(url_.text);
     kept_ = connection_ != nullptr;
     if (kept_) {
@@ -76,15 +110,36 @@ class Client::PendingCall final : public Closable,
   void Close() override {
     closed_ = true;
     if (connection_ != nullptr) connection_->Close();
+    if (position_) FailQueued(absl::CancelledError("request canceled"));
   }
 
  private:
+  void LeaveQueue() { host_->queue.erase(*std::exchange(position_, std::nullopt)); }
+
+  void FailQueued(const Status& status) {
+    state_->loop->Post(
+        [self = shared_from_this(), status] { std::exchange(self->done_, nullptr)(status); });
+    LeaveQueue();
+  }
+
   void Connect() {
+    if (host_ != nullptr) ++host_->dialing;
     connection_ = ClientConnection::New(state_->loop.get(), state_->options.dial);
-    connection_->Connect(url_, state_->options.dial_timeout,
-                         [self = shared_from_this()](const Status& status) {
-                           status.ok() ? self->Write() : self->Fail(status);
-                         });
+    connection_->Connect(
+        url_, state_->options.dial_timeout,
+        [self = shared_from_this()](const Status& status) { self->OnConnect(status); });
+  }
+
+  void OnConnect(const Status& status) {
+    if (host_ != nullptr) {
+      // The URL is unreachable, so the queued requests fail too and can try another URL in time.
+      const bool unreachable = !status.ok() && !closed_ && host_->active == host_->dialing;
+      while (unreachable && !host_->queue.empty()) host_->queue.front()->FailQueued(status);
+      --host_->dialing;
+    }
+    if (!status.ok()) return Fail(status);
+    Write();
+    if (host_ != nullptr) state_->Dispatch(url_.text);
   }
 
   void Write() {
@@ -123,7 +178,7 @@ class Client::PendingCall final : public Closable,
       } else {
         connection_->Close();
       }
-      std::exchange(done_, nullptr)(std::move(reply_));
+      Complete(std::move(reply_));
     } else {
       reply_.body += *piece;
       ReadBody();
@@ -143,7 +198,15 @@ class Client::PendingCall final : public Closable,
 
   void Fail(const Status& status) {
     connection_->Close();
-    std::exchange(done_, nullptr)(closed_ ? absl::CancelledError("request canceled") : status);
+    Complete(closed_ ? absl::CancelledError("request canceled") : status);
+  }
+
+  void Complete(StatusOr<Reply> result) {
+    if (host_ != nullptr) {
+      --host_->active;
+      state_->Dispatch(url_.text);
+    }
+    std::exchange(done_, nullptr)(std::move(result));
   }
 
   const std::shared_ptr<State> state_;
@@ -154,7 +217,29 @@ class Client::PendingCall final : public Closable,
   bool kept_ = false;  // the connection has served another request
   bool closed_ = false;
   Reply reply_;
+  Host* host_ = nullptr;  // Null for a request that bypasses the queue.
+  std::optional<std::list<std::shared_ptr<PendingCall>>::iterator> position_;  // Set while queued.
+  TimePoint enqueued_at_;
 };
+
+void Client::State::Dispatch(const std::string& url) {
+  const auto found = hosts.find(url);
+  if (found == hosts.end()) return;
+  Host& host = found->second;
+  while (!host.queue.empty()) {
+    const std::shared_ptr<PendingCall> next = host.queue.front();
+    if (!HasIdle(url)) {
+      if (host.active >= options.max_connections || host.dialing >= kBaseConnections) return;
+      const Duration delay = next->enqueued_at() + kGrowthDelay - SystemClock().Now();
+      if (host.active >= kBaseConnections && delay > Duration::zero()) {
+        return host.growth_timer.After(delay, [weak = weak_from_this(), url] {
+          if (const auto self = weak.lock()) self->Dispatch(url);
+        });
+      }
+    }
+    next->Start();
+  }
+}
 
 Client::Client(std::shared_ptr<IoLoop> loop, Options options)
     : state_(std::make_shared<State>(std::move(loop), std::move(options))) {}
@@ -162,8 +247,9 @@ Client::Client(std::shared_ptr<IoLoop> loop, Options options)
 Client::~Client() { state_->CloseIdle(); }
 
 std::weak_ptr<Closable> Client::Send(const Url& url, Call call, Done done) {
+  const bool queued = state_->options.max_connections > 0 && call.may_repeat;
   auto pending = std::make_shared<PendingCall>(state_, url, std::move(call), std::move(done));
-  pending->Start();
+  queued ? pending->Enqueue() : pending->Start();
   return pending;
 }
 

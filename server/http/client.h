@@ -6,6 +6,11 @@
 // turns out to be closed before any of the answer came, the request is sent once more on a new one:
 // that it stood idle is no failure. So requests may arrive twice, unless they forbid it.
 //
+// With Options::max_connections, repeatable requests to one URL wait in a FIFO queue for a free
+// connection. Up to kBaseConnections are opened on demand. More are opened only for requests that
+// have waited for kGrowthDelay, so that a burst causes few TLS handshakes, while slow responses or
+// a long round trip do not block the queue.
+//
 // Threads: the loop's.
 
 #include <cstddef>
@@ -27,6 +32,9 @@ namespace kvorum::server::http {
 // etcd closes what is silent for 5 s.
 inline constexpr Duration kIdleConnection = std::chrono::seconds(4);
 inline constexpr size_t kMaxIdleConnections = 64;
+// This is also the maximum number of connections to one URL that are being established at a time.
+inline constexpr size_t kBaseConnections = 8;
+inline constexpr Duration kGrowthDelay = std::chrono::milliseconds(100);
 
 class Client {
  public:
@@ -34,6 +42,7 @@ class Client {
     Duration dial_timeout;
     Duration io_timeout;  // of writing, and between pieces of an answer's body
     DialOptions dial;
+    size_t max_connections = 0;  // The limit for each URL; 0 means unlimited, without a queue.
   };
   struct Call {
     std::shared_ptr<const std::string> request;  // head and body
@@ -55,6 +64,7 @@ class Client {
     std::shared_ptr<ClientConnection> connection;
     TimePoint since;
   };
+  struct Host;
   struct State;
 
   const std::shared_ptr<State> state_;

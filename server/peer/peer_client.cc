@@ -126,12 +126,18 @@ bool IsFinal(Error error) {
   }
 }
 
+http::Client::Options HttpOptions(const PeerClient::Options& options, size_t max_connections) {
+  return {.dial_timeout = options.dial_timeout,
+          .io_timeout = kIoTimeout,
+          .dial = options.dial,
+          .max_connections = max_connections};
+}
+
 }  // namespace
 
 PeerClient::PeerClient(const Options& options)
-    : client_(
-          io_.shared_loop(),
-          {.dial_timeout = options.dial_timeout, .io_timeout = kIoTimeout, .dial = options.dial}) {}
+    : client_(io_.shared_loop(), HttpOptions(options, kMaxOtherConnections)),
+      renewal_client_(io_.shared_loop(), HttpOptions(options, kMaxRenewalConnections)) {}
 
 void PeerClient::Ask(const std::string& url, const Request& request, Duration timeout,
                      http::Client::Done done) {
@@ -146,19 +152,20 @@ void PeerClient::Ask(const std::string& url, const Request& request, Duration ti
   std::string bytes = http::RequestHead(request.method, request.path, target->HostHeader(),
                                         request.headers, {.bytes = request.body.size()}) +
                       request.body;
+  http::Client& client = request.is_renewal ? renewal_client_ : client_;
   const std::weak_ptr<http::Closable> call =
-      client_.Send(*target,
-                   {.request = std::make_shared<const std::string>(std::move(bytes)),
-                    .answer_timeout = timeout,
-                    .max_body_bytes = request.max_reply_bytes,
-                    .may_repeat = request.may_repeat},
-                   [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
-                     limit->timer.Cancel();
-                     if (!reply.ok() && limit->reached) {
-                       reply = absl::DeadlineExceededError("request timed out");
-                     }
-                     done(std::move(reply));
-                   });
+      client.Send(*target,
+                  {.request = std::make_shared<const std::string>(std::move(bytes)),
+                   .answer_timeout = timeout,
+                   .max_body_bytes = request.max_reply_bytes,
+                   .may_repeat = request.may_repeat},
+                  [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
+                    limit->timer.Cancel();
+                    if (!reply.ok() && limit->reached) {
+                      reply = absl::DeadlineExceededError("request timed out");
+                    }
+                    done(std::move(reply));
+                  });
   limit->timer.After(timeout, [limit, call] {
     limit->reached = true;
     if (const auto closable = call.lock()) closable->Close();
@@ -203,7 +210,9 @@ struct PeerClient::Round {
   size_t next = 0;
   Error last = Error::kNoLeader;
 
-  std::string first_url() const { return urls.empty() ? "" : urls[0]; }
+  std::pair<std::string, bool> key() const {
+    return {urls.empty() ? "" : urls[0], request.is_renewal};
+  }
 };
 
 template <typename T>
@@ -224,7 +233,7 @@ void PeerClient::AskUntil(const Urls& urls, Request request, Duration timeout,
 }
 
 void PeerClient::Begin(const std::shared_ptr<Round>& round) {
-  size_t& questions = under_way_[round->first_url()];
+  size_t& questions = under_way_[round->key()];
   if (questions == kMaxQuestions) return round->done(Error::kTooManyRequests);
   ++questions;
   AskNext(round);
@@ -245,7 +254,7 @@ void PeerClient::AskNext(const std::shared_ptr<Round>& round) {
 }
 
 void PeerClient::End(const Round& round, Error error) {
-  const auto questions = under_way_.find(round.first_url());
+  const auto questions = under_way_.find(round.key());
   if (--questions->second == 0) under_way_.erase(questions);
   round.done(error);
 }
@@ -333,8 +342,10 @@ void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                             Completion<int64_t> done) {
   etcdserverpb::LeaseKeepAliveRequest question;
   question.set_id(id.value());
+  Request request = LeaseRequest("/leases", SerializeBounded(question));
+  request.is_renewal = true;
   AskUntil<int64_t>(
-      urls, LeaseRequest("/leases", SerializeBounded(question)), timeout,
+      urls, std::move(request), timeout,
       [id](const http::Reply& reply, int64_t* ttl_seconds) {
         const Error error = LeaseError(reply);
         etcdserverpb::LeaseKeepAliveResponse response;

@@ -20,6 +20,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -43,8 +44,13 @@ class PeerClient {
     http::DialOptions dial;
   };
   using Urls = std::vector<std::string>;
-  // Of the questions with an Error, those under way to one member. Each may take a connection.
-  static constexpr size_t kMaxQuestions = 256;
+  // Renewals have their own connections and queue, so that they never wait behind other requests.
+  // The limits apply to each member. The connections of four followers and their Raft streams stay
+  // below the leader's limit of 1,024.
+  static constexpr size_t kMaxRenewalConnections = 128;
+  static constexpr size_t kMaxOtherConnections = 64;
+  // Maximum number of pending renewals, and of other pending requests that complete with an Error.
+  static constexpr size_t kMaxQuestions = 4096;
 
   explicit PeerClient(const Options& options);
   ~PeerClient() { Stop(); }
@@ -88,6 +94,7 @@ class PeerClient {
     std::string body;
     size_t max_reply_bytes = 1 << 20;  // of JSON, which takes many times as much once parsed
     bool may_repeat = true;
+    bool is_renewal = false;
   };
   struct Round;
   static Request LeaseRequest(std::string path, std::string body);
@@ -114,7 +121,9 @@ class PeerClient {
 
   http::IoThread io_{"peer-ask"};
   http::Client client_;
-  std::map<std::string, size_t> under_way_;  // rounds by their first URL; the loop's
+  http::Client renewal_client_;
+  // Counts the pending rounds by first URL and Request::is_renewal. Used on the loop's thread.
+  std::map<std::pair<std::string, bool>, size_t> under_way_;
 };
 
 }  // namespace kvorum::server::peer
