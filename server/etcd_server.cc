@@ -3,6 +3,7 @@
 #include <absl/synchronization/notification.h>
 
 #include <algorithm>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -176,14 +177,12 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                .raft = &raft_,
                .apply = &apply_,
                .proposer = &proposer_,
-               .wait_read_index = [this](TimePoint deadline,
-                                         Waiter* waiter) { ReadIndex(deadline, waiter); },
+               .join_read_round = std::bind_front(&EtcdServer::JoinReadRound, this),
+               .run_on_read_pool = std::bind_front(&EtcdServer::RunOnReadPool, this),
                .fast_keep_alive = config.fast_lease_keep_alive,
                .membership = &state_->membership(),
                .peers = deps.peers,
-               .delayed = &delayed_,
-               .election_timeout = std::chrono::milliseconds(config.election_timeout_ms),
-               .request_timeout = config.request_timeout()}),
+               .delayed = &delayed_}),
       members_({.config = &config_,
                 .clock = deps.clock,
                 .membership = &state_->membership(),

@@ -186,6 +186,7 @@ class EtcdServer final : public Server {
   TimePoint FlushStore(TimePoint now);
   // A fault of the disk met by one read: the store is not to be trusted any more, or the read
   // failed.
+  void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
   Error OnReadFault(const Status& status);
 
   // Constant after construction.

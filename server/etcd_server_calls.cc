@@ -30,7 +30,11 @@ bool EtcdServer::ReadIndexNow() {
 }
 
 void EtcdServer::ReadIndex(TimePoint deadline, Waiter* waiter) {
-  switch (read_index_.Add(deadline, waiter)) {
+  JoinReadRound(deadline, waiter, ReadIndexQueue::Until::kApplied);
+}
+
+void EtcdServer::JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until) {
+  switch (read_index_.Add(deadline, waiter, until)) {
     case ReadIndexQueue::Added::kQueued:
       return;
     case ReadIndexQueue::Added::kWakeRaft:

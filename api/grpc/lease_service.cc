@@ -8,6 +8,29 @@ namespace kvorum::api {
 
 using server::Error;
 
+namespace {
+
+Task<Error> CheckReadableKeys(const server::Permissions& permissions,
+                              std::span<const LeaseId> leases) {
+  for (const LeaseId lease : leases) {
+    if (const Error error = permissions.MayReadKeysOf(lease); error != Error::kOk) co_return error;
+  }
+  co_return Error::kOk;
+}
+
+// Yields between steps, so that a lease with many keys does not delay other clients. The read pool
+// is not used, because the renewal would wait there behind range reads.
+Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId lease,
+                              CallQueue& queue) {
+  for (server::KeyCursor cursor;;) {
+    const Error error = permissions.MayWriteNextKeysOf(lease, &cursor);
+    if (error != Error::kOk || cursor.done) co_return error;
+    co_await queue.Switch();
+  }
+}
+
+}  // namespace
+
 LeaseService::LeaseService(const ServiceContext& context) : Service(context, "etcdserverpb.Lease") {
   Add(UnaryMethod{
       .name = "LeaseGrant", .handle = Handler(&LeaseService::Grant), .audience = Audience::kUsers});
@@ -28,8 +51,8 @@ LeaseService::LeaseService(const ServiceContext& context) : Service(context, "et
 }
 
 // A check of many keys holds only if users and roles stayed as they were meanwhile.
-template <typename Call>
-Task<Error> LeaseService::Admit(Call& call, std::span<const LeaseId> leases, Check check) {
+template <typename Call, typename Check>
+Task<Error> LeaseService::Admit(Call& call, const Check& check) {
   const server::AuthStore& auth = server().auth();
   const uint64_t revision = auth.revision();
   server::AuthInfo user;
@@ -37,10 +60,23 @@ Task<Error> LeaseService::Admit(Call& call, std::span<const LeaseId> leases, Che
   if (identified != Error::kOk || !auth.enabled()) co_return identified;
   if (user.revision == 0) co_return Error::kUserEmpty;
   const server::Permissions permissions(auth, server().lessor(), user);
-  for (const LeaseId lease : leases) {
-    if (const Error error = (permissions.*check)(lease); error != Error::kOk) co_return error;
-  }
+  const Error denied = co_await check(permissions);
+  if (denied != Error::kOk) co_return denied;
   co_return auth.revision() == revision ? Error::kOk : Error::kAuthOldRevision;
+}
+
+Task<Error> LeaseService::AdmitRead(UnaryCall& call, std::span<const LeaseId> leases) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckReadableKeys(permissions, leases);
+  };
+  co_return co_await Admit(call, check);
+}
+
+Task<Error> LeaseService::AdmitRenewal(StreamCall& call, LeaseId lease) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckWritableKeys(permissions, lease, call.queue());
+  };
+  co_return co_await Admit(call, check);
 }
 
 Task<Reply> LeaseService::Grant(UnaryCall& call) {
@@ -70,8 +106,7 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
     const Error entered = co_await EnterReadPool(server());
     if (entered != Error::kOk) co_return entered;
     const LeaseId lease(request.id());
-    const Error denied =
-        co_await Admit(call, std::span(&lease, 1), &server::Permissions::MayReadKeysOf);
+    const Error denied = co_await AdmitRead(call, std::span(&lease, 1));
     if (denied != Error::kOk) co_return denied;
   }
   WaitFor<server::LeaseTimeToLiveWaiter> wait(call.queue());
@@ -84,6 +119,8 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
     co_return Error::kAuthOldRevision;
   }
   server::LeaseTimeToLiveResult& result = wait.result;
+  // If the pool is full, the response is encoded on this thread.
+  if (result.keys.size() > server::kLeaseKeysPerStep) co_await EnterReadPool(server());
   etcdserverpb::LeaseTimeToLiveResponse response;
   interceptors().FillHeader(response.mutable_header());
   response.set_id(request.id());
@@ -101,7 +138,7 @@ Task<Reply> LeaseService::Leases(UnaryCall& call) {
   if (entered != Error::kOk) co_return entered;
   const std::vector<LeaseId> leases = server().Leases();
   if (authenticator().enabled()) {
-    const Error denied = co_await Admit(call, leases, &server::Permissions::MayReadKeysOf);
+    const Error denied = co_await AdmitRead(call, leases);
     if (denied != Error::kOk) co_return denied;
   }
   etcdserverpb::LeaseLeasesResponse response;
@@ -125,9 +162,7 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
     }
 
     if (authenticator().enabled()) {
-      const LeaseId lease(request.id());
-      const Error denied =
-          co_await Admit(call, std::span(&lease, 1), &server::Permissions::MayWriteKeysOf);
+      const Error denied = co_await AdmitRenewal(call, LeaseId(request.id()));
       co_await call.queue().Switch();
       if (denied != Error::kOk) co_return ToStatus(denied);
     }

@@ -14,10 +14,13 @@ class LeaseService final : public Service {
   explicit LeaseService(const ServiceContext& context);
 
  private:
-  using Check = server::Error (server::Permissions::*)(LeaseId) const;
-  // Whether the call's user may do this with all the leases.
-  template <typename Call>
-  Task<server::Error> Admit(Call& call, std::span<const LeaseId> leases, Check check);
+  // Authenticates the caller, then awaits `check` with the caller's server::Permissions.
+  template <typename Call, typename Check>
+  Task<server::Error> Admit(Call& call, const Check& check);
+  // Checks that the caller may read the keys of all `leases`.
+  Task<server::Error> AdmitRead(UnaryCall& call, std::span<const LeaseId> leases);
+  // Checks that the caller may write the keys of `lease`.
+  Task<server::Error> AdmitRenewal(StreamCall& call, LeaseId lease);
 
   Task<Reply> Grant(UnaryCall& call);
   Task<Reply> Revoke(UnaryCall& call);

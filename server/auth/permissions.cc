@@ -53,9 +53,24 @@ Error Permissions::MayReadKeysOf(LeaseId lease) const {
   return MayDoWithKeysOf(lease, &AuthStore::MayRead);
 }
 
+Error Permissions::MayWriteNextKeysOf(LeaseId lease, KeyCursor* cursor) const {
+  return MayDoWithNextKeysOf(lease, &AuthStore::MayWrite, cursor);
+}
+
 Error Permissions::MayDoWithKeysOf(LeaseId lease, Check may) const {
-  if (!lessor_.Exists(lease) || auth_.MayAdminister(user_) == Error::kOk) return Error::kOk;
-  for (const std::string& key : lessor_.Keys(lease)) {
+  Error error = Error::kOk;
+  for (KeyCursor cursor; error == Error::kOk && !cursor.done;) {
+    error = MayDoWithNextKeysOf(lease, may, &cursor);
+  }
+  return error;
+}
+
+Error Permissions::MayDoWithNextKeysOf(LeaseId lease, Check may, KeyCursor* cursor) const {
+  cursor->done = !lessor_.Exists(lease) || auth_.MayAdminister(user_) == Error::kOk;
+  if (cursor->done) return Error::kOk;
+  std::vector<std::string> keys;
+  lessor_.NextKeys(lease, cursor, &keys);
+  for (const std::string& key : keys) {
     if (const Error error = (auth_.*may)(user_, key, {}); error != Error::kOk) return error;
   }
   return Error::kOk;

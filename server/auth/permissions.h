@@ -30,12 +30,15 @@ class Permissions {
   // Always for a lease that is not there.
   Error MayWriteKeysOf(LeaseId lease) const;
   Error MayReadKeysOf(LeaseId lease) const;
+  // Does one step of MayWriteKeysOf: checks up to kLeaseKeysPerStep keys and advances `cursor`.
+  Error MayWriteNextKeysOf(LeaseId lease, KeyCursor* cursor) const;
 
  private:
   using Check = Error (AuthStore::*)(const AuthInfo&, std::string_view, std::string_view) const;
 
   Error MayDo(const etcdserverpb::RequestOp& op) const;
   Error MayDoWithKeysOf(LeaseId lease, Check may) const;
+  Error MayDoWithNextKeysOf(LeaseId lease, Check may, KeyCursor* cursor) const;
 
   const AuthStore& auth_;
   const Lessor& lessor_;

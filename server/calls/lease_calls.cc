@@ -1,6 +1,5 @@
 #include "server/calls/lease_calls.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/failpoint.h"
@@ -8,11 +7,15 @@
 #include "server/wait/own_call.h"
 
 namespace kvorum::server {
+namespace {
 
-void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds) const {
-  renewal.waiter->ttl_seconds = ttl_seconds;
-  ResumeOne(renewal.waiter, error);
+// Returns true if another attempt may succeed once the leadership has settled.
+bool IsLeadershipError(Error error) {
+  return error == Error::kNoLeader || error == Error::kNotPrimaryLessor ||
+         error == Error::kLeaderChanged;
 }
+
+}  // namespace
 
 Error LeaseCalls::NotLeader() const {
   return parts_.raft->leader() == raft::kNone ? Error::kNoLeader : Error::kNotPrimaryLessor;
@@ -20,86 +23,134 @@ Error LeaseCalls::NotLeader() const {
 
 // ---- To the leader ------------------------------------------------------------------------------
 
-void LeaseCalls::Again(const std::shared_ptr<Forwarding>& call, Duration delay) {
-  if (parts_.clock->Now() + delay >= call->deadline) {
+void LeaseCalls::Retry(ClientRequest request) {
+  if (parts_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
+  if (parts_.clock->Now() + kForwardInterval >= request.deadline) {
     const bool leaderless = parts_.raft->leader() == raft::kNone;
-    return call->fail(leaderless ? Error::kNoLeader : Error::kTimeout);
+    return ResumeOne(request.waiter, leaderless ? Error::kNoLeader : Error::kTimeout);
   }
-  parts_.delayed->After(delay, [this, call] { Forward(call); });
+  parts_.delayed->After(kForwardInterval, std::move(request.restart));
 }
 
-void LeaseCalls::Forward(const std::shared_ptr<Forwarding>& call) {
-  if (parts_.delayed->closed()) return call->fail(Error::kStopped);
-  if (parts_.raft->is_leader()) return call->lead();
+template <typename T, typename Send, typename Take>
+void LeaseCalls::Forward(ClientRequest request, Send send, Take take) {
+  if (parts_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
   const std::optional<MemberInfo> leader = parts_.membership->Find(parts_.raft->leader());
-  if (!leader) return Again(call, parts_.election_timeout);
-  call->ask(leader->peer_urls);
+  if (!leader) return Retry(std::move(request));
+  const Duration timeout = request.deadline - parts_.clock->Now();
+  const uint64_t attempt = Track({.leader = leader->id, .request = std::move(request)});
+  send(leader->peer_urls, timeout, [this, attempt, take](const peer::Answer<T>& answer) {
+    std::optional<ClientRequest> waiting = Untrack(attempt);
+    if (!waiting) return;
+    const bool gone = answer.error == Error::kLeaseNotFound;
+    if (answer.error != Error::kOk && !gone) return Retry(*std::move(waiting));
+    if (!gone) take(answer.value);
+    ResumeOne(waiting->waiter, Error::kOk);
+  });
 }
 
-template <typename T>
-void LeaseCalls::AtLeader(const LeaderCall<T>& question) {
-  if (parts_.raft->is_leader() || parts_.peers == nullptr) return question.here();
-  auto call = std::make_shared<Forwarding>();
-  call->deadline = question.deadline;
-  call->lead = question.here;
-  call->fail = [waiter = question.waiter](Error error) { ResumeOne(waiter, error); };
-  call->ask = [this, question, weak = std::weak_ptr(call)](const Peers::Urls& urls) {
-    question.ask(urls, [this, question, call = weak.lock()](const peer::Answer<T>& answer) {
-      const bool gone = answer.error == Error::kLeaseNotFound;
-      if (answer.error != Error::kOk && !gone) return Again(call, kForwardInterval);
-      if (!gone) question.take(answer.value);
-      ResumeOne(question.waiter, Error::kOk);
-    });
-  };
-  Forward(call);
+uint64_t LeaseCalls::Track(Forwarded forwarded) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const uint64_t attempt = ++last_attempt_;
+  forwarded_.emplace(attempt, std::move(forwarded));
+  const bool scheduled = std::exchange(check_scheduled_, true);
+  lock.Release();
+  if (!scheduled) parts_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
+  return attempt;
+}
+
+std::optional<LeaseCalls::ClientRequest> LeaseCalls::Untrack(uint64_t attempt) {
+  absl::MutexLock lock(&mutex_);
+  auto node = forwarded_.extract(attempt);
+  if (node.empty()) return std::nullopt;
+  return std::move(node.mapped().request);
+}
+
+void LeaseCalls::CheckForwarded() {
+  if (parts_.delayed->closed()) return;  // Peers::Stop completes the requests.
+  const MemberId leader = parts_.raft->leader();
+  std::vector<ClientRequest> stale;
+  absl::ReleasableMutexLock lock(&mutex_);
+  std::erase_if(forwarded_, [&](const auto& entry) {
+    if (leader == raft::kNone || leader == entry.second.leader) return false;
+    stale.push_back(entry.second.request);
+    return true;
+  });
+  const bool again = check_scheduled_ = !forwarded_.empty();
+  lock.Release();
+  if (again) parts_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
+  for (const ClientRequest& request : stale) request.restart();
+}
+
+LeaseCalls::ClientRequest LeaseCalls::RenewRequest(LeaseId id, TimePoint deadline,
+                                                   LeaseRenewWaiter* waiter) {
+  return {deadline, waiter, std::bind_front(&LeaseCalls::Renew, this, id, deadline, waiter)};
+}
+
+LeaseCalls::ClientRequest LeaseCalls::TimeToLiveRequest(LeaseId id, bool with_keys,
+                                                        TimePoint deadline,
+                                                        LeaseTimeToLiveWaiter* waiter) {
+  return {deadline, waiter,
+          std::bind_front(&LeaseCalls::TimeToLive, this, id, with_keys, deadline, waiter)};
 }
 
 void LeaseCalls::Renew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) {
-  AtLeader<int64_t>({.deadline = deadline,
-                     .waiter = waiter,
-                     .here = [this, id, deadline, waiter] { RenewHere(id, deadline, waiter); },
-                     .ask =
-                         [this, id, deadline](const Peers::Urls& urls, auto done) {
-                           parts_.peers->RenewLease(urls, id, deadline - parts_.clock->Now(),
-                                                    std::move(done));
-                         },
-                     .take = [waiter](int64_t ttl_seconds) { waiter->ttl_seconds = ttl_seconds; }});
+  if (ServesLocally()) {
+    return StartRenewal({.id = id, .waiter = waiter, .deadline = deadline, .may_retry = true});
+  }
+  const auto send = [&](const Peers::Urls& urls, Duration timeout, auto done) {
+    parts_.peers->RenewLease(urls, id, timeout, std::move(done));
+  };
+  const auto take = [waiter](int64_t ttl_seconds) { waiter->ttl_seconds = ttl_seconds; };
+  Forward<int64_t>(RenewRequest(id, deadline, waiter), send, take);
 }
 
 void LeaseCalls::TimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
                             LeaseTimeToLiveWaiter* waiter) {
-  AtLeader<peer::LeaseTtl>(
-      {.deadline = deadline,
-       .waiter = waiter,
-       .here = [this, id, with_keys, waiter] { TimeToLiveHere(id, with_keys, waiter); },
-       .ask =
-           [this, id, with_keys, deadline](const Peers::Urls& urls, auto done) {
-             parts_.peers->LeaseTimeToLive(urls, id, with_keys, deadline - parts_.clock->Now(),
-                                           std::move(done));
-           },
-       .take =
-           [waiter](const peer::LeaseTtl& answer) {
-             waiter->result = {.ttl_seconds = answer.ttl_seconds,
-                               .granted_ttl_seconds = answer.granted_ttl_seconds,
-                               .keys = answer.keys};
-           }});
+  if (ServesLocally()) {
+    return StartLookup(
+        {.id = id, .with_keys = with_keys, .waiter = waiter, .retry_until = deadline});
+  }
+  const auto send = [&](const Peers::Urls& urls, Duration timeout, auto done) {
+    parts_.peers->LeaseTimeToLive(urls, id, with_keys, timeout, std::move(done));
+  };
+  const auto take = [waiter](const peer::LeaseTtl& answer) {
+    waiter->result = {.ttl_seconds = answer.ttl_seconds,
+                      .granted_ttl_seconds = answer.granted_ttl_seconds,
+                      .keys = answer.keys};
+  };
+  Forward<peer::LeaseTtl>(TimeToLiveRequest(id, with_keys, deadline, waiter), send, take);
 }
 
 // ---- Here ---------------------------------------------------------------------------------------
 
 void LeaseCalls::RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) {
-  const Renewal renewal{.id = id, .waiter = waiter};
+  StartRenewal({.id = id, .waiter = waiter, .deadline = deadline});
+}
+
+void LeaseCalls::StartRenewal(const Renewal& renewal) {
   if (!parts_.raft->is_leader()) return Finish(renewal, NotLeader());
   if (parts_.raft->active(parts_.clock->Now())) {
     return FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   }
-  // A client that gets no answer would not turn to another member, and lose its lease.
-  const TimePoint end = std::min(deadline, parts_.clock->Now() + parts_.request_timeout);
-  parts_.wait_read_index(end, NewOwnWait([this, renewal](Error error) {
-                           const bool leads = error == Error::kOk && parts_.raft->is_leader();
-                           if (!leads) return Finish(renewal, Error::kNotPrimaryLessor);
-                           Continue(renewal);
-                         }));
+  const auto confirmed = [this, renewal](Error error) {
+    // A client that gets no answer would not turn to another member, and lose its lease.
+    if (error == Error::kDeadlineExceeded || error == Error::kTimeout) {
+      return ResumeOne(renewal.waiter, Error::kNotPrimaryLessor);
+    }
+    if (error == Error::kOk && parts_.raft->is_leader()) return Continue(renewal);
+    Finish(renewal, Error::kNotPrimaryLessor);
+  };
+  parts_.join_read_round(renewal.deadline, NewOwnWait(confirmed),
+                         ReadIndexQueue::Until::kConfirmed);
+}
+
+void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds) {
+  if (renewal.may_retry && IsLeadershipError(error)) {
+    return Retry(RenewRequest(renewal.id, renewal.deadline, renewal.waiter));
+  }
+  renewal.waiter->ttl_seconds = ttl_seconds;
+  ResumeOne(renewal.waiter, error);
 }
 
 void LeaseCalls::Continue(Renewal renewal) {
@@ -131,14 +182,17 @@ void LeaseCalls::Continue(Renewal renewal) {
 // A lease not known here may have been granted by an entry that is committed and not yet applied.
 void LeaseCalls::WaitApplied(Renewal renewal) {
   renewal.applied = true;
-  if (parts_.apply->applied() >= parts_.raft->committed()) return Continue(renewal);
-  parts_.wait_read_index(parts_.clock->Now() + kApplyWait, NewOwnWait([this, renewal](Error error) {
-                           if (error == Error::kDeadlineExceeded) {
-                             error = Error::kTimeoutWaitAppliedIndex;
-                           }
-                           if (error != Error::kOk) return Finish(renewal, error);
-                           Continue(renewal);
-                         }));
+  WhenApplied([this, renewal](Error error) {
+    error == Error::kOk ? Continue(renewal) : Finish(renewal, error);
+  });
+}
+
+void LeaseCalls::WhenApplied(std::function<void(Error)> done) {
+  if (parts_.apply->applied() >= parts_.raft->committed()) return done(Error::kOk);
+  Waiter* const waiter = NewOwnWait([done = std::move(done)](Error error) {
+    done(error == Error::kDeadlineExceeded ? Error::kTimeoutWaitAppliedIndex : error);
+  });
+  parts_.join_read_round(parts_.clock->Now() + kApplyWait, waiter, ReadIndexQueue::Until::kApplied);
 }
 
 // So that a later leader counts from the whole TTL again. Should it fail, the lease is renewed for
@@ -150,31 +204,42 @@ void LeaseCalls::ClearCheckpoint(Renewal renewal) {
   parts_.proposer->ProposeOwn(std::move(request), [this, renewal](Error) { Continue(renewal); });
 }
 
-// A lease not known here may have been granted by an entry that is committed and not yet applied.
 void LeaseCalls::TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaiter* waiter) {
-  const auto look = [this, id, with_keys, waiter](Error error) {
-    if (error == Error::kDeadlineExceeded) error = Error::kTimeoutWaitAppliedIndex;
-    if (error == Error::kOk) error = Find(id, with_keys, &waiter->result);
-    ResumeOne(waiter, error);
-  };
-  if (!parts_.raft->is_leader()) return ResumeOne(waiter, NotLeader());
-  if (parts_.apply->applied() >= parts_.raft->committed()) {
-    return FAILPOINT_ASIDE(beforeLookupWhenLeaseTimeToLive, [look] { look(Error::kOk); });
-  }
-  parts_.wait_read_index(parts_.clock->Now() + kApplyWait, NewOwnWait(look));
+  StartLookup({.id = id, .with_keys = with_keys, .waiter = waiter, .retry_until = std::nullopt});
 }
 
-Error LeaseCalls::Find(LeaseId id, bool with_keys, LeaseTimeToLiveResult* result) const {
-  if (!parts_.raft->is_leader()) return NotLeader();
-  std::optional<LeaseInfo> lease = parts_.lessor->Find(id, with_keys);
-  *result = {};
-  if (!lease) return Error::kOk;
-  // Won but not yet in force, or lost during the look-up: nobody here knows the rest.
-  if (!lease->primary) return Error::kLeaderChanged;
-  result->ttl_seconds = lease->remaining_seconds;
-  result->granted_ttl_seconds = lease->granted_ttl_seconds;
-  result->keys = std::move(lease->keys);
-  return Error::kOk;
+// A lease not known here may have been granted by an entry that is committed and not yet applied.
+void LeaseCalls::StartLookup(const Lookup& lookup) {
+  if (!parts_.raft->is_leader()) return Finish(lookup, NotLeader());
+  WhenApplied([this, lookup](Error error) {
+    if (error != Error::kOk) return Finish(lookup, error);
+    FAILPOINT_ASIDE(beforeLookupWhenLeaseTimeToLive, [this, lookup] { FindLease(lookup); });
+  });
+}
+
+void LeaseCalls::FindLease(const Lookup& lookup) {
+  if (!parts_.raft->is_leader()) return Finish(lookup, NotLeader());
+  // Until its promotion, a new leader may lack a grant that the former leader has acknowledged.
+  if (!parts_.lessor->primary()) return Finish(lookup, Error::kLeaderChanged);
+  const std::optional<LeaseInfo> lease = parts_.lessor->Find(lookup.id, /*with_keys=*/false);
+  if (!lease) return Finish(lookup, Error::kOk);
+  if (!lease->primary) return Finish(lookup, Error::kLeaderChanged);
+  lookup.waiter->result = {.ttl_seconds = lease->remaining_seconds,
+                           .granted_ttl_seconds = lease->granted_ttl_seconds,
+                           .keys = {}};
+  if (!lookup.with_keys) return Finish(lookup, Error::kOk);
+  const auto add_keys = [this, lookup] {
+    lookup.waiter->result.keys = parts_.lessor->Keys(lookup.id);
+    Finish(lookup, Error::kOk);
+  };
+  // This thread may be the Raft loop, or the one that serves the renewals of other members.
+  if (lease->key_count <= kLeaseKeysPerStep) return add_keys();
+  if (!parts_.run_on_read_pool(add_keys)) Finish(lookup, Error::kTooManyRequests);
+}
+
+void LeaseCalls::Finish(const Lookup& lookup, Error error) {
+  if (!lookup.retry_until || !IsLeadershipError(error)) return ResumeOne(lookup.waiter, error);
+  Retry(TimeToLiveRequest(lookup.id, lookup.with_keys, *lookup.retry_until, lookup.waiter));
 }
 
 }  // namespace kvorum::server

@@ -1,7 +1,8 @@
 #pragma once
 // LeaseCalls: what clients ask of leases without writing to the log, KeepAlive and TimeToLive. All
 // of it is the leader's business: elsewhere leases have no expiry, so other members pass both on to
-// it, again and again while there is none.
+// it. A client's request is retried until its deadline while there is no leader, the leader is
+// unreachable or changes, or a new leader has not yet promoted its lessor.
 //
 // A renewal, step by step: this member leads, and its raft loop ticks or a read round has proved
 // it; what is committed has been applied, which only a lease not known here (or every lease,
@@ -10,8 +11,13 @@
 //
 // Follows etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <cstdint>
 #include <functional>
-#include <memory>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +30,7 @@
 #include "server/stages/apply_stage.h"
 #include "server/stages/delayed_calls.h"
 #include "server/stages/raft_loop.h"
+#include "server/wait/read_index.h"
 
 namespace kvorum::server {
 
@@ -34,28 +41,27 @@ class LeaseCalls {
   // Between two attempts to reach the leader.
   static constexpr Duration kForwardInterval = std::chrono::milliseconds(50);
 
-  // All pointers must outlive this. `wait_read_index` is Server::ReadIndex.
+  // All pointers must outlive this.
   struct Parts {
     const Clock* clock = nullptr;
     Lessor* lessor = nullptr;
     const RaftLoop* raft = nullptr;
     const ApplyStage* apply = nullptr;
     Proposer* proposer = nullptr;
-    std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
+    std::function<void(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until)> join_read_round;
+    std::function<bool(std::function<void()> work)> run_on_read_pool;
     bool fast_keep_alive = true;  // the gate FastLeaseKeepAlive
     // To pass calls on to the leader.
     const Membership* membership = nullptr;
     Peers* peers = nullptr;  // null: there is nobody
     DelayedCalls* delayed = nullptr;
-    Duration election_timeout = std::chrono::seconds(1);
-    Duration request_timeout = std::chrono::seconds(7);  // of proving the leadership
   };
   explicit LeaseCalls(Parts parts) : parts_(std::move(parts)) {}
 
   // See Server. Any thread.
   void Renew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   void TimeToLive(LeaseId id, bool with_keys, TimePoint deadline, LeaseTimeToLiveWaiter* waiter);
-  // The same for other members, which believe that this one leads; never passed on.
+  // The same for other members, which believe that this one leads; never passed on or retried.
   void RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   void TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaiter* waiter);
 
@@ -64,42 +70,67 @@ class LeaseCalls {
   struct Renewal {
     LeaseId id;
     LeaseRenewWaiter* waiter;
+    TimePoint deadline;
+    bool may_retry = false;     // False for a peer's request, which the peer retries.
     bool applied = false;       // has waited for what was committed
     bool checkpointed = false;  // a checkpointed rest was cleared, or could not be
   };
+  // A TimeToLive request that this member serves.
+  struct Lookup {
+    LeaseId id;
+    bool with_keys;
+    LeaseTimeToLiveWaiter* waiter;
+    std::optional<TimePoint> retry_until;  // Unset for a peer's request.
+  };
+  // A client's request, as far as is needed to retry it.
+  struct ClientRequest {
+    TimePoint deadline;
+    Waiter* waiter;
+    std::function<void()> restart;
+  };
+  struct Forwarded {
+    MemberId leader;
+    ClientRequest request;
+  };
 
+  bool ServesLocally() const { return parts_.raft->is_leader() || parts_.peers == nullptr; }
+  Error NotLeader() const;
+  ClientRequest RenewRequest(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
+  ClientRequest TimeToLiveRequest(LeaseId id, bool with_keys, TimePoint deadline,
+                                  LeaseTimeToLiveWaiter* waiter);
+  // Restarts `request` after kForwardInterval, or fails it if that would exceed its deadline.
+  void Retry(ClientRequest request);
+
+  // Calls `send` with the leader's URLs, and `take` with the response. The waiter keeps its initial
+  // result if the lease does not exist.
+  template <typename T, typename Send, typename Take>
+  void Forward(ClientRequest request, Send send, Take take);
+  // Registers a forwarded request and returns its key in `forwarded_`.
+  uint64_t Track(Forwarded forwarded);
+  // Unregisters a forwarded request. Returns nullopt if it has already been restarted.
+  std::optional<ClientRequest> Untrack(uint64_t attempt);
+  // Restarts the requests that wait for a former leader, which may never respond.
+  void CheckForwarded();
+
+  void StartRenewal(const Renewal& renewal);
   void Continue(Renewal renewal);
   void WaitApplied(Renewal renewal);
   void ClearCheckpoint(Renewal renewal);
-  void Finish(const Renewal& renewal, Error error, int64_t ttl_seconds = 0) const;
-  Error NotLeader() const;
-  Error Find(LeaseId id, bool with_keys, LeaseTimeToLiveResult* result) const;
+  void Finish(const Renewal& renewal, Error error, int64_t ttl_seconds = 0);
 
-  // A client's call that the leader answers, with a T. A new `waiter` says that there is no such
-  // lease.
-  template <typename T>
-  struct LeaderCall {
-    TimePoint deadline;
-    Waiter* waiter = nullptr;
-    std::function<void()> here;  // this member leads, or is alone
-    std::function<void(const std::vector<std::string>& urls, peer::Completion<T> done)> ask;
-    std::function<void(const T& answer)> take;  // into the waiter
-  };
-  // Ends the call here or at the leader, asked again and again until the deadline.
-  template <typename T>
-  void AtLeader(const LeaderCall<T>& question);
+  void StartLookup(const Lookup& lookup);
+  void FindLease(const Lookup& lookup);
+  void Finish(const Lookup& lookup, Error error);
 
-  // A question for the leader. `ask` is given its URLs; it ends the call, or says Again.
-  struct Forwarding {
-    TimePoint deadline;
-    std::function<void(const std::vector<std::string>& urls)> ask;
-    std::function<void()> lead;       // this member leads by now
-    std::function<void(Error)> fail;  // out of time
-  };
-  void Forward(const std::shared_ptr<Forwarding>& call);
-  void Again(const std::shared_ptr<Forwarding>& call, Duration delay);
+  // Calls `done` once the committed entries are applied, or with an error after kApplyWait.
+  void WhenApplied(std::function<void(Error)> done);
 
   const Parts parts_;
+
+  absl::Mutex mutex_;
+  std::map<uint64_t, Forwarded> forwarded_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_attempt_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool check_scheduled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::server

@@ -10,9 +10,8 @@ namespace {
 
 // Stale queue entries that are put up with beside as many as there are leases.
 constexpr size_t kStaleEntriesMax = 100;
-// The most done in one hold of the lock: queue entries of renewed leases moved, keys copied.
+// The most done in one hold of the lock: queue entries of renewed leases moved.
 constexpr int kEntriesPerHold = 1000;
-constexpr int kKeysPerHold = 1000;
 
 int64_t SecondsIn(Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
@@ -149,21 +148,25 @@ std::optional<LeaseInfo> LeaseShard::Find(LeaseId id, TimePoint now) const {
   return LeaseInfo{.granted_ttl_seconds = entry->lease.ttl_seconds,
                    .remaining_seconds = SecondsIn(ExpiryOf(*entry) - now),
                    .primary = primary_,
+                   .key_count = entry->lease.keys.size(),
                    .keys = {}};
 }
 
 std::vector<std::string> LeaseShard::Keys(LeaseId id) const {
   std::vector<std::string> keys;
-  for (bool more = true; more;) {
-    absl::MutexLock lock(&mutex_);
-    const Entry* const entry = FindEntry(id);
-    if (entry == nullptr) break;
-    const auto& all = entry->lease.keys;
-    auto it = keys.empty() ? all.begin() : all.upper_bound(keys.back());
-    for (int i = 0; i < kKeysPerHold && it != all.end(); ++i, ++it) keys.push_back(*it);
-    more = it != all.end();
-  }
+  for (KeyCursor cursor; !cursor.done;) NextKeys(id, &cursor, &keys);
   return keys;
+}
+
+void LeaseShard::NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const {
+  absl::MutexLock lock(&mutex_);
+  const Entry* const entry = FindEntry(id);
+  cursor->done = true;
+  if (entry == nullptr) return;
+  const auto& all = entry->lease.keys;
+  auto it = all.lower_bound(cursor->next);
+  for (size_t i = 0; i < kLeaseKeysPerStep && it != all.end(); ++i, ++it) keys->push_back(*it);
+  if (it != all.end()) *cursor = {.next = *it, .done = false};
 }
 
 void LeaseShard::List(std::vector<ExpiryQueue::Entry>* leases) const {

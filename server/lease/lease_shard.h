@@ -70,6 +70,7 @@ class LeaseShard {
   // Without keys.
   std::optional<LeaseInfo> Find(LeaseId id, TimePoint now) const;
   std::vector<std::string> Keys(LeaseId id) const;
+  void NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const;
   // Adds all leases with their expiries.
   void List(std::vector<ExpiryQueue::Entry>* leases) const;
 

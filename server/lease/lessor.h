@@ -114,6 +114,10 @@ class Lessor : public mvcc::LeaseAttacher {
   // Keys in ascending order; some may be missing or gone already if they change meanwhile.
   std::optional<LeaseInfo> Find(LeaseId id, bool with_keys) const;
   std::vector<std::string> Keys(LeaseId id) const { return ShardOf(id).Keys(id); }
+  // Appends up to kLeaseKeysPerStep keys to `keys` and advances `cursor`.
+  void NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const {
+    ShardOf(id).NextKeys(id, cursor, keys);
+  }
   // All ids, by remaining time (on the primary), then by id. Sorts: not for a thread in a hurry.
   std::vector<LeaseId> Leases() const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }

@@ -17,6 +17,9 @@ namespace kvorum::server {
 // Leases with more than this left are checkpointed this often.
 inline constexpr Duration kLeaseCheckpointInterval = std::chrono::minutes(5);
 
+// Maximum number of a lease's keys that an event loop copies or checks without yielding.
+inline constexpr size_t kLeaseKeysPerStep = 1000;
+
 struct LessorOptions {
   int64_t min_ttl_seconds = 2;
   // When a lease that was handed over as expired and not revoked is handed over again; the server's
@@ -58,7 +61,14 @@ struct LeaseInfo {
   // Truncated; negative when it expired seconds ago. Meaningful only if `primary`.
   int64_t remaining_seconds = 0;
   bool primary = false;  // at the time of the look-up
+  size_t key_count = 0;
   std::vector<std::string> keys;
+};
+
+// A position among the keys of a lease, initially before the first key.
+struct KeyCursor {
+  std::string next;
+  bool done = false;
 };
 
 // A checkpoint to be proposed.

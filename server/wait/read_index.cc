@@ -24,10 +24,10 @@ void ReadIndexQueue::ForEachBatch(F f) {
   for (auto& [index, batch] : confirmed_) f(batch);
 }
 
-ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter) {
+ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Until until) {
   absl::MutexLock lock(&mutex_);
   if (closed_) return Added::kClosed;
-  next_.push_back({.waiter = waiter, .deadline = deadline});
+  next_.push_back({.waiter = waiter, .deadline = deadline, .until = until});
   earliest_deadline_ = std::min(earliest_deadline_, deadline);
   // While a round runs the loop looks here again when that ends.
   return next_.size() == 1 && asked_ids_.empty() ? Added::kWakeRaft : Added::kQueued;
@@ -63,7 +63,8 @@ void ReadIndexQueue::OnAnswer(uint64_t id, Index index) {
     if (std::find(asked_ids_.begin(), asked_ids_.end(), id) == asked_ids_.end()) return;
     asked_ids_.clear();
     Batch& waiting = confirmed_[index];
-    waiting.insert(waiting.end(), asking_.begin(), asking_.end());
+    for (const Read& read : asking_)
+      (read.until == Until::kApplied ? waiting : done).push_back(read);
     asking_.clear();
     TakeApplied(applied_, &done);
   }

@@ -45,8 +45,12 @@ class ReadIndexQueue {
     kWakeRaft,  // the same, and the caller has to wake the raft loop
     kClosed,    // not taken
   };
+  enum class Until : bool {
+    kApplied,    // The local store has reached the read index.
+    kConfirmed,  // A quorum has confirmed the leader; the apply stage may lag.
+  };
   // `deadline` is the client's: the read then gets kDeadlineExceeded, wherever it is.
-  [[nodiscard]] Added Add(TimePoint deadline, Waiter* waiter);
+  [[nodiscard]] Added Add(TimePoint deadline, Waiter* waiter, Until until = Until::kApplied);
   // True: the waiter was here and will not be resumed.
   bool Abandon(Waiter* waiter);
 
@@ -69,6 +73,7 @@ class ReadIndexQueue {
   struct Read {
     Waiter* waiter;
     TimePoint deadline;
+    Until until;
   };
   using Batch = std::vector<Read>;
   static void Finish(Batch batch, Error error);

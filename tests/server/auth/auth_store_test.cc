@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
+#include "base/strings.h"
+#include "server/auth/permissions.h"
 #include "server/auth/simple_tokens.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
@@ -66,6 +68,29 @@ class AuthStoreTest : public ::testing::Test {
   ManualClock clock_;
   AuthStore auth_{std::make_unique<SimpleTokens>(std::chrono::minutes(5), &clock_)};
 };
+
+TEST_F(AuthStoreTest, KeysOfALeaseAreCheckedInBoundedSteps) {
+  EnableWithRoot();
+  ASSERT_EQ(AddUser("name: 'u'"), Error::kOk);
+  ASSERT_EQ(AddRole("r"), Error::kOk);
+  ASSERT_EQ(GrantRole("u", "r"), Error::kOk);
+  ASSERT_EQ(Grant("r", "permType: WRITE key: 'a' range_end: 'b'"), Error::kOk);
+  const LeaseId lease(1);
+  Lessor lessor(&clock_, {});
+  ASSERT_EQ(lessor.Grant(lease, 60, batch_).error, Error::kOk);
+  for (size_t i = 0; i < 2 * kLeaseKeysPerStep; ++i) lessor.Attach(lease, StrCat("a", i));
+  const AuthInfo user = As("u");
+  const Permissions permissions(auth_, lessor, user);
+  EXPECT_EQ(permissions.MayWriteKeysOf(lease), Error::kOk);
+
+  lessor.Attach(lease, "z");  // This is the first key of the third step.
+  KeyCursor cursor;
+  for (const Error expected : {Error::kOk, Error::kOk, Error::kPermissionDenied}) {
+    ASSERT_FALSE(cursor.done);
+    EXPECT_EQ(permissions.MayWriteNextKeysOf(lease, &cursor), expected);
+  }
+  EXPECT_EQ(permissions.MayWriteKeysOf(lease), Error::kPermissionDenied);
+}
 
 // As etcd 3.7 writes them, empty options included; tests/compat/cluster compares whole buckets.
 TEST_F(AuthStoreTest, RowsAreEtcdsByteForByte) {
