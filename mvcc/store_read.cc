@@ -187,7 +187,8 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
       return size;
     }
     // At a past revision Range visits every key for its count. Only a small bound can notice that.
-    const bool visits_all = at != current && !options.uncounted && max_keys <= kSliceKeys;
+    const bool visits_all =
+        (at != current || index_ahead_) && !options.uncounted && max_keys <= kSliceKeys;
     TreeIndex::Cursor cursor = index_.Seek(from);
     for (int64_t n = 0;; ++n, cursor.Next()) {
       if (!cursor.valid() || BeyondEnd(range, cursor->key()) || (full() && !visits_all))

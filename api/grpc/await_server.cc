@@ -26,6 +26,25 @@ Reply ToReply(const Interceptors& interceptors, server::ApplyResponse& response)
       response);
 }
 
+// A write's response with more records is encoded on the read pool, not on an event loop.
+constexpr int64_t kMaxInlineRecords = 1000;
+
+int64_t CountRecords(const etcdserverpb::TxnResponse& txn) {
+  int64_t records = 0;
+  for (const etcdserverpb::ResponseOp& op : txn.responses()) {
+    records += op.response_range().kvs_size() + op.response_delete_range().prev_kvs_size();
+    if (op.has_response_txn()) records += CountRecords(op.response_txn());
+  }
+  return records;
+}
+
+int64_t CountRecords(const server::ApplyResponse& response) {
+  const auto* txn = std::get_if<etcdserverpb::TxnResponse>(&response);
+  if (txn != nullptr) return CountRecords(*txn);
+  const auto* deleted = std::get_if<etcdserverpb::DeleteRangeResponse>(&response);
+  return deleted == nullptr ? 0 : deleted->prev_kvs_size();
+}
+
 // Resumes the awaiting coroutine on a pool: `run` is to pass it work, and says false if it is full.
 template <typename Run>
 class PoolSwitch {
@@ -56,6 +75,8 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   if (span != nullptr) wait.times = &span->times;
   co_await wait.Until([&] { server.Propose(std::move(request), deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;
+  // The write is applied, so a full pool must not fail it: the response is then encoded here.
+  if (CountRecords(wait.response) > kMaxInlineRecords) co_await EnterReadPool(server);
   co_return ToReply(interceptors, wait.response);
 }
 

@@ -81,6 +81,7 @@ kvorum_test(api_http_test PROGRAM api_tests
     http/access_policy_test.cc
     http/gateway/json_cutter_test.cc
     http/gateway/json_parser_test.cc
+    http/gateway/json_workers_test.cc
     http/gzip_test.cc
     http/http2_requests_test.cc
     http/http_server_test.cc

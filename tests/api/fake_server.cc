@@ -115,6 +115,7 @@ server::ApplyResponse FakeServer::Apply(const etcdserverpb::InternalRaftRequest&
   if (request.has_delete_range()) {
     etcdserverpb::DeleteRangeResponse response;
     response.set_deleted(static_cast<int64_t>(keys_.erase(request.delete_range().key())));
+    for (int i = 0; i < deleted_prev_kvs; ++i) response.add_prev_kvs()->set_key("k");
     return response;
   }
   if (request.has_txn()) {

@@ -41,6 +41,8 @@ class FakeServer final : public server::Server {
   std::atomic<bool> pool_full{false};
   // After this many ranges, those of a given revision are compacted. 0: never.
   std::atomic<int> compacted_after{0};
+  // The number of previous key-values in the response to a delete.
+  std::atomic<int> deleted_prev_kvs{0};
   // Malformed requests get kNoSpace instead of their own error; others get propose_error.
   std::atomic<bool> no_space{false};
   // Proposals, read indexes and waits for compaction stay until Release.

@@ -249,6 +249,20 @@ TEST_F(KvServiceTest, DeleteRange) {
   EXPECT_EQ(response.header().revision(), 2) << "the store's, as the server set none";
 }
 
+TEST_F(KvServiceTest, LargeWriteResponseIsEncodedOnTheReadPoolUnlessThatIsFull) {
+  server_.deleted_prev_kvs = 5000;
+  etcdserverpb::DeleteRangeRequest request;
+  request.set_key("k");
+  for (const bool full : {false, true}) {
+    server_.pool_full = full;
+    grpc::ClientContext context;
+    etcdserverpb::DeleteRangeResponse response;
+    ASSERT_TRUE(kv_->DeleteRange(&context, request, &response).ok());
+    EXPECT_EQ(response.prev_kvs_size(), 5000);
+    EXPECT_EQ(server_.pool_runs(), 1);
+  }
+}
+
 TEST_F(KvServiceTest, TxnThatOnlyReadsIsNotProposed) {
   etcdserverpb::TxnRequest request;
   request.add_success()->mutable_request_range()->set_key("a");

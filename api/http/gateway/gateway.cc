@@ -1,15 +1,11 @@
 #include "api/http/gateway/gateway.h"
 
-#include <google/protobuf/message.h>
-
 #include <utility>
 
 #include "api/errors.h"
 #include "api/grpc/response_budget.h"
-#include "api/grpc/wire.h"
 #include "api/http/gateway/exchange_waits.h"
 #include "api/http/gateway/gateway_stream.h"
-#include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"
@@ -18,7 +14,6 @@
 
 namespace kvorum::api {
 
-using google::protobuf::Message;
 using grpc::StatusCode;
 
 namespace {
@@ -56,14 +51,20 @@ void Gateway::Mount(HttpRouter* router) {
   router->Rename(std::string(kOldPrefix), std::string(kPrefix));
 }
 
-void Gateway::Start() { queue_.Start(); }
+void Gateway::Start() {
+  workers_.Start();
+  queue_.Start();
+}
 
 void Gateway::Shutdown(Duration grace) {
   Stop();
   quiet_.WaitFor(grace);
 }
 
-void Gateway::Join() { queue_.Finish(); }
+void Gateway::Join() {
+  queue_.Finish();
+  workers_.Finish();
+}
 
 void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
   if (!exchange->request().client_name.empty() && options_.knows_users_by_name &&
@@ -112,8 +113,8 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   if (!headers.ok()) co_return ErrorReply(headers);
   exchange.OnGone([call] { call->Cancel(); });
 
-  const std::unique_ptr<Message> request = NewMessage(route.descriptor->input_type());
-  const grpc::Status read = co_await ReadRequest(exchange, request.get());
+  ByteBuffer request;
+  const grpc::Status read = co_await ReadRequest(exchange, route, &request);
   if (!read.ok()) co_return ErrorReply(read);
   const CallSlots::Slot slot = co_await slots_.Take();
   if (!slot) co_return ErrorReply(ToStatus(server::Error::kStopped));
@@ -122,7 +123,7 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   if (call->context().deadline <= SystemClock().Now()) {  // so it is not even begun
     co_return ErrorReply(DeadlineExceeded());
   }
-  call->SetOnlyRequest(Encode(*request));
+  call->SetOnlyRequest(std::move(request));
   services_.Begin(call, route.method);
   ByteBuffer answer;
   if (WaitsForTurn(route)) waiters_.insert(call.get());
@@ -133,10 +134,13 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   if (answer.size() > kUnchargedBytes) {
     co_await large_responses_.Reserve(reservation, answer.size());
   }
-  co_return ToReply(call->status(), answer, route.descriptor->output_type());
+  const auto print = [&] {
+    return ToReply(call->status(), std::move(answer), route.descriptor->output_type());
+  };
+  co_return co_await workers_.Run(answer.size(), print);
 }
 
-http::Reply Gateway::ToReply(const grpc::Status& status, const ByteBuffer& answer,
+http::Reply Gateway::ToReply(const grpc::Status& status, ByteBuffer answer,
                              const google::protobuf::Descriptor* type) {
   if (!status.ok()) return ErrorReply(InGatewayWords(status));
   StatusOr<std::string> json = PrintAnswer(answer, type);
@@ -147,7 +151,8 @@ http::Reply Gateway::ToReply(const grpc::Status& status, const ByteBuffer& answe
   return reply;
 }
 
-Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, Message* request) {
+Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, const GatewayRoute& route,
+                                        ByteBuffer* request) {
   JsonCutter cutter(max_value_bytes());
   auto state = JsonCutter::State::kMore;
   Holding holding(this);
@@ -165,7 +170,14 @@ Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, Message* reque
   if (state == JsonCutter::State::kMore) state = cutter.End();
   if (state == JsonCutter::State::kError) co_return CutterStatus(cutter);
   if (state == JsonCutter::State::kMore) co_return grpc::Status::OK;  // an empty body is {}
-  co_return ToGrpc(ParseJson(cutter.TakeValue(), request));
+  StatusOr<ByteBuffer> encoded = co_await EncodeRequest(cutter.TakeValue(), route);
+  if (encoded.ok()) *request = *std::move(encoded);
+  co_return ToGrpc(encoded.status());
+}
+
+Task<StatusOr<ByteBuffer>> Gateway::EncodeRequest(std::string json, const GatewayRoute& route) {
+  const auto encode = [&] { return EncodeJsonRequest(json, route.descriptor->input_type()); };
+  co_return co_await workers_.Run(json.size(), encode);
 }
 
 grpc::Status Gateway::CutterStatus(const JsonCutter& cutter) const {

@@ -13,9 +13,9 @@
 // `max_concurrent_streams` calls at once, as all of etcd's gateway calls share one connection; a
 // stream reads its next message when the client has taken the last.
 //
-// Threads: one of its own, on which all coroutines run and JSON is read and written, so that a
-// large answer holds up neither the listener nor gRPC. Follows grpc-gateway's runtime and etcd
-// server/embed/serve.go (registerGateway).
+// Threads: an event loop of its own runs all coroutines and converts small messages. Larger
+// messages are converted on other threads (json_workers.h), so that they delay no keepalive.
+// Follows grpc-gateway's runtime and etcd server/embed/serve.go (registerGateway).
 
 #include <functional>
 #include <memory>
@@ -27,6 +27,7 @@
 #include "api/grpc/transport/local_call.h"
 #include "api/http/gateway/call_slots.h"
 #include "api/http/gateway/json_cutter.h"
+#include "api/http/gateway/json_workers.h"
 #include "api/http/gateway/large_responses.h"
 #include "api/http/gateway/routes.h"
 #include "api/http/router.h"
@@ -103,10 +104,13 @@ class Gateway {
   Task<http::Reply> CallUnary(http::Exchange& exchange, const GatewayRoute& route,
                               std::shared_ptr<LocalCall> call,
                               ResponseBudget::Reservation* reservation);
-  http::Reply ToReply(const grpc::Status& status, const ByteBuffer& answer,
+  // Thread-safe.
+  http::Reply ToReply(const grpc::Status& status, ByteBuffer answer,
                       const google::protobuf::Descriptor* type);
   // The whole body; its first value is the request, without one it is empty.
-  Task<grpc::Status> ReadRequest(http::Exchange& exchange, google::protobuf::Message* request);
+  Task<grpc::Status> ReadRequest(http::Exchange& exchange, const GatewayRoute& route,
+                                 ByteBuffer* request);
+  Task<StatusOr<ByteBuffer>> EncodeRequest(std::string json, const GatewayRoute& route);
   // The error of a value that the cutter refused.
   grpc::Status CutterStatus(const JsonCutter& cutter) const;
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
@@ -116,6 +120,7 @@ class Gateway {
   const Options options_;
   const GatewayRoutes routes_;
   CallQueue queue_;
+  JsonWorkers workers_{&queue_};
   LocalCaller& services_;
 
   // On the queue's thread.

@@ -1,20 +1,14 @@
 #include "api/http/gateway/gateway_stream.h"
 
-#include <google/protobuf/message.h>
-
 #include <utility>
 
 #include "api/errors.h"
-#include "api/grpc/wire.h"
 #include "api/http/gateway/exchange_waits.h"
-#include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"
 
 namespace kvorum::api {
-
-using google::protobuf::Message;
 
 GatewayStream::GatewayStream(Gateway* gateway, std::shared_ptr<http::Exchange> exchange,
                              const GatewayRoute* route, bool is_websocket)
@@ -47,10 +41,7 @@ Task<grpc::Status> GatewayStream::Prepare() {
   if (!headers.ok()) co_return headers;
   exchange_->OnGone([call = call_] { call->Cancel(); });
   if (route_.descriptor->client_streaming()) co_return grpc::Status::OK;
-  const std::unique_ptr<Message> request = NewMessage(route_.descriptor->input_type());
-  const grpc::Status read = co_await gateway_.ReadRequest(*exchange_, request.get());
-  if (read.ok()) only_request_ = Encode(*request);
-  co_return read;
+  co_return co_await gateway_.ReadRequest(*exchange_, route_, &only_request_);
 }
 
 Task<grpc::Status> GatewayStream::Run(std::shared_ptr<GatewayStream> self) {
@@ -105,11 +96,11 @@ Task<bool> GatewayStream::SendValues(JsonCutter& cutter, std::string_view bytes,
 }
 
 Task<bool> GatewayStream::SendValue(std::string value) {
-  const std::unique_ptr<Message> request = NewMessage(route_.descriptor->input_type());
-  if (over_ || !ParseJson(value, request.get()).ok()) co_return false;
-  ByteBuffer bytes = Encode(*request);
+  if (over_) co_return false;
+  StatusOr<ByteBuffer> request = co_await gateway_.EncodeRequest(std::move(value), route_);
+  if (!request.ok()) co_return false;
   const bool sent =
-      co_await Operation([&](Tag* tag) { return call_->Send(std::move(bytes), tag); });
+      co_await Operation([&](Tag* tag) { return call_->Send(*std::move(request), tag); });
   co_return sent;
 }
 
@@ -126,16 +117,20 @@ Task<bool> GatewayStream::ForwardAnswers() {
     const bool received = co_await Operation([&](Tag* tag) { return call_->Receive(&bytes, tag); });
     if (!received) co_return client_there;
     if (!client_there) continue;
-    const StatusOr<std::string> json = PrintAnswer(bytes, route_.descriptor->output_type());
-    if (json.ok()) {
+    const auto print = [&]() -> StatusOr<std::string> {
+      ASSIGN_OR_RETURN(const std::string json,
+                       PrintAnswer(bytes, route_.descriptor->output_type()));
+      return "{\"result\":" + json + "}\n";
+    };
+    StatusOr<std::string> line = co_await gateway_.workers_.Run(bytes.size(), print);
+    if (line.ok()) {
       if (!std::exchange(answered_, true)) exchange_->StartAnswer(200, AnswerHeaders());
-      std::string line = "{\"result\":" + *json + "}\n";
       bytes = ByteBuffer();  // releases its part of the budget
-      client_there = co_await WriteLine(std::move(line));
+      client_there = co_await WriteLine(*std::move(line));
     } else {
-      failure_ = ToGrpc(json.status());
+      failure_ = ToGrpc(line.status());
     }
-    if (!client_there || !json.ok()) Cancel();
+    if (!client_there || !line.ok()) Cancel();
   }
 }
 

@@ -1,6 +1,7 @@
 #include "api/http/gateway/messages.h"
 
 #include "api/grpc/wire.h"
+#include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/json_printer.h"
 #include "base/check.h"
 #include "base/strings.h"
@@ -15,6 +16,12 @@ std::unique_ptr<Message> NewMessage(const Descriptor* type) {
   const Message* prototype = MessageFactory::generated_factory()->GetPrototype(type);
   CHECK(prototype != nullptr) << type->full_name();
   return std::unique_ptr<Message>(prototype->New());
+}
+
+StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json, const Descriptor* type) {
+  const std::unique_ptr<Message> request = NewMessage(type);
+  RETURN_IF_ERROR(ParseJson(json, request.get()));
+  return Encode(*request);
 }
 
 StatusOr<std::string> PrintAnswer(const ByteBuffer& bytes, const Descriptor* type) {

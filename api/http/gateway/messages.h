@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "api/grpc/byte_buffer.h"
 #include "api/http/types.h"
@@ -15,6 +16,10 @@
 namespace kvorum::api {
 
 std::unique_ptr<google::protobuf::Message> NewMessage(const google::protobuf::Descriptor* type);
+
+// Returns the encoded request that `json` describes, or the parser's error.
+StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json,
+                                       const google::protobuf::Descriptor* type);
 
 // Internal if the bytes are no such message, or one that cannot be printed.
 StatusOr<std::string> PrintAnswer(const ByteBuffer& bytes,

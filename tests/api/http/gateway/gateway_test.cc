@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+#include <functional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -230,6 +233,59 @@ TEST_F(GatewayTest, AClientThatDoesNotReadDoesNotHoldUpTheEnd) {
   front_end_->Shutdown(std::chrono::milliseconds(10));
   server_.Stop();
   front_end_->Join();
+}
+
+// Returns the CPU time, in clock ticks, of this process's threads whose names start with `prefix`.
+int64_t CpuTicksOfThreads(const std::string& prefix) {
+  constexpr int kFieldsBeforeUserTime = 11;  // They follow the name; see proc(5).
+  int64_t ticks = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::ifstream stat(task.path() / "stat");
+    std::string field;
+    std::getline(stat, field, '(');
+    std::getline(stat, field, ')');
+    if (!field.starts_with(prefix)) continue;
+    for (int i = 0; i < kFieldsBeforeUserTime; ++i) stat >> field;
+    int64_t user = 0;
+    int64_t system = 0;
+    stat >> user >> system;
+    ticks += user + system;
+  }
+  return ticks;
+}
+
+// Keepalives share the gateway's event loop. CPU time shows where the work is done, whatever the
+// load of the host.
+void ExpectLittleWorkOnTheEventLoop(const std::function<void()>& request) {
+  constexpr int64_t kSampleTicks = 30;
+  const int64_t loop_before = CpuTicksOfThreads("gateway");
+  const int64_t all_before = CpuTicksOfThreads("");
+  while (CpuTicksOfThreads("") - all_before < kSampleTicks) request();
+  EXPECT_LT(CpuTicksOfThreads("gateway") - loop_before, (CpuTicksOfThreads("") - all_before) / 3);
+}
+
+TEST_F(GatewayTest, LargeResponsesAreNotConvertedOnTheEventLoop) {
+  server_.alarms.resize(20000);
+  for (auto& alarm : server_.alarms) alarm.set_memberid(1);
+  ExpectLittleWorkOnTheEventLoop(
+      [&] { EXPECT_EQ(Status(Ask("/v3/maintenance/alarm", "{}")), "HTTP/1.1 200"); });
+}
+
+TEST_F(GatewayTest, LargeWatchResponsesAreNotConvertedOnTheEventLoop) {
+  RawClient client = RawClient::Connect(address());
+  client.Send(Post("/v3/watch", R"({"create_request":{"key":"aw=="}})"));
+  client.ReadUntil("true}}\n");
+  mvccpb::KeyValue kv;
+  kv.set_key("k");
+  kv.set_mod_revision(6);
+  mvcc::WatchResponse response;
+  response.revision = Revision(6);
+  response.events.resize(2000);
+  for (auto& event : response.events) event.kv = SharedBytes(kv.SerializeAsString());
+  ExpectLittleWorkOnTheEventLoop([&] {
+    EXPECT_TRUE(server_.watches.Send(response));
+    client.ReadUntil("}]}}\n");
+  });
 }
 
 class LimitedGatewayTest : public GatewayTest {
