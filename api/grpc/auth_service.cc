@@ -124,7 +124,12 @@ Task<Error> AuthService::AwaitHashTurn(UnaryCall& call, const std::string& user,
   co_await Sleep(call.queue(), limiter_.DelayOf(user, host));
   if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
   KeyedLock::Guard& guard = turn->emplace(guess_lock_, StrCat(host, " ", user), call.queue());
-  co_await guard.Lock();
+  if (!guard.TryLock()) {
+    const bool admitted = ++queued_guesses_ <= WorkerPool::kQueueLength;
+    if (admitted) co_await guard.Lock();
+    --queued_guesses_;
+    if (!admitted) co_return Error::kTooManyRequests;
+  }
   if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
   if (limiter_.IsThrottled(user, host)) co_return co_await EnterPool(guesses_);
   turn->reset();

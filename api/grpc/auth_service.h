@@ -12,6 +12,7 @@
 // Follows etcd server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go (Authenticate,
 // UserAdd and what follows it).
 
+#include <atomic>
 #include <optional>
 #include <string>
 
@@ -72,6 +73,9 @@ class AuthService final : public Service {
   server::LoginLimiter limiter_;
   // Admits one throttled login per user and host to `guesses_`, which makes its queue round-robin.
   KeyedLock guess_lock_;
+  // The number of logins that wait for `guess_lock_`. Abandoned logins stay until their turn, and
+  // no budget covers them, so this is limited like the queue of a pool.
+  std::atomic<size_t> queued_guesses_ = 0;
   WorkerPool passwords_;
   WorkerPool guesses_;
 };

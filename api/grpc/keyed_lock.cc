@@ -10,6 +10,15 @@ bool KeyedLock::Guard::Enqueue(std::coroutine_handle<> self) {
   return guards.size() > 1;
 }
 
+bool KeyedLock::Guard::TryLock() {
+  absl::MutexLock lock(&lock_.mutex_);
+  std::deque<Guard*>& guards = lock_.guards_[name_];
+  if (!guards.empty()) return false;
+  guards.push_back(this);
+  handle_ = std::noop_coroutine();  // The destructor releases the lock if a handle is set.
+  return true;
+}
+
 KeyedLock::Guard::~Guard() {
   if (!handle_) return;
   Guard* next = nullptr;

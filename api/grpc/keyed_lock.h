@@ -21,7 +21,7 @@ namespace kvorum::api {
 
 class KeyedLock {
  public:
-  // Holds the lock for `name`, from a successful Lock until its destruction.
+  // Holds the lock for `name`, from Lock or a successful TryLock until its destruction.
   class Guard {
    public:
     Guard(KeyedLock& lock, std::string name, CallQueue& queue)
@@ -39,6 +39,8 @@ class KeyedLock {
       };
       return Awaiter{this};
     }
+    // Acquires the lock if it is free. Returns false otherwise, and Lock may then be called.
+    bool TryLock();
 
    private:
     // Returns true if the coroutine has to wait.
