@@ -1,6 +1,5 @@
 #include "api/grpc/contender.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "api/errors.h"
@@ -129,7 +128,9 @@ void Contender::RecordWrite(const TxnResponse& response) {
   if (created) Join(revision);
   if (!IsCurrentGeneration()) return;
   if (!created && IsFirstIn(response)) shared_->removable = false;
-  shared_->written_revision = std::max(shared_->written_revision, revision);
+  // A late receipt does not invalidate the pending removal of a newer write.
+  if (revision <= shared_->written_revision) return;
+  shared_->written_revision = revision;
   shared_->removal_proposed = false;
 }
 
