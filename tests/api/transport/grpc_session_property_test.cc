@@ -41,6 +41,7 @@ struct Coverage {
   int cut_by_close = 0;
   int trailers_with_closed_window = 0;
   int window_increases = 0;
+  int window_decreases = 0;
 };
 
 // One RPC, as the client and as the handler see it.
@@ -83,11 +84,13 @@ class SessionSimulation final : private GrpcEvents {
       : random_(seed),
         coverage_(*coverage),
         scarce_memory_(OneIn(5)),
+        foreign_bytes_(!scarce_memory_ && OneIn(2) ? size_t{600} << 20 : 0),
         messages_(scarce_memory_ ? 0 : size_t{1} << 30),
         options_{.max_message_bytes = kMaxMessageBytes,
                  .max_concurrent_streams = static_cast<uint32_t>(OneIn(3) ? 1 + Below(4) : 0),
                  .messages = &messages_,
                  .calls = &calls_} {
+    messages_.Add(foreign_bytes_);
     nghttp2_hd_inflate_new(&hpack_);
     to_server_ = NGHTTP2_CLIENT_MAGIC;
     ChangeInitialWindow();
@@ -104,7 +107,7 @@ class SessionSimulation final : private GrpcEvents {
     session_.EndAll();
     for (const auto& [id, rpc] : rpcs_) EXPECT_EQ(rpc->ends, rpc->began ? 1 : 0) << "stream " << id;
     EXPECT_EQ(calls_.taken(), 0u);
-    EXPECT_EQ(messages_.taken(), 0u);
+    EXPECT_EQ(messages_.taken(), foreign_bytes_);
   }
 
  private:
@@ -173,6 +176,7 @@ class SessionSimulation final : private GrpcEvents {
       acted |= DeliverToServer(SIZE_MAX);
       acted |= DeliverToClient(SIZE_MAX);
       for (const auto& [id, rpc] : rpcs_) acted |= Finish(*rpc);
+      acted |= session_.can_admit_deferred();
     }
     for (const auto& [id, rpc] : rpcs_) {
       EXPECT_TRUE(rpc->closed) << "stream " << id << " is stuck: sent " << rpc->sent << " of "
@@ -225,7 +229,9 @@ class SessionSimulation final : private GrpcEvents {
     connection_send_window_ -= static_cast<int64_t>(payload.size());
     to_server_ += Frame(FrameType::kData, flags, rpc.id, payload);
     if (!rpc.status && !rpc.refused && rpc.ends == 0) {
-      EXPECT_LE(rpc.sent, rpc.taken_bytes + server_initial_window_ + kMaxMessageBytes + 6)
+      // Under backpressure, a stream may also have been granted the window for one message.
+      const size_t granted = foreign_bytes_ > 0 ? kMaxMessageBytes : 0;
+      EXPECT_LE(rpc.sent, rpc.taken_bytes + server_initial_window_ + granted + kMaxMessageBytes + 6)
           << "stream " << rpc.id << " may send more than a message and a window ahead";
     }
     return true;
@@ -344,9 +350,9 @@ class SessionSimulation final : private GrpcEvents {
     }
     for (; !payload.empty(); payload.remove_prefix(6)) {
       if (NumberAt(payload, 0, 2) != NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) continue;
-      server_initial_window_ = NumberAt(payload, 2, 4);
+      const int64_t before = std::exchange(server_initial_window_, NumberAt(payload, 2, 4));
       EXPECT_LE(server_initial_window_, int64_t{2 * kMaxMessageBytes});
-      ++coverage_.window_increases;
+      ++(server_initial_window_ > before ? coverage_.window_increases : coverage_.window_decreases);
     }
     to_server_ += Frame(FrameType::kSettings, kAck, 0, "");
   }
@@ -473,7 +479,8 @@ class SessionSimulation final : private GrpcEvents {
 
   std::mt19937_64 random_;
   Coverage& coverage_;
-  const bool scarce_memory_;  // The connection can hold only its own share of messages.
+  const bool scarce_memory_;    // The connection can hold only its own share of messages.
+  const size_t foreign_bytes_;  // Other connections hold this much, which causes backpressure.
   MessageBudget messages_;
   MessageBudget calls_{size_t{1} << 30};
   const GrpcSession::Options options_;
@@ -510,6 +517,7 @@ TEST(GrpcSessionPropertyTest, EveryRpcMakesProgressAndEndsOnce) {
   EXPECT_GT(coverage.cut_by_close, 20);
   EXPECT_GT(coverage.trailers_with_closed_window, 20);
   EXPECT_GT(coverage.window_increases, 20);
+  EXPECT_GT(coverage.window_decreases, 10);
 }
 
 }  // namespace
