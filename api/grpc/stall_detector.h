@@ -12,8 +12,12 @@ class StallDetector {
   void Add(const TransferSample& sample) {
     const bool has_output = sample.unframed_bytes > 0 || sample.unacknowledged_bytes > 0;
     // On a slow link the socket's buffer drains for a long time before more can be framed.
-    const bool read =
-        sample.framed_waiting_response || sample.unacknowledged_bytes < last_.unacknowledged_bytes;
+    const bool drained = sample.unacknowledged_bytes < last_.unacknowledged_bytes;
+    // Under steady traffic the buffer never drains. If a response was waiting to be framed, other
+    // traffic must not hide that it has stalled.
+    const bool delivered =
+        last_.unframed_bytes == 0 && sample.acknowledged_bytes > last_.acknowledged_bytes;
+    const bool read = sample.framed_waiting_response || drained || delivered;
     const bool was_waiting = last_.unframed_bytes > 0 || last_.unacknowledged_bytes > 0;
     not_reading_ = has_output && was_waiting && !read ? not_reading_ + 1 : 0;
     const bool sent = sample.missing_request_bytes != last_.missing_request_bytes;

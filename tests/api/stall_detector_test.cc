@@ -30,6 +30,17 @@ TEST(StallDetectorTest, ADrainingSocketIsProgressAndAFillingOneIsNot) {
   EXPECT_EQ(detector.not_reading(), 0);
 }
 
+TEST(StallDetectorTest, SteadyTrafficIsProgressUnlessAResponseIsStuck) {
+  StallDetector steady;
+  StallDetector stuck;
+  for (const int64_t total : {1000, 2000, 3000}) {
+    steady.Add({.unacknowledged_bytes = 100, .acknowledged_bytes = total});
+    stuck.Add({.unframed_bytes = 1, .unacknowledged_bytes = 100, .acknowledged_bytes = total});
+  }
+  EXPECT_EQ(steady.not_reading(), 0);
+  EXPECT_EQ(stuck.not_reading(), 2);
+}
+
 TEST(StallDetectorTest, AnIncompleteRequestMustAdvance) {
   StallDetector detector;
   for (int i = 0; i < 3; ++i) detector.Add({.missing_request_bytes = 1000});

@@ -371,6 +371,7 @@ TransferSample GrpcConnection::SampleTransfers() {
   int in_socket = 0;
   if (ioctl(fd_, SIOCOUTQ, &in_socket) != 0) in_socket = 0;
   sample.unacknowledged_bytes = out_.size() + record_.size() + static_cast<size_t>(in_socket);
+  sample.acknowledged_bytes = written_bytes_ - in_socket;
   return sample;
 }
 

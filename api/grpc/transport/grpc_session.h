@@ -158,7 +158,7 @@ class GrpcSession {
   // Why the connection ends before its time; or empty.
   std::string_view end_reason() const { return end_reason_; }
   size_t open_streams() const { return open_streams_; }
-  // Leaves unacknowledged_bytes at 0. Takes time proportional to the number of streams.
+  // Leaves the socket's fields at 0. Takes time proportional to the number of streams.
   TransferSample SampleTransfers();
 
   // Both for a stream that is not over.

@@ -3,6 +3,7 @@
 // whether its client makes progress.
 
 #include <cstddef>
+#include <cstdint>
 
 namespace kvorum::api {
 
@@ -14,6 +15,8 @@ struct TransferSample {
   bool framed_waiting_response = false;
   // Framed bytes that the client has not acknowledged, including those in the socket's buffer.
   size_t unacknowledged_bytes = 0;
+  // Bytes that the client has acknowledged since it connected.
+  int64_t acknowledged_bytes = 0;
   // Bytes that are still to arrive for the requests that have begun.
   size_t missing_request_bytes = 0;
   // The connection's part of the budgets of requests and of calls.
