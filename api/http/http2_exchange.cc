@@ -156,10 +156,9 @@ void Http2Exchange::DeliverBody() {
     }
   }
   requests_->budget().GiveBack(piece.bytes.size());
-  if (piece.state == State::kMore) {
-    requests_->WithSession(stream_, [&](nghttp2_session* session) {
-      nghttp2_session_consume_stream(session, stream_, piece.bytes.size());
-    });
+  if (!piece.bytes.empty()) {
+    requests_->WithSession(
+        stream_, [&](nghttp2_session*) { requests_->OnBodyRead(stream_, piece.bytes.size()); });
   }
   std::exchange(on_piece_, nullptr)(std::move(piece));
 }
@@ -233,6 +232,7 @@ void Http2Exchange::Send(std::string bytes, bool last) {
     if (std::exchange(headers_sent_, true)) {
       nghttp2_session_resume_data(session, stream_);
     } else {
+      requests_->OnResponseBegin(stream_);
       SubmitHeaders(session, has_body);
     }
   });

@@ -3,6 +3,7 @@
 #include <absl/strings/numbers.h>
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <utility>
 
 #include <boost/asio/post.hpp>
@@ -71,9 +72,14 @@ bool Http2Requests::OnHeadersEnd(nghttp2_session* session, int32_t stream) {
 
 void Http2Requests::OnBody(int32_t stream, std::string_view bytes) {
   const auto it = streams_.find(stream);
-  if (it == streams_.end()) return;
+  if (it == streams_.end()) {
+    nghttp2_session_consume_connection(session_, bytes.size());
+    return;
+  }
   OpenStream& open = it->second;
   open.body_bytes += bytes.size();
+  open.withheld_bytes += bytes.size();
+  if (open.responding) ReleaseWindow(&open);
   if (open.content_length && open.body_bytes > *open.content_length) {
     Reset(stream, NGHTTP2_PROTOCOL_ERROR);
   } else if (!open.exchange->AddBody(bytes)) {
@@ -93,7 +99,27 @@ void Http2Requests::OnBodyEnd(int32_t stream) {
 }
 
 void Http2Requests::OnClosed(int32_t stream) {
-  if (const auto node = streams_.extract(stream)) node.mapped().exchange->Close();
+  const auto node = streams_.extract(stream);
+  if (!node) return;
+  ReleaseWindow(&node.mapped());
+  node.mapped().exchange->Close();
+}
+
+void Http2Requests::OnBodyRead(int32_t stream, size_t bytes) {
+  nghttp2_session_consume_stream(session_, stream, bytes);
+  ReleaseWindow(&streams_.at(stream), bytes);
+}
+
+void Http2Requests::OnResponseBegin(int32_t stream) {
+  OpenStream& open = streams_.at(stream);
+  open.responding = true;
+  ReleaseWindow(&open);
+}
+
+void Http2Requests::ReleaseWindow(OpenStream* open, size_t bytes) {
+  bytes = std::min(bytes, open->withheld_bytes);
+  open->withheld_bytes -= bytes;
+  nghttp2_session_consume_connection(session_, bytes);
 }
 
 void Http2Requests::Reset(int32_t stream, uint32_t error_code) {

@@ -11,6 +11,10 @@
 // is reset, and a complete response is replaced by status 429. A request stays charged until its
 // handler has finished, even if the client resets the stream.
 //
+// Stream windows follow the largest gRPC message, so the connection's window provides backpressure
+// for uploads: a body occupies that window until its handler reads it. This ends when the response
+// begins, because a streaming handler may then wait for its client and would block other streams.
+//
 // Threads: the HttpStreams events run under the connection's lock, the rest on the HTTP thread.
 
 #include <absl/container/flat_hash_map.h>
@@ -60,22 +64,29 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
   // Runs `work` under the connection's lock and sends the frames that it submits. Does nothing if
   // the stream is closed.
   void WithSession(int32_t stream, absl::FunctionRef<void(nghttp2_session*)> work);
-  // These two require the connection's lock. Find returns null if the stream is closed. Reset
-  // closes the exchange at once, even if the RST_STREAM frame cannot be sent yet.
+  // The remaining methods require the connection's lock. Find returns null if the stream is closed.
+  // Reset closes the exchange at once, even if the RST_STREAM frame cannot be sent yet.
   Http2Exchange* Find(int32_t stream) const;
   void Reset(int32_t stream, uint32_t error_code);
+  // These two return bytes of the body to the flow-control windows. REQUIRES: the stream is open.
+  void OnBodyRead(int32_t stream, size_t bytes);
+  void OnResponseBegin(int32_t stream);
 
  private:
   struct OpenStream {
     std::shared_ptr<Http2Exchange> exchange;
     std::optional<uint64_t> content_length;
-    uint64_t body_bytes = 0;  // received so far
+    uint64_t body_bytes = 0;    // received so far
+    size_t withheld_bytes = 0;  // not yet returned to the connection's window
+    bool responding = false;
   };
   struct Pending {
     std::shared_ptr<Http2Exchange> exchange;
     std::optional<http::Reply> rejection;  // sent instead of calling the handler
   };
 
+  // Returns up to `bytes` of the stream's withheld bytes to the connection's window.
+  void ReleaseWindow(OpenStream* open, size_t bytes = SIZE_MAX);
   void Enqueue(Pending request);
   void HandleNext();
 

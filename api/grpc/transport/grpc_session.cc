@@ -190,8 +190,8 @@ struct GrpcSession::Callbacks {
   }
   static int OnData(nghttp2_session* nghttp2, uint8_t, int32_t id, const uint8_t* bytes,
                     size_t size, void* self) {
-    nghttp2_session_consume_connection(nghttp2, size);
     GrpcStream* const stream = StreamOf(nghttp2, id);
+    if (stream == nullptr || !stream->is_http_) nghttp2_session_consume_connection(nghttp2, size);
     if (stream != nullptr) Self(self).ReceiveData(stream, ViewOf(bytes, size));
     return 0;
   }
@@ -276,7 +276,9 @@ GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, HttpStreams
   const uint8_t* discarded = nullptr;
   CHECK(nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, nullptr, 0) == 0);
   CHECK(nghttp2_session_mem_send(session_, &discarded) > 0);
-  nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
+  nghttp2_session_set_local_window_size(
+      session_, NGHTTP2_FLAG_NONE, 0,
+      http != nullptr ? kHttpConnectionWindowBytes : kConnectionWindowBytes);
 }
 
 GrpcSession::~GrpcSession() {

@@ -1,7 +1,8 @@
 #pragma once
 // HttpStreams: the receiver of the streams of a connection that carry HTTP requests instead of
 // gRPC calls. GrpcSession keeps counting and limiting these streams. The receiver submits their
-// responses and stream window updates to nghttp2 itself, inside GrpcConnection::RunLocked.
+// responses to nghttp2 itself, inside GrpcConnection::RunLocked. It also returns the bytes of their
+// bodies to the stream's window and to the connection's window.
 //
 // Threads: all methods except Attach are called under the connection's lock.
 
@@ -14,6 +15,9 @@ struct nghttp2_session;
 namespace kvorum::api {
 
 class GrpcConnection;
+
+// The window of a connection that accepts HTTP requests. It bounds their unread bodies.
+inline constexpr int32_t kHttpConnectionWindowBytes = 32 << 20;
 
 class HttpStreams {
  public:

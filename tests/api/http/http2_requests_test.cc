@@ -317,6 +317,56 @@ TEST_F(Http2Test, ResetRequestsStayChargedUntilTheirHandlersFinish) {
   EXPECT_EQ(client->Ask("GET", "/show/a", "", large).headers.at(":status"), "200");
 }
 
+// Reads and discards the body, then responds with status 200.
+void DiscardBodyAndRespond(const std::shared_ptr<http::Exchange>& exchange) {
+  exchange->ReadBody([exchange](const http::BodyPiece& piece) {
+    if (piece.state == State::kMore) return DiscardBodyAndRespond(exchange);
+    exchange->Respond(http::Reply());
+  });
+}
+
+TEST_F(Http2Test, UploadsBeyondTheBudgetWaitForTheirHandlers) {
+  OnHttpThread(
+      [this] { router_.Mount("/later/", [this](auto exchange) { held_.push_back(exchange); }); });
+  const auto raw = ConnectHttp2();
+  const auto client = Client(raw.get());
+  client->Ask("GET", "/show/a");  // receives the server's settings and window
+  const std::string body(60'000, 'x');
+  std::vector<int32_t> streams(kHttp2ConnectionBytes / body.size());
+  for (int32_t& stream : streams) stream = client->Submit("POST", "/later/", body);
+  client->Flush();
+  client->Ask("GET", "/show/a");
+  OnHttpThread([this] {
+    for (const auto& exchange : std::exchange(held_, {})) DiscardBodyAndRespond(exchange);
+  });
+  for (const int32_t stream : streams) ASSERT_EQ(client->Await(stream).error_code, 0u);
+}
+
+TEST_F(Http2Test, BodiesThatNobodyWillReadDoNotBlockTheConnection) {
+  OnHttpThread([this] {
+    router_.Mount("/later/", [this](auto exchange) { held_.push_back(exchange); });
+    router_.Mount("/stuck/", [this](auto exchange) {
+      held_.push_back(exchange);
+      exchange->StartAnswer(200, {});
+      exchange->Write("a", [](const Status&) {});
+    });
+  });
+  const std::string body(60'000, 'x');
+  for (const bool reset : {false, true}) {
+    const auto raw = ConnectHttp2();
+    const auto client = Client(raw.get());
+    client->Ask("GET", "/show/a");
+    std::vector<int32_t> streams(kHttpConnectionWindowBytes / body.size() + 1);
+    for (int32_t& stream : streams)
+      stream = client->Submit("POST", reset ? "/later/" : "/stuck/", body);
+    client->Flush();  // uses up the connection's window
+    if (reset) {
+      for (const int32_t stream : streams) client->Reset(stream);
+    }
+    EXPECT_EQ(CallGrpc(client.get()), "0") << "reset: " << reset;
+  }
+}
+
 TEST_F(Http2Test, UnreadResponsesAreBounded) {
   constexpr size_t kResponseBytes = 200 << 10;
   OnHttpThread([this] {
