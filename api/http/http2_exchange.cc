@@ -11,7 +11,6 @@
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
 
-#include "api/errors.h"
 #include "base/check.h"
 
 namespace kvorum::api {
@@ -20,6 +19,8 @@ namespace {
 // The highest charge for one response, so that a large download cannot exhaust the connection's
 // budget. The gateway limits the total size of its large responses.
 constexpr size_t kMaxResponseCharge = 256 << 10;
+// Responses up to this size, such as those of puts and keepalives, are sent even above the budget.
+constexpr size_t kSmallHttp2ResponseBytes = 1 << 10;
 
 // nghttp2 copies the name and the value when the field is submitted.
 nghttp2_nv HeaderField(std::string_view name, std::string_view value) {
@@ -177,10 +178,16 @@ void Http2Exchange::AddHeaders(const http::Headers& headers) {
 void Http2Exchange::Respond(http::Reply reply) {
   OnHttpThread([this, reply = std::move(reply)]() mutable {
     const size_t charge = std::min(reply.body.size(), kMaxResponseCharge);
-    if (requests_->budget().Take(charge)) {
+    if (charge <= kSmallHttp2ResponseBytes) {
+      requests_->budget().Add(charge);
+      charged_ += charge;
+    } else if (requests_->budget().Take(charge)) {
       charged_ += charge;
     } else {
-      reply = http::TextReply(429, ToStatus(server::Error::kTooManyRequests).error_message());
+      // Status 429 would tell the client that the request was not executed.
+      reply = http::TextReply(503,
+                              "the request was executed, but its response was discarded because "
+                              "the connection has too many unread responses");
     }
     status_ = reply.status;
     headers_ = std::move(reply.headers);

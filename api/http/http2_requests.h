@@ -8,8 +8,8 @@
 //
 // Headers, unread bodies and unsent responses are charged to a budget of kHttp2ConnectionBytes per
 // connection. When it is exhausted, new requests get REFUSED_STREAM, a stream that sends more body
-// is reset, and a complete response is replaced by status 429. A request stays charged until its
-// handler has finished, even if the client resets the stream.
+// is reset, and a complete response above 1 KiB is replaced by status 503. A request stays charged
+// until its handler has finished, even if the client resets the stream.
 //
 // Stream windows follow the largest gRPC message, so the connection's window provides backpressure
 // for uploads: a body occupies that window until its handler reads it. This ends when the response

@@ -382,7 +382,7 @@ TEST_F(Http2Test, UnreadResponsesAreBounded) {
   for (int32_t& stream : streams) stream = client->Submit("GET", "/large/");
   ASSERT_TRUE(client->RunUntil([&] { return !client->answer(streams.back()).headers.empty(); }));
   EXPECT_EQ(client->answer(streams[300]).headers.at(":status"), "200");
-  EXPECT_EQ(client->answer(streams.back()).headers.at(":status"), "429");
+  EXPECT_EQ(client->answer(streams.back()).headers.at(":status"), "503");
 }
 
 // -- dispatch --------------------------------------------------------------------------------
