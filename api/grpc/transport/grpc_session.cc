@@ -40,7 +40,7 @@ constexpr size_t kSmallMessageBytes = 16 << 10;
 constexpr size_t kMaxQueuedRejections = 10000;
 // Streams of one connection that we may have to reset since the client breaks the rules.
 constexpr int kFaults = 100;
-// Beside its head; for the budget of calls.
+// The least that a stream is charged to the budget of calls. It covers headers up to this size.
 constexpr size_t kStreamCostBytes = 4 << 10;
 constexpr int kMostPingStrikes = 2;
 constexpr Duration kPingIntervalWithoutCalls = std::chrono::hours(2);
@@ -179,6 +179,11 @@ struct GrpcSession::Callbacks {
     if (frame->hd.stream_id == 0) return 0;
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
     if (stream == nullptr) return 0;
+    if (IsRequestHead(frame) && !session.ChargeHeaders(stream)) {
+      session.RejectStream(stream->id_, NGHTTP2_REFUSED_STREAM);
+      session.Close(stream);  // frees the headers, even if the client does not read the reset
+      return 0;
+    }
     if (frame->hd.type == NGHTTP2_HEADERS && !IsWellFormed(frame, session.head_.validator)) {
       stream->ignores_rest_ = true;
       session.RejectStream(frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
@@ -332,6 +337,17 @@ bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::strin
   } else if (name != "te") {
     call.Add(name, value);
   }
+  return true;
+}
+
+// Charges large headers to the budget of calls. Returns false if the budget cannot hold them.
+bool GrpcSession::ChargeHeaders(GrpcStream* stream) {
+  if (head_.bytes <= kStreamCostBytes) return true;
+  const size_t bytes = head_.bytes - kStreamCostBytes;
+  if (!options_.calls->TakeShare(bytes, call_budget_bytes())) return false;
+  stream->cost_ += bytes;
+  stream->header_charge_ = bytes;
+  header_charges_ += bytes;
   return true;
 }
 
@@ -695,7 +711,9 @@ void GrpcSession::Frame(size_t most, OutputBuffer* out) {
   out_ = nullptr;
 }
 
-size_t GrpcSession::call_budget_bytes() const { return open_streams_ * kStreamCostBytes + unread_; }
+size_t GrpcSession::call_budget_bytes() const {
+  return open_streams_ * kStreamCostBytes + header_charges_ + unread_;
+}
 
 TransferSample GrpcSession::SampleTransfers() {
   TransferSample sample;
@@ -773,6 +791,7 @@ void GrpcSession::Close(GrpcStream* stream) {
   stream->backlog_.Clear();
   std::string().swap(stream->message_);
   unread_ -= std::exchange(stream->unread_, 0);
+  header_charges_ -= std::exchange(stream->header_charge_, 0);
   nghttp2_session_set_stream_user_data(session_, stream->id_, nullptr);
   stream->id_ = 0;
   streams_.erase(streams_.iterator_to(*stream));

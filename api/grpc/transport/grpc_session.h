@@ -76,8 +76,9 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   std::shared_ptr<GrpcStream> self_;  // until then
   MessageBudget* calls_ = nullptr;    // charged with cost_
   size_t cost_ = 0;
-  bool began_ = false;    // OnCall has told of it
-  bool is_http_ = false;  // its events go to HttpStreams
+  size_t header_charge_ = 0;  // the part of cost_ that is for large headers
+  bool began_ = false;        // OnCall has told of it
+  bool is_http_ = false;      // its events go to HttpStreams
 
   // Of the message that is arriving.
   std::array<uint8_t, 5> prefix_;  // whether it is compressed, and its length
@@ -213,6 +214,7 @@ class GrpcSession {
   };
 
   bool AddField(GrpcStream* stream, std::string_view name, std::string_view value);
+  bool ChargeHeaders(GrpcStream* stream);
   void FinishHead(GrpcStream* stream);
   grpc::Status ResolveAuthority(CallContext* call) const;
   void RejectStream(int32_t id, uint32_t code);
@@ -257,6 +259,7 @@ class GrpcSession {
   size_t admitted_bytes_ = 0;  // of all streams
   int unacknowledged_settings_ = 1;
   bool windows_have_shrunk_ = false;
+  size_t header_charges_ = 0;  // of all streams
   bool framed_sampled_stream_ = false;
   int faults_ = 0;
   int32_t last_stream_;  // see SayGoodbye

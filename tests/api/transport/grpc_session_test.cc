@@ -471,6 +471,22 @@ TEST_F(GrpcSessionTest, AnEndlessHeadEndsTheConnection) {
   EXPECT_EQ(session_.end_reason(), "the head of a request has too many fields");
 }
 
+TEST_F(GrpcSessionTest, LargeMetadataIsChargedToTheBudgetOfCalls) {
+  // HPACK sends a repeated field as one byte. The budget holds fewer than 200 such requests.
+  const Http2Client::Headers large(60, {"a", std::string(3000, 'a')});
+  int32_t stream = 0;
+  for (int i = 0; i < 200; ++i) stream = Begin("", large, /*open=*/true);
+  EXPECT_EQ(client_.answer(stream).error_code, uint32_t{NGHTTP2_REFUSED_STREAM});
+  EXPECT_GT(session_.open_streams(), 100u);
+  EXPECT_GT(call_costs_.taken(), session_.open_streams() * 60 * 3000);
+  EXPECT_TRUE(goes_on_);
+
+  session_.EndAll();
+  calls_.clear();
+  EXPECT_EQ(session_.SampleTransfers().call_budget_bytes, 0u);
+  EXPECT_EQ(call_costs_.taken(), 0u);
+}
+
 TEST_F(GrpcSessionTest, AClientThatLeavesEndsItsCall) {
   const int32_t stream = Begin(Message("one"), {}, /*open=*/true);
   session_.SendMessage(calls_[0].get(), ByteBuffer(std::string("two")));
