@@ -87,17 +87,18 @@ bool Admission::TryReserve(const mvcc::RangeSize& size) {
   return false;
 }
 
-Task<Error> Admission::Reserve(const Measure& measure, Encoding encoding) {
+Task<Error> Admission::Reserve(const Measure& measure, Encoding encoding, TimePoint reject_at) {
   std::optional<mvcc::RangeSize> size = measure(kInlineMeasureKeys);
   is_short_ = size && IsShortRead(*size);
+  if (is_short_) reject_at = TimePoint::max();
   if (!size) {
-    Error error = co_await WaitForBudget(budget(), kMeasuringBytes);
+    Error error = co_await WaitForBudget(budget(), kMeasuringBytes, reject_at);
     if (error == Error::kOk) error = co_await EnterPool();
     if (error != Error::kOk) co_return error;
     size = measure(mvcc::kAllKeys);
   }
   const int64_t bytes = PeakBytes(*size, encoding);
-  const Error error = co_await WaitForBudget(budget(), bytes);
+  const Error error = co_await WaitForBudget(budget(), bytes, reject_at);
   const bool exempt = is_short_ || encoding == Encoding::kChunk || size->bytes <= kLargestPageBytes;
   if (error != Error::kOk || exempt) co_return error;
   co_return co_await WaitForMemoryLimit(bytes + (is_json_ ? kJsonCopies * size->bytes : 0));

@@ -60,7 +60,9 @@ class Admission {
   // Reserves memory for rows that have been read already. Returns false if it would have to wait.
   bool TryReserve(const mvcc::RangeSize& size);
   // Measures the request and waits for its memory. May return on any thread.
-  Task<server::Error> Reserve(const Measure& measure, Encoding encoding);
+  // Unless the read is short, it returns kTooManyRequests if it is still waiting at `reject_at`.
+  Task<server::Error> Reserve(const Measure& measure, Encoding encoding,
+                              TimePoint reject_at = TimePoint::max());
   // Continues on the pool for a read of the reserved size. May return an error on any thread.
   Task<server::Error> EnterPool();
   // Calls Reserve and then EnterPool.

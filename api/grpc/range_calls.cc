@@ -216,13 +216,26 @@ class RangeCalls::ChunkReader {
   static ListReader::Form FormOf(const RangeRequest& request) {
     return IsPlainList(request) ? ListReader::Form::kStream : ListReader::Form::kWhole;
   }
+  // Reserves memory for the next message. A chunk shrinks until it fits or is a short read, instead
+  // of waiting: the client's share may be held by streams that it reads only after this one.
+  Task<Error> ReserveChunk(Admission& admission) {
+    const Admission::Measure measure = [this](int64_t keys) { return list_.Measure(rows_, keys); };
+    if (list_.form() != ListReader::Form::kStream) {
+      co_return co_await admission.Reserve(measure, Admission::Encoding::kWhole);
+    }
+    for (; rows_ > 1; rows_ /= 2) {
+      const Error error =
+          co_await admission.Reserve(measure, Admission::Encoding::kChunk, TimePoint::min());
+      if (error != Error::kTooManyRequests) co_return error;
+      admission.reservation().Release();
+    }
+    co_return co_await admission.Reserve(measure, Admission::Encoding::kChunk);
+  }
   // Returns on any thread.
   Task<grpc::Status> AdmitAndRead() {
     Admission admission(&calls_.server_, &calls_.budgets_, &call_);
-    const Admission::Measure measure = [this](int64_t keys) { return list_.Measure(rows_, keys); };
-    const auto encoding = list_.form() == ListReader::Form::kStream ? Admission::Encoding::kChunk
-                                                                    : Admission::Encoding::kWhole;
-    Error error = co_await admission.Admit(measure, encoding);
+    Error error = co_await ReserveChunk(admission);
+    if (error == Error::kOk) error = co_await admission.EnterPool();
     server::RangeResult piece;
     if (error == Error::kOk) error = list_.Next(rows_, &piece);
     if (error != Error::kOk) co_return ToStatus(error);

@@ -148,6 +148,15 @@ TEST_F(ClientIsolationTest, AFrozenClientBlocksNeitherGetsNorRangesThatFit) {
             grpc::StatusCode::DEADLINE_EXCEEDED);
 }
 
+TEST_F(ClientIsolationTest, AnUnreadRangeStreamDoesNotBlockAnotherOfTheSameClient) {
+  Start(std::chrono::hours(1));
+  RawHttp2Client client(address());
+  const std::string path = "/etcdserverpb.KV/RangeStream";
+  client.Send(Calls(2, path, Message(Keys("k", "l").SerializeAsString())) +
+              WindowUpdate(0, 4 << 20) + WindowUpdate(3, 4 << 20));
+  EXPECT_NE(client.ReadUntil("k29").find("k29"), std::string::npos);
+}
+
 TEST_F(ClientIsolationTest, AFrozenClientIsEvictedWhenAnotherNeedsItsMemory) {
   Start(std::chrono::milliseconds(500));
   const std::string log = LogOf(
