@@ -124,7 +124,8 @@ TEST_F(PagesRunbook, Authentication) {
     return commands;
   };
   Ok(block("Users and roles"));
-  EXPECT_THAT(Ok(block("Turn it on")), HasSubstr("Authentication Enabled\nanna\nroot\n"));
+  EXPECT_THAT(Ok(block("Enable authentication")),
+              HasSubstr("Authentication Enabled\nanna\nroot\n"));
   Refused("etcdctl get /config", "etcdserver: user name is empty");
   EXPECT_THAT(Ok(block("JSON")), HasSubstr("\"raft_term\""));
   Set("ETCDCTL_USER", "anna:PASSWORD");

@@ -162,7 +162,7 @@ func TestTLSAndLogInByCertificate(t *testing.T) {
 	m.Run(0, asRoot+"etcdctl user add root:lost\n"+blocks(t, "authentication.md", "Log in by certificate")[0]+
 		"etcdctl auth enable")
 	m.Run(1, "echo ETCD_CLIENT_CERT_AUTH=true >>/etc/default/kvorum; systemctl restart kvorum")
-	reset := blocks(t, "authentication.md", "Root's password is lost")[0]
+	reset := blocks(t, "authentication.md", "Reset a lost root password")[0]
 	m.Run(0, strings.Replace(reset, "passwd root", "passwd root --interactive=false <<<found", 1))
 	m.Run(0, asRoot+"export ETCDCTL_ENDPOINTS=https://10.0.0.2:2379\netcdctl --user root:found user list")
 	backup := strings.ReplaceAll(asRoot, "clients/root", "clients/backup")
