@@ -182,7 +182,10 @@ LeaseRenewResult LeaseShard::Renew(LeaseId id, TimePoint now, bool checkpoint_fi
   Entry* const entry = FindEntry(id);
   if (entry == nullptr) return {.outcome = Outcome::kNotFound};
   Touch(*entry);
-  if (entry->expiry <= now) {
+  // `now` was read before the lock, so TakeExpired may have returned the lease since. Only that
+  // function queues a lease for a time after its expiry.
+  const bool being_revoked = entry->queued_for > entry->expiry;
+  if (being_revoked || entry->expiry <= now) {
     waiting_[id].push_back(std::move(when_settled));
     return {.outcome = Outcome::kExpired};
   }

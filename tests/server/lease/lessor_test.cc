@@ -153,6 +153,16 @@ TEST_F(LessorTest, RenewOfAnUnknownLease) {
   EXPECT_EQ(Renew(1), Outcome::kNotFound);
 }
 
+// The renewing thread read the clock before the expiry, and was preempted before it took the lock.
+TEST_F(LessorTest, RenewalThatLosesTheRaceWithExpiryIsNotAcknowledged) {
+  lessor_.Promote(seconds(0));
+  Grant(1, 10);
+  clock_.Advance(seconds(10));
+  ASSERT_THAT(TakeExpired(), ElementsAre(LeaseId(1)));
+  clock_.Advance(-milliseconds(1));
+  EXPECT_EQ(Renew(1), Outcome::kExpired);
+}
+
 TEST_F(LessorTest, ExpiredLeaseIsNotRevived) {
   lessor_.Promote(Duration(0));
   Grant(1, 10);
