@@ -184,9 +184,9 @@ class EtcdServer final : public Server {
   TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
   TimePoint PurgeFiles(TimePoint now);
   TimePoint FlushStore(TimePoint now);
+  void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
   // A fault of the disk met by one read: the store is not to be trusted any more, or the read
   // failed.
-  void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
   Error OnReadFault(const Status& status);
 
   // Constant after construction.

@@ -130,7 +130,8 @@ void LeaseCalls::RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* wai
 
 void LeaseCalls::StartRenewal(const Renewal& renewal) {
   if (!parts_.raft->is_leader()) return Finish(renewal, NotLeader());
-  if (parts_.raft->active(parts_.clock->Now())) {
+  const TimePoint now = parts_.clock->Now();
+  if (parts_.raft->active(now) && !parts_.raft->recently_paused(now)) {
     return FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   }
   const auto confirmed = [this, renewal](Error error) {

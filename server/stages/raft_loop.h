@@ -131,6 +131,11 @@ class RaftLoop : public Stage {
   TimePoint last_tick() const { return TimePoint(Duration(last_tick_.load())); }
   // Whether it ticked less than three intervals ago, so would know of another leader.
   bool active(TimePoint now) const { return now - last_tick() < 3 * options_.tick_interval; }
+  // Returns true for two election timeouts after a pause in which another leader may have been
+  // elected. The loop ticks again before it learns of that leader. Call it after active().
+  bool recently_paused(TimePoint now) const {
+    return now.time_since_epoch().count() < recently_paused_until_.load();
+  }
 
  private:
   struct ReadsWaiting {};
@@ -221,6 +226,7 @@ class RaftLoop : public Stage {
   std::atomic<uint64_t> first_index_{0};
   std::atomic<uint64_t> read_point_{0};  // 0: none, so one number says both
   std::atomic<Duration::rep> last_tick_{0};
+  std::atomic<Duration::rep> recently_paused_until_{0};
 
   // That something was applied is seldom worth a wake-up. So OnApplied leaves it here for the next
   // Step, unless the loop says that it waits for it: then it becomes an event. Either writes its

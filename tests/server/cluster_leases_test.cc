@@ -145,6 +145,20 @@ TEST_F(ClusterLeasesTest, DeposedLeaderForwardsTheRenewalThatItWasConfirming) {
   ExpectAllSucceeded();
 }
 
+// Only the new leader's expiry counts, so the former leader must not acknowledge the renewal.
+TEST_F(ClusterLeasesTest, PausedLeaderDoesNotRenewBeforeItLearnsOfItsSuccessor) {
+  cluster_.network.lose = [&](const raft::Message& message) {
+    return message.to == cluster_.IdOf(old_);
+  };
+  StepExcept(std::chrono::seconds(6), [&](size_t member, size_t) { return member == old_; });
+  StepExcept(std::chrono::milliseconds(10), [](size_t, size_t) { return false; });
+  Renew(old_);
+  EXPECT_FALSE(renewals_.back().done());
+  cluster_.network.lose = [](const raft::Message&) { return false; };
+  cluster_.StepFor(std::chrono::seconds(1));
+  ExpectAllSucceeded();
+}
+
 TEST_F(ClusterLeasesTest, ConfirmingLeadershipDoesNotWaitForTheApplyStage) {
   const std::unique_ptr<TestCall> put = cluster_.StartPut(old_, "a", "1");
   StepExcept(std::chrono::milliseconds(10), ApplyStageOf(old_));
