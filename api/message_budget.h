@@ -31,7 +31,6 @@ class MessageBudget {
   void Add(size_t bytes) { taken_.fetch_add(bytes, std::memory_order_relaxed); }
   void GiveBack(size_t bytes) { taken_.fetch_sub(bytes, std::memory_order_relaxed); }
   size_t taken() const { return taken_.load(std::memory_order_relaxed); }
-  bool half_full() const { return taken() > bytes_ / 2; }
   // Returns true if more than three quarters are taken.
   bool scarce() const { return taken() > bytes_ - bytes_ / 4; }
   // Twice as much as there was room for is taken: nobody should send another large one.

@@ -125,18 +125,6 @@ TEST_F(ClientIsolationTest, LargeWritesBeyondAClientsShareWaitToBeProposed) {
   second.join();
 }
 
-TEST_F(ClientIsolationTest, ABurstOfLargePutsOnOneConnectionIsServed) {
-  options_.grpc_memory_bytes = 256 << 20;  // 64 MiB are for requests
-  Start(std::chrono::hours(1));
-  server_.hold = true;
-  std::vector<std::jthread> writers;
-  for (int i = 0; i < 80; ++i) writers.emplace_back([this] { Put("a", 1 << 20); });
-  server_.AwaitHeld(8);  // The client's share of proposals is in use.
-  EXPECT_TRUE(Get(Keys("k10")).ok());
-  server_.hold = false;
-  server_.Release();
-}
-
 TEST_F(ClientIsolationTest, AFrozenClientBlocksNeitherGetsNorRangesThatFit) {
   Start(std::chrono::hours(1));
   server_.wants_pool = true;
@@ -197,10 +185,10 @@ TEST_F(ClientIsolationTest, AClientThatDoesNotCompleteItsRequestsIsEvicted) {
   options_.grpc_memory_bytes = 64 << 20;  // 16 MiB are for requests
   Start(std::chrono::milliseconds(500));
   RawHttp2Client frozen(address());
-  const std::string begun = Message(std::string(60'000, 'x')).substr(0, 10);
+  const std::string begun = Message(std::string(1 << 20, 'x')).substr(0, 10);
   const std::string log = LogOf(
       [&] {
-        frozen.Send(Calls(500, "/etcdserverpb.KV/Put", begun, /*data_flags=*/0));
+        frozen.Send(Calls(30, "/etcdserverpb.KV/Put", begun, /*data_flags=*/0));
         frozen.ReadToEnd();
       },
       "evicting");

@@ -342,7 +342,6 @@ void GrpcConnection::Send() {
   blocked_ = false;
   while (!broken_ && !said_all_) {
     session_.Frame(kAheadBytes, &out_);
-    if (!closing_ && session_.can_admit_deferred()) PostTurn();
     // Behind the rest: a client that still waits for this answer sends no ping for these bytes.
     if (session_.owes_ping()) {
       session_.AnswerPing();
@@ -552,18 +551,15 @@ void GrpcConnection::PostTurn() {
 void GrpcConnection::Turn::Complete(bool /*ok*/) {
   std::shared_ptr<GrpcConnection> self;
   bool said_all = false;
-  bool admits = false;
   {
     // This object is guarded, too.
     GrpcConnection& of = *connection;
     absl::MutexLock lock(&of.mutex_);
     self = std::exchange(connection, nullptr);
     said_all = of.said_all_;
-    admits = !of.closing_ && of.session_.can_admit_deferred();
   }
   if (self->closed_) return;
   if (said_all) self->StartLinger();
-  if (admits) self->Take("");
   self->OnEvents(EPOLLRDHUP);
 }
 

@@ -32,8 +32,6 @@ constexpr size_t kAnswersWaiting = 1000;                 // to pings and setting
 constexpr int32_t kConnectionWindowBytes = 1 << 30;
 constexpr size_t kFirstStreamWindowBytes = NGHTTP2_INITIAL_WINDOW_SIZE;
 constexpr size_t kMaxStreamWindowBytes = 16 << 20;  // as in grpc-go
-// Stream windows stop growing while this many SETTINGS frames are unacknowledged.
-constexpr int kMaxUnacknowledgedSettings = 16;
 // Messages up to the size of a frame bypass the memory limit, however they are split.
 constexpr size_t kSmallMessageBytes = 16 << 10;
 // Limit on RST_STREAM frames for rejected streams that wait for the client to read.
@@ -168,10 +166,7 @@ struct GrpcSession::Callbacks {
   }
   static int OnFrame(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
     GrpcSession& session = Self(self);
-    if (frame->hd.type == NGHTTP2_SETTINGS) {
-      session.greeted_ = true;
-      if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) session.OnSettingsAcknowledged();
-    }
+    if (frame->hd.type == NGHTTP2_SETTINGS) session.greeted_ = true;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
       session.ReceivePing(frame->ping.opaque_data);
     }
@@ -296,9 +291,7 @@ GrpcSession::~GrpcSession() {
 bool GrpcSession::Receive(std::string_view bytes) {
   const ssize_t n = nghttp2_session_mem_recv(
       session_, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
-  if (n < 0 || !end_reason_.empty()) return false;
-  AdmitDeferredMessages();
-  return nghttp2_session_want_read(session_) != 0;
+  return n >= 0 && end_reason_.empty() && nghttp2_session_want_read(session_) != 0;
 }
 
 // False: the connection is to end.
@@ -429,8 +422,7 @@ void GrpcSession::ReceiveData(GrpcStream* stream, std::string_view bytes) {
 size_t GrpcSession::DecodeMessages(GrpcStream* stream, std::string_view bytes, size_t following) {
   const size_t size = bytes.size();
   decoding_ = true;
-  while (!bytes.empty() && !stream->ignores_rest_ && !stream->paused_ &&
-         !stream->deferred_message_) {
+  while (!bytes.empty() && !stream->ignores_rest_ && !stream->paused_) {
     if (stream->prefix_bytes_ < kPrefixBytes) {
       const size_t n = std::min<size_t>(kPrefixBytes - stream->prefix_bytes_, bytes.size());
       std::copy_n(bytes.begin(), n, stream->prefix_.begin() + stream->prefix_bytes_);
@@ -453,8 +445,7 @@ size_t GrpcSession::DecodeMessages(GrpcStream* stream, std::string_view bytes, s
 
 void GrpcSession::DecodeBacklog(GrpcStream* stream) {
   absl::Cord& backlog = stream->backlog_;
-  while (!backlog.empty() &&
-         (stream->ignores_rest_ || !(stream->paused_ || stream->deferred_message_))) {
+  while (!backlog.empty() && (stream->ignores_rest_ || !stream->paused_)) {
     const absl::string_view chunk = *backlog.chunk_begin();
     const size_t consumed =
         DecodeMessages(stream, {chunk.data(), chunk.size()}, backlog.size() - chunk.size());
@@ -464,8 +455,7 @@ void GrpcSession::DecodeBacklog(GrpcStream* stream) {
   if (std::exchange(stream->half_close_pending_, false)) HalfClose(stream);
 }
 
-// Admits a message of which `received` bytes, or all, have arrived. Returns false if it is refused
-// or deferred.
+// Admits a message of which `received` bytes, or all, have arrived. Returns false if it is refused.
 bool GrpcSession::BeginMessage(GrpcStream* stream, size_t received) {
   const std::array<uint8_t, 5>& prefix = stream->prefix_;
   const size_t size = size_t{prefix[1]} << 24 | size_t{prefix[2]} << 16 | size_t{prefix[3]} << 8 |
@@ -481,98 +471,26 @@ bool GrpcSession::BeginMessage(GrpcStream* stream, size_t received) {
   }
   stream->message_left_ = size;
   stream->message_.clear();
-  EndAdmission(stream);
-  if (size <= received) {
-    stream->message_.reserve(size);
-    return true;
-  }
-  const bool large = kPrefixBytes + size > kFirstStreamWindowBytes;
-  if (!large || (deferred_messages_ == 0 && !is_saturated())) return AdmitMessage(stream);
-  stream->deferred_message_ = true;
-  ++deferred_messages_;
-  if (stream_window_bytes_ > kFirstStreamWindowBytes) {
-    windows_have_shrunk_ = true;
-    SetStreamWindows(kFirstStreamWindowBytes);
-  }
-  return false;
-}
-
-// Reserves memory and a window for the announced message. Returns false if it is refused.
-bool GrpcSession::AdmitMessage(GrpcStream* stream) {
-  const size_t size = stream->message_left_;
-  if ((size > kSmallMessageBytes && options_.memory->Refuses()) || !messages_.Hold(size)) {
-    RefuseMessage(stream, ToStatus(server::Error::kTooManyRequests));
-    return false;
-  }
-  stream->held_ = size;
-  stream->message_.reserve(size);
-  if (kPrefixBytes + size <= kFirstStreamWindowBytes) return true;
-  stream->admitted_bytes_ = size;
-  admitted_bytes_ += size;
-  if (deferred_messages_ == 0) {
+  if (size > received) {
+    if ((size > kSmallMessageBytes && options_.memory->Refuses()) || !messages_.Hold(size)) {
+      RefuseMessage(stream, ToStatus(server::Error::kTooManyRequests));
+      return false;
+    }
+    stream->held_ = size;
     GrowStreamWindows(kPrefixBytes + size);
-  } else {
-    FitWindowToMessage(stream);
   }
+  stream->message_.reserve(size);
   return true;
 }
 
-// Returns true if further large messages must wait. This requires admitted messages of the same
-// connection, so their responses end the wait even if other connections keep the budget full.
-bool GrpcSession::is_saturated() const {
-  return admitted_bytes_ >= options_.max_message_bytes && options_.messages->half_full();
-}
-
-// Admits the messages of the oldest streams first.
-void GrpcSession::AdmitDeferredMessages() {
-  for (auto it = streams_.begin(); can_admit_deferred(); ++it) {
-    if (it == streams_.end()) it = streams_.begin();  // A backlog held another large message.
-    if (!it->deferred_message_) continue;
-    EndAdmission(&*it);
-    AdmitMessage(&*it);
-    DecodeBacklog(&*it);
-  }
-}
-
-// Stops counting the stream's message as deferred or as admitted.
-void GrpcSession::EndAdmission(GrpcStream* stream) {
-  if (std::exchange(stream->deferred_message_, false)) --deferred_messages_;
-  admitted_bytes_ -= std::exchange(stream->admitted_bytes_, 0);
-}
-
-// Raises the window of all present and future streams to at least `bytes`.
+// Raises the window of all present and future streams to at least `bytes`. Windows never shrink.
 void GrpcSession::GrowStreamWindows(size_t bytes) {
   bytes = std::min(bytes, kMaxStreamWindowBytes);
-  if (bytes <= stream_window_bytes_ || unacknowledged_settings_ >= kMaxUnacknowledgedSettings)
-    return;
-  SetStreamWindows(std::bit_ceil(bytes));
-}
-
-void GrpcSession::SetStreamWindows(size_t bytes) {
-  stream_window_bytes_ = bytes;
-  ++unacknowledged_settings_;
+  if (bytes <= stream_window_bytes_) return;
+  stream_window_bytes_ = std::bit_ceil(bytes);
   const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                                          static_cast<uint32_t>(stream_window_bytes_)};
   nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
-}
-
-// Raises the window of one stream to the size of its incomplete message, if it has one.
-void GrpcSession::FitWindowToMessage(GrpcStream* stream) {
-  const auto bytes = static_cast<int32_t>(std::min(stream->held_, kMaxStreamWindowBytes));
-  if (bytes > nghttp2_session_get_stream_effective_local_window_size(session_, stream->id_)) {
-    nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, stream->id_, bytes);
-  }
-}
-
-// nghttp2 returns decoded bytes only when they reach half of the window. After the window has
-// shrunk, they may exceed all of it, and the stream would stall unless they are returned here.
-void GrpcSession::OnSettingsAcknowledged() {
-  --unacknowledged_settings_;
-  if (!windows_have_shrunk_) return;
-  for (GrpcStream& stream : streams_) {
-    nghttp2_session_consume_stream(session_, stream.id_, 0);
-    FitWindowToMessage(&stream);
-  }
 }
 
 void GrpcSession::EndMessage(GrpcStream* stream) {
@@ -587,7 +505,6 @@ void GrpcSession::EndMessage(GrpcStream* stream) {
 
 void GrpcSession::RefuseMessage(GrpcStream* stream, grpc::Status why) {
   stream->ignores_rest_ = true;
-  EndAdmission(stream);
   ReceivedMessage message;
   message.refusal = std::move(why);
   events_.OnMessage(stream, std::move(message));
@@ -613,7 +530,6 @@ void GrpcSession::ResumeReading(GrpcStream* stream) {
 // ---- Out ----------------------------------------------------------------------------------------
 
 void GrpcSession::SendMessage(GrpcStream* stream, ByteBuffer message) {
-  if (stream->prefix_bytes_ < kPrefixBytes) EndAdmission(stream);  // No request is incomplete.
   const size_t size = message.size();
   std::string prefix(1, message.compressed() ? '\1' : '\0');
   AppendBigEndian(size, 4, &prefix);
@@ -629,7 +545,6 @@ void GrpcSession::SendStatus(GrpcStream* stream, const grpc::Status& status) {
   stream->ignores_rest_ = true;
   stream->has_status_ = true;
   stream->status_ = status;
-  EndAdmission(stream);
   DecodeBacklog(stream);  // discards it
   if (stream->outgoing_bytes_ > 0) {
     ChargeAnswer(stream);  // SizeData submits the trailers with the last DATA frame.
@@ -786,7 +701,6 @@ bool GrpcSession::accepts_calls() const { return last_stream_ == kAnyStream; }
 
 void GrpcSession::Close(GrpcStream* stream) {
   if (stream->is_http_) http_->OnClosed(stream->id_);
-  EndAdmission(stream);
   messages_.LetGo(std::exchange(stream->held_, 0) + stream->backlog_.size());
   stream->backlog_.Clear();
   std::string().swap(stream->message_);

@@ -16,10 +16,6 @@
 // backlog, which the window bounds and the message budget is charged for. Stream windows start at
 // 64 KiB and grow to fit the largest message of the connection, which then needs no WINDOW_UPDATE.
 //
-// Backpressure: while the message budget is half full, a message above 64 KiB is deferred until
-// earlier ones of its connection have a response. Stream windows then return to 64 KiB, and only
-// the streams of admitted messages get more. A connection always has at least one admitted message.
-//
 // Follows, in what clients are told, grpc-go internal/transport/http2_server.go.
 // Threads: one at a time. Events are raised inside Receive, Frame, ResumeReading and SendStatus.
 // They may call only Hold, LetGo and ResumeReading.
@@ -88,9 +84,6 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   std::string message_;
   size_t message_left_ = 0;
 
-  bool deferred_message_ = false;  // Its prefix has been decoded, and it waits for admission.
-  size_t admitted_bytes_ = 0;      // Size of the last large message, until it has a response.
-
   bool paused_ = false;              // The handler has not taken the last message.
   absl::Cord backlog_;               // Bytes received while paused.
   bool half_close_pending_ = false;  // END_STREAM follows the backlog.
@@ -148,8 +141,6 @@ class GrpcSession {
   bool Receive(std::string_view bytes);
   // Appends what is to be sent, until `out` has about `most` bytes.
   void Frame(size_t most, OutputBuffer* out);
-  // Returns true if Receive, even of no bytes, would admit a deferred message.
-  bool can_admit_deferred() const { return deferred_messages_ > 0 && !is_saturated(); }
   // Whether Frame would give something.
   bool wants_to_send() const;
   // Everything is said: close.
@@ -223,14 +214,7 @@ class GrpcSession {
   size_t DecodeMessages(GrpcStream* stream, std::string_view bytes, size_t following);
   void DecodeBacklog(GrpcStream* stream);
   bool BeginMessage(GrpcStream* stream, size_t received);
-  bool AdmitMessage(GrpcStream* stream);
-  bool is_saturated() const;
-  void AdmitDeferredMessages();
-  void EndAdmission(GrpcStream* stream);
   void GrowStreamWindows(size_t bytes);
-  void SetStreamWindows(size_t bytes);
-  void FitWindowToMessage(GrpcStream* stream);
-  void OnSettingsAcknowledged();
   void EndMessage(GrpcStream* stream);
   void RefuseMessage(GrpcStream* stream, grpc::Status why);
   void HalfClose(GrpcStream* stream);
@@ -254,11 +238,7 @@ class GrpcSession {
   std::string_view end_reason_;
   boost::intrusive::list<GrpcStream> streams_;
   size_t open_streams_ = 0;
-  size_t unread_ = 0;  // of all streams
-  size_t deferred_messages_ = 0;
-  size_t admitted_bytes_ = 0;  // of all streams
-  int unacknowledged_settings_ = 1;
-  bool windows_have_shrunk_ = false;
+  size_t unread_ = 0;          // of all streams
   size_t header_charges_ = 0;  // of all streams
   bool framed_sampled_stream_ = false;
   int faults_ = 0;

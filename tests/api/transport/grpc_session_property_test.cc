@@ -41,7 +41,6 @@ struct Coverage {
   int cut_by_close = 0;
   int trailers_with_closed_window = 0;
   int window_increases = 0;
-  int window_decreases = 0;
 };
 
 // One RPC, as the client and as the handler see it.
@@ -84,13 +83,11 @@ class SessionSimulation final : private GrpcEvents {
       : random_(seed),
         coverage_(*coverage),
         scarce_memory_(OneIn(5)),
-        foreign_bytes_(!scarce_memory_ && OneIn(2) ? size_t{600} << 20 : 0),
         messages_(scarce_memory_ ? 0 : size_t{1} << 30),
         options_{.max_message_bytes = kMaxMessageBytes,
                  .max_concurrent_streams = static_cast<uint32_t>(OneIn(3) ? 1 + Below(4) : 0),
                  .messages = &messages_,
                  .calls = &calls_} {
-    messages_.Add(foreign_bytes_);
     nghttp2_hd_inflate_new(&hpack_);
     to_server_ = NGHTTP2_CLIENT_MAGIC;
     ChangeInitialWindow();
@@ -107,7 +104,7 @@ class SessionSimulation final : private GrpcEvents {
     session_.EndAll();
     for (const auto& [id, rpc] : rpcs_) EXPECT_EQ(rpc->ends, rpc->began ? 1 : 0) << "stream " << id;
     EXPECT_EQ(calls_.taken(), 0u);
-    EXPECT_EQ(messages_.taken(), foreign_bytes_);
+    EXPECT_EQ(messages_.taken(), 0u);
   }
 
  private:
@@ -176,7 +173,6 @@ class SessionSimulation final : private GrpcEvents {
       acted |= DeliverToServer(SIZE_MAX);
       acted |= DeliverToClient(SIZE_MAX);
       for (const auto& [id, rpc] : rpcs_) acted |= Finish(*rpc);
-      acted |= session_.can_admit_deferred();
     }
     for (const auto& [id, rpc] : rpcs_) {
       EXPECT_TRUE(rpc->closed) << "stream " << id << " is stuck: sent " << rpc->sent << " of "
@@ -229,9 +225,7 @@ class SessionSimulation final : private GrpcEvents {
     connection_send_window_ -= static_cast<int64_t>(payload.size());
     to_server_ += Frame(FrameType::kData, flags, rpc.id, payload);
     if (!rpc.status && !rpc.refused && rpc.ends == 0) {
-      // Under backpressure, a stream may also have been granted the window for one message.
-      const size_t granted = foreign_bytes_ > 0 ? kMaxMessageBytes : 0;
-      EXPECT_LE(rpc.sent, rpc.taken_bytes + server_initial_window_ + granted + kMaxMessageBytes + 6)
+      EXPECT_LE(rpc.sent, rpc.taken_bytes + server_initial_window_ + kMaxMessageBytes + 6)
           << "stream " << rpc.id << " may send more than a message and a window ahead";
     }
     return true;
@@ -350,9 +344,9 @@ class SessionSimulation final : private GrpcEvents {
     }
     for (; !payload.empty(); payload.remove_prefix(6)) {
       if (NumberAt(payload, 0, 2) != NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) continue;
-      const int64_t before = std::exchange(server_initial_window_, NumberAt(payload, 2, 4));
+      server_initial_window_ = NumberAt(payload, 2, 4);
       EXPECT_LE(server_initial_window_, int64_t{2 * kMaxMessageBytes});
-      ++(server_initial_window_ > before ? coverage_.window_increases : coverage_.window_decreases);
+      ++coverage_.window_increases;
     }
     to_server_ += Frame(FrameType::kSettings, kAck, 0, "");
   }
@@ -479,8 +473,7 @@ class SessionSimulation final : private GrpcEvents {
 
   std::mt19937_64 random_;
   Coverage& coverage_;
-  const bool scarce_memory_;    // The connection can hold only its own share of messages.
-  const size_t foreign_bytes_;  // Other connections hold this much, which causes backpressure.
+  const bool scarce_memory_;  // The connection can hold only its own share of messages.
   MessageBudget messages_;
   MessageBudget calls_{size_t{1} << 30};
   const GrpcSession::Options options_;
@@ -517,7 +510,6 @@ TEST(GrpcSessionPropertyTest, EveryRpcMakesProgressAndEndsOnce) {
   EXPECT_GT(coverage.cut_by_close, 20);
   EXPECT_GT(coverage.trailers_with_closed_window, 20);
   EXPECT_GT(coverage.window_increases, 20);
-  EXPECT_GT(coverage.window_decreases, 10);
 }
 
 }  // namespace

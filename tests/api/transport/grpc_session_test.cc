@@ -317,66 +317,17 @@ TEST_F(GrpcSessionTest, AMessageThatBreaksOffIsNone) {
   EXPECT_EQ(calls_[0]->refusals[0].error_message(), "unexpected EOF");
 }
 
-TEST_F(GrpcSessionTest, ABurstOfLargeRequestsWaitsForEarlierResponses) {
-  // This stream's first message is larger than a shrunk window, and has not been returned to it.
-  Begin(Message(std::string(kMostMessageBytes, 'x')));
-  session_.SendStatus(calls_[0].get(), grpc::Status::OK);
-  const int32_t watch = Begin(Message(std::string(500'000, 'x')), {}, /*open=*/true);
-  session_.SendMessage(calls_[1].get(), ByteBuffer(std::string("created")));
-
-  // A server charges complete requests until it responds, which keeps the budget half full.
-  messages_.Add(5 << 20);
-  constexpr size_t kRequests = 30;  // The budget holds 8.
-  const std::string request = Message(std::string(kMostMessageBytes, 'x'));
-  for (size_t i = 0; i < kRequests; ++i) Begin(request.substr(0, 10), {}, /*open=*/true);
-  for (size_t i = 1; i <= kRequests; ++i) {
-    client_.SendMore(watch + 2 * static_cast<int32_t>(i), request.substr(10), false);
-  }
-  client_.SendMore(watch, Message("small"), true);
-  Talk();
-  EXPECT_EQ(calls_[1]->messages.back(), "small");
-  EXPECT_THAT(calls_.back()->messages, ElementsAre());
-
-  for (size_t i = 2; i < calls_.size(); ++i) {
-    ASSERT_EQ(calls_[i]->refusals.size(), 0u) << i;
-    ASSERT_EQ(calls_[i]->messages.size(), 1u) << i;
-    session_.SendStatus(calls_[i].get(), grpc::Status::OK);
-    if (session_.can_admit_deferred()) session_.Receive("");
-    Talk();
-  }
-  messages_.GiveBack(5 << 20);
-  EXPECT_EQ(messages_.taken(), 0u);
-  client_.Submit("POST", "/a.Service/Method", request, kGrpc);
-  client_.Flush();  // The client receives nothing meanwhile.
-  EXPECT_EQ(calls_.back()->messages.size(), 1u) << "the windows have grown again";
-}
-
-TEST_F(GrpcSessionTest, ResetsAdmitDeferredRequests) {
-  messages_.Add(5 << 20);  // Other connections hold more than half of the budget.
-  const std::string request = Message(std::string(kMostMessageBytes, 'x'));
-  const int32_t admitted = Begin(request);
-  const int32_t deferred = Begin(request.substr(0, 10), {}, /*open=*/true);
-  Begin(request);
-  EXPECT_EQ(calls_[2]->messages.size(), 0u);
-  client_.Reset(deferred);
-  client_.Reset(admitted);
-  Talk();
-  EXPECT_EQ(calls_[2]->messages.size(), 1u);
-  EXPECT_TRUE(calls_[2]->half_closed);
-  EXPECT_EQ(messages_.taken(), 5u << 20);
-}
-
 TEST_F(GrpcSessionTest, UnfinishedMessagesShareABudget) {
-  const std::string begun = Message(std::string(60'000, 'x')).substr(0, 10);
+  const std::string begun = Message(std::string(kMostMessageBytes, 'x')).substr(0, 10);
   size_t refused = 0;
-  while (refused == 0 && calls_.size() < 200) {
+  while (refused == 0 && calls_.size() < 100) {
     Begin(begun, {}, /*open=*/true);
     refused = calls_.back()->refusals.size();
   }
   EXPECT_GE(calls_.size(), 8u);
   ASSERT_EQ(refused, 1u);
   EXPECT_EQ(calls_.back()->refusals[0].error_message(), "etcdserver: too many requests");
-  for (int32_t stream = 1; stream < 400; stream += 2) client_.Reset(stream);
+  for (int32_t stream = 1; stream < 200; stream += 2) client_.Reset(stream);
   Talk();
   EXPECT_EQ(messages_.taken(), 0u);
 }
