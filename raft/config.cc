@@ -3,7 +3,7 @@
 namespace kvorum::raft {
 
 Status Config::Validate() const {
-  // The two highest ids name storage threads in the reference's asynchronous mode.
+  // etcd's Raft library reserves the two highest IDs for its asynchronous storage threads.
   constexpr uint64_t kFirstReservedId = std::numeric_limits<uint64_t>::max() - 1;
   if (id == kNone || id.value() >= kFirstReservedId) {
     return absl::InvalidArgumentError("raft: id is 0 or reserved");

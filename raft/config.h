@@ -1,5 +1,5 @@
 #pragma once
-// Everything a RawNode is told once, at construction.
+// The options of a RawNode, which are fixed at construction.
 
 #include <cstdint>
 #include <functional>
@@ -19,58 +19,64 @@ enum class TraceLevel : uint8_t { kDebug, kInfo, kWarning };
 struct Config {
   static constexpr uint64_t kNoLimit = std::numeric_limits<uint64_t>::max();
 
-  MemberId id;  // not 0, not one of the two highest values (the reference's storage threads)
+  // This member's ID. It must not be 0 or one of the two highest values, which etcd's Raft library
+  // reserves for its storage threads.
+  MemberId id;
 
-  // A follower campaigns after [election_timeout_ticks, 2 * election_timeout_ticks) quiet ticks.
+  // A follower campaigns after it has received nothing from a leader for a random number of ticks
+  // in [election_timeout_ticks, 2 * election_timeout_ticks).
   int election_timeout_ticks = 10;
   int heartbeat_ticks = 1;
 
-  // The log as recovered: HardState, snapshot metadata, entries. Outlives the node, which from then
-  // on writes entries and received snapshots into it; see storage.h for what the caller still does.
+  // The recovered HardState, snapshot metadata and entries. Must outlive the node, which adds new
+  // entries and received snapshots to it. storage.h lists the caller's remaining duties.
   MemoryStorage* storage = nullptr;
-  // Last index already applied by the state machine; entries up to it are not handed out again. At
-  // least the storage's snapshot index (0 counts as that), at most HardState.commit. How to choose
-  // it: raft.h, "Restart".
+  // The last index that the state machine has applied. Entries up to it are not delivered again. It
+  // must lie between the storage's snapshot index (0 selects that index) and HardState.commit. See
+  // "Restart" in raft.h.
   Index applied;
-  // The configuration in force at `applied`, if that is not the one in the storage's snapshot.
+  // The configuration at `applied`, if it differs from that of the storage's snapshot.
   std::optional<ConfState> conf_state;
-  // Source of the randomised election timeouts. Outlives the node.
+  // Randomizes the election timeouts. Must outlive the node.
   Random* random = nullptr;
 
-  // Bound on the entries of one kApp, in encoded bytes; at least one entry is always sent.
+  // Maximum encoded size of the entries in one kApp. At least one entry is always sent.
   uint64_t max_message_bytes = 1 << 20;
-  // Bound on entries handed out for applying and not yet OnApplied; 0 means max_message_bytes.
+  // Maximum size of the entries delivered for applying but not yet reported to OnApplied. 0 selects
+  // max_message_bytes.
   uint64_t max_applying_bytes = 0;
-  // Leader refuses proposals that would raise the uncommitted payload above this; 0: no limit.
+  // The leader rejects proposals that would raise the uncommitted payload above this size. 0 means
+  // unlimited.
   uint64_t max_uncommitted_bytes = 0;
-  // Per follower: kApp messages, and their bytes (0: no limit), sent and not yet acknowledged.
+  // Maximum number and size of the unacknowledged kApp messages per follower. A byte limit of 0
+  // means unlimited.
   int max_inflight_messages = 512;
   uint64_t max_inflight_bytes = 0;
 
-  // Leader steps down when a quorum was silent for an election timeout, and members ignore vote
-  // requests while they hear from a leader.
+  // Makes a leader step down if a quorum has not responded for an election timeout, and makes
+  // members ignore vote requests while they have an active leader.
   bool check_quorum = true;
-  // Ask for a majority's opinion before raising the term.
+  // Makes a candidate win a pre-vote before it increments its term.
   bool pre_vote = true;
 
-  // A follower refuses proposals instead of passing them on to its leader.
+  // Makes a follower reject proposals instead of forwarding them to the leader.
   bool disable_proposal_forwarding = false;
-  // Admit V2 changes, and with them joint configurations. Off in a server: the original's apply
-  // loop ends the process on a V2 entry, so one must not even come in as a peer's proposal.
+  // Allows ConfChangeV2, and therefore joint consensus. The server leaves this off, because etcd
+  // crashes when it applies a V2 entry. Such an entry is then rejected even if a peer proposes it.
   bool allow_conf_change_v2 = false;
-  // Lets a proposer skip the "one unapplied change at a time" check. Tests only.
+  // Skips the check that only one configuration change is unapplied at a time. For tests only.
   bool disable_conf_change_validation = false;
-  // A leader that removed or demoted itself steps down at once instead of leading on without
-  // counting itself until another member takes over.
+  // Makes a leader that has been removed or demoted step down immediately. By default it continues
+  // to lead, without counting towards the quorum, until another member takes over.
   bool step_down_on_removal = false;
-  // A Ready's committed entries end at the first configuration change (raft.h, rule 6).
+  // Ends a Ready's committed entries at the first configuration change (raft.h, rule 6).
   bool split_at_conf_change = true;
 
-  // Called for role changes, elections, transfers and refusals, on the thread that drives the node;
-  // never per message or entry on the normal path. May be empty.
+  // Logs role changes, elections, transfers and rejections, on the thread that drives the node. It
+  // is never called per message or entry in normal operation. May be empty.
   std::function<void(TraceLevel, std::string_view)> trace;
 
-  // InvalidArgument naming the first field that makes no sense.
+  // Returns InvalidArgument, naming the first invalid field.
   Status Validate() const;
 };
 

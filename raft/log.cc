@@ -14,7 +14,7 @@ RaftLog::RaftLog(MemoryStorage* storage, uint64_t max_applying_bytes)
       applied_(committed_),
       max_applying_bytes_(max_applying_bytes) {}
 
-// ---- Looking ----
+// ---- Lookups ----
 
 Index RaftLog::FirstIndex() const {
   return unstable_.MaybeFirstIndex().value_or(storage_->FirstIndex());
@@ -69,7 +69,7 @@ std::vector<Entry> RaftLog::Slice(Index lo, Index hi, uint64_t max_bytes) const 
   const uint64_t bytes = EncodedSize(out);
   if (bytes >= max_bytes) return out;
   std::vector<Entry> rest = unstable_.Slice(cut, hi, max_bytes - bytes);
-  // Slice gives at least one entry, which may be one too many here.
+  // Slice returns at least one entry, even if that entry exceeds the remaining limit.
   if (rest.size() == 1 && bytes + EncodedSize(rest[0]) > max_bytes) return out;
   out.insert(out.end(), std::make_move_iterator(rest.begin()), std::make_move_iterator(rest.end()));
   return out;
@@ -158,7 +158,7 @@ void RaftLog::AcceptApplying(const std::vector<Entry>& batch, bool split) {
                       .payload_bytes = PayloadSize(batch)});
   applying_bytes_ += batches_.back().encoded_bytes;
   if (split && IsConfChange(batch.back())) applying_until_ = applying_;
-  // A batch that was cut short means that the limit is reached, though not to the byte.
+  // A shortened batch also means that the limit is reached, since the next entry did not fit.
   applying_paused_ = applying_bytes_ >= max_applying_bytes_ || applying_ < MaxAppliable();
 }
 
@@ -179,7 +179,7 @@ uint64_t RaftLog::AppliedTo(Index index) {
 bool RaftLog::HasUnappliedConfChange() const {
   Index lo = std::max(applied_ + 1, FirstIndex());
   while (lo <= committed_) {
-    // By pages, so that a long backlog is not copied at once.
+    // Scans in pages, so that a long backlog is not copied all at once.
     const std::vector<Entry> page = Slice(lo, committed_ + 1, max_applying_bytes_);
     if (std::any_of(page.begin(), page.end(), IsConfChange)) return true;
     lo = lo + page.size();
@@ -187,7 +187,7 @@ bool RaftLog::HasUnappliedConfChange() const {
   return false;
 }
 
-// ---- Becoming durable ----
+// ---- Durability ----
 
 void RaftLog::StableTo(EntryId last) { storage_->Append(unstable_.StableTo(last)); }
 
@@ -195,8 +195,8 @@ bool RaftLog::StableSnapshotTo(const SnapshotPtr& snapshot) {
   const Index index = snapshot->metadata.index;
   (void)unstable_.StableSnapshotTo(index);
   if (index <= storage_->CurrentSnapshot()->metadata.index) return false;
-  // Also one that was superseded meanwhile: the store comes by it, and whoever makes a snapshot or
-  // compacts there must find in Storage what is on disk.
+  // A superseded snapshot is installed too. The backend will apply it, and a caller that creates a
+  // snapshot or compacts at that point needs Storage to match the disk.
   CHECK_OK(storage_->ApplySnapshot(snapshot));
   return true;
 }

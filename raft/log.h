@@ -1,14 +1,14 @@
 #pragma once
-// RaftLog: the whole log as the core sees it, Storage and LogUnstable joined, with the marks on it.
+// RaftLog presents Storage and LogUnstable as one Raft log, and tracks these positions in it:
 //
 //   applied <= applying <= committed <= last;  applying <= stable
 //
-//   applied    the state machine has reported it
-//   applying   handed out for applying
-//   stable     durable on this member: everything before LogUnstable's offset
-//   committed  known to be held by a quorum
+//   applied    The last entry that the state machine has reported as applied.
+//   applying   The last entry delivered for applying.
+//   stable     The last entry that is durable on this member, just before LogUnstable's offset.
+//   committed  The last entry known to be committed by a quorum.
 //
-// Indices below FirstIndex() are compacted; the term at FirstIndex() - 1 is still known.
+// Entries before FirstIndex() are compacted, but the term at FirstIndex() - 1 is still known.
 // Follows go.etcd.io/raft log.go.
 
 #include <deque>
@@ -23,76 +23,81 @@ namespace kvorum::raft {
 
 class RaftLog {
  public:
-  // `storage` outlives the log. Starts with everything up to the storage's snapshot applied.
+  // `storage` must outlive the log. Entries up to the storage's snapshot start as applied.
   RaftLog(MemoryStorage* storage, uint64_t max_applying_bytes);
 
   Index FirstIndex() const;
   Index LastIndex() const;
-  // nullopt when compacted or not there (yet).
+  // Returns nullopt if `i` is compacted or beyond the end of the log.
   std::optional<Term> TermAt(Index i) const;
   EntryId LastEntryId() const;
   bool Matches(EntryId id) const;
-  // A log ending in `last` holds at least as much as ours: it may lead us.
+  // Returns true if a log that ends in `last` is at least as up to date as this log, so that its
+  // owner may receive this member's vote.
   bool IsUpToDate(EntryId last) const;
-  // Entries from `from` to the end, cut to `max_bytes` (at least one); empty beyond the end;
-  // nullopt when `from` is compacted.
+  // Returns the entries starting at `from`, limited to `max_bytes` but at least one. Returns an
+  // empty vector if `from` is beyond the end, and nullopt if it is compacted.
   // REQUIRES: !IsOnDisk(from).
   std::optional<std::vector<Entry>> Entries(Index from, uint64_t max_bytes) const;
-  // Part of the log, but not in memory any more. Always applied.
+  // Returns true if entry `i` is in the log but evicted from memory. Such an entry is applied.
   bool IsOnDisk(Index i) const;
-  // End of the entries from `from` on that can be read from the disk at once: they are of one term.
+  // Returns the exclusive end of the run of evicted entries that starts at `from` and has a single
+  // term. One disk read can cover this run.
   // REQUIRES: IsOnDisk(from).
   Index EndOnDisk(Index from) const { return storage_->EndOfEvictedTerm(from); }
 
-  // Follower's append: if `prev` matches, stores what is new of `entries` (truncating at the first
-  // conflict), commits up to min(committed, last of entries) and returns that last index.
+  // Appends on a follower. Returns nullopt if `prev` does not match the log. Otherwise stores the
+  // new entries, truncating the log at the first conflict, commits up to the lower of `committed`
+  // and the last index of `entries`, and returns that last index.
   std::optional<Index> MaybeAppend(EntryId prev, std::vector<Entry> entries, Index committed);
-  // Leader's append, or what MaybeAppend found new. REQUIRES: first index > committed.
+  // Appends without checking for a match. REQUIRES: the first index > committed().
   void Append(std::vector<Entry> entries);
-  // First of `entries` that is missing here or differs; index 0 if there is none.
+  // Returns the index of the first of `entries` that is missing or has another term, or 0.
   Index FindConflict(const std::vector<Entry>& entries) const;
-  // The largest index <= `from` whose term is <= `term`: nothing between it and `from` can match a
-  // log that has `term` at `from`. Term 0 in the result if the search ran into compacted indices.
+  // Returns the last entry at or before `from` whose term is <= `term`. No later entry up to `from`
+  // can match a log that has `term` at `from`. The returned term is 0 if the search reaches
+  // compacted entries.
   EntryId FindConflictByTerm(Index from, Term term) const;
 
   Index committed() const { return committed_; }
-  // Never lowers. REQUIRES: `index` <= LastIndex(), or we lost part of our log.
+  // Raises the commit index, and ignores a lower value.
+  // REQUIRES: `index` <= LastIndex(). A violation means that part of the log was lost.
   void CommitTo(Index index);
-  // Commits up to `at` if that is an advance and our entry there has that term.
+  // Commits up to `at` and returns true if that raises the commit index and `at` matches the log.
   bool MaybeCommit(EntryId at);
-  // At start only.
+  // Sets the commit index. For use at startup only.
   void LoadCommitted(Index index) { committed_ = index; }
 
   Index applied() const { return applied_; }
   Index applying() const { return applying_; }
   Index stable() const { return unstable_.offset() - 1; }
   bool HasNextCommitted() const;
-  // The next batch to apply: durable, in order, cut to what may still be outstanding, and with
-  // `split` behind the first configuration change. Does not hand it out yet.
+  // Returns the next batch of committed, durable entries, within the remaining max_applying_bytes.
+  // With `split`, the batch ends at the first configuration change. AcceptApplying consumes it.
   std::vector<Entry> NextCommitted(bool split) const;
-  // The batch is handed out; `split` as before. Behind a batch split at a change the next one waits
-  // until the change is applied.
+  // Marks `batch` as delivered for applying. With `split`, if the batch ends in a configuration
+  // change, the next batch is withheld until that change is applied.
   void AcceptApplying(const std::vector<Entry>& batch, bool split);
-  // Applied up to `index`; lower than before is ignored. Returns the payload bytes of the batches
-  // this finished.
+  // Records that entries up to `index` are applied, and ignores a lower index than before. Returns
+  // the payload bytes of the batches that this completes.
   uint64_t AppliedTo(Index index);
-  // At start only.
+  // Sets the applied index. For use at startup only.
   void LoadApplied(Index index) { applied_ = applying_ = index; }
-  // A configuration change in (applied, committed]: its effect is not in force yet.
+  // Returns true if (applied, committed] contains a configuration change.
   bool HasUnappliedConfChange() const;
 
   const LogUnstable& unstable() const { return unstable_; }
   void AcceptUnstable() { unstable_.AcceptInProgress(); }
-  // Durable up to `last`, if `last` is still what the log holds there.
+  // Marks entries up to `last` as durable, unless `last` has since been overwritten.
   void StableTo(EntryId last);
-  // `snapshot` is durable, and becomes what Storage holds, even if a newer one has been received
-  // since and is still waited for. False if Storage holds a newer one.
+  // Marks `snapshot` as durable and installs it in Storage, even if a newer snapshot is pending.
+  // Returns false if Storage already has a snapshot that is at least as new.
   bool StableSnapshotTo(const SnapshotPtr& snapshot);
-  // A snapshot received and not yet durable.
+  // Returns true if a received snapshot is not yet durable.
   bool HasPendingSnapshot() const { return unstable_.snapshot() != nullptr; }
-  // For sending: null if none can be given now.
+  // Returns the snapshot to send to followers, or null if none is available now.
   SnapshotPtr CurrentSnapshot() const { return storage_->CurrentSnapshot(); }
-  // The log starts over at `snapshot`. REQUIRES: its index > committed.
+  // Replaces the whole log with `snapshot`. REQUIRES: its index > committed().
   void Restore(SnapshotPtr snapshot);
 
  private:
@@ -101,9 +106,9 @@ class RaftLog {
     uint64_t encoded_bytes;
     uint64_t payload_bytes;
   };
-  // End of what may be handed out.
+  // Returns the last index that may be delivered for applying.
   Index MaxAppliable() const;
-  // REQUIRES: FirstIndex() <= lo < hi <= LastIndex() + 1, lo in memory.
+  // REQUIRES: FirstIndex() <= lo < hi <= LastIndex() + 1, and `lo` is in memory.
   std::vector<Entry> Slice(Index lo, Index hi, uint64_t max_bytes) const;
 
   MemoryStorage* const storage_;
@@ -113,10 +118,11 @@ class RaftLog {
   Index applied_;
 
   const uint64_t max_applying_bytes_;
-  uint64_t applying_bytes_ = 0;   // sum of encoded_bytes over batches_
-  bool applying_paused_ = false;  // until something is reported applied
-  Index applying_until_;       // a change handed out last: nothing behind it before it is applied
-  std::deque<Batch> batches_;  // handed out, not reported applied
+  uint64_t applying_bytes_ = 0;   // Sum of encoded_bytes over batches_.
+  bool applying_paused_ = false;  // Backpressure; reevaluated by AppliedTo.
+  // The last configuration change delivered. Later entries are withheld until it is applied.
+  Index applying_until_;
+  std::deque<Batch> batches_;  // Delivered but not yet reported as applied.
 };
 
 }  // namespace kvorum::raft

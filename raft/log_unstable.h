@@ -1,15 +1,15 @@
 #pragma once
-// The end of the log that is not known to be durable yet: entries and perhaps a received snapshot
-// before them.
+// The tail of the Raft log that is not yet known to be durable: entries, possibly preceded by a
+// received snapshot.
 //
-// Each entry goes through three states, in index order: new, in progress (handed out by a Ready,
-// being written), stable (acknowledged; leaves here for Storage). Truncation can take it back to
-// new.
+// Entries pass through three states in index order: new, in progress (delivered in a Ready and
+// being written), and stable (acknowledged and moved to Storage). A truncation can make an index
+// new again.
 //
 //   storage ... | offset ......... in progress | offset_in_progress ....... new | last
 //
-// Invariants: offset <= offset_in_progress <= last + 1; with a snapshot, offset = its index + 1
-// until it is stable.
+// Invariants: offset <= offset_in_progress <= last + 1. While a snapshot is not yet stable, offset
+// is its index + 1.
 
 #include <deque>
 #include <optional>
@@ -19,14 +19,14 @@
 
 namespace kvorum::raft {
 
-// Copies entries [from, to) (positions), cut to `max_bytes` encoded bytes, at least one. Payloads
-// are shared, not copied.
+// Copies the entries at positions [from, to), limited to `max_bytes` of encoded size but at least
+// one. The copies share their payloads with the originals.
 std::vector<Entry> CopyLimited(const std::deque<Entry>& entries, uint64_t from, uint64_t to,
                                uint64_t max_bytes);
 
 class LogUnstable {
  public:
-  // Nothing unstable; the next entry appended has index `offset`.
+  // Creates an empty tail whose first entry will have index `offset`.
   explicit LogUnstable(Index offset) : offset_(offset), offset_in_progress_(offset) {}
 
   Index offset() const { return offset_; }
@@ -34,33 +34,36 @@ class LogUnstable {
   const std::deque<Entry>& entries() const { return entries_; }
   const SnapshotPtr& snapshot() const { return snapshot_; }
 
-  // First index of the whole log, last index, term, as far as this part decides them.
+  // These return the whole log's first index, last index and term at `i`, or nullopt if the value
+  // must come from Storage.
   std::optional<Index> MaybeFirstIndex() const;
   std::optional<Index> MaybeLastIndex() const;
   std::optional<Term> MaybeTerm(Index i) const;
 
-  // Entries not handed out yet, all of them.
+  // Returns all entries that are not yet in progress.
   std::vector<Entry> NextEntries() const;
   bool HasNextEntries() const { return offset_in_progress_ < End(); }
-  // The snapshot if it was not handed out yet, else null.
+  // Returns the snapshot if it is not yet in progress, and null otherwise.
   SnapshotPtr NextSnapshot() const { return snapshot_in_progress_ ? nullptr : snapshot_; }
-  // Everything here has been handed out.
+  // Marks all entries and the snapshot as in progress.
   void AcceptInProgress();
 
-  // `last` and everything before it is durable: gives up those entries, for Storage. Empty when
-  // `last` is not here (any more) with that term, that is, overwritten since.
+  // Removes and returns the entries up to `last`, which are now durable and belong in Storage.
+  // Returns an empty vector if `last` is not here with that term, as after an overwrite.
   std::vector<Entry> StableTo(EntryId last);
-  // The snapshot at `index` is durable. Null, and nothing done, if that is not the one here.
+  // Removes and returns the snapshot, which is now durable. Does nothing and returns null unless
+  // its index is `index`.
   SnapshotPtr StableSnapshotTo(Index index);
 
-  // The log starts over at `snapshot`.
+  // Replaces the whole log with `snapshot`.
   void Restore(SnapshotPtr snapshot);
-  // Appends, replacing whatever has an index >= the first. Entries before `offset` may be replaced
-  // too: Storage still holds the old ones, which nobody may look at from then on.
-  // REQUIRES: entries not empty, contiguous, first <= last index + 1.
+  // Appends `entries`, replacing all entries at or after the first one's index. That may include
+  // entries before `offset`. Storage still holds their old versions, which must no longer be read.
+  // REQUIRES: `entries` is non-empty and contiguous, and its first index <= last index + 1.
   void TruncateAndAppend(std::vector<Entry> entries);
 
-  // Entries [lo, hi), cut to `max_bytes`, at least one. REQUIRES: offset <= lo < hi <= last + 1.
+  // Returns the entries [lo, hi), limited to `max_bytes` but at least one.
+  // REQUIRES: offset <= lo < hi <= last + 1.
   std::vector<Entry> Slice(Index lo, Index hi, uint64_t max_bytes) const;
 
  private:

@@ -1,4 +1,4 @@
-// Configuration changes taking effect.
+// Applies configuration changes.
 
 #include "base/check.h"
 #include "raft/raft_core.h"
@@ -13,7 +13,7 @@ confchange::ProgressLimits RaftCore::limits() const {
 confchange::Result RaftCore::Changed(confchange::Result from, const ConfChangeV2& change) const {
   StatusOr<confchange::Result> to =
       confchange::Changer(std::move(from), log_.LastIndex(), limits()).Apply(change);
-  // The change is committed: every member applies it, and one that cannot has diverged.
+  // Every member applies a committed change, so a member that cannot apply it has diverged.
   CHECK(to.ok()) << "a committed configuration change cannot be applied: " << to.status().message();
   return *std::move(to);
 }
@@ -28,7 +28,8 @@ bool RaftCore::CanApply(const ConfChangeV2& change) const {
 ConfState RaftCore::ApplyConfChange(Index index, const ConfChangeV2& change) {
   ForgetSuperseded(index);
   if (!superseded_.empty()) {
-    // The store is still on its way to a snapshot and needs to know where it stands.
+    // The backend is still applying entries that precede a received snapshot, and needs the
+    // configuration at its own index.
     confchange::Result& members = superseded_.front().members;
     members = Changed(std::move(members), change);
     return members.config.ToConfState();
@@ -36,7 +37,7 @@ ConfState RaftCore::ApplyConfChange(Index index, const ConfChangeV2& change) {
   return SwitchTo(Changed({.config = membership_, .progress = progress_}, change));
 }
 
-// The store has come to `index`.
+// Drops the configurations that are obsolete once the backend has reached `index`.
 void RaftCore::ForgetSuperseded(Index index) {
   while (!superseded_.empty() && superseded_.front().by < index) superseded_.pop_front();
 }
@@ -50,12 +51,13 @@ ConfState RaftCore::SwitchTo(confchange::Result to) {
 
   const tracker::Progress* self = FindProgress(config_.id);
   if (self == nullptr || self->is_learner()) {
-    // Leading on without a vote of its own, until the others take over, keeps the cluster served.
+    // By default the leader continues without a vote until another member takes over, which keeps
+    // the cluster available.
     if (config_.step_down_on_removal) BecomeFollower(term_, kNone);
     return state;
   }
   if (membership_.voters.incoming.empty()) return state;
-  // A smaller quorum may already hold, and have confirmed, what was waiting for the larger one.
+  // A smaller quorum may already have acknowledged the pending entries and reads.
   if (MaybeCommit()) {
     BroadcastAppend();
   } else {
@@ -70,8 +72,8 @@ ConfState RaftCore::SwitchTo(confchange::Result to) {
   return state;
 }
 
-// Once the change that entered the joint state is applied, proposes to leave it; asked again with
-// every batch applied, in case the proposal was refused (a transfer was running) or lost.
+// Proposes to leave the joint configuration once the change that entered it is applied. Runs after
+// every applied batch, because the proposal may be lost, or rejected during a leadership transfer.
 void RaftCore::MaybeLeaveJoint() {
   if (!membership_.auto_leave || log_.applied() < lead().pending_conf_index) return;
   Message m{.type = MessageType::kProp, .from = config_.id};

@@ -11,7 +11,8 @@
 namespace kvorum::raft {
 namespace {
 
-// Answers that promise something on disk, and the request whose answers will be counted for it.
+// Returns true for responses that promise durable state, and for vote requests, whose responses are
+// valid only if the candidate's term and log are durable.
 bool MustWaitForAppend(MessageType type) {
   return type == MessageType::kAppResp || type == MessageType::kVoteResp ||
          type == MessageType::kPreVoteResp || type == MessageType::kVote;
@@ -91,7 +92,7 @@ Status RaftCore::Bootstrap(std::span<const Peer> peers) {
   }
   log_.Append(std::move(entries));
   log_.CommitTo(Index(peers.size()));
-  // In force now, so that elections can start; applying the entries repeats it without effect.
+  // Applies the changes now so that elections can start. Applying the entries later has no effect.
   for (size_t i = 0; i < peers.size(); ++i) {
     ConfChange change;
     change.set_type(raftpb::ConfChangeAddNode);
@@ -136,7 +137,7 @@ void RaftCore::Reset(Term term) {
   heartbeat_elapsed_ = 0;
   const auto timeout = static_cast<uint64_t>(config_.election_timeout_ticks);
   randomized_election_timeout_ = static_cast<int>(timeout + config_.random->Uniform(timeout));
-  log_reads_.clear();  // nobody waits for them any more
+  log_reads_.clear();  // Their results are no longer needed.
   const Index last = log_.LastIndex();
   for (auto& [id, pr] : progress_) {
     pr = tracker::Progress({.match = id == config_.id ? last : Index(0),
@@ -163,7 +164,7 @@ void RaftCore::BecomeCandidate() {
 
 void RaftCore::BecomePreCandidate() {
   CHECK(!IsLeader()) << "a leader does not campaign";
-  // Term, vote and timers stay: a pre-vote must leave no trace if it fails.
+  // The term, vote and timers are unchanged, because a failed pre-vote must have no effect.
   role_ = Candidate{.pre = true, .votes = {}};
   Trace(TraceLevel::kInfo, " became pre-candidate at term ", term_.value());
 }
@@ -172,7 +173,7 @@ void RaftCore::BecomeLeader() {
   CHECK(role() == Role::kCandidate) << "only a candidate becomes leader";
   Reset(term_);
   role_ = Leader{};
-  // Our own log may hold changes of earlier terms that are not applied yet.
+  // The log may contain unapplied configuration changes from earlier terms.
   lead().pending_conf_index = log_.LastIndex();
   if (tracker::Progress* self = FindProgress(config_.id)) {
     self->BecomeReplicate();
@@ -184,7 +185,7 @@ void RaftCore::BecomeLeader() {
 
 void RaftCore::SetMayCampaign(bool may) {
   may_campaign_ = may;
-  // Answers that are still on their way must not elect us either.
+  // Abandons a running campaign, so that votes in flight cannot elect this member.
   if (!may && std::holds_alternative<Candidate>(role_)) BecomeFollower(term_, kNone);
 }
 
@@ -224,7 +225,7 @@ void RaftCore::Send(Message m) {
   if (SetsOwnTerm(m.type)) {
     CHECK_NE(m.term, Term(0)) << Name(m.type);
   } else if (m.type == MessageType::kProp || m.type == MessageType::kReadIndex) {
-    // They are requests on somebody's behalf and bound to no term.
+    // These requests are forwarded on behalf of a client and belong to no term.
     m.term = Term(0);
   } else {
     m.term = term_;
@@ -245,8 +246,8 @@ void RaftCore::OnAppended(AppendAck ack) {
   if (ack.snapshot && log_.StableSnapshotTo(ack.snapshot)) {
     AppliedTo(ack.snapshot->metadata.index);
   }
-  // An ack of an older term may speak of entries that were overwritten and came back since: not
-  // these.
+  // Ignores the entries of an ack from an older term, because they may have been overwritten and
+  // restored since (raft.h, rule 4).
   if (ack.term == term_ && ack.last.index != Index(0)) log_.StableTo(ack.last);
   for (Message& m : ack.self_responses) Step(std::move(m));
 }

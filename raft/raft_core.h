@@ -1,21 +1,25 @@
 #pragma once
-// RaftCore: the state of one member and what messages do to it. RawNode wraps it for the outside.
+// RaftCore holds the Raft state of one member and handles its messages. RawNode is its public API.
 //
-// Follower, Candidate and Leader are alternatives of one variant, so state of a role cannot outlive
-// the role: a new term or a lost election drops the transfer, the reads and the votes with it.
+// Follower, Candidate and Leader are alternatives of one variant, so role-specific state cannot
+// outlive its role. A new term or a lost election discards any leadership transfer, pending reads
+// and votes.
 //
-//   raft_core.cc      construction, roles, ticks, sending
-//   step.cc           what every role does alike: terms, votes
-//   step_follower.cc  appends, heartbeats, snapshots received
-//   step_candidate.cc elections
-//   step_leader.cc    proposals, reads, whose answer concerns whom
-//   step_down.cc      handing over, the quorum check
-//   replication.cc    what the leader sends to whom, and when something is committed
-//   membership.cc     configuration changes
+//   raft_core.cc      Construction, role changes, ticks and sending.
+//   step.cc           Term and vote handling, which is common to all roles.
+//   step_follower.cc  Received appends, heartbeats and snapshots.
+//   step_candidate.cc Elections.
+//   step_leader.cc    Proposals, reads, and dispatch of responses.
+//   step_down.cc      Leadership transfer and the quorum check.
+//   replication.cc    Log replication and commit.
+//   membership.cc     Configuration changes.
 //
-// Invariants: 1. term_ and log_.committed() never decrease. 2. A vote, once given, stands until the
-// term ends. 3. A leader never replaces entries of its own log. 4. Only entries of the current term
-// are committed by counting. 5. messages_ never holds an answer that promises something durable.
+// Invariants:
+//   1. term_ and log_.committed() never decrease.
+//   2. A vote does not change within a term.
+//   3. A leader never overwrites entries of its own log.
+//   4. Only entries of the current term are committed by counting replicas.
+//   5. messages_ never holds a response that promises durability.
 
 #include <deque>
 #include <memory>
@@ -35,26 +39,27 @@
 
 namespace kvorum::raft {
 
-// Why an election starts; a transfer skips the pre-vote and is granted in spite of a living leader.
+// The reason for an election. A transfer skips the pre-vote, and members vote in it even if they
+// have an active leader.
 enum class Campaign : uint8_t { kTimer, kElection, kTransfer };
-// Context of a vote request that comes from a transfer.
+// The context of a vote request that results from a leadership transfer.
 inline constexpr std::string_view kCampaignTransfer = "CampaignTransfer";
 
 struct Follower {
-  MemberId leader;  // 0: unknown
+  MemberId leader;  // 0 if unknown.
 };
 
 struct Candidate {
-  bool pre = false;  // asking for opinions, not for votes
+  bool pre = false;  // True during the pre-vote.
   quorum::Votes votes;
 };
 
 struct Leader {
-  MemberId transferee;             // 0: no transfer running
-  Index pending_conf_index;        // no change may be proposed before this is applied
-  uint64_t uncommitted_bytes = 0;  // payload proposed and not yet applied
+  MemberId transferee;             // 0 if no transfer is in progress.
+  Index pending_conf_index;        // Must be applied before the next configuration change.
+  uint64_t uncommitted_bytes = 0;  // Payload proposed but not yet applied.
   ReadOnly reads;
-  std::vector<Message> pending_read_index;  // until something is committed in this term
+  std::vector<Message> pending_read_index;  // Postponed until the term's first commit.
 };
 
 class RaftCore {
@@ -62,7 +67,7 @@ class RaftCore {
   static StatusOr<std::unique_ptr<RaftCore>> Create(const Config& config);
   Status Bootstrap(std::span<const Peer> peers);
 
-  // ---- Inputs (RawNode has filtered what came from the network) ----
+  // ---- Inputs (RawNode has already filtered messages from the network) ----
   void Tick();
   void Step(Message m);
   ProposeResult Propose(Message m);
@@ -81,7 +86,7 @@ class RaftCore {
   std::vector<LogRead>& log_reads() { return log_reads_; }
   RaftLog& log() { return log_; }
 
-  // ---- Questions ----
+  // ---- Accessors ----
   const Config& config() const { return config_; }
   Term term() const { return term_; }
   HardState hard_state() const {
@@ -119,11 +124,11 @@ class RaftCore {
   void TickLeader();
   bool IsPromotable() const;
   void AppliedTo(Index index);
-  // Fills in from and term, and sorts `m` into the right queue.
+  // Fills in `from` and `term`, and adds `m` to the appropriate output queue.
   void Send(Message m);
 
   // ---- step.cc ----
-  // False: `m` must not be processed any further.
+  // Handles a message with a higher term. Returns false if the message must be dropped.
   bool AdmitHigherTerm(const Message& m);
   void AnswerLowerTerm(const Message& m);
   void HandleVoteRequest(const Message& m);
@@ -164,24 +169,24 @@ class RaftCore {
   void BroadcastAppend();
   void BroadcastHeartbeat();
   void SendAppend(MemberId to) { (void)MaybeSendAppend(to, /*send_if_empty=*/true); }
-  // False if nothing was sent.
+  // Sends an append or a snapshot to `to`. Returns false if nothing was sent.
   bool MaybeSendAppend(MemberId to, bool send_if_empty);
   void SendEntries(MemberId to, tracker::Progress* pr, std::vector<Entry> entries);
-  // The same for entries that are on disk: True if an append was sent.
+  // Sends an empty probe and returns true, or requests the evicted entries and returns false.
   bool SendFromDisk(MemberId to, tracker::Progress* pr);
-  // True if the entries read from the disk are those that the log holds.
+  // Returns true if `entries`, which were read from disk, are consecutive and match the log.
   bool IsOurs(const std::vector<Entry>& entries) const;
   bool MaybeSendSnapshot(MemberId to, tracker::Progress* pr);
   void HandleAppendResponse(const Message& m, tracker::Progress* pr);
   void HandleRejection(const Message& m, tracker::Progress* pr);
   void HandleHeartbeatResponse(const Message& m, tracker::Progress* pr);
   void HandleSnapshotStatus(const Message& m, tracker::Progress* pr);
-  // True if the commit index moved.
+  // Returns true if the commit index advanced.
   bool MaybeCommit();
 
   // ---- membership.cc ----
   confchange::ProgressLimits limits() const;
-  // `change` is admitted here, and leads from the configuration in force to a possible one.
+  // Returns true if `change` can be applied to the current configuration.
   bool CanApply(const ConfChangeV2& change) const;
   confchange::Result Changed(confchange::Result from, const ConfChangeV2& change) const;
   void ForgetSuperseded(Index index);
@@ -200,24 +205,25 @@ class RaftCore {
   const Config config_;
   RaftLog log_;
 
-  // Durable (HardState); the commit index is in log_.
+  // These two are persisted in the HardState, together with the commit index of log_.
   Term term_;
   MemberId vote_;
 
   std::variant<Follower, Candidate, Leader> role_;
   tracker::Config membership_;
-  tracker::ProgressMap progress_;  // of every member; meaningful on a leader
+  tracker::ProgressMap progress_;  // Covers every member, but is current only on a leader.
 
-  // The configurations in force before a snapshot came, for batches handed out earlier and still
-  // being applied.
+  // A configuration that a received snapshot has replaced. It is kept for batches that were
+  // delivered earlier and are still being applied.
   struct Superseded {
-    Index by;  // the snapshot's index
+    Index by;  // The snapshot's index.
     confchange::Result members;
   };
   std::deque<Superseded> superseded_;
 
-  int election_elapsed_ = 0;   // since the last sign of a leader (leader: since its last check)
-  int heartbeat_elapsed_ = 0;  // leader only
+  // Ticks since the last message from a leader or, on a leader, since the last quorum check.
+  int election_elapsed_ = 0;
+  int heartbeat_elapsed_ = 0;  // Ticks since the last heartbeat, on a leader.
   int randomized_election_timeout_ = 0;
   bool may_campaign_ = true;
   std::optional<LostLog> lost_log_;

@@ -7,7 +7,7 @@
 namespace kvorum::raft {
 namespace {
 
-// Types that mean nothing without a term; one without it did not come from a raft core.
+// Returns true for the message types that a correct peer always sends with a term.
 bool NeedsTerm(MessageType type) {
   return type != MessageType::kProp && type != MessageType::kReadIndex &&
          type != MessageType::kTransferLeader && type != MessageType::kForgetLeader;
@@ -33,7 +33,7 @@ StatusOr<std::unique_ptr<RawNode>> RawNode::Create(const Config& config) {
 
 Status RawNode::Bootstrap(std::span<const Peer> peers) {
   RETURN_IF_ERROR(core_->Bootstrap(peers));
-  previous_hard_state_ = HardState();  // so that the first Ready carries it
+  previous_hard_state_ = HardState();  // Makes the first Ready include the HardState.
   return absl::OkStatus();
 }
 
@@ -74,11 +74,11 @@ void RawNode::Step(Message m) {
   if (static_cast<int>(m.type) >= kMessageTypeCount || IsLocalMessage(m.type)) return;
   if (m.from == kNone || m.to != id()) return;
   if (IsRequest(m.type)) {
-    // Requests come back to us by detours: forwarded to a member that forwards to us.
+    // A request may come from this member itself, if a peer has forwarded it back.
     if (m.term != Term(0)) return;
     if (m.type == MessageType::kProp) m.from = id();
   } else if (m.type != MessageType::kTransferLeader && m.from == id()) {
-    return;  // (there `from` is who is to take over)
+    return;  // kTransferLeader is exempt because its `from` names the transferee.
   } else if (m.term == Term(0) && NeedsTerm(m.type)) {
     return;
   }
@@ -153,7 +153,7 @@ Ready RawNode::TakeReady() {
 AppendAck RawNode::MakeAppendAck(const Ready& ready) {
   AppendAck ack;
   ack.term = core_->term();
-  // Also entries of earlier Readys: this ack comes after theirs, which may have become stale.
+  // Covers the entries of earlier Readys too, because their acks may have become stale.
   if (!core_->log().unstable().entries().empty()) ack.last = core_->log().LastEntryId();
   ack.snapshot = ready.snapshot;
   ack.self_responses = std::exchange(core_->self_responses(), {});
@@ -176,7 +176,7 @@ ConfState RawNode::ApplyConfChange(Index index, const ConfChangeV2& change) {
   return core_->ApplyConfChange(index, change);
 }
 
-// ---- Questions ----
+// ---- Accessors ----
 
 MemberId RawNode::id() const { return core_->config().id; }
 Term RawNode::term() const { return core_->term(); }

@@ -1,5 +1,5 @@
 #pragma once
-// RawNode: the face of the raft core. Contract: raft.h.
+// RawNode is the public API of the Raft core. raft.h describes its contract.
 
 #include <map>
 #include <memory>
@@ -18,23 +18,24 @@ namespace kvorum::raft {
 class RaftCore;
 
 enum class [[nodiscard]] ProposeResult : uint8_t{
-    kOk,               // appended here, or forwarded to the leader; it may still be lost
-    kNoLeader,         // no leader known
-    kTransferring,     // leadership is being handed over; try again at the new leader
-    kNotMember,        // this leader has been removed from the configuration
-    kUncommittedFull,  // Config::max_uncommitted_bytes
-    kNotForwarded,     // a follower with Config::disable_proposal_forwarding
-    kInvalid,          // no entries, or a configuration change nobody could apply
+    kOk,               // Appended locally or forwarded to the leader. It may still be lost.
+    kNoLeader,         // No leader is known.
+    kTransferring,     // A leadership transfer is in progress. Retry with the new leader.
+    kNotMember,        // This leader has been removed from the configuration.
+    kUncommittedFull,  // Config::max_uncommitted_bytes would be exceeded.
+    kNotForwarded,     // This follower has Config::disable_proposal_forwarding set.
+    kInvalid,          // There are no entries, or a configuration change cannot be applied.
 };
 
-// A leader holds that we have acknowledged entries up to `commit`, but our log ends before.
+// Evidence of data loss: according to `leader`, this member has acknowledged entries up to
+// `commit`, but its log ends at `last_index`.
 struct LostLog {
   MemberId leader;
   Index commit;
   Index last_index;
 };
 
-// A member of a cluster about to be bootstrapped; `context` goes into its ConfChange.
+// An initial member of a new cluster. `context` is copied into its ConfChange.
 struct Peer {
   MemberId id;
   std::string context;
@@ -42,88 +43,97 @@ struct Peer {
 
 struct BasicStatus {
   MemberId id;
-  HardState hard_state;  // in memory, may be ahead of the last one written
+  HardState hard_state;  // The in-memory state, which may be ahead of the WAL.
   SoftState soft_state;
   Index applied;
   Index last_index;
-  MemberId transferee;  // 0: no transfer running
+  MemberId transferee;  // 0 if no transfer is in progress.
 };
 
 struct NodeStatus : BasicStatus {
   tracker::Config config;
-  std::map<MemberId, tracker::Progress> progress;  // empty unless leader
+  std::map<MemberId, tracker::Progress> progress;  // Empty except on a leader.
 };
 
 class RawNode {
  public:
-  // InvalidArgument or FailedPrecondition (text says what) if config, stored state and log do not
-  // fit together. The node starts as a follower that knows no leader.
+  // Creates a follower that knows no leader. Returns InvalidArgument or FailedPrecondition if the
+  // options, the stored state and the log are inconsistent.
   static StatusOr<std::unique_ptr<RawNode>> Create(const Config& config);
   ~RawNode();
   RawNode(const RawNode&) = delete;
   RawNode& operator=(const RawNode&) = delete;
 
-  // Gives a new cluster its first log: one AddNode entry per peer (in the order given; every member
-  // must use the same) at term 1, committed; they come out of Ready like any other entry and are
-  // applied by the caller as well. FailedPrecondition if the storage is not empty.
+  // Creates the initial log of a new cluster: one committed AddNode entry per peer, at term 1.
+  // Every member must pass the peers in the same order. The entries are delivered through Ready,
+  // and the caller applies them like any others. Returns FailedPrecondition if the storage is not
+  // empty.
   Status Bootstrap(std::span<const Peer> peers);
 
   // ---- Inputs. Each may make HasReady() true. ----
 
-  // One tick of the logical clock.
+  // Advances the logical clock by one tick.
   void Tick();
-  // Starts an election now (with a pre-vote if configured); ignored where the timer's would be.
+  // Acts as if the election timeout had expired: starts an election, with a pre-vote if configured,
+  // unless this member may not campaign.
   void Campaign();
-  // Proposes one normal entry. kOk promises nothing: watch the committed entries.
+  // Proposes one normal entry. kOk does not guarantee that the entry will be committed.
   ProposeResult Propose(SharedBytes data);
-  // Several at once, in order, all or none; one kApp carries them.
+  // Proposes several entries in order, either all or none. One kApp carries them.
   ProposeResult ProposeBatch(std::vector<SharedBytes> data);
-  // A change that may not be proposed now (another is unapplied, or already joint) becomes an empty
-  // entry, as in the reference: still kOk. One that could not be applied, because it takes away the
-  // last voter or does not parse, is kInvalid.
+  // Proposes a configuration change. If another change is unapplied or the configuration is joint,
+  // an empty entry is appended instead and the result is still kOk, as in etcd's Raft library.
+  // Returns kInvalid if the change does not parse or cannot be applied, for example because it
+  // removes the last voter.
   ProposeResult ProposeConfChange(const ConfChange& change);
   ProposeResult ProposeConfChange(const ConfChangeV2& change);
-  // A message from a peer. Local types, answers from strangers and malformed ones are dropped. Look
-  // at lost_log() afterwards.
+  // Processes a message from a peer. Drops local message types, responses from non-members and
+  // malformed messages. The caller must check lost_log() afterwards.
   void Step(Message message);
-  // Asks for a linearizable read point; comes back in Ready::read_states with the same context. May
-  // be lost without a trace (no leader, leader change, network): ask again after a while.
+  // Requests an index for a linearizable read. The result appears in Ready::read_states with the
+  // same context. The request is silently lost if there is no leader, the leader changes or the
+  // network drops it, so the caller must retry after a timeout.
   void ReadIndex(SharedBytes context);
-  // On the leader, starts handing over to `target`; on a follower, asks the leader to. Ends by a
-  // leader change, or is given up after an election timeout.
+  // Starts a leadership transfer to `target`. A follower forwards the request to the leader. The
+  // transfer is aborted if it does not complete within an election timeout.
   void TransferLeader(MemberId target);
-  // The transport could not deliver to `peer` / has finished the snapshot it was sending.
+  // The transport calls these when it cannot deliver a message to `peer`, and when it has finished
+  // sending a snapshot.
   void ReportUnreachable(MemberId peer);
   void ReportSnapshot(MemberId peer, bool ok);
-  // Follower: forget the leader without touching the term, so that a vote may be granted.
+  // Makes a follower forget its leader without changing its term, so that it can grant a vote.
   void ForgetLeader();
-  // Leader: become a follower at the same term, whether or not anyone takes over. Does nothing on a
-  // sole voter, whom nobody could replace.
+  // Makes a leader a follower in the same term, whether or not another member takes over. Does
+  // nothing on the only voter, which has no possible successor.
   void StepDown();
-  // False: give up a running campaign and start none, also when told to by TimeoutNow (a member
-  // that could not do a leader's work, say with a stalled disk). A leader goes on leading.
+  // Passing false abandons a running campaign and prevents new ones, even on MsgTimeoutNow. This is
+  // for a member that could not work as leader, for example because its disk is stalled. A current
+  // leader remains leader.
   void SetMayCampaign(bool may_campaign);
 
   // ---- Outputs and their acknowledgements. ----
 
   bool HasReady() const;
-  // Everything to do now. Takes it: the same thing is never handed out twice.
+  // Returns all pending work. No work is returned twice.
   Ready TakeReady();
-  // The append of the Ready that `ack` came with is durable. In order, once each.
+  // Reports that the write of the Ready that carried `ack` is durable. Call it once per ack, in
+  // order.
   void OnAppended(AppendAck ack);
-  // The result of a read of Ready::log_reads: consecutive entries from its first on; nullopt: they
-  // cannot be had. The answer counts only if it still concerns anyone and is what the log holds.
+  // Delivers the result of a read from Ready::log_reads: consecutive entries starting at its first
+  // index, or nullopt if the read failed. The entries are used only if a follower still needs them
+  // and they match the log.
   void OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entries);
-  // The state machine has applied up to and including `index`; not below an earlier call.
+  // Reports that the state machine has applied entries up to and including `index`, which must not
+  // decrease between calls.
   void OnApplied(Index index);
-  // The configuration change committed at `index` takes effect, or, with node id 0, was refused.
-  // Returns the configuration in force at `index`, to be stored along with it. In order, before
-  // OnApplied of that index. When a snapshot received meanwhile already covers `index`, only the
-  // answer is computed: the core goes by the snapshot's configuration.
+  // Applies the configuration change committed at `index`. Node ID 0 marks a rejected change.
+  // Returns the configuration at `index`, which the caller stores with that index. Call it in
+  // order, before OnApplied for the index. If a received snapshot already covers `index`, this only
+  // computes the result, and the core keeps the snapshot's configuration.
   ConfState ApplyConfChange(Index index, const ConfChange& change);
   ConfState ApplyConfChange(Index index, const ConfChangeV2& change);
 
-  // ---- Questions. Cheap unless said otherwise. ----
+  // ---- Accessors. They are cheap unless noted. ----
 
   MemberId id() const;
   Term term() const;
@@ -133,32 +143,34 @@ class RawNode {
   Index committed() const;
   Index applied() const;
   Index last_index() const;
-  // Newest index known durable here; committed entries are handed out up to it.
+  // Returns the last index known to be durable here. Committed entries are delivered only up to it.
   Index stable_index() const;
-  // Leader: payload bytes proposed and not yet applied; see Config::max_uncommitted_bytes.
+  // On a leader, returns the payload bytes that are proposed but not yet applied. See
+  // Config::max_uncommitted_bytes.
   uint64_t uncommitted_bytes() const;
   MemberId transferee() const;
-  // Leader, only voter, and an entry of the own term is committed: a read of everything applied up
-  // to this index is linearizable without asking anyone.
+  // Returns the commit index if this member is the leader and only voter, and has committed an
+  // entry in its term. A read is then linearizable as soon as that index is applied.
   std::optional<Index> SoleVoterReadIndex() const;
-  // On a leader, whom to hand over to: of the other voters that stay voters, those heard from since
-  // the last quorum check or else those heard from in the interval before it; of these the one with
-  // the longest log, and of equals the one with the lowest id; none of `but`. 0: none, or not the
-  // leader. If it is gone after all, TransferLeader to it gives up after an election timeout.
+  // Returns the best target for a leadership transfer, or 0 if there is none or this member is not
+  // the leader. It considers the other incoming voters, except those in `but`, that have responded
+  // since the last quorum check or, failing that, in the interval before it. The longest log wins,
+  // and then the lowest ID. If that member is down, TransferLeader aborts after an election
+  // timeout.
   MemberId BestTransferee(std::span<const MemberId> but = {}) const;
-  // Set by a Step that found out that this log was truncated, wiped or replaced by an older one. It
-  // has then forgotten what it promised: the caller ends the process and takes no more Readys.
+  // Set when Step detects that this member's log was truncated, wiped or rolled back. The member
+  // has then lost acknowledged entries, so the caller must exit without taking another Ready.
   const std::optional<LostLog>& lost_log() const;
-  // On a leader: a configuration change proposed now would become an empty entry, as an earlier
-  // one may be unapplied. That ends with an OnApplied.
+  // Returns true on a leader if an earlier configuration change may be unapplied, so that a new one
+  // would become an empty entry. A later OnApplied clears the condition.
   bool ConfChangePending() const;
   const tracker::Config& config() const;
   ConfState conf_state() const;
-  // In the configuration in force, as voter or learner.
+  // Returns true if this member is a voter or learner in the current configuration.
   bool IsMember() const;
   bool IsLearner() const;
   BasicStatus GetBasicStatus() const;
-  // Copies the progress of every member.
+  // Not cheap: copies the progress of every member.
   NodeStatus GetStatus() const;
 
  private:

@@ -36,7 +36,7 @@ std::vector<ReadOnly::Request> ReadOnly::Advance(const quorum::JointConfig& vote
     return it->second;
   });
   std::vector<Request> released;
-  // Without voters everything counts as confirmed, hence the second bound.
+  // An empty voter set confirms every number, so the loop also checks for an empty queue.
   while (confirmed_ < confirmed && !waiting_.empty()) {
     released.push_back(std::move(waiting_.front()));
     waiting_.pop_front();

@@ -1,12 +1,16 @@
 #pragma once
-// Read requests waiting until a quorum has confirmed that the leader still leads.
+// The queue of ReadIndex requests that wait for a quorum to confirm the leader's leadership.
 //
-// Reads are numbered 1, 2, 3 ... within one leadership. Each heartbeat carries the number of the
-// newest read (eight bytes, little-endian) and is echoed; a voter that echoed n has confirmed the
-// leader after read n arrived, and so for all reads before. Reads that a quorum has confirmed are
-// released in order. A lost heartbeat costs nothing: any later echo makes up for it.
-//   reads 1 2 3 4, confirmed 2: queue {3, 4}, position() = 4; echoes a: 4, b: 3 release read 3
-// Follows go.etcd.io/raft read_only.go (the counter scheme of 3.7); thesis 6.4.
+// Reads are numbered from 1 within one term of leadership. Each heartbeat carries the number of the
+// newest read (eight bytes, little-endian), and followers echo it. A voter that echoes n has
+// acknowledged the leader after read n arrived, which confirms that read and all earlier ones.
+// Reads that a quorum has confirmed are released in order. Any later echo makes up for a lost
+// heartbeat.
+//
+// For example, with reads 1 to 4 of which 2 are confirmed, the queue is {3, 4} and position() is 4.
+// Echoes of 4 and 3 from two of three voters release read 3.
+//
+// Follows go.etcd.io/raft read_only.go (the counter scheme of 3.7) and section 6.4 of the thesis.
 
 #include <cstdint>
 #include <deque>
@@ -20,33 +24,33 @@ namespace kvorum::raft {
 
 class ReadOnly {
  public:
-  // Reads beyond this many waiting are dropped; the requester asks again after a while.
+  // Maximum number of queued reads. Further reads are dropped, and the requester retries.
   static constexpr size_t kMaxWaiting = 1 << 16;
-  // Of one request; a server's are eight bytes long. Longer ones are dropped, so that what waits is
-  // bounded by the product of the two.
+  // Maximum size of a request's context; the server uses eight bytes. Larger requests are dropped,
+  // so the product of the two limits bounds the queue's memory.
   static constexpr size_t kMaxContextBytes = 256;
 
   struct Request {
-    Message message;  // kReadIndex as it came
-    Index index;      // commit index when it came
+    Message message;  // The original kReadIndex.
+    Index index;      // The commit index when it arrived.
   };
 
-  // False when full.
+  // Queues a read. Returns false if the queue is full.
   bool Add(Index committed, Message message);
-  // Number of the newest read: what a heartbeat asks to confirm. 0 when none waits.
+  // Returns the number of the newest read, which heartbeats carry, or 0 if the queue is empty.
   uint64_t position() const { return waiting_.empty() ? 0 : confirmed_ + waiting_.size(); }
-  // position() as a heartbeat's context, empty for 0.
+  // Returns position() encoded as a heartbeat context, which is empty for 0.
   SharedBytes HeartbeatContext() const;
-  // `from` echoed `context`. Ignores what is not eight bytes.
+  // Records that `from` echoed `context`. Ignores a context that is not eight bytes long.
   void ReceiveAck(MemberId from, const SharedBytes& context);
   void ReceiveAck(MemberId from, uint64_t position);
-  // Takes out the requests a quorum of `voters` has confirmed, in order.
+  // Removes and returns, in order, the requests that a quorum of `voters` has confirmed.
   std::vector<Request> Advance(const quorum::JointConfig& voters);
   size_t waiting() const { return waiting_.size(); }
 
  private:
   std::deque<Request> waiting_;
-  uint64_t confirmed_ = 0;  // reads released so far
+  uint64_t confirmed_ = 0;  // Number of reads released so far.
   std::map<MemberId, uint64_t> acks_;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-// Ready: what the core wants done, one struct a round. The rules for each field: raft.h.
+// Ready is one batch of work that the Raft core gives its caller. raft.h has the rules for each
+// field.
 
 #include <optional>
 #include <vector>
@@ -8,8 +9,8 @@
 
 namespace kvorum::raft {
 
-// The receipt for one Ready's append: given back to RawNode::OnAppended when everything in that
-// Ready is durable. Opaque to the caller; move it along with the write.
+// An opaque token that accompanies one Ready's write. The caller passes it to RawNode::OnAppended
+// once everything in that Ready is durable.
 class AppendAck {
  public:
   AppendAck() = default;
@@ -17,17 +18,17 @@ class AppendAck {
  private:
   friend class RawNode;
   friend class RaftCore;
-  Term term;                            // of the member when the Ready was taken
-  EntryId last;                         // newest entry in memory then; index 0: none was pending
-  SnapshotPtr snapshot;                 // of this Ready, or null
-  std::vector<Message> self_responses;  // own vote, own append: counted on acknowledgement
+  Term term;                            // The member's term when the Ready was taken.
+  EntryId last;                         // The last unstable entry then, or index 0 if none.
+  SnapshotPtr snapshot;                 // The Ready's snapshot, or null.
+  std::vector<Message> self_responses;  // The member's own vote and append responses.
 };
 
-// Entries that a follower needs and that are not in memory any more: [first, end), all of `term`
-// and applied. The answer, by RawNode::OnLogRead, may hold fewer of them: to be cut to `max_bytes`
-// encoded bytes, but at least one.
+// A request to read the evicted entries [first, end) for the follower `to`. They are all applied
+// and all have `term`. The result, passed to RawNode::OnLogRead, may be a prefix: it is limited to
+// `max_bytes` of encoded size, but has at least one entry.
 struct LogRead {
-  uint64_t number = 0;  // of this read, never the same again
+  uint64_t number = 0;  // Identifies the read and is never reused.
   MemberId to;
   Index first;
   Index end;
@@ -36,38 +37,40 @@ struct LogRead {
 };
 
 struct Ready {
-  // Set when changed since the previous Ready.
+  // Each is set only if it has changed since the previous Ready.
   std::optional<SoftState> soft_state;
   std::optional<HardState> hard_state;
 
-  // To write: the snapshot (it replaces the whole log), then entries, then hard_state. An entry
-  // whose index was written before overwrites it and everything behind it.
+  // The caller writes the snapshot, which replaces the whole log, then the entries, and then
+  // hard_state. An entry with an existing index overwrites that entry and all later ones.
   SnapshotPtr snapshot;
   std::vector<Entry> entries;
-  // An fsync is needed. False when only the commit index of hard_state moved.
+  // True if the write needs an fsync. A change of only the commit index does not.
   bool must_sync = false;
 
-  // To apply, in order. Durable on this member already, never part of `entries`.
+  // Entries to apply, in order. They are already durable here and never overlap `entries`.
   std::vector<Entry> committed_entries;
   std::vector<ReadState> read_states;
 
-  // To be read from this member's log and answered whenever that is done.
+  // Reads from the WAL that the caller performs asynchronously.
   std::vector<LogRead> log_reads;
 
-  // May leave at once, while the append is under way.
+  // Messages that may be sent immediately, in parallel with the write.
   std::vector<Message> messages;
-  // Leave only when this Ready's append, and every earlier one, is durable. Never to itself.
+  // Messages to send only after this write and all earlier writes are durable. None is addressed to
+  // this member.
   std::vector<Message> messages_after_append;
 
-  // True if this Ready has to pass the WAL stage, even if only so that messages_after_append queue
-  // behind earlier writes. Then, and only then, `append_ack` must be given back, in order.
+  // True if this Ready must pass through the WAL stage, even if only to order messages_after_append
+  // after earlier writes. `append_ack` must be returned, in order, if and only if this is set.
   bool needs_append = false;
   AppendAck append_ack;
-  // needs_append, but only because the commit index moved: nothing waits for this write. It may be
-  // put off and go with a later one, its ack before the later one's.
+  // True if needs_append is set only because the commit index advanced. Nothing waits for such a
+  // write, so it may be deferred and combined with a later one. The acks must stay in order.
   bool commit_only = false;
 
-  // Nothing to write: with no earlier append outstanding it counts as durable at once.
+  // Returns true if there is no data to write. Such a Ready is durable as soon as all earlier
+  // writes are.
   bool nothing_to_write() const { return !hard_state && !snapshot && entries.empty(); }
 };
 

@@ -1,4 +1,4 @@
-// The leader's side of replication: what is sent to whom, what the answers mean, what is committed.
+// The leader's side of log replication: sending appends, handling responses and committing.
 
 #include <algorithm>
 
@@ -22,7 +22,7 @@ void RaftCore::BroadcastHeartbeat() {
   const SharedBytes context = lead().reads.HeartbeatContext();
   for (auto& [id, pr] : progress_) {
     if (id == config_.id) continue;
-    // Never beyond what the follower is known to hold: its tail may still differ from ours.
+    // Caps the commit index at the follower's match index, because its later entries may differ.
     const Index commit = std::min(pr.match(), log_.committed());
     Send({.type = MessageType::kHeartbeat, .to = id, .commit = commit, .context = context});
     pr.SentCommit(commit);
@@ -34,7 +34,7 @@ bool RaftCore::MaybeSendAppend(MemberId to, bool send_if_empty) {
   if (pr->IsPaused()) return false;
   if (!log_.TermAt(pr->next() - 1)) return MaybeSendSnapshot(to, pr);
   std::vector<Entry> entries;
-  // With a full window only an empty append may pass: its answer shows what was lost.
+  // When the window is full, only an empty append is sent. Its response reveals lost messages.
   if (pr->state() != ProgressState::kReplicate || !pr->inflights().Full()) {
     if (log_.IsOnDisk(pr->next())) return SendFromDisk(to, pr);
     auto found = log_.Entries(pr->next(), config_.max_message_bytes);
@@ -62,7 +62,7 @@ void RaftCore::SendEntries(MemberId to, Progress* pr, std::vector<Entry> entries
 
 bool RaftCore::SendFromDisk(MemberId to, Progress* pr) {
   if (pr->state() == ProgressState::kProbe) {
-    // Where it stands is found out without entries: what is read will then be what it needs.
+    // Probes with an empty append, so that the disk is read only once the position is known.
     SendEntries(to, pr, {});
     pr->set_flow_paused(true);
     return true;
@@ -89,13 +89,13 @@ void RaftCore::OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entr
   const auto reader = std::find_if(progress_.begin(), progress_.end(), [&](const auto& member) {
     return member.second.log_read() == number;
   });
-  if (number == 0 || reader == progress_.end()) return;  // it is served in another way by now
+  if (number == 0 || reader == progress_.end()) return;  // The read has been superseded.
   auto& [to, pr] = *reader;
   pr.set_log_read(0);
   const bool found = entries && !entries->empty();
-  // An answer to an earlier append may have shown that it has some of them already.
+  // A response to an earlier append may have shown that the follower has some of these entries.
   if (found) std::erase_if(*entries, [next = pr.next()](const Entry& e) { return e.index < next; });
-  // (The log may have been compacted meanwhile.)
+  // The log may have been compacted during the read.
   if (!found || !IsOurs(*entries) || !log_.TermAt(pr.next() - 1)) {
     Trace(TraceLevel::kWarning, " cannot read the log from ", pr.next().value(), " on for ",
           HexId(to), "; it needs a snapshot");
@@ -110,12 +110,12 @@ void RaftCore::OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entr
 }
 
 bool RaftCore::MaybeSendSnapshot(MemberId to, Progress* pr) {
-  // A snapshot is expensive: not for somebody who may not be there.
+  // Snapshots are expensive, so none is sent to a follower that may be down.
   if (!pr->recent_active()) return false;
   SnapshotPtr snapshot = log_.CurrentSnapshot();
   if (!snapshot) return false;
   const Index index = snapshot->metadata.index;
-  if (index == Index(0)) return false;  // nothing was compacted: not a matter of snapshots
+  if (index == Index(0)) return false;  // Nothing was compacted, so no snapshot is needed.
   Trace(TraceLevel::kInfo, " [firstindex: ", log_.FirstIndex().value(),
         ", commit: ", log_.committed().value(), "] sent snapshot[index: ", index.value(),
         ", term: ", snapshot->metadata.term.value(), "] to ", HexId(to), " [", pr->ToString(), "]");
@@ -124,7 +124,7 @@ bool RaftCore::MaybeSendSnapshot(MemberId to, Progress* pr) {
   return true;
 }
 
-// ---- Answers ----
+// ---- Responses ----
 
 void RaftCore::HandleAppendResponse(const Message& m, Progress* pr) {
   pr->set_recent_active(true);
@@ -132,17 +132,17 @@ void RaftCore::HandleAppendResponse(const Message& m, Progress* pr) {
     HandleRejection(m, pr);
     return;
   }
-  // Nobody can hold more of our log than we do.
+  // A follower cannot acknowledge more entries than the leader has.
   if (m.index > log_.LastIndex()) return;
   const bool news = pr->MaybeUpdate(m.index);
-  // A probe is also answered by what was known: it matches there, and streaming can start.
+  // A response that repeats the known match index also completes a probe.
   if (!news && !(pr->match() == m.index && pr->state() == ProgressState::kProbe)) return;
   switch (pr->state()) {
     case ProgressState::kProbe:
       pr->BecomeReplicate();
       break;
     case ProgressState::kSnapshot:
-      // Whatever became of the snapshot, the follower can go on from our log.
+      // The follower can continue from the log, whatever the outcome of the snapshot.
       if (pr->match() + 1 >= log_.FirstIndex()) pr->BecomeReplicate();
       break;
     case ProgressState::kReplicate:
@@ -156,7 +156,7 @@ void RaftCore::HandleAppendResponse(const Message& m, Progress* pr) {
     SendAppend(m.from);
   }
   if (self) return;
-  // The window may have room for more than one message now.
+  // The window may now have capacity for several messages.
   while (MaybeSendAppend(m.from, /*send_if_empty=*/false)) {
   }
   if (m.from == lead().transferee && pr->match() == log_.LastIndex()) {
@@ -166,7 +166,7 @@ void RaftCore::HandleAppendResponse(const Message& m, Progress* pr) {
 
 void RaftCore::HandleRejection(const Message& m, Progress* pr) {
   Index next_probe = m.reject_hint;
-  // The follower's term at the hint lets us skip, in turn, all of ours that is newer than that.
+  // Skips all of the leader's entries whose term is higher than the follower's term at the hint.
   if (m.log_term > Term(0)) next_probe = log_.FindConflictByTerm(m.reject_hint, m.log_term).index;
   if (!pr->MaybeDecrease(m.index, next_probe)) return;
   if (pr->state() == ProgressState::kReplicate) pr->BecomeProbe();
@@ -176,7 +176,7 @@ void RaftCore::HandleRejection(const Message& m, Progress* pr) {
 void RaftCore::HandleHeartbeatResponse(const Message& m, Progress* pr) {
   pr->set_recent_active(true);
   pr->set_flow_paused(false);
-  // Also lets a follower that missed messages say so, and ends a probe that was lost.
+  // This append also lets a follower report missed messages, and replaces a lost probe.
   if (pr->match() < log_.LastIndex() || pr->state() == ProgressState::kProbe) SendAppend(m.from);
   if (m.context.empty()) return;
   lead().reads.ReceiveAck(m.from, m.context);
@@ -187,8 +187,8 @@ void RaftCore::HandleSnapshotStatus(const Message& m, Progress* pr) {
   if (pr->state() != ProgressState::kSnapshot) return;
   if (m.reject) pr->ForgetPendingSnapshot();
   pr->BecomeProbe();
-  // Sent, but not yet installed; or failed, and not to be tried again at once. Either way the next
-  // answer (to the snapshot, or to a heartbeat) continues.
+  // The snapshot is either not yet installed, or has failed and should not be retried immediately.
+  // In both cases, the next append or heartbeat response resumes replication.
   pr->set_flow_paused(true);
 }
 
@@ -196,7 +196,7 @@ void RaftCore::HandleSnapshotStatus(const Message& m, Progress* pr) {
 
 bool RaftCore::MaybeCommit() {
   const Index index = tracker::Committed(membership_, progress_);
-  // Entries of earlier terms are committed only along with one of ours (paper, figure 8).
+  // Entries of earlier terms commit only with an entry of this term (Raft paper, figure 8).
   if (!log_.MaybeCommit({.term = term_, .index = index})) return false;
   ReleasePendingReadIndex();
   return true;

@@ -10,7 +10,7 @@ bool IsVoteRequest(const Message& m) {
   return m.type == MessageType::kVote || m.type == MessageType::kPreVote;
 }
 
-// Only a leader sends these, so the sender of one leads its term.
+// Returns true for messages that only the leader of their term sends.
 bool IsFromLeader(const Message& m) {
   return m.type == MessageType::kApp || m.type == MessageType::kHeartbeat ||
          m.type == MessageType::kSnap;
@@ -44,7 +44,7 @@ void RaftCore::Step(Message m) {
 
 bool RaftCore::AdmitHigherTerm(const Message& m) {
   if (IsVoteRequest(m)) {
-    // While we hear from a leader, a member that does not (removed, cut off) must not disturb it.
+    // A removed or partitioned member must not disrupt a leader that is still active.
     const bool in_lease = config_.check_quorum && leader() != kNone &&
                           election_elapsed_ < config_.election_timeout_ticks;
     if (in_lease && m.context.view() != kCampaignTransfer) {
@@ -54,7 +54,7 @@ bool RaftCore::AdmitHigherTerm(const Message& m) {
       return false;
     }
   }
-  // A pre-vote asks about a term nobody is in yet, and so does its grant.
+  // A pre-vote request and its grant carry a future term, which this member must not adopt.
   if (m.type == MessageType::kPreVote) return true;
   if (m.type == MessageType::kPreVoteResp && !m.reject) return true;
   Trace(TraceLevel::kInfo, " [term: ", term_.value(), "] received a ", Name(m.type),
@@ -66,11 +66,13 @@ bool RaftCore::AdmitHigherTerm(const Message& m) {
 void RaftCore::AnswerLowerTerm(const Message& m) {
   const bool from_old_leader = m.type == MessageType::kHeartbeat || m.type == MessageType::kApp;
   if (from_old_leader && (config_.check_quorum || config_.pre_vote)) {
-    // Tells a leader of an older term about ours. Without it a member that raised its term while
-    // cut off would be stuck: its vote requests are ignored in the lease, its silence keeps it out.
+    // Informs a stale leader of the higher term. Otherwise a member that raised its term during a
+    // partition could never rejoin: the others ignore its vote requests during the leader's lease,
+    // and it ignores the leader.
     Send({.type = MessageType::kAppResp, .to = m.from});
   } else if (m.type == MessageType::kPreVote) {
-    // With our term, so that a member behind (perhaps one that knows no pre-votes) catches up.
+    // The rejection carries the current term so that the sender catches up, even in a cluster where
+    // some members do not use pre-vote.
     Send({.type = MessageType::kPreVoteResp, .to = m.from, .term = term_, .reject = true});
   }
 }
@@ -85,7 +87,7 @@ void RaftCore::HandleVoteRequest(const Message& m) {
         ", vote: ", HexId(vote_), "] ", grant ? "cast " : "rejected ", Name(m.type),
         grant ? " for " : " from ", HexId(m.from), " [logterm: ", m.log_term.value(),
         ", index: ", m.index.value(), "] at term ", term_.value());
-  // A grant speaks of the term asked for, a rejection tells ours.
+  // A grant carries the requested term, and a rejection carries this member's term.
   Send(
       {.type = ResponseTo(m.type), .to = m.from, .term = grant ? m.term : term_, .reject = !grant});
   if (grant && !pre) {

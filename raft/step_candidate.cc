@@ -1,4 +1,4 @@
-// Elections, as the one who asks.
+// The candidate's side of elections.
 
 #include "base/check.h"
 #include "raft/raft_core.h"
@@ -15,7 +15,7 @@ void RaftCore::Hup(Campaign kind) {
     Trace(TraceLevel::kWarning, " does not campaign: told not to");
     return;
   }
-  // Elected on a configuration that is about to change, a leader could count the wrong votes.
+  // With an unapplied configuration change, a candidate could count the wrong members' votes.
   if (log_.HasUnappliedConfChange()) {
     Trace(TraceLevel::kWarning, " cannot campaign at term ", term_.value(),
           " since there are still pending configuration changes to apply");
@@ -36,7 +36,7 @@ void RaftCore::StartCampaign(Campaign kind) {
   const EntryId last = log_.LastEntryId();
   for (MemberId id : membership_.voters.Ids()) {
     if (id == config_.id) {
-      // Our own vote counts when it is on disk, like anyone's.
+      // The candidate's own vote counts only once it is durable, like any other vote.
       Send({.type = pre ? MessageType::kPreVoteResp : MessageType::kVoteResp,
             .to = id,
             .term = term});
@@ -60,7 +60,7 @@ void RaftCore::StepCandidate(Message m) {
     case MessageType::kApp:
     case MessageType::kHeartbeat:
     case MessageType::kSnap:
-      // Somebody else won this term.
+      // Another member has won this term.
       BecomeFollower(m.term, m.from);
       HandleLeaderMessage(std::move(m));
       break;
@@ -69,16 +69,16 @@ void RaftCore::StepCandidate(Message m) {
       HandleVoteResponse(m);
       break;
     default:
-      // Without a leader there is nobody to forward to; a candidate is campaigning already.
+      // A candidate has no leader to forward requests to, and is already campaigning.
       break;
   }
 }
 
 void RaftCore::HandleVoteResponse(const Message& m) {
   Candidate& candidate = std::get<Candidate>(role_);
-  // Opinions do not elect, and votes of an earlier campaign are no opinions.
+  // Pre-votes do not count in an election, and votes from an earlier election are not pre-votes.
   if (candidate.pre != (m.type == MessageType::kPreVoteResp)) return;
-  candidate.votes.emplace(m.from, !m.reject);  // the first answer counts
+  candidate.votes.emplace(m.from, !m.reject);  // Only a member's first response counts.
   Trace(TraceLevel::kInfo, " received ", Name(m.type), m.reject ? " rejection from " : " from ",
         HexId(m.from), " at term ", term_.value());
   switch (membership_.voters.Result(candidate.votes)) {

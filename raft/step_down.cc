@@ -1,5 +1,5 @@
-// How a leader stops being one without losing an election: by handing over, by finding that nobody
-// hears it, or because it is told to.
+// The ways in which a leader steps down voluntarily: a leadership transfer, a failed quorum check,
+// or a call to StepDown.
 
 #include <algorithm>
 #include <utility>
@@ -16,7 +16,7 @@ void RaftCore::HandleTransferRequest(const Message& m, const tracker::Progress& 
   if (target == config_.id) return;
   Trace(TraceLevel::kInfo, " [term ", term_.value(), "] starts to transfer leadership to ",
         HexId(target));
-  // It must end within an election timeout, or it is given up.
+  // Restarts the timer, because the transfer is aborted after one election timeout.
   election_elapsed_ = 0;
   lead().transferee = target;
   if (pr.match() == log_.LastIndex()) {
@@ -34,7 +34,7 @@ void RaftCore::AbortTransfer() {
 
 MemberId RaftCore::BestTransferee(std::span<const MemberId> but) const {
   if (!IsLeader()) return kNone;
-  // Just after a quorum check nobody has been heard from since: hence the interval before.
+  // A quorum check clears recent_active, so members active in the previous interval also qualify.
   const auto rank = [](const tracker::Progress& pr) {
     return std::pair(pr.recent_active(), pr.match());
   };

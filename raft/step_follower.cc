@@ -1,4 +1,4 @@
-// A follower's answers to its leader's messages, and to requests meant for the leader.
+// A follower's handling of messages from the leader and of requests that it forwards.
 
 #include <algorithm>
 
@@ -9,7 +9,8 @@
 namespace kvorum::raft {
 namespace {
 
-// Entries follow `prev` without gap, and terms never go down nor beyond the sender's.
+// Returns true if the entries are consecutive after the previous entry, and their terms neither
+// decrease nor exceed the sender's term.
 bool IsWellFormedAppend(const Message& m) {
   EntryId prev{.term = m.log_term, .index = m.index};
   for (const Entry& e : m.entries) {
@@ -55,13 +56,13 @@ void RaftCore::StepFollower(Message m) {
       role_ = Follower{.leader = kNone};
       break;
     default:
-      // Answers to a leader or candidate we no longer are.
+      // Ignores late responses from when this member was a leader or candidate.
       break;
   }
 }
 
 void RaftCore::ForwardToLeader(Message m) {
-  if (leader() == kNone) return;  // the requester asks again
+  if (leader() == kNone) return;  // The requester retries.
   m.to = leader();
   Send(std::move(m));
 }
@@ -82,7 +83,7 @@ void RaftCore::HandleAppend(Message m) {
     return;
   }
   if (m.index < log_.committed()) {
-    // Committed entries agree anyway; our commit index is where the leader can go on.
+    // Committed entries always match, so the leader can continue from this commit index.
     Send({.type = MessageType::kAppResp, .to = m.from, .index = log_.committed()});
     return;
   }
@@ -91,7 +92,7 @@ void RaftCore::HandleAppend(Message m) {
     Send({.type = MessageType::kAppResp, .to = m.from, .index = *last});
     return;
   }
-  // The leader skips, with the hint, everything that cannot match: see log.h, FindConflictByTerm.
+  // The hint lets the leader skip entries that cannot match. See FindConflictByTerm in log.h.
   const EntryId hint = log_.FindConflictByTerm(std::min(prev.index, log_.LastIndex()), prev.term);
   Send({.type = MessageType::kAppResp,
         .to = m.from,
@@ -107,7 +108,7 @@ void RaftCore::HandleHeartbeat(const Message& m) {
     return;
   }
   log_.CommitTo(m.commit);
-  // A heartbeat answer promises nothing, so reads are confirmed without waiting for our disk.
+  // A heartbeat response promises no durability, so read confirmations do not wait for the disk.
   Send({.type = MessageType::kHeartbeatResp, .to = m.from, .context = m.context});
 }
 
@@ -135,7 +136,7 @@ bool RaftCore::RestoreSnapshot(const SnapshotPtr& snapshot) {
     return false;
   }
   if (log_.Matches({.term = meta.term, .index = meta.index})) {
-    // We have the entries; only the news that they are committed is new.
+    // The log already has the snapshot's entries, so only the commit index advances.
     log_.CommitTo(meta.index);
     return false;
   }

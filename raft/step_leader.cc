@@ -9,14 +9,15 @@
 namespace kvorum::raft {
 namespace {
 
-// nullopt if the entry is no configuration change or cannot be one; `ok` tells the two apart.
+// Returns nullopt if the entry is not a configuration change or is malformed. Sets `*ok` to false
+// in the second case.
 std::optional<ConfChangeV2> ParseConfChange(const Entry& e, bool* ok) {
   *ok = true;
   const std::string_view data = e.data.view();
   ConfChangeV2 v2;
   if (e.type == EntryType::kConfChange) {
     ConfChange v1;
-    // A type we do not know would be kept as an unknown field, and read as "add".
+    // Protobuf would keep an unknown change type as an unknown field and report it as "add".
     *ok = ParseMessage(data, &v1) && v1.unknown_fields().empty();
     v2 = confchange::AsV2(v1);
   } else if (e.type == EntryType::kConfChangeV2) {
@@ -41,7 +42,7 @@ void RaftCore::StepLeader(Message m) {
     default:
       break;
   }
-  // The rest concerns one member: its answers, or what the transport knows about it.
+  // The remaining messages concern one member: its responses, or transport reports about it.
   tracker::Progress* pr = FindProgress(m.from);
   if (pr == nullptr) return;
   switch (m.type) {
@@ -55,15 +56,15 @@ void RaftCore::StepLeader(Message m) {
       HandleSnapshotStatus(m, pr);
       break;
     case MessageType::kUnreachable:
-      // Appends on their way are probably lost: find out where it stands before streaming on.
+      // Appends in flight are probably lost, so the leader probes before it resumes streaming.
       if (pr->state() == tracker::ProgressState::kReplicate) pr->BecomeProbe();
       break;
     case MessageType::kTransferLeader:
       HandleTransferRequest(m, *pr);
       break;
     default:
-      // Late answers to our own campaign; MsgForgetLeader and MsgTimeoutNow mean nothing to a
-      // leader.
+      // Ignores late vote responses, as well as MsgForgetLeader and MsgTimeoutNow, which do not
+      // apply to a leader.
       break;
   }
 }
@@ -88,10 +89,11 @@ ProposeResult RaftCore::ProposeAsLeader(Message m) {
   return ProposeResult::kOk;
 }
 
-// Replaces changes that may not be proposed now by empty entries. False, and nothing done, if one
-// could not be applied: once committed it would end the process of every member.
+// Replaces configuration changes that are not allowed now with empty entries. Returns false, with
+// the leader's state unchanged, if a change cannot be applied: once committed, it would crash every
+// member.
 bool RaftCore::AdmitConfChanges(std::vector<Entry>* entries) {
-  std::vector<std::pair<size_t, ConfChangeV2>> changes;  // and where they are
+  std::vector<std::pair<size_t, ConfChangeV2>> changes;  // With their positions in `entries`.
   for (size_t i = 0; i < entries->size(); ++i) {
     if ((*entries)[i].type == EntryType::kConfChangeV2 && !config_.allow_conf_change_v2)
       return false;
@@ -135,11 +137,12 @@ std::string RaftCore::WhyNotNow(const ConfChangeV2& change) const {
   return "";
 }
 
-// Gives entries their place in the log. False if that would leave too much uncommitted.
+// Assigns terms and indexes to `entries` and appends them. Returns false if that would exceed
+// Config::max_uncommitted_bytes.
 bool RaftCore::AppendEntries(std::vector<Entry> entries) {
   const uint64_t bytes = PayloadSize(entries);
   uint64_t& uncommitted = lead().uncommitted_bytes;
-  // One proposal always fits, however large, and entries without payload never count.
+  // A proposal of any size is accepted if nothing is uncommitted, and empty entries always are.
   if (config_.max_uncommitted_bytes != 0 && uncommitted > 0 && bytes > 0 &&
       uncommitted + bytes > config_.max_uncommitted_bytes) {
     Trace(TraceLevel::kWarning,
@@ -154,7 +157,7 @@ bool RaftCore::AppendEntries(std::vector<Entry> entries) {
     e.index = ++index;
   }
   log_.Append(std::move(entries));
-  // Our own acknowledgement counts when the entries are on disk; one for all of a Ready is enough.
+  // The leader's own acknowledgement counts once the entries are durable. One per Ready suffices.
   if (!self_responses_.empty() && self_responses_.back().type == MessageType::kAppResp &&
       self_responses_.back().term == term_) {
     self_responses_.back().index = index;
@@ -179,7 +182,7 @@ void RaftCore::HandleReadIndex(Message m) {
   if (m.entries.size() != 1) return;
   if (m.entries[0].data.size() > ReadOnly::kMaxContextBytes) return;
   if (!HasCommittedInTerm()) {
-    // Entries of earlier terms may be committed that we do not know to be: no read point yet.
+    // Until the leader commits in its own term, its commit index may be stale, so the read waits.
     if (lead().pending_read_index.size() < ReadOnly::kMaxWaiting) {
       lead().pending_read_index.push_back(std::move(m));
     }

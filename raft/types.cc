@@ -93,7 +93,7 @@ std::string_view Name(Role role) {
 }
 
 uint64_t EncodedSize(const Entry& e) {
-  // One tag byte a field; type is written only when it is not normal, data when there is some.
+  // Each field has one tag byte. A normal type and empty data are omitted.
   uint64_t size = 2 + VarintSize(e.term.value()) + VarintSize(e.index.value());
   if (e.type != EntryType::kNormal) size += 2;
   if (!e.data.empty()) size += 1 + VarintSize(e.data.size()) + e.data.size();

@@ -1,10 +1,11 @@
 #pragma once
-// The vocabulary of the raft core: messages, snapshots, roles, identities of entries.
+// The basic types of the Raft core: messages, snapshots, roles and entry IDs.
 //
-// Entries and HardState are the structs of base/log_entry.h, shared with the write-ahead log.
-// Configurations and configuration changes are the wire's own messages (raftpb::ConfState,
-// ConfChange, ConfChangeV2), because they travel from here into WAL, snapshots and store unchanged.
-// Message is a struct of its own: typed ids, entries whose payloads are shared instead of copied.
+// Entry and HardState come from base/log_entry.h and are shared with the WAL. Configurations and
+// their changes are the protobuf messages themselves (raftpb::ConfState, ConfChange and
+// ConfChangeV2), because they are stored unchanged in the WAL, snapshots and the backend. Message
+// is a separate struct, so that it can have typed IDs and share entry payloads instead of copying
+// them.
 
 #include <memory>
 #include <ostream>
@@ -24,67 +25,67 @@ using ConfState = raftpb::ConfState;
 using ConfChange = raftpb::ConfChange;
 using ConfChangeV2 = raftpb::ConfChangeV2;
 
-// "No member": no leader known, no vote given.
+// The ID that means "no member", such as an unknown leader or an absent vote.
 inline constexpr MemberId kNone{0};
 
-// The number is the wire's (raftpb.MessageType).
+// The values match raftpb.MessageType.
 enum class MessageType : uint8_t {
-  kHup = 0,              // local: start an election
-  kBeat = 1,             // local: leader's heartbeat tick
-  kProp = 2,             // proposal, forwarded to the leader; carries no term
-  kApp = 3,              // leader: entries after (log_term, index)
-  kAppResp = 4,          // follower: accepted up to index, or rejected with a hint
-  kVote = 5,             // candidate: asks for a vote
-  kVoteResp = 6,         // answer to kVote
-  kSnap = 7,             // leader: a snapshot instead of entries no longer there
-  kHeartbeat = 8,        // leader: alive; commit bounded by the follower's match; read counter
-  kHeartbeatResp = 9,    // follower: echoes the context
-  kUnreachable = 10,     // local: transport could not deliver
-  kSnapStatus = 11,      // local: transport finished (reject: failed) sending a snapshot
-  kCheckQuorum = 12,     // local: leader tests that a quorum was active
-  kTransferLeader = 13,  // asks the leader to hand over to `from`
-  kTimeoutNow = 14,      // leader tells its successor to campaign at once
-  kReadIndex = 15,       // read request, forwarded to the leader; carries no term
-  kReadIndexResp = 16,   // leader's answer to a forwarded kReadIndex
-  kPreVote = 17,         // pre-candidate: would you vote for me?
-  kPreVoteResp = 18,     // answer to kPreVote
-  kStorageAppend = 19,   // 19..22: the reference's local storage messages; never stepped here
+  kHup = 0,              // Local: starts an election.
+  kBeat = 1,             // Local: the leader's heartbeat tick.
+  kProp = 2,             // A proposal, forwarded to the leader. It has no term.
+  kApp = 3,              // From the leader: the entries after (log_term, index).
+  kAppResp = 4,          // From a follower: accepts up to `index`, or rejects with a hint.
+  kVote = 5,             // From a candidate: requests a vote.
+  kVoteResp = 6,         // The response to kVote.
+  kSnap = 7,             // From the leader: a snapshot in place of compacted entries.
+  kHeartbeat = 8,        // From the leader: the commit index (at most match) and read counter.
+  kHeartbeatResp = 9,    // From a follower: echoes the context.
+  kUnreachable = 10,     // Local: the transport could not deliver a message.
+  kSnapStatus = 11,      // Local: a snapshot transfer finished, or failed if `reject` is set.
+  kCheckQuorum = 12,     // Local: makes the leader check that a quorum is active.
+  kTransferLeader = 13,  // Requests a leadership transfer to `from`.
+  kTimeoutNow = 14,      // From the leader: makes the transferee campaign immediately.
+  kReadIndex = 15,       // A read request, forwarded to the leader. It has no term.
+  kReadIndexResp = 16,   // The leader's response to a forwarded kReadIndex.
+  kPreVote = 17,         // From a pre-candidate: requests a pre-vote.
+  kPreVoteResp = 18,     // The response to kPreVote.
+  kStorageAppend = 19,   // 19 to 22 are local storage messages of etcd's library, unused here.
   kStorageAppendResp = 20,
   kStorageApply = 21,
   kStorageApplyResp = 22,
-  kForgetLeader = 23,  // follower: forget the leader, so that a vote may be granted
+  kForgetLeader = 23,  // Makes a follower forget its leader, so that it can grant a vote.
 };
 inline constexpr int kMessageTypeCount = 24;
 
-// "MsgApp", as the reference names them in logs and metrics.
+// Returns the name that etcd uses in logs and metrics, such as "MsgApp".
 std::string_view Name(MessageType type);
-// Messages that make sense only inside one member; dropped when a peer sends one.
+// Returns true for types that are internal to a member. They are dropped if a peer sends them.
 bool IsLocalMessage(MessageType type);
-// Messages that answer something; dropped when their sender is not in the configuration.
+// Returns true for responses. They are dropped if the sender is not in the configuration.
 bool IsResponseMessage(MessageType type);
 
 struct SnapshotMetadata {
-  Index index;  // last entry the snapshot covers
-  Term term;    // of that entry
+  Index index;  // The last entry that the snapshot covers.
+  Term term;    // The term of that entry.
   ConfState conf_state;
 };
 
-// Immutable once built and shared. `data` is opaque here; a server may send other bytes in its
-// place as long as they cover at least `metadata.index`.
+// A snapshot is immutable and shared. `data` is opaque to Raft. The server may send other data in
+// its place, provided that the data covers at least `metadata.index`.
 struct Snapshot {
   SnapshotMetadata metadata;
   SharedBytes data;
 };
 using SnapshotPtr = std::shared_ptr<const Snapshot>;
 
-// One raft message. Which fields count for which type: the comments of MessageType and step_*.cc; a
-// field a type does not use is zero. `term` 0 means "no term" (kProp, kReadIndex, local messages).
+// A Raft message. The comments of MessageType and step_*.cc show which fields each type uses, and
+// unused fields are zero. `term` is 0 in kProp, kReadIndex and local messages.
 struct Message {
   MessageType type = MessageType::kHup;
   MemberId to;
   MemberId from;
   Term term;
-  Term log_term;  // term of the entry at `index`
+  Term log_term;  // The term of the entry at `index`.
   Index index;
   std::vector<Entry> entries;
   Index commit;
@@ -94,7 +95,7 @@ struct Message {
   SharedBytes context;
 };
 
-// Identity of an entry: two entries with the same id have the same payload and the same prefix.
+// Identifies an entry. Two entries with the same ID have the same payload and preceding entries.
 struct EntryId {
   Term term;
   Index index;
@@ -103,31 +104,31 @@ struct EntryId {
 inline EntryId IdOf(const Entry& e) { return {.term = e.term, .index = e.index}; }
 
 enum class Role : uint8_t { kFollower = 0, kCandidate = 1, kLeader = 2, kPreCandidate = 3 };
-// "StateFollower", as the reference prints it.
+// Returns the name that etcd prints, such as "StateFollower".
 std::string_view Name(Role role);
 
-// State that need not survive a crash: who leads, and what this member is.
+// The state that is not persisted: the current leader and this member's role.
 struct SoftState {
   MemberId leader;
   Role role = Role::kFollower;
   friend bool operator==(const SoftState&, const SoftState&) = default;
 };
 
-// Answer to a ReadIndex(context): a read is linearizable once the store has applied `index`.
+// The result of ReadIndex(context). The read is linearizable once the backend has applied `index`.
 struct ReadState {
   Index index;
   SharedBytes context;
 };
 
-// Bytes of `e` encoded as raftpb.Entry: the unit of every size limit on entries.
+// Returns the size of `e` encoded as a raftpb.Entry, which message and batch limits count.
 uint64_t EncodedSize(const Entry& e);
 uint64_t EncodedSize(const std::vector<Entry>& entries);
-// Bytes of payload alone: the unit of the uncommitted-size limit. An empty entry costs nothing.
+// Returns the size of the payloads alone, which the uncommitted and in-flight limits count.
 uint64_t PayloadSize(const std::vector<Entry>& entries);
 
-// True for EntryType::kConfChange and kConfChangeV2.
+// Returns true for EntryType::kConfChange and kConfChangeV2.
 bool IsConfChange(const Entry& e);
-// Same members in the same roles, whatever the order in the lists.
+// Returns true if both have the same members in the same roles, in any order.
 bool Equivalent(const ConfState& a, const ConfState& b);
 
 }  // namespace kvorum::raft

@@ -18,7 +18,7 @@ StatusOr<Result> Checked(Result r) {
   return r;
 }
 
-// Number of ids in exactly one of the two sets.
+// Returns the size of the symmetric difference of the two sets.
 size_t Difference(const quorum::MajorityConfig& a, const quorum::MajorityConfig& b) {
   size_t n = 0;
   for (MemberId id : a) n += b.Contains(id) ? 0 : 1;
@@ -26,7 +26,7 @@ size_t Difference(const quorum::MajorityConfig& a, const quorum::MajorityConfig&
   return n;
 }
 
-// Takes `id` out of everything but the outgoing half; the progress stays while that needs it.
+// Removes `id` from every set except the outgoing voters. An outgoing voter keeps its progress.
 void Remove(Result* to, MemberId id) {
   to->config.voters.incoming.Erase(id);
   to->config.learners.erase(id);
@@ -184,8 +184,8 @@ void Changer::AddMember(Result* to, MemberId id, bool is_learner) const {
   } else {
     to->config.voters.incoming.Insert(id);
   }
-  // Active from the start, or a leader could step down before the new member had a chance to
-  // answer.
+  // A new member starts as active. Otherwise the quorum check could make the leader step down
+  // before the member has had time to respond.
   to->progress.emplace(id, Progress({.match = Index(0),
                                      .next = std::max(last_index_, Index(1)),
                                      .is_learner = is_learner,

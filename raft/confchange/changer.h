@@ -1,15 +1,16 @@
 #pragma once
-// From one configuration to the next: pure functions of (configuration, progress, change).
+// Computes the next cluster configuration as a pure function of the current configuration, the
+// replication progress and a change.
 //
-// A simple change alters at most one voter, so that old and new majorities overlap. Anything else
-// goes through a joint state: EnterJoint keeps the old voters as the outgoing half, LeaveJoint
+// A simple change alters at most one voter, so that the old and new majorities overlap. Any other
+// change uses joint consensus: EnterJoint keeps the old voters as the outgoing set, and LeaveJoint
 // drops them.
 //   voters=(1 2 3)  --EnterJoint(remove 1, learner 2, add 4)-->
 //   voters=(3 4)&&(1 2 3) learners_next=(2)  --LeaveJoint-->  voters=(3 4) learners=(2)
-// A voter of the outgoing half cannot be a learner at once, hence learners_next.
+// An outgoing voter cannot also be a learner, so it is staged in learners_next until LeaveJoint.
 //
-// Every result satisfies CheckInvariants. Node id 0 in a change means "refused": it does nothing.
-// Follows go.etcd.io/raft confchange/confchange.go.
+// Every result satisfies CheckInvariants. A change with node ID 0 was rejected by the application
+// and has no effect. Follows go.etcd.io/raft confchange/confchange.go.
 
 #include <optional>
 #include <span>
@@ -21,19 +22,20 @@
 
 namespace kvorum::raft::confchange {
 
-// One elementary step. The type is the wire's; a value it does not know is an error.
+// A change to one member. `type` comes from the wire, and an unknown value causes an error.
 struct Single {
   raftpb::ConfChangeType type;
   MemberId id;
 };
 
-// The single changes that a wire change asks for.
+// Returns the single-member changes that `change` contains.
 std::vector<Single> Changes(const raftpb::ConfChangeV2& change);
-// A V1 change as the V2 change it stands for.
+// Converts a V1 change to the equivalent V2 change.
 raftpb::ConfChangeV2 AsV2(const raftpb::ConfChange& change);
-// An automatic transition without changes leaves the joint state.
+// Returns true if `change` leaves the joint configuration: it is an empty automatic transition.
 bool LeavesJoint(const raftpb::ConfChangeV2& change);
-// Set if the change has to go through a joint state; true if that is left automatically.
+// Returns nullopt if `change` needs no joint configuration. Otherwise returns whether the joint
+// configuration is left automatically.
 std::optional<bool> EntersJoint(const raftpb::ConfChangeV2& change);
 
 struct Result {
@@ -41,24 +43,24 @@ struct Result {
   tracker::ProgressMap progress;
 };
 
-// Limits for the progress of members that join.
+// Flow-control limits for the Progress of new members.
 struct ProgressLimits {
   int max_inflight_messages = 1;
   uint64_t max_inflight_bytes = 0;
 };
 
-// Holds what is changed from; its methods return what it changes to, or FailedPrecondition with the
-// reason, and never change the Changer itself.
+// Applies changes to a starting configuration. Each method returns the new configuration, or
+// FailedPrecondition with the reason, and leaves the Changer unmodified.
 class Changer {
  public:
-  // `last_index` of the log: where the probing of a new member starts.
+  // `last_index` is the last index of the Raft log, at which probing of a new member starts.
   Changer(Result from, Index last_index, ProgressLimits limits)
       : from_(std::move(from)), last_index_(last_index), limits_(limits) {}
 
   StatusOr<Result> Simple(std::span<const Single> changes) const;
   StatusOr<Result> EnterJoint(bool auto_leave, std::span<const Single> changes) const;
   StatusOr<Result> LeaveJoint() const;
-  // Whichever of the three the change calls for.
+  // Calls Simple, EnterJoint or LeaveJoint, as `change` requires.
   StatusOr<Result> Apply(const raftpb::ConfChangeV2& change) const;
 
  private:
@@ -72,7 +74,7 @@ class Changer {
   ProgressLimits limits_;
 };
 
-// OK if configuration and progress fit together; otherwise Internal, saying what does not.
+// Returns Internal, describing the violation, if the configuration and progress are inconsistent.
 Status CheckInvariants(const Result& r);
 
 }  // namespace kvorum::raft::confchange

@@ -8,7 +8,7 @@ void AddAll(std::vector<Single>* out, raftpb::ConfChangeType type, const Ids& id
   for (uint64_t id : ids) out->push_back({.type = type, .id = MemberId(id)});
 }
 
-// The steps from the outgoing half (or nothing) to everything else.
+// Returns the changes that turn the outgoing voters (possibly none) into the rest of `state`.
 std::vector<Single> Incoming(const raftpb::ConfState& state) {
   std::vector<Single> in;
   AddAll(&in, raftpb::ConfChangeRemoveNode, state.voters_outgoing());

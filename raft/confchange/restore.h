@@ -1,12 +1,12 @@
 #pragma once
-// A stored configuration (ConfState, of a snapshot or the store) turned back into the working one.
+// Rebuilds the in-memory configuration from the ConfState of a snapshot or of the backend.
 
 #include "raft/confchange/changer.h"
 
 namespace kvorum::raft::confchange {
 
-// Built by replaying a sequence of changes that leads there, so that every invariant is checked on
-// the way. An error means that the ConfState is not one that changes can reach.
+// Replays a sequence of changes that produces `state`, so that every invariant is checked. Returns
+// an error if no valid sequence of changes can produce it.
 StatusOr<Result> Restore(const raftpb::ConfState& state, Index last_index, ProgressLimits limits);
 
 }  // namespace kvorum::raft::confchange

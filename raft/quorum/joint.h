@@ -1,6 +1,6 @@
 #pragma once
-// Two voter sets whose majorities must both agree: the state between two configurations. Outside of
-// a change `outgoing` is empty and only `incoming` counts.
+// A joint configuration: two voter sets whose majorities must both agree. When no change is in
+// progress, `outgoing` is empty and only `incoming` counts.
 
 #include <string>
 
@@ -14,15 +14,15 @@ struct JointConfig {
 
   bool IsJoint() const { return !outgoing.empty(); }
   bool Contains(MemberId id) const { return incoming.Contains(id) || outgoing.Contains(id); }
-  // Union of both halves.
+  // Returns the union of both sets.
   MajorityConfig Ids() const;
 
-  // The smaller of the halves' values.
+  // Returns the lower of the two sets' committed indexes.
   uint64_t CommittedIndex(AckedFn acked) const;
-  // Lost if one half lost, won if both won.
+  // Returns kLost if the vote is lost in either set, and kWon if it is won in both.
   VoteResult Result(const Votes& votes) const;
 
-  // "(1 2 3)" or "(1 2)&&(1 2 3)".
+  // Returns, for example, "(1 2 3)" or "(1 2)&&(1 2 3)".
   std::string ToString() const;
 
   friend bool operator==(const JointConfig&, const JointConfig&) = default;

@@ -27,7 +27,7 @@ uint64_t MajorityConfig::CommittedIndex(AckedFn acked) const {
   std::vector<uint64_t> values;
   values.reserve(ids_.size());
   for (MemberId id : ids_) values.push_back(acked(id).value_or(0));
-  // In descending order, the value at position majority-1 is held by that many voters.
+  // In descending order, a majority has reached the value at position (majority - 1).
   const size_t position = ids_.size() / 2;
   std::nth_element(values.begin(), values.begin() + static_cast<ptrdiff_t>(position), values.end(),
                    std::greater<>());

@@ -1,5 +1,5 @@
 #pragma once
-// A set of voters and the arithmetic of its majority. Pure; knows neither messages nor terms.
+// Majority quorum calculations over a set of voters, independent of messages and terms.
 
 #include <absl/functional/function_ref.h>
 
@@ -16,20 +16,20 @@
 namespace kvorum::raft::quorum {
 
 enum class VoteResult : uint8_t {
-  kPending,  // undecided: outstanding answers can still tip it
-  kLost,     // a majority can no longer be reached
+  kPending,  // The outstanding votes will decide the result.
+  kLost,     // A majority can no longer be reached.
   kWon,
 };
 
-// Answers received so far; a voter without an entry has not answered.
+// The votes received so far. A voter that is absent has not responded.
 using Votes = std::map<MemberId, bool>;
-// The index that a voter has acknowledged; nullopt counts as 0.
+// Returns the index that a voter has acknowledged. nullopt counts as 0.
 using AckedFn = absl::FunctionRef<std::optional<uint64_t>(MemberId)>;
 
-// An empty set has acknowledged everything, so that it never holds back a joint one.
+// The committed index of an empty set, chosen so that the set never limits a joint configuration.
 inline constexpr uint64_t kEverything = std::numeric_limits<uint64_t>::max();
 
-// A sorted set of members. Small (single digits), so a vector.
+// A sorted set of voters. It is stored in a vector because it has fewer than ten elements.
 class MajorityConfig {
  public:
   MajorityConfig() = default;
@@ -41,17 +41,17 @@ class MajorityConfig {
   void Clear() { ids_.clear(); }
   size_t size() const { return ids_.size(); }
   bool empty() const { return ids_.empty(); }
-  // Ascending.
+  // Returns the IDs in ascending order.
   const std::vector<MemberId>& ids() const { return ids_; }
   auto begin() const { return ids_.begin(); }
   auto end() const { return ids_.end(); }
 
-  // The largest value acknowledged by a majority; kEverything for an empty set.
+  // Returns the highest index that a majority has acknowledged, or kEverything for an empty set.
   uint64_t CommittedIndex(AckedFn acked) const;
-  // kWon for an empty set.
+  // Tallies `votes`. Returns kWon for an empty set.
   VoteResult Result(const Votes& votes) const;
 
-  // "(1 2 3)", ids in hex.
+  // Returns the IDs in hexadecimal, for example "(1 2 3)".
   std::string ToString() const;
 
   friend bool operator==(const MajorityConfig&, const MajorityConfig&) = default;

@@ -8,17 +8,18 @@
 
 namespace kvorum::raft::tracker {
 
-// Bounded in messages and, softly, in bytes: a message is let in while the sum before it is below
-// the limit, so it may overshoot by one message.
+// Limits the number of messages and their total size. The byte limit is soft: a message is admitted
+// while the total is below the limit, so the total can exceed it by one message.
 class Inflights {
  public:
-  // `max_bytes` 0: no byte limit. REQUIRES: max_messages > 0.
+  // A `max_bytes` of 0 means unlimited. REQUIRES: max_messages > 0.
   Inflights(int max_messages, uint64_t max_bytes)
       : max_messages_(static_cast<size_t>(max_messages)), max_bytes_(max_bytes) {}
 
-  // A message whose last entry is `last`. REQUIRES: !Full(), last not below the previous one.
+  // Records a sent message whose last entry is `last`.
+  // REQUIRES: !Full(), and `last` is not lower than in the previous call.
   void Add(Index last, uint64_t bytes);
-  // The follower has everything up to and including `index`.
+  // Frees the messages whose entries are acknowledged up to and including `index`.
   void FreeUpTo(Index index);
   bool Full() const;
   size_t count() const { return window_.size(); }
@@ -32,7 +33,7 @@ class Inflights {
   };
   size_t max_messages_;
   uint64_t max_bytes_;
-  uint64_t bytes_ = 0;  // sum over window_
+  uint64_t bytes_ = 0;  // Sum over window_.
   std::deque<Message> window_;
 };
 

@@ -24,7 +24,7 @@ void Progress::ResetState(ProgressState state) {
 }
 
 void Progress::BecomeProbe() {
-  // A snapshot that went through puts the follower at its index, known before the first ack.
+  // After a snapshot is delivered, probing starts at its index, even before the follower responds.
   const Index assumed = state_ == ProgressState::kSnapshot ? pending_snapshot_ : Index(0);
   ResetState(ProgressState::kProbe);
   next_ = std::max(match_, assumed) + 1;
@@ -39,7 +39,7 @@ void Progress::BecomeReplicate() {
 void Progress::BecomeSnapshot(Index snapshot) {
   ResetState(ProgressState::kSnapshot);
   pending_snapshot_ = snapshot;
-  // A follower can be known beyond an old snapshot (its match was acked meanwhile).
+  // The follower may already have acknowledged entries beyond an old snapshot.
   next_ = std::max(snapshot, match_) + 1;
   sent_commit_ = snapshot;
 }
@@ -54,7 +54,7 @@ void Progress::SentEntries(size_t count, uint64_t bytes) {
     next_ = next_ + count;
     inflights_.Add(next_ - 1, bytes);
   }
-  // Also after an empty append: it was the one allowed while the window is full.
+  // An empty append pauses the flow too, because only one is allowed while the window is full.
   flow_paused_ = inflights_.Full();
 }
 

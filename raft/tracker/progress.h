@@ -1,15 +1,16 @@
 #pragma once
-// A leader's beliefs about one follower's log, and how it therefore sends.
+// Progress is the leader's view of one follower's log. Its state determines how the leader sends:
 //
-//   kProbe      unknown position: one append per heartbeat interval, until an answer fixes it
-//   kReplicate  position known: appends are streamed ahead of their acknowledgements
-//   kSnapshot   needs entries that are gone: nothing is sent until the snapshot is through
+//   kProbe      The position is unknown. One append is sent per heartbeat interval to find it.
+//   kReplicate  The position is known. Appends are pipelined without waiting for responses.
+//   kSnapshot   The follower needs compacted entries. Appends pause while a snapshot is sent.
 //
 //   kProbe --ack--> kReplicate --rejection, unreachable--> kProbe
-//   kProbe, kReplicate --entries compacted--> kSnapshot --reported, or acked in our log--> kProbe
+//   kProbe, kReplicate --entries compacted--> kSnapshot --transport's report--> kProbe
+//   kSnapshot --ack of an index in the leader's log--> kReplicate
 //
-// Invariants: match < next; match never exceeds what the follower holds durably.
-// Follows go.etcd.io/raft tracker/progress.go.
+// Invariants: match < next, and match never exceeds the follower's last durable entry. Follows
+// go.etcd.io/raft tracker/progress.go.
 
 #include <cstdint>
 #include <string>
@@ -35,47 +36,48 @@ class Progress {
   explicit Progress(const Options& options);
 
   ProgressState state() const { return state_; }
-  Index match() const { return match_; }                        // highest index known to agree
-  Index next() const { return next_; }                          // first index of the next append
-  Index sent_commit() const { return sent_commit_; }            // last commit index told
-  Index pending_snapshot() const { return pending_snapshot_; }  // 0 unless kSnapshot
-  bool recent_active() const { return recent_active_; }  // heard from since the last quorum check
-  bool was_active() const { return was_active_; }        // between the last two
+  Index match() const { return match_; }                        // Highest index known to match.
+  Index next() const { return next_; }                          // First index of the next append.
+  Index sent_commit() const { return sent_commit_; }            // Last commit index sent.
+  Index pending_snapshot() const { return pending_snapshot_; }  // 0 except in kSnapshot.
+  bool recent_active() const { return recent_active_; }  // Responded since the last quorum check.
+  bool was_active() const { return was_active_; }        // Responded between the last two checks.
   bool is_learner() const { return is_learner_; }
   bool flow_paused() const { return flow_paused_; }
   const Inflights& inflights() const { return inflights_; }
 
   void set_recent_active(bool active) { recent_active_ = active; }
-  // A quorum check begins the next interval.
+  // Starts a new interval. Called at each quorum check.
   void StartActivityInterval() { was_active_ = std::exchange(recent_active_, false); }
   void set_is_learner(bool learner) { is_learner_ = learner; }
-  // Entries for it are being read from the disk, by the read of this number; nothing is appended
-  // meanwhile. Forgotten when the state changes. 0: none.
+  // Returns the number of the pending LogRead for this follower, or 0. Appends pause while a read
+  // is pending. A change of state resets the number.
   uint64_t log_read() const { return log_read_; }
   void set_log_read(uint64_t number) { log_read_ = number; }
-  // A paused follower gets no append until an answer un-pauses it.
+  // A paused follower receives no appends until a response unpauses it.
   void set_flow_paused(bool paused) { flow_paused_ = paused; }
 
   void BecomeProbe();
   void BecomeReplicate();
   void BecomeSnapshot(Index snapshot);
-  // The snapshot could not be delivered: the next probe starts behind match.
+  // Records that the snapshot was not delivered, so that the next probe starts after match().
   void ForgetPendingSnapshot() { pending_snapshot_ = Index(0); }
 
-  // An append with `count` entries of `bytes` payload is on its way.
+  // Records a sent append with `count` entries and `bytes` of payload.
   void SentEntries(size_t count, uint64_t bytes);
   void SentCommit(Index commit) { sent_commit_ = commit; }
-  // A message with this commit index would tell the follower something it can use.
+  // Returns true if sending `commit` could advance the follower's commit index.
   bool CanBumpCommit(Index commit) const;
-  // The follower acknowledged `index`. False if that was known.
+  // Records that the follower acknowledged `index`. Returns false if match() did not advance.
   bool MaybeUpdate(Index index);
-  // The follower rejected an append whose previous entry was `rejected`; it may match up to `hint`.
-  // False if the rejection is stale: an answer to something older than what is now being tried.
+  // Lowers next() after the follower rejected an append whose previous index was `rejected`. Its
+  // log may match up to `hint`. Returns false if the rejection is a stale response to an older
+  // append.
   bool MaybeDecrease(Index rejected, Index hint);
   void FreeInflightsUpTo(Index index) { inflights_.FreeUpTo(index); }
   bool IsPaused() const;
 
-  // "StateReplicate match=4 next=6 paused inflight=1".
+  // Returns, for example, "StateReplicate match=4 next=6 paused inflight=1".
   std::string ToString() const;
 
  private:

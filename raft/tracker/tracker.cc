@@ -20,7 +20,7 @@ raftpb::ConfState Config::ToConfState() const {
   for (MemberId id : voters.outgoing) state.add_voters_outgoing(id.value());
   for (MemberId id : learners) state.add_learners(id.value());
   for (MemberId id : learners_next) state.add_learners_next(id.value());
-  state.set_auto_leave(auto_leave);  // written even when false, as the reference does
+  state.set_auto_leave(auto_leave);  // Set even when false, as in etcd's Raft library.
   return state;
 }
 

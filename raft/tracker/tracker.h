@@ -1,5 +1,5 @@
 #pragma once
-// The configuration in force and the progress of each of its members.
+// The current cluster configuration and the replication progress of its members.
 
 #include <map>
 #include <set>
@@ -15,25 +15,25 @@ namespace kvorum::raft::tracker {
 // voters that become learners when the joint state is left.
 struct Config {
   quorum::JointConfig voters;
-  bool auto_leave = false;  // the leader leaves the joint state by itself
+  bool auto_leave = false;  // The leader leaves the joint configuration automatically.
   std::set<MemberId> learners;
   std::set<MemberId> learners_next;
 
-  // Exactly one voter, not in a joint state.
+  // Returns true if there is exactly one voter and the configuration is not joint.
   bool IsSingleton() const { return voters.incoming.size() == 1 && !voters.IsJoint(); }
   raftpb::ConfState ToConfState() const;
-  // "voters=(1 2)&&(1) learners=(3) autoleave".
+  // Returns, for example, "voters=(1 2)&&(1) learners=(3) autoleave".
   std::string ToString() const;
 
   friend bool operator==(const Config&, const Config&) = default;
 };
 
-// In ascending order of id, which is the order messages go out in.
+// Ordered by ID, which determines the order in which messages are sent.
 using ProgressMap = std::map<MemberId, Progress>;
 
-// The largest index held by a (joint) quorum of voters.
+// Returns the highest index that a (joint) quorum of voters has acknowledged.
 Index Committed(const Config& config, const ProgressMap& progress);
-// True if a (joint) quorum of voters has recent_active set.
+// Returns true if a (joint) quorum of voters has recent_active set.
 bool QuorumActive(const Config& config, const ProgressMap& progress);
 
 }  // namespace kvorum::raft::tracker
