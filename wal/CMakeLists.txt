@@ -1,4 +1,4 @@
-# The raft log on disk and the snapshot files beside it; wal.h and snap/snapshotter.h first.
+# The WAL and the snapshot files. Start with wal.h and snap/snapshotter.h.
 kvorum_library(kvorum_wal
   SOURCES
     decoder.cc

@@ -89,7 +89,7 @@ StatusOr<uint64_t> Decoder::ReadWord() {
 }
 
 StatusOr<std::string_view> Decoder::ReadBody(FrameSize size) {
-  // etcd's limit forgets the length word itself; what slips through falls short just below.
+  // etcd's limit omits the length word itself. The second check below covers the difference.
   const int64_t limit = static_cast<int64_t>(input().size) - static_cast<int64_t>(valid_bytes_) -
                         static_cast<int64_t>(size.padding_bytes);
   if (static_cast<int64_t>(size.record_bytes) > limit) {
@@ -101,7 +101,7 @@ StatusOr<std::string_view> Decoder::ReadBody(FrameSize size) {
   const uint64_t begin = valid_bytes_ + kFrameWordBytes;
   if (begin + size.body_bytes() > input().size) return UnexpectedEof();
   ASSIGN_OR_RETURN(const std::string_view body, ReadAt(begin, size.body_bytes()));
-  if (body.size() < size.body_bytes()) return UnexpectedEof();  // the file shrank under us
+  if (body.size() < size.body_bytes()) return UnexpectedEof();  // The file has shrunk.
   return body;
 }
 
@@ -138,14 +138,14 @@ Status Decoder::Check(std::string_view body, FrameSize size) {
 }
 
 Status Decoder::CheckCrcRecord() {
-  // A reader that starts here, in the first file or at a later one, has no value of its own yet.
+  // A decoder that has just started has no running checksum yet, and adopts the stored value.
   if (crc_ != 0 && crc_ != message_.crc()) return absl::DataLossError("walpb: crc mismatch");
   crc_ = message_.crc();
   return absl::OkStatus();
 }
 
-// The file was zeros before, and a disk writes whole sectors: a sector of the body that is still
-// all zero was never written. Only the last segment can end so (wal.h, invariant 2).
+// Segments are preallocated with zeros and disks write whole sectors, so an all-zero sector in the
+// body was never written. Only the last segment can be torn (wal.h, invariant 2).
 bool Decoder::IsTorn(std::string_view body) const {
   if (!AtLastInput()) return false;
   uint64_t offset = valid_bytes_ + kFrameWordBytes;

@@ -1,18 +1,19 @@
 #pragma once
-// Decoder: reads records back from a sequence of segments, checks the checksum chain, and tells a
-// torn end from damage.
+// Decoder reads records from a sequence of WAL segments, verifies the checksum chain, and
+// distinguishes a torn write from corruption.
 //
-// A segment ends at a zero length word or, on a frame boundary, with its bytes; the next one
-// follows. The other ends, and what they mean (wal/format.md):
-//   - unexpected EOF: a record that was being written when the machine stopped. Status kOutOfRange;
-//     IsRepairable() knows it. Corruption can look the same; segment_tail.h tells them apart.
-//   - damage: kDataLoss.
-//   - the file could not be read: the Env's own error.
-// After an error the decoder must not be asked again; valid_bytes() still tells where the good part
-// of the segment ends.
+// A segment ends cleanly at a zero length word, or at an end of file on a frame boundary. Decoding
+// then continues with the next segment. There are three kinds of error (see wal/format.md):
+//   - kOutOfRange ("unexpected EOF"): the record was being written when the host crashed.
+//     IsRepairable() recognizes this status. Corruption can look the same, and segment_tail.h
+//     distinguishes the two.
+//   - kDataLoss: the segment is corrupt.
+//   - The Env's error: the file could not be read.
+// Next() must not be called after an error, but valid_bytes() still returns the end of the
+// segment's valid records.
 //
-// Memory: a length word is believed only as far as its file reaches, so nothing is allocated beyond
-// the size of the file. Not thread-safe. Follows etcd server/storage/wal/decoder.go.
+// Length words are checked against the file size, so no allocation exceeds the size of the file.
+// Not thread-safe. Follows etcd server/storage/wal/decoder.go.
 
 #include <cstdint>
 #include <string>
@@ -26,7 +27,7 @@
 
 namespace kvorum::wal {
 
-// One segment to read; the file must outlive the decoder. `name` (without directory) is for
+// A segment to read. `file` must outlive the decoder. `name` has no directory and is used in error
 // messages.
 struct DecoderInput {
   std::string name;
@@ -36,24 +37,25 @@ struct DecoderInput {
 
 struct Record {
   RecordType type{};
-  std::string_view data;  // valid until the next call of Next()
+  std::string_view data;  // Valid until the next call to Next().
 };
 
 class Decoder {
  public:
   explicit Decoder(std::vector<DecoderInput> inputs);
 
-  // Reads one record into `*record`; false at the clean end of the last segment. Checksum records
-  // are handled here and not returned; unknown types are returned as they are.
+  // Reads one record into `*record`. Returns false at the clean end of the last segment. Checksum
+  // records are verified and skipped. Records of unknown types are returned.
   StatusOr<bool> Next(Record* record);
 
-  // For a reader beside the writer. Bytes read ahead are forgotten; the segment being read has
-  // `size` bytes now.
+  // Discards the read-ahead buffer and sets the current segment's size to `size`. This is for
+  // reading a segment that is still being written.
   void Refresh(uint64_t size);
-  // Goes on with `next`, which follows the last segment. REQUIRES: Next() has returned false.
+  // Continues with `next`, the successor of the last segment. REQUIRES: Next() has returned false.
   void Continue(DecoderInput next);
 
-  // Continues at the frame boundary `offset` of the current segment, with the chain at `crc`.
+  // Moves to the frame boundary `offset` of the current segment, with `crc` as the running
+  // checksum.
   void Seek(uint64_t offset, uint32_t crc);
 
   // Prefixes `status` with the path and offset of the record that Next() last returned or failed
@@ -61,18 +63,19 @@ class Decoder {
   Status WithPosition(const Status& status, const std::string& dir) const;
 
   bool AtLastInput() const { return current_ + 1 == inputs_.size(); }
-  // Where the good records of the segment being read end; after the end, of the last segment.
+  // Returns the end offset of the valid records read from the current segment, which is the last
+  // segment once all input is read.
   uint64_t valid_bytes() const { return valid_bytes_; }
-  // The chain's value after the last good record.
+  // Returns the running checksum after the last valid record.
   uint32_t crc() const { return crc_; }
 
  private:
-  // The length word of the next frame, 0 at a clean end of the segment.
+  // Returns the length word of the next frame, or 0 at the clean end of the segment.
   StatusOr<uint64_t> ReadWord();
   StatusOr<std::string_view> ReadBody(FrameSize size);
-  // Up to `n` bytes at `offset` of the current segment, fewer at its end only.
+  // Returns `n` bytes at `offset` of the current segment, or fewer at the end of the file.
   StatusOr<std::string_view> ReadAt(uint64_t offset, uint64_t n);
-  // Parses the record at the front of `body` into message_ and moves the chain on.
+  // Parses the record at the start of `body` into message_, and verifies and advances the checksum.
   Status Check(std::string_view body, FrameSize size);
   Status CheckCrcRecord();
   bool IsTorn(std::string_view body) const;
@@ -81,17 +84,17 @@ class Decoder {
   std::vector<DecoderInput> inputs_;
   size_t current_ = 0;
   uint64_t valid_bytes_ = 0;
-  uint64_t record_offset_ = 0;        // of the last record that was read or attempted
-  uint64_t previous_end_offset_ = 0;  // where the records of the previous segment ended
+  uint64_t record_offset_ = 0;        // Offset of the last record read or attempted.
+  uint64_t previous_end_offset_ = 0;  // End of the previous segment's records.
   uint32_t crc_ = 0;
   walpb::Record message_;
 
-  // A part of the current segment, read ahead.
+  // The read-ahead buffer for the current segment.
   std::string window_;
   uint64_t window_offset_ = 0;
 };
 
-// The status of a record cut short; the text begins with etcd's "unexpected EOF".
+// Returns the status for a truncated record. Its message begins with etcd's "unexpected EOF".
 Status UnexpectedEof(std::string_view detail = "");
 bool IsUnexpectedEof(const Status& status);
 

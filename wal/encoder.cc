@@ -18,7 +18,7 @@ constexpr char kRecordType = 0x08, kRecordCrc = 0x10, kRecordData = 0x1a;
 constexpr char kEntryType = 0x08, kEntryTerm = 0x10, kEntryIndex = 0x18, kEntryData = 0x22;
 constexpr char kStateTerm = 0x08, kStateVote = 0x10, kStateCommit = 0x18;
 
-// A few varint fields, built on the stack: every entry needs two of these.
+// Encodes up to four varint fields without allocating, because every entry needs two such buffers.
 class Fields {
  public:
   void Add(char tag, uint64_t v) {

@@ -1,8 +1,8 @@
 #pragma once
-// Encoder: turns records into frames and keeps the checksum chain.
+// Encoder encodes WAL records as frames and maintains the checksum chain.
 //
-// The chain runs on over all records ever encoded, whether or not their frames were written: after
-// a failed write an encoder is useless, as is its Wal.
+// The chain covers every record that was encoded, whether or not its frame was written. After a
+// failed write, the encoder and its Wal are therefore unusable.
 //
 // Not thread-safe. Follows etcd server/storage/wal/encoder.go.
 
@@ -19,16 +19,16 @@ namespace kvorum::wal {
 
 class Encoder {
  public:
-  // Head, payload and padding, to be written back to back. Valid until the encoder's next call, and
-  // while what it was made of lives: the payload is not copied.
+  // A frame's header, payload and padding, to be written consecutively. The payload is not copied,
+  // so the frame is valid only while its source exists, and until the next call to the encoder.
   using Frame = std::array<std::string_view, 3>;
 
-  // Continues the chain from `crc`, which is 0 for a new log.
+  // Continues the checksum chain from `crc`, which is 0 for a new WAL.
   explicit Encoder(uint32_t crc) : crc_(crc) {}
 
-  // Head of a segment: repeats the chain's value.
+  // Returns the record that starts a segment, which repeats the running checksum.
   Frame CrcFrame();
-  // A checksum record that also carries a sync mark (wal/sync_mark.h).
+  // Returns a checksum record that also carries a sync mark (wal/sync_mark.h).
   Frame SyncMarkFrame(uint64_t value);
   // `bytes` is an encoded etcdserverpb.Metadata.
   Frame MetadataFrame(std::string_view bytes);
@@ -44,10 +44,10 @@ class Encoder {
                     std::string_view extension = {});
 
   uint32_t crc_;
-  std::string head_;  // of the last frame
+  std::string head_;  // Header of the most recent frame.
 };
 
-// The bytes of an etcdserverpb.Metadata.
+// Returns `metadata` encoded as an etcdserverpb.Metadata.
 std::string EncodeMetadata(const Metadata& metadata);
 
 }  // namespace kvorum::wal

@@ -1,12 +1,14 @@
 #pragma once
-// FilePipeline: the next segment's file, made and preallocated before the cut that needs it.
+// FilePipeline creates and preallocates the file for the next WAL segment before the segment is
+// needed.
 //
-// The file is `0.tmp` or `1.tmp` in turn, so that the one being prepared is never the one being
-// published. Left-over content of an earlier process is dropped: a new segment must be zeros
-// (wal.h, invariant 3). Without a thread of its own: the owner calls Prepare() when it is idle.
+// The file's name alternates between `0.tmp` and `1.tmp`, so that the file being prepared is never
+// the file being renamed. Contents left by an earlier process are discarded, because a new segment
+// must be all zeros (wal.h, invariant 3). The class has no thread: its owner calls Prepare() when
+// idle.
 //
-// Follows etcd server/storage/wal/file_pipeline.go, which prepares in a goroutine and keeps old
-// content.
+// Follows etcd server/storage/wal/file_pipeline.go, which prepares files in a goroutine and keeps
+// old contents.
 
 #include <cstdint>
 #include <memory>
@@ -21,18 +23,18 @@ class FilePipeline {
  public:
   struct Prepared {
     std::string path;
-    std::unique_ptr<File> file;  // locked, `file_bytes` of zeros
+    std::unique_ptr<File> file;  // Locked, and filled with `file_bytes` zeros.
   };
 
   FilePipeline(Env& env, std::string dir, uint64_t file_bytes);
 
-  // Makes the next file unless it is there already. On failure none is left behind.
+  // Creates the next file unless it is already prepared. Leaves no file behind on failure.
   Status Prepare();
-  // Hands the file over to be filled and renamed; prepares it first if needed.
+  // Returns the file, preparing it first if necessary. The caller fills and renames it.
   StatusOr<Prepared> Take();
-  // Deletes a prepared file.
+  // Deletes the prepared file, if there is one.
   Status Discard();
-  // Deletes what an earlier process had prepared, if it can.
+  // Deletes the files that an earlier process prepared, ignoring errors.
   void RemoveLeftovers();
   bool prepared() const { return next_.file != nullptr; }
   // Returns what preallocation achieved for the most recently prepared file.

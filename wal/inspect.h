@@ -1,9 +1,9 @@
 #pragma once
-// Inspect: verifies a whole WAL without locking or modifying it.
+// Inspect verifies a whole WAL without locking or modifying it.
 //
-// Startup calls this before its first write, so that a corrupt WAL is left exactly as it was found.
-// Unlike ReadLog(), it must not run beside a writer, whose new records would look like data after a
-// gap.
+// Startup calls it before the first write, so that a corrupt WAL is left exactly as it was found.
+// Unlike ReadLog(), it must not run concurrently with a writer, whose new records would look like
+// data after a gap.
 
 #include <cstdint>
 #include <optional>
@@ -22,10 +22,10 @@ struct TornTail {
 };
 
 struct Inspection {
-  WalSnapshot start;         // the furthest valid snapshot record
-  Replay replay;             // the contents after `start`
-  std::string last_segment;  // path
-  uint64_t end_offset = 0;   // end of the last readable record in `last_segment`
+  WalSnapshot start;         // The valid snapshot record with the highest index.
+  Replay replay;             // The contents after `start`.
+  std::string last_segment;  // The path of the last segment.
+  uint64_t end_offset = 0;   // The end of the last readable record in `last_segment`.
   std::optional<TornTail> torn_tail;
 
   Index last_index() const { return start.index + replay.entries.size(); }

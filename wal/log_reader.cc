@@ -22,7 +22,7 @@ void LogReader::Close() {
 StatusOr<std::vector<LogEntry>> LogReader::Read(const Range& range, uint64_t max_bytes) {
   StatusOr<std::vector<LogEntry>> entries = absl::NotFoundError("");
   if (decoder_ != nullptr && range.first == next_) entries = ReadOn(range, max_bytes);
-  // Whatever a kept place ran into, the names have the last word.
+  // If reading from the cursor fails for any reason, looks the segment up by name.
   if (!entries.ok()) entries = ReadFresh(range, max_bytes);
   if (entries.ok()) {
     next_ = entries->back().index + 1;
@@ -39,11 +39,11 @@ StatusOr<std::vector<LogEntry>> LogReader::ReadFresh(const Range& range, uint64_
   return ReadOn(range, max_bytes);
 }
 
-// Once a committed entry is in the log, every later segment begins behind it: so the last segment
-// that does not is where it is, or before it.
+// Every segment created after a committed entry has a higher first index. The entry is therefore in
+// the last segment whose first index is not higher.
 Status LogReader::Seek(Index first) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.List(dir_));
-  std::optional<SegmentName> last;  // the names are in order
+  std::optional<SegmentName> last;  // `names` is sorted.
   for (const std::string& text : names) {
     const auto name = SegmentName::Parse(text);
     if (name && name->first_index <= first) last = name;
@@ -57,7 +57,7 @@ Status LogReader::Seek(Index first) {
 }
 
 StatusOr<std::vector<LogEntry>> LogReader::ReadOn(const Range& range, uint64_t max_bytes) {
-  // The entries asked for were written before; bytes read ahead earlier may be older than that.
+  // The read-ahead buffer may predate the write of the requested entries.
   RETURN_IF_ERROR(Refresh());
   std::vector<LogEntry> entries;
   uint64_t bytes = 0;
@@ -66,13 +66,13 @@ StatusOr<std::vector<LogEntry>> LogReader::ReadOn(const Range& range, uint64_t m
       StatusOr<Stored> next = NextEntry();
       if (!next.ok() && entries.empty()) return next.status();
       if (!next.ok()) {
-        Close();  // what there is is good; the next read finds the fault again
+        Close();  // The entries so far are valid. The next read will report the error.
         break;
       }
       ahead_ = *std::move(next);
     }
     if (ahead_->entry.index != wanted || ahead_->entry.term != range.term) {
-      ahead_.reset();  // overwritten since, or before our place
+      ahead_.reset();  // The entry was overwritten later, or precedes the range.
       continue;
     }
     if (!entries.empty() && bytes + ahead_->bytes > max_bytes) break;
@@ -105,7 +105,7 @@ Status LogReader::PassEnd() {
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(behind_, OpenBehind(segment_.name.seq));
-  // The segment was complete before the next one got its name, but perhaps not when we read it.
+  // The segment was complete before its successor was named, but may have grown since it was read.
   return Refresh();
 }
 

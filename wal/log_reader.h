@@ -1,19 +1,18 @@
 #pragma once
-// LogReader: reads entries back from the segments while the Wal goes on writing them; for followers
-// that lag behind what the raft loop keeps in memory.
+// LogReader reads entries from the WAL while it is being written. It serves followers that need
+// entries which the Raft loop has evicted from memory.
 //
-// A reader keeps its place: a read that begins where the last one ended goes on from there, any
-// other looks for the segment by its name and reads that from its beginning. Asked for (index,
-// term), not for an index alone: a log also holds entries that were overwritten later, and by their
-// terms they are told apart.
+// The reader keeps a cursor, so a read that starts where the previous read ended is sequential. Any
+// other read finds the segment by its file name and scans it from the start. Entries are identified
+// by index and term, because the WAL also contains entries that were later overwritten.
 //
-// Only entries that are durable and committed may be asked for. All before them in the log is
-// complete then, so a record that is just being written is never looked at. Entries that cannot be
-// found are said to be missing: the segment may have been purged. Nothing is locked: an open
-// segment stays readable when it is purged, and its blocks are freed when the reader lets go of it.
+// Only durable, committed entries may be requested. All records before them are complete, so the
+// reader never parses a record that is being written. An entry may be missing because its segment
+// was purged. The reader takes no locks: an open segment remains readable after it is purged, and
+// its disk space is freed when the reader closes it.
 //
-// One thread at a time; any number of readers beside the one writer. A read blocks on the disk; the
-// first at a new place reads up to the whole of a segment.
+// A reader is not thread-safe, but any number of readers may run concurrently with the writer.
+// Reads block on disk I/O, and the first read at a new position may scan a whole segment.
 
 #include <cstdint>
 #include <memory>
@@ -31,20 +30,21 @@ namespace kvorum::wal {
 
 class LogReader {
  public:
-  // Entries [first, end), all of `term`. REQUIRES: first < end.
+  // The entries [first, end), which all have `term`. REQUIRES: first < end.
   struct Range {
     Index first;
     Index end;
     Term term;
   };
 
-  // Opens nothing yet. `env` must outlive the reader.
+  // Does not open any file. `env` must outlive the reader.
   LogReader(Env& env, std::string dir);
   ~LogReader();
 
-  // From range.first on, consecutive, cut to `max_bytes` as stored, and where those behind cannot
-  // be read; but at least one. If there is none: NotFound, it is not in the segments that there
-  // are; DataLoss, they are damaged; errors of the Env. The place is lost then, and no file open.
+  // Returns at least one consecutive entry, starting at range.first. Stops at `max_bytes` of stored
+  // size, or before an entry that cannot be read. If the first entry cannot be read, returns
+  // NotFound (no remaining segment has it), DataLoss (corruption) or the Env's error, and then
+  // resets the cursor and closes its files.
   StatusOr<std::vector<LogEntry>> Read(const Range& range, uint64_t max_bytes);
 
  private:
@@ -57,7 +57,7 @@ class LogReader {
   StatusOr<std::vector<LogEntry>> ReadOn(const Range& range, uint64_t max_bytes);
   Status Seek(Index first);
   StatusOr<Stored> NextEntry();
-  // At the end of the segment, as far as it is written: OK if there may be more by now.
+  // Handles the end of the data in the current segment. Returns OK if there may be more to read.
   Status PassEnd();
   Status Refresh();
   StatusOr<Segment> OpenBehind(uint64_t seq);
@@ -66,12 +66,12 @@ class LogReader {
   Env& env_;
   const std::string dir_;
 
-  // The place; without a decoder there is none.
+  // The cursor, which is unset if decoder_ is null.
   Segment segment_;
-  std::optional<Segment> behind_;  // the next one, found when segment_ seemed to be at its end
+  std::optional<Segment> behind_;  // The next segment, opened at the apparent end of segment_.
   std::unique_ptr<Decoder> decoder_;
-  std::optional<Stored> ahead_;  // read, but too large for the answer
-  Index next_;                   // behind the last entry given out
+  std::optional<Stored> ahead_;  // An entry that was read but did not fit in the last result.
+  Index next_;                   // The index after the last entry returned.
 };
 
 }  // namespace kvorum::wal

@@ -6,7 +6,7 @@
 namespace kvorum::wal {
 namespace {
 
-// OK with a null file when there is no lock to respect.
+// Opens and locks the file. Returns null if `guard` requires no lock.
 StatusOr<std::unique_ptr<File>> TakeLock(Env& env, const std::string& path, PurgeGuard guard) {
   if (guard == PurgeGuard::kNone) return nullptr;
   ASSIGN_OR_RETURN(auto file, env.Open(path, OpenMode::kReadWrite));
@@ -34,10 +34,10 @@ StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
   const size_t surplus = max_files > 0 && names.size() > max_files ? names.size() - max_files : 0;
   for (size_t i = 0; i < surplus; ++i) {
     const std::string path = JoinPath(dir, names[i]);
-    // Held until the name is gone, so that nobody opens the log with this segment in between.
+    // The lock is held until the file is deleted, so that no process can open the WAL with it.
     const auto lock = TakeLock(env, path, guard);
     if (!lock.ok()) {
-      // Held by the log itself, for followers: nothing to worry about.
+      // The Wal normally holds locks on the segments that followers may need.
       const bool in_use = absl::IsFailedPrecondition(lock.status());
       if (in_use) LOG_DEBUG("file is in use", {"path", path});
       if (!in_use) LOG_WARN("failed to lock file", {"path", path}, {"error", lock.status()});

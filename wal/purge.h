@@ -1,6 +1,6 @@
 #pragma once
-// PurgeFiles: keeps the newest files of a kind in a directory. Shared by segments, which are
-// protected by their locks, and snapshot files, which are not. Follows etcd
+// PurgeFiles deletes all but the newest files of one kind in a directory. It is used for WAL
+// segments, which their locks protect, and for snapshot files, which have no locks. Follows etcd
 // client/pkg/fileutil/purge.go.
 
 #include <string>
@@ -18,9 +18,9 @@ enum class PurgeGuard { kNone, kStopAtLockedFile };
 // snapshot files.
 bool IsNumberedName(std::string_view name, std::string_view suffix);
 
-// Deletes the oldest files with a numbered name while more than `max_files` are left (0: nothing is
-// ever deleted). Other files are neither counted nor deleted. Returns the names deleted. The
-// deletions are not synced: a file that comes back after a crash is purged again.
+// Deletes the oldest files with a numbered name until at most `max_files` remain; 0 means
+// unlimited. Other files are neither counted nor deleted. Returns the deleted names. The deletions
+// are not synced, because a file that reappears after a crash is simply purged again.
 StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
                                               std::string_view suffix, size_t max_files,
                                               PurgeGuard guard);

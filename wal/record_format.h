@@ -1,10 +1,9 @@
 #pragma once
-// The frame around every record of a segment and the numbers of the record types; the prose is in
-// wal/format.md.
+// The framing of WAL records, and the record types. wal/format.md describes the format.
 //
-// A frame is one little-endian length word, the record (protobuf walpb.Record) and 0-7 zero bytes,
-// so that every frame starts at a multiple of 8 and a length word never straddles two disk sectors.
-// Everything here is constexpr and pure.
+// A frame consists of a little-endian length word, the record (a walpb.Record) and 0 to 7 zero
+// bytes. Every frame thus starts at a multiple of 8, and a length word never spans two disk
+// sectors.
 
 #include <cstdint>
 
@@ -14,18 +13,18 @@ enum class RecordType : int64_t {
   kMetadata = 1,  // etcdserverpb.Metadata
   kEntry = 2,     // raftpb.Entry
   kState = 3,     // raftpb.HardState
-  kCrc = 4,       // no data; its crc field carries the chain over from the previous segment
+  kCrc = 4,       // No data. Its crc field continues the checksum chain of the previous segment.
   kSnapshot = 5,  // walpb.Snapshot
 };
 
 inline constexpr uint64_t kFrameWordBytes = 8;
-// The smallest unit a disk writes at once; a torn write shows as one of these left at zero.
+// The unit that a disk writes atomically. A torn write leaves a sector of zeros.
 inline constexpr uint64_t kSectorBytes = 512;
 
 // The two sizes in a length word.
 struct FrameSize {
-  uint64_t record_bytes = 0;   // low 56 bits
-  uint64_t padding_bytes = 0;  // bits 56-58, counted only when bit 63 is set
+  uint64_t record_bytes = 0;   // The low 56 bits.
+  uint64_t padding_bytes = 0;  // Bits 56-58, which are valid only if bit 63 is set.
 
   constexpr uint64_t body_bytes() const { return record_bytes + padding_bytes; }
 };

@@ -18,7 +18,7 @@
 namespace kvorum::wal {
 namespace {
 
-// Reads every record; the status is the decoder's, OK at a clean end.
+// Reads every record. Returns OK at a clean end, and otherwise the decoder's error.
 Status ReadToEnd(Decoder& decoder) {
   for (Record record;;) {
     ASSIGN_OR_RETURN(const bool more, decoder.Next(&record));
@@ -26,7 +26,7 @@ Status ReadToEnd(Decoder& decoder) {
   }
 }
 
-// Returns a name that keeps the copies of earlier repairs.
+// Returns a name that does not overwrite the copies from earlier repairs.
 StatusOr<std::string> UnusedCopyName(Env& env, const std::string& path) {
   for (int n = 1;; ++n) {
     std::string name = n == 1 ? path + ".broken" : StrCat(path, ".broken.", n);
@@ -38,7 +38,7 @@ StatusOr<std::string> UnusedCopyName(Env& env, const std::string& path) {
 // The fallback for a full disk, which must not prevent a start after a power cut: saves only the
 // bytes that the repair removes.
 Status SaveRemains(Env& env, File& file, const SegmentTail& tail, const std::string& copy) {
-  RETURN_IF_ERROR(file.Truncate(tail.data_bytes));  // frees the preallocated zeros
+  RETURN_IF_ERROR(file.Truncate(tail.data_bytes));  // Frees the preallocated zeros.
   std::string remains(tail.data_bytes - tail.valid_bytes, '\0');
   RETURN_IF_ERROR(file.ReadAt(tail.valid_bytes, remains).status());
   return env.WriteFile(copy, remains);

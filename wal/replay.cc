@@ -13,7 +13,7 @@
 namespace kvorum::wal {
 namespace {
 
-// The checksum held, so this was written so: no torn write, but a writer unlike any we know.
+// The checksum was valid, so a parse error indicates an unknown writer and not a torn write.
 template <typename Message>
 Status Parse(std::string_view data, std::string_view what, Message* message) {
   if (ParseMessage(data, message)) return absl::OkStatus();
@@ -25,8 +25,8 @@ Status AcceptEntry(std::string_view data, const WalSnapshot& start, ReplayedLog*
   log->last_index = entry.index;
   auto& entries = log->replay.entries;
   if (entry.index <= start.index) {
-    // It is in the snapshot, but it replaced all that stood from there on. etcd misses this: it may
-    // revive an entry of an older term behind the snapshot, and vote by that one's term.
+    // The snapshot covers this entry, but the entry still overwrote all later ones. etcd ignores
+    // that, so it can revive an entry of an older term after the snapshot and vote with that term.
     if (entry.index > Index(0)) entries.clear();
     if (entry.index == start.index) log->start_term = entry.term;
     return absl::OkStatus();
@@ -40,7 +40,7 @@ Status AcceptEntry(std::string_view data, const WalSnapshot& start, ReplayedLog*
         start.index.value(), start.term.value(), entry.index.value(), entry.term.value(),
         entries.size()));
   }
-  entries.resize(slot);  // what stood from here on was never committed
+  entries.resize(slot);  // The overwritten entries were never committed.
   entries.push_back(std::move(entry));
   return absl::OkStatus();
 }
@@ -60,8 +60,8 @@ Status AcceptSnapshot(std::string_view data, const WalSnapshot& start, ReplayedL
   if (snapshot.index != start.index) return absl::OkStatus();
   if (snapshot.term != start.term) return absl::DataLossError("wal: snapshot mismatch");
   log->replay.snapshot_found = true;
-  // A leader's snapshot: it has replaced a log that went another way, also what stood behind it.
-  // etcd misses this, too.
+  // A snapshot from the leader replaces a conflicting log, including the entries after the
+  // snapshot's index. etcd ignores this case too.
   if (log->start_term != Term(0) && log->start_term != start.term) log->replay.entries.clear();
   log->start_term = start.term;
   return absl::OkStatus();
@@ -80,7 +80,7 @@ Status Accept(const Record& record, const WalSnapshot& start, ReplayedLog* log) 
     case RecordType::kSnapshot:
       return AcceptSnapshot(record.data, start, log);
     case RecordType::kCrc:
-      break;  // the decoder keeps those to itself
+      break;  // The decoder never returns checksum records.
   }
   return absl::DataLossError(
       absl::StrFormat("unexpected block type %d", static_cast<int64_t>(record.type)));
@@ -94,8 +94,8 @@ Status ReplayRecords(Decoder& decoder, const WalSnapshot& start, ReplayedLog* lo
     if (!more) break;
     RETURN_IF_ERROR(Accept(record, start, log));
   }
-  // A segment gets its name after its head is durable, so no crash leaves one without. etcd goes on
-  // here, as member 0.
+  // A segment is named only after its header is durable, so a crash cannot explain missing
+  // metadata. etcd continues here with member ID 0.
   if (log->metadata_bytes.empty()) return absl::DataLossError("wal: no metadata record");
   return absl::OkStatus();
 }
@@ -104,7 +104,7 @@ StatusOr<LogEntry> DecodeEntry(std::string_view data) {
   raftpb::Entry message;
   RETURN_IF_ERROR(Parse(data, "entry", &message));
   for (int i = 0; i < message.unknown_fields().field_count(); ++i) {
-    // Where protobuf puts the value of an enum it does not know.
+    // Protobuf stores an unknown enum value as an unknown field.
     if (message.unknown_fields().field(i).number() == raftpb::Entry::kTypeFieldNumber) {
       return absl::DataLossError("wal: unknown entry type");
     }
@@ -164,7 +164,7 @@ StatusOr<Replay> ReadLog(Env& env, const std::string& dir, const WalSnapshot& st
 
 StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder) {
   std::vector<WalSnapshot> snapshots;
-  bool followed = true;  // by an entry, the last of them
+  bool followed = true;  // False if no entry has followed the last snapshot record yet.
   HardState state;
   for (Record record;;) {
     const StatusOr<bool> more = decoder.Next(&record);
@@ -178,8 +178,8 @@ StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder) {
       snapshots.push_back(std::move(snapshot));
       followed = false;
     } else if (record.type == RecordType::kEntry && !std::exchange(followed, true)) {
-      // A leader's snapshot whose hard state never arrived: the log went on where it had stood, and
-      // its commit index may have come by since.
+      // Drops snapshots from a leader whose hard state was never written. The log continued from
+      // its old position, and the commit index may have passed the snapshot's index since.
       ASSIGN_OR_RETURN(const LogEntry entry, DecodeEntry(record.data));
       while (!snapshots.empty() && snapshots.back().index >= entry.index) snapshots.pop_back();
     }

@@ -1,5 +1,6 @@
 #pragma once
-// Replaying: records, in order, into the state of a log. Pure but for the decoder it reads from.
+// Replays WAL records in order to rebuild the Raft log and hard state. All input comes from the
+// decoder.
 //
 // Follows ReadAll in etcd server/storage/wal/wal.go.
 
@@ -12,25 +13,26 @@
 
 namespace kvorum::wal {
 
-// A Replay, and what only the Wal needs to go on writing.
+// A Replay, plus the state that the Wal needs to continue writing.
 struct ReplayedLog {
   Replay replay;
   std::string metadata_bytes;
   Index last_index;
-  // Of the entry at the start's index, as the log has it so far; 0: not known.
+  // The term at the start index, according to the records read so far, or 0 if unknown.
   Term start_term;
 };
 
-// Reads to the end of the last segment. On error `*log` holds what came before: a reader that
-// tolerates a torn end uses that. DataLoss for a gap in the entries, metadata that changes, a
-// snapshot record that contradicts `start`, or a record of unknown kind.
+// Replays all records to the end of the last segment. On error, `*log` holds the result of the
+// earlier records, for callers that tolerate a torn tail. Returns DataLoss for a gap in the
+// entries, inconsistent metadata, a snapshot record that contradicts `start`, or an unknown record
+// type.
 Status ReplayRecords(Decoder& decoder, const WalSnapshot& start, ReplayedLog* log);
 
 // Reads to the end of the last segment and returns the records that ValidSnapshotEntries()
 // describes. Only the last segment may end in a torn record.
 StatusOr<std::vector<WalSnapshot>> ReadSnapshotRecords(Decoder& decoder);
 
-// The message of a record's data, or DataLoss.
+// These decode a record's data, and return DataLoss if it is invalid.
 StatusOr<LogEntry> DecodeEntry(std::string_view data);
 StatusOr<HardState> DecodeState(std::string_view data);
 StatusOr<WalSnapshot> DecodeSnapshot(std::string_view data);

@@ -45,7 +45,7 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env& env, const std::string& dir
   for (const std::string& name : names) {
     if (const auto segment = SegmentName::Parse(name)) {
       segments.push_back(*segment);
-    } else if (!name.ends_with(".tmp") && name != "lost+found") {  // .tmp: the pipeline's
+    } else if (!name.ends_with(".tmp") && name != "lost+found") {  // FilePipeline's files.
       LOG_WARN("ignored file in WAL directory", {"path", name});
     }
   }
@@ -56,7 +56,7 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env& env, const std::string& dir
 }
 
 StatusOr<std::vector<SegmentName>> SelectSegments(std::vector<SegmentName> all, Index start) {
-  // From the back: overwritten entries may make an older segment's index the higher one.
+  // Searches backwards, because after an overwrite an older segment can have a higher index.
   size_t first = all.size();
   while (first > 0 && all[first - 1].first_index > start) --first;
   if (first == 0) {

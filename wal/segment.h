@@ -1,9 +1,10 @@
 #pragma once
-// Segments: the names of a log's files, which of them a start needs, and opening them.
+// Naming, selecting and opening WAL segments.
 //
-// A name is "<seq>-<index>.wal", both 16 hex digits: seq counts segments from 0, index is the first
-// raft index that may stand in the file (0 for the first). Sorted by name is sorted by seq.
-// Follows etcd server/storage/wal/util.go and the opening half of wal.go.
+// A segment is named "<seq>-<index>.wal", with 16 hex digits each. `seq` counts segments from 0,
+// and `index` is the first Raft index that the file may contain (0 for the first segment). Sorting
+// by name therefore sorts by `seq`. Follows util.go and the opening code of wal.go in etcd's
+// server/storage/wal.
 
 #include <cstdint>
 #include <memory>
@@ -24,7 +25,7 @@ struct SegmentName {
   Index first_index;
 
   std::string ToString() const;
-  // nullopt for any other name.
+  // Returns nullopt if `name` is not a segment name.
   static std::optional<SegmentName> Parse(std::string_view name);
   friend bool operator==(const SegmentName&, const SegmentName&) = default;
 };
@@ -35,26 +36,27 @@ struct Segment {
   std::unique_ptr<File> file;
 };
 
-// All segments of a directory, oldest first. Foreign names are ignored, with a warning unless they
-// end in ".tmp". NotFound "wal: file not found" if there are none or no directory.
+// Returns the segments in `dir`, oldest first. Ignores other files, with a warning unless the name
+// ends in ".tmp" or is "lost+found". Returns NotFound if `dir` is missing, and NotFound "wal: file
+// not found" if it has no segments.
 StatusOr<std::vector<SegmentName>> ListSegments(Env& env, const std::string& dir);
 
-// Those needed to read from the entry after `start` on. NotFound if none reaches back that far,
-// DataLoss if one is missing in between.
+// Returns the segments needed to read the entries after `start`. Returns NotFound if no segment
+// starts early enough, and DataLoss if their sequence numbers have a gap.
 StatusOr<std::vector<SegmentName>> SelectSegments(std::vector<SegmentName> all, Index start);
 
 enum class SegmentAccess {
-  kRead,         // unlocked
-  kWriteLocked,  // FailedPrecondition if someone else holds one of them
+  kRead,         // Takes no locks.
+  kWriteLocked,  // Fails with FailedPrecondition if a segment is already locked.
 };
 StatusOr<std::vector<Segment>> OpenSegments(Env& env, const std::string& dir,
                                             const std::vector<SegmentName>& names,
                                             SegmentAccess access);
 
-// A decoder's view of open segments, which must outlive it.
+// Returns decoder inputs for `segments`, which must outlive the decoder.
 StatusOr<std::vector<DecoderInput>> DecoderInputs(const std::vector<Segment>& segments);
 
-// `path` as a name that can be extended ("a/b/" -> "a/b").
+// Strips trailing slashes ("a/b/" -> "a/b"), so that a suffix can be appended.
 std::string WithoutTrailingSlashes(std::string path);
 
 }  // namespace kvorum::wal

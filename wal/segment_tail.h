@@ -17,9 +17,9 @@
 namespace kvorum::wal {
 
 struct SegmentTail {
-  uint64_t valid_bytes = 0;  // end of the last readable record
-  uint64_t data_bytes = 0;   // end of the last byte that is not zero, at least valid_bytes
-  // Absent in a segment that etcd or an older release created.
+  uint64_t valid_bytes = 0;  // The end of the last readable record.
+  uint64_t data_bytes = 0;   // The end of the last nonzero byte; at least valid_bytes.
+  // The key of the segment's sync marks. Absent if etcd or an older release created the segment.
   std::optional<uint64_t> sync_key;
 
   bool has_remains() const { return data_bytes > valid_bytes; }

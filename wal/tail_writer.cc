@@ -10,7 +10,7 @@
 namespace kvorum::wal {
 namespace {
 
-// Never written to, so it takes no memory.
+// This array is never modified, so it uses no physical memory.
 alignas(File::kBlockBytes) char zeros[64 << 10];
 
 }  // namespace

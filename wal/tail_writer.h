@@ -1,10 +1,10 @@
 #pragma once
-// TailWriter: puts records behind those of the last segment, past the page cache where the file
-// allows that (File::BypassCache).
+// TailWriter buffers records and appends them to the last WAL segment, using direct I/O if the file
+// supports it (File::BypassCache).
 //
-// A file that is written so takes only whole blocks. So the last block stays in memory, and is
-// written again with what has been added to it and zeros behind that, as the kernel would do with
-// its page. Not thread-safe; of no use after an error.
+// Direct I/O accepts only whole blocks. The last, partial block therefore stays in memory, and each
+// write rewrites it with the new records and zero padding, as the kernel would rewrite a cached
+// page. The class is not thread-safe, and is unusable after an error.
 
 #include <cstddef>
 #include <cstdint>
@@ -21,32 +21,32 @@
 
 namespace kvorum::wal {
 
-// The first border between blocks at or behind `offset`.
+// Rounds `offset` up to a block boundary.
 constexpr uint64_t UpToBlock(uint64_t offset) {
   return (offset + File::kBlockBytes - 1) / File::kBlockBytes * File::kBlockBytes;
 }
 
 class TailWriter {
  public:
-  // More is written in parts.
+  // The size of the buffer. Larger batches take several writes.
   static constexpr size_t kBufferBytes = 1 << 20;
-  // `bytes` are those of records that were not written before.
+  // Called after each write of records. `bytes` counts only the new record bytes.
   using OnWrite = std::function<void(Duration took, uint64_t bytes)>;
 
   TailWriter(const Clock* clock, OnWrite on_write);
   // Makes writes of records wait for disk space instead of failing.
   void set_wait_for_space(WaitForSpace wait) { wait_for_space_ = std::move(wait); }
 
-  // Goes on in `file`, which has records up to `end`. From now on that File may take whole blocks
-  // only: readers open one of their own. REQUIRES: everything that was added has been written.
+  // Starts appending to `file`, whose records end at `end`. `file` may then accept only whole
+  // blocks, so readers must open their own File. REQUIRES: all added data has been written.
   Status Begin(File* file, uint64_t end);
-  // Copies the bytes. They are written when the buffer is full, or by Write.
+  // Copies `pieces` into the buffer, which is written when it is full or when Write() is called.
   Status Add(std::span<const std::string_view> pieces);
   Status Write();
-  // Over the whole blocks within [begin, end), which lie behind the records.
+  // Fills the whole blocks within [begin, end) with zeros. REQUIRES: begin >= end().
   Status WriteZeros(uint64_t begin, uint64_t end);
 
-  // Of all that was added.
+  // Returns the file offset of the end of the added data, including unwritten data.
   uint64_t end() const { return offset_ + size_; }
 
  private:
@@ -60,9 +60,9 @@ class TailWriter {
   WaitForSpace wait_for_space_;
   File* file_ = nullptr;
   bool whole_blocks_ = false;
-  uint64_t offset_ = 0;  // of the buffer in the file; a border between blocks
-  size_t size_ = 0;      // of the records in the buffer
-  size_t written_ = 0;   // of those
+  uint64_t offset_ = 0;  // The buffer's file offset, which is a block boundary.
+  size_t size_ = 0;      // Bytes of records in the buffer.
+  size_t written_ = 0;   // How many of those bytes are already in the file.
 };
 
 }  // namespace kvorum::wal

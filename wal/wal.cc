@@ -19,9 +19,10 @@ namespace {
 
 constexpr Duration kSlowSync = std::chrono::seconds(1);
 
-// Of 64 KiB to 4 MiB, a step of this size had the shortest syncs, the longest ones among them.
+// How many zeros are written at a time. Among sizes from 64 KiB to 4 MiB, this gave the lowest sync
+// latency, including tail latency.
 constexpr uint64_t kZerosBytes = 1 << 20;
-// Where a sync covers more than this, writing everything twice would cost more than it saves.
+// Larger syncs skip the zeros, because writing every block twice would cost more than it saves.
 constexpr uint64_t kSmallSyncBytes = kZerosBytes / 16;
 
 }  // namespace
@@ -112,7 +113,7 @@ Status Wal::AddSyncMarkIfDue() {
   return Add(encoder_->SyncMarkFrame(SyncMarkValue(*sync_key_, tail_bytes())));
 }
 
-// Proves the last batch, which no further write will follow. The mark is optional, so a full disk
+// Marks the last batch as synced, since no later write will. The mark is optional, so a full disk
 // is not an error.
 Status Wal::WriteFinalSyncMark() {
   if (!sync_key_ || !appended_ || !Reserve(kMaxSyncMarkFrameBytes).ok()) return absl::OkStatus();
@@ -154,8 +155,8 @@ Status Wal::SyncTail() {
   return absl::OkStatus();
 }
 
-// A crash at any point in here leaves either a complete old tail without a successor, which the
-// next Open() goes on filling, or a complete successor.
+// A crash at any point leaves either a complete last segment without a successor, which the next
+// Open() continues, or a complete successor.
 Status Wal::Cut() {
   RETURN_IF_ERROR(writer_.Write());
   RETURN_IF_ERROR(RetryWhileFull(wait_for_space_, [&] { return tail().Truncate(tail_bytes()); }));
@@ -175,7 +176,7 @@ Status Wal::StartNextSegment() {
 
   RETURN_IF_ERROR(AddSegmentHeader());
   if (!state_.empty()) RETURN_IF_ERROR(Add(encoder_->StateFrame(state_)));
-  // Content before name: a segment that can be listed has a whole head.
+  // Syncs before renaming, so that every named segment has a complete header.
   RETURN_IF_ERROR(SyncTail());
   const std::string path = JoinPath(dir_, name.ToString());
   RETURN_IF_ERROR(RetryWhileFull(wait_for_space_, [&] { return env_.Rename(next.path, path); }));
@@ -185,8 +186,8 @@ Status Wal::StartNextSegment() {
 }
 
 Status Wal::ReleaseLockTo(Index index) {
-  // The segment before the first one that starts at `index` or later may still hold entries above
-  // it.
+  // Keeps the segment before the first one that starts at or after `index`, because it may still
+  // hold later entries.
   const auto later = std::find_if(segments_.begin(), segments_.end(),
                                   [&](const Segment& s) { return s.name.first_index >= index; });
   if (later == segments_.begin()) return absl::OkStatus();
@@ -222,7 +223,7 @@ Status Wal::WriteZerosAhead() {
     zeros_end_ = end;
     if (!tail().ReservedBlocksSyncSlowly()) return absl::OkStatus();
     const Status written = writer_.WriteZeros(begin, end);
-    // Where blocks cannot be reserved, a disk may be full here; records are not due yet.
+    // A file system without preallocation may be full here. The zeros are optional.
     return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
   });
 }

@@ -1,4 +1,4 @@
-// Making a new log: see Wal::Create.
+// Creates a new WAL. See Wal::Create.
 
 #include <absl/strings/str_format.h>
 
@@ -17,7 +17,8 @@
 namespace kvorum::wal {
 namespace {
 
-// "<dir>.broken.20060102.150405.123456": local time, trailing zeros of the fraction left out.
+// Returns "<dir>.broken.20060102.150405.123456", in local time and without trailing zeros in the
+// fraction.
 std::string BrokenName(const std::string& dir, WallTime now) {
   using namespace std::chrono;
   const auto micros = duration_cast<microseconds>(now.time_since_epoch()).count();
@@ -34,7 +35,7 @@ std::string BrokenName(const std::string& dir, WallTime now) {
 
 constexpr SegmentName kFirstSegmentName{.seq = 0, .first_index = Index(0)};
 
-// Removes the directory in which Create() builds a WAL, unless it holds files that are not ours.
+// Removes the directory in which Create() builds a WAL, unless it holds unrelated files.
 Status RemoveUnfinishedWal(Env& env, const std::string& tmp_dir) {
   const StatusOr<FileInfo> info = env.Stat(tmp_dir);
   if (absl::IsNotFound(info.status())) return absl::OkStatus();
@@ -60,7 +61,7 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path
     return wal;
   }
 
-  // Built aside and renamed, so that a directory of that name is a whole log.
+  // Builds the WAL under a temporary name, so that `dir` never holds an incomplete WAL.
   RETURN_IF_ERROR(cleaned);
   RETURN_IF_ERROR(env.CreateDirs(tmp_dir));
   Status status = wal->WriteFirstSegment(JoinPath(tmp_dir, kFirstSegmentName.ToString()), metadata);
@@ -72,7 +73,7 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path
   }
   status = env.SyncDir(ParentDir(dir));
   if (!status.ok()) {
-    // Whether the log is there after a crash is unknown: nobody may find it and trust it.
+    // The WAL might not survive a crash, so it is renamed to keep a later start from using it.
     LOG_WARN("failed to fsync the parent data directory file", {"parent-dir-path", ParentDir(dir)},
              {"dir-path", dir}, {"error", status});
     env.Rename(dir, BrokenName(dir, options.clock->WallNow())).IgnoreError();
@@ -82,7 +83,7 @@ StatusOr<std::unique_ptr<Wal>> Wal::Create(Env& env, const std::string& dir_path
 }
 
 // The directory cannot be replaced: it may be a mount point or a symbolic link, hold the operator's
-// files, or be under a parent that we may not write to.
+// files, or have a read-only parent.
 Status Wal::CreateInPlace(const Metadata& metadata) {
   // Without the ".wal" suffix, an unfinished file is not mistaken for a WAL.
   const std::string tmp_path = JoinPath(dir_, "0.tmp");

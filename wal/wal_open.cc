@@ -1,4 +1,4 @@
-// Opening an existing log for writing: see Wal::Open.
+// Opens an existing WAL for writing. See Wal::Open.
 
 #include <algorithm>
 
@@ -65,16 +65,16 @@ Status Wal::Adopt(std::vector<Segment> segments, uint64_t valid_bytes) {
     RETURN_IF_ERROR(tail().Truncate(valid_bytes));
   }
   pipeline_->RemoveLeftovers();
-  // On a full disk, the store that is opened next has need of some room, and Reserve will ask for
-  // less.
+  // Preallocates the space again only if some remains for the backend, which is opened next.
+  // Otherwise Reserve() allocates smaller amounts as they are needed.
   if (old_size > valid_bytes &&
       CheckRoom(env_, dir_, old_size - valid_bytes + kLeftToStoreBytes).ok()) {
     const Status reserved = tail().Preallocate(old_size);
     if (!absl::IsResourceExhausted(reserved)) RETURN_IF_ERROR(reserved);
   }
   RETURN_IF_ERROR(writer_.Begin(&tail(), valid_bytes));
-  // A killed predecessor may have written, cut and even created without the sync that was to
-  // follow; what is read from here counts as durable.
+  // The previous process may have been killed before it synced a write, a cut or even the WAL's
+  // creation. The caller treats everything that Open() returns as durable.
   RETURN_IF_ERROR(SyncTail());
   RETURN_IF_ERROR(env_.SyncDir(dir_));
   return env_.SyncDir(ParentDir(dir_));

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kPartialPrefix = "tmp";
 constexpr std::string_view kCopyPrefix = "db.tmp.";
-// More transfers than this at once, or as many left behind since boot, are not to be expected.
+// Far more than the expected number of concurrent transfers and files leaked since startup.
 constexpr int kPartialNamesMax = 1024;
 
 metrics::Histogram& db_fsync_seconds = metrics::Default().AddHistogram(
@@ -80,8 +80,9 @@ Status SnapDbReceiver::Commit() {
   RETURN_IF_ERROR(file_->Sync());
   db_fsync_seconds.Observe(std::chrono::steady_clock::now() - begin);
   const std::string path = JoinPath(dir_, SnapDbName(index_));
-  // The same state, received twice: someone may be reading the first one already. Its name need not
-  // be durable yet, though: the other transfer may be between its rename and its sync.
+  // If the snapshot was received twice, the first file is kept because it may be in use. The
+  // directory still needs a sync, because the other transfer may have renamed but not yet synced
+  // it.
   ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
   if (exists) return SyncNames(env_, dir_);
   RETURN_IF_ERROR(env_.Rename(tmp_path_, path));
@@ -105,7 +106,7 @@ StatusOr<std::string> FindSnapDb(Env& env, const std::string& dir, Index index) 
 
 namespace {
 
-// Nothing for names that are none of ours.
+// Returns the index in a `.snap.db` name, or nullopt for any other name.
 std::optional<Index> IndexOfSnapDb(std::string_view name) {
   uint64_t index = 0;
   std::from_chars(name.begin(), name.end(), index, 16);

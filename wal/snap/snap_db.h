@@ -1,16 +1,17 @@
 #pragma once
-// Databases received from a leader: `<index>.snap.db`, a bbolt file that waits beside the `.snap`
-// of the same index until the server has built its store from it.
+// Database snapshots received from a leader. `<index>.snap.db` is a bbolt file that is kept next to
+// the `.snap` file of the same index until the server has built its backend from it.
 //
-// A transfer ends before it has filled the disk: the raft log, which may be on the same one, has to
-// go on whether the database arrives or not.
+// A transfer fails before it fills the disk, because the WAL may share that disk and must remain
+// writable.
 //
-// A transfer is written to a file named `tmp...` and renamed when complete and synced; what a crash
-// leaves behind is swept by RemovePartialFiles() at boot. If two transfers of one index finish, the
-// first one's file stays. Durable, with its name, once Commit() returned OK.
+// A transfer is written to a file named `tmp...`, which is renamed once it is complete and synced.
+// RemovePartialFiles() deletes the leftovers of a crash at startup. If two transfers of the same
+// index complete, the first file is kept. The file and its name are durable when Commit() returns
+// OK.
 //
-// Threads: one SnapDbReceiver belongs to one thread at a time; several may run at once.
-// Follows etcd server/etcdserver/api/snap/db.go.
+// A SnapDbReceiver is not thread-safe, but several may run concurrently. Follows etcd
+// server/etcdserver/api/snap/db.go.
 
 #include <cstdint>
 #include <functional>
@@ -27,21 +28,21 @@ namespace kvorum::wal::snap {
 
 class SnapDbReceiver {
  public:
-  // Opens a temporary file in `dir`, which must exist. `env` must outlive the receiver.
-  // `reserve_bytes` of the disk's space stay free.
+  // Opens a temporary file in `dir`, which must exist. `env` must outlive the receiver. The
+  // transfer leaves at least `reserve_bytes` of disk space free.
   static StatusOr<std::unique_ptr<SnapDbReceiver>> Create(Env& env, const std::string& dir,
                                                           Index index, uint64_t reserve_bytes = 0);
-  ~SnapDbReceiver();  // removes the temporary file unless committed
+  ~SnapDbReceiver();  // Removes the temporary file unless it was committed.
   SnapDbReceiver(const SnapDbReceiver&) = delete;
   SnapDbReceiver& operator=(const SnapDbReceiver&) = delete;
 
-  // ResourceExhausted if there is no room.
+  // Appends to the file. Returns ResourceExhausted if there is not enough disk space.
   Status Append(std::string_view bytes);
-  // Syncs and publishes. REQUIRES: not called before.
+  // Syncs the file and renames it to its final name. May be called only once.
   Status Commit();
 
   uint64_t bytes() const { return bytes_; }
-  // Where the bytes are until Commit.
+  // Returns the file's path before Commit().
   const std::string& tmp_path() const { return tmp_path_; }
 
  private:
@@ -57,14 +58,15 @@ class SnapDbReceiver {
   uint64_t bytes_ = 0;
 };
 
-// "<index>.snap.db".
+// Returns "<index>.snap.db".
 std::string SnapDbName(Index index);
 
-// Path of the database for `index`. NotFound "snap: snapshot file doesn't exist".
+// Returns the path of the database for `index`, or NotFound "snap: snapshot file doesn't exist".
 StatusOr<std::string> FindSnapDb(Env& env, const std::string& dir, Index index);
 
-// Deletes the databases of these indexes; failures are logged only. One is needed for as long as
-// the log begins at its index and the store that was built from it is not durable.
+// Deletes the databases for whose index `unneeded` returns true. A failed deletion is only logged.
+// A database is needed while the WAL starts at its index and the backend built from it is not
+// durable.
 Status RemoveSnapDbs(Env& env, const std::string& dir, const std::function<bool(Index)>& unneeded);
 
 // Deletes the temporary files that a crash of kvorum, etcd or their tools can leave behind:
@@ -74,8 +76,8 @@ Status RemoveSnapDbs(Env& env, const std::string& dir, const std::function<bool(
 //   db.tmp.kvorum, db.tmp.kvorumutl    a new bbolt file
 Status RemovePartialFiles(Env& env, const std::string& dir);
 
-// Deletes the oldest `.snap` files while there are more than `max_files` (0: never). Returns the
-// names deleted.
+// Deletes the oldest `.snap` files until at most `max_files` remain; 0 means unlimited. Returns the
+// deleted names.
 StatusOr<std::vector<std::string>> PurgeSnapFiles(Env& env, const std::string& dir,
                                                   size_t max_files);
 

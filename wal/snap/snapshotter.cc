@@ -14,7 +14,7 @@ namespace kvorum::wal::snap {
 namespace {
 
 constexpr std::string_view kSnapSuffix = ".snap";
-constexpr uint32_t kSnapPermissions = 0666;  // less the umask
+constexpr uint32_t kSnapPermissions = 0666;  // Before the umask is applied.
 
 metrics::Histogram& AddSeconds(std::string_view name, std::string_view help) {
   return metrics::Default().AddHistogram(name, help, metrics::ExponentialBounds(.001, 2, 14));
@@ -26,7 +26,7 @@ metrics::Histogram& marshal_seconds =
 metrics::Histogram& save_seconds =
     AddSeconds("etcd_debugging_snap_save_total_duration_seconds",
                "The total latency distributions of save called by snapshot.");
-// Of writing, syncing and naming the file.
+// Covers writing, syncing and renaming the file.
 metrics::Histogram& fsync_seconds = AddSeconds(
     "etcd_snap_fsync_duration_seconds", "The latency distributions of fsync called by snap.");
 
@@ -41,7 +41,7 @@ Status Snapshotter::SaveSnap(const raftpb::Snapshot& snapshot) {
   if (metadata.index() == 0) return absl::OkStatus();
   const std::string name = SnapName(Term(metadata.term()), Index(metadata.index()));
   const std::string path = JoinPath(dir_, name);
-  // Not ".snap" in the end, or a purge would count it; "tmp" in front, so that boot sweeps it.
+  // The suffix keeps the purge from counting the file, and the prefix makes startup delete it.
   const std::string tmp_path = JoinPath(dir_, "tmp." + name + ".part");
   const TimePoint begin = Now();
   const std::string bytes = EncodeSnapFile(snapshot);

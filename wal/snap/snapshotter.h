@@ -1,25 +1,24 @@
 #pragma once
-// Snapshotter: the `.snap` files of a member, in etcd's format (wal/format.md, "Snapshot files").
+// Snapshotter reads and writes a member's `.snap` files, in etcd's format (wal/format.md, "Snapshot
+// files").
 //
-// A `.snap` file is the small half of a snapshot: term, index, ConfState and, as `data`, whatever
-// the server wants a reader to know about the membership (etcd's v2store JSON). The key-value state
-// is elsewhere: in our own store, or in a `.snap.db` beside it when a leader sent it
-// (snap/snap_db.h).
+// A `.snap` file holds only a snapshot's metadata: its term, index and ConfState and, in `data`,
+// the server's description of the membership (etcd's v2store JSON). The key-value data is in the
+// backend or, if a leader sent the snapshot, in a `.snap.db` file (snap/snap_db.h).
 //
-// Order the caller keeps: SaveSnap() returned OK -> Wal::SaveSnapshot() -> Wal::ReleaseLockTo(). So
-// a snapshot record in the log never lacks its file; a file may lack its
-// record, which LoadNewestAvailable() skips.
+// The caller must complete SaveSnap(), Wal::SaveSnapshot() and Wal::ReleaseLockTo() in this order.
+// Every snapshot record in the WAL then has a file. A file may have no record, in which case
+// LoadNewestAvailable() skips it.
 //
 // Invariants:
-//   1. A file is complete and durable, its name too, when SaveSnap returns OK; before that there is
-//      no file of that name, or the older one (written beside, renamed into place).
-//   2. The snapshot of index 0 is never written.
-//   3. Loading modifies nothing. A file that cannot be read is skipped with a warning.
+//   1. When SaveSnap returns OK, the file and its name are durable. The file is written under a
+//      temporary name and renamed, so a partial file never has the final name.
+//   2. A snapshot with index 0 is never written.
+//   3. Loading modifies nothing. An unreadable file is skipped with a warning.
 //
-// Threads: no state of its own; calls on one directory belong to one thread at a time, except
-// ReadSnapFile.
-// Follows etcd server/etcdserver/api/snap/snapshotter.go, which writes in place and does not sync
-// the directory.
+// The class has no mutable state, but calls on the same directory must be serialized, except for
+// ReadSnapFile. Follows etcd server/etcdserver/api/snap/snapshotter.go, which writes in place and
+// does not sync the directory.
 
 #include <span>
 #include <string>
@@ -35,17 +34,18 @@ namespace kvorum::wal::snap {
 
 class Snapshotter {
  public:
-  // `env` must outlive this; `dir` must exist.
+  // `env` must outlive this object, and `dir` must exist.
   Snapshotter(Env& env, std::string dir);
 
-  // Writes `<term>-<index>.snap`; OK without a file for index 0.
+  // Writes `<term>-<index>.snap`. For index 0, writes nothing and returns OK.
   Status SaveSnap(const raftpb::Snapshot& snapshot);
 
-  // The newest readable snapshot, by term then index. NotFound "snap: no available snapshot".
+  // Returns the newest readable snapshot, ordered by term and then index, or NotFound "snap: no
+  // available snapshot".
   StatusOr<raftpb::Snapshot> Load();
 
-  // The newest readable one that has a record among `records` (ValidSnapshotEntries). NotFound as
-  // above.
+  // Like Load(), but considers only snapshots that appear in `records`, the result of
+  // ValidSnapshotEntries().
   StatusOr<raftpb::Snapshot> LoadNewestAvailable(std::span<const WalSnapshot> records);
 
   const std::string& dir() const { return dir_; }
@@ -53,20 +53,22 @@ class Snapshotter {
  private:
   template <typename Accept>
   StatusOr<raftpb::Snapshot> LoadFirst(const Accept& accept);
-  // Names ending in ".snap", newest first.
+  // Returns the file names that end in ".snap", newest first.
   StatusOr<std::vector<std::string>> SnapNames();
 
   Env& env_;
   const std::string dir_;
 };
 
-// "<term>-<index>.snap": term first, so that names sort by age.
+// Returns "<term>-<index>.snap". The term comes first so that names sort by age.
 std::string SnapName(Term term, Index index);
 
-// Reads and checks one file. DataLoss "snap: empty snapshot" or "snap: crc mismatch".
+// Reads and verifies one file. Returns DataLoss, such as "snap: empty snapshot" or "snap: crc
+// mismatch", if it is corrupt.
 StatusOr<raftpb::Snapshot> ReadSnapFile(Env& env, const std::string& path);
 
-// The bytes of a `.snap` file and back; ReadSnapFile without the file.
+// These convert to and from the contents of a `.snap` file. Decoding verifies them as ReadSnapFile
+// does.
 std::string EncodeSnapFile(const raftpb::Snapshot& snapshot);
 StatusOr<raftpb::Snapshot> DecodeSnapFile(std::string_view bytes);
 
