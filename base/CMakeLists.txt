@@ -53,7 +53,7 @@ kvorum_library(kvorum_base
     ZLIB::ZLIB)
 # Private, because only the log sinks include spdlog's headers.
 target_link_libraries(kvorum_base PRIVATE spdlog::spdlog)
-# Compiled by themselves, so that only programs with failpoints are linked with them.
+# Separate object files, so that only programs with failpoints link them.
 target_sources(kvorum_base PRIVATE failpoint_registry.cc failpoint_terms.cc)
 
 if(NOT KVORUM_SANITIZE)
@@ -63,7 +63,7 @@ if(NOT KVORUM_SANITIZE)
 endif()
 
 if(KVORUM_SANITIZE MATCHES "thread")
-  # As an object file, because an archive member nobody asks for is not linked.
+  # An object library, because the linker drops unreferenced members of an archive.
   add_library(kvorum_tsan_absl_mutex OBJECT tsan_absl_mutex.cc)
   target_link_libraries(kvorum_tsan_absl_mutex PRIVATE absl::synchronization)
   target_sources(kvorum_base INTERFACE $<TARGET_OBJECTS:kvorum_tsan_absl_mutex>)

@@ -1,16 +1,18 @@
 #pragma once
-// The queue between two stages: any number of producers, one consumer that takes everything at
-// once.
+// A multi-producer, single-consumer queue between two stages. The consumer pops all items at once.
 //
-// Bounded by a total cost (bytes, or 1 an item); what a full queue means is the producer's
-// business: TryPush says no and the item stays with the caller. Push ignores the bound, for items
-// that must not be lost and are bounded by other means (acknowledgements of work already queued).
-// The consumer is woken by the first push since it last took everything; a push whose wake-up may
-// wait leaves that to the producer's WakeupBatch, or to the next push that does not.
+// The queue is bounded by the total cost of its items, in bytes or at 1 per item. When it is full,
+// TryPush fails and the producer decides how to apply backpressure. Push ignores the bound. It is
+// for items that must not be lost and are bounded in another way, such as acknowledgements of
+// queued work.
 //
-// A consumer may have a stand-in: where a WakeupBatch would wake it for a few items, the batch's
-// thread handles them instead, if it offers the help that they need. The consumer stays in PopAll
-// meanwhile, so the two never run at once and its state needs no lock.
+// The first push after a pop wakes the consumer. With Wakeup::kMayWait, the wake-up is deferred
+// until the producer flushes its WakeupBatch or another push requests Wakeup::kNow.
+//
+// StandIn enables inline execution. If a WakeupBatch would wake an idle consumer for at most
+// `most_items` items, and the batch's Help level is at least `needs`, the flushing thread calls
+// `handle` itself. The consumer stays blocked in PopAll meanwhile, so the two never run
+// concurrently and the consumer's state needs no lock.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -35,14 +37,14 @@ class BoundedQueue final : public WakeupBatch::Target {
     std::function<void(std::vector<T>)> handle;
   };
 
-  // `capacity` in the unit of the costs given to Push.
+  // `capacity` has the same unit as the costs passed to TryPush and Push.
   explicit BoundedQueue(int64_t capacity, StandIn stand_in = {})
       : capacity_(capacity), stand_in_(std::move(stand_in)) {}
   BoundedQueue(const BoundedQueue&) = delete;
   BoundedQueue& operator=(const BoundedQueue&) = delete;
 
-  // False, with `item` untouched, when the queue is full or closed. An item larger than the whole
-  // capacity is taken when the queue is empty, so that nothing is stuck for ever.
+  // Returns false, without moving from `item`, if the queue is full or closed. An empty queue
+  // accepts an item larger than its capacity, so that no item is rejected forever.
   [[nodiscard]] bool TryPush(T&& item, int64_t cost = 1, Wakeup wakeup = Wakeup::kNow) {
     bool signal = false;
     {
@@ -53,7 +55,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     if (signal) not_empty_.SignalAll();
     return true;
   }
-  // False only when closed.
+  // Pushes regardless of the capacity. Returns false only if the queue is closed.
   bool Push(T&& item, int64_t cost = 1, Wakeup wakeup = Wakeup::kNow) {
     bool signal = false;
     {
@@ -65,8 +67,8 @@ class BoundedQueue final : public WakeupBatch::Target {
     return true;
   }
 
-  // Everything queued, in order; waits for something until `deadline`. Empty on timeout, on Wake()
-  // and when closed and drained. One consumer only.
+  // Waits until the queue has items, and returns all of them in order. Returns an empty vector if
+  // there are none at `deadline`, after Wake() or after Close(). Only one thread may call this.
   std::vector<T> PopAll(TimePoint deadline = TimePoint::max()) {
     absl::MutexLock lock(&mutex_);
     idle_ = true;
@@ -76,19 +78,19 @@ class BoundedQueue final : public WakeupBatch::Target {
     while (standing_in_) not_empty_.Wait(mutex_);
     return Take();
   }
-  // Takes the elements that are there now, without waiting.
+  // Returns all queued items without waiting.
   std::vector<T> TryPopAll() {
     absl::MutexLock lock(&mutex_);
     return Take();
   }
 
-  // Makes a waiting (or the next) PopAll return.
+  // Makes the current or the next call to PopAll return.
   void Wake() {
     absl::MutexLock lock(&mutex_);
     woken_ = true;
     not_empty_.SignalAll();
   }
-  // For a WakeupBatch.
+  // Called by WakeupBatch. Wakes the consumer or handles its items inline.
   void WakeIfFilled(Help help) override {
     absl::ReleasableMutexLock lock(&mutex_);
     if (items_.empty() || signalled_) return;
@@ -100,7 +102,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     lock.Release();
     not_empty_.SignalAll();
   }
-  // No more pushes; PopAll still hands out what is left, then returns empty at once.
+  // Rejects further pushes. PopAll returns the remaining items, and no longer blocks.
   void Close() {
     absl::MutexLock lock(&mutex_);
     closed_ = true;
@@ -116,8 +118,8 @@ class BoundedQueue final : public WakeupBatch::Target {
   }
 
  private:
-  // True: the consumer is to be signalled, once the lock is given back; it would run into it
-  // otherwise, and sleep again.
+  // Returns true if the consumer must be signalled. The caller does that after unlocking, because
+  // the consumer would otherwise wake only to block on the mutex.
   bool Append(T&& item, int64_t cost, Wakeup wakeup) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     items_.push_back(std::move(item));
     cost_ += cost;
@@ -132,7 +134,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     stand_in_.handle(std::move(items));
     mutex_.Lock();
     standing_in_ = false;
-    if (!idle_) not_empty_.SignalAll();  // it has woken meanwhile, and waits for its turn
+    if (!idle_) not_empty_.SignalAll();  // The consumer woke meanwhile and waits for this call.
   }
   std::vector<T> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     woken_ = false;
@@ -151,8 +153,8 @@ class BoundedQueue final : public WakeupBatch::Target {
   int64_t cost_ ABSL_GUARDED_BY(mutex_) = 0;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  bool signalled_ ABSL_GUARDED_BY(mutex_) = false;  // for what is queued now
-  bool idle_ ABSL_GUARDED_BY(mutex_) = false;       // the consumer waits for items
+  bool signalled_ ABSL_GUARDED_BY(mutex_) = false;  // Already signalled for the queued items.
+  bool idle_ ABSL_GUARDED_BY(mutex_) = false;       // The consumer is waiting for items.
   bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// Byte strings that are shared rather than copied, and fixed-width integers in them.
+// Shared byte strings, and the encoding of fixed-width integers.
 
 #include <cstdint>
 #include <cstring>
@@ -9,9 +9,9 @@
 
 namespace kvorum {
 
-// An immutable, reference-counted byte string. One payload is held by the raft log, the WAL stage's
-// queue and the peers' send queues at once, without a copy. Copying is an atomic increment; the
-// default value is the empty string and owns nothing. Reading is safe on any thread.
+// An immutable, reference-counted byte string. It lets the Raft log, the WAL stage's queue and the
+// peers' send queues hold the same payload without copying it. A copy costs one atomic increment.
+// The default value is the empty string and allocates nothing. Any thread may read it.
 class SharedBytes {
  public:
   SharedBytes() = default;
@@ -21,7 +21,7 @@ class SharedBytes {
   std::string_view view() const { return bytes_ ? std::string_view(*bytes_) : std::string_view(); }
   size_t size() const { return bytes_ ? bytes_->size() : 0; }
   bool empty() const { return size() == 0; }
-  // Has the processor fetch size and reference count.
+  // Prefetches the size and the reference count into the CPU cache.
   void Prefetch() const { __builtin_prefetch(bytes_.get(), /*for writing*/ 1); }
 
   friend bool operator==(const SharedBytes& a, const SharedBytes& b) {
@@ -32,7 +32,7 @@ class SharedBytes {
   std::shared_ptr<const std::string> bytes_;
 };
 
-// Big-endian integers, as every key of etcd's buckets uses them.
+// Big-endian integers, as used in the keys of etcd's buckets.
 inline void AppendBigEndian64(std::string* out, uint64_t v) {
   const uint64_t be = __builtin_bswap64(v);
   out->append(reinterpret_cast<const char*>(&be), sizeof(be));
@@ -48,7 +48,7 @@ inline uint64_t ReadBigEndian64(std::string_view bytes) {
   std::memcpy(&be, bytes.data(), sizeof(be));
   return __builtin_bswap64(be);
 }
-// Little-endian, as WAL frames and bbolt pages use them.
+// Little-endian integers, as used in WAL frames and bbolt pages.
 inline void AppendLittleEndian64(std::string* out, uint64_t v) {
   out->append(reinterpret_cast<const char*>(&v), sizeof(v));
 }

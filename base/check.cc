@@ -14,7 +14,7 @@
 namespace kvorum::check_internal {
 namespace {
 
-// Other threads go on while this one waits for somebody to read its last words.
+// Limits the wait for a blocked stderr, because the other threads keep running until the abort.
 constexpr Duration kPatience = std::chrono::seconds(1);
 
 void WriteStack(TimePoint deadline) {
@@ -34,7 +34,7 @@ Failure::Failure(const char* file, int line, const char* condition) : file_(file
 Failure::~Failure() {
   std::string msg = stream_.str();
   while (msg.ends_with(' ')) msg.pop_back();
-  log::Flush();  // what was logged before
+  log::Flush();  // Writes the earlier log lines first.
   const TimePoint deadline = SystemClock().Now() + kPatience;
   log::WriteToStderrBefore(
       deadline, log::Format(log::Level::kFatal, SystemClock().WallNow(),

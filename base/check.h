@@ -1,9 +1,10 @@
 #pragma once
-// CHECK(condition) << "details": ends the process when an invariant of our own is broken. On in
-// every build. Never for what a client, a peer or a disk sent: those get a Status.
+// `CHECK(condition) << "details"` aborts the process if an internal invariant is violated. It is
+// enabled in every build. Never use it for input from a client, a peer or the disk; return a Status
+// for that.
 //
-// The message goes to stderr as one zap-shaped JSON line of level "fatal" followed by the stack,
-// then abort(). Usable on any thread, before logging is set up too.
+// A failure writes one fatal line in zap's JSON format and a stack trace to stderr, and calls
+// abort(). CHECK works on any thread, even before logging is configured.
 
 #include <sstream>
 
@@ -21,7 +22,7 @@ class Failure {
   int line_;
 };
 
-// Makes both branches of CHECK's conditional void; & binds weaker than <<.
+// Gives both branches of CHECK's conditional the type void. `&` has lower precedence than `<<`.
 struct Voidify {
   void operator&(std::ostream&) {}
 };
@@ -40,7 +41,7 @@ struct Voidify {
 #define CHECK_LT(a, b) CHECK((a) < (b)) << "[" << (a) << " vs. " << (b) << "] "
 #define CHECK_GE(a, b) CHECK((a) >= (b)) << "[" << (a) << " vs. " << (b) << "] "
 #define CHECK_GT(a, b) CHECK((a) > (b)) << "[" << (a) << " vs. " << (b) << "] "
-// For a Status that cannot fail at this point.
+// Aborts unless `expr`, a Status, is OK.
 #define CHECK_OK(expr)                                           \
   do {                                                           \
     const ::absl::Status& kvorum_check_ok_ = (expr);             \

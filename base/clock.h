@@ -1,21 +1,21 @@
 #pragma once
-// Time as a dependency: stages take a Clock, so a simulation decides what time it is. `raft/` sees
-// no clock at all, only ticks.
+// An injectable source of time. Stages receive a Clock so that simulations can control time.
+// `raft/` uses no clock, only ticks.
 
 #include <chrono>
 
 namespace kvorum {
 
 using Duration = std::chrono::nanoseconds;
-// Monotonic; comparable only within one process.
+// A monotonic time, which is comparable only within one process.
 using TimePoint = std::chrono::time_point<std::chrono::steady_clock, Duration>;
 using WallTime = std::chrono::time_point<std::chrono::system_clock, Duration>;
 
-// For durations that users give. The longest there is, which some write for "never", leads out of
-// time when it is added to the present; a century does not.
+// The cap for user-supplied durations. Some users write the maximum duration to mean "never", which
+// would overflow when added to the current time. A century does not.
 inline constexpr Duration kLongestWait = std::chrono::hours(24 * 365 * 100);
 
-// Thread-safe.
+// Implementations are thread-safe.
 class Clock {
  public:
   virtual ~Clock() = default;
@@ -23,7 +23,7 @@ class Clock {
   virtual WallTime WallNow() const = 0;
 };
 
-// The machine's clocks. Never destroyed.
+// Returns the real clock, which is never destroyed.
 Clock& SystemClock();
 
 }  // namespace kvorum

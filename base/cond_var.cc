@@ -32,7 +32,7 @@ bool CondVar::WaitUntil(absl::Mutex& mutex, TimePoint deadline) {
 void CondVar::WakeWaiters() {
   uint32_t state = state_.load(std::memory_order_relaxed);
   do {
-    if ((state & kHasWaiters) == 0) return;  // another thread is waking them
+    if ((state & kHasWaiters) == 0) return;  // Another thread is waking the waiters.
     // Adding one clears kHasWaiters and carries into the count.
   } while (!state_.compare_exchange_weak(state, state + 1, std::memory_order_relaxed));
   syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, INT_MAX);

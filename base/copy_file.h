@@ -1,5 +1,5 @@
 #pragma once
-// Copies of files.
+// Functions that copy and move files through an Env.
 
 #include <cstdint>
 #include <string>
@@ -9,15 +9,15 @@
 
 namespace kvorum {
 
-// The first `size` bytes of `from` as a file `to`, which is replaced and synced; its name is not.
-// Runs of zeros take no room on the disk.
+// Copies the first `size` bytes of `from` to the file `to`, replacing its contents. Syncs the file
+// but not its directory. Long runs of zeros become holes in a sparse file.
 Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to);
 
-// The same file under a second name, or a copy where the file system cannot do that. As above.
+// Creates a hard link, or falls back to CopyFile if that fails. Does not sync the directory.
 Status LinkOrCopyFile(Env& env, const std::string& from, const std::string& to);
 
-// Links the file, or copies it across file systems, by way of "<to>.tmp", and removes the source
-// once the new name is durable. The caller syncs the source's directory.
+// Moves a file, even across file systems, by linking or copying it to "<to>.tmp" and renaming that.
+// Removes the source once the new name is durable. The caller syncs the source's directory.
 Status MoveFile(Env& env, const std::string& from, const std::string& to);
 
 }  // namespace kvorum

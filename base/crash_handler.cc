@@ -48,7 +48,7 @@ void UnblockSignal(int number) {
   signal(number, SIG_DFL);
   UnblockSignal(number);
   raise(number);
-  _exit(128 + number);  // the kernel discards the signal if this is PID 1 of a container
+  _exit(128 + number);  // The kernel discards the signal for PID 1 of a container.
 }
 
 // Sends `number` again after the timeout. glibc's wrappers are not async-signal-safe.
@@ -85,7 +85,7 @@ std::span<void* const> CaptureCrashStack(void* trampoline) {
   const bool nested = reporting_thread == gettid();
   if (nested && unwinding && IsFault(info)) siglongjmp(unwinding_failed, 1);
   if (nested || info.si_code == SI_TIMER) DieBySignal(reported_signal);
-  // The reporting thread or the timer ends the process.
+  // The reporting thread or the timer terminates the process.
   for (const int number : kCrashSignals) UnblockSignal(number);
   for (;;) pause();
 }

@@ -99,7 +99,7 @@ class CrashFormatter {
   }
 
   void AddFrames(std::span<void* const> frames) {
-    constexpr size_t kFrameBytesMax = 2 * kSymbolBytesMax + 32;  // with the end of the entry
+    constexpr size_t kFrameBytesMax = 2 * kSymbolBytesMax + 32;  // Includes the end of the entry.
     for (size_t i = 0; i < frames.size() && buffer_.size() - size_ >= kFrameBytesMax; ++i) {
       if (i > 0) Add(json_ ? "\\n" : "\n");
       // A return address may already belong to the next function.

@@ -13,7 +13,7 @@ struct Crash {
   int signal = 0;
   const void* fault_address = nullptr;
   bool has_fault_address = false;
-  std::string_view reason;  // may be empty
+  std::string_view reason;  // May be empty.
   std::string_view thread;
   std::string_view version;
   int64_t utc_offset_seconds = 0;

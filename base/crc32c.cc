@@ -23,8 +23,7 @@ uint32_t ReverseBits(uint32_t v) {
   return reversed;
 }
 
-// The processor's instructions, which leave out the inversion before and after that the checksum's
-// definition asks for.
+// The CPU's CRC instructions, which omit the initial and final inversions of CRC-32C.
 #if defined(__x86_64__)
 #define KVORUM_CRC_TARGET __attribute__((target("sse4.2")))
 KVORUM_CRC_TARGET uint32_t AddWord(uint32_t crc, uint64_t word) {
@@ -41,13 +40,14 @@ bool HaveHardware() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
 
 #ifdef KVORUM_CRC_TARGET
 constexpr size_t kWordBytes = sizeof(uint64_t);
-// An instruction's result takes three cycles, and one can begin in each. So three lanes of the
-// input are summed side by side.
+// The instruction has a latency of three cycles and a throughput of one per cycle, so three lanes
+// of the input are processed in parallel.
 constexpr size_t kLaneBytes = 512;
 
 uint64_t WordAt(const char* bytes) { return ReadLittleEndian64({bytes, kWordBytes}); }
 
-// Carries a sum over a lane of zeros. That is linear, so each byte of the sum has a table.
+// Advances a CRC over one lane of zeros. The operation is linear, so it uses one lookup table for
+// each byte of the CRC.
 class LaneShift {
  public:
   KVORUM_CRC_TARGET LaneShift() {
@@ -83,7 +83,7 @@ KVORUM_CRC_TARGET uint32_t AddThreeLanes(uint32_t first, const char* bytes) {
 KVORUM_CRC_TARGET uint32_t Crc32cHardware(uint32_t previous, std::string_view bytes) {
   uint32_t crc = ~previous;
   for (; bytes.size() >= 3 * kLaneBytes; bytes.remove_prefix(3 * kLaneBytes)) {
-    // Three lanes are no pattern that the processor would follow by itself.
+    // The hardware prefetcher does not recognize the three-lane access pattern.
     for (size_t at = 6 * kLaneBytes; at < std::min(bytes.size(), 9 * kLaneBytes); at += 64) {
       __builtin_prefetch(bytes.data() + at);
     }
@@ -108,9 +108,8 @@ uint32_t Crc32c(uint32_t previous, std::string_view bytes) {
 }
 
 uint32_t Crc32cPortable(uint32_t previous, std::string_view bytes) {
-  // Boost keeps the register unreflected when it is handed an initial remainder, hence the
-  // reversal; plain ~previous would give a wrong sum for every previous that is not a bit
-  // palindrome.
+  // Boost expects the initial remainder unreflected, so its bits must be reversed. Plain ~previous
+  // would be correct only for bit palindromes.
   boost::crc_optimal<32, 0x1EDC6F41, 0xFFFFFFFF, 0xFFFFFFFF, true, true> crc(
       ReverseBits(~previous));
   crc.process_bytes(bytes.data(), bytes.size());

@@ -8,7 +8,7 @@ void RaiseDescriptorLimit() {
   rlimit limit = {};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);  // else it stays as it is
+  setrlimit(RLIMIT_NOFILE, &limit);  // On failure, the old limit remains.
 }
 
 }  // namespace kvorum

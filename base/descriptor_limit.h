@@ -1,12 +1,12 @@
 #pragma once
-// How many files and connections this process may have open.
+// The process's limit on open file descriptors.
 
 namespace kvorum {
 
-// Raises the limit to the hard one, as Go's runtime does for etcd. The soft limit, 1024 in most
-// shells, is there for programs that use select(2). Call it first in main: what is derived from the
-// limit, such as the number of clients, is read later. A program that starts others would have to
-// give them the old limit back; nothing here does.
+// Raises the soft limit to the hard limit, as Go's runtime does for etcd. The usual soft limit of
+// 1024 exists only for programs that use select(2). Call this first in main, because other limits,
+// such as the number of clients, are derived from it. A program that starts child processes would
+// have to restore the old limit for them; nothing here does.
 void RaiseDescriptorLimit();
 
 }  // namespace kvorum

@@ -16,7 +16,7 @@ Status CreateDurableDirs(Env& env, const std::string& dir) {
   // "." and "/" are their own parents. They exist even if the user may not search them.
   if (ParentDir(parent) != parent) RETURN_IF_ERROR(CreateDurableDirs(env, parent));
   const Status created = env.CreateDir(dir);
-  // Another process that starts on the same directory may have been faster.
+  // Another process may have created the directory concurrently.
   if (!created.ok() && !absl::IsAlreadyExists(created)) return created;
   return env.SyncDir(parent);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// Directories whose names survive a power cut.
+// Creates directories that survive a power cut.
 
 #include <string>
 
@@ -8,10 +8,10 @@
 
 namespace kvorum {
 
-// "a/b" of "a/b/c" and of "a/b/c/"; "." of "a"; "/" of "/".
+// Returns "a/b" for "a/b/c" and "a/b/c/", "." for "a", and "/" for "/".
 std::string ParentDir(const std::string& path);
 
-// Creates `dir` and what is missing above it, and syncs the names.
+// Creates `dir` and any missing ancestors, and syncs the parent of each new directory.
 Status CreateDurableDirs(Env& env, const std::string& dir);
 
 }  // namespace kvorum

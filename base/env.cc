@@ -5,7 +5,7 @@
 namespace kvorum {
 namespace {
 
-// "" when `path` has no parent worth creating.
+// Returns the parent of `path`, or "" if that is the root or the working directory.
 std::string ParentOf(std::string_view path) {
   while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
   const size_t slash = path.rfind('/');
@@ -33,7 +33,7 @@ Status Env::CreateDirs(const std::string& dir, uint32_t permissions) {
     RETURN_IF_ERROR(CreateDirs(parent, permissions));
   }
   Status created = CreateDir(dir, permissions);
-  // Someone else may have been faster.
+  // The directory may have been created concurrently.
   if (absl::IsAlreadyExists(created)) {
     const auto info = Stat(dir);
     if (info.ok() && info->is_directory) return absl::OkStatus();

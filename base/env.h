@@ -1,23 +1,22 @@
 #pragma once
-// Env: the one seam through which the server touches files.
+// Env is the server's file system abstraction, in the style of LevelDB's Env.
 //
-// `wal/`, `mvcc/backend/` (RocksDB runs on it through a FileSystem) and `server/` open, write, sync
-// and rename only through an Env, so that a test can put a disk underneath that loses every byte
-// not yet synced, tears writes and fails the n-th call (tests/testing/fault_env.h).
+// `wal/`, `mvcc/backend/` (through a RocksDB FileSystem) and `server/` open, write, sync and rename
+// files only through an Env. Tests can therefore substitute a disk that loses unsynced data, tears
+// writes or fails the n-th call (tests/testing/fault_env.h).
 //
-// Durability, in the terms of POSIX and of the fault double:
-//   1. Bytes written are durable once Sync() or SyncData() on that file returned OK.
-//   2. A name (created, renamed, removed) is durable once SyncDir() on its directory returned OK.
-//   3. A Sync that failed is never retried by the caller: what it covered is unknown (the kernel
-//      may have dropped the dirty pages). The stage that owns the file ends the process.
+// These durability rules follow POSIX, and the test double enforces them:
+//   1. Written data is durable once Sync() or SyncData() on its file has returned OK.
+//   2. A creation, rename or removal is durable once SyncDir() on its directory has returned OK.
+//   3. A failed sync must never be retried, because the kernel may have dropped the dirty pages.
+//      The stage that owns the file exits the process.
 //
-// Errors: a missing file or directory is NotFound, an existing one that must not exist is
-// AlreadyExists, a full disk is ResourceExhausted, a lock held elsewhere is FailedPrecondition,
-// anything else Internal; the text names the path and ends in strerror's words.
-// Threads: an Env is thread-safe. A File may be read by several threads at once; writing,
-// truncating and syncing belong to one thread at a time.
+// Errors are NotFound for a missing file or directory, AlreadyExists for one that must not exist,
+// ResourceExhausted for a full disk, FailedPrecondition for a lock held elsewhere, and Internal for
+// anything else. The message names the path and ends with the text of strerror.
 //
-// Follows in spirit leveldb's Env; locks and preallocation as etcd's client/pkg/fileutil.
+// An Env is thread-safe. Several threads may read a File concurrently, but only one at a time may
+// write, truncate or sync it. Locking and preallocation follow etcd's client/pkg/fileutil.
 
 #include <cstdint>
 #include <memory>
@@ -34,9 +33,9 @@ namespace kvorum {
 
 // The guarantee that File::Preallocate() gives on a given file system.
 enum class Reservation {
-  kNone,         // no space was allocated (ZFS, or no fallocate)
-  kCopyOnWrite,  // space was allocated, but writes may still need more (btrfs)
-  kInPlace,      // writes within the file need no further space (ext4, XFS, tmpfs)
+  kNone,         // No space was allocated (ZFS, or no fallocate).
+  kCopyOnWrite,  // Space was allocated, but writes may still need more (btrfs).
+  kInPlace,      // Writes within the file need no further space (ext4, XFS, tmpfs).
 };
 
 class File {
@@ -44,45 +43,48 @@ class File {
   // The unit of direct I/O. Devices with larger sectors are written through the page cache.
   static constexpr size_t kBlockBytes = 4096;
 
-  virtual ~File() = default;  // closes; errors at that point are ignored, call Close() to see them
+  virtual ~File() = default;  // Closes the file and ignores errors. Call Close() to see them.
 
-  // Reads up to `out.size()` bytes at `offset`; fewer only at the end of the file, 0 there.
+  // Reads up to `out.size()` bytes at `offset` and returns their number, which is smaller only at
+  // the end of the file.
   virtual StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) = 0;
-  // The same, unless it would have to wait for the disk: then nothing, and the disk begins to read
-  // the bytes for a later call. A file that cannot tell waits. The end of a file may look alike.
+  // Like ReadAt, but returns nullopt instead of waiting for the disk, and starts readahead for a
+  // later call. A read past the end of the file may also return nullopt. Blocks if the file does
+  // not support non-blocking reads.
   virtual StatusOr<std::optional<size_t>> TryReadAt(uint64_t offset, std::span<char> out) {
     ASSIGN_OR_RETURN(const size_t read, ReadAt(offset, out));
     return std::optional(read);
   }
-  // Writes all bytes or fails; every write reaches the kernel before this returns.
+  // Writes all bytes or fails. There is no user-space buffering.
   virtual Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
-  // The same for consecutive pieces, in one system call where possible.
+  // Writes `pieces` consecutively, in one system call if possible.
   virtual Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) = 0;
 
   virtual StatusOr<uint64_t> Size() = 0;
-  // Cuts or extends with zeros.
+  // Shrinks the file, or extends it with zeros.
   virtual Status Truncate(uint64_t size) = 0;
-  // Reserves blocks up to `size` and extends the file with zeros to it; falls back to Truncate
-  // where the file system cannot reserve. Never shortens.
+  // Allocates blocks for the first `size` bytes, extending the file with zeros. Falls back to
+  // Truncate if the file system cannot preallocate. Never shrinks the file.
   virtual Status Preallocate(uint64_t size) = 0;
   // REQUIRES: Preallocate() has covered the whole file.
   virtual Reservation GetReservation() { return Reservation::kInPlace; }
-  // Whether a sync takes longer when it is the first to write a block that was only reserved: a
-  // file system with a journal of its own (ext4, XFS) has to write there, too.
+  // Returns true if the first sync of a preallocated block is slower than later syncs, because the
+  // file system (ext4, XFS) must also write its journal.
   virtual bool ReservedBlocksSyncSlowly() { return false; }
-  // From now on writes go to the disk at once, past the page cache (O_DIRECT); they still need a
-  // sync. Offsets, sizes and addresses of all reads and writes are then multiples of kBlockBytes.
+  // Switches to direct I/O (O_DIRECT), which bypasses the page cache. Writes still need a sync. The
+  // offsets, sizes and addresses of all later reads and writes must be multiples of kBlockBytes.
   // Returns false, and changes nothing, if the file system is not known to benefit or the device
   // needs larger blocks.
   virtual bool BypassCache() { return false; }
 
-  // Contents and what is needed to read them back (fdatasync).
+  // Syncs the contents and the metadata needed to read them (fdatasync).
   virtual Status SyncData() = 0;
-  // Contents and all metadata (fsync).
+  // Syncs the contents and all metadata (fsync).
   virtual Status Sync() = 0;
 
-  // Exclusive whole-file lock (OFD write lock, flock where that is missing) held until Close or
-  // Unlock. FailedPrecondition "fileutil: file already locked" when someone else holds it.
+  // Takes an exclusive lock on the whole file until Close or Unlock. It is an OFD write lock, or
+  // flock if those are unsupported. Returns FailedPrecondition "fileutil: file already locked" if
+  // the lock is held elsewhere.
   virtual Status TryLock() = 0;
   virtual Status Unlock() = 0;
 
@@ -94,16 +96,16 @@ struct FileInfo {
   uint64_t size = 0;
   WallTime modified;
   bool is_directory = false;
-  bool is_symlink = false;  // true if the last component of the path is a symbolic link
-  uint64_t device = 0;      // equal for paths on the same file system
+  bool is_symlink = false;  // True if the last component of the path is a symbolic link.
+  uint64_t device = 0;      // Equal for paths on the same file system.
 };
 
 enum class OpenMode {
-  kRead,       // must exist
-  kReadWrite,  // must exist
-  kCreate,     // read-write; created (mode 0600 unless given) or opened as it is
-  kCreateNew,  // read-write; must not exist
-  kTruncate,   // read-write; created or emptied; a symbolic link is replaced, not followed
+  kRead,       // Read-only. The file must exist.
+  kReadWrite,  // The file must exist.
+  kCreate,     // Read-write. Creates the file (mode 0600 by default) if it is missing.
+  kCreateNew,  // Read-write. The file must not exist.
+  kTruncate,   // Read-write. Creates or empties the file. A symlink is replaced, not followed.
 };
 
 class Env {
@@ -116,37 +118,38 @@ class Env {
 
   virtual StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode,
                                                uint32_t permissions = 0600) = 0;
-  // Names (not paths) in the directory, sorted bytewise, without "." and "..".
+  // Returns the names (not paths) in `dir`, sorted bytewise, without "." and "..".
   virtual StatusOr<std::vector<std::string>> List(const std::string& dir) = 0;
   virtual StatusOr<FileInfo> Stat(const std::string& path) = 0;
   virtual Status CreateDir(const std::string& dir, uint32_t permissions = 0700) = 0;
-  // Replaces `to` atomically; works for directories when `to` does not exist.
+  // Replaces `to` atomically. A directory can be renamed if `to` does not exist.
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
   virtual Status Link(const std::string& from, const std::string& to) = 0;
   virtual Status RemoveFile(const std::string& path) = 0;
-  virtual Status RemoveDir(const std::string& dir) = 0;  // must be empty
+  virtual Status RemoveDir(const std::string& dir) = 0;  // The directory must be empty.
   virtual Status SyncDir(const std::string& dir) = 0;
-  // Bytes that may still be written to the file system `path` is on, or kUnlimitedBytes.
+  // Returns the free space on the file system that holds `path`, or kUnlimitedBytes.
   virtual StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
 
-  // Conveniences on top of the above.
+  // The remaining functions are helpers built on the virtual ones.
+  //
   // Returns false on any error. Use CheckExists() if absence leads to a decision about data.
   bool Exists(const std::string& path);
   // Returns false only if the path does not exist; other errors, such as EACCES, are returned.
   StatusOr<bool> CheckExists(const std::string& path);
-  // Parents are created too; OK if it exists.
+  // Creates `dir` and its missing parents. Returns OK if the directory exists.
   Status CreateDirs(const std::string& dir, uint32_t permissions = 0700);
-  // Removes a tree; OK if it does not exist. Symbolic links are removed, never followed.
+  // Removes a tree, and returns OK if it does not exist. Symbolic links are removed, not followed.
   Status RemoveAll(const std::string& path);
   StatusOr<std::string> ReadFile(const std::string& path);
-  // Written, synced and closed; the name is not synced.
+  // Writes, syncs and closes the file. Does not sync its directory.
   Status WriteFile(const std::string& path, std::string_view bytes, uint32_t permissions = 0600);
 };
 
-// The machine's file system. Never destroyed.
+// Returns the Env of the real file system, which is never destroyed.
 Env& PosixEnv();
 
-// "dir/name" with exactly one separator.
+// Returns "dir/name" with exactly one separator.
 std::string JoinPath(std::string_view dir, std::string_view name);
 
 }  // namespace kvorum

@@ -1,4 +1,4 @@
-// Env over the system calls of Linux.
+// Implements Env with Linux system calls.
 
 #include <absl/cleanup/cleanup.h>
 #include <dirent.h>
@@ -38,7 +38,7 @@ Status ErrnoStatus(int error, std::string_view operation, std::string_view path)
   }
 }
 
-// The result of `call`, repeated while a signal interrupts it.
+// Runs `call`, retrying on EINTR, and returns its result.
 template <typename Call>
 auto Retry(Call call) {
   auto result = call();
@@ -70,7 +70,7 @@ class PosixFile : public File {
     return done;
   }
 
-  // Whether a read that would wait starts the disk by itself depends on the kernel's version.
+  // Requests readahead explicitly, because RWF_NOWAIT starts it only on some kernel versions.
   StatusOr<std::optional<size_t>> TryReadAt(uint64_t offset, std::span<char> out) override {
     const iovec part = {out.data(), out.size()};
     const ssize_t n = preadv2(fd_, &part, 1, static_cast<off_t>(offset), RWF_NOWAIT);
@@ -123,7 +123,7 @@ class PosixFile : public File {
 
   Status Preallocate(uint64_t size) override {
     ASSIGN_OR_RETURN(const uint64_t current, Size());
-    if (size == 0) return absl::OkStatus();  // fallocate refuses a length of 0
+    if (size == 0) return absl::OkStatus();  // fallocate rejects a length of 0.
     if (Retry([&] { return fallocate(fd_, 0, 0, static_cast<off_t>(size)); }) == 0) {
       return absl::OkStatus();
     }
@@ -148,8 +148,8 @@ class PosixFile : public File {
     return OnExt4OrXfs() && !NeedsLargerDirectBlocks() && SetDirect(true);
   }
 
-  // A failed sync is not retried, not even after EINTR: the first attempt may already have reported
-  // and forgotten an error of the device.
+  // A failed sync is not retried, even after EINTR, because the first attempt may have consumed the
+  // device's error.
   Status SyncData() override { return fdatasync(fd_) == 0 ? absl::OkStatus() : Error("fdatasync"); }
   Status Sync() override { return fsync(fd_) == 0 ? absl::OkStatus() : Error("fsync"); }
 
@@ -157,13 +157,13 @@ class PosixFile : public File {
   Status Unlock() override { return Lock(F_UNLCK, LOCK_UN); }
 
   Status Close() override {
-    // The descriptor is gone whatever close returns, so a failure is reported once and not retried.
+    // close() releases the descriptor even if it fails, so it must not be retried.
     const int fd = std::exchange(fd_, -1);
     return close(fd) == 0 ? absl::OkStatus() : Error("close");
   }
 
  private:
-  // `vector` without its first `written` bytes.
+  // Returns `vector` without its first `written` bytes.
   static std::span<iovec> AfterWriting(std::span<iovec> vector, size_t written) {
     while (!vector.empty() && written >= vector.front().iov_len) {
       written -= vector.front().iov_len;
@@ -192,7 +192,7 @@ class PosixFile : public File {
   bool NeedsLargerDirectBlocks() const {
     struct statx info;
     if (statx(fd_, "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) != 0) return false;
-    if ((info.stx_mask & STATX_DIOALIGN) == 0) return false;  // before Linux 6.1
+    if ((info.stx_mask & STATX_DIOALIGN) == 0) return false;  // The kernel predates Linux 6.1.
     return info.stx_dio_offset_align == 0 || info.stx_dio_offset_align > kBlockBytes ||
            info.stx_dio_mem_align > kBlockBytes;
   }
@@ -233,7 +233,7 @@ class PosixFile : public File {
 
   const std::string path_;
   int fd_;
-  bool direct_ = false;  // O_DIRECT is set
+  bool direct_ = false;  // True if O_DIRECT is set.
 };
 
 int OpenFlags(OpenMode mode) {
@@ -273,7 +273,7 @@ class PosixEnvironment : public Env {
     if (stream == nullptr) return ErrnoStatus(errno, "open", dir);
     const absl::Cleanup close_stream = [stream] { closedir(stream); };
     std::vector<std::string> names;
-    errno = 0;  // readdir tells its end and an error apart by nothing else
+    errno = 0;  // Only errno distinguishes an error of readdir from the end of the directory.
     while (const dirent* entry = readdir(stream)) {
       const std::string_view name = entry->d_name;
       if (name != "." && name != "..") names.emplace_back(name);

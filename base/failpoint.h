@@ -1,24 +1,24 @@
 #pragma once
-// Failpoints: named places at which a test makes a server sleep, end or fail.
+// Failpoints are named places in the code at which a test can make the server sleep, crash or fail.
 //
 //   FAILPOINT(walBeforeSync);
 //   if (const auto error = FAILPOINT_TEXT(defragOpenFileError)) return Fail(*error);
 //
-// Only builds with the CMake option KVORUM_FAILPOINTS have them. In all others the macros are
-// empty.
+// They exist only in builds with the CMake option KVORUM_FAILPOINTS. In other builds the macros
+// inject nothing.
 //
-// Tests say what happens there by the protocol of etcd's gofail: terms (failpoint_terms.h) in
-// $GOFAIL_FAILPOINTS, or sent to the port $GOFAIL_HTTP (server/main/failpoint_port.h). A place that
-// etcd has, too, has its name there, and stops the same: what waits for a thread that sleeps in
-// etcd waits for one here.
+// Tests control them with the protocol of etcd's gofail, by passing terms (failpoint_terms.h) in
+// $GOFAIL_FAILPOINTS or to the port $GOFAIL_HTTP (server/main/failpoint_port.h). A failpoint that
+// also exists in etcd has the same name, and a sleep there blocks the same operations as in etcd.
 //
-//   FAILPOINT(name)             a statement
-//   FAILPOINT_TEXT(name)        the text of a `return("text")`, if it is one
-//   FAILPOINT_ASIDE(name, next) calls next() behind the point. It sleeps on a thread of its own:
-//                               for calls that share a thread, where etcd has one for each
-//   FAILPOINT_ANY_ON()          whether a test has set one
+//   FAILPOINT(name)             A statement that evaluates the failpoint.
+//   FAILPOINT_TEXT(name)        Returns the text of a `return("text")` action, or nullopt.
+//   FAILPOINT_ASIDE(name, next) Evaluates the failpoint and then calls next(). If it is enabled,
+//                               both run on a new thread, so that a sleep does not block a shared
+//                               event loop. etcd has a goroutine for each request there.
+//   FAILPOINT_ANY_ON()          Returns true if any failpoint is enabled.
 //
-// Any thread.
+// All macros are thread-safe.
 
 #ifdef KVORUM_FAILPOINTS
 

@@ -1,8 +1,9 @@
 #pragma once
-// All failpoints of a process by name, and what a test may do to them. The texts of errors are
-// gofail's.
+// The registry of the process's failpoints, and the functions with which tests control them. Error
+// messages match gofail's.
 //
-// Any thread. Points are never destroyed, as threads pass them until the process ends.
+// Everything is thread-safe. Points are never destroyed, because threads evaluate them until the
+// process exits.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -24,13 +25,13 @@ namespace kvorum::failpoint {
 
 class Point {
  public:
-  // Does as its terms say; see Terms::Pass.
+  // Evaluates the failpoint if it is enabled. See Terms::Pass.
   std::optional<Value> Pass() { return is_on() ? terms()->Pass() : std::nullopt; }
 
   bool is_on() const { return is_on_.load(std::memory_order_acquire); }
-  // The last ones set, also while the point is off; null before the first.
+  // Returns the most recent terms, even if the point is disabled, or null if it was never enabled.
   std::shared_ptr<Terms> terms() const;
-  // Passes under way are not ended.
+  // Neither of these interrupts an evaluation that is in progress.
   void Enable(std::shared_ptr<Terms> terms);
   void Disable() { is_on_.store(false, std::memory_order_release); }
 
@@ -40,7 +41,7 @@ class Point {
   std::shared_ptr<Terms> terms_ ABSL_GUARDED_BY(mutex_);
 };
 
-// The point of that name, made at the first call.
+// Returns the point with this name, creating it on the first call.
 Point& Register(std::string_view name);
 
 // ---- For the macros of failpoint.h ----
@@ -51,7 +52,7 @@ struct Name {
   consteval Name(const char (&literal)[size]) { std::copy_n(literal, size, text); }
   char text[size];
 };
-// Registered when the process starts: a point can be set before it is first passed.
+// Registers the point at process startup, so that it can be enabled before it is first reached.
 template <Name name>
 inline Point& point = Register(name.text);
 
@@ -60,16 +61,16 @@ void PassAside(Point& point, std::function<void()> next);
 
 // ---- For tests ----
 
-// "name=terms;name=terms". InvalidArgument for a list of another form, of which nothing counts;
-// else as Enable for one after the other.
+// Calls Enable for each element of "name=terms;name=terms" in order. Returns InvalidArgument, and
+// enables nothing, if the list does not have that form.
 Status EnableAll(std::string_view list);
-// NotFound: there is no such point. InvalidArgument: see Terms::Parse.
+// Returns NotFound for an unknown point, and InvalidArgument if Terms::Parse rejects the terms.
 Status Enable(std::string_view name, std::string_view terms);
-// NotFound, or FailedPrecondition if it is off already.
+// Returns NotFound for an unknown point, and FailedPrecondition if it is already disabled.
 Status Disable(std::string_view name);
-// The terms in force; errors as of Disable.
+// Returns the point's active terms, or the same errors as Disable.
 StatusOr<std::shared_ptr<Terms>> Find(std::string_view name);
-// In order.
+// Returns the names of all points, sorted.
 std::vector<std::string> Names();
 bool AnyOn();
 

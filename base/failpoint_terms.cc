@@ -18,10 +18,10 @@
 namespace kvorum::failpoint {
 namespace {
 
-constexpr int kPanicExitCode = 2;  // Go's
+constexpr int kPanicExitCode = 2;  // The exit code of a Go panic.
 constexpr Duration kDebuggerPatience = std::chrono::seconds(3);
 
-// ---- Parsing: each takes its part off the front of *text ----------------------------------------
+// ---- Parsing: each function consumes a prefix of *text ----
 
 bool Take(std::string_view* text, std::string_view part) {
   if (!text->starts_with(part)) return false;
@@ -79,7 +79,7 @@ bool TakeValue(std::string_view* text, Value* value) {
   return Take(text, ")");
 }
 
-// False: the value is none.
+// Returns false if `value` is not a duration.
 bool ToDuration(const Value& value, Duration* duration) {
   if (const auto* const ms = std::get_if<int64_t>(&value)) {
     *duration = std::chrono::milliseconds(*ms);
@@ -98,7 +98,7 @@ bool TakeTerm(std::string_view* text, Term* term) {
          (term->action != Action::kSleep || ToDuration(term->value, &term->sleep));
 }
 
-// ---- Acting -------------------------------------------------------------------------------------
+// ---- Actions ----
 
 struct PanicGate {
   bool is_open() const ABSL_SHARED_LOCKS_REQUIRED(mutex) { return holders == 0; }
@@ -115,7 +115,7 @@ PanicGate& Gate() {
 [[noreturn]] void Panic(const std::string& why) {
   PanicGate& gate = Gate();
   gate.mutex.LockWhen(absl::Condition(&gate, &PanicGate::is_open));
-  log::Flush();  // what was logged before
+  log::Flush();  // Writes the earlier log lines first.
   std::fprintf(stderr, "panic: failpoint panic: %s\n", why.c_str());
   std::_Exit(kPanicExitCode);
 }

@@ -1,24 +1,24 @@
 #pragma once
-// Terms: what a failpoint does when a thread passes it, in gofail's notation.
+// Terms specify, in gofail's notation, what a failpoint does when a thread reaches it.
 //
 //   terms   = term { "->" term }
 //   term    = { count "*" | percentage "%" } action [ "(" value ")" ]
 //   action  = "off" | "return" | "sleep" | "panic" | "print" | "break"
-//   value   = a text in double quotes, without escapes | an integer | "true" | "false" | nothing
+//   value   = a string in double quotes, without escapes | an integer | "true" | "false" | nothing
 //
-//   2*sleep(100)->10.5%panic    two passes sleep 100 ms, of the others 10.5% end the process
+// Each evaluation (a "pass") runs the first term whose count is not exhausted and whose random
+// percentage test succeeds. For example, with `2*sleep(100)->10.5%panic`, the first two passes
+// sleep for 100 ms, and each later pass panics with a probability of 10.5%.
 //
-// A pass goes to the first term whose count is not used up and whose percentage hits.
+//   return(value)  Gives the value to the code at the failpoint, which may ignore it.
+//   sleep(100)     Sleeps for 100 ms. sleep("1.5s") accepts a Go duration.
+//   panic          Exits immediately with code 2, like a Go panic, with no further writes or
+//                  responses.
+//   print          Prints a line to standard output.
+//   break          Starts gdb on this process and waits three seconds for it to attach.
 //
-//   return(value)  the code at the point gets the value, if it has a use for it
-//   sleep(100)     ms; sleep("1.5s") as Go writes durations
-//   panic          ends the process at once with exit code 2, as a panic does in Go: nothing more
-//                  is written or answered
-//   print          a line on the standard output
-//   break          starts gdb on this process, and gives it three seconds to attach
-//
-// Differs from gofail, github.com/etcd-io/gofail: a percentage may be a whole number, and a sleep
-// without a duration is refused here, not ignored later.
+// Unlike in gofail (github.com/etcd-io/gofail), a percentage may be an integer, and a sleep without
+// a duration is a parse error instead of being ignored.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -42,14 +42,14 @@ using Value = std::variant<std::monostate, std::string, int64_t, bool>;
 
 enum class Action { kOff, kReturn, kSleep, kPanic, kPrint, kBreak };
 
-// "3*" or "10.5%".
+// A count ("3*") or a probability ("10.5%").
 struct Modifier {
   int64_t passes_left = 0;
-  std::optional<double> percentage;  // instead of a count
+  std::optional<double> percentage;  // If set, passes_left is unused.
 };
 
 struct Term {
-  std::vector<Modifier> modifiers;  // all must agree
+  std::vector<Modifier> modifiers;  // The term runs only if all of them allow it.
   Action action = Action::kOff;
   Value value;
   Duration sleep;
@@ -57,16 +57,16 @@ struct Term {
 
 class Terms {
  public:
-  // `name`: of the point. InvalidArgument with gofail's text.
+  // Parses the terms of the failpoint `name`. Returns InvalidArgument with gofail's message.
   static StatusOr<std::shared_ptr<Terms>> Parse(std::string_view name, std::string_view text);
   Terms(std::string_view name, std::string_view text, std::vector<Term> terms);
 
-  // One pass; the value if it is a `return`. One at a time: the others wait meanwhile, also for a
-  // sleep.
+  // Evaluates the terms once, and returns the value if the action is `return`. Calls are
+  // serialized, so a sleep also blocks other threads that reach the failpoint.
   std::optional<Value> Pass();
 
   const std::string& text() const { return text_; }
-  // Passes that a term has taken.
+  // Returns the number of evaluations that ran a term.
   int64_t count() const { return count_.load(std::memory_order_relaxed); }
 
  private:
@@ -81,7 +81,8 @@ class Terms {
   const std::unique_ptr<Random> random_ ABSL_GUARDED_BY(mutex_);
 };
 
-// No `panic` ends the process before what is returned is gone: who sets one gets an answer first.
+// Delays all `panic` actions until the returned guard is destroyed, so that the request that
+// enables one receives its response first.
 std::shared_ptr<const void> HoldUpPanics();
 
 }  // namespace kvorum::failpoint

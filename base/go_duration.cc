@@ -17,7 +17,7 @@ constexpr uint64_t kHour = 60 * kMinute;
 // The magnitude of the most negative duration.
 constexpr uint64_t kMagnitudeMax = uint64_t{1} << 63;
 
-// `value` / `unit` as a decimal without trailing zeros.
+// Returns `value` / `unit` as a decimal without trailing zeros.
 std::string Decimal(uint64_t value, uint64_t unit) {
   std::string text = StrCat(value / unit);
   uint64_t fraction = value % unit;
@@ -43,7 +43,7 @@ std::string FormatMagnitude(uint64_t ns) {
   return text;
 }
 
-// Quoted as Go's time package does it: everything but printable ASCII as \x bytes.
+// Quotes `text` as Go's time package does, with \x escapes for control and non-ASCII bytes.
 std::string Quote(std::string_view text) {
   std::string quoted = "\"";
   for (const char c : text) {
@@ -71,7 +71,7 @@ std::optional<uint64_t> UnitByName(std::string_view name) {
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Takes the digits at the front of `text`; nothing if they exceed 2^63.
+// Consumes the leading digits of `text`. Returns nullopt if their value exceeds 2^63.
 std::optional<uint64_t> TakeInteger(std::string_view* text) {
   uint64_t value = 0;
   for (; !text->empty() && IsDigit(text->front()); text->remove_prefix(1)) {
@@ -84,11 +84,11 @@ std::optional<uint64_t> TakeInteger(std::string_view* text) {
 
 struct Fraction {
   uint64_t digits = 0;
-  double scale = 1;  // the fraction is digits / scale
+  double scale = 1;  // The fraction is digits / scale.
 };
 
-// Takes the digits after a decimal point; those that no longer fit are beyond a nanosecond and are
-// dropped.
+// Consumes the digits after a decimal point. Digits that would overflow are below nanosecond
+// precision and are dropped.
 Fraction TakeFraction(std::string_view* text) {
   Fraction fraction;
   bool overflow = false;
@@ -124,7 +124,7 @@ class Parser {
     uint64_t total = 0;
     while (!rest_.empty()) {
       ASSIGN_OR_RETURN(const uint64_t part, TakePart());
-      total += part;  // both at most 2^63: wraps to 0 only at 2^63 + 2^63, as in Go
+      total += part;  // Wraps to 0 only for 2^63 + 2^63, as in Go.
       if (total > kMagnitudeMax) return Invalid();
     }
     if (negative) return Duration(static_cast<int64_t>(0 - total));
@@ -133,7 +133,7 @@ class Parser {
   }
 
  private:
-  // One number with its unit, in nanoseconds.
+  // Consumes one number and its unit, and returns the value in nanoseconds.
   StatusOr<uint64_t> TakePart() {
     if (rest_.front() != '.' && !IsDigit(rest_.front())) return Invalid();
     const size_t length_before = rest_.size();

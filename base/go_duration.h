@@ -1,6 +1,6 @@
 #pragma once
-// Durations in Go's notation ("1h0m0.5s"): how log lines print them and how flags, the config file
-// and the compactor read them. Follows Go's time.Duration.String and time.ParseDuration.
+// Durations in Go's notation ("1h0m0.5s"), as used in log lines, flags, the configuration file and
+// the compactor. Follows Go's time.Duration.String and time.ParseDuration.
 
 #include <string>
 #include <string_view>
@@ -10,11 +10,12 @@
 
 namespace kvorum {
 
-// "0s", "1.5µs", "20ms", "1m0.25s", "-2h0m0s".
+// Returns, for example, "0s", "1.5µs", "20ms", "1m0.25s" or "-2h0m0s".
 std::string FormatGoDuration(Duration duration);
 
-// A sign, then one or more decimal numbers each with a unit (ns, us, µs, ms, s, m, h); "0" alone
-// needs none. InvalidArgument with Go's text: `time: missing unit in duration "5"`.
+// Parses an optional sign and one or more decimal numbers, each with a unit (ns, us, µs, ms, s, m,
+// h). "0" needs no unit. Returns InvalidArgument with Go's message, such as
+// `time: missing unit in duration "5"`.
 StatusOr<Duration> ParseGoDuration(std::string_view text);
 
 }  // namespace kvorum

@@ -1,11 +1,11 @@
 #pragma once
-// The system's errors as Go prints them.
+// Formats errno values as Go does.
 
 #include <string>
 
 namespace kvorum {
 
-// strerror in Go's spelling: "no such file or directory".
+// Returns the text of strerror with a lower-case initial, such as "no such file or directory".
 std::string GoErrno(int error);
 
 }  // namespace kvorum

@@ -8,8 +8,8 @@
 namespace kvorum {
 namespace {
 
-// Spaces other than ' ', controls, formatting marks and private use. A good part of Unicode's
-// unprintables, not all.
+// Returns false for spaces other than ' ', control characters, formatting marks and private-use
+// characters. This covers many of Unicode's unprintable characters, but not all.
 bool Prints(uint32_t code) {
   if (code < 0x20 || (code >= 0x7f && code <= 0xa0) || code == 0xad) return false;
   if (code >= 0x2000 && code <= 0x200f) return false;
@@ -18,7 +18,7 @@ bool Prints(uint32_t code) {
 }
 
 void AppendEscape(std::string* out, uint32_t code) {
-  static constexpr char kShort[] = "abtnvfr";  // 7 to 13
+  static constexpr char kShort[] = "abtnvfr";  // The escapes for the codes 7 to 13.
   char text[12];
   if (code >= 7 && code <= 13) {
     std::snprintf(text, sizeof(text), "\\%c", kShort[code - 7]);

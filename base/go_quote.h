@@ -1,15 +1,17 @@
 #pragma once
-// Text in error messages as Go's fmt package quotes it.
+// Quotes text for error messages as Go does.
 
 #include <string>
 #include <string_view>
 
 namespace kvorum {
 
-// Go's %q: in double quotes, with \n, \x01, \u00a0 and the like for what does not print.
+// Implements Go's %q: adds double quotes, and escapes unprintable characters as \n, \x01, \u00a0
+// and so on.
 std::string GoQuote(std::string_view text);
 
-// Go's JSON package names a byte so: in single quotes, taken for the character of that number.
+// Quotes a byte as the errors of Go's JSON package do: in single quotes, as the code point with
+// that value.
 std::string GoQuoteByte(unsigned char c);
 
 }  // namespace kvorum

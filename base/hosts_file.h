@@ -7,8 +7,8 @@
 namespace kvorum {
 
 struct HostsEntry {
-  std::string address;  // canonical
-  std::string name;     // in lower case, without a trailing dot
+  std::string address;  // In canonical form.
+  std::string name;     // In lower case, without a trailing dot.
 };
 
 // Returns one entry for each name in `text`, in file order. Skips lines without a valid address.

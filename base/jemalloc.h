@@ -1,5 +1,6 @@
 #pragma once
-// jemalloc's control call, where jemalloc is the allocator; null elsewhere (sanitizers).
+// Declares jemalloc's control function as a weak symbol. It is null if jemalloc is not the
+// allocator, as in sanitizer builds.
 
 #include <cstddef>
 

@@ -1,12 +1,13 @@
 #pragma once
-// Structured log lines in zap's shape: one JSON object a line with level, ts, [logger,] caller, msg
-// and the fields in the order given (etcd client/pkg/logutil). Names of messages and fields that
-// operators and test suites look for are etcd's.
+// Structured logging in the format of zap, which etcd uses (client/pkg/logutil). Each line is a
+// JSON object with level, ts, an optional logger, caller and msg, followed by the fields in the
+// order given. Messages and field names that operators and test suites search for match etcd's.
 //
 //   LOG_INFO("saved snapshot to disk", {"snapshot-index", index.value()});
 //
-// Thread-safe; a disabled level costs a load and a branch. Lines are written at once, or buffered
-// after log::Install (log_setup.h). Over 100 a second of one (level, msg) are thinned to a 100th.
+// Logging is thread-safe, and a disabled level costs one load and a branch. Lines are written
+// synchronously until log::Install (log_setup.h) enables buffering. Repeated lines are sampled:
+// after 100 lines with the same level and message in one second, only every 100th is written.
 
 #include <atomic>
 #include <initializer_list>
@@ -23,7 +24,7 @@ namespace kvorum::log {
 
 enum class Level { kDebug, kInfo, kWarn, kError, kDpanic, kPanic, kFatal };
 
-// "debug", "info", "warn", "error", "dpanic", "panic", "fatal".
+// Parses "debug", "info", "warn", "error", "dpanic", "panic" or "fatal".
 StatusOr<Level> ParseLevel(std::string_view name);
 
 // A field's value. Durations print as Go prints them ("1.5s"), times like `ts`, string lists as
@@ -31,8 +32,8 @@ StatusOr<Level> ParseLevel(std::string_view name);
 using Value = std::variant<bool, int64_t, uint64_t, double, std::string_view, Duration, WallTime,
                            std::vector<std::string>>;
 struct Field {
-  // From anything Value can hold; integers of any width, durations of any unit, Status (its text),
-  // const char*.
+  // Accepts any type that Value can hold, and also integers of any width, durations of any unit,
+  // const char*, and Status, whose message is logged.
   template <typename T>
   Field(std::string_view key, const T& value) : key(key), value(ToValue(value)) {}
 
@@ -66,16 +67,17 @@ using Fields = std::initializer_list<Field>;
 
 struct Options {
   Level level = Level::kInfo;
-  // "stderr", "stdout", or a file's path (appended to, created 0666 & ~umask).
+  // Each is "stderr", "stdout" or a file path. Files are appended to, and are created with mode
+  // 0666 & ~umask.
   std::vector<std::string> outputs = {"stderr"};
 };
 
-// Replaces the process's logger; until called, lines go to stderr at info. A file that cannot be
-// opened is an error and leaves the old logger in place.
+// Replaces the process's logger. Before the first call, lines go to stderr at level info. If a file
+// cannot be opened, returns an error and keeps the old logger.
 Status Configure(const Options& options);
 
-// Where a line was logged: of a default argument, where the function is called.
-// (std::source_location does the same, but clang before 16 cannot read libstdc++'s.)
+// The source location of a log call. As a default argument, Current() yields the caller's location.
+// It replaces std::source_location, whose libstdc++ version needs clang 16 or later.
 struct Location {
   static constexpr Location Current(const char* file = __builtin_FILE(),
                                     uint_least32_t line = __builtin_LINE()) {
@@ -85,11 +87,11 @@ struct Location {
   uint_least32_t line;
 };
 
-// A line of level panic or fatal does not end the process: the caller does. From level error on a
-// field `stacktrace` is added.
+// Logs one line, with a `stacktrace` field at level error and above. Levels panic and fatal do not
+// terminate the process; the caller must do that.
 void Write(Level level, std::string_view msg, Fields fields,
            const Location& where = Location::Current());
-// The same under a logger's name ("raft"), which stands between ts and caller.
+// Like Write, but adds a logger name, such as "raft", between ts and caller.
 void WriteNamed(std::string_view logger, Level level, std::string_view msg, Fields fields,
                 const Location& where = Location::Current());
 
@@ -98,11 +100,13 @@ inline bool Enabled(Level level) {
   return static_cast<int>(level) >= g_level.load(std::memory_order_relaxed);
 }
 
-// The line Write would produce, without the newline and without a stack; for tests and for CHECK.
+// Returns the JSON line that Write would produce, without the newline and the stack trace. Tests
+// and CHECK use it.
 std::string Format(Level level, WallTime ts, std::string_view caller, std::string_view msg,
                    Fields fields, std::string_view logger = "");
 
-// "server/stages/raft_loop.cc:12" of a path and a line: the file with its folder.
+// Returns the file's name with its innermost directory and the line, as in
+// "stages/raft_loop.cc:12".
 std::string Caller(std::string_view file, uint_least32_t line);
 
 }  // namespace kvorum::log

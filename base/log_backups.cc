@@ -36,7 +36,7 @@ absl::TimeZone ZoneOf(bool local_time) {
   return local_time ? absl::LocalTimeZone() : absl::UTCTimeZone();
 }
 
-// The parts of a backup's name around its time.
+// The parts of a backup's name before and after its timestamp.
 struct NameParts {
   explicit NameParts(const std::filesystem::path& path)
       : before(path.stem().string() + "-"), after(path.extension().string()) {}
@@ -52,7 +52,7 @@ bool HasBackupTimeShape(std::string_view text) {
   });
 }
 
-// Nothing if the name is not one of ours.
+// Returns nullopt if `name` is not a backup of this log.
 std::optional<BackupFile> ParseBackup(std::string_view name, const NameParts& parts,
                                       absl::TimeZone zone) {
   BackupFile file;
@@ -69,7 +69,7 @@ std::optional<BackupFile> ParseBackup(std::string_view name, const NameParts& pa
   return file;
 }
 
-// The newest first.
+// Returns the backups of `path`, newest first.
 StatusOr<std::vector<BackupFile>> FindBackups(const std::filesystem::path& path, bool local_time) {
   const std::string folder = path.has_parent_path() ? path.parent_path().string() : ".";
   ASSIGN_OR_RETURN(const std::vector<std::string> names, PosixEnv().List(folder));
@@ -98,7 +98,8 @@ Status CopyCompressed(int from, gzFile to) {
   }
 }
 
-// In place of the file. A process that is killed meanwhile leaves both, and the next does it anew.
+// Replaces the file with a compressed copy. If the process is killed meanwhile, both files remain
+// and the next process compresses the file again.
 Status Compress(const std::string& path) {
   const std::string target = StrCat(path, kCompressed);
   const int from = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -106,7 +107,7 @@ Status Compress(const std::string& path) {
   const absl::Cleanup close_from = [from] { close(from); };
   struct stat info = {};
   fstat(from, &info);
-  unlink(target.c_str());  // so that a link with this name is replaced, not written through
+  unlink(target.c_str());  // Replaces a link with this name instead of writing through it.
   const int to = open(target.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, info.st_mode & 0777);
   if (to < 0) return absl::InternalError(StrCat("open ", target, ": ", GoErrno(errno)));
   const gzFile out = gzdopen(to, "wb");
@@ -146,7 +147,7 @@ Status TidyBackups(const std::string& path, const Rotation& rotation, WallTime n
   const absl::Time oldest = absl::FromChrono(now) - absl::Hours(24) * rotation.age_days_max;
   const auto most = static_cast<size_t>(rotation.backups_max);
   Status first = absl::OkStatus();
-  std::set<absl::Time> kept;  // a file and its compressed form count once
+  std::set<absl::Time> kept;  // A file and its compressed form count once.
   for (const BackupFile& file : files) {
     const bool too_old = rotation.age_days_max > 0 && file.time < oldest;
     const bool too_many = most > 0 && kept.size() == most && !kept.contains(file.time);

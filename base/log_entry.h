@@ -1,7 +1,7 @@
 #pragma once
-// The raft log's record types, shared by `raft/` (which orders them) and `wal/` (which stores
-// them), so that neither depends on the other and no conversion stands between them. Mirrors
-// raftpb.Entry and raftpb.HardState (go.etcd.io/raft raftpb/raft.proto).
+// The Raft log's entry and hard state types. `raft/` and `wal/` share them, so that neither depends
+// on the other and no conversion is needed. They mirror raftpb.Entry and raftpb.HardState
+// (go.etcd.io/raft raftpb/raft.proto).
 
 #include "base/bytes.h"
 #include "base/types.h"
@@ -9,9 +9,9 @@
 namespace kvorum {
 
 enum class EntryType : uint8_t {
-  kNormal = 0,        // payload: etcdserverpb.InternalRaftRequest, or empty (start of a term)
-  kConfChange = 1,    // payload: raftpb.ConfChange
-  kConfChangeV2 = 2,  // payload: raftpb.ConfChangeV2; never logged by a server, see raft/raft.h
+  kNormal = 0,        // Holds an etcdserverpb.InternalRaftRequest, or nothing for a no-op.
+  kConfChange = 1,    // Holds a raftpb.ConfChange.
+  kConfChangeV2 = 2,  // Holds a raftpb.ConfChangeV2. The server never logs one (see raft/raft.h).
 };
 
 struct LogEntry {
@@ -23,8 +23,8 @@ struct LogEntry {
   friend bool operator==(const LogEntry&, const LogEntry&) = default;
 };
 
-// State that a member must not forget: the term it is in, whom it voted for there, what it knows
-// committed.
+// The persistent Raft state of a member: its current term, its vote in that term, and its commit
+// index.
 struct HardState {
   Term term;
   MemberId vote;

@@ -68,14 +68,14 @@ void AppendDouble(std::string* out, double v) {
   } else if (std::isinf(v)) {
     out->append(v > 0 ? "\"+Inf\"" : "\"-Inf\"");
   } else {
-    char digits[400];  // the largest double has 309 digits, the smallest 324 zeros before its own
+    char digits[400];  // A double has up to 309 integer digits, or about 324 leading zeros.
     const auto end = std::to_chars(digits, digits + sizeof(digits), v, std::chars_format::fixed);
     out->append(digits, end.ptr);
   }
 }
 
-// Local date and time to the second, and the zone's offset ("Z" or "+0200"). The conversion takes a
-// process-wide lock in libc, so each thread keeps the last second's.
+// The local date and time to the second, and the zone offset ("Z" or "+0200"). The conversion takes
+// a process-wide lock in libc, so each thread caches its last result.
 struct LocalSecond {
   int64_t unix_seconds = INT64_MIN;
   char date[32] = "";

@@ -1,7 +1,7 @@
 #pragma once
-// Decides which of many equal log lines are written: the first 100 of each second, then every
-// 100th. Lock-free. Follows zap's sampler, down to letting two messages that hash alike share a
-// counter.
+// Rate-limits repeated log lines. It admits the first 100 equal lines of each second, and then
+// every 100th. It is lock-free and follows zap's sampler, including that messages whose hashes
+// collide share a counter.
 
 #include <array>
 #include <atomic>
@@ -19,7 +19,7 @@ class Sampler {
   static constexpr uint64_t kThereafter = 100;
   static constexpr Duration kTick = std::chrono::seconds(1);
 
-  // Whether to write a line with this level and message at this time.
+  // Returns true if a line with this level and message should be written.
   bool Admit(int level, std::string_view msg, TimePoint now) {
     Counter& counter = counters_[Hash(level, msg) % counters_.size()];
     const uint64_t n = counter.Increment(now.time_since_epoch().count());
@@ -28,8 +28,9 @@ class Sampler {
 
  private:
   struct Counter {
-    // Lines since the tick began, this one included. The first line after a tick's end begins the
-    // next; threads that meet there may count a line twice or not at all, which is harmless.
+    // Returns the number of lines in the current interval, including this one. The first line after
+    // an interval ends starts the next. Threads that race there may miscount a line, which is
+    // harmless.
     uint64_t Increment(int64_t now_ns) {
       int64_t end = tick_end_ns.load(std::memory_order_relaxed);
       if (now_ns <= end) return count.fetch_add(1, std::memory_order_relaxed) + 1;

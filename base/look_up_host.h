@@ -1,5 +1,5 @@
 #pragma once
-// Addresses of a host by the system's resolver, which also knows /etc/hosts.
+// Resolves host names with the system's resolver, which uses DNS and /etc/hosts.
 
 #include <string>
 #include <vector>
@@ -8,8 +8,8 @@
 
 namespace kvorum {
 
-// All of them, as text; the host itself, if it is one. Blocks for as long as the resolver takes.
-// Unavailable if there are none now.
+// Returns all addresses of `host` as text. An IP address resolves to itself. Blocks until the
+// resolver responds, and returns Unavailable if it finds no address.
 StatusOr<std::vector<std::string>> LookUpHost(const std::string& host);
 
 // Returns the addresses that /etc/hosts lists for a name with a trailing dot, and none for other

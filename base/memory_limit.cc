@@ -12,10 +12,10 @@
 namespace kvorum {
 namespace {
 
-// The rest is for what is under way.
+// The remaining tenth is headroom for requests in progress.
 constexpr double kReached = 0.9;
 constexpr double kLeft = 0.87;
-// Around the limit it is reached and left many times a second.
+// Rate-limits the warning, because the threshold can be crossed many times per second.
 constexpr Duration kSayInterval = std::chrono::minutes(1);
 
 metrics::Counter& refused = metrics::Default().AddCounter(

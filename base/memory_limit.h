@@ -1,11 +1,12 @@
 #pragma once
-// MemoryLimit: whether the process has as much memory as it may have.
+// MemoryLimit provides admission control based on the process's resident memory (RSS).
 //
-// Queues and caches have bounds of their own. The index has none, and several bounds may be reached
-// at once. So whoever is about to take much more asks here first, and refuses the request or puts
-// it off. Requests that give memory back are always let through.
+// Queues and caches have their own bounds, but the key index has none, and several bounds can be
+// reached at once. Code that is about to allocate much memory therefore checks the limit first, and
+// rejects or delays the request. Requests that free memory are always admitted.
 //
-// Thread-safe. The process is looked at once in kInterval at most, by the one who asks.
+// The class is thread-safe. Reached() samples the RSS on the calling thread, at most once per
+// kInterval.
 
 #include <atomic>
 #include <cstdint>
@@ -15,21 +16,21 @@
 
 namespace kvorum {
 
-// Of this process, as the kernel counts it.
+// Returns the resident set size of this process, or 0 if it cannot be read.
 int64_t ResidentBytes();
 
 class MemoryLimit {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(5);
 
-  // 0: there is none. `clock` outlives it.
+  // A limit of 0 `bytes` means unlimited. `clock` must outlive this object.
   MemoryLimit(int64_t bytes, const Clock* clock, std::function<int64_t()> resident = ResidentBytes);
   MemoryLimit(const MemoryLimit&) = delete;
 
   bool exists() const { return bytes_ > 0; }
-  // From nine tenths of the limit on, until a little less is taken.
+  // Returns true once the RSS reaches 90% of the limit, and until it falls below 87%.
   bool Reached();
-  // The same, for one who then refuses a request: it is counted.
+  // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
   bool Refuses();
   // Returns false if Reached(), or if it would be true with `bytes` more.
   bool HasRoomFor(int64_t bytes);
@@ -42,12 +43,12 @@ class MemoryLimit {
   const int64_t bytes_;
   const Clock& clock_;
   const std::function<int64_t()> resident_;
-  std::atomic<int64_t> look_at_ = 0;  // not before
+  std::atomic<int64_t> look_at_ = 0;  // The earliest time of the next sample.
   std::atomic<bool> reached_ = false;
-  std::atomic<int64_t> say_at_ = 0;  // not before
+  std::atomic<int64_t> say_at_ = 0;  // The earliest time of the next warning.
 };
 
-// For those who have none.
+// Returns a shared instance without a limit.
 MemoryLimit& NoMemoryLimit();
 
 }  // namespace kvorum

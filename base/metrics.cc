@@ -45,7 +45,7 @@ MetricType Fill(const Histogram& histogram, ClientMetric* metric) {
   return MetricType::Histogram;
 }
 
-// The samples that one scrape has found so far.
+// Accumulates the samples of one scrape.
 class Scrape final : public Samples {
  public:
   void AddGauge(std::string_view name, std::string_view help, double value,

@@ -1,27 +1,27 @@
 #pragma once
-// Metrics: counters, gauges and histograms that operators watch, kept by name in a registry and
-// printed as Prometheus reads them, byte for byte as its Go client prints them.
+// Prometheus counters, gauges and histograms. A registry keeps them by name and prints them byte
+// for byte as the Go client does.
 //
-// An instrument is made once by name and labels and lives as long as its registry; asking again for
-// the same gives the same one. Making takes a lock, so who counts on a hot path keeps the
-// reference:
+// An instrument is identified by its name and labels, and lives as long as its registry. Adding it
+// again returns the same object. Adding takes a lock, so hot paths should keep the reference:
 //
 //   inline metrics::Counter& put_total =
 //       metrics::Default().AddCounter("etcd_mvcc_put_total", "Total number of puts ...");
 //   ...
 //   put_total.Add();
 //
-// Counting is one relaxed atomic operation (a histogram: two) on cache lines that no other
-// instrument shares. A scrape reads without stopping anybody, so its numbers may be a few
-// operations apart from each other; a histogram's count always equals its last bucket.
+// An update is one relaxed atomic operation (two for a histogram), and instruments are aligned to
+// cache lines to avoid false sharing. A scrape does not block updates, so its values may be a few
+// operations apart. A histogram's count always equals its last bucket.
 //
-// Counts belong to the process. Facts of one member, like the size of its database, are not stored
-// here: a Collector asks for them at each scrape.
+// Instruments are process-wide. Per-member values, such as the database size, are not stored here:
+// a Collector computes them at each scrape.
 //
-// prometheus-cpp's data model and serializer interface stand behind this header and are named
-// nowhere else. Its own instruments are not used: histograms lock, counters loop on a double.
+// The implementation uses prometheus-cpp's data model and serializer interface, which this header
+// hides from the rest of the code. That library's instruments are not used, because its histograms
+// take a lock and its counters use a compare-and-swap loop on a double.
 //
-// Threads: everything is thread-safe. Follows prometheus/client_golang.
+// Everything is thread-safe. Follows prometheus/client_golang.
 
 #include <atomic>
 #include <functional>
@@ -38,12 +38,12 @@
 
 namespace kvorum::metrics {
 
-// Name to value.
+// Maps label names to values.
 using Labels = std::map<std::string, std::string>;
 
 inline constexpr size_t kCacheLineBytes = 64;
 
-// Only grows.
+// A monotonically increasing count.
 class alignas(kCacheLineBytes) Counter {
  public:
   void Add(uint64_t n = 1) { value_.fetch_add(n, std::memory_order_relaxed); }
@@ -65,15 +65,16 @@ class alignas(kCacheLineBytes) Gauge {
 
 class alignas(kCacheLineBytes) Histogram {
  public:
-  // `bounds`: the largest value of each bucket, ascending; one more is for what is larger.
+  // `bounds` are the inclusive upper bounds of the buckets, in ascending order. One more bucket
+  // holds larger values.
   explicit Histogram(std::vector<double> bounds);
 
   void Observe(double value);
-  // In seconds.
+  // Records `duration` in seconds.
   void Observe(Duration duration) { Observe(std::chrono::duration<double>(duration).count()); }
 
   const std::vector<double>& bounds() const { return bounds_; }
-  // How many fell into each bucket alone, one more than there are bounds.
+  // Returns the non-cumulative count of each bucket. There is one more bucket than bounds.
   std::vector<uint64_t> Counts() const;
   double sum() const { return sum_.load(std::memory_order_relaxed); }
 
@@ -83,11 +84,11 @@ class alignas(kCacheLineBytes) Histogram {
   std::atomic<double> sum_{0};
 };
 
-// start, start * factor, ...: `count` bounds, multiplied one by one as Go does, so that the same
-// digits are printed.
+// Returns `count` bounds: start, start * factor, and so on. They are computed by repeated
+// multiplication, as in Go, so that they print with the same digits.
 std::vector<double> ExponentialBounds(double start, double factor, int count);
 
-// Where a Collector puts what it has found.
+// Receives the samples that a Collector reports.
 class Samples {
  public:
   virtual ~Samples() = default;
@@ -103,14 +104,16 @@ class Registry {
   Registry() = default;
   Registry(const Registry&) = delete;
 
-  // One name has one kind, one help text and one set of label names (CHECK for the kind).
+  // These return the instrument with this name and labels, creating it if necessary. All
+  // instruments with one name must have the same kind, help text and label names. Requesting an
+  // existing instrument as another kind fails a CHECK.
   Counter& AddCounter(std::string_view name, std::string_view help, const Labels& labels = {});
   Gauge& AddGauge(std::string_view name, std::string_view help, const Labels& labels = {});
   Histogram& AddHistogram(std::string_view name, std::string_view help,
                           const std::vector<double>& bounds, const Labels& labels = {});
 
-  // All instruments and what the collectors find, as text format 0.0.4, sorted by name. Collectors
-  // run on this thread, without a lock.
+  // Returns all instruments and the collectors' samples in the Prometheus text format 0.0.4, sorted
+  // by name. The collectors run on the calling thread, without a lock held.
   std::string Text(std::span<const Collector> collectors = {}) const;
 
  private:
@@ -124,13 +127,13 @@ class Registry {
          const Arguments&... arguments);
 
   mutable std::mutex mutex_;
-  std::map<std::string, Family, std::less<>> families_;  // nothing is ever taken out
+  std::map<std::string, Family, std::less<>> families_;  // Entries are never removed.
 };
 
-// The process's registry. Never destroyed, so that it may be used at any time.
+// Returns the process-wide registry. It is never destroyed, so it may be used at any time.
 Registry& Default();
 
-// A number as Go's shortest 'g' format: 20480, 2.097152e+07, 0.001, +Inf.
+// Formats a number in Go's shortest 'g' format, such as 20480, 2.097152e+07, 0.001 or +Inf.
 std::string FormatGoFloat(double value);
 
 }  // namespace kvorum::metrics

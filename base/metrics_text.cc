@@ -49,7 +49,7 @@ std::string_view NameOf(MetricType type) {
   }
 }
 
-// One line. `bound` is a histogram bucket's.
+// Writes one sample line. `bound` is the upper bound of a histogram bucket, or null.
 void Write(std::ostream& out, const std::string& name, std::string_view suffix,
            const ClientMetric& metric, double value, const double* bound = nullptr) {
   out << name << suffix;
@@ -84,7 +84,7 @@ void WriteHistogram(std::ostream& out, const std::string& name, const ClientMetr
 std::string FormatGoFloat(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
-  char text[64];  // the longest is fixed and has 6 digits before or 20 behind the point
+  char text[64];  // The longest form is fixed, with 6 digits before or 20 after the point.
   const auto scientific = std::to_chars(text, std::end(text), value, std::chars_format::scientific);
   const std::string_view digits(text, scientific.ptr - text);
   const size_t e = digits.find('e');

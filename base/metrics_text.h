@@ -1,7 +1,7 @@
 #pragma once
-// The text form of metrics, as Prometheus' Go client writes it: families as given, a histogram's
-// buckets before its sum and count, numbers in Go's shortest form. prometheus-cpp's own serializer
-// differs in all three.
+// Serializes metrics in the text format exactly as the Prometheus Go client does: families in the
+// given order, a histogram's buckets before its sum and count, and numbers in Go's shortest form.
+// prometheus-cpp's serializer differs in all three.
 //
 // Follows prometheus/common expfmt/text_create.go.
 

@@ -1,5 +1,5 @@
 #pragma once
-// How much room a full disk lacks, for the operator who is to make it.
+// Disk-full errors that tell the operator how much space is needed.
 
 #include <cstdint>
 #include <string>
@@ -9,12 +9,13 @@
 
 namespace kvorum {
 
-// A ResourceExhausted gets the bytes that are free on the disk of `dir`, and those that are needed,
-// added to its text; any other status is returned as it is.
+// If `status` is ResourceExhausted, appends the free bytes on the file system of `dir` and
+// `needed_bytes` to its message. Returns any other status unchanged.
 Status WithMissingRoom(const Status& status, Env& env, const std::string& dir,
                        uint64_t needed_bytes);
 
-// ResourceExhausted, in the same words, if less than `needed_bytes` are free there.
+// Returns such a ResourceExhausted error if fewer than `needed_bytes` are free. Returns OK if the
+// free space cannot be determined.
 Status CheckRoom(Env& env, const std::string& dir, uint64_t needed_bytes);
 
 }  // namespace kvorum

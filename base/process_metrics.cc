@@ -19,12 +19,12 @@
 namespace kvorum::metrics {
 namespace {
 
-// Fields of a stat file, of a process or a thread, by their number in proc(5).
+// Fields of the stat file of a process or thread. The field numbers are those of proc(5).
 struct Stat {
-  std::string name;         // 2
-  double user_ticks = 0;    // 14
-  double system_ticks = 0;  // 15
-  double start_ticks = 0;   // 22, since boot
+  std::string name;         // Field 2.
+  double user_ticks = 0;    // Field 14.
+  double system_ticks = 0;  // Field 15.
+  double start_ticks = 0;   // Field 22, in ticks since boot.
   double virtual_bytes = 0;
   double resident_pages = 0;
 };
@@ -39,7 +39,7 @@ std::string ReadFile(const std::string& path) {
 std::optional<Stat> ReadStat(const std::string& path) {
   const std::string text = ReadFile(path);
   const size_t name_begin = text.find('(') + 1;
-  const size_t name_end = text.rfind(')');  // the name may hold anything, also ')'
+  const size_t name_end = text.rfind(')');  // The name may itself contain ')'.
   if (name_end == std::string::npos) return std::nullopt;
   std::istringstream fields(text.substr(name_end + 1));
   Stat stat{.name = text.substr(name_begin, name_end - name_begin)};
@@ -56,7 +56,7 @@ std::optional<Stat> ReadStat(const std::string& path) {
   return stat;
 }
 
-// When the machine was booted, in seconds since 1970.
+// Returns the host's boot time in seconds since the Unix epoch.
 double BootTime() {
   std::ifstream file("/proc/stat");
   std::string word;
@@ -83,7 +83,7 @@ double SoftLimit(__rlimit_resource resource) {
   return static_cast<double>(limit.rlim_cur);
 }
 
-// The value below `column` in the two lines of /proc/self/net/netstat that begin with "IpExt:".
+// Returns the value of `column` in the "IpExt:" table of /proc/self/net/netstat.
 std::optional<double> IpTraffic(std::string_view column) {
   std::istringstream lines(ReadFile("/proc/self/net/netstat"));
   std::string names;
@@ -118,7 +118,7 @@ void CollectStat(Samples* samples) {
                     stat->start_ticks / ticks_per_second + BootTime());
 }
 
-// The processor time of all threads of a name. It never falls: those that have ended keep theirs.
+// Sums CPU time by thread name. The sums never decrease, because exited threads remain included.
 class ThreadTimes {
  public:
   void Collect(Samples* samples) {
@@ -143,16 +143,17 @@ class ThreadTimes {
   }
 
  private:
-  using Thread = std::pair<std::string, double>;  // its id, which another may get, and its start
+  // The ID, which can be reused, and the start time.
+  using Thread = std::pair<std::string, double>;
 
   std::mutex mutex_;
-  std::map<Thread, double> ticks_;        // of each, when it was last looked at
-  std::map<std::string, double> totals_;  // by name
+  std::map<Thread, double> ticks_;        // Each thread's CPU time at the last scrape.
+  std::map<std::string, double> totals_;  // Totals by thread name.
 };
 
 void CollectAllocator(Samples* samples) {
   if (mallctl == nullptr) return;
-  uint64_t epoch = 1;  // any: makes the figures those of now
+  uint64_t epoch = 1;  // Writing any value refreshes jemalloc's statistics.
   size_t size = sizeof(epoch);
   mallctl("epoch", &epoch, &size, &epoch, size);
   size_t bytes = 0;

@@ -1,7 +1,6 @@
 #pragma once
-// The kernel's figures about this process, as metrics: process_* as Prometheus' Go client names and
-// counts them, etcd's gauges of file descriptors, and the CPU time of each kind of thread; and what
-// the allocator says.
+// Process metrics: the process_* metrics of the Prometheus Go client, etcd's file descriptor
+// gauges, the CPU time per thread name, and the allocator's statistics.
 //
 // Follows client_golang prometheus/process_collector_procfsenabled.go and etcd
 // server/etcdserver/metrics.go.
@@ -10,7 +9,7 @@
 
 namespace kvorum::metrics {
 
-// A Collector. Leaves out values that /proc does not tell. Blocks for a few reads below /proc.
+// A Collector for these metrics. It blocks to read /proc, and omits values that are unavailable.
 void CollectProcess(Samples* samples);
 
 }  // namespace kvorum::metrics

@@ -10,7 +10,7 @@
 namespace kvorum {
 namespace {
 
-// The standard fixes every output of this engine, which is what makes a seed portable.
+// The C++ standard specifies this engine's output exactly, so seeds are portable.
 class MersenneTwister : public Random {
  public:
   explicit MersenneTwister(uint64_t seed) : engine_(seed) {}
@@ -21,7 +21,8 @@ class MersenneTwister : public Random {
   std::mt19937_64 engine_;
 };
 
-// Up to 256 bytes come whole or not at all once the kernel's pool is ready, for which this waits.
+// getrandom blocks until the entropy pool is initialized, and never returns a short read for up to
+// 256 bytes.
 void FillFromKernel(void* bytes, size_t n) {
   CHECK_LE(n, 256u);
   CHECK_EQ(getrandom(bytes, n, 0), static_cast<ssize_t>(n));
@@ -31,7 +32,7 @@ void FillFromKernel(void* bytes, size_t n) {
 
 uint64_t Random::Uniform(uint64_t n) {
   CHECK_GT(n, 0u);
-  // Values below `skipped` = 2^64 mod n are refused, so that each remainder has equally many left.
+  // Rejects values below 2^64 mod n to avoid modulo bias.
   const uint64_t skipped = (0 - n) % n;
   uint64_t value = Next();
   while (value < skipped) value = Next();

@@ -1,5 +1,6 @@
 #pragma once
-// Randomness as a dependency: seeded in tests and simulation, from the kernel in production.
+// An injectable random number generator. Tests and simulations use a fixed seed, and production
+// seeds it from the kernel.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,21 +9,22 @@
 
 namespace kvorum {
 
-// Not thread-safe: one per stage.
+// Not thread-safe, so each stage has its own instance.
 class Random {
  public:
   virtual ~Random() = default;
   virtual uint64_t Next() = 0;
-  // Uniform in [0, n). REQUIRES: n > 0.
+  // Returns a uniformly distributed value in [0, n). REQUIRES: n > 0.
   uint64_t Uniform(uint64_t n);
 };
 
-// Same seed, same sequence, on every machine.
+// Returns a generator whose sequence depends only on `seed`, on every platform.
 std::unique_ptr<Random> NewSeededRandom(uint64_t seed);
-// Seeded from getrandom(2). Not for secrets: enough of its numbers tell the next.
+// Returns a generator seeded from getrandom(2). Its output is predictable, so never use it for
+// secrets.
 std::unique_ptr<Random> NewSystemRandom();
 
-// `n` bytes, 256 at most, that nobody can guess: the kernel's own. Any thread.
+// Returns `n` cryptographically secure bytes from the kernel. Thread-safe. REQUIRES: n <= 256.
 std::string SecretBytes(size_t n);
 
 }  // namespace kvorum

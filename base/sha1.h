@@ -1,5 +1,5 @@
 #pragma once
-// SHA-1, for the ids of members and clusters only: they are defined by it. Nothing here is secret.
+// SHA-1, from which etcd derives member and cluster IDs. It is not used for security.
 
 #include <array>
 #include <cstdint>
@@ -11,7 +11,7 @@ using Sha1Digest = std::array<uint8_t, 20>;
 
 Sha1Digest Sha1(std::string_view bytes);
 
-// The first eight bytes of the digest as a big-endian number.
+// Returns the first eight bytes of the digest as a big-endian number.
 uint64_t Sha1Prefix64(std::string_view bytes);
 
 }  // namespace kvorum

@@ -1,11 +1,11 @@
 #pragma once
-// SHA-256 of bytes that come in pieces, for checksums that etcd's formats ask for.
+// Incremental SHA-256, for the checksums in etcd's formats.
 //
 //   Sha256 sum;
-//   for (piece) sum.Update(piece);
+//   for (chunk) sum.Update(chunk);
 //   const std::string digest = sum.Finish();  // kSize bytes
 //
-// Threads: one at a time, any.
+// Not thread-safe.
 
 #include <openssl/types.h>
 
@@ -23,7 +23,7 @@ class Sha256 {
   Sha256();
 
   void Update(std::string_view bytes);
-  // Of everything so far, as raw bytes. Once, and last.
+  // Returns the digest as raw bytes. No other call may follow.
   std::string Finish();
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// Addresses as texts: who is at the other end of a connection, and ports of URLs.
+// The addresses of connected sockets as text, and the parsing of port numbers.
 
 #include <cstdint>
 #include <string>
@@ -10,20 +10,21 @@
 namespace kvorum {
 
 struct SocketAddress {
-  std::string ip;  // empty on a unix socket
-  // As in Go: "127.0.0.1:2380", "[::1]:2380"; of a unix socket its path, "@name" of an abstract
-  // one, "@" of one without a name, as those of clients mostly are.
+  std::string ip;  // Empty for a Unix domain socket.
+  // The address as Go formats it, such as "127.0.0.1:2380" or "[::1]:2380". For a Unix domain
+  // socket, it is the path, "@name" if the socket is abstract, or "@" if it is unnamed, as client
+  // sockets usually are.
   std::string text = "@";
   uint16_t port = 0;
 };
 
-// Of a connected socket: the other end and this one. An IPv4 address is one even on a socket for
-// both families.
+// These return the peer's and the local address of a connected socket. An IPv4-mapped address on a
+// dual-stack socket is returned as IPv4.
 SocketAddress RemoteAddress(int fd);
 SocketAddress LocalAddress(int fd);
 
-// The number of a port in decimal digits; 0 for "". InvalidArgument in Go's words for one that is
-// too large: the system's functions would cut it to another port without a word.
+// Parses a decimal port number, and returns 0 for "". Returns InvalidArgument with Go's message if
+// the port is malformed or too large. The C library would silently truncate it to another port.
 StatusOr<uint16_t> ParsePort(std::string_view text);
 
 }  // namespace kvorum

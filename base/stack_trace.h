@@ -1,16 +1,16 @@
 #pragma once
-// Where a thread is, for a person to read: function names with their addresses.
+// Captures and symbolizes stack traces.
 
 #include <span>
 #include <string>
 
 namespace kvorum {
 
-// Fills `frames` with return addresses, innermost first, from the caller's caller on; the filled
-// part. Unwinds by the tables every binary carries, so code without frame pointers is seen too.
+// Fills `frames` with return addresses, innermost first and starting at the caller's caller, and
+// returns the filled part. It uses the unwind tables, so it does not need frame pointers.
 std::span<void* const> CaptureStack(std::span<void*> frames);
 
-// "kvorum::wal::Wal::Save() 0x5581c0de"; "?" for a function without a symbol.
+// Returns, for example, "kvorum::wal::Wal::Save() 0x5581c0de". An unknown symbol is shown as "?".
 std::string DescribeFrame(void* frame);
 
 }  // namespace kvorum

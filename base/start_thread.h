@@ -1,5 +1,5 @@
 #pragma once
-// Threads that are started while the process serves.
+// Starts threads without exceptions, for use while the server is running.
 
 #include <pthread.h>
 
@@ -12,8 +12,8 @@
 
 namespace kvorum {
 
-// A thread that runs `work`. ResourceExhausted if the machine, or a limit of this process, has no
-// room for one more, where std::thread would throw. `name`: at most 15 characters.
+// Returns a new thread that runs `work`. Where std::thread would throw because of a system or
+// process limit, returns ResourceExhausted. `name` may have at most 15 characters.
 template <typename Work>
 StatusOr<std::thread> StartThread(const std::string& name, Work work) {
   try {

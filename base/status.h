@@ -1,6 +1,7 @@
 #pragma once
-// Expected failures travel as absl::Status / absl::StatusOr and are handed on by these macros.
-// Broken invariants are CHECKs (base/check.h); client-visible errors are enums of their module.
+// Expected failures are returned as absl::Status or absl::StatusOr, and these macros propagate
+// them. Violated invariants use CHECK (base/check.h). Errors that clients see are enums of their
+// module.
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -13,7 +14,8 @@ namespace kvorum {
 using absl::Status;
 using absl::StatusOr;
 
-// `status` with "context: " put before its text; code and payloads stay. OK stays OK.
+// Returns `status` with "context: " prefixed to its message, keeping its code and payloads. An OK
+// status is returned unchanged.
 Status WithContext(const Status& status, std::string_view context);
 
 }  // namespace kvorum
@@ -21,8 +23,8 @@ Status WithContext(const Status& status, std::string_view context);
 #define KVORUM_CONCAT_INNER(a, b) a##b
 #define KVORUM_CONCAT(a, b) KVORUM_CONCAT_INNER(a, b)
 
-// RETURN_IF_ERROR(expr) or RETURN_IF_ERROR(expr, "opening segment"): leaves the function with the
-// status of `expr` unless it is OK.
+// RETURN_IF_ERROR(expr) returns the status of `expr` from the enclosing function unless it is OK.
+// RETURN_IF_ERROR(expr, "opening segment") also adds a context.
 #define RETURN_IF_ERROR(expr, ...)                                                        \
   do {                                                                                    \
     ::absl::Status kvorum_status_ = (expr);                                               \
@@ -32,8 +34,8 @@ Status WithContext(const Status& status, std::string_view context);
     }                                                                                     \
   } while (false)
 
-// ASSIGN_OR_RETURN(auto x, expr): x gets the value of a StatusOr, or the function returns its
-// status.
+// ASSIGN_OR_RETURN(auto x, expr) assigns the value of a StatusOr to x, or returns its error from
+// the enclosing function.
 #define ASSIGN_OR_RETURN(lhs, expr) \
   KVORUM_ASSIGN_OR_RETURN_IMPL(KVORUM_CONCAT(kvorum_statusor_, __LINE__), lhs, expr)
 #define KVORUM_ASSIGN_OR_RETURN_IMPL(tmp, lhs, expr) \

@@ -1,6 +1,6 @@
 #pragma once
-// absl::StrCat and StrAppend for std::string_view. Debian builds Abseil as C++14, so there
-// absl::string_view is a type of its own that neither converts from std::string_view nor to it.
+// Versions of absl::StrCat and StrAppend that accept std::string_view. Debian builds Abseil as
+// C++14, where absl::string_view is a separate type with no conversion to or from std::string_view.
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/string_view.h>
@@ -12,7 +12,7 @@
 namespace kvorum {
 
 inline absl::string_view ToAbsl(std::string_view s) { return {s.data(), s.size()}; }
-// Also for Status::message().
+// Converts an absl::string_view, such as the result of Status::message().
 inline std::string_view ToStd(absl::string_view s) { return {s.data(), s.size()}; }
 
 namespace strings_internal {
@@ -26,7 +26,8 @@ decltype(auto) Piece(const T& piece) {
 }
 }  // namespace strings_internal
 
-// The pieces one after the other: strings, numbers, absl::Hex(n), absl::Dec(n, absl::kZeroPad6).
+// Concatenates strings, numbers and formatters such as absl::Hex(n) or absl::Dec(n,
+// absl::kZeroPad6).
 template <typename... Pieces>
 [[nodiscard]] std::string StrCat(const Pieces&... pieces) {
   return absl::StrCat(strings_internal::Piece(pieces)...);

@@ -1,11 +1,10 @@
-// Tells ThreadSanitizer what absl::Mutex orders. Linked into every binary of the tsan preset, and
-// into nothing else.
+// Tells ThreadSanitizer about the happens-before edges of absl::Mutex. This file is linked into
+// every binary of the tsan preset, and into no others.
 //
-// The packaged Abseil is not instrumented, so ThreadSanitizer sees neither its atomics nor the
-// annotations its sources would make, and reports every pair of accesses that a Mutex keeps apart
-// as a race. The functions below take the place of Abseil's own at dynamic linking, for our code
-// and for the libraries alike, call them, and add the two facts that matter: unlocking publishes,
-// locking sees what was published.
+// The packaged Abseil is not instrumented, so ThreadSanitizer sees neither its atomics nor its
+// annotations, and reports all accesses that a Mutex protects as races. The functions below
+// interpose Abseil's at dynamic link time, for this program and its libraries. They call the
+// originals, and annotate each unlock as a release and each lock as an acquire.
 
 #include <absl/synchronization/mutex.h>
 #include <absl/synchronization/notification.h>
@@ -18,7 +17,7 @@
 
 namespace {
 
-// Abseil's function of that mangled name, behind ours.
+// Returns Abseil's own definition of the function with this mangled name.
 template <typename Function>
 Function* Original(const char* name) {
   void* const address = dlsym(RTLD_NEXT, name);
@@ -35,8 +34,8 @@ void Release(Mutex* mutex) { __tsan_release(mutex); }
 
 }  // namespace
 
-// Members as the ABI sees them: `this` comes first. The mangled name contains the inline namespace
-// of Debian's build.
+// Calls member functions as free functions whose first argument is `this`. The mangled name
+// contains the inline namespace of Debian's build.
 #define KVORUM_ORIGINAL(function, prefix, mangled)        \
   static std::type_identity_t<function>* const original = \
       Original<function>(prefix "4absl7debian3" mangled)
@@ -65,8 +64,7 @@ void Mutex::ReaderLock() {
   original(this);
   Acquire(this);
 }
-// Orders readers among each other too, which is more than the truth: a write under a reader lock is
-// not found.
+// This also orders readers with each other, so a write under a reader lock goes undetected.
 void Mutex::ReaderUnlock() {
   KVORUM_ORIGINAL(void(Mutex*), "_ZN", "5Mutex12ReaderUnlockEv");
   Release(this);
@@ -79,9 +77,9 @@ bool Mutex::ReaderTryLock() {
   return locked;
 }
 
-// Waiting gives the lock away and takes it back inside Abseil. A Condition is evaluated by whoever
-// unlocks, after our Release: where a test under ThreadSanitizer comes by, wait on a CondVar
-// instead.
+// Waiting releases and reacquires the lock inside Abseil. The unlocking thread evaluates a
+// Condition after the Release annotation, which looks like a race. Code that is tested under
+// ThreadSanitizer should wait on a CondVar instead.
 void Mutex::Await(const Condition& condition) {
   KVORUM_ORIGINAL(void(Mutex*, const Condition&), "_ZN", "5Mutex5AwaitERKNS0_9ConditionE");
   Release(this);

@@ -1,6 +1,7 @@
 #pragma once
-// Distinct integer types for the quantities that must never be mixed up. Construction from a plain
-// integer is explicit; `value()` gives it back. All are cheap values, safe on any thread.
+// Strongly typed integers, which keep terms, indexes, revisions and IDs from being mixed up.
+// Construction from an integer is explicit, and `value()` returns the integer. They are cheap value
+// types.
 
 #include <compare>
 #include <cstddef>
@@ -22,7 +23,7 @@ class TypedId {
 
   constexpr TypedId operator+(Rep n) const { return TypedId(value_ + n); }
   constexpr TypedId operator-(Rep n) const { return TypedId(value_ - n); }
-  // Distance between two of a kind.
+  // Returns the distance between two values of the same type.
   constexpr Rep operator-(TypedId other) const { return value_ - other.value_; }
   constexpr TypedId& operator++() {
     ++value_;
@@ -39,19 +40,19 @@ class TypedId {
   Rep value_{};
 };
 
-// Raft term; 0 before the first election.
+// A Raft term. It is 0 before the first election.
 using Term = TypedId<struct TermTag, uint64_t>;
-// Position in the raft log; the first entry has index 1, 0 means "none".
+// A position in the Raft log. The first entry has index 1, and 0 means "none".
 using Index = TypedId<struct IndexTag, uint64_t>;
-// Raft member; 0 means "none".
+// The ID of a Raft member. 0 means "none".
 using MemberId = TypedId<struct MemberIdTag, uint64_t>;
 using ClusterId = TypedId<struct ClusterIdTag, uint64_t>;
-// Main revision of the store; a fresh store is at 1, -1 stands for "never compacted".
+// A main revision of the MVCC store. A new store is at revision 1, and -1 means "never compacted".
 using Revision = TypedId<struct RevisionTag, int64_t>;
-// Lease; 0 means "no lease".
+// The ID of a lease. 0 means "no lease".
 using LeaseId = TypedId<struct LeaseIdTag, int64_t>;
 
-// How ids are written in logs, file names of members and HTTP: lower-case hex without padding.
+// Formats an ID as in logs, member file names and HTTP: in lower-case hex without padding.
 std::string HexId(uint64_t id);
 inline std::string HexId(MemberId id) { return HexId(id.value()); }
 inline std::string HexId(ClusterId id) { return HexId(id.value()); }

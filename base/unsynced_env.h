@@ -1,13 +1,13 @@
 #pragma once
-// The machine's file system without its syncs, for tests that are thrown away with their data.
+// An Env that never syncs, for test clusters whose data is disposable.
 
 #include "base/env.h"
 
 namespace kvorum {
 
-// Files and directories of PosixEnv(), but Sync(), SyncData() and SyncDir() say OK and do nothing:
-// no rule of env.h about durability holds. A killed process loses nothing by it; a machine that
-// stops loses what the kernel has not written yet, in any order. Never destroyed.
+// Returns an Env like PosixEnv(), except that Sync(), SyncData() and SyncDir() do nothing and
+// return OK. The durability rules of env.h do not hold. Killing the process loses no data, but a
+// host crash can lose any part of what the kernel has not yet written. The Env is never destroyed.
 Env& UnsyncedEnv();
 
 }  // namespace kvorum

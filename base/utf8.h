@@ -1,6 +1,6 @@
 #pragma once
-// Characters in UTF-8, as RFC 3629 allows them: no overlong forms, no surrogates, nothing above
-// U+10FFFF. Pure functions.
+// UTF-8 encoding and decoding according to RFC 3629, which excludes overlong forms, surrogates and
+// code points above U+10FFFF.
 
 #include <cstddef>
 #include <cstdint>
@@ -15,13 +15,14 @@ struct Rune {
   bool valid = false;
 };
 
-// The character at the front of `text`; one invalid byte if there is none. REQUIRES: not empty.
+// Decodes the first character of `text`. If it is malformed, returns an invalid Rune of one byte.
+// REQUIRES: `text` is not empty.
 Rune TakeRune(std::string_view text);
 
-// Whether all of `text` is well-formed; the empty text is.
+// Returns true if `text` is well-formed UTF-8 or empty.
 bool IsUtf8(std::string_view text);
 
-// REQUIRES: `code` is a character.
+// Appends the UTF-8 encoding of `code`, which must be a valid code point.
 void AppendRune(uint32_t code, std::string* out);
 
 }  // namespace kvorum

@@ -52,7 +52,7 @@ WakeupBatch::Target* WakeupBatch::FlushButOne() {
   return std::exchange(handed_back_, nullptr);
 }
 
-// A target may do work here, which may add others or itself again.
+// A target may run work inline, which can add further targets or itself again.
 void WakeupBatch::Flush() {
   while (!empty()) {
     for (size_t i = 0; i < targets_.size(); ++i) {

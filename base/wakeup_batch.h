@@ -1,21 +1,21 @@
 #pragma once
-// WakeupBatch: wake-ups put off until the thread that causes them has nothing else to do.
+// WakeupBatch defers the wake-ups that a thread causes until that thread is about to go idle.
 //
-// To wake a thread costs more than what a stage does with one item. A thread that handles events
-// in bursts opens a WakeupBatch for as long as it runs and flushes it before it blocks; queues that
-// are told that a wake-up may wait then have their consumer woken once a burst. On a thread without
-// a batch nothing is put off.
+// Waking a thread costs more than a stage's work for one item. A thread that handles events in
+// bursts therefore keeps a WakeupBatch for its lifetime, and flushes it before it blocks. Pushes
+// with Wakeup::kMayWait then wake each consumer once per burst. A thread without a batch wakes
+// consumers immediately.
 //
 //   WakeupBatch wakeups;
 //   while (...) {
 //     if (!TryNext(&event)) {
-//       wakeups.Flush();  // nobody may wait for a thread that waits
+//       wakeups.Flush();  // Never block with wake-ups pending.
 //       Next(&event);
 //     }
 //     Handle(event);      // queue.TryPush(item, cost, Wakeup::kMayWait)
 //   }
 //
-// Threads: a batch belongs to the thread that made it. At most one a thread.
+// Only the thread that created a batch may use it, and a thread has at most one.
 
 #include <vector>
 
@@ -23,40 +23,47 @@ namespace kvorum {
 
 enum class Wakeup : bool { kNow, kMayWait };
 
-// The work that a thread may do in the place of an idle consumer, rather than wake it.
+// Which work a thread may run inline instead of waking an idle consumer: none, only work that never
+// blocks, or any work.
 enum class Help { kNone, kWithoutBlocking, kAny };
 
 class WakeupBatch {
  public:
-  // Has a consumer that may sleep on it. Must outlive the flush that follows its Add.
+  // A queue or similar object whose consumer may be asleep. It must outlive the flush that follows
+  // its Add.
   class Target {
    public:
     virtual ~Target() = default;
-    // Wakes the consumer if there is something for it, or does its work if `help` allows that.
+    // If there is pending work, wakes the consumer or, if `help` allows, runs the work inline.
     // Thread-safe.
     virtual void WakeIfFilled(Help help) = 0;
   };
 
   explicit WakeupBatch(Help help = Help::kWithoutBlocking);
-  ~WakeupBatch();  // Flush()
+  ~WakeupBatch();  // Calls Flush().
   WakeupBatch(const WakeupBatch&) = delete;
   WakeupBatch& operator=(const WakeupBatch&) = delete;
 
-  // Puts a wake-up of `target` into this thread's batch. False: there is none, wake it now.
+  // Adds `target` to the calling thread's batch. Returns false if the thread has no batch, in which
+  // case the caller must wake the consumer itself.
   static bool Add(Target* target);
-  // Likewise, behind all others, also those that the flush itself adds. One target a thread.
+  // Like Add, but `target` is woken after all others, including those added during the flush. A
+  // batch can have only one such target.
   static bool AddLast(Target* target);
-  // For a target whose work this thread could do if it might block. False: see to it now.
+  // Called by a target whose work could run inline if the thread were allowed to block. Returns
+  // true if the current FlushButOne() will return the target. Otherwise the target must wake its
+  // consumer now.
   static bool HandBack(Target* target);
   bool empty() const { return targets_.empty() && last_ == nullptr; }
   void Flush();
-  // Flush for a thread that may be able to block afterwards. The one target that has handed itself
-  // back, if any, is not woken: the caller owes it a WakeIfFilled.
+  // Like Flush, for a thread that may be able to block afterwards. Returns the one target that
+  // called HandBack successfully, or null. That target has not been woken, and the caller must call
+  // its WakeIfFilled.
   [[nodiscard]] Target* FlushButOne();
 
  private:
   const Help help_;
-  std::vector<Target*> targets_;  // each once
+  std::vector<Target*> targets_;  // Has no duplicates.
   Target* last_ = nullptr;
   bool takes_back_ = false;
   Target* handed_back_ = nullptr;

@@ -1,10 +1,9 @@
 #pragma once
-// WorkerPool: a few threads for reads that need the disk or take long. Work waits in one queue;
-// when that is full, new work is refused rather than delayed without bound.
+// WorkerPool is a thread pool for work that blocks on the disk or takes long, such as large reads.
+// It has one bounded queue, and rejects new work when that is full.
 //
-// One with kYielding gives way to everything else where processors are short: for what reads much
-// and nobody waits for. Such work must hold no lock that others want: they would have to wait for
-// its turn.
+// A pool started with Urgency::kYielding runs at low CPU priority, for bulk work that is not
+// latency-sensitive. Such work must not hold contended locks, which would cause priority inversion.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -28,9 +27,9 @@ class WorkerPool {
 
   enum class Urgency { kClient, kYielding };
   void Start(size_t threads, Urgency urgency = Urgency::kClient);
-  // False, with nothing done, when the queue is full or the pool does not run.
+  // Queues `work`. Returns false if the queue is full or the pool is not running.
   [[nodiscard]] bool Run(std::function<void()> work);
-  // Finishes what is queued. Idempotent.
+  // Finishes the queued work and joins the threads. Idempotent.
   void Stop();
 
  private:

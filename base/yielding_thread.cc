@@ -6,8 +6,8 @@
 namespace kvorum {
 
 void YieldToOtherThreads() {
-  constexpr int kNicer = 10;  // than before: the whole process may have been started nice
-  const auto self = static_cast<id_t>(gettid());  // Linux has one niceness for each thread
+  constexpr int kNicer = 10;  // Relative, since the process may already be niced.
+  const auto self = static_cast<id_t>(gettid());  // On Linux, each thread has its own nice value.
   setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + kNicer);
 }
 

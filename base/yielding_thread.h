@@ -1,10 +1,10 @@
 #pragma once
-// Threads whose work can wait for all other work.
+// Lowers the CPU priority of background threads.
 
 namespace kvorum {
 
-// From now on the calling thread gets about a tenth of a processor that others want as well. Not to
-// be taken back. It should hold no lock for which others would then have to wait.
+// Permanently raises the calling thread's nice value by 10, so that it gets about a tenth of a
+// contended CPU. To avoid priority inversion, the thread should not hold contended locks.
 void YieldToOtherThreads();
 
 }  // namespace kvorum
