@@ -1,4 +1,5 @@
-# The offline tool: sees what the server's main.cc sees. utl.h first.
+# The offline tool, kvorumutl. It may use the same libraries as the server's main.cc. Start with
+# utl.h.
 kvorum_library(kvorum_utl
   SOURCES
     backup_archive.cc

@@ -11,7 +11,7 @@
 namespace kvorum::utl {
 namespace {
 
-// The error that Go's strconv gives for `text`.
+// Returns the error that Go's strconv reports for `text`.
 Status ConversionError(const Status& status, std::string_view function, std::string_view text) {
   const bool range = absl::IsOutOfRange(status);
   return absl::InvalidArgumentError(StrCat("strconv.", function, ": parsing ", GoQuote(text), ": ",

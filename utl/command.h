@@ -1,8 +1,8 @@
 #pragma once
-// Commands and their flags as data, and the values that a command line gave them.
+// Describes commands and their flags as data, and holds the flag values of a command line.
 //
-// One tree says everything: what is parsed, what the usage shows, what a shell completes, and what
-// runs. Follows github.com/spf13/cobra and pflag in behaviour.
+// One command tree drives parsing, usage text, shell completion and execution. The behavior follows
+// github.com/spf13/cobra and pflag.
 
 #include <cstdint>
 #include <functional>
@@ -23,46 +23,47 @@ enum class FlagKind { kString, kBool, kInt, kUint, kDuration };
 
 struct FlagSpec {
   std::string name;
-  std::string shorthand;  // one letter, or none
+  std::string shorthand;  // One letter, or empty.
   FlagKind kind = FlagKind::kString;
-  std::string initial;  // the default, as it would be given
+  std::string initial;  // The default value, in command-line syntax.
   std::string help;
   bool required = false;
-  // For completion: what the value is, if that is known.
+  // Hints for completing the value: it is a directory, or one of `choices`.
   bool directory = false;
   std::vector<std::string> choices = {};
 };
 
-// The tool's surroundings: files, clock, output. All must outlive the run.
+// The context in which a command runs: its file system, clock and output streams. They must all
+// outlive the command.
 struct Surroundings {
   Env* env = nullptr;
   const Clock* clock = nullptr;
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
-  bool err_is_terminal = false;  // then long commands show how far they are
+  bool err_is_terminal = false;  // Enables the progress display of long commands.
 };
 
-// How a command ended: 0, or a code and why.
+// The result of a command: its exit code and, if that is not 0, an error message.
 struct Ending {
   int code = 0;
   std::string error = {};
 };
 inline constexpr int kExitError = 1;
-// Where etcdutl panics: a file that is no database, a database in use.
+// The exit code for cases in which etcdutl panics, such as an invalid or locked database file.
 inline constexpr int kExitPanic = 2;
 inline constexpr int kExitBadFeature = 4;
 inline constexpr int kExitBadArgs = 128;
 
-// Values of all flags of a command.
+// The values of all flags of a command.
 class FlagValues {
  public:
-  // A further flag, at its default.
+  // Adds a flag with its default value.
   void Define(const FlagSpec& flag);
-  // InvalidArgument with Go's text for what is no value of the flag's kind.
+  // Returns InvalidArgument, with Go's message, if `text` is not a valid value of the flag's kind.
   Status Set(const FlagSpec& flag, std::string_view text);
   bool changed(std::string_view name) const { return changed_.contains(name); }
 
-  // REQUIRES for all of these: the flag is defined, and of that kind.
+  // These return a flag's value. REQUIRES: the flag is defined and has the corresponding kind.
   const std::string& Text(std::string_view name) const { return values_.find(name)->second; }
   bool Bool(std::string_view name) const;
   int64_t Int(std::string_view name) const;
@@ -75,41 +76,41 @@ class FlagValues {
 };
 
 struct Command;
-// From the root to the command meant.
+// The commands from the root to the selected subcommand.
 using CommandPath = std::vector<const Command*>;
 
-// A command line taken apart.
+// A parsed command line.
 struct Invocation {
   CommandPath path;
   FlagValues flags;
-  std::vector<std::string> args;  // what is no flag
+  std::vector<std::string> args;  // The positional arguments.
 };
 
 struct Command {
   std::string name;
-  std::string use = {};      // how to call it, from its name on
-  std::string summary = {};  // a line
-  bool flags_in_use = true;  // whether the usage says "[flags]"
-  // By name; --help among them.
+  std::string use = {};      // The usage line, starting with the command's name.
+  std::string summary = {};  // A one-line description.
+  bool flags_in_use = true;  // True if the usage line ends in "[flags]".
+  // The command's own flags, including --help.
   std::vector<FlagSpec> flags = {};
-  // Likewise, of this command and those below it.
+  // Flags that apply to this command and to all of its subcommands.
   std::vector<FlagSpec> persistent_flags = {};
-  // By name.
+  // The subcommands, sorted by name.
   std::vector<Command> commands = {};
-  std::vector<std::string> valid_args = {};  // of the first argument; empty: any
-  int exact_args = -1;                       // how many there must be; -1: the command looks itself
-  // Nothing: it shows its usage.
+  std::vector<std::string> valid_args = {};  // Allowed argument values, or empty for any.
+  int exact_args = -1;                       // Required argument count, or -1 if `run` checks it.
+  // Runs the command. If it is empty, the command prints its usage.
   std::function<Ending(const Invocation&, const Surroundings&)> run = {};
 };
 
-// Flags of the command itself, and those it has from the commands above; each by name.
+// These return the flags that the command defines and those that it inherits, sorted by name.
 std::vector<const FlagSpec*> LocalFlags(const CommandPath& path);
 std::vector<const FlagSpec*> InheritedFlags(const CommandPath& path);
-// Null when the command has no such flag.
+// These return null if the command has no such flag.
 const FlagSpec* FindFlag(const CommandPath& path, std::string_view name);
 const FlagSpec* FindShorthand(const CommandPath& path, char letter);
 
-// "etcdutl snapshot restore".
+// Returns the command's full name, such as "etcdutl snapshot restore".
 std::string PathText(const CommandPath& path);
 
 }  // namespace kvorum::utl

@@ -15,13 +15,13 @@
 namespace kvorum::utl {
 namespace {
 
-// Names this near to what was typed are suggested.
+// The maximum edit distance for suggesting a command in place of a mistyped name.
 constexpr size_t kSuggestionDistanceMax = 2;
 
 bool IsBoolFlag(const FlagSpec* flag) { return flag != nullptr && flag->kind == FlagKind::kBool; }
 
-// Whether the next word is the value of this one, by its form alone: an unknown flag takes one, and
-// --help is not known before the command is.
+// Returns true if `word` is a flag that consumes the next word. As in cobra, unknown flags do, and
+// --help is unknown until the command has been selected.
 bool TakesNextWord(const CommandPath& path, std::string_view word) {
   if (!word.starts_with('-') || word.find('=') != std::string_view::npos) return false;
   const bool long_form = word.starts_with("--");
@@ -31,7 +31,7 @@ bool TakesNextWord(const CommandPath& path, std::string_view word) {
   return !IsBoolFlag(flag) || flag->name == kHelpCommand;
 }
 
-// Where the first word is that is neither a flag nor the value of one.
+// Returns the position of the first word that is neither a flag nor a flag's value.
 std::optional<size_t> FirstArgument(const CommandPath& path,
                                     const std::vector<std::string>& words) {
   for (size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
@@ -53,7 +53,7 @@ const Command* FindChild(const Command& command, std::string_view name) {
   return beginning.size() == 1 ? beginning[0] : nullptr;
 }
 
-// Levenshtein's distance.
+// Returns the Levenshtein distance.
 size_t Distance(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), size_t{0});
@@ -81,7 +81,7 @@ std::string Suggestions(const Command& command, const std::string& typed) {
   return list.empty() ? "" : StrCat("\n\nDid you mean this?\n", list);
 }
 
-// Takes words as flags and their values.
+// Parses words into flag values and positional arguments.
 class FlagParser {
  public:
   FlagParser(const CommandPath& path, const std::vector<std::string>& words)
@@ -92,10 +92,10 @@ class FlagParser {
  private:
   void TakeLong(std::string_view word);
   void TakeShort(std::string_view letters);
-  // One letter of `letters`; what is left of them.
+  // Parses the first shorthand flag in `letters`, and returns the unconsumed letters.
   std::string_view TakeLetter(std::string_view letters);
   void Set(const FlagSpec& flag, std::string_view text);
-  // The next word as a value; nothing when there is none.
+  // Consumes and returns the next word, or returns nullopt if there is none.
   std::optional<std::string_view> NextWord();
   void Fail(std::string text) { result_.error = std::move(text); }
 

@@ -1,9 +1,9 @@
 #pragma once
-// From the words of a command line to a command, its flags and its arguments.
+// Parses a command line into a command, its flags and its arguments.
 //
-// Rules, texts and the order of errors are those of cobra and pflag: flags may stand anywhere up to
-// "--", "--x v", "--x=v", "-w v", "-wv" and "-w=v" are the same, a bool takes no separate word, and
-// a command may be abbreviated as long as only one begins like that.
+// The rules, messages and order of errors are those of cobra and pflag. Flags may appear anywhere
+// before "--". The forms "--x v", "--x=v", "-w v", "-wv" and "-w=v" are equivalent, but a boolean
+// flag does not consume the next word. A command may be abbreviated to any unique prefix.
 
 #include <string>
 #include <string_view>
@@ -13,23 +13,23 @@
 
 namespace kvorum::utl {
 
-// Which command is meant, and the words that are not part of its name.
+// The selected command, and the remaining words of the command line.
 struct Found {
   CommandPath path;
   std::vector<std::string> words;
-  std::string error;  // not empty: no such command below path.back()
+  std::string error;  // Set if path.back() has no such subcommand.
 };
 Found FindCommand(const Command& root, const std::vector<std::string>& words);
 
 struct ParsedFlags {
   FlagValues values;
   std::vector<std::string> args;
-  std::string error;  // not empty: parsing ended there
+  std::string error;  // Set if parsing stopped at an error.
 };
 ParsedFlags ParseFlags(const CommandPath& path, const std::vector<std::string>& words);
 
-// Says what is wrong with number and values of the arguments, or which required flags are missing;
-// empty if nothing.
+// Checks the number and values of the arguments, and that all required flags are set. Returns an
+// error message, or an empty string on success.
 std::string CheckArguments(const Invocation& invocation);
 
 }  // namespace kvorum::utl

@@ -21,7 +21,7 @@
 namespace kvorum::utl {
 namespace {
 
-// Called by this name the tool has etcdutl's commands and no others.
+// Under this name, the tool has only etcdutl's commands.
 constexpr std::string_view kOriginalName = "etcdutl";
 
 Ending PrintVersion(const Invocation&, const Surroundings& around) {
@@ -80,7 +80,7 @@ Command CompletionCommand() {
           .run = PrintCompletion};
 }
 
-// `extended`: with the command that is not etcdutl's.
+// `extended` adds `snapshot save` and the flags that etcdutl does not have.
 Command SnapshotCommand(bool extended) {
   return {.name = "snapshot",
           .use = "snapshot <subcommand>",

@@ -1,5 +1,5 @@
 #pragma once
-// The tree of all commands.
+// Builds the tool's command tree.
 
 #include <string>
 
@@ -7,10 +7,10 @@
 
 namespace kvorum::utl {
 
-// `name`: of the program.
+// Returns the root command. `name` is the program's name; "etcdutl" omits kvorum's extensions.
 Command EtcdutlCommands(const std::string& name);
 
-// Exits that several commands share.
+// Converts an error to a command result with the exit code `code`.
 Ending ErrorEnding(const Status& status, int code = kExitError);
 
 }  // namespace kvorum::utl

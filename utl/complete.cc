@@ -25,7 +25,7 @@ struct Answer {
   std::string error;
 };
 
-// Finds what `last` may become behind `words`.
+// Finds the completions of `last`, the word that follows `words`.
 class Completer {
  public:
   Completer(const Command& root, std::vector<std::string> words, std::string last)
@@ -34,9 +34,9 @@ class Completer {
   Answer Run();
 
  private:
-  // The flag whose value is being typed; takes its word off.
+  // Returns the flag whose value is being completed, or null, and removes that flag from the input.
   const FlagSpec* TakeOpenFlag();
-  // Of "--flag=value" or "-f=value", cut at the sign.
+  // Handles "--flag=value" and "-f=value". `equals` is the position of '='.
   const FlagSpec* TakeFlagBefore(size_t equals);
   void CompleteValue(const FlagSpec& flag);
   void CompleteFlagNames();
@@ -89,7 +89,7 @@ const FlagSpec* Completer::TakeOpenFlag() {
 
 void Completer::CompleteValue(const FlagSpec& flag) {
   if (flag.directory) answer_.directive = kCompleteDirectories;
-  // All of them: the shell knows which begin like what was typed, and where that begins.
+  // Offers all choices, because the shell knows where the value starts and filters by prefix.
   for (const std::string& choice : flag.choices) answer_.candidates.push_back({choice});
 }
 

@@ -1,14 +1,14 @@
 #pragma once
-// Completion of a command line in a shell. The shells' scripts are a few lines that ask the program
-// itself, by the hidden command that programs built on cobra have:
+// Shell completion. The shell scripts are short wrappers that query the program through cobra's
+// hidden `__complete` command:
 //
 //   $ etcdutl __complete snapshot ''
 //   restore<TAB>Restores an etcd member snapshot to an etcd directory
 //   status<TAB>Gets backend snapshot status of a given file
 //   :4
 //
-// The last line is a sum of Directive: what the shell is to do beside. So the scripts that real
-// etcdutl generates work with this program, too.
+// The last line is a bit mask of Directive values, which tells the shell what else to complete.
+// Because the protocol is cobra's, the scripts that etcdutl generates work with this program too.
 
 #include <string>
 #include <string_view>
@@ -24,13 +24,13 @@ enum Directive : int {
   kCompleteDirectories = 16,
 };
 
-// `words` without the program's name.
+// Returns true if `words`, which exclude the program's name, invoke the completion command.
 bool IsCompletionRequest(const std::vector<std::string>& words);
-// The last word is the one to be completed. Returns the exit code.
+// Prints the completions of the last word, and returns the exit code.
 int Complete(const Command& root, const std::vector<std::string>& words,
              const Surroundings& around);
 
-// The script that a shell has to read. REQUIRES: `shell` is bash, zsh, fish or powershell.
+// Returns the completion script for `shell`, which must be bash, zsh, fish or powershell.
 std::string CompletionScript(std::string_view shell, std::string_view program);
 
 }  // namespace kvorum::utl

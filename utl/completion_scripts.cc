@@ -1,6 +1,6 @@
-// The scripts by which shells ask for completions; complete.h says how. Each finds the program by
-// the word the user typed and answers with what it says, then with files or directories if it asks
-// for these.
+// The shell completion scripts; complete.h describes the protocol. Each script runs the program
+// under the name that the user typed and offers its candidates, plus files or directories if the
+// directive requests them.
 #include <absl/strings/str_replace.h>
 
 #include "base/check.h"
@@ -10,7 +10,7 @@
 namespace kvorum::utl {
 namespace {
 
-// The program's name stands for PROGRAM.
+// PROGRAM is a placeholder for the program's name.
 constexpr std::string_view kBash = R"sh(# bash completion for PROGRAM
 # For this shell, and as a line of ~/.bashrc for all new ones:
 #   source <(PROGRAM completion bash)

@@ -8,7 +8,7 @@
 namespace kvorum::utl {
 namespace {
 
-// RFC 3339, to the second, in local time.
+// Formats `time` as RFC 3339 local time, to the second.
 std::string TimeText(WallTime time) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time).time_since_epoch();
   const auto unix_time = static_cast<time_t>(seconds.count());

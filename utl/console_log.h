@@ -1,6 +1,6 @@
 #pragma once
-// The lines in which etcdutl tells of its steps: for people, not for a collector of logs, and so in
-// zap's console form and not in that of base/log.h:
+// Logs a command's steps as etcdutl does. The lines are for people, so they use zap's console
+// format rather than the JSON of base/log.h:
 //
 //   2026-11-21T18:56:03Z<TAB>info<TAB>utl/restore.cc:90<TAB>added member<TAB>{"urls": ["a", "b"]}
 
@@ -13,7 +13,7 @@
 
 namespace kvorum::utl {
 
-// One thread. Stream and clock must outlive it.
+// Not thread-safe. The stream and the clock must outlive this object.
 class ConsoleLog {
  public:
   ConsoleLog(std::ostream& out, const Clock& clock) : out_(out), clock_(clock) {}

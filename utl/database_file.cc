@@ -38,7 +38,7 @@ Status AsGoSays(const Status& status) {
   const bool from_system =
       absl::IsNotFound(status) || absl::IsInternal(status) || absl::IsResourceExhausted(status);
   std::string text(ToStd(status.message()));
-  // Ours ends in strerror's words, which begin with a capital.
+  // The Env's messages end with the text of strerror, which starts with a capital letter.
   const size_t colon = text.rfind(": ");
   if (!from_system || colon == std::string::npos) return status;
   char& first = text[colon + 2];

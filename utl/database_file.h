@@ -1,5 +1,5 @@
 #pragma once
-// Opening a database file that a command was given.
+// Opens and locks the bbolt file that a command operates on.
 
 #include <memory>
 #include <string>
@@ -13,10 +13,11 @@ namespace kvorum::utl {
 
 struct DatabaseFile {
   std::unique_ptr<FileLock> lock;
-  std::unique_ptr<File> file;  // to be read
+  std::unique_ptr<File> file;  // Opened read-only.
 };
 
-// The file, kept from changing. Errors: of Take and Env::Open.
+// Locks the file, waiting up to --timeout, and opens it. Returns the errors of FileLock::Take and
+// Env::Open, in Go's wording.
 StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind,
                                     const Invocation& invocation, const Surroundings& around);
 
@@ -24,10 +25,10 @@ StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind
 StatusOr<DatabaseFile> OpenSnapshotFile(const std::string& path, const Invocation& invocation,
                                         const Surroundings& around);
 
-// Whether there is something at `path`; NotFound and the like with Go's text if not.
+// Returns OK if `path` exists, and otherwise an error such as NotFound in Go's wording.
 Status CheckExists(const std::string& path, const Surroundings& around);
 
-// An error of the system as Go words it: "open x: no such file or directory".
+// Rewords a system error as Go prints it: "open x: no such file or directory".
 Status AsGoSays(const Status& status);
 
 }  // namespace kvorum::utl

@@ -1,6 +1,6 @@
 #pragma once
-// `defrag`: gives back the room that compactions left, in the directory of a member that is not
-// running: of kvorum's by store_defrag.h, of etcd's by writing its database file anew.
+// `defrag` reclaims the disk space that compactions have freed in the data directory of a stopped
+// member. It uses store_defrag.h for kvorum's RocksDB backend, and rewrites etcd's bbolt file.
 
 #include "utl/command.h"
 

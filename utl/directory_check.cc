@@ -153,9 +153,9 @@ class DirectoryChecker {
 
   void CheckWalSegments() {
     const auto names = wal::ListSegments(env_, paths_.wal);
-    if (!names.ok()) return;  // CheckStartup() has reported it
+    if (!names.ok()) return;  // CheckStartup() has reported the error.
     report_.wal_segments = static_cast<int>(names->size());
-    if (report_.state) return;  // CheckStartup() has verified every segment
+    if (report_.state) return;  // CheckStartup() has verified every segment.
     uint32_t crc = 0;
     uint64_t expected = names->front().seq;
     for (const wal::SegmentName& name : *names) {
@@ -264,7 +264,7 @@ class DirectoryChecker {
   const server::DataPaths& paths_;
   Progress progress_;
   DirectoryReport report_;
-  Finding startup_error_;  // empty if the checks of startup pass
+  Finding startup_error_;  // Empty if the startup checks pass.
 };
 
 }  // namespace

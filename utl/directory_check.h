@@ -22,8 +22,8 @@ struct Finding {
 
 struct DirectoryReport {
   std::vector<Finding> errors;
-  std::vector<Finding> notices;                 // conditions that are not damage
-  std::optional<server::DirectoryState> state;  // absent if startup would refuse the directory
+  std::vector<Finding> notices;                 // Conditions that are not damage.
+  std::optional<server::DirectoryState> state;  // Absent if startup would refuse the directory.
   int wal_segments = 0;
   int sst_files = 0;
   int snapshot_files = 0;

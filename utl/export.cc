@@ -24,7 +24,8 @@ namespace {
 // Marks unfinished output. The name is distinctive because the next run removes such a leftover.
 constexpr std::string_view kPartSuffix = ".kvorumutl-part";
 
-// The store as etcd's database file, synced; `with_sum`: and the checksum of a snapshot behind it.
+// Writes the store as a bbolt file and syncs it. `with_sum` appends the SHA-256 hash that a
+// snapshot ends with.
 Status WriteDatabase(const mvcc::Store& store, const std::string& path, bool with_sum,
                      const Surroundings& around) {
   mvcc::boltfile::DatabaseExport database(store.NewTwoPassIterator());

@@ -1,12 +1,13 @@
 #pragma once
-// Ways out of the directory of a kvorum that does not run, be it dead or stopped:
+// Commands that extract the data of a stopped or crashed kvorum member:
 //
-//   export --data-dir DIR OUTPUT     a directory on which etcd 3.7 goes on as this member
-//   snapshot save --data-dir DIR FILE  a snapshot as `etcdctl snapshot save` makes one; not after a
-//                                    kill, when the store lacks what only the log has
+//   export --data-dir DIR OUTPUT       Writes a data directory in which etcd 3.7 can continue as
+//                                      this member.
+//   snapshot save --data-dir DIR FILE  Writes a snapshot like that of `etcdctl snapshot save`. It
+//                                      fails after a crash that left writes only in the WAL.
 //
-// Both only read, and wait as long as somebody has the store open. Their output appears whole or
-// not at all. export_source.h describes the sources that they refuse.
+// Neither command modifies the source, and both wait up to --timeout while another process has it
+// open. Their output appears atomically. export_source.h describes the sources that they refuse.
 
 #include "utl/command.h"
 

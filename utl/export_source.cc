@@ -128,7 +128,7 @@ StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, D
 StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout) {
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
-  // A forgotten --wal-dir must not pass for a lost WAL.
+  // A forgotten --wal-dir must not be mistaken for a lost WAL.
   if (const Status listed = env.List(paths.wal).status(); !listed.ok()) {
     return Status(
         listed.code(),
@@ -136,7 +136,7 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
                ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
   }
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
-  // Neither must an error such as EACCES, which says nothing about the contents.
+  // An error such as EACCES says nothing about the contents, so it does not count as damage either.
   if (absl::IsInternal(wal.status())) {
     return absl::InternalError(
         StrCat("cannot read the WAL: ", ToStd(wal.status().message()),

@@ -16,7 +16,7 @@ namespace kvorum::utl {
 
 struct ExportSource {
   DirectoryLock lock;
-  std::unique_ptr<mvcc::Store> store;  // read-only
+  std::unique_ptr<mvcc::Store> store;  // Opened read-only.
   // Describes writes that a snapshot of `store` lacks or may lack. Empty if there are none.
   std::string warning;
 };

@@ -1,9 +1,9 @@
 #pragma once
-// The lock that etcd's database library holds on its file while it has it open: flock(2), for one
-// who writes or many who read.
+// The flock(2) lock that bbolt holds on an open database file: exclusive for a writer, and shared
+// for readers.
 //
-// The waiter has opened the file before. When the lock comes, the file may have been replaced by
-// another (see member_database.h): then it is the other's lock that counts, and is waited for.
+// A waiter opens the file before it gets the lock, and the file may be replaced in between (see
+// member_database.h). Take() then reopens the path and waits for the new file's lock.
 
 #include <memory>
 #include <string>
@@ -13,7 +13,7 @@
 
 namespace kvorum::utl {
 
-// Held until it is destroyed.
+// Holds the lock until it is destroyed.
 class FileLock {
  public:
   enum class Kind {
@@ -23,13 +23,14 @@ class FileLock {
     kSharedFcntl,
   };
 
-  // Waits up to `timeout`, for ever with 0. NotFound, Internal: the file cannot be opened.
-  // DeadlineExceeded "timeout": somebody else has it.
+  // Waits up to `timeout` for the lock, or indefinitely if it is 0. Returns NotFound or Internal if
+  // the file cannot be opened, and DeadlineExceeded "timeout" if another process still holds the
+  // lock.
   static StatusOr<std::unique_ptr<FileLock>> Take(const std::string& path, Kind kind,
                                                   Duration timeout);
   ~FileLock();
 
-  // Whether the file has been removed or replaced under all of its names.
+  // Returns true if the locked file has no hard links left, because it was removed or replaced.
   bool nameless() const;
 
   FileLock(const FileLock&) = delete;
@@ -38,7 +39,7 @@ class FileLock {
  private:
   explicit FileLock(int fd) : fd_(fd) {}
   Status Wait(const std::string& path, Kind kind, TimePoint deadline);
-  // Whether the file is the one at `path`.
+  // Returns true if `path` still refers to the locked file.
   bool IsOf(const std::string& path) const;
 
   const int fd_;

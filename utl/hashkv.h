@@ -1,5 +1,6 @@
 #pragma once
-// `hashkv`: the hash of the history that members compare, of a database file.
+// `hashkv` prints the hash of a bbolt file's key history, which members compare to detect
+// corruption.
 
 #include "utl/command.h"
 

@@ -39,16 +39,16 @@ class Hasher {
   Status ReadMeta();
   Status NoteCompaction(std::string_view value);
   Status ForEachRow(const RowVisitor& visit) const;
-  // The last changes of all keys up to `at`, and the current revision.
+  // Records the last change of every key up to `at`, and finds the current revision.
   Status Note(Revision at);
-  // Which rows up to the compaction count.
+  // Determines which key revisions at or below the compacted revision are hashed.
   mvcc::KeyHashOptions Plan(Revision at) const;
   bool IsDead(const mvcc::RowKey& row, std::string_view key) const;
 
   const bolt::Reader& reader_;
   Revision compacted_ = mvcc::kNeverCompacted;
   Revision current_ = mvcc::kFirstRevision;
-  // Up to the revision hashed, and up to the compaction.
+  // The last change of each key up to the hashed revision, and up to the compacted revision.
   absl::flat_hash_map<std::string, LastChange> last_;
   absl::flat_hash_map<std::string, LastChange> last_compacted_;
 };
@@ -110,8 +110,8 @@ mvcc::KeyHashOptions Hasher::Plan(Revision at) const {
   return options;
 }
 
-// True for changes that a compaction removes, or is about to: all but the last change up to it, and
-// that if it is a deletion before it.
+// Returns true for a change that the compaction removes. It keeps only each key's last change up to
+// the compacted revision, and removes that too if it is a tombstone before that revision.
 bool Hasher::IsDead(const mvcc::RowKey& row, std::string_view key) const {
   if (row.revision.main > compacted_) return false;
   if (row.tombstone && row.revision.main < compacted_) return true;

@@ -1,5 +1,5 @@
 #pragma once
-// HashKV of a database file: what a server on it would answer.
+// Computes the HashKV response that a server would give for a bbolt file.
 
 #include <cstdint>
 
@@ -12,12 +12,12 @@ namespace kvorum::utl {
 struct HistoryHash {
   uint32_t hash = 0;
   Revision hashed;
-  Revision compacted;  // -1 for never; a compaction that was only begun counts
+  Revision compacted;  // -1 if never compacted. An unfinished compaction counts.
 };
 
-// Of the history up to `revision`; 0: of all. OutOfRange with etcd's text for a revision that is
-// compacted or still to come; DataLoss for a damaged file. Reads the rows of `key` twice. Memory:
-// the keys.
+// Hashes the history up to `revision`, or all of it if that is 0. Returns OutOfRange with etcd's
+// message for a compacted or future revision, and DataLoss for a damaged file. Reads the `key`
+// bucket twice, and keeps the keys but not the values in memory.
 StatusOr<HistoryHash> HashHistory(File& file, Revision revision);
 
 }  // namespace kvorum::utl

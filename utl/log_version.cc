@@ -23,7 +23,7 @@ using google::protobuf::Message;
 constexpr Release kConfChangeRelease{.major = 3, .minor = 0};
 constexpr Release kConfChangeV2Release{.major = 3, .minor = 4};
 
-// The highest of all that are named.
+// Tracks the highest version annotation seen.
 class Highest {
  public:
   void Name(const std::optional<Release>& release) {
@@ -46,7 +46,7 @@ void Highest::Visit(const Message& message) {
   for (const FieldDescriptor* field : fields) VisitField(message, *field);
 }
 
-// As the original, does not look into lists.
+// Like etcd, this does not descend into repeated fields.
 void Highest::VisitField(const Message& message, const FieldDescriptor& field) {
   Name(ParseRelease(field.options().GetExtension(versionpb::etcd_version_field)));
   if (field.is_repeated()) return;
@@ -66,7 +66,7 @@ void Highest::VisitEnum(const EnumValueDescriptor& value) {
 Status VisitRequest(const LogEntry& entry, Highest* highest) {
   etcdserverpb::InternalRaftRequest request;
   if (!server::ParseLogged(entry.data.view(), &request)) {
-    // Of 3.5 and earlier, which every release reads.
+    // This is a request of etcd 3.5 or earlier, which every version can read.
     if (server::ParseLegacyRequest(entry.data.view())) return absl::OkStatus();
     return absl::DataLossError(StrCat("entry ", entry.index.value(), " is no request"));
   }

@@ -1,6 +1,6 @@
 #pragma once
-// Which release of etcd it takes to read a piece of the raft log: the newest that is named, in the
-// options of the proto files, for any message, field or enum value in it.
+// Determines the minimum etcd version that can read a range of the Raft log. It is the highest
+// version with which the proto files annotate any message, field or enum value in the entries.
 //
 // Follows etcd server/storage/wal/version.go.
 
@@ -15,7 +15,7 @@
 
 namespace kvorum::utl {
 
-// A release: 3.7 or 3.7.1.
+// An etcd version, such as 3.7 or 3.7.1.
 struct Release {
   int major = 0;
   int minor = 0;
@@ -26,10 +26,11 @@ struct Release {
   std::string minor_text() const;  // "3.7"
 };
 
-// "3.7" or "3.7.1"; nothing for another text.
+// Parses "3.7" or "3.7.1". Returns nullopt for any other form.
 std::optional<Release> ParseRelease(std::string_view text);
 
-// Nothing for a log without entries. DataLoss when an entry is none of etcd's.
+// Returns the minimum version for `entries`, or nullopt if there are none. Returns DataLoss if an
+// entry is not a valid etcd request.
 StatusOr<std::optional<Release>> MinimalRelease(std::span<const LogEntry> entries);
 
 }  // namespace kvorum::utl

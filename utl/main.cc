@@ -16,7 +16,7 @@
 int main(int argc, char** argv) {
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   kvorum::RaiseDescriptorLimit();
-  // The libraries log their steps, which is of use to servers only.
+  // Silences the libraries' log lines, which are useful only in a server.
   if (!kvorum::log::Configure({.level = kvorum::log::Level::kFatal}).ok()) return 1;
   const kvorum::utl::Surroundings around{.env = &kvorum::PosixEnv(),
                                          .clock = &kvorum::SystemClock(),

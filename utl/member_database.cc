@@ -18,7 +18,7 @@
 namespace kvorum::utl {
 namespace {
 
-// A name that etcd takes for what a killed defragmentation left, and removes.
+// etcd treats a file with this name as a leftover of defragmentation, and removes it.
 constexpr std::string_view kCopySuffix = ".tmp.kvorumutl";
 
 Status OpenFailed(const Status& status) {
@@ -80,7 +80,7 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
   const std::string copy = StrCat(path, kCopySuffix);
   absl::Cleanup remove = [&] { (void)env.RemoveFile(copy); };
-  // To size the copy, and to write it.
+  // The file is read once to size the copy, and once to write it.
   constexpr uint64_t kPasses = 2;
   Progress progress(around, what, meta->pages * meta->page_bytes * kPasses);
   const std::unique_ptr<File> watched = WatchReads(*database->file, progress);
@@ -88,9 +88,10 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   RETURN_IF_ERROR(env.Rename(copy, path));
   std::move(remove).Cancel();
   RETURN_IF_ERROR(env.SyncDir(ParentDir(path)));
-  // An etcd that was started meanwhile has opened the old file and waits for its lock. It would go
-  // on in a file that is gone with it; so it has to fail, and finds the new one when started again.
-  // A file with another name left is somebody's copy, and keeps its metas.
+  // An etcd that started meanwhile has opened the old file and is waiting for its lock. It would
+  // write to an unlinked file and lose that data, so the old meta pages are erased to make it fail.
+  // It opens the new file when restarted. A file that still has another hard link is someone's
+  // copy, and is left intact.
   return database->lock->nameless() ? EraseMetas(**replaced, *meta) : absl::OkStatus();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// The database in a member's directory, of whichever kind, for commands that change it.
+// Locates a member's database, either etcd's bbolt file or kvorum's RocksDB backend, for commands
+// that modify it.
 
 #include <string>
 
@@ -18,15 +19,17 @@ FlagSpec WalDirFlag();
 struct MemberDatabase {
   std::string member_dir;
   std::string wal_dir;
-  std::string database;  // etcd's file
-  bool ours = false;     // there is a store of kvorum's, which is what counts then
+  std::string database;  // The path of etcd's bbolt file.
+  bool ours = false;     // True if a RocksDB backend exists, which takes precedence.
 };
 MemberDatabase FindMemberDatabase(const std::string& data_dir, const Surroundings& around);
 
-// Puts a changed, tightly packed copy in the place of etcd's file, at once and durably.
-// FailedPrecondition, as etcdutl panics, when it is in use or no database; DataLoss when it is
-// damaged; else errors of the disk. The copy is verified first and has the owner of the original.
-// On an error it is as it was. `what` is for the terminal.
+// Atomically and durably replaces the bbolt file at `path` with a compact copy that includes
+// `change`. The copy is verified first, and gets the owner of the original. An error before the
+// rename leaves the original unchanged. `what` labels the progress display.
+//
+// Returns FailedPrecondition if the file is locked or is not a database (cases in which etcdutl
+// panics), DataLoss if it is damaged, or an I/O error.
 Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
                        const std::string& what, const Invocation& invocation,
                        const Surroundings& around);

@@ -26,11 +26,11 @@ namespace {
 namespace bolt = mvcc::boltfile;
 
 constexpr Release kOldest{.major = 3, .minor = 5};
-// From which on the version is a row; older ones are told by what else is there.
+// The first version that records the storage version. Older ones are recognized by other records.
 constexpr Release kFirstWithRow{.major = 3, .minor = 6};
 constexpr Release kNewest{.major = 3, .minor = 7};
 
-// Rows of `meta` that say what release a database is of.
+// The records of the `meta` bucket that identify a database's storage version.
 struct VersionRows {
   std::optional<std::string> version;
   uint64_t term = 0;
@@ -52,7 +52,7 @@ class Migration {
   StatusOr<VersionRows> ReadRows();
   StatusOr<Release> Detect(const VersionRows& rows);
   StatusOr<std::optional<Release>> ReadLogRelease();
-  // The steps from here to there, not counting the first; an error if one is not known.
+  // Returns the versions after `current` on the way to the target, or an error for an unknown step.
   StatusOr<std::vector<Release>> Plan(const Release& current);
   Status Check(const Release& current);
   Status Write();
@@ -201,7 +201,7 @@ Status Migration::Write() {
 }
 
 Status Migration::Run() {
-  // One beside our store is there for an etcd (--snap-db-on-stop).
+  // A bbolt file next to the RocksDB backend was written for etcd by --snap-db-on-stop.
   if (place_.ours && !around_.env->Exists(place_.database)) return RunOnOurs();
   RETURN_IF_ERROR(CheckExists(place_.database, around_));
   ASSIGN_OR_RETURN(const VersionRows rows, ReadRows());
@@ -213,7 +213,7 @@ Status Migration::Run() {
   return Check(current);
 }
 
-// "3.6" as a release; the message of a Status says why not.
+// Parses a target version such as "3.6".
 StatusOr<Release> ParseTarget(const std::string& text) {
   if (std::ranges::count(text, '.') != 1) {
     return absl::InvalidArgumentError(

@@ -1,10 +1,10 @@
 #pragma once
-// `migrate`: makes the database in a member's directory say that it is of another release, if the
-// log holds nothing that this release could not read.
+// `migrate` changes the storage version of a member's bbolt file, provided that the target version
+// can read every entry in the WAL.
 //
-// A store of kvorum's is only told about: no etcd opens it, so a release for which it should be
-// made fit does not exist. Beside it there is a database for an etcd if the member was stopped with
-// --snap-db-on-stop.
+// kvorum's RocksDB backend is never migrated, because no etcd version can open it. The command only
+// reports whether it is already at the target version. If the member was stopped with
+// --snap-db-on-stop, the directory also has a bbolt file for etcd, and that file is migrated.
 
 #include "utl/command.h"
 

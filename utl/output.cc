@@ -17,7 +17,7 @@ std::string Repeat(std::string_view piece, size_t n) {
   return text;
 }
 
-// A line across the table.
+// Returns a horizontal border of the table.
 std::string Rule(const std::vector<size_t>& widths, std::string_view begin,
                  std::string_view between, std::string_view end) {
   std::string line(begin);

@@ -1,5 +1,5 @@
 #pragma once
-// A command's findings, in the form that --write-out asks for.
+// Prints a command's result in the format that --write-out selects.
 
 #include <string>
 #include <string_view>
@@ -10,27 +10,28 @@
 
 namespace kvorum::utl {
 
-// One thing, described.
+// A result with one row, in the representations that the formats need.
 struct Report {
   struct Column {
-    std::string title;  // of a table
-    std::string text;   // in a table and in a line
-    std::string field;  // the name among fields
+    std::string title;  // The column header in the table format.
+    std::string text;   // The value in the table and simple formats.
+    std::string field;  // The name in the fields format, whose value is field_text.
     std::string field_text;
   };
   std::vector<Column> columns;
-  std::string json;  // an object
+  std::string json;  // The whole result as a JSON object.
 };
 
-// Whether there is such a form; a code and a text if not.
+// Returns an error result if `format` is not a known output format.
 Ending CheckFormat(std::string_view format);
-// Prints it, unless the form is protobuf, in which nothing can be told. REQUIRES: CheckFormat.
+// Prints `report`. Returns an error result for "protobuf", which is known but unsupported.
+// REQUIRES: CheckFormat accepts `format`.
 Ending Print(const Report& report, std::string_view format, const Surroundings& around);
 
-// ---- Parts, for tests ----
+// ---- Exposed for tests ----
 
-// With lines around, titles in capitals and in the middle, cells to the right. For each column a
-// title and a cell.
+// Renders a one-row table with borders, centered upper-case headers and right-aligned cells. Each
+// element of `columns` is a header and a cell.
 std::string TableText(const std::vector<std::pair<std::string, std::string>>& columns);
 
 }  // namespace kvorum::utl

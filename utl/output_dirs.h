@@ -42,7 +42,7 @@ class CreatedPaths {
   };
 
   Env& env_;
-  std::vector<Created> paths_;  // in order of creation
+  std::vector<Created> paths_;  // In order of creation.
 };
 
 }  // namespace kvorum::utl

@@ -8,7 +8,7 @@
 namespace kvorum::utl {
 namespace {
 
-// Only to be read.
+// A read-only wrapper that reports the bytes read.
 class WatchedFile final : public File {
  public:
   WatchedFile(File& file, Progress& progress) : file_(file), progress_(progress) {}
@@ -66,7 +66,7 @@ std::string Progress::Text(TimePoint now) const {
   if (total_ == 0) {
     return StrCat(std::chrono::duration_cast<std::chrono::seconds>(now - began_).count(), " s");
   }
-  // Pages may be read twice: it is not to say more than all.
+  // Pages may be read more often than estimated, so the percentage is capped.
   const double share = static_cast<double>(done_) / static_cast<double>(total_);
   return StrCat(static_cast<int>(std::min(99.0, 100 * share)), " %");
 }

@@ -1,6 +1,6 @@
 #pragma once
-// How far a long command is, in one line of the terminal that is written over and taken away at the
-// end. Says nothing in a pipe, and nothing of what takes less than a second.
+// Shows the progress of a long command on one terminal line, which is redrawn and finally erased.
+// It prints nothing during the first second, or if stderr is not a terminal.
 
 #include <cstdint>
 #include <memory>
@@ -11,17 +11,18 @@
 
 namespace kvorum::utl {
 
-// One thread. `around` must outlive it.
+// Not thread-safe. `around` must outlive this object.
 class Progress {
  public:
-  // "restoring: 41 %": `total` is what makes 100. Without a total: "restoring: 12 s".
+  // Shows a percentage of `total`, as in "restoring: 41 %". If `total` is 0, shows the elapsed
+  // time, as in "restoring: 12 s".
   Progress(const Surroundings& around, std::string what, uint64_t total);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
   void Add(uint64_t done);
-  // Takes the line away until the next Add, for another one to be written.
+  // Erases the line until a later Add, so that other output can be printed.
   void Hide();
 
  private:
@@ -39,7 +40,8 @@ class Progress {
   bool shown_ = false;
 };
 
-// `file`, telling `progress` of every byte read. Both must outlive it.
+// Returns a read-only view of `file` that adds each byte read to `progress`. Both arguments must
+// outlive the view.
 std::unique_ptr<File> WatchReads(File& file, Progress& progress);
 
 }  // namespace kvorum::utl

@@ -29,7 +29,7 @@ namespace bolt = mvcc::boltfile;
 
 // The WAL is built in this subdirectory of the WAL directory, which may be a mount point.
 constexpr std::string_view kWalStagingDir = "kvorumutl-restore.tmp";
-// The largest revision accepted, which leaves room to count on.
+// The largest revision accepted, which leaves headroom for later writes.
 constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
 std::string BigEndian(uint64_t number) {
@@ -147,7 +147,7 @@ Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
 StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
   ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
   DatabaseChange change;
-  // A server expects all of them.
+  // Creates any missing buckets, because a server expects all of them.
   for (const mvcc::Bucket bucket : mvcc::kEtcdBuckets) change[std::string(BucketName(bucket))];
   Log().Info("Trimming membership information from the backend...");
   change[std::string(BucketName(mvcc::Bucket::kMembersRemoved))].clear = true;
@@ -162,7 +162,7 @@ StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
 Status Restorer::WriteDatabase(File& snapshot, const DatabaseChange& change) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> database,
                    env_.Open(JoinPath(snap_dir_, "db"), OpenMode::kCreateNew));
-  // From here on nobody takes the directory for a new member's.
+  // Once this name is durable, no server mistakes the directory for that of a new member.
   RETURN_IF_ERROR(env_.SyncDir(snap_dir_));
   RETURN_IF_ERROR(RewriteDatabase(snapshot, change, *database));
   RETURN_IF_ERROR(bolt::AddFileChecksum(env_, JoinPath(snap_dir_, "db")));
@@ -223,7 +223,7 @@ Status Restorer::Run() {
   RETURN_IF_ERROR(CheckDirectories());
   LogStep("restoring snapshot");
   RETURN_IF_ERROR(OpenSnapshot());
-  // How often the file is read: for its checksum, to size the new one, to write it.
+  // The file is read to verify its hash, to size the new file, and to write it.
   constexpr uint64_t kPasses = 3;
   progress_.emplace(around_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
   const std::unique_ptr<File> watched = WatchReads(*snapshot_, *progress_);

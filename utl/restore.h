@@ -1,18 +1,18 @@
 #pragma once
-// `snapshot restore`: from a database file to the directory of a member of a new cluster.
+// `snapshot restore` creates the data directory for a member of a new cluster from a snapshot.
 //
-// The files are those that etcdutl writes, so that both etcd and kvorum start on them:
+// It writes the same files as etcdutl, so both etcd and kvorum can start on them. With n members:
 //
-//   <data>/member/snap/db              the rows, members exchanged, standing at index n of term 1
-//   <data>/member/snap/<1>-<n>.snap    the membership
-//   <wal>/0...0-0...0.wal              n entries that add the n members, and the snapshot's record
+//   <data>/member/snap/db            The data, with the new members, at index n of term 1.
+//   <data>/member/snap/<1>-<n>.snap  The membership.
+//   <wal>/0...0-0...0.wal            n entries that add the members, and the snapshot record.
 //
-// The log comes last, whole, by a rename, and everything before it is synced first. So what a
-// killed restore or a power cut leaves has no log: kvorum refuses to start on it, rather than to
-// begin as a new and empty member.
+// The WAL is renamed into place last, after everything else is synced. A restore that is killed or
+// loses power therefore leaves a directory without a WAL, which kvorum refuses instead of starting
+// as a new, empty member.
 //
 // The data directory and the WAL directory may exist if they are empty or hold only lost+found.
-// Either may be a mount point: nothing is renamed into them from outside.
+// Either may be a mount point, because nothing is renamed into them from outside.
 
 #include <cstdint>
 #include <string>
@@ -26,18 +26,20 @@
 namespace kvorum::utl {
 
 struct RestoreOptions {
-  std::string snapshot;  // path of the bbolt file or of a backup archive
+  std::string snapshot;  // The path of a bbolt file or a backup archive.
   std::string data_dir;
   std::string wal_dir;
   ClusterFlags cluster;
   bool skip_hash_check = false;
-  uint64_t initial_memory_map_size = 0;  // only told
-  // Above 0: the history goes on so many revisions later, and all before is compacted.
+  uint64_t initial_memory_map_size = 0;  // Only logged; it has no effect.
+  // If nonzero, the revision is increased by this amount, and all earlier revisions are marked as
+  // compacted.
   uint64_t bump_revision = 0;
 };
 
-// Errors are etcdutl's; FailedPrecondition among them where that panics, as the file is no
-// database. On an error nothing that was made is left. Memory: as of RewriteDatabase.
+// Restores the snapshot. Errors have etcdutl's messages. FailedPrecondition means that the file is
+// not a database, a case in which etcdutl panics. On error, everything that was created is removed.
+// Memory use is that of RewriteDatabase.
 Status Restore(const RestoreOptions& options, const Surroundings& around);
 
 }  // namespace kvorum::utl

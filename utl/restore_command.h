@@ -1,5 +1,5 @@
 #pragma once
-// `snapshot restore` as a command; restore.h does it.
+// The command-line interface of `snapshot restore`. restore.h implements the restore.
 
 #include "utl/command.h"
 

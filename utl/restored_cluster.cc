@@ -16,14 +16,14 @@
 namespace kvorum::utl {
 namespace {
 
-// Of everything that a restore writes.
+// The term of everything that a restore writes.
 constexpr Term kTerm{1};
 
 StatusOr<server::ClusterPlan> MakePlan(const ClusterFlags& flags, const Clock& clock) {
   const std::vector<std::string> advertised =
       absl::StrSplit(flags.initial_advertise_peer_urls, ',');
   ASSIGN_OR_RETURN(const auto urls, server::flags::ParseUrlList(advertised));
-  // The plan would refuse a bad URL, too, but in the words of a server's start.
+  // PlanCluster would reject a bad URL too, but with the message of a server's startup.
   ASSIGN_OR_RETURN(const auto cluster, server::ParseInitialCluster(flags.initial_cluster));
   server::Config config;
   config.name = flags.name;
@@ -33,7 +33,7 @@ StatusOr<server::ClusterPlan> MakePlan(const ClusterFlags& flags, const Clock& c
   return server::PlanCluster(config, {.clock = &clock});
 }
 
-// Keeps the rows that a membership writes.
+// Captures the records that Membership writes.
 class RowsBatch final : public mvcc::Batch {
  public:
   void Put(mvcc::Bucket bucket, std::string_view key, std::string_view value) override {

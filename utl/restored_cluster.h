@@ -1,6 +1,6 @@
 #pragma once
-// The cluster that a restored member belongs to, as the flags of `snapshot restore` say: members
-// with new ids, and no history but their own addition.
+// Builds the initial state of a restored cluster from the flags of `snapshot restore`. The members
+// get new IDs, and the Raft log holds only the entries that add them.
 
 #include <string>
 #include <vector>
@@ -24,16 +24,16 @@ struct ClusterFlags {
 struct RestoredCluster {
   ClusterId cluster;
   MemberId self;
-  std::vector<server::MemberInfo> members;  // by id
-  // The log up to the snapshot: each member's addition.
+  std::vector<server::MemberInfo> members;  // Sorted by ID.
+  // The Raft log up to the snapshot: one AddNode entry per member.
   std::vector<LogEntry> entries;
   HardState hard_state;
   raftpb::Snapshot snapshot;
   BucketChange member_rows;
 };
 
-// InvalidArgument with etcd's text when the flags contradict each other. Resolves names of hosts
-// where URLs differ: may block for half a minute.
+// Returns InvalidArgument, with etcd's message, if the flags are inconsistent. Resolves host names
+// to compare URLs that differ, which may block for 30 seconds.
 StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const Clock& clock);
 
 }  // namespace kvorum::utl

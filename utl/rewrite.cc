@@ -13,7 +13,7 @@ namespace bolt = mvcc::boltfile;
 
 constexpr size_t kBufferBytes = 1 << 20;
 
-// Pieces put together before they are written.
+// Buffers small chunks into large sequential writes.
 class FileSink {
  public:
   explicit FileSink(File& file) : file_(file) {}

@@ -1,9 +1,9 @@
 #pragma once
-// A database file written anew: the rows of another, with changes, tightly packed. In place of what
-// bbolt does within its file.
+// Copies a bbolt file to a new, densely packed file, applying changes on the way. This replaces
+// bbolt's in-place updates.
 //
-// The other file is read twice, as the writer wants it (mvcc/boltfile/writer.h). Buckets and rows
-// that nobody here knows are carried over as they are.
+// The source is read twice, as the writer requires (mvcc/boltfile/writer.h). Unknown buckets and
+// records are copied unchanged.
 
 #include <map>
 #include <optional>
@@ -15,16 +15,17 @@
 namespace kvorum::utl {
 
 struct BucketChange {
-  // The rows that were there are left out.
+  // Drops all existing records of the bucket.
   bool clear = false;
-  // Rows to be there; nothing: not to be there.
+  // The records to put. A value of nullopt deletes its key.
   std::map<std::string, std::optional<std::string>, std::less<>> rows = {};
 };
-// By the buckets' names. Those named are there afterwards, if only empty.
+// Changes by bucket name. Every named bucket exists afterwards, even if it is empty.
 using DatabaseChange = std::map<std::string, BucketChange, std::less<>>;
 
-// Writes to `to`, which must be empty, and does not sync. Memory: the change, a buffer of 1 MiB,
-// and what reader and writer hold. DataLoss: `from` is damaged; else errors of the disk.
+// Writes the result to `to`, which must be empty, and does not sync it. Memory use is the change, a
+// 1 MiB buffer, and the state of the reader and writer. Returns DataLoss if `from` is damaged, or
+// an I/O error.
 Status RewriteDatabase(File& from, const DatabaseChange& change, File& to);
 
 }  // namespace kvorum::utl

@@ -10,11 +10,11 @@
 namespace kvorum::utl {
 namespace {
 
-// A file that is a checksum longer than whole sectors ends in one.
+// A file ends in a hash if its size is a multiple of this plus the size of the hash.
 constexpr uint64_t kSectorBytes = 512;
 constexpr size_t kPieceBytes = 1 << 20;
 
-// "[1 22 255]".
+// Formats bytes as Go prints a slice: "[1 22 255]".
 std::string ByteList(std::string_view bytes) {
   std::string list = "[";
   for (const char c : bytes) {

@@ -1,5 +1,5 @@
 #pragma once
-// The SHA-256 that etcdctl puts behind a snapshot it saves.
+// Verifies the SHA-256 hash at the end of a snapshot that etcdctl has saved.
 
 #include <cstdint>
 
@@ -13,8 +13,9 @@ namespace kvorum::utl {
 bool IsLengthWithoutHash(uint64_t bytes);
 bool IsLengthWithHash(uint64_t bytes);
 
-// Reads the file of `bytes` bytes, at least Sha256::kSize. InvalidArgument, with etcdutl's text: by
-// its length there is no checksum; DataLoss: there is another one.
+// Verifies the hash of `file`, whose size `bytes` must be at least Sha256::kSize. Returns
+// InvalidArgument, with etcdutl's message, if the size shows that there is no hash, and DataLoss if
+// the hash does not match.
 Status CheckSnapshotSum(File& file, uint64_t bytes);
 
 }  // namespace kvorum::utl

@@ -161,7 +161,7 @@ StatusOr<DatabaseStatus> ReadDatabaseStatus(File& file) {
   RETURN_IF_ERROR(bolt::ReadMeta(file).status());
   const Status check = bolt::Check(file).status();
   if (absl::IsDataLoss(check)) {
-    // The first is told; the original goes on as far as it gets.
+    // Only the first error is reported, whereas etcdutl continues for as long as it can.
     return absl::DataLossError(
         StrCat("snapshot file integrity check failed. 1 errors found.\n", ToStd(check.message())));
   }

@@ -11,15 +11,15 @@ namespace {
 
 using Step = mvcc::Compactor::Progress;
 
-// The file that whoever has the store open holds locked.
+// RocksDB's lock file, which is locked while the store is open.
 constexpr std::string_view kLockFile = "LOCK";
 constexpr Duration kFilesInterval = std::chrono::milliseconds(10);
 
-// Waits until nobody has it open.
+// Waits until no process has the store open.
 Status AwaitUnused(const std::string& directory, Duration timeout, const Surroundings& around) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    around.env->Open(JoinPath(directory, kLockFile), OpenMode::kReadWrite));
-  // It is this machine's time that passes here, as in FileLock.
+  // Uses the real clock rather than the injected one, as FileLock does.
   const TimePoint deadline = SystemClock().Now() + timeout;
   for (;;) {
     const Status locked = file->TryLock();
@@ -32,7 +32,7 @@ Status AwaitUnused(const std::string& directory, Duration timeout, const Surroun
   }
 }
 
-// Where it stands in the log does not change.
+// Commits without changing the applied index or term.
 Status CommitInPlace(mvcc::Store& store) {
   const mvcc::CommitPosition at = store.opened_at();
   return store.Commit({.index = at.index, .term = at.term});

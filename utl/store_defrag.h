@@ -1,5 +1,5 @@
 #pragma once
-// The store of a kvorum that is not running.
+// Offline defragmentation of the RocksDB backend of a stopped kvorum member.
 
 #include <memory>
 #include <string>
@@ -11,14 +11,14 @@
 
 namespace kvorum::utl {
 
-// Opens the store in `directory`; memory is as of a server. While somebody has it open, waits up to
-// `timeout`, for ever with 0; then FailedPrecondition.
+// Opens the store in `directory`, which uses as much memory as in a server. If another process has
+// it open, waits up to `timeout` (indefinitely if it is 0) and then returns FailedPrecondition.
 StatusOr<std::unique_ptr<mvcc::Store>> OpenOfflineStore(const std::string& directory,
                                                         Duration timeout,
                                                         const Surroundings& around);
 
-// Ends the compactions that were begun, rewrites the files that have dead rows, and sets the size
-// down to what is in use. Durable on return.
+// Finishes any pending compactions, rewrites the SST files that hold compacted revisions, and
+// lowers the reported database size to the size in use. The result is durable on return.
 Status DefragmentStore(mvcc::Store& store, const Surroundings& around);
 
 }  // namespace kvorum::utl

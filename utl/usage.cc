@@ -25,7 +25,7 @@ std::string_view TypeName(FlagKind kind) {
   return "";
 }
 
-// "" for a default that says nothing.
+// Returns the " (default ...)" suffix, or "" if the default is a zero value.
 std::string DefaultText(const FlagSpec& flag) {
   if (flag.kind == FlagKind::kString) {
     return flag.initial.empty() ? "" : StrCat(" (default \"", flag.initial, "\")");
@@ -34,7 +34,7 @@ std::string DefaultText(const FlagSpec& flag) {
   return zero ? "" : StrCat(" (default ", flag.initial, ")");
 }
 
-// "  -w, --write-out string".
+// Returns, for example, "  -w, --write-out string".
 std::string FlagColumn(const FlagSpec& flag) {
   std::string column = flag.shorthand.empty() ? StrCat("      --", flag.name)
                                               : StrCat("  -", flag.shorthand, ", --", flag.name);

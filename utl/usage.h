@@ -1,5 +1,5 @@
 #pragma once
-// How a command is called, as cobra prints it.
+// Formats the usage text of a command as cobra does.
 
 #include <string>
 #include <string_view>
@@ -10,8 +10,8 @@ namespace kvorum::utl {
 
 inline constexpr std::string_view kHelpCommand = "help";
 
-// Ends with a newline. `without_help`: --help is not among the flags, as cobra does not know it
-// before a command is about to run.
+// Returns the usage text, which ends with a newline. `without_help` omits the --help flag, which
+// cobra adds only when a command is about to run.
 std::string UsageText(const CommandPath& path, bool without_help = false);
 
 }  // namespace kvorum::utl

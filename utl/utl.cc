@@ -11,7 +11,7 @@ namespace {
 
 std::string FileName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-// The name to be shown: etcdutl's, if it is called so.
+// Returns "etcdutl" if the program was invoked under that name, and "kvorumutl" otherwise.
 std::string ProgramName(const std::vector<std::string>& words) {
   return !words.empty() && FileName(words[0]) == "etcdutl" ? "etcdutl" : "kvorumutl";
 }
@@ -21,7 +21,7 @@ int EndWith(const Ending& ending, const Surroundings& around) {
   return ending.code;
 }
 
-// A command line that is wrong: says so, how it should be, and so again.
+// Reports a usage error as etcdutl does: the error, the usage text, and the error again.
 int Misused(const CommandPath& path, const std::string& error, const Surroundings& around) {
   *around.err << "Error: " << error << "\n" << UsageText(path) << "\n";
   return EndWith({.code = kExitError, .error = error}, around);

@@ -1,32 +1,33 @@
 #pragma once
-// kvorumutl: etcdutl's commands, on files and directories of kvorum's and etcd's that no server has
-// open.
+// kvorumutl implements etcdutl's commands for the files and data directories of kvorum and etcd,
+// while no server has them open.
 //
-//   snapshot status    what a database file holds, and whether it is whole
-//   snapshot restore   a member's directory from a database file
-//   hashkv             the hash that members compare, of a database file
-//   defrag             gives back what compactions freed, in a member's directory
-//   migrate            the version that a database says it is of
-//   export             a member's directory for etcd to go on with (not as etcdutl)
-//   snapshot save      a database file from a member's directory (not as etcdutl)
-//   check              finds damage in a member's directory (not as etcdutl)
+//   snapshot status    Verifies a snapshot and summarizes its contents.
+//   snapshot restore   Creates a member's data directory from a snapshot.
+//   hashkv             Prints the hash of a bbolt file's key history.
+//   defrag             Reclaims the space that compactions have freed in a data directory.
+//   migrate            Changes a database's storage version.
+//   export             Writes a data directory in which etcd can continue (kvorumutl only).
+//   snapshot save      Writes a snapshot from a data directory (kvorumutl only).
+//   check              Finds damage in a data directory (kvorumutl only).
 //   version, completion, help
 //
-// Command line, output, error texts and exit codes are those of etcdutl v3.7, under whichever of
-// the two names it is called. Differences, on purpose:
-//   1. A file that is only to be read is only read. (etcdutl's hashkv changes it.)
-//   2. Input that ends etcdutl in a panic gets an error here, with the same exit code, 2.
-//   3. A command that fails leaves nothing half made behind; one that is killed leaves a directory
-//      that no server takes for a whole one (restore.h).
-//   4. Memory does not grow with values: what is held is one row, a few pages and, where keys must
-//      be told apart, the keys.
-//   5. Long commands show their progress, on a terminal only.
+// The command line, output, error messages and exit codes are those of etcdutl v3.7, whether the
+// program is invoked as kvorumutl or as etcdutl. These differences are deliberate:
+//   1. Commands that read a file never modify it, whereas etcdutl's hashkv does.
+//   2. Input that makes etcdutl panic causes an error with the same exit code, 2.
+//   3. A failed command leaves no partial output. A killed command leaves a directory that no
+//      server mistakes for a complete one (restore.h).
+//   4. Memory use does not grow with the total size of the values. A command holds one record, a
+//      few pages and, if it must distinguish keys, the keys.
+//   5. Long commands show their progress on a terminal.
 //   6. `snapshot status` verifies the SHA-256 hash, and warns if there is none.
-//   7. A snapshot may be given as an archive of kvorum-backup (backup_archive.h).
-//   8. `snapshot restore` accepts directories that are empty but for lost+found.
-//   9. Run by root, `defrag` and `migrate` keep the owner of the data (file_owner.h).
+//   7. A snapshot may be given as an archive from kvorum-backup (backup_archive.h).
+//   8. `snapshot restore` accepts directories that contain only lost+found.
+//   9. When run as root, `defrag` and `migrate` preserve the owner of the data (file_owner.h).
 //
-// Sees what a server's main.cc sees. One thread. Follows etcd etcdutl/.
+// The tool may use the same libraries as the server's main.cc, and runs its commands on one thread.
+// Follows etcd etcdutl/.
 
 #include <string>
 #include <vector>
@@ -35,8 +36,8 @@
 
 namespace kvorum::utl {
 
-// Runs the command line, the program's name first; returns the exit code. All output has been
-// written to `around` then.
+// Runs a command line whose first word is the program's name, and returns the exit code. All output
+// has been written to `around` by then.
 int Run(const std::vector<std::string>& words, const Surroundings& around);
 
 }  // namespace kvorum::utl

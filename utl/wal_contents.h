@@ -11,7 +11,7 @@ namespace kvorum::utl {
 
 struct WalContents {
   wal::WalSnapshot start;
-  wal::Replay replay;  // the entries after `start`, up to a torn tail if there is one
+  wal::Replay replay;  // The entries after `start`, up to any torn tail.
 };
 
 inline StatusOr<WalContents> ReadWalContents(Env& env, const std::string& dir) {
