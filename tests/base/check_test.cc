@@ -7,7 +7,7 @@
 namespace kvorum {
 namespace {
 
-// The style that starts the test binary anew: forking with threads around is a gamble.
+// Re-executes the test binary, because forking a multithreaded process is unsafe.
 class CheckDeathTest : public ::testing::Test {
  protected:
   CheckDeathTest() { GTEST_FLAG_SET(death_test_style, "threadsafe"); }

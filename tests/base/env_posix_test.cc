@@ -1,4 +1,4 @@
-// Properties of the machine's own file system: modes, blocks, links of the kernel, its errors.
+// Tests behavior specific to the real file system: modes, block allocation, links and errors.
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// The promises of env.h, checked on both implementations: the machine's file system and the fault
-// double, so that code tested on the double meets no surprise on the real one.
+// Checks the contract of env.h on both the real file system and the fault-injecting double, so that
+// code tested on the double behaves the same in production.
 
 #include "base/env.h"
 
@@ -199,7 +199,7 @@ TEST_P(EnvTest, LockExcludesOtherFilesUntilUnlockedOrClosed) {
   const auto first = MustOpen("f", OpenMode::kCreate);
   const auto second = MustOpen("f", OpenMode::kCreate);
   ASSERT_OK(first->TryLock());
-  EXPECT_OK(first->TryLock());  // its own lock is no obstacle
+  EXPECT_OK(first->TryLock());  // Locking again is allowed.
   EXPECT_EQ(second->TryLock(), absl::FailedPreconditionError("fileutil: file already locked"));
   ASSERT_OK(first->Unlock());
   ASSERT_OK(second->TryLock());

@@ -20,7 +20,7 @@ using ::testing::ElementsAre;
 using ::testing::ExitedWithCode;
 using ::testing::Optional;
 
-// The texts that this many passes return; "-" for one that returns nothing.
+// Evaluates the terms `passes` times and returns the texts, with "-" for no value.
 std::vector<std::string> PassTexts(const std::string& text, int passes) {
   const auto terms = Terms::Parse("test", text);
   EXPECT_OK(terms.status()) << text;
@@ -71,7 +71,7 @@ TEST(FailpointTermsTest, PercentagesHitAsOften) {
   EXPECT_EQ(hits("0.0%off"), 0);
   EXPECT_EQ(hits("100%off"), kPasses);
   EXPECT_EQ(hits("100.0%3*off"), 3);
-  // Further off than by one draw in 10^20.
+  // These bounds fail by chance less than once in 10^20 runs.
   EXPECT_GT(hits("50.0%off"), kPasses / 4);
   EXPECT_LT(hits("50%off"), kPasses * 3 / 4);
 }

@@ -21,7 +21,7 @@ using ::testing::Optional;
 void PassPlain() { FAILPOINT(testPlain); }
 std::optional<std::string> PassText() { return FAILPOINT_TEXT(testText); }
 
-// The thread that a call goes on with.
+// Returns the ID of the thread on which the continuation runs.
 std::thread::id PassAsideOnce() {
   std::thread::id id;
   absl::Notification done;

@@ -133,7 +133,7 @@ TEST(GoDurationTest, RefusesInGosWords) {
 TEST(GoDurationTest, ParsingUndoesFormatting) {
   const auto random = NewSeededRandom(3);
   for (int i = 0; i < 20000; ++i) {
-    // All magnitudes alike: a random number of low bits.
+    // A random shift makes all magnitudes equally likely.
     const auto ns = static_cast<int64_t>(random->Next()) >> random->Uniform(63);
     const std::string text = FormatGoDuration(Duration(ns));
     const auto parsed = ParseGoDuration(text);

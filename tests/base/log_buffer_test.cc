@@ -20,7 +20,7 @@ using ::testing::HasSubstr;
 
 constexpr TimePoint kForEver = TimePoint::max();
 
-// Outlives its sink, which takes lines only while it is open.
+// Blocks its sink's writes while it is closed. It must outlive the sink.
 class Gate {
  public:
   void Open() {
@@ -31,7 +31,7 @@ class Gate {
     absl::MutexLock lock(&mutex_);
     open_ = false;
   }
-  // Until somebody stands before the closed gate.
+  // Waits until a writer is blocked at the closed gate.
   void AwaitWriter() { absl::MutexLock lock(&mutex_, absl::Condition(&waiting_)); }
   std::vector<std::string> lines() {
     absl::MutexLock lock(&mutex_);
@@ -84,7 +84,7 @@ class LogBufferTest : public ::testing::Test {
 
   void Write(const std::string& text) { LogPayload(*buffer_, text + "\n"); }
   uint64_t Dropped() const { return LinesDroppedTotal().value() - dropped_before_; }
-  // Writes until there is no room, and as many again; returns how many in all.
+  // Writes until the buffer is full, and then as many lines again. Returns the total.
   int Overfill() {
     int count = 0;
     while (Dropped() == 0) Write("line " + std::to_string(count++));

@@ -16,7 +16,7 @@ namespace {
 
 std::atomic<int> signals{0};
 
-// A profile interrupts the process a hundred times in a second of CPU time.
+// The CPU profiler interrupts the process 100 times per second of CPU time.
 TEST(WriteToStderrBeforeTest, SignalsDoNotCutItShort) {
   int pipe_ends[2];
   ASSERT_EQ(pipe2(pipe_ends, O_CLOEXEC | O_NONBLOCK), 0);
@@ -41,7 +41,7 @@ TEST(WriteToStderrBeforeTest, SignalsDoNotCutItShort) {
   }
   std::string all;
   for (bool last = false; !last;) {
-    last = returned;  // so all is in the pipe
+    last = returned;  // Once it has returned, all output is in the pipe.
     char bytes[4096];
     for (ssize_t n = 0; (n = read(pipe_ends[0], bytes, sizeof(bytes))) > 0;) all.append(bytes, n);
   }

@@ -1,4 +1,4 @@
-// The console form; log_test.cc has the other.
+// Tests the console format. log_test.cc tests the JSON format.
 
 #include "base/log_format.h"
 

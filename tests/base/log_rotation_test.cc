@@ -24,7 +24,7 @@ constexpr Duration kDay = std::chrono::hours(24);
 
 class LogRotationTest : public ::testing::Test {
  protected:
-  // Ends the sink that there is, with all that it has to do.
+  // Opens a new sink, after waiting for the previous one to finish its background work.
   void Open(const Rotation& rotation) {
     sink_.reset();
     sink_ = *OpenRotatingOutput(path_, rotation, clock_);
@@ -119,7 +119,7 @@ TEST_F(LogRotationTest, BackupsAreCompressed) {
 }
 
 TEST_F(LogRotationTest, AFileThatCannotBeSetAsideGoesOn) {
-  // There is no room for the time in the name.
+  // The name is too long to add a timestamp.
   const std::string name(250, 'x');
   sink_ = *OpenRotatingOutput(dir_ / name, {.file_bytes_max = 2}, clock_);
   UseBarePayloads(*sink_);
@@ -129,7 +129,7 @@ TEST_F(LogRotationTest, AFileThatCannotBeSetAsideGoesOn) {
   EXPECT_EQ(Read(name), "a\nb\nc\n");
 }
 
-// As which /dev/null would be away after 100 MB.
+// Otherwise /dev/null would be renamed after 100 MB.
 TEST_F(LogRotationTest, OnlyFilesAreSetAside) {
   ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
   const int reader = open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);

@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 
 class LogSamplerTest : public ::testing::Test {
  protected:
-  // How many of `n` equal lines at this time get through.
+  // Returns how many of `n` equal lines are admitted at the current time.
   int AdmittedOf(int n, int level, std::string_view msg) {
     int admitted = 0;
     for (int i = 0; i < n; ++i) admitted += sampler_->Admit(level, msg, now_) ? 1 : 0;

@@ -48,7 +48,7 @@ class ZoneGuard {
   std::optional<std::string> old_;
 };
 
-// The line with these fields, from the first field on.
+// Returns the part of a formatted line that holds `fields`.
 std::string FieldsOf(Fields fields) {
   const std::string line = Format(Level::kInfo, kTime, "c", "m", fields);
   const size_t end = line.find("\"msg\":\"m\"") + 9;
@@ -68,7 +68,7 @@ TEST(LogFormatTest, KeysComeInZapsOrder) {
 }
 
 TEST(LogFormatTest, TimeIsLocalWithItsOffset) {
-  // Each on a thread of its own: a thread keeps its last converted second.
+  // Each call uses a new thread, because threads cache their last converted second.
   const auto format = [](const char* zone, std::string* out) {
     const ZoneGuard guard(zone);
     std::thread([out] { *out = Format(Level::kInfo, kTime, "c", "m", {}); }).join();
@@ -154,7 +154,7 @@ TEST(LogLevelTest, NamesAreZaps) {
   EXPECT_EQ(std::string(ParseLevel("loud").status().message()), "unrecognized level: \"loud\"");
 }
 
-// Logs into a file and reads it back; the standard error again afterwards.
+// Logs to a file and reads it back, and restores logging to stderr afterwards.
 class LogWriteTest : public ::testing::Test {
  protected:
   ~LogWriteTest() override { EXPECT_OK(Configure({})); }

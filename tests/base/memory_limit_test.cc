@@ -17,7 +17,7 @@ constexpr int64_t kLimit = 1000;
 
 class MemoryLimitTest : public testing::Test {
  protected:
-  // The process has so much from now on, and is looked at again.
+  // Sets the simulated RSS, and advances the clock so that it is sampled again.
   void Take(int64_t bytes) {
     resident_ = bytes;
     clock_.Advance(MemoryLimit::kInterval);

@@ -150,7 +150,7 @@ TEST(ProcessMetricsTest, TheKernelKnowsThisProcess) {
   EXPECT_THAT(text, Not(HasSubstr("\nprocess_open_fds 0\n")));
 }
 
-// Of the series with this label, what the last scrape said.
+// Scrapes the CPU time of the threads named `name`.
 double ThreadSeconds(const std::string& name) {
   const std::vector<Collector> collectors = {CollectProcess};
   const std::string text = Registry().Text(collectors);

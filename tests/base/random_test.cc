@@ -36,7 +36,7 @@ TEST(RandomTest, UniformStaysBelowItsBoundAndReachesEverything) {
 }
 
 TEST(RandomTest, UniformRefusesTheValuesThatWouldBias) {
-  // Hands out a script, so that the first value falls into the remainder of 2^64 / n.
+  // Returns fixed values, the first of which is below 2^64 mod n.
   class Scripted : public Random {
    public:
     uint64_t Next() override { return values_[next_++]; }

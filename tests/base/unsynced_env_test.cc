@@ -8,7 +8,7 @@
 namespace kvorum {
 namespace {
 
-// A sync of what cannot be synced fails on the machine's own file system: so this one does not try.
+// These syncs fail on the real file system, so their success shows that they were skipped.
 TEST(UnsyncedEnvTest, SyncsAreNotTried) {
   EXPECT_FALSE(PosixEnv().SyncDir("/no/such/directory").ok());
   EXPECT_OK(UnsyncedEnv().SyncDir("/no/such/directory"));

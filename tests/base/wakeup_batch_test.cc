@@ -52,7 +52,7 @@ TEST(WakeupBatchTest, WithoutABatchNothingIsPutOff) {
   std::thread([&] { EXPECT_FALSE(WakeupBatch::Add(&target)); }).join();
 }
 
-// Would not end if the push after the one that was put off found nothing to do.
+// This test hangs if an immediate push after a deferred one does not wake the consumer.
 TEST(WakeupBatchTest, ConsumerIsWokenByTheFirstPushThatMayNotWait) {
   BoundedQueue<int> queue(10);
   int taken = 0;
@@ -174,7 +174,7 @@ TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
   EXPECT_EQ(first.woken, 1);
 }
 
-// The stand-in itself pushes what wakes the consumer, and then gives it the processor.
+// The inline handler itself pushes an item that wakes the consumer, and then yields the CPU.
 TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
   int pushed = 0;
   int stood_in = 0;

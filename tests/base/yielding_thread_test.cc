@@ -12,7 +12,7 @@ namespace {
 
 int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); }
 
-// Of a server that an operator has started with `nice`, too.
+// This must also hold for a server that was started with `nice`.
 TEST(YieldingThreadTest, IsNicerThanItWas) {
   static constexpr int kMost = 19;
   for (const int before : {0, 12, kMost}) {

@@ -1,6 +1,6 @@
 #pragma once
-// Events in a cluster, in one line each, for transcripts. An entry is INDEX@TERM and what it holds:
-// `3@1 "a"`, `4@1 add 4`, `5@2` for an empty one.
+// Formats cluster events as single lines for transcripts. An entry is INDEX@TERM followed by its
+// contents: `3@1 "a"`, `4@1 add 4`, or `5@2` if it is empty.
 
 #include <string>
 
@@ -13,7 +13,7 @@ std::string Describe(const Entry& e);
 std::string Describe(const std::vector<Entry>& entries);
 // "1->2 App term 1 prev 0@0 [1@1] commit 0".
 std::string Describe(const Message& m);
-// "3-5@1 for 2": indices, the last one included, and who needs them.
+// "3-5@1 for 2": the inclusive index range, its term, and the follower that needs it.
 std::string Describe(const LogRead& read);
 // "leader, syncs term 1 vote 1 [2@1], reads "x" at 1"; empty if there are only messages and
 // committed entries. Writes that need no sync are "writes".

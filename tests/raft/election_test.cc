@@ -1,4 +1,5 @@
-// Elections: who campaigns, who votes for whom, and what disturbs whom. Sections are the paper's.
+// Tests campaigning, voting and protection against disruption. Section numbers refer to the Raft
+// paper.
 
 #include <gtest/gtest.h>
 
@@ -35,7 +36,7 @@ TEST_P(ElectionTest, AMajorityElects) {
     net.Elect(1);
     EXPECT_EQ(net.Leader(), c.elected ? 1u : 0u) << c.voters << " less " << c.down;
     if (!c.elected) {
-      // A pre-vote that fails leaves no trace; an election does.
+      // A failed pre-vote leaves the term unchanged, whereas a failed election raises it.
       EXPECT_EQ(net.node(1).term(), Term(GetParam() ? 0 : 1));
       EXPECT_EQ(net.node(1).role(), GetParam() ? Role::kPreCandidate : Role::kCandidate);
     }
@@ -150,7 +151,7 @@ Message VoteRequest(MessageType type, uint64_t from, uint64_t term, EntryId last
           .index = last.index};
 }
 
-// The answer of a fresh member 1 of three in `term`, having voted for `vote`, to a request.
+// Delivers `request` to `m` and returns its response.
 Message AnswerTo(Message request, Member* m) {
   m->node().Step(std::move(request));
   m->Collect();
@@ -216,7 +217,7 @@ TEST(VoteTest, PreVotesChangeNothing) {
 TEST(VoteTest, RequestsOfAnOldTermAreNotGranted) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3}), .pre_vote = true});
   AnswerTo(VoteRequest(MessageType::kVote, 2, 5, {}), &m);
-  // A pre-vote is told our term, so that a member left behind can catch up.
+  // The response to a pre-vote carries the current term, so that a stale member can catch up.
   const Message answer = AnswerTo(VoteRequest(MessageType::kPreVote, 3, 4, {}), &m);
   EXPECT_TRUE(answer.reject);
   EXPECT_EQ(answer.term, Term(5));
@@ -282,7 +283,7 @@ TEST_P(ElectionTest, EveryRoleAdoptsANewerTerm) {
   }
 }
 
-// ---- Answers that come too late ----
+// ---- Late responses ----
 
 TEST(VoteTest, AnOwnVoteThatBecomesDurableAfterTheTermIsNotCounted) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2})});
@@ -306,7 +307,7 @@ TEST(VoteTest, AnOwnPreVoteDoesNotElect) {
                    .term = Term(1)});
   }
   EXPECT_EQ(m.node().role(), Role::kCandidate);
-  m.Sync();  // the pre-vote's write, of before
+  m.Sync();  // Completes the earlier pre-vote's write.
   EXPECT_EQ(m.node().role(), Role::kCandidate);
   m.node().Step(
       {.type = MessageType::kVoteResp, .to = MemberId(1), .from = MemberId(2), .term = Term(1)});
@@ -346,7 +347,7 @@ TEST(CheckQuorumTest, ALeaderWithoutAQuorumStepsDown) {
   net.TickAll(30);
   EXPECT_EQ(net.Leader(), 1u);
   net.Isolate(1);
-  net.Tick(1, 20);  // the interval under way still counts the answers in it
+  net.Tick(1, 20);  // The current interval still has responses, so two are needed.
   EXPECT_EQ(net.node(1).role(), Role::kFollower);
   EXPECT_EQ(net.node(1).leader(), kNone);
   EXPECT_EQ(net.node(1).term(), Term(1));
@@ -372,7 +373,7 @@ TEST(CheckQuorumTest, VoteRequestsAreIgnoredWhileTheLeaderIsHeard) {
   EXPECT_EQ(net.node(2).term(), Term(1));
   net.at(2).Settle();
   EXPECT_TRUE(net.at(2).TakeOutbox().empty());
-  net.Tick(2, 10);  // the lease is over (its own timeout is later)
+  net.Tick(2, 10);  // The lease expires before member 2's own election timeout.
   net.node(2).Step({.type = MessageType::kVote,
                     .to = MemberId(2),
                     .from = MemberId(3),
@@ -403,7 +404,7 @@ TEST(CheckQuorumTest, AMemberStuckAtAHigherTermIsFreed) {
   net.Elect(3);
   EXPECT_EQ(net.node(3).term(), Term(3));
   net.Heal();
-  net.Tick(1, 1);  // its heartbeat is answered with the higher term, which deposes it
+  net.Tick(1, 1);  // The response to its heartbeat has the higher term, which deposes it.
   net.Stabilize();
   EXPECT_EQ(net.node(1).role(), Role::kFollower);
   EXPECT_EQ(net.node(1).term(), Term(3));
@@ -428,7 +429,7 @@ TEST(PreVoteTest, AMemberThatWasCutOffDisturbsNobody) {
 }
 
 TEST(PreVoteTest, AShortLogAtAHigherTermDoesNotBlockTheOthers) {
-  // 3 went up to term 3 without pre-votes (before an upgrade) and misses an entry.
+  // Member 3 reached term 3 without pre-votes (as before an upgrade) and lacks an entry.
   Network net({.voters = 3, .pre_vote = false, .check_quorum = true});
   net.Elect(1);
   net.Isolate(3);
@@ -436,7 +437,7 @@ TEST(PreVoteTest, AShortLogAtAHigherTermDoesNotBlockTheOthers) {
   net.Elect(3);
   net.Elect(3);
   net.at(3).Settle();
-  // 1 and 2 lose their leader; whoever campaigns must in the end be elected by the other two.
+  // Members 1 and 2 lose their leader, and one of them must eventually be elected.
   net.node(1).StepDown();
   net.Heal();
   net.TickAll(80);
@@ -591,7 +592,7 @@ TEST(ForgetLeaderTest, LetsAFollowerGrantAPreVote) {
   EXPECT_EQ(net.node(3).term(), Term(1));
   net.Elect(2);
   EXPECT_EQ(net.Leader(), 2u);
-  net.node(2).ForgetLeader();  // means nothing to a leader
+  net.node(2).ForgetLeader();  // A leader ignores this.
   EXPECT_EQ(net.node(2).role(), Role::kLeader);
 }
 

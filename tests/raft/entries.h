@@ -1,5 +1,5 @@
 #pragma once
-// Entries and snapshots in short, for tests that compare many.
+// Shorthands for building entries and snapshots in tests.
 
 #include <cstdint>
 #include <memory>
@@ -15,7 +15,7 @@ inline Entry E(uint64_t index, uint64_t term, std::string data = "") {
   return {.term = Term(term), .index = Index(index), .data = SharedBytes(std::move(data))};
 }
 
-// All of [first, last], of one term.
+// Returns the entries [first, last], all with `term`.
 inline std::vector<Entry> Numbered(uint64_t first, uint64_t last, uint64_t term = 1) {
   std::vector<Entry> out;
   for (uint64_t i = first; i <= last; ++i) out.push_back(E(i, term));

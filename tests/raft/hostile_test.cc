@@ -1,5 +1,5 @@
-// Whatever a peer sends, a member goes on: no message ends the process, but for a commit index
-// beyond the log, which says that this member lost what it had promised.
+// Fuzzes a member with peer messages. No message may crash it. The only fatal case is a commit
+// index beyond the log, which means that the member has lost acknowledged entries.
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ class Hostile {
     m.type = static_cast<MessageType>(random_->Uniform(kMessageTypeCount + 1));
     m.to = random_->Uniform(20) == 0 ? MemberId(7) : to.id();
     m.from = MemberId(random_->Uniform(5));
-    // Mostly near what the member takes for true, or it would see little but old terms.
+    // Mostly stays close to the member's state, or nearly all messages would have stale terms.
     m.term = Term(random_->Uniform(3) == 0 ? Small() : to.term().value() + random_->Uniform(2));
     m.log_term = Term(random_->Uniform(3) == 0 ? Small() : to.term().value());
     m.index = Index(Number(to));
@@ -54,7 +54,7 @@ class Hostile {
     }
   }
 
-  // Mostly the one that belongs behind those before it.
+  // Usually returns the entry that correctly follows the previous ones.
   Entry NextEntry(const Message& m) {
     const uint64_t last = m.entries.empty() ? m.index.value() : m.entries.back().index.value();
     return {.term = random_->Uniform(6) == 0 ? Term(Small()) : m.term,
@@ -126,7 +126,7 @@ TEST(HostileTest, NoMessageEndsTheProcess) {
     EXPECT_LE(m.node().applied(), m.node().committed());
     EXPECT_LE(m.node().committed(), m.node().last_index());
   }
-  // Otherwise little was tried.
+  // Checks that the run reached interesting states.
   EXPECT_GT(leaders, 100);
   EXPECT_GT(snapshots, 20);
 }

@@ -1,5 +1,5 @@
-// Entries that a follower needs and a leader has on disk only: what the leader asks its caller for,
-// and what it makes of the answers. Whole stories: transcripts/disk_*.txt.
+// Tests the leader's requests for evicted entries that a follower needs, and its handling of the
+// results. transcripts/disk_*.txt has complete scenarios.
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@ namespace {
 using testing::Network;
 using testing::NetworkOptions;
 
-// 1 leads; 3 has nothing of entries 2 to 5, and they are not in memory.
+// Member 1 leads. Member 3 lacks entries 2 to 5, which the leader has evicted.
 class LogReadTest : public ::testing::Test {
  protected:
   explicit LogReadTest(NetworkOptions options = {}) : net_(options) {
@@ -23,12 +23,12 @@ class LogReadTest : public ::testing::Test {
     net_.at(1).on_ready = [this](const testing::Member&, const Ready& ready) {
       reads_.insert(reads_.end(), ready.log_reads.begin(), ready.log_reads.end());
     };
-    // Until the follower's place is known.
+    // Probes until the follower's position is known.
     net_.node(1).Tick();
     for (int i = 0; i < 20 && reads_.empty(); ++i) Exchange();
     EXPECT_EQ(reads_.size(), 1u);
   }
-  // Everything that is on its way arrives, and members work, but no read is answered.
+  // Delivers all messages in flight and lets the members work, but completes no log read.
   void Exchange() {
     std::vector<Message> messages;
     for (auto& [id, member] : net_.members()) {
@@ -85,7 +85,7 @@ TEST_F(LogReadTest, WhatIsNotTheLogsIsNotSent) {
     EXPECT_EQ(Follower().state(), tracker::ProgressState::kSnapshot);
     net_.node(1).ReportSnapshot(MemberId(3), false);
     EXPECT_EQ(Follower().state(), tracker::ProgressState::kProbe);
-    // And once more.
+    // Repeats the exchange.
     (void)net_.at(1).TakeOutbox();
     net_.at(1).Collect();
     (void)net_.at(1).TakeOutbox();

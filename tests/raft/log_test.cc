@@ -20,7 +20,7 @@ class LogTest : public ::testing::Test {
     for (uint64_t i = 1; i <= last; ++i) log.Append({E(i, i)});
     return log;
   }
-  // Everything in `log` becomes durable.
+  // Makes everything in `log` durable.
   static void Settle(RaftLog* log) {
     log->AcceptUnstable();
     log->StableTo(log->LastEntryId());
@@ -280,7 +280,7 @@ TEST_F(LogTest, ASnapshotReplacesEverythingAndHoldsBackApplying) {
   EXPECT_FALSE(log.HasNextCommitted());
   EXPECT_EQ(log.Entries(Index(5), kNoLimit), std::nullopt);
   log.AcceptUnstable();
-  // One that it replaced becomes durable first: Storage has it, the log goes on waiting.
+  // A superseded snapshot becomes durable first. Storage gets it, and the log keeps waiting.
   EXPECT_TRUE(log.StableSnapshotTo(Snap(19, 3)));
   EXPECT_EQ(storage_.FirstIndex(), Index(20));
   EXPECT_TRUE(log.HasPendingSnapshot());

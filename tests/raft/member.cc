@@ -70,7 +70,7 @@ void Member::Restart() {
   store_ = flushed_;
   ++restarts_;
   disk_.hard_state = synced_;  // a commit index alone is written without a sync
-  // A snapshot on disk that the store had not taken over yet is installed again.
+  // Reinstalls a snapshot on disk that the store had not yet applied.
   if (disk_.snapshot->metadata.index > store_.applied) {
     store_.applied = disk_.snapshot->metadata.index;
     store_.conf_state = disk_.snapshot->metadata.conf_state;

@@ -1,13 +1,13 @@
 #pragma once
-// One member for tests: a RawNode with a disk, a store and the two stages between them, all moved
-// by hand. Nothing happens unless the test says so, and a crash loses exactly what was not on disk.
+// A member for tests: a RawNode with a simulated disk, store, WAL stage and apply stage. The test
+// drives every step, and a crash loses exactly the state that was not on disk.
 //
-//   Collect()   takes every Ready: messages out, writes and batches into their queues
-//   Sync()      makes the oldest queued writes durable, releases what waited for them, acks
-//   Apply()     applies the oldest queued batch, or installs the snapshot that comes in its place
-//   Evict()     entries that a follower may need are from now on to be read from the disk
-//   AnswerRead()  reads them, or fails to
-//   Restart()   loses queues and memory; starts again from disk and flushed store
+//   Collect()     Takes every Ready, and queues its messages, writes and batches.
+//   Sync()        Makes the oldest writes durable, releases their messages and acknowledges them.
+//   Apply()       Applies the oldest queued batch or snapshot.
+//   Evict()       Evicts entries, so that followers must be served from disk.
+//   AnswerRead()  Completes or fails a read of evicted entries.
+//   Restart()     Discards queues and memory, and restarts from the disk and the flushed store.
 
 #include <deque>
 #include <functional>
@@ -26,20 +26,20 @@ namespace kvorum::raft::testing {
 struct Disk {
   HardState hard_state;
   SnapshotPtr snapshot = std::make_shared<const Snapshot>();
-  std::deque<Entry> entries;  // behind the snapshot
+  std::deque<Entry> entries;  // The entries after the snapshot.
 
   Index first() const { return snapshot->metadata.index + 1; }
   Index last() const { return snapshot->metadata.index + entries.size(); }
-  // Of an entry, or of the snapshot's last one.
+  // Returns the term of entry `i`, which may be the snapshot's last entry.
   Term TermAt(Index i) const;
   void Write(const Ready& ready);
 };
 
-// Every entry ever written here, overwritten or not, as the segments of a log hold them.
+// Every entry ever written, including overwritten ones, as WAL segments hold them.
 using Archive = std::map<std::pair<Index, Term>, Entry>;
 
-// A state machine: the entries it was fed, and the configuration they lead to. Its flushed copy
-// lags behind, as a store without a log of its own does.
+// A state machine that records its applied entries and the resulting configuration. Its flushed
+// copy lags behind, as a backend without its own WAL does.
 struct Store {
   Index applied;
   ConfState conf_state;
@@ -48,15 +48,15 @@ struct Store {
 
 struct MemberOptions {
   MemberId id;
-  ConfState conf_state;  // empty and no snapshot: to be bootstrapped, or to be filled by a leader
+  ConfState conf_state;  // Empty for a member that is bootstrapped or joins later.
   uint64_t seed = 1;
   bool pre_vote = false;
   bool check_quorum = false;
-  // Applied to the config last; may change anything but storage, applied, random and id.
+  // Called last to adjust the config. It must not change storage, applied, random or id.
   std::function<void(Config*)> tune;
 };
 
-// Messages as handed out, with the order rules already applied.
+// Emits messages in an order that follows the rules of raft.h.
 class Member {
  public:
   explicit Member(MemberOptions options);
@@ -69,28 +69,28 @@ class Member {
   MemberId id() const { return options_.id; }
 
   void Collect();
-  // Number of Readys queued for writing / batches queued for applying / reads not answered.
+  // These count the queued writes, the pending log reads and the queued batches.
   size_t pending_writes() const { return writes_.size(); }
   size_t pending_reads() const { return log_reads_.size(); }
   size_t pending_batches() const { return batches_.size(); }
   void Sync(size_t readys = 1);
   void Apply();
-  // The n-th read that waits finds what it asks for, or nothing.
+  // Completes the n-th pending log read, successfully if `found` is true.
   void AnswerRead(size_t n = 0, bool found = true);
-  // Until nothing is left to do without a peer.
+  // Runs until no work remains that can be done without a peer.
   void Settle();
-  // The store as it is now survives the next crash.
+  // Makes the store's current state survive a crash.
   void Flush() { flushed_ = store_; }
-  // Snapshot at the applied index, on disk with the store; the log in memory keeps `keep` entries
-  // before it.
+  // Takes a durable snapshot at the applied index, and compacts the log to `keep` entries before
+  // it.
   void Compact(uint64_t keep);
-  // The log in memory keeps `keep` applied entries.
+  // Evicts all but `keep` applied entries from memory.
   void Evict(uint64_t keep);
   void Restart();
-  // Of the store as it is; if that lags behind the log, what the log has.
+  // Returns a snapshot of the store, or the log's snapshot if the store is behind that.
   SnapshotPtr MakeSnapshot() const;
 
-  // Messages ready to travel; the caller takes them.
+  // Removes and returns the messages that are ready to be sent.
   std::vector<Message> TakeOutbox();
   std::vector<ReadState> TakeReads();
   // The log in memory: disk plus queued writes.
@@ -100,19 +100,19 @@ class Member {
   // Called for each Ready taken, after memory_log() has it; its messages and committed entries are
   // gone by then.
   std::function<void(const Member&, const Ready&)> on_ready;
-  // Called for each read of the log asked for, and when it is answered.
+  // Called when a log read is requested, and again when it completes.
   std::function<void(const Member&, const LogRead&, const char* what)> on_log_read;
-  // Times it was restarted.
+  // Returns the number of restarts.
   int restarts() const { return restarts_; }
 
-  // Writes handed out so far that asked for a sync.
+  // Returns the number of writes so far that required a sync.
   int syncs_requested() const { return syncs_requested_; }
-  // Data of the normal, non-empty entries applied, in order.
+  // Returns the payloads of the applied normal, non-empty entries, in order.
   std::vector<std::string> AppliedData() const;
 
  private:
   void Start(Index applied);
-  // The storage's snapshot is at what is applied. False if a newer one is on its way to the store.
+  // Moves the storage's snapshot to the applied index. Returns false if a newer one is pending.
   bool SnapshotHere();
   void ApplyEntry(const Entry& e);
 
@@ -122,14 +122,14 @@ class Member {
   std::unique_ptr<RawNode> node_;
 
   Disk disk_;
-  HardState synced_;  // what of disk_.hard_state a power loss leaves
+  HardState synced_;  // The part of disk_.hard_state that survives a power cut.
   Disk memory_;
   Store store_;
   Store flushed_;
   Archive archive_;
   std::deque<LogRead> log_reads_;
   std::deque<Ready> writes_;
-  // In the order the store takes them: entries, or a snapshot in their place.
+  // Entries or a snapshot, queued in apply order.
   struct Batch {
     std::vector<Entry> entries;
     SnapshotPtr snapshot;

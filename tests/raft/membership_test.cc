@@ -33,7 +33,7 @@ ConfChangeV2 Joint(raftpb::ConfChangeTransition transition,
   return v2;
 }
 
-// A cluster that grew from one bootstrapped member: its log tells the whole story.
+// Returns a cluster that started from one bootstrapped member, so its log has every change.
 Network Grown() {
   Network net({.voters = 0});
   Member& first = net.Add(1);
@@ -162,13 +162,13 @@ TEST(MembershipTest, AChangeNobodyCouldApplyIsRefused) {
   net.Elect(1);
   EXPECT_EQ(net.node(1).ProposeConfChange(Remove(1)), ProposeResult::kInvalid);
   EXPECT_EQ(net.node(1).ProposeConfChange(AddLearner(1)), ProposeResult::kInvalid);
-  // Also not as a peer's proposal, with a type that no release knows.
+  // A peer's proposal with an unknown change type is rejected too.
   Message m{.type = MessageType::kProp, .to = MemberId(1), .from = MemberId(2)};
   m.entries.push_back({.type = EntryType::kConfChange, .data = SharedBytes("\x10\x09\x18\x02")});
   net.node(1).Step(m);
   net.Stabilize();
   EXPECT_EQ(ConfigAt(&net, 1), "voters=(1)");
-  // The next one need not wait for anything.
+  // The rejected changes do not block the next one.
   Apply(&net, 1, AddLearner(2));
   EXPECT_EQ(ConfigAt(&net, 1), "voters=(1) learners=(2)");
 }
@@ -178,7 +178,7 @@ TEST(MembershipTest, AServerNeverLogsV2Changes) {
   net.Elect(1);
   const ConfChangeV2 change = Joint(raftpb::ConfChangeTransitionAuto, {Add(4)});
   EXPECT_EQ(net.node(1).ProposeConfChange(change), ProposeResult::kInvalid);
-  EXPECT_EQ(net.node(2).ProposeConfChange(change), ProposeResult::kOk);  // on its way to 1
+  EXPECT_EQ(net.node(2).ProposeConfChange(change), ProposeResult::kOk);  // Forwarded to member 1.
   net.Stabilize();
   EXPECT_EQ(net.node(1).last_index(), Index(1));
   Apply(&net, 1, AddLearner(4));
@@ -253,12 +253,12 @@ TEST(JointMembershipTest, AnExplicitChangeWaitsForTheApplication) {
   net.Add(2);
   Apply(&net, 1, Joint(raftpb::ConfChangeTransitionJointExplicit, {Add(2)}));
   EXPECT_EQ(ConfigAt(&net, 1), "voters=(1 2)&&(1)");
-  // Nothing but leaving is admitted now.
+  // Only leaving the joint configuration is allowed now.
   Apply(&net, 1, AddLearner(7));
   EXPECT_EQ(ConfigAt(&net, 1), "voters=(1 2)&&(1)");
   Apply(&net, 1, ConfChangeV2());
   EXPECT_EQ(ConfigAt(&net, 1), "voters=(1 2)");
-  // And leaving is refused outside.
+  // Leaving is rejected if the configuration is not joint.
   Apply(&net, 1, ConfChangeV2());
   EXPECT_EQ(net.at(1).disk().entries.back().type, EntryType::kNormal);
 }
@@ -296,14 +296,14 @@ TEST(JointMembershipTest, TheLeaderCanReplaceItself) {
   EXPECT_GT(net.Leader(), 1u);
 }
 
-// ---- A snapshot in the way ----
+// ---- Changes that a snapshot supersedes ----
 
 TEST(MembershipTest, AChangeOvertakenByASnapshotIsAnsweredFromWhatWasInForce) {
   Network net = Grown();
   net.Add(2);
   Apply(&net, 1, AddLearner(2));
   Member& m = net.at(2);
-  // A change is handed out at 2 but not applied.
+  // Member 2 has taken a change from a Ready but has not applied it.
   EXPECT_EQ(net.node(1).ProposeConfChange(Add(3)), ProposeResult::kOk);
   const auto change_at = net.node(1).last_index();
   for (int round = 0; round < 3; ++round) {
@@ -317,7 +317,7 @@ TEST(MembershipTest, AChangeOvertakenByASnapshotIsAnsweredFromWhatWasInForce) {
     for (Message& out : m.TakeOutbox()) net.node(1).Step(std::move(out));
   }
   ASSERT_EQ(m.pending_batches(), 1u);
-  // Then a snapshot of much later arrives.
+  // Then a much later snapshot arrives.
   auto snapshot = std::make_shared<Snapshot>();
   snapshot->metadata = {
       .index = Index(50), .term = Term(2), .conf_state = testing::MakeConfState({1, 2, 5}, {6})};

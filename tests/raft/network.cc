@@ -45,7 +45,7 @@ Member& Network::Add(uint64_t id) {
 }
 
 void Network::Stabilize() {
-  // Far beyond what any test needs: a livelock shows as a failure, not as a hang.
+  // The generous bound turns a livelock into a failure instead of a hang.
   for (int round = 0; round < 10000; ++round) {
     std::vector<Message> messages;
     for (auto& [id, member] : members_) {

@@ -1,6 +1,5 @@
 #pragma once
-// Members of one cluster and the messages between them, in memory and in order unless told
-// otherwise.
+// A cluster of test members and an in-memory network, which delivers in order by default.
 
 #include <functional>
 #include <map>
@@ -14,10 +13,10 @@ namespace kvorum::raft::testing {
 
 struct NetworkOptions {
   int voters = 3;    // ids 1..voters
-  int learners = 0;  // ids behind them
+  int learners = 0;  // Their IDs follow the voters' IDs.
   bool pre_vote = false;
   bool check_quorum = false;
-  // Messages that a member sends at a time arrive in reverse, as from etcd 3.7.1 to 3.7.3.
+  // Delivers each burst of a member's messages in reverse order, as etcd 3.7.1 to 3.7.3 do.
   bool backwards = false;
   std::function<void(Config*)> tune;
 };
@@ -31,18 +30,18 @@ class Network {
 
   Member& at(uint64_t id) { return *members_.at(MemberId(id)); }
   RawNode& node(uint64_t id) { return at(id).node(); }
-  // A member that knows no configuration yet, to be added by a change.
+  // Adds a member without a configuration, which a later change brings into the cluster.
   Member& Add(uint64_t id);
 
-  // Lets every member work, and messages travel, until nothing moves any more. No ticks.
+  // Runs all members and delivers messages until the cluster is idle. Does not tick.
   void Stabilize();
-  // Campaigns at `id` and settles; afterwards it leads unless something prevents it.
+  // Makes `id` campaign, and stabilizes. `id` then leads unless something prevents it.
   void Elect(uint64_t id);
   // Ticks one member, without letting anything else happen.
   void Tick(uint64_t id, int ticks);
-  // Ticks everyone, settling after each tick.
+  // Ticks all members, stabilizing after each tick.
   void TickAll(int ticks);
-  // Proposes at `id` and settles.
+  // Proposes at `id` and stabilizes.
   void Propose(uint64_t id, const std::string& data) { (void)TryPropose(id, data); }
   ProposeResult TryPropose(uint64_t id, const std::string& data);
 
@@ -55,10 +54,10 @@ class Network {
   // Sees every message before delivery; false drops it.
   std::function<bool(const Message&)> filter;
 
-  // Hands one message to its member; false if it is lost on the way.
+  // Delivers one message. Returns false if it is dropped.
   bool Deliver(Message m);
 
-  // The member leading the highest term, 0 if none.
+  // Returns the leader with the highest term, or 0 if there is none.
   uint64_t Leader() const;
   std::map<MemberId, std::unique_ptr<Member>>& members() { return members_; }
 

@@ -62,7 +62,8 @@ TEST_F(RawNodeTest, BootstrapWritesOneCommittedChangePerPeer) {
   EXPECT_TRUE(ready.committed_entries.empty());
   EXPECT_FALSE((*node)->HasReady());
   (*node)->OnAppended(std::move(ready.append_ack));
-  EXPECT_EQ((*node)->TakeReady().committed_entries.size(), 1u);  // cut behind the first change
+  // The batch ends after the first change.
+  EXPECT_EQ((*node)->TakeReady().committed_entries.size(), 1u);
 }
 
 TEST_F(RawNodeTest, BootstrapOverALogIsRefused) {
@@ -220,7 +221,7 @@ TEST_P(SingleVoterTest, OnlyANewCommitIndexMayBeWrittenLater) {
   m.Settle();
   m.node().Campaign();
   Ready ready = m.node().TakeReady();
-  EXPECT_FALSE(ready.commit_only);  // the own (pre-)vote waits for the ack
+  EXPECT_FALSE(ready.commit_only);  // The member's own (pre-)vote waits for the ack.
   m.node().OnAppended(std::move(ready.append_ack));
   m.Settle();
   ASSERT_EQ(m.node().role(), Role::kLeader);
@@ -314,7 +315,7 @@ TEST_F(RawNodeTest, ImpossibleConfigurationsAreRefused) {
   EXPECT_EQ(code([](Config* c) { c->max_inflight_bytes = 10; }), invalid);
 }
 
-// These are etcd's; a server sets nothing but its id, its ticks and its pre-vote flag.
+// The defaults are etcd's. A server sets only its ID, its ticks and its pre-vote flag.
 TEST_F(RawNodeTest, TheDefaultsAreAServers) {
   const Config config;
   EXPECT_EQ(config.election_timeout_ticks, 10);
@@ -356,7 +357,7 @@ TEST_F(RawNodeTest, LocalForeignAndMalformedMessagesAreDropped) {
   };
   for (int type = 0; type < 256; ++type) {
     const auto t = static_cast<MessageType>(type);
-    // No sender; an unknown sender's answer; no term.
+    // Sends a message without a sender, a response from a non-member, and one without a term.
     step({.type = t, .term = Term(9)});
     if (IsResponseMessage(t) || IsLocalMessage(t)) {
       step({.type = t, .from = MemberId(7), .term = Term(9)});

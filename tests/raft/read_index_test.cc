@@ -105,7 +105,7 @@ TEST(ReadIndexTest, ARequestToAFormerLeaderIsForwardedOn) {
   net.node(1).Step(request);
   net.Stabilize();
   EXPECT_EQ(net.at(3).TakeReads().size(), 1u);
-  // And to itself by a detour: 2's own request, back from 1.
+  // Member 2's own request comes back to it from member 1.
   request.from = MemberId(2);
   net.node(1).Step(request);
   net.Stabilize();
@@ -123,11 +123,11 @@ TEST(ReadIndexTest, ALateEchoOfAnEarlierReadDoesNotConfirmALaterOne) {
   EXPECT_TRUE(Read(&net, 1, "same").empty());
   const std::vector<Message> early = echoes;
   net.Isolate(1);
-  // Another leader commits what 1 does not know of; the same request is repeated at 1.
+  // Another leader may commit entries that 1 does not have. The same request is repeated at 1.
   EXPECT_TRUE(Read(&net, 1, "same").empty());
   for (const Message& echo : early) net.node(1).Step(echo);
   net.at(1).Settle();
-  // Only the first asking is confirmed.
+  // Only the first request is confirmed.
   EXPECT_EQ(net.at(1).TakeReads().size(), 1u);
 }
 

@@ -1,4 +1,4 @@
-// Replication and commitment: what the leader sends, what followers make of it.
+// Tests log replication and commit, on the leader and on followers.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -94,7 +94,7 @@ TEST(ReplicationTest, AnAckLeavesWhenTheEntriesAreDurable) {
   EXPECT_EQ(Sent(&net.at(2), MessageType::kAppResp).size(), 1u);
 }
 
-// It costs rejections, and nothing else.
+// Reordering causes rejections but no other harm.
 TEST(ReplicationTest, WhatIsSentAtATimeMayArriveBackwards) {
   Network net({.voters = 3, .learners = 1, .backwards = true});
   int rejections = 0;
@@ -163,7 +163,7 @@ TEST(ReplicationTest, EntriesOfEarlierTermsCommitOnlyAlongWithOneOfTheOwn) {
   EXPECT_EQ(net.node(1).committed(), Index(3));
 }
 
-// Paper, figure 7: whatever a follower's log looks like, the leader makes it its own.
+// Raft paper, figure 7: the leader makes every follower's log match its own.
 TEST(ReplicationTest, TheLeaderRepairsEveryLog) {
   const std::vector<uint64_t> leader_terms = {1, 1, 1, 4, 4, 5, 5, 6, 6, 6};
   const std::vector<std::vector<uint64_t>> follower_terms = {
@@ -192,7 +192,8 @@ TEST(ReplicationTest, TheLeaderRepairsEveryLog) {
     };
     fill(1, leader_terms);
     fill(2, terms);
-    // The third member votes for whoever asks: its log is empty. Terms first go beyond all seen.
+    // The third member's log is empty, so it votes for any candidate. The term must first exceed
+    // all terms in the logs.
     for (int i = 0; i < 3 && net.Leader() != 1; ++i) net.Elect(1);
     ASSERT_EQ(net.Leader(), 1u);
     net.Propose(1, "x");
@@ -475,11 +476,12 @@ TEST(HeartbeatTest, ALostAckIsMadeUpForByAHeartbeat) {
   EXPECT_EQ(net.node(3).committed(), Index(2));
 }
 
-// ---- Acknowledgements of the own disk ----
+// ---- Acknowledgements of local writes ----
 
 TEST(AppendAckTest, AnAckOfAnOlderTermMovesNoEntries) {
-  // Entry (term 1, index 2) is written, overwritten by (2, 2), and brought back by the leader of
-  // term 3. The first two writes are acknowledged late: the log must not count as durable by them.
+  // Entry (term 1, index 2) is written, overwritten by (2, 2), and restored by the leader of term
+  // 3. The first two writes are acknowledged late, and their acks must not mark the entry as
+  // durable.
   Member m({.id = MemberId(3), .conf_state = testing::MakeConfState({1, 2, 3})});
   const auto append = [&](uint64_t from, uint64_t term, uint64_t prev, uint64_t prev_term,
                           std::vector<Entry> entries) {
@@ -502,7 +504,7 @@ TEST(AppendAckTest, AnAckOfAnOlderTermMovesNoEntries) {
   writes.push_back(m.node().TakeReady());
   EXPECT_EQ(m.node().stable_index(), Index(1));
   m.node().OnAppended(std::move(writes[0].append_ack));
-  EXPECT_EQ(m.node().stable_index(), Index(1));  // looks like what the log holds, but is not
+  EXPECT_EQ(m.node().stable_index(), Index(1));  // The ack matches the log but is stale.
   m.node().OnAppended(std::move(writes[1].append_ack));
   EXPECT_EQ(m.node().stable_index(), Index(1));
   m.node().OnAppended(std::move(writes[2].append_ack));

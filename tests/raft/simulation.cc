@@ -8,10 +8,10 @@ namespace kvorum::raft::testing {
 
 namespace {
 
-// Of the voters that there are, those that stay must be able to elect by themselves. Members that
-// the change takes the vote from may have gone on appending behind it; they would refuse their
-// votes to the others, who may not know yet that they need them no more (a change is in force only
-// when it is applied).
+// Returns true if the voters that remain after `change` can win an election by themselves. Members
+// that lose their vote may have appended entries after the change, and would then deny their votes
+// to the others. Those may still need the votes, because a change takes effect only when it is
+// applied.
 bool LeavesAMajority(const tracker::Config& config, const ConfChangeV2& change) {
   quorum::MajorityConfig staying = config.voters.incoming;
   for (const auto& single : change.changes()) {
@@ -107,8 +107,7 @@ void Simulation::Step() {
 void Simulation::Collect(Member& m) {
   m.Collect();
   for (Message& message : m.TakeOutbox()) {
-    // As a server does: what is sent is the store as it is now, not the snapshot the core had in
-    // mind.
+    // Like a server, sends the store's current state instead of the snapshot that the core chose.
     if (message.type == MessageType::kSnap) message.snapshot = m.MakeSnapshot();
     in_flight_.push_back(std::move(message));
   }
@@ -124,7 +123,7 @@ void Simulation::Collect(Member& m) {
   Check(m);
 }
 
-// In any order, and late.
+// Completes log reads late and in any order.
 void Simulation::ReadLog(Member& m) {
   if (m.pending_reads() == 0) return;
   const bool found = !Chance(options_.read_fails);
@@ -169,7 +168,7 @@ void Simulation::ProposeChange() {
     single->set_node_id(1 + random_->Uniform(members_.size()));
   }
   if (count > 1) change.set_transition(raftpb::ConfChangeTransitionJointImplicit);
-  // As a server does it, when that can say it.
+  // Sometimes uses a V1 change, as a server does, if one can express the change.
   const bool v1 = change.changes_size() == 1 && count == 1 && random_->Uniform(2) == 0;
   ConfChange one;
   if (v1) {
@@ -183,7 +182,7 @@ void Simulation::ProposeChange() {
   }
 }
 
-// As a server whose disk stalls: to the best target, or to nobody in particular.
+// Acts like a server with a stalled disk: transfers leadership or steps down.
 void Simulation::HandOver(Member& m) {
   const MemberId target = m.node().BestTransferee();
   if (target != kNone && random_->Uniform(3) != 0) {
@@ -230,7 +229,7 @@ void Simulation::Check(Member& m) {
   Known& known = known_[m.id()];
   if (known.restarts != m.restarts()) {
     known = {.restarts = m.restarts(), .term = known.term, .vote = known.vote, .commit = {}};
-    // Terms and votes nobody was told of may be lost with the crash.
+    // A crash may lose terms and votes that no other member has seen.
     known.term = m.disk().hard_state.term;
     known.vote = m.disk().hard_state.vote;
   }
@@ -297,7 +296,7 @@ void Simulation::CheckApplied(const Member& m, const Entry& e) {
   }
 }
 
-// ---- The end ----
+// ---- Recovery ----
 
 bool Simulation::Settle() {
   cut_.clear();
@@ -307,10 +306,10 @@ bool Simulation::Settle() {
   for (int round = 0; round < 2000 && breach_.empty(); ++round) {
     bool done = true;
     for (auto& [id, m] : members_) {
-      // Also one that does not know yet that it was added: its vote may be needed, and it gives
-      // none while it believes in its last leader.
+      // Also ticks a member that does not yet know that it was added. Its vote may be needed, and
+      // it grants none until its last leader's lease expires.
       if (round % 2 == 0) m->node().Tick();
-      // A server ends when it finds itself removed; here it merely leads no more.
+      // A removed server exits. Here it only steps down.
       if (!m->node().IsMember()) m->node().StepDown();
       m->Settle();
       Collect(*m);

@@ -1,19 +1,20 @@
 #pragma once
-// A cluster under a seeded scheduler: one seed, one history, replayed exactly.
+// A deterministic simulation of a cluster. Each seed yields one history, which replays exactly.
 //
-// Every step does one small thing somewhere: deliver, lose or repeat a message, tick, take Readys,
-// finish some writes, apply a batch, propose, read, compact, evict, read the log back, crash, cut
-// links, transfer, change the configuration. Writes and acknowledgements of one member stay in
-// order; everything else may overtake.
+// Each step performs one small action on one member or link: it delivers, drops or duplicates a
+// message, ticks, takes Readys, completes writes, applies a batch, proposes, reads, compacts,
+// evicts, reads the log from disk, crashes, partitions, transfers leadership or changes the
+// configuration. One member's writes and acknowledgements stay in order, and everything else may be
+// reordered.
 //
-// Checked all along:
-//   - election safety: one leader a term, and one incarnation of it
-//   - log matching: an (index, term) means one payload and one predecessor, everywhere, for ever
-//   - leader completeness: a leader's log holds everything ever committed
-//   - state machine safety: an index is applied with one payload, once, in order
-//   - terms, votes and commit indices never go back; a vote is not given twice
-//   - a read point covers everything committed anywhere before the read was asked for
-// A breach ends the test with the seed in its message. Settle() then checks that the cluster
+// These invariants are checked throughout:
+//   - Election safety: each term has at most one leader, which does not restart within the term.
+//   - Log matching: an (index, term) always has the same payload and predecessor on every member.
+//   - Leader completeness: a leader's log holds every committed entry.
+//   - State machine safety: each index is applied once, in order, and with the same payload.
+//   - Terms, votes and commit indexes never regress, and no member votes twice in a term.
+//   - A read index covers everything that was committed anywhere before the read was requested.
+// A violation fails the test with the seed in its message. Settle() then checks that the cluster
 // recovers.
 
 #include <map>
@@ -30,18 +31,18 @@ namespace kvorum::raft::testing {
 struct SimulationOptions {
   uint64_t seed = 1;
   int voters = 3;
-  int spares = 0;  // further members, outside until a change brings them in
+  int spares = 0;  // Extra members that join only through a configuration change.
   bool pre_vote = false;
   bool check_quorum = false;
   bool conf_changes = false;
-  // Chances in 1,000 steps.
+  // Probabilities in parts per 1,000, by default per step.
   int crash = 4;
   int cut = 4;
   int compact = 3;
   int evict = 6;
-  int read_fails = 100;  // of reads of the log
-  int lose = 50;         // of a message being delivered
-  int repeat = 20;       // likewise
+  int read_fails = 100;  // Per log read.
+  int lose = 50;         // Per message delivery.
+  int repeat = 20;       // Per message delivery.
 };
 
 class Simulation {
@@ -49,22 +50,22 @@ class Simulation {
   explicit Simulation(const SimulationOptions& options);
 
   void Run(int steps);
-  // Heals everything, stops the mischief, and runs until all members of the final configuration
-  // have applied a last proposal. False if they do not get there.
+  // Stops injecting faults, heals the network, and runs until all members of the final
+  // configuration have applied a last proposal. Returns false if they never do.
   bool Settle();
 
-  // Empty while no rule was broken; else the first breach.
+  // Returns the first invariant violation, or an empty string.
   const std::string& breach() const { return breach_; }
-  // Where every member stands, one a line.
+  // Returns the state of each member, one per line.
   std::string Describe() const;
-  // Events counted, to see that a run was worth its time.
+  // Event counts, which show whether a run reached interesting states.
   struct Counts {
     int leaders = 0;
     int applied = 0;
     int reads = 0;
     int crashes = 0;
     int snapshots = 0;
-    int log_reads = 0;  // answered with entries
+    int log_reads = 0;  // Reads that returned entries.
     int changes = 0;
   };
   const Counts& counts() const { return counts_; }
@@ -109,11 +110,11 @@ class Simulation {
   std::vector<Message> in_flight_;
   std::set<std::pair<MemberId, MemberId>> cut_;
 
-  std::map<Term, std::pair<MemberId, int>> leaders_;                        // and incarnation
+  std::map<Term, std::pair<MemberId, int>> leaders_;  // With its restart count.
   std::map<std::pair<Index, Term>, std::pair<Term, std::string>> entries_;  // predecessor, payload
   std::map<Index, Committed> committed_;
   std::map<MemberId, Known> known_;
-  std::map<std::string, Index> reads_;  // context -> what the answer must cover
+  std::map<std::string, Index> reads_;  // Maps a context to the minimum valid read index.
   uint64_t next_payload_ = 0;
   std::string breach_;
   Counts counts_;

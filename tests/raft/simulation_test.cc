@@ -91,7 +91,7 @@ INSTANTIATE_TEST_SUITE_P(
 
 TEST_P(SimulationTest, EveryRuleHoldsAndTheClusterRecovers) {
   const Simulation::Counts sum = RunSeeds(GetParam().options, 50, 8000);
-  // Otherwise the histories prove nothing.
+  // Checks that the histories were not trivial.
   EXPECT_GT(sum.leaders, 0);
   EXPECT_GT(sum.applied, 0);
   EXPECT_GT(sum.reads, 0);

@@ -1,4 +1,4 @@
-// Followers that need entries which are gone.
+// Tests snapshots for followers that need compacted entries.
 
 #include <gtest/gtest.h>
 
@@ -86,7 +86,7 @@ TEST(SnapshotTest, AFailureIsReportedAndTriedAgain) {
   const tracker::Progress pr = ProgressOf3(&net);
   EXPECT_EQ(pr.state(), ProgressState::kProbe);
   EXPECT_EQ(pr.next(), Index(2));
-  EXPECT_TRUE(pr.IsPaused());  // until the next heartbeat answer
+  EXPECT_TRUE(pr.IsPaused());  // Until the next heartbeat response.
   net.Heal();
   net.TickAll(2);
   EXPECT_EQ(net.at(3).store().applied, Index(6));
@@ -101,7 +101,7 @@ TEST(SnapshotTest, SuccessIsProbedBehindTheSnapshot) {
   EXPECT_EQ(pr.state(), ProgressState::kProbe);
   EXPECT_EQ(pr.next(), Index(7));
   EXPECT_TRUE(pr.IsPaused());
-  net.node(1).ReportSnapshot(MemberId(3), /*ok=*/false);  // means nothing any more
+  net.node(1).ReportSnapshot(MemberId(3), /*ok=*/false);  // A late report is ignored.
   EXPECT_EQ(ProgressOf3(&net).next(), Index(7));
 }
 
@@ -116,7 +116,8 @@ TEST(SnapshotTest, AnAckWithinTheLogEndsTheWaitWhateverBecameOfTheSnapshot) {
   net.TickAll(2);
   ASSERT_EQ(ProgressOf3(&net).state(), ProgressState::kSnapshot);
   ASSERT_EQ(ProgressOf3(&net).pending_snapshot(), Index(9));
-  // It got there, though not quite, by an older snapshot of somebody else; our log starts at 7.
+  // The follower caught up part of the way from another leader's older snapshot. This leader's log
+  // starts at 7.
   const auto ack = [&](uint64_t index) {
     net.node(1).Step({.type = MessageType::kAppResp,
                       .to = MemberId(1),
@@ -152,7 +153,7 @@ class ReceiverTest : public ::testing::Test {
   ConfState three_ = testing::MakeConfState({1, 2, 3});
   Member m_{{.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2})}};
 
-  // The index in the one answer to `message`.
+  // Returns the index in the only response to `message`.
   Index Answer(const Message& message) {
     m_.node().Step(message);
     m_.Settle();
@@ -268,7 +269,7 @@ TEST_F(ReceiverTest, ANewerOneReplacesOneThatIsStillBeingWritten) {
   EXPECT_EQ(m_.store().applied, Index(20));
 }
 
-// Storage must know the point where the store stands, or a snapshot made there ends the process.
+// Storage must know the store's applied index, or creating a snapshot there would crash.
 TEST_F(ReceiverTest, TheStoreCanMakeASnapshotWhereOneThatWasReplacedPutIt) {
   m_.node().Step({.type = MessageType::kApp,
                   .to = MemberId(1),

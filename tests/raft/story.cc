@@ -1,7 +1,7 @@
-// Options of `cluster`: founded=N (N voters that were bootstrapped, as a cluster that others join
-// later has to be; `voters` start from a stored configuration), pre_vote, check_quorum, served
-// (both, as a server has it), no_pre_vote=ID (an exception), message_bytes=, inflight=,
-// inflight_bytes=, uncommitted=, applying=, step_down_on_removal, no_forwarding, no_validation,
+// The options of `cluster` are founded=N (N bootstrapped voters, which a cluster needs if members
+// join later; `voters` start from a stored configuration), pre_vote, check_quorum, served (both, as
+// in a server), no_pre_vote=ID (disables pre-vote on one member), message_bytes=, inflight=,
+// inflight_bytes=, uncommitted=, applying=, step_down_on_removal, no_forwarding, no_validation and
 // v1_only.
 
 #include "tests/raft/story.h"
@@ -22,7 +22,7 @@ namespace {
 
 using Tune = std::function<void(Config*)>;
 
-// The setting of a member's configuration that one option of `cluster` stands for.
+// Returns the change to a member's Config for one option of `cluster`.
 StatusOr<Tune> TuneFor(const std::string& key, uint64_t n) {
   static const std::map<std::string, void (*)(Config*, uint64_t)> kOptions = {
       {"no_pre_vote", [](Config* c, uint64_t v) { c->pre_vote &= c->id != MemberId(v); }},
@@ -82,7 +82,7 @@ Status Story::Cluster(const Words& w) {
   return absl::OkStatus();
 }
 
-// Members whose log begins with their configuration, so that others can join by it.
+// Bootstraps members, so that their log begins with the configuration and others can join.
 void Story::Found(uint64_t founders) {
   std::vector<Peer> peers;
   for (uint64_t id = 1; id <= founders; ++id) {
@@ -126,7 +126,7 @@ Status Story::Fill(const Words& w) {
   member->node().Step(std::move(m));
   member->Settle();
   (void)member->TakeOutbox();
-  member->Restart();  // and forgets who sent that
+  member->Restart();  // Also forgets the sender as leader.
   output_.resize(printed);
   return absl::OkStatus();
 }
@@ -196,7 +196,7 @@ void Story::Settle(Member& member) {
     const bool apply = store && member.pending_batches() > 0;
     while (apply && member.pending_batches() > 0) {
       member.Apply();
-      FlushApplied();  // a batch, a line
+      FlushApplied();  // Prints one line per batch.
     }
     more = read || write || apply;
   }
@@ -215,7 +215,7 @@ void Story::Hand(Message m) {
 }
 
 void Story::RunUntilQuiet() {
-  // Far beyond what any story needs: a livelock shows as a failure, not as a hang.
+  // The generous bound turns a livelock into a failure instead of a hang.
   for (int round = 0; round < 1000; ++round) {
     for (auto& [id, member] : net_->members()) Settle(*member);
     std::vector<Message> messages = std::exchange(in_flight_, {});

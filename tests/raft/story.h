@@ -1,33 +1,33 @@
 #pragma once
-// A cluster told what to do line by line, and what it did: the language of the transcripts.
+// Interprets the scripting language of the transcripts, and records what the cluster does.
 //
 // The cluster
-//   cluster voters=3 learners=1 OPTIONS...   starts over; ids count from 1; OPTIONS: see story.cc
-//   join ID                                  a member that knows no configuration yet
-//   bootstrap ID PEER...                     gives a joined member its first log
-//   fill ID TERM...                          a log with entries of these terms, nothing committed
+//   cluster voters=3 learners=1 OPTIONS...   Starts anew, with IDs from 1. OPTIONS: story.cc.
+//   join ID                                  Adds a member that has no configuration yet.
+//   bootstrap ID PEER...                     Gives a joined member its initial log.
+//   fill ID TERM...                          Creates uncommitted entries with these terms.
 // Time and requests
-//   tick ID [N] | tick all [N]               `all` runs after each tick, until nothing moves
+//   tick ID [N] | tick all [N]               `all` runs the cluster until idle after each tick.
 //   campaign ID, stepdown ID, forget ID, may-campaign ID on|off, best ID
 //   propose ID DATA..., fat ID BYTES, change ID [v2|implicit|explicit] add|learner|remove N ... |
 //   change ID leave, read ID CONTEXT, transfer ID TARGET
-//   unreachable ID PEER, report ID PEER ok|failed      what the transport noticed
+//   unreachable ID PEER, report ID PEER ok|failed      Reports from the transport.
 // Running
-//   run                                      disks, stores and messages, until nothing moves
-//   ready ID, sync ID [N], apply ID          one step of one member; messages stay in flight
-//   deliver ID [reversed|twice], drop ID     of messages in flight
-//   hold-disk ID, hold-apply ID, release ID  what `run` leaves alone
-//   compact ID KEEP, flush ID, restart ID    restart: a crash, back to what was flushed
-//   evict ID KEEP                            all but KEEP applied entries are on disk only
-//   hold-reads ID, read-log ID [fail]        reads of the log that `run` leaves alone; answers one
+//   run                                      Runs disks, stores and the network until idle.
+//   ready ID, sync ID [N], apply ID          Steps one member. Messages stay in flight.
+//   deliver ID [reversed|twice], drop ID     Delivers or drops messages in flight.
+//   hold-disk ID, hold-apply ID, release ID  Pauses or resumes a stage for `run`.
+//   compact ID KEEP, flush ID, restart ID    `restart` crashes and recovers the flushed state.
+//   evict ID KEEP                            Evicts all but KEEP applied entries from memory.
+//   hold-reads ID, read-log ID [fail]        Pauses log reads for `run`; completes one read.
 // The network
 //   cut A B, isolate ID, lose TYPE|all [to ID] [from ID], heal
-//   step A->B TYPE [KEY VALUE]...            a message out of nowhere; keys: see story_step.cc
-// Questions
+//   step A->B TYPE [KEY VALUE]...            Injects a message. See story_step.cc for the keys.
+// Queries
 //   state [ID], log ID, progress ID, data ID, in-flight
-// `quiet` at the end of a line keeps its output to itself.
+// `quiet` at the end of a line suppresses its output.
 //
-// The output: Readys of a member (describe.h), what it applies, messages as they travel.
+// The output shows each member's Readys (describe.h), its applied entries, and delivered messages.
 
 #include <map>
 #include <memory>
@@ -43,9 +43,9 @@ namespace kvorum::raft::testing {
 
 class Story {
  public:
-  // InvalidArgument if the line is not one of the above.
+  // Runs one command. Returns InvalidArgument if it is not one of the above.
   Status Run(const std::string& line);
-  // The lines printed since the last call.
+  // Returns the lines printed since the last call.
   std::vector<std::string> TakeOutput();
 
  private:
@@ -95,7 +95,7 @@ class Story {
   };
   std::vector<Loss> losses_;
   MemberId applying_;
-  std::vector<Entry> applied_;  // by applying_, not printed yet
+  std::vector<Entry> applied_;  // Applied by applying_ but not yet printed.
   std::vector<std::string> output_;
 };
 

@@ -319,7 +319,7 @@ Status Story::Step(const Words& w) {
   return absl::OkStatus();
 }
 
-// ---- Questions ----
+// ---- Queries ----
 
 Status Story::Show(const Words& w) {
   if (w[0] == "in-flight") {

@@ -1,7 +1,7 @@
-// Messages written by hand. Keys: term, index, log-term, commit, hint, context, each with a value;
-// read N (a heartbeat's context); reject; entries INDEX@TERM:DATA,...; data DATA (an entry without
-// a place); snapshot INDEX@TERM and, comma-separated, voters, learners and outgoing of its
-// configuration.
+// Parses injected messages. The keys term, index, log-term, commit, hint and context each have a
+// value. The others are read N (a heartbeat's context), reject, entries INDEX@TERM:DATA,..., data
+// DATA (an entry without index and term), and snapshot INDEX@TERM, whose configuration is given by
+// the comma-separated lists voters, learners and outgoing.
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>

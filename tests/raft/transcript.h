@@ -1,7 +1,7 @@
 #pragma once
-// Transcripts: stories of a cluster as text, commands and what came of them.
+// A transcript is a text file with a scenario's commands and their expected output.
 //
-//   # Comments lead the file and any block.
+//   # Comments may precede the file and any block.
 //   cluster voters=3
 //   campaign 1
 //   run
@@ -9,7 +9,8 @@
 //   1 candidate, syncs term 1 vote 1 commit 0
 //   1->2 Vote term 1 last 0@0
 //
-// A block is its comments, its commands, a line of four dashes, and the output up to an empty line.
+// A block consists of comments, commands, a line of four dashes, and the output up to an empty
+// line.
 
 #include <string>
 #include <string_view>
@@ -25,7 +26,7 @@ struct TranscriptBlock {
   std::vector<std::string> output;
 };
 
-// InvalidArgument, with the line, for text that is not of this form.
+// Returns InvalidArgument, naming the line, if `text` does not have this form.
 StatusOr<std::vector<TranscriptBlock>> ParseTranscript(std::string_view text);
 std::string FormatTranscript(const std::vector<TranscriptBlock>& blocks);
 

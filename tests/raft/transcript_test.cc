@@ -1,5 +1,5 @@
-// Plays every file under transcripts/ and compares what comes of it. KVORUM_REWRITE_TRANSCRIPTS=1
-// writes the outputs anew instead; the difference is for a reviewer to judge.
+// Runs every file under transcripts/ and compares the output. KVORUM_REWRITE_TRANSCRIPTS=1 rewrites
+// the expected output instead, so that the diff can be reviewed.
 
 #include "tests/raft/transcript.h"
 
@@ -23,7 +23,7 @@ namespace {
 
 std::vector<std::filesystem::path> Transcripts() {
   std::vector<std::filesystem::path> out;
-  std::error_code ignored;  // a missing directory holds none, which fails below
+  std::error_code ignored;  // A missing directory yields no files, which fails below.
   for (const auto& file : std::filesystem::directory_iterator(KVORUM_TRANSCRIPTS, ignored)) {
     if (file.path().extension() == ".txt") out.push_back(file.path());
   }
@@ -36,7 +36,7 @@ std::string Read(const std::filesystem::path& path) {
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 
-// Plays all of `blocks` in one story.
+// Runs all of `blocks` as one scenario.
 Status Play(std::vector<TranscriptBlock>* blocks) {
   Story story;
   for (TranscriptBlock& block : *blocks) {

@@ -1,4 +1,4 @@
-// Handing leadership over.
+// Tests leadership transfer.
 
 #include <gtest/gtest.h>
 
@@ -50,7 +50,7 @@ TEST(TransferTest, ASlowTargetGetsASnapshotFirst) {
   for (int i = 0; i < 5; ++i) net.Propose(1, "a");
   net.at(1).Compact(0);
   net.Heal();
-  net.TickAll(1);  // 3 is heard from again
+  net.TickAll(1);  // Member 3 responds again.
   net.node(1).TransferLeader(MemberId(3));
   net.TickAll(3);
   EXPECT_EQ(net.Leader(), 3u);
@@ -151,7 +151,7 @@ TEST(TransferTest, TheBestTargetIsTheMostCaughtUpActiveVoter) {
   net.Heal();
   net.Isolate(3);
   net.Isolate(4);
-  net.TickAll(12);  // 3 and 4 were not heard from since the last check
+  net.TickAll(12);  // Members 3 and 4 have not responded since the last check.
   EXPECT_EQ(net.node(1).BestTransferee(), MemberId(2));
 }
 
@@ -161,12 +161,12 @@ TEST(TransferTest, ThereIsATargetAlsoJustAfterAQuorumCheck) {
   net.TickAll(9);
   net.Isolate(2);
   net.Propose(1, "a");
-  net.Tick(1, 1);  // the check: nobody was heard from since
+  net.Tick(1, 1);  // The quorum check clears recent_active.
   for (const auto& [id, pr] : net.node(1).GetStatus().progress) {
     EXPECT_EQ(pr.recent_active(), id == MemberId(1));
   }
   EXPECT_EQ(net.node(1).BestTransferee(), MemberId(3));
-  // A voter that answers now goes before one that answered then, even with a longer log.
+  // A voter that is active now is preferred to one with a longer log that was active earlier.
   net.Heal();
   net.Isolate(3);
   net.Stabilize();
@@ -198,7 +198,7 @@ TEST(TransferTest, AMemberOnItsWayOutIsNoTarget) {
 
 // ---- Servers whose disk stalls, or that are told to stop ----
 
-// The leader's disk does nothing from now on; the others work. Messages travel until they stop.
+// Runs the cluster until it is idle, without completing any write on member `stalled`.
 void RunWithStalledDisk(Network* net, uint64_t stalled) {
   for (int round = 0; round < 50; ++round) {
     std::vector<Message> messages;
@@ -235,14 +235,14 @@ TEST(StalledDiskTest, TheLeaderHandsOverWithoutItsDisk) {
   EXPECT_EQ(net.Leader(), target.value());
   EXPECT_EQ(net.node(1).role(), Role::kFollower);
   EXPECT_EQ(net.node(1).leader(), target);
-  // The new leader does not need it, and does not hand it back.
+  // The new leader does not need the stalled member, and keeps its leadership.
   EXPECT_EQ(net.node(target.value()).Propose(SharedBytes("b")), ProposeResult::kOk);
   RunWithStalledDisk(&net, 1);
   EXPECT_EQ(net.at(target.value()).AppliedData(), (std::vector<std::string>{"a", "b"}));
   net.node(target.value()).TransferLeader(MemberId(1));
   RunWithStalledDisk(&net, 1);
   EXPECT_EQ(net.Leader(), target.value());
-  // It works again.
+  // The disk recovers.
   net.node(1).SetMayCampaign(true);
   net.TickAll(12);
   EXPECT_EQ(net.at(1).AppliedData(), (std::vector<std::string>{"a", "b"}));
@@ -266,13 +266,13 @@ TEST(StalledDiskTest, NothingIsPromisedThatIsNotOnTheDisk) {
   net.Elect(1);
   net.Isolate(2);
   (void)net.node(1).Propose(SharedBytes("a"));
-  net.at(1).Collect();  // the leader's own write never ends
+  net.at(1).Collect();  // The leader's own write does not complete.
   for (Message& m : net.at(1).TakeOutbox()) {
     if (m.to == MemberId(3)) net.node(3).Step(std::move(m));
   }
   net.at(3).Settle();
   for (Message& m : net.at(3).TakeOutbox()) net.node(1).Step(std::move(m));
-  // Held by one of three for all that counts.
+  // The entry is durable on only one of three members.
   EXPECT_EQ(net.node(1).committed(), Index(1));
   net.at(1).Sync(net.at(1).pending_writes());
   EXPECT_EQ(net.node(1).committed(), Index(2));
@@ -289,7 +289,7 @@ TEST(GracefulStopTest, EverythingProposedBeforeIsHandedOverWithTheLeadership) {
   net.Stabilize();
   EXPECT_EQ(net.Leader(), target.value());
   EXPECT_EQ(net.node(1).leader(), target);
-  net.Isolate(1);  // it is gone
+  net.Isolate(1);  // The old leader has exited.
   EXPECT_EQ(net.TryPropose(target.value(), "next"), ProposeResult::kOk);
   for (uint64_t id = 2; id <= 5; ++id) EXPECT_EQ(net.at(id).AppliedData().size(), 21u) << id;
 }
@@ -299,9 +299,9 @@ TEST(GracefulStopTest, WithAMinorityLeftOfTheOthersThereIsNobodyToHandOverTo) {
   net.Elect(1);
   net.Isolate(1);
   net.TickAll(9);
-  net.Tick(1, 1);  // the check passes: they were heard from
+  net.Tick(1, 1);  // This check passes, since the followers had responded.
   EXPECT_NE(net.node(1).BestTransferee(), kNone);
-  net.TickAll(10);  // this one does not
+  net.TickAll(10);  // This check fails.
   EXPECT_EQ(net.node(1).role(), Role::kFollower);
   EXPECT_EQ(net.node(1).BestTransferee(), kNone);
 }

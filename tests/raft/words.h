@@ -1,5 +1,5 @@
 #pragma once
-// Words of a story's commands as numbers.
+// Parses the words of transcript commands as numbers.
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>

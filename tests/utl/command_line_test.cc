@@ -18,7 +18,7 @@ using ::testing::StartsWith;
 
 class CommandLineTest : public ToolTest {
  protected:
-  // The path's text and the words left.
+  // Returns the command's full name and the remaining words, or the error.
   std::string Find(const std::vector<std::string>& words) {
     const Found found = FindCommand(root_, words);
     std::string text = PathText(found.path);

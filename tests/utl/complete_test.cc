@@ -10,7 +10,7 @@ namespace {
 
 class CompleteTest : public ToolTest {
  protected:
-  // The answer that a shell gets, without the texts.
+  // Returns the completions that a shell receives, without descriptions.
   std::string Answer(std::vector<std::string> words) {
     words.insert(words.begin(), {"etcdutl", "__completeNoDesc"});
     EXPECT_EQ(RunWords(words), 0);

@@ -22,7 +22,7 @@ TEST(ConsoleLogTest, LinesAreZapsForPeople) {
            {"utl/x.cc", 4});
   const std::string lines = out.str();
   const size_t end = lines.find('\n');
-  EXPECT_EQ(lines.substr(0, 8), "2024-01-");  // the zone is the machine's
+  EXPECT_EQ(lines.substr(0, 8), "2024-01-");  // The time zone is the host's.
   EXPECT_EQ(lines.substr(lines.find('\t'), end - lines.find('\t')), "\tinfo\tutl/x.cc:3\tplain");
   const std::string second = lines.substr(end + 1);
   EXPECT_EQ(second.substr(second.find('\t')),

@@ -63,7 +63,7 @@ TEST_F(DefragTest, ADamagedValueDoesNotGetAValidChecksum) {
 
 TEST_F(DefragTest, AnEtcdsFileIsWrittenAnewWithoutWhatIsFree) {
   const std::string tidy = *PosixEnv().ReadFile(Database());
-  // As etcd grows it.
+  // Adds unused space, as etcd does when it grows the file.
   ASSERT_OK(PosixEnv().WriteFile(Database(), tidy + std::string(1 << 20, '\0')));
   EXPECT_EQ(Defrag(), 0) << err();
   EXPECT_EQ(*PosixEnv().ReadFile(Database()), tidy);
@@ -73,7 +73,7 @@ TEST_F(DefragTest, AnEtcdsFileIsWrittenAnewWithoutWhatIsFree) {
   EXPECT_EQ(names.size(), 2u);
 }
 
-// An etcd opens its file first and waits for the lock then.
+// etcd opens its file first and then waits for the lock.
 TEST_F(DefragTest, WhoHasOpenedTheOldFileCannotGoOnInIt) {
   ASSERT_OK_AND_ASSIGN(const auto waiting, PosixEnv().Open(Database(), OpenMode::kRead));
   ASSERT_EQ(Defrag(), 0) << err();
@@ -116,7 +116,7 @@ TEST_F(DefragTest, RootKeepsTheOwnerOfTheBoltFile) {
   ExpectKeepsOwner("migrate --target-version 3.6");
 }
 
-// A store of ours with a compaction that nobody has carried out yet.
+// A RocksDB backend with a pending compaction.
 class OurDefragTest : public DefragTest {
  protected:
   OurDefragTest() {

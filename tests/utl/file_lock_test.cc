@@ -30,7 +30,7 @@ TEST(FileLockTest, ReadersShareAndAWriterIsAlone) {
   EXPECT_CODE(kNotFound, FileLock::Take(dir / "none", FileLock::Kind::kShared, kAtOnce));
 }
 
-// How often this process has the file open.
+// Returns the number of this process's descriptors that refer to the file.
 size_t Openings(const std::string& path) {
   size_t count = 0;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {

@@ -29,7 +29,7 @@ class HistoryHashTest : public mvcc::boltfile::DatabaseTest {
         continue;
       }
       ASSERT_OK(files);
-      // Of a compaction's own revision the store remembers what it was before.
+      // At the compaction's own revision, the store returns the hash from before the compaction.
       if (ours.compacted != store_->compacted_revision()) continue;
       EXPECT_EQ(files->hash, ours.hash) << "at " << r;
       EXPECT_EQ(files->hashed, ours.hashed);
@@ -65,7 +65,7 @@ TEST_F(HistoryHashTest, RandomHistoriesHashAsInAStore) {
         Put(key, std::string(random() % 20, 'v'));
       }
     }
-    if (seed % 4 == 3) Delete("k", "l");  // then nothing lives at the end
+    if (seed % 4 == 3) Delete("k", "l");  // No key is live at the end.
     if (seed % 3 != 0) {
       const int64_t current = store_->current_revision().value();
       store_->Compact(Revision(1 + static_cast<int64_t>(random() % current)));

@@ -38,7 +38,7 @@ TEST(LogVersionTest, ChangesOfTheConfigurationAreOldNews) {
   EXPECT_EQ(*MinimalRelease({}), std::nullopt);
 }
 
-// ID, method and path of a request as 3.5 publishes the cluster's version.
+// The ID, method and path of the v2 request with which etcd 3.5 publishes the cluster version.
 TEST(LogVersionTest, RequestsOfTheSecondVersionsApiNameNoRelease) {
   const std::vector<LogEntry> entries = {
       {.index = Index(4), .data = SharedBytes("\x08\x07\x12\x03PUT\x1a\x0a/0/version")}};

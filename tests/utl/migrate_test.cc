@@ -30,7 +30,7 @@ class MigrateTest : public ToolTest {
   }
   int Migrate(const std::string& flags) { return Run("migrate --data-dir " + data_ + " " + flags); }
   Buckets Rows() { return *ReadImage(*PosixEnv().ReadFile(data_ + "/member/snap/db")); }
-  // Behind the snapshot.
+  // Appends `request` to the WAL after the snapshot.
   void AppendToLog(const etcdserverpb::InternalRaftRequest& request) {
     const std::string dir = data_ + "/member/wal";
     const auto records = wal::ValidSnapshotEntries(PosixEnv(), dir);

@@ -234,14 +234,14 @@ TEST_F(RestoreTest, KvorumStartsOnIt) {
   EXPECT_EQ(*member.backend->Get(mvcc::Bucket::kAuthUsers, "user"), kUserRow);
 }
 
-// Whatever fails, nothing half made is left.
+// No failure leaves partial output.
 TEST_F(RestoreTest, AFailureLeavesNothing) {
   bool done = false;
   for (int64_t calls = 1; !done; ++calls) {
     env_.ClearFaults();
     env_.FailNthCall(FaultEnv::Op::kAny, calls, absl::ResourceExhaustedError("disk full"));
     const int code = Run(kRestore);
-    // The call that fails may be one of those that clean up, or none.
+    // The injected failure may hit a cleanup call, or no call at all.
     done = env_.Exists("/r/member/wal");
     EXPECT_EQ(code, done ? 0 : 1) << err();
     EXPECT_EQ(env_.Exists("/r"), done) << "after " << calls << " calls";
@@ -249,7 +249,7 @@ TEST_F(RestoreTest, AFailureLeavesNothing) {
   }
 }
 
-// A power cut leaves what a server starts on whole, or what it does not start on, or nothing.
+// A power cut leaves a complete directory, one that a server refuses, or nothing.
 TEST_F(RestoreTest, APowerCutAnywhereLosesNothing) {
   int refused = 0;
   int whole = 0;
@@ -261,7 +261,7 @@ TEST_F(RestoreTest, APowerCutAnywhereLosesNothing) {
     env_.Crash({.files = calls % 3 == 0 ? Unsynced::kSectorsKept : Unsynced::kLost,
                 .names = calls % 2 == 0 ? Unsynced::kLost : Unsynced::kPrefixKept,
                 .seed = static_cast<uint64_t>(calls)});
-    if (!done && !env_.Exists(kDatabase)) continue;  // as if it had not begun
+    if (!done && !env_.Exists(kDatabase)) continue;  // Nothing was left on disk.
     const auto booted = Boot();
     if (done) {
       ASSERT_OK(booted) << "after " << calls << " calls";

@@ -1,5 +1,5 @@
 #pragma once
-// The tool run on a disk of the test's choice, and small databases to run it on.
+// Runs the tool on an Env of the test's choice, and builds small databases for it.
 
 #include <gtest/gtest.h>
 
@@ -29,7 +29,7 @@ inline std::string BigEndian(uint64_t number) {
   return bytes;
 }
 
-// A row of the `key` bucket.
+// Returns a record of the `key` bucket.
 inline std::pair<std::string, std::string> KeyRow(int64_t main, std::string_view key,
                                                   bool tombstone = false) {
   mvcc::KeyValueView kv{.key = key};
@@ -41,10 +41,10 @@ inline std::pair<std::string, std::string> KeyRow(int64_t main, std::string_view
   return {mvcc::EncodeRowKey({Revision(main)}, tombstone), kv.Encode()};
 }
 
-// A user of that name, and nothing else of it (authpb.User).
+// An encoded authpb.User that has only a name.
 inline constexpr char kUserRow[] = "\n\4user";
 
-// The least that a member of etcd's has: two keys of which one is gone, and a user.
+// Returns a minimal etcd database with two keys, one of them deleted, and one user.
 inline Buckets SmallDatabase() {
   return {{"alarm", {}},
           {"auth", {{"authRevision", BigEndian(4)}}},
@@ -62,7 +62,7 @@ inline Buckets SmallDatabase() {
             {"term", BigEndian(7)}}}};
 }
 
-// As etcdctl saves it.
+// Appends the SHA-256 hash, as in a snapshot that etcdctl saves.
 inline std::string WithSum(const std::string& image) {
   Sha256 sum;
   sum.Update(image);
@@ -71,7 +71,7 @@ inline std::string WithSum(const std::string& image) {
 
 class ToolTest : public ::testing::Test {
  protected:
-  // `line` is split at blanks.
+  // Runs the tool as etcdutl, with `line` split at whitespace.
   int Run(const std::string& line) {
     std::vector<std::string> words = {"/usr/bin/etcdutl"};
     std::istringstream stream(line);

@@ -1,5 +1,5 @@
-// Frames as a reader meets them: what is one, where a segment ends, and how much memory a length
-// word can ask for. Damage of whole logs is in repair_test.cc.
+// Tests frame parsing, segment boundaries, and the memory that a length word can claim.
+// repair_test.cc covers corruption of whole WALs.
 
 #include "wal/decoder.h"
 
@@ -23,7 +23,7 @@ std::string Frame(const walpb::Record& record) {
 
 class DecoderTest : public WalTest {
  protected:
-  // A record of `type` with the next checksum.
+  // Returns a frame of `type` that continues the checksum chain.
   std::string Frame(int64_t type, std::string data) {
     crc_ = Crc32c(crc_, data);
     walpb::Record record;
@@ -42,7 +42,7 @@ class DecoderTest : public WalTest {
     }
     decoder_ = std::make_unique<Decoder>(std::move(inputs));
   }
-  // The data of the next record, "END", or the status.
+  // Returns the data of the next record, "END", or the error.
   std::string Next() {
     Record record;
     const auto more = decoder_->Next(&record);
@@ -147,13 +147,13 @@ TEST_F(DecoderTest, FailingReadIsReportedAsSuch) {
   EXPECT_THAT(status, HasSubstr("INTERNAL"));
 }
 
-// Anything at all must end in a status.
+// Any input must result in a status rather than a crash.
 TEST_F(DecoderTest, RandomBytesNeverCrashIt) {
   const auto random = NewSeededRandom(1);
   for (int i = 0; i < 3000; ++i) {
     std::string bytes;
     for (uint64_t n = random->Uniform(12); n-- > 0;) {
-      // Plausible length words lead further in.
+      // Plausible length words reach more of the decoder.
       AppendLittleEndian64(&bytes, random->Uniform(4) == 0 ? random->Next() : random->Uniform(64));
     }
     Read({bytes});

@@ -1,6 +1,6 @@
-// Bytes on disk, against bytes that a real etcd v3.7 wrote: the first 0x118 of a new single
-// member's segment (checksum, metadata, snapshot, bootstrap conf change, two states, the term's
-// empty entry).
+// Compares the encoding with bytes that etcd v3.7 wrote: the first 0x118 bytes of a new
+// single-member cluster's segment (checksum, metadata, snapshot, bootstrap configuration change,
+// two hard states, and the term's empty entry).
 
 #include "wal/encoder.h"
 
@@ -35,7 +35,7 @@ constexpr char kReferenceHex[] =
     "1a0e080210f6f8d7c1e394b4dc1d1801"
     "0e00000000000082080210a8fca4bc03"
     "1a04100218020000";
-constexpr size_t kNoOpOffset = 0x100;  // where the last record starts, the only one of type Normal
+constexpr size_t kNoOpOffset = 0x100;  // The offset of the last record, the only Normal entry.
 
 std::string ReferenceBytes() { return absl::HexStringToBytes(kReferenceHex); }
 
@@ -95,7 +95,8 @@ TEST_F(EncoderTest, SyncMarkHasTheDocumentedBytes) {
   EXPECT_EQ(ParseSyncMark(Joined(Encoder(0x3e0922bf).CrcFrame())), std::nullopt);
 }
 
-// The one choice where we differ: `08 00` in front, so two bytes more and another checksum.
+// The only difference from etcd is the leading `08 00`, which adds two bytes and changes the
+// checksum.
 TEST_F(EncoderTest, NormalEntryCarriesItsTypeExplicitly) {
   Encoder encoder(0);
   const std::string data = absl::HexStringToBytes("080010021802");

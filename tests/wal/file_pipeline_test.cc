@@ -47,7 +47,7 @@ TEST_F(FilePipelineTest, DiscardRemovesThePreparedFile) {
   EXPECT_THAT(FileNames(), IsEmpty());
 }
 
-// Preparing is no part of the log: a full disk is noticed before it hurts.
+// A failed preallocation does not affect the WAL, so a full disk is detected without harm.
 TEST_F(FilePipelineTest, LogGoesOnAfterAFailedPreparation) {
   ASSERT_OK(env_.RemoveAll(dir_));
   auto wal = Create();

@@ -19,12 +19,12 @@ constexpr uint64_t kNoLimit = ~uint64_t{0};
 
 class LogReaderTest : public WalTest {
  protected:
-  // Written and durable.
+  // Appends and syncs `entries`.
   void Write(Wal& wal, const std::vector<LogEntry>& entries) {
     ASSERT_OK(wal.Append(State(9, 1, 1), entries));
     ASSERT_OK(wal.Sync());
   }
-  // One by one, so that segments are cut between them.
+  // Writes the entries one at a time, so that segments are cut between them.
   void WriteEach(Wal& wal, const std::vector<LogEntry>& entries) {
     for (const LogEntry& entry : entries) Write(wal, {entry});
   }
@@ -109,8 +109,8 @@ TEST_F(LogReaderTest, OfEntriesThatWereOverwrittenTheTermTellsWhichAreMeant) {
   EXPECT_TRUE(absl::IsNotFound(Read(1, 10, 11).status()));
 }
 
-// Segments are named by what follows the last entry, so the name of one may be too high for what
-// overwrites entries in it.
+// A segment is named after the last index at its creation, so its name can be higher than an
+// overwriting entry that it holds.
 TEST_F(LogReaderTest, AnOverwritingEntryIsFoundInASegmentNamedHigher) {
   const auto wal = Create(Small(512));
   WriteEach(*wal, Entries(1, 1, 30));
@@ -158,7 +158,7 @@ TEST_F(LogReaderTest, ATornEndHidesNothingBeforeIt) {
   const uint64_t whole = wal->tail_bytes();
   Write(*wal, {Entry(1, 11, std::string(5'000, 'x'))});
   wal.reset();
-  // Of the last record, the head arrived and some sectors did not.
+  // The last record's header reached the disk, but some of its sectors did not.
   std::string bytes = Bytes(kFirstSegment);
   std::fill(bytes.begin() + static_cast<ptrdiff_t>(whole) + 1024, bytes.end(), '\0');
   SetBytes(kFirstSegment, bytes);
@@ -185,7 +185,7 @@ TEST_F(LogReaderTest, AFaultOfTheDiskIsReportedAndPasses) {
   env_.FailNthCall(FaultEnv::Op::kRead, 1, absl::InternalError("bad sector"));
   EXPECT_FALSE(Read(1, 1, 11).ok());
   EXPECT_THAT(*Read(1, 1, 11), SizeIs(10));
-  // A place that fails is looked up again before the answer is that there is none.
+  // After a read from the cursor fails, the reader looks the entry up again before giving up.
   EXPECT_THAT(*Read(1, 1, 5), SizeIs(4));
   env_.FailNthCall(FaultEnv::Op::kRead, 1, absl::InternalError("bad sector"));
   EXPECT_THAT(*Read(1, 5, 11), SizeIs(6));
@@ -197,8 +197,7 @@ TEST_F(LogReaderTest, WithoutALogThereIsNothing) {
   EXPECT_TRUE(absl::IsNotFound(Read(1, 1, 2).status()));
 }
 
-// After each write everything written can be read, by a reader that came to the end before it, and
-// read ahead what was zeros then.
+// Each new entry is readable, even by a reader that had reached the end and read ahead zeros.
 TEST_F(LogReaderTest, FollowsTheWriter) {
   const auto wal = Create(Small(2048));
   for (uint64_t i = 1; i <= 300; ++i) {
@@ -212,7 +211,7 @@ TEST_F(LogReaderTest, FollowsTheWriter) {
   EXPECT_GT(Segments().size(), 5u);
 }
 
-// A snapshot of the leader's leaves a gap in the indices, and records between the entries.
+// A snapshot from the leader leaves a gap in the indexes, and other records between the entries.
 TEST_F(LogReaderTest, ReadsOnBehindASnapshotRecord) {
   const auto wal = Create();
   Write(*wal, Entries(1, 1, 5));
@@ -222,8 +221,8 @@ TEST_F(LogReaderTest, ReadsOnBehindASnapshotRecord) {
   EXPECT_THAT(*Read(1, 4, 6), SizeIs(2));
 }
 
-// Any log, overwritten at random, with a commit index that nothing is overwritten below; readers at
-// any place find exactly the entries that are committed.
+// Overwrites random entries above the commit index. Readers at any position must find exactly the
+// committed entries.
 TEST_F(LogReaderTest, FindsEveryCommittedEntryOfAnyLog) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     dir_ = root_ + "/wal" + std::to_string(seed);

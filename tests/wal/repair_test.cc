@@ -1,6 +1,7 @@
-// Verdicts on a damaged log. testdata/verdicts.txt holds etcd's own answer for damage of several
-// kinds at every offset of a log written by etcd (testdata/verdicts.go wrote both); ours must be
-// the same or deliberately stricter, and a log that was accepted or repaired must take new entries.
+// Tests the verdicts on a damaged WAL. testdata/verdicts.txt holds etcd's verdicts for several
+// kinds of damage at every offset of a WAL that etcd wrote; testdata/verdicts.go generated both.
+// kvorum's verdict must be the same or deliberately stricter, and a WAL that was accepted or
+// repaired must accept new entries.
 
 #include <fstream>
 #include <map>
@@ -71,7 +72,7 @@ class RepairTest : public WalTest {
     }
     ASSERT_FALSE(segments_.empty());
   }
-  // The loaded log with one segment damaged.
+  // Writes the loaded WAL with one segment damaged.
   void Lay(const std::string& segment, const std::string& kind, size_t at) {
     ASSERT_OK(env_.RemoveAll(dir_));
     for (auto [name, bytes] : segments_) {
@@ -79,7 +80,7 @@ class RepairTest : public WalTest {
       SetBytes(name, bytes);
     }
   }
-  // Our verdict, in the words of verdicts.txt.
+  // Returns kvorum's verdict in the notation of verdicts.txt.
   std::string Judge() {
     auto opened = Open();
     std::string prefix = "ok: ";
@@ -90,7 +91,7 @@ class RepairTest : public WalTest {
       if (IsRepairable(opened.status())) return "torn: fatal after repair";
     }
     if (!opened.ok()) {
-      // The one case where we refuse and etcd goes on as member 0.
+      // In this one case kvorum refuses the WAL, whereas etcd continues with member ID 0.
       const bool headless = opened.status().message() == "wal: no metadata record";
       if (headless) return prefix + "0 entries, commit 0";
       return prefix == "ok: " ? "fatal" : "torn: fatal after repair";
@@ -99,7 +100,7 @@ class RepairTest : public WalTest {
     return prefix + std::to_string(replay.entries.size()) + " entries, commit " +
            std::to_string(replay.hard_state.commit.value());
   }
-  // A log that opens keeps what it had and takes more.
+  // Expects that a WAL that opens keeps its entries and accepts more.
   void ExpectAppendWorks() {
     auto opened = Open();
     if (!opened.ok()) return;
@@ -200,8 +201,8 @@ TEST_F(RepairTest, OpenRepairingSaysWhatEtcdLogs) {
   EXPECT_THAT(message(), HasSubstr("failed to read WAL, cannot be repaired: unexpected EOF"));
 }
 
-// Bytes behind the end of the log, left by a write that never finished, must not come back to life
-// when new records grow over them.
+// Bytes that an incomplete write left after the last record must not become readable when new
+// records reach them.
 TEST_F(RepairTest, RemainsBehindTheEndAreZeroed) {
   auto wal = Create(Small(8192));
   ASSERT_OK(wal->Save({}, Entries(1, 1, 1)));

@@ -8,8 +8,8 @@
 namespace kvorum::wal {
 namespace {
 
-// The disk in memory takes whole blocks only, the machine's does where it is ext4 or XFS, and the
-// one without syncs never.
+// The in-memory disk always uses direct I/O, the real disk does on ext4 and XFS, and the unsynced
+// disk never does.
 enum class Disk { kInMemory, kOfMachine, kUnsynced };
 
 class TailWriterTest : public ::testing::TestWithParam<Disk> {
@@ -38,7 +38,7 @@ class TailWriterTest : public ::testing::TestWithParam<Disk> {
     CHECK_OK(writer_->Add(pieces));
     added_ += bytes;
   }
-  // Through the page cache, which has the file as it was at the last look.
+  // Writes, and verifies the file through the page cache, which holds the previously read contents.
   void WriteAndLook() {
     ASSERT_OK(writer_->Write());
     EXPECT_EQ(writer_->end(), added_.size());

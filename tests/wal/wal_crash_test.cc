@@ -1,9 +1,10 @@
-// The log's promise, under a disk that fails and forgets: whatever call fails and whatever the
-// crash then loses, the next start finds a log that was really there at some moment not before the
-// last sync that returned OK, and goes on from it.
+// Tests the WAL's durability under injected faults and crashes. Whichever call fails and whatever
+// the crash loses, the next start must find a state that the log really had, no earlier than the
+// last successful sync, and must be able to continue from it.
 //
-// A seeded workload appends, overwrites, syncs, snapshots, releases and purges over small segments.
-// A history remembers the log after every single record; what is read back must be one of those.
+// A seeded workload appends, overwrites, syncs, snapshots, releases and purges, using small
+// segments. A history records the log's state after every record, and the recovered state must be
+// one of them.
 
 #include <algorithm>
 
@@ -24,7 +25,7 @@ struct Model {
     entries.resize(entry.index.value() - 1);
     entries.push_back(entry);
   }
-  // Whether this is what was read, when reading began at `start`.
+  // Returns true if `replay`, which was read from `start`, matches this state.
   bool Matches(const Replay& replay, Index start) const {
     if (replay.hard_state != state || start > last()) return false;
     return std::equal(entries.begin() + static_cast<ptrdiff_t>(start.value()), entries.end(),
@@ -39,8 +40,8 @@ class Workload {
     history_.push_back({});
   }
 
-  // Opens or creates the log and checks what it says. An error is only acceptable while faults are
-  // armed: the caller asks.
+  // Opens or creates the WAL and checks its contents. The caller verifies that errors occur only
+  // while faults are injected.
   Status Start() {
     if (!Exists(env_, dir_)) {
       EXPECT_FALSE(created_) << "the whole log is gone";
@@ -63,7 +64,7 @@ class Workload {
     return absl::OkStatus();
   }
 
-  // Some random calls; stops at the first that fails.
+  // Makes `steps` random calls, and stops at the first failure.
   Status Run(int steps) {
     for (int i = 0; i < steps; ++i) {
       RETURN_IF_ERROR(Step());
@@ -145,7 +146,7 @@ class Workload {
     return PurgeSegments(env_, dir_, 2).status();
   }
 
-  // Finds what was read in the history, and goes on from there.
+  // Finds the recovered state in the history, and continues from there.
   void Recognize(const Replay& replay, Index start) {
     for (size_t i = history_.size(); i-- > promised_;) {
       if (!history_[i].Matches(replay, start)) continue;
@@ -178,14 +179,14 @@ enum class End {
   kKill,
   kCrash,
   kCrashKeepingSectors,
-  kAnyOfThem,  // a kill leaves behind unsynced what a later crash then loses
+  kAnyOfThem,  // A kill leaves unsynced data that a later crash loses.
 };
 
 class WalCrashTest : public WalTest, public ::testing::WithParamInterface<End> {
  protected:
-  // A sync that failed loses what it covered, but the kernel goes on showing it to the next
-  // process, which cannot know (wal.h, "Left out"): not what is tested where that one's syncs
-  // count.
+  // A failed sync loses its data, but the page cache still shows that data to the next process,
+  // which cannot detect the loss. Syncs therefore never fail in the runs that mix kills and
+  // crashes.
   static FaultEnv::Op FaultyOp(Random& random) {
     using Op = FaultEnv::Op;
     if (GetParam() != End::kAnyOfThem) return Op::kAny;
@@ -274,7 +275,7 @@ INSTANTIATE_TEST_SUITE_P(Ends, WalCrashTest,
                            return "";
                          });
 
-// The control run: were syncs not needed, the tests above would prove nothing.
+// A control: if lost syncs went unnoticed, the tests above would prove nothing.
 TEST_F(WalTest, LostSyncsWouldBeNoticed) {
   FaultEnv env;
   ASSERT_OK(env.CreateDirs(root_));

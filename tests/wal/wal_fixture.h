@@ -1,6 +1,6 @@
 #pragma once
-// Common parts of the tests of wal/: a fresh directory, short names for entries and states, and the
-// raw bytes of segments, to be looked at or spoilt.
+// Shared helpers for the tests of wal/: a fresh directory, shorthands for entries and states, and
+// access to the raw bytes of segments for inspection or corruption.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -30,7 +30,7 @@ namespace kvorum::wal {
 inline LogEntry Entry(uint64_t term, uint64_t index, std::string data = "") {
   return {.term = Term(term), .index = Index(index), .data = SharedBytes(std::move(data))};
 }
-// Entries [first, last], each with a small payload that says which one it is.
+// Returns the entries [first, last], each with a small payload that identifies it.
 inline std::vector<LogEntry> Entries(uint64_t term, uint64_t first, uint64_t last) {
   std::vector<LogEntry> entries;
   for (uint64_t i = first; i <= last; ++i) {
@@ -80,7 +80,7 @@ class WalTest : public ::testing::Test {
   StatusOr<Wal::OpenResult> Open(const WalSnapshot& start = {}, const Options& options = Small()) {
     return Wal::Open(env_, dir_, start, options);
   }
-  // Opens, expects that to work, closes.
+  // Opens the WAL, expecting success, closes it, and returns its contents.
   Replay Read(const WalSnapshot& start = {}) {
     auto opened = Open(start);
     EXPECT_OK(opened.status());

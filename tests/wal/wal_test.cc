@@ -148,8 +148,8 @@ TEST_F(WalTest, LaterEntriesReplaceUncommittedOnes) {
   EXPECT_THAT(Names(Read().entries), ElementsAre("1/1", "1/2", "1/3", "2/4", "3/5"));
 }
 
-// The entry behind the snapshot was overwritten by entries that the snapshot covers; etcd v3.7
-// brings it back here.
+// The entry after the snapshot was overwritten by entries that the snapshot covers. etcd v3.7
+// revives it here.
 TEST_F(WalTest, EntriesReplacedByOnesBelowTheSnapshotStayReplaced) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(3, 1, 0), Entries(3, 1, 5)));
@@ -159,7 +159,7 @@ TEST_F(WalTest, EntriesReplacedByOnesBelowTheSnapshotStayReplaced) {
   EXPECT_THAT(Read(At(4, 4)).entries, IsEmpty());
 }
 
-// Nor does etcd drop what a leader's snapshot has replaced.
+// etcd also keeps entries that a leader's snapshot has replaced.
 TEST_F(WalTest, EntriesReplacedByASnapshotStayReplaced) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(5, 1, 2), Entries(5, 1, 4)));
@@ -208,7 +208,7 @@ TEST_F(WalTest, KilledProcessLosesNothingWritten) {
 }
 
 TEST_F(WalTest, GapInEntriesIsRefusedOnOpen) {
-  // Written by hand: our own Append would not.
+  // Append rejects gaps, so a snapshot record is used to create one.
   auto wal = Create();
   ASSERT_OK(wal->Save({}, Entries(1, 1, 2)));
   ASSERT_OK(wal->SaveSnapshot(At(9, 1)));
@@ -262,7 +262,7 @@ TEST_F(WalTest, ManyAppendsShareOneWriteAndSync) {
 
 TEST_F(WalTest, ASyncsTimeHasAllWritesOfItsEntriesAndNoneOfACommitIndex) {
   static constexpr Duration kTick = std::chrono::milliseconds(1);
-  // Whatever is timed takes one tick.
+  // Every timed operation takes one tick.
   struct TickingClock : Clock {
     TimePoint Now() const override { return now += kTick; }
     WallTime WallNow() const override { return {}; }
@@ -375,7 +375,7 @@ TEST_F(WalTest, LogWhoseNameWasNotSyncedIsMadeDurableByOpen) {
   EXPECT_EQ(Read().entries, Entries(1, 1, 1));
 }
 
-// Nobody may find a log of which it is unknown whether it will be there after the next crash.
+// A WAL that might not survive a crash must not be found by a later start.
 TEST_F(WalTest, NewLogThatCannotBeMadeDurableIsSetAside) {
   env_.Inject({.op = FaultEnv::Op::kSyncDir, .nth = 2, .status = absl::InternalError("injected")});
   ManualClock clock;
@@ -403,7 +403,7 @@ TEST_F(WalTest, StateReadAtOpenIsRepeatedInTheNextSegment) {
   ASSERT_OK(opened->wal->ReleaseLockTo(Index(index)));
   ASSERT_THAT(PurgeSegments(env_, dir_, 1).value(), SizeIs(1));
   opened->wal.reset();
-  // Only from the head of the second segment can it still be known.
+  // The hard state now remains only in the header of the second segment.
   const auto names = FileNames();
   const WalSnapshot start = At(SegmentName::Parse(names[0])->first_index.value() - 1, 3);
   auto reopened = Open(start);
@@ -556,7 +556,7 @@ TEST_F(WalTest, ReleaseKeepsTheSegmentThatMayHoldTheIndex) {
   ASSERT_OK(wal->ReleaseLockTo(Index(0)));
   ASSERT_OK(wal->ReleaseLockTo(first_index(1)));
   EXPECT_THAT(wal->locked_segments(), SizeIs(5));
-  // One further than where a segment starts: the entry is in that one, the older ones may go.
+  // The index after a segment's first index is in that segment, so the older ones are released.
   ASSERT_OK(wal->ReleaseLockTo(first_index(1) + 1));
   EXPECT_EQ(wal->locked_segments().front(), names[1]);
   ASSERT_OK(wal->ReleaseLockTo(first_index(3)));
@@ -603,8 +603,8 @@ TEST_F(WalTest, ValidSnapshotsAreThoseNotAboveTheLastCommit) {
   EXPECT_EQ(snapshots[4].conf_state->voters(0), 1u);
 }
 
-// A member that was killed before it had written what belongs to a leader's snapshot is fed from
-// the log again, and later commits more than the snapshot had.
+// A member that is killed before it writes the hard state for a leader's snapshot catches up from
+// the log instead, and later commits beyond the snapshot's index.
 TEST_F(WalTest, ASnapshotThatTheLogWentOnBelowIsNotValid) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(1, 1, 10), Entries(1, 1, 10)));

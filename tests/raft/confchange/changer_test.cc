@@ -1,4 +1,4 @@
-// Changes of the configuration: tables, then random sequences against what must hold of any.
+// Tests configuration changes with tables, and checks the invariants on random sequences.
 
 #include "raft/confchange/changer.h"
 
@@ -13,7 +13,7 @@ namespace {
 
 constexpr ProgressLimits kLimits{.max_inflight_messages = 10};
 
-// "v1 l2 r3 u4": add voter 1, learner 2, remove 3, update 4.
+// Parses changes. "v1 l2 r3 u4" adds voter 1 and learner 2, removes 3 and updates 4.
 std::vector<Single> Parse(std::string_view text) {
   std::vector<Single> out;
   for (size_t i = 0; i + 1 < text.size(); i += 3) {
@@ -26,7 +26,7 @@ std::vector<Single> Parse(std::string_view text) {
   return out;
 }
 
-// A configuration that remembers what the last command said.
+// Holds the configuration that results from the commands so far.
 class Cluster {
  public:
   std::string Simple(std::string_view text) { return Take(changer().Simple(Parse(text))); }
@@ -61,7 +61,7 @@ TEST(ChangerTest, SimpleChangesMoveOneVoterAtATime) {
   EXPECT_EQ(c.Simple("r2 r3"), "voters=(1)");
   EXPECT_EQ(c.Simple("r1"), "removed all voters");
   EXPECT_EQ(c.Simple("u1 u7"), "voters=(1)");
-  EXPECT_EQ(c.Simple("r0 v0 l0"), "voters=(1)");  // refused by the application
+  EXPECT_EQ(c.Simple("r0 v0 l0"), "voters=(1)");  // Rejected by the application.
   EXPECT_EQ(c.Leave(), "can't leave a non-joint config");
 }
 
@@ -74,7 +74,7 @@ TEST(ChangerTest, AJointStateStandsBetweenLargerChanges) {
   EXPECT_EQ(c.Simple("v4"), "can't apply simple config change in joint config");
   EXPECT_EQ(c.Leave(), "voters=(1 2 3)");
   EXPECT_EQ(c.Enter("r1 r2 v4", /*auto_leave=*/true), "voters=(3 4)&&(1 2 3) autoleave");
-  EXPECT_EQ(c.result().progress.size(), 4u);  // the outgoing half is still replicated to
+  EXPECT_EQ(c.result().progress.size(), 4u);  // Outgoing voters are still tracked.
   EXPECT_EQ(c.Leave(), "voters=(3 4)");
   EXPECT_EQ(c.result().progress.size(), 2u);
   EXPECT_EQ(c.Enter("r3 r4"), "removed all voters");

@@ -1,5 +1,5 @@
-// Every configuration that three members can reach, every change of up to three steps from it,
-// against a model that knows nothing but who is to be what.
+// Applies every change of up to three steps to every configuration that three members can reach,
+// and compares the result with a model that tracks only each member's role.
 
 #include <gtest/gtest.h>
 
@@ -23,8 +23,8 @@ enum class Is : uint8_t { kNothing, kVoter, kLearner };
 using Ids = std::set<uint64_t>;
 
 struct Model {
-  std::map<uint64_t, Is> roles;  // as they will be when no joint state is left
-  Ids outgoing;                  // not empty: joint
+  std::map<uint64_t, Is> roles;  // The roles after leaving any joint configuration.
+  Ids outgoing;                  // Non-empty in a joint configuration.
   bool auto_leave = false;
 
   bool joint() const { return !outgoing.empty(); }
@@ -48,7 +48,7 @@ size_t Moved(const Ids& a, const Ids& b) {
   return n;
 }
 
-// nullopt: refused.
+// Applies `action` to the model. Returns nullopt if it is rejected.
 std::optional<Model> Do(const Model& from, const Action& action) {
   Model to = from;
   if (action.kind == Action::kLeave) {
@@ -120,7 +120,7 @@ void ExpectSame(const Result& r, const Model& model) {
   EXPECT_TRUE(CheckInvariants(r).ok());
 }
 
-// Whether the members in `set` (a bit each) can commit and elect.
+// Returns true if the members in the bit mask `set` form a quorum.
 bool IsQuorum(const tracker::Config& config, uint32_t set) {
   for (const auto* half : {&config.voters.incoming, &config.voters.outgoing}) {
     size_t n = 0;
@@ -200,8 +200,8 @@ TEST(ConfChangeExhaustiveTest, EveryChangeOfEveryReachableConfiguration) {
       if (seen.insert(result->config.ToString()).second) todo.emplace_back(*result, *expected);
     }
   }
-  // Of voters, learners and nobody there are 19 with a voter; joint: each of them with each of the
-  // 7 sets of outgoing voters, to be left by itself or not.
+  // There are 19 assignments of voter, learner or non-member with at least one voter. Each also
+  // occurs in joint configurations, with 7 sets of outgoing voters and with or without auto-leave.
   EXPECT_EQ(seen.size(), 19u + 2u * 7u * 19u);
   EXPECT_GT(refused, 0);
 }

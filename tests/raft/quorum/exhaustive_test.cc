@@ -1,5 +1,5 @@
-// Every pair of sets of four voters with every pattern of acknowledgements and votes, against the
-// definitions: what a majority is, and what follows whatever the outstanding votes will be.
+// Checks every pair of subsets of four voters, with every pattern of acknowledgements and votes,
+// against the definitions of a majority and of a decided vote.
 
 #include <gtest/gtest.h>
 
@@ -21,10 +21,10 @@ MajorityConfig Set(uint32_t bits) {
 
 int Count(uint32_t bits) { return __builtin_popcount(bits); }
 
-// `who` holds a majority of `set`, and of nobody everything.
+// Returns true if `who` includes a majority of `set`, or if `set` is empty.
 bool Majority(uint32_t set, uint32_t who) { return set == 0 || 2 * Count(set & who) > Count(set); }
 
-// A digit a voter: 0 is no answer at all.
+// One digit per voter. 0 means no response.
 using Digits = std::array<uint64_t, kIds>;
 
 template <typename Visit>
@@ -64,7 +64,7 @@ TEST(QuorumExhaustiveTest, TheCommitIndexIsTheLargestThatMajoritiesHold) {
   }
 }
 
-// Won or lost when no way to fill in the missing votes changes it.
+// A vote is won or lost if no assignment of the missing votes changes the result.
 VoteResult DefinedResult(uint32_t incoming, uint32_t outgoing, uint32_t yes, uint32_t missing) {
   bool can_win = false;
   bool can_lose = false;
@@ -99,8 +99,7 @@ TEST(QuorumExhaustiveTest, AVoteIsDecidedWhenNothingCanChangeIt) {
   }
 }
 
-// Two elections of one configuration that are both won have a voter in common, as has an election
-// with what was committed before it.
+// Any two quorums of one configuration share a voter, whether they elect or commit.
 TEST(QuorumExhaustiveTest, WinnersShareAVoter) {
   const auto won = [](const JointConfig& config, uint32_t who) {
     Votes votes;

@@ -41,7 +41,7 @@ TEST(MajorityTest, CommitsWhatAMajorityHolds) {
       {{Id(1), Id(2), Id(3)}, {{Id(1), 12}, {Id(2), 5}, {Id(3), 6}}, 6},
       {{Id(1), Id(2), Id(3), Id(4)}, {{Id(1), 3}, {Id(2), 3}, {Id(3), 9}, {Id(4), 9}}, 3},
       {{Id(1), Id(2), Id(3), Id(4), Id(5)}, {{Id(1), 101}, {Id(2), 104}, {Id(5), 103}}, 101},
-      {{Id(1), Id(2)}, {{Id(1), 4}, {Id(2), 4}, {Id(9), 99}}, 4},  // strangers do not count
+      {{Id(1), Id(2)}, {{Id(1), 4}, {Id(2), 4}, {Id(9), 99}}, 4},  // Non-members do not count.
   };
   for (const auto& c : cases) {
     EXPECT_EQ(Committed(c.voters, c.acks), c.committed) << c.voters.ToString();

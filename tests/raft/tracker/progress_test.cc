@@ -22,7 +22,7 @@ TEST(ProgressTest, AProbePausesAfterEntriesButNotAfterAnEmptyAppend) {
   EXPECT_FALSE(pr.IsPaused());
   pr.SentEntries(2, 10);
   EXPECT_TRUE(pr.IsPaused());
-  EXPECT_EQ(pr.next(), Index(1));  // a probe does not run ahead
+  EXPECT_EQ(pr.next(), Index(1));  // A probe does not advance next().
   EXPECT_TRUE(pr.MaybeUpdate(Index(2)));
   EXPECT_FALSE(pr.IsPaused());
 }
@@ -37,7 +37,7 @@ TEST(ProgressTest, ReplicationRunsAheadUntilTheWindowIsFull) {
   pr.SentEntries(1, 10);
   EXPECT_EQ(pr.next(), Index(7));
   EXPECT_TRUE(pr.IsPaused());
-  pr.set_flow_paused(false);  // a heartbeat answer lets one empty append through
+  pr.set_flow_paused(false);  // A heartbeat response allows one empty append.
   pr.SentEntries(0, 0);
   EXPECT_TRUE(pr.IsPaused());
   EXPECT_EQ(pr.next(), Index(7));
@@ -68,7 +68,7 @@ TEST(ProgressTest, ASnapshotPausesUntilItIsThrough) {
   EXPECT_EQ(pr.pending_snapshot(), Index(10));
   EXPECT_EQ(pr.sent_commit(), Index(10));
   pr.BecomeProbe();
-  EXPECT_EQ(pr.next(), Index(11));  // assumed to be there
+  EXPECT_EQ(pr.next(), Index(11));  // The snapshot is assumed to have arrived.
   EXPECT_EQ(pr.pending_snapshot(), Index(0));
 }
 
@@ -98,7 +98,7 @@ TEST(ProgressTest, BackToProbingForgetsTheWindow) {
   pr.BecomeProbe();
   EXPECT_EQ(pr.next(), Index(4));
   EXPECT_EQ(pr.inflights().count(), 0u);
-  EXPECT_EQ(pr.sent_commit(), Index(3));  // the message that told may be lost
+  EXPECT_EQ(pr.sent_commit(), Index(3));  // The message with the commit index may be lost.
 }
 
 TEST(ProgressTest, AcksBehindTheMatchAreOld) {
@@ -123,18 +123,18 @@ TEST(ProgressTest, RejectionsMoveNextBackUnlessTheyAreStale) {
     bool moved;
     uint64_t next_after;
   } cases[] = {
-      // Streaming: anything at or below the match is an old answer.
+      // In kReplicate, a rejection at or below the match index is stale.
       {ProgressState::kReplicate, 5, 10, 5, 5, false, 10},
       {ProgressState::kReplicate, 5, 10, 4, 4, false, 10},
       {ProgressState::kReplicate, 5, 10, 9, 9, true, 6},
-      // Probing: only an answer to the current probe counts.
+      // In kProbe, only a response to the current probe counts.
       {ProgressState::kProbe, 0, 10, 5, 5, false, 10},
       {ProgressState::kProbe, 0, 10, 9, 9, true, 9},
       {ProgressState::kProbe, 0, 2, 1, 1, true, 1},
       {ProgressState::kProbe, 0, 1, 0, 0, true, 1},
       {ProgressState::kProbe, 0, 10, 9, 2, true, 3},
       {ProgressState::kProbe, 0, 10, 9, 0, true, 1},
-      // A hint is never believed below what is known to match.
+      // A hint below the match index is ignored.
       {ProgressState::kProbe, 5, 10, 9, 2, true, 6},
   };
   for (const auto& c : cases) {
@@ -163,7 +163,7 @@ TEST(ProgressTest, ACommitIndexIsNewsOnlyWhileTheFollowerHasUseForIt) {
   EXPECT_FALSE(pr.CanBumpCommit(Index(7)));
   EXPECT_TRUE(pr.CanBumpCommit(Index(8)));
   pr.SentCommit(Index(9));
-  EXPECT_FALSE(pr.CanBumpCommit(Index(12)));  // everything on its way is covered already
+  EXPECT_FALSE(pr.CanBumpCommit(Index(12)));  // The last commit sent covers all entries in flight.
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ struct Case {
   Config config;
 };
 
-// `incoming` and `outgoing` as bits; whoever is in neither is a learner.
+// `incoming` and `outgoing` are bit masks. Members in neither are learners.
 Case Make(uint32_t incoming, uint32_t outgoing) {
   Case c{.incoming = incoming, .outgoing = outgoing, .config = {}};
   for (uint32_t i = 0; i < kIds; ++i) {
@@ -99,7 +99,7 @@ TEST(TrackerTest, CommittedIsTheLargestMatchOfMajoritiesOfBothHalves) {
   }
 }
 
-// ---- One follower, with a log and a network that loses, against what the leader believes ----
+// ---- The leader's Progress against a simulated follower on a lossy network ----
 
 struct Follower {
   Progress pr{Progress::Options{.match = Index(0),
@@ -107,8 +107,8 @@ struct Follower {
                                 .recent_active = true,
                                 .max_inflight_messages = 3,
                                 .max_inflight_bytes = 40}};
-  uint64_t last = 0;  // what the leader has
-  uint64_t held = 0;  // what the follower holds of it
+  uint64_t last = 0;  // The leader's last index.
+  uint64_t held = 0;  // The follower's last index.
 };
 
 // Sends as the leader would; the append arrives or is lost.
@@ -180,7 +180,7 @@ TEST(ProgressModelTest, TheLeaderNeverBelievesTooMuchAndAlwaysGetsThrough) {
         ASSERT_EQ(f.pr.inflights().count(), 0u);
       }
     }
-    // Nothing is lost any more: heartbeat answers, probes and acknowledgements finish the work.
+    // Without further loss, heartbeat responses, probes and acknowledgements complete replication.
     for (uint64_t turn = 0; turn < 4 * f.last + 8; ++turn) {
       f.pr.set_flow_paused(false);
       Reject(&f);

@@ -50,7 +50,7 @@ TEST_F(SnapDbTest, FirstOfTwoTransfersStays) {
   EXPECT_EQ(Bytes("0000000000000001.snap.db"), "first");
 }
 
-// The log names the snapshot next: without the database the member would not start again.
+// The WAL records the snapshot next, and the member could not restart without the database.
 TEST_F(SnapDbTest, ADatabaseThatIsThereAlreadyIsMadeDurable) {
   SetBytes("0000000000000001.snap.db", "first");  // its name is not synced yet
   auto receiver = Receive(1);
@@ -117,7 +117,7 @@ TEST_F(SnapDbTest, FailedSyncPublishesNothing) {
   EXPECT_THAT(FileNames(), IsEmpty());
 }
 
-// Kept free for the log: it has to go on, whether the database arrives or not.
+// The reserve keeps the WAL writable, whether or not the transfer succeeds.
 TEST_F(SnapDbTest, ATransferEndsBeforeItHasFilledTheDisk) {
   env_.SetDiskBytes(1000);
   auto receiver = SnapDbReceiver::Create(env_, dir_, Index(1), /*reserve_bytes=*/300).value();

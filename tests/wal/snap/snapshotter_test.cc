@@ -122,8 +122,7 @@ TEST_F(SnapshotterTest, LoadingDeletesNothing) {
   EXPECT_THAT(FileNames(), ElementsAre(SnapName(Term(1), Index(1)), "db", "db.tmp.123"));
 }
 
-// Either the old file or the new one is there, whole, whatever fails and whatever a crash then
-// loses.
+// After any failure and crash, either the old file or the new file is complete.
 TEST_F(SnapshotterTest, FailureAtAnyCallLeavesTheOldOrTheNewFile) {
   for (int64_t n = 1;; ++n) {
     FaultEnv env;
