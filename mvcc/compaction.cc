@@ -14,14 +14,14 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// A file is rewritten when this share of its rows is dead.
+// An SST file is rewritten when at least this fraction of its rows is dead.
 constexpr double kPurgeDeadShare = 0.3;
 
 metrics::Histogram& index_pause = metrics::Default().AddHistogram(
     "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
     "Bucketed histogram of index compaction pause duration.",
     metrics::ExponentialBounds(0.5, 2, 14));
-// The rewrite of files pauses nobody; what does, for a moment, is the exchange of the dead set.
+// Rewriting SST files blocks no other thread, so this measures the brief swap of the dead set.
 metrics::Histogram& db_pause = metrics::Default().AddHistogram(
     "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
     "Bucketed histogram of db compaction pause duration.", metrics::ExponentialBounds(1, 2, 13));
@@ -47,8 +47,8 @@ Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
       slice_revisions_(batch_limit == 0 ? kSliceRevisions : std::min(kSliceRevisions, batch_limit)),
       done_(kNeverCompacted.value()) {
   absl::ReaderMutexLock lock(&store_.mutex_);
-  // A compaction finished earlier may still lack its purge. If there is more to finish, the set
-  // of dead rows has parts that are not stored yet, and the purge waits for that.
+  // A compaction that finished before the restart may still need its purge. If another one is
+  // scheduled, parts of the dead set are not persisted yet, so the purge waits for that one.
   if (store_.finished_ == kNeverCompacted || !store_.scheduled_.empty()) return;
   job_.revision = store_.finished_;
   phase_ = Phase::kDurable;
@@ -106,8 +106,8 @@ StatusOr<Compactor::Progress> Compactor::Begin() {
   return Progress::kMore;
 }
 
-// Members compare the hash of a compaction over everything it saw, so it is taken before the index
-// forgets.
+// The hash that members compare covers the history before the compaction, so it must be computed
+// before the index drops anything.
 StatusOr<Compactor::Progress> Compactor::HashSlice() {
   if (hash_ == nullptr) {
     hash_ = std::make_unique<Store::HistoryHash>(store_, Store::HistoryHash::Of::kCompaction,
@@ -131,11 +131,11 @@ Compactor::Progress Compactor::IndexSlice() {
   return Progress::kMore;
 }
 
-// The plan holds until DropSlice: only this thread drops entries, and only it makes keys go.
+// The plan stays valid until DropSlice, because only this thread drops entries or erases keys.
 std::vector<std::pair<KeyIndex*, size_t>> Compactor::PlanSlice() {
   std::vector<std::pair<KeyIndex*, size_t>> losing;
   absl::ReaderMutexLock lock(&store_.mutex_);
-  FAILPOINT(compactAfterAcquiredBatchTxLock);  // keeps writers out
+  FAILPOINT(compactAfterAcquiredBatchTxLock);  // Blocks writers.
   TreeIndex::Cursor it = store_.index_.Seek(resume_);
   size_t revisions = 0;
   for (size_t n = 0; n < slice_keys_ && it.valid() && revisions < slice_revisions_; ++n) {
@@ -148,7 +148,7 @@ std::vector<std::pair<KeyIndex*, size_t>> Compactor::PlanSlice() {
       dropped_.Insert(entry.revision());
       dropped_bytes_ += key.RowBytes(entry);
     }
-    if (end < drop) break;  // the rest of it in the next slice
+    if (end < drop) break;  // The next slice continues with this key.
     if (drop > 0) losing.emplace_back(&key, drop);
     resume_entry_ = 0;
     it.Next();
@@ -162,7 +162,7 @@ std::vector<std::pair<KeyIndex*, size_t>> Compactor::PlanSlice() {
 }
 
 void Compactor::DropSlice(const std::vector<std::pair<KeyIndex*, size_t>>& keys) {
-  std::vector<KeyIndex::Entries> unneeded;  // freed when the lock is not held any more
+  std::vector<KeyIndex::Entries> unneeded;  // Freed after the lock is released.
   unneeded.reserve(keys.size());
   const TimePoint began = clock_.Now();
   {
@@ -175,14 +175,14 @@ void Compactor::DropSlice(const std::vector<std::pair<KeyIndex*, size_t>>& keys)
   ObserveMilliseconds(index_pause, clock_.Now() - began);
 }
 
-// The logical end: from here on no reader sees any of it.
+// Completes the compaction logically. From here on, no reader sees the dropped revisions.
 void Compactor::FinishIndex() {
   std::shared_ptr<const RevisionSet> before;
   {
     absl::ReaderMutexLock lock(&store_.mutex_);
     before = store_.dead_;
   }
-  // Megabytes are copied: outside the lock, as nobody else changes the set.
+  // Copies megabytes, so this runs outside the lock. Only this thread changes the set.
   auto dead = std::make_shared<RevisionSet>(*before);
   dead->Merge(dropped_);
   std::set<int64_t> changed = dropped_.ChunkNumbers();
@@ -226,8 +226,8 @@ StatusOr<Compactor::Progress> Compactor::AwaitDurable() {
   };
   ASSIGN_OR_RETURN(const auto flushed, backend.GetFlushed(Bucket::kMeta, kFinishedCompactKey));
   if (!has_it(flushed)) {
-    // The apply thread says that it notes the end before the commit with it is written. A flush
-    // that came too early for that would be waited for in vain: nothing else need ever be written.
+    // The apply thread sets `finished_` before it writes the commit. A flush requested in between
+    // would miss that commit, and there may never be another write to trigger a second flush.
     ASSIGN_OR_RETURN(const auto written, backend.Get(Bucket::kMeta, kFinishedCompactKey));
     if (!has_it(written)) return Progress::kWaitCommit;
     if (clock_.Now() >= request_flush_at_) {
@@ -253,8 +253,8 @@ StatusOr<Compactor::Progress> Compactor::PurgeOne() {
   if (absl::IsResourceExhausted(result.status())) {
     absl::ReaderMutexLock lock(&store_.mutex_);
     if (store_.scheduled_.empty()) return result.status();
-    // The next compaction's purge is this one's, too, and its dead rows may leave files that need
-    // less room.
+    // The next compaction's purge includes this one's, and its additional dead rows may reduce the
+    // space that a rewrite needs.
     phase_ = Phase::kIdle;
     return Progress::kMore;
   }
@@ -276,10 +276,10 @@ StatusOr<Compactor::Progress> Compactor::PurgeOne() {
   return Progress::kMore;
 }
 
-// With none of the purgeable rows left in any file, the set can begin anew.
+// Resets the dead set. REQUIRES: no SST file contains a purgeable row.
 void Compactor::ForgetPurged() {
   absl::MutexLock lock(&store_.mutex_);
-  // Not if the index has dropped more since: that is not purgeable yet.
+  // Keep the set if the index has since dropped more revisions, which are not purgeable yet.
   if (purgeable_ == nullptr || purgeable_->empty() || purgeable_ != store_.dead_) return;
   store_.stale_dead_.merge(purgeable_->ChunkNumbers());
   purgeable_ = std::make_shared<const RevisionSet>(purgeable_->generation() + 1);
@@ -299,7 +299,7 @@ StatusOr<Compactor::Progress> Compactor::DefragmentStep() {
   if (result == PurgeResult::kBusy) return Progress::kWaitFiles;
   ForgetPurged();
   store_.size_.store(store_.size_in_use_bytes(), std::memory_order_relaxed);
-  // Should the apply thread have been writing the old mark just now.
+  // The apply thread may be storing the old high-water mark concurrently.
   store_.defragmented_.store(true);
   return Progress::kIdle;
 }

@@ -1,26 +1,27 @@
 #pragma once
-// Compactor: removes what compactions made superfluous, in bounded steps.
+// Compactor removes the revisions that an MVCC compaction made obsolete, in bounded steps.
 //
-// Store::Compact(C) only refuses reads below C and writes `scheduledCompactRev`. The rest is here,
-// for one compaction after the other:
+// Store::Compact(C) only rejects reads below C and writes `scheduledCompactRev`. The Compactor does
+// the rest, for one compaction at a time, in these phases:
 //
-//   readers   every read begun before C was applied must have ended
-//   hash      the hash of the history up to C is kept, if nothing of it is missing
-//   index     the index drops its dead revisions, a slice a step: found under a shared hold of the
-//             store's lock, dropped under an exclusive one
-//   finish    `finishedCompactRev` = C and the set of dead rows go into the apply thread's next
-//             commit
-//   durable   that commit must be flushed: a purge is in no batch, so without this a crash could go
-//             back behind C with rows already gone
-//   purge     files with many dead rows are rewritten, one a step; all other rewrites, too, leave
-//             out the dead rows they come by
+//   readers   Waits for all reads that began before C was applied.
+//   hash      Stores the hash of the history up to C, unless that history is incomplete.
+//   index     Drops dead revisions from the index, one slice per step. They are found under the
+//             store's shared lock and dropped under its exclusive lock.
+//   finish    Adds `finishedCompactRev` = C and the set of dead rows to the apply thread's next
+//             commit.
+//   durable   Waits until that commit is flushed. A purge is not part of any write batch, so a
+//             crash could otherwise roll the store back to before C with rows already missing.
+//   purge     Rewrites SST files with many dead rows, one per step. All other RocksDB compactions
+//             also drop the dead rows that they encounter.
 //
-// Why the set of dead rows is stored: the index is rebuilt from the rows, and files are rewritten
-// in no particular order. Of a dead put and the dead tombstone that hides it the tombstone may go
-// first; a restart that judged by the rows alone would bring the key back. With the set it does not
-// matter which of its rows are still there. It takes a bit a revision, in rows of 4,096 revisions.
+// The set of dead rows is persisted because the index is rebuilt from the rows at startup, and SST
+// files are rewritten in no particular order. A dead tombstone may be purged before the dead put
+// that it hides, so a restart that relied on the rows alone would resurrect the key. With the set,
+// it does not matter which dead rows remain. It uses one bit per revision, in records of 4,096
+// revisions.
 //
-// After a crash before `durable` the compaction begins anew; after it, the purge goes on.
+// After a crash before `durable` the compaction restarts. After a later crash the purge resumes.
 
 #include <atomic>
 #include <cstdint>
@@ -39,65 +40,67 @@
 
 namespace kvorum::mvcc {
 
-// Maintenance thread only, but for Done. The store must outlive it; one for a store.
+// Each store has one Compactor and must outlive it. All methods except Done run on the maintenance
+// thread.
 class Compactor {
  public:
-  // The most that one hold of the store's lock may cover: a few hundred microseconds of work.
+  // Maximum work per acquisition of the store's lock: a few hundred microseconds.
   static constexpr size_t kSliceKeys = 256;
   static constexpr size_t kSliceRevisions = 4096;
 
   enum class Progress {
-    kIdle,         // nothing to do until the next Store::Compact
-    kMore,         // call again
-    kWaitReaders,  // call again when some time has passed
-    kWaitCommit,   // the apply thread must Commit, with an unchanged position if it has no other
-    kWaitDurable,  // a flush was requested; call again when it has ended
-    kWaitFiles,    // the files are being rewritten by someone else; call again soon
+    kIdle,         // There is nothing to do until the next Store::Compact.
+    kMore,         // Call again immediately.
+    kWaitReaders,  // Older reads are still running. Call again after a delay.
+    kWaitCommit,   // The apply thread must call Commit, with an unchanged position if necessary.
+    kWaitDurable,  // A flush was requested. Call again when it has completed.
+    kWaitFiles,    // Another RocksDB compaction is rewriting the files. Call again soon.
   };
 
-  // `clock` tells how long a compaction took. `batch_limit`: the most revisions that a slice drops,
-  // if that is less than the above; 0: no limit.
+  // `clock` measures the duration of a compaction. `batch_limit` lowers the number of revisions
+  // dropped per slice below the limits above; 0 leaves them unchanged.
   Compactor(Store& store, const Clock& clock, size_t batch_limit = 0);
   Compactor(const Compactor&) = delete;
   Compactor& operator=(const Compactor&) = delete;
 
-  // One bounded piece of work; the rewrite of a file can take long, but blocks nobody.
-  // An error is the backend's; if that says so (MayRepeat) it may be called again.
+  // Does a bounded amount of work. Rewriting an SST file can be slow, but blocks no other thread.
+  // Errors come from the backend, and Step may be retried if MayRepeat accepts the error.
   StatusOr<Progress> Step();
 
-  // The same for a defragmentation: rewrites a file with purgeable rows, however few. When there is
-  // none left (kIdle) the size is set down to what is in use, from the next commit on durably.
-  // Independent of Step. Answers kIdle, kMore or kWaitFiles.
+  // Runs one step of a defragmentation, independently of Step: rewrites an SST file that has any
+  // purgeable rows. When none is left, it lowers the reported size to the size in use, which the
+  // next commit persists, and returns kIdle. Otherwise it returns kMore or kWaitFiles.
   StatusOr<Progress> DefragmentStep();
 
-  // Whether there is a compaction of which a defragmentation would not yet find the dead rows; and
-  // whether reads begun before it are what it waits for.
+  // Unfinished returns true if a compaction's dead rows are not yet purgeable, so a defragmentation
+  // would miss them. WaitsForReaders returns true if that compaction is waiting for older reads.
   bool Unfinished() const;
   bool WaitsForReaders() const { return waits_for_readers_; }
-  // Whether the last Step failed for want of room on the disk.
+  // Returns true if the last Step failed for lack of disk space.
   bool WaitsForRoom() const { return waits_for_room_; }
-  // Whether the last Step removed something, and more of that kind is to come.
+  // Returns true if the last Step removed a batch and its phase has more work.
   bool EndedBatch() const { return ended_batch_; }
 
-  // Whether the compaction at `revision` is finished and its purge done: what a physical Compact
-  // waits for. Any thread.
+  // Returns true once the compaction at `revision` has finished, including its purge. A physical
+  // Compact request waits for this. Thread-safe.
   bool Done(Revision revision) const {
     return done_.load(std::memory_order_acquire) >= revision.value();
   }
 
  private:
   enum class Phase { kIdle, kReaders, kHash, kIndex, kMerge, kFinish, kDurable, kPurge };
-  // A flush that fails is told to who asks for the next.
+  // Interval between flush requests. A failed flush is only reported to the next request.
   static constexpr Duration kFlushInterval = std::chrono::seconds(1);
-  // Above this all files with dead rows are rewritten, to get rid of the set of them: after some
-  // 400 million revisions.
+  // When the dead set exceeds this size, after about 400 million revisions, all files with dead
+  // rows are rewritten so that the set can be reset.
   static constexpr int64_t kDeadSetBytesMax = 64 << 20;
 
   StatusOr<Progress> StepPhase();
   StatusOr<Progress> Begin();
   StatusOr<Progress> HashSlice();
   Progress IndexSlice();
-  // The keys of the next slice that lose something, and how much; notes what that is.
+  // Returns the keys in the next slice that have dead entries, each with their number, and records
+  // those entries in `dropped_`.
   std::vector<std::pair<KeyIndex*, size_t>> PlanSlice();
   void DropSlice(const std::vector<std::pair<KeyIndex*, size_t>>& keys);
   void FinishIndex();
@@ -114,17 +117,17 @@ class Compactor {
 
   Phase phase_ = Phase::kIdle;
   Store::ScheduledCompaction job_;
-  std::optional<TimePoint> began_;            // nothing for a purge left by an earlier process
-  std::unique_ptr<Store::HistoryHash> hash_;  // set from the phase of that name on, if wanted
-  std::string resume_;                        // the next key of the index
-  size_t resume_entry_ = 0;                   // and its first entry not yet noted
-  RevisionSet dropped_;                       // by this job so far
+  std::optional<TimePoint> began_;  // Unset for a purge left over from an earlier process.
+  std::unique_ptr<Store::HistoryHash> hash_;  // Set from the hash phase on, if a hash is needed.
+  std::string resume_;                        // The next index key to visit.
+  size_t resume_entry_ = 0;                   // That key's first entry not yet recorded.
+  RevisionSet dropped_;                       // Revisions dropped by this job so far.
   int64_t dropped_bytes_ = 0;
   bool waits_for_readers_ = false;
   bool waits_for_room_ = false;
   bool ended_batch_ = false;
-  TimePoint request_flush_at_;  // not before
-  // The revisions that rewrites leave out at present; null before the first.
+  TimePoint request_flush_at_;  // Earliest time for the next flush request.
+  // The revisions that RocksDB compactions currently drop. Null before the first purge.
   std::shared_ptr<const RevisionSet> purgeable_;
 };
 

@@ -1,12 +1,13 @@
 #pragma once
-// The two hashes members compare, over rows exactly as stored.
+// The hashes that members compare to detect corruption. They cover rows exactly as stored.
 //
-// KeyHasher is HashKV's: the name of the bucket, then key and value of every row of revision <= r
-// that counts. With C the compacted revision and keep(r) what a compaction at r would keep:
+// KeyHasher computes the HashKV hash: the bucket name, then the key and value of each included row
+// with revision <= r. Let C be the compacted revision and keep(r) the revisions that a compaction
+// at r would keep. A row is treated as follows:
 //
-//   above C                   counts
-//   up to C                   counts if it is in keep(r), or if keep(r) is empty
-//   at C and a tombstone      does not count (older releases had removed it)
+//   above C                   included
+//   up to C                   included if it is in keep(r), or if keep(r) is empty
+//   a tombstone at C          excluded, because older etcd releases removed it
 //
 // Follows etcd server/storage/mvcc/hash.go.
 
@@ -22,9 +23,9 @@
 namespace kvorum::mvcc {
 
 struct KeyHashOptions {
-  Revision revision;   // r
-  Revision compacted;  // C
-  // Those of keep(r) that are <= C, and whether keep(r) has any at all.
+  Revision revision;   // r in the description above.
+  Revision compacted;  // C in the description above.
+  // `keep` holds the members of keep(r) that are <= C. `keeps_any` is true if keep(r) is not empty.
   RevisionSet keep;
   bool keeps_any = false;
 };
@@ -32,7 +33,7 @@ struct KeyHashOptions {
 class KeyHasher {
  public:
   explicit KeyHasher(KeyHashOptions options);
-  // Rows in ascending order; logically dead ones must not be given.
+  // Adds a row. Rows must arrive in ascending order, without the logically dead ones.
   void Add(const RowKey& key, std::string_view key_bytes, std::string_view value);
   uint32_t hash() const { return crc_; }
 
@@ -44,11 +45,11 @@ class KeyHasher {
 // The hash of a finished compaction.
 struct CompactionHash {
   uint32_t hash = 0;
-  Revision revision;   // compacted at
-  Revision compacted;  // the compaction before, -1 for none
+  Revision revision;   // The revision of this compaction.
+  Revision compacted;  // The revision of the previous compaction, or -1.
 };
 
-// The hashes of the last ten compactions, by revision. Not synchronised.
+// The hashes of the last ten compactions, by revision. Not thread-safe.
 class CompactionHashes {
  public:
   static constexpr size_t kKept = 10;
@@ -57,7 +58,7 @@ class CompactionHashes {
   const std::vector<CompactionHash>& all() const { return hashes_; }
 
  private:
-  std::vector<CompactionHash> hashes_;  // ascending
+  std::vector<CompactionHash> hashes_;  // In ascending revision order.
 };
 
 }  // namespace kvorum::mvcc

@@ -32,7 +32,7 @@ void KeyIndex::Tombstone(const RowRevision& revision) {
 }
 
 size_t KeyIndex::memory_bytes() const {
-  // Short keys, and one entry, are inside.
+  // A short key and a single entry are stored inline.
   const size_t key_bytes = key_.capacity() > std::string().capacity() ? key_.capacity() + 1 : 0;
   const size_t entry_bytes = entries_.capacity() > 1 ? entries_.capacity() * sizeof(Entry) : 0;
   return sizeof(*this) + key_bytes + entry_bytes;
@@ -82,7 +82,7 @@ size_t KeyIndex::CountDropped(Revision at) const {
   for (size_t i = n; i > 0 && entries_[i - 1].main == at.value(); --i) {
     if (entries_[i - 1].tombstone) kept = i - 1;
   }
-  // An earlier one, and its generation, are.
+  // An earlier tombstone is dropped together with its generation.
   return entries_[kept].tombstone && entries_[kept].main < at.value() ? n : kept;
 }
 

@@ -96,7 +96,7 @@ std::optional<KeyValueView> KeyValueView::Parse(std::string_view in) {
 }
 
 std::string KeyValueView::Encode() const {
-  // Four numbers of at most 11 bytes, two lengths of at most 6 with their tags.
+  // The reserve allows for the tags, four numbers and two lengths at typical sizes.
   std::string out;
   out.reserve(key.size() + value.size() + 40);
   AppendBytes(&out, kKey, key);

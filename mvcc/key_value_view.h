@@ -1,10 +1,10 @@
 #pragma once
 // Reading and writing canonical KeyValue bytes without a protobuf object.
 //
-// Canonical: mvccpb.KeyValue in field order key, create_revision, mod_revision, version, value,
-// lease, zero fields left out; a tombstone's row has only the key. These bytes are what the `key`
-// bucket stores, what the hashes cover and what Range and watch replies splice in undecoded, so
-// they must be equal on every member and to the reference's.
+// The canonical encoding is mvccpb.KeyValue in the field order key, create_revision, mod_revision,
+// version, value, lease, with zero fields omitted. A tombstone's row has only the key. The `key`
+// bucket stores these bytes, the hashes cover them, and Range and watch responses include them
+// without decoding, so they must be identical on every member and identical to etcd's.
 
 #include <cstdint>
 #include <optional>
@@ -27,10 +27,10 @@ struct KeyValueView {
   std::string_view value;
   LeaseId lease;
 
-  // Nothing when `bytes` is not a KeyValue. Unknown fields are skipped. Costs about 20 ns.
+  // Returns nullopt if `bytes` is not a KeyValue. Skips unknown fields. Takes about 20 ns.
   static std::optional<KeyValueView> Parse(std::string_view bytes);
 
-  // The canonical bytes.
+  // Returns the canonical encoding.
   std::string Encode() const;
 };
 

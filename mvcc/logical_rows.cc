@@ -48,7 +48,7 @@ void LogicalRows::Note() {
   if (key() == kFinishedCompactKey) finished_ = value();
 }
 
-// Whether rows and set may be of different stages of a compaction.
+// Returns true if the rows and the dead set may reflect different phases of a compaction.
 bool LogicalRows::Compacting() const {
   if (!settled_ || scheduled_ != finished_) return true;
   if (finished_.empty()) return *settled_ != kNeverCompacted;
@@ -56,7 +56,7 @@ bool LogicalRows::Compacting() const {
   return !finished || finished->revision.main != *settled_;
 }
 
-// Our own rows follow etcd's, so the counters come from the same view as what was counted.
+// Bucket::kLocal follows etcd's buckets, so the counters come from the same view as the rows.
 void LogicalRows::CheckCount() {
   counting_ = false;
   std::optional<Counters> counters;
@@ -69,7 +69,7 @@ void LogicalRows::CheckCount() {
     return;
   }
   revision_ = counters->current_revision;
-  // In the middle of a compaction the counters may be of before or after it, the set as well.
+  // During a compaction, the counters and the dead set may each predate it or not.
   if (Compacting() ? key_rows_ + skipped_rows_ >= counters->key_rows
                    : key_rows_ == counters->key_rows) {
     return;

@@ -1,6 +1,6 @@
 #pragma once
-// LogicalRows: all rows of etcd's buckets but those that compaction made superfluous and the purge
-// has not reached yet; counted.
+// LogicalRows iterates over all rows of etcd's buckets, skipping those that are compacted but not
+// yet purged. It counts the rows to detect an incomplete scan.
 
 #include <memory>
 #include <optional>
@@ -13,22 +13,22 @@ namespace kvorum::mvcc {
 
 class LogicalRows : public Iterator {
  public:
-  // `rows` is a Backend::NewFullIterator, `dead` the dead set of the same moment. `settled`: the
-  // last compaction, if nothing of it or a later one is under way.
+  // `rows` is a Backend::NewFullIterator and `dead` is the dead set at the same point in time.
+  // `settled` is the last compacted revision, or nullopt if a compaction is in progress.
   LogicalRows(std::unique_ptr<Iterator> rows, std::shared_ptr<const RevisionSet> dead,
               std::optional<Revision> settled);
 
   bool Valid() const override { return rows_->Valid() && rows_->bucket() != Bucket::kLocal; }
   void Next() override;
-  // Gives up counting; with "" all rows come once more, and are counted.
+  // Seeking disables the row count, except that Seek("") restarts both the scan and the count.
   void Seek(std::string_view key) override;
   Bucket bucket() const override { return rows_->bucket(); }
   std::string_view key() const override { return rows_->key(); }
   std::string_view value() const override { return rows_->value(); }
-  // After the end DataLoss if there were not as many rows as the commit had that the rows are of: a
-  // scan of this RocksDB can end early without an error.
+  // At the end of the scan, returns DataLoss if the row count differs from the one stored by the
+  // commit being read. A scan in this RocksDB version can end early without an error.
   Status status() const override { return status_.ok() ? rows_->status() : status_; }
-  // The store's at that commit; known at the end.
+  // Returns the store's revision at that commit. Valid only after the scan has ended.
   Revision revision() const { return revision_; }
 
  private:

@@ -23,7 +23,8 @@ inline metrics::Histogram& commit_seconds =
                                     "The latency distributions of commit called by backend.",
                                     metrics::ExponentialBounds(.001, 2, 14));
 
-// The operations of one transaction, added to the totals at its end: two or more are a txn.
+// Counts the operations of one transaction and adds them to the metrics when it ends. Two or more
+// operations also count as a txn.
 struct OperationCounts {
   uint64_t ranges = 0;
   uint64_t puts = 0;

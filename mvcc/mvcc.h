@@ -1,41 +1,42 @@
 #pragma once
-// mvcc: the replicated state, a key space with history, and the other buckets that live beside it.
+// The mvcc module stores the replicated state: a multi-version key space and etcd's other buckets.
 //
-// Purpose. Every change gets a revision; any revision not yet compacted can be read, listed,
-// counted, hashed and replayed as events. State is a pure function of the applied log.
+// Every change gets a revision. Any uncompacted revision can be read, counted, hashed and replayed
+// as events. The state is a pure function of the applied Raft log. A "row" is one key-value record
+// in a bucket; in the `key` bucket, each row is one revision of one key.
 //
-// Parts, in the order a put meets them: WriteTxn (store_txn.h) collects the changes of one log
-// entry; TreeIndex (tree_index.h) maps key -> KeyIndex, the key's revisions in memory; pending rows
-// hold what is not yet in the backend; Backend (backend/backend.h) is RocksDB behind buckets; the
-// EventSink hands the changes to the watch stage. Store (store.h) ties them together.
+// A put passes through these components, which Store (store.h) ties together. WriteTxn
+// (store_txn.h) collects the changes of one Raft entry. TreeIndex (tree_index.h) maps each key to a
+// KeyIndex, its revisions in memory. PendingRows holds rows not yet written to the Backend
+// (backend/backend.h), which implements buckets on RocksDB. The EventSink passes the changes to the
+// watch stage.
 //
-// Duties of the caller, in this order, on one thread (the apply thread):
-//   1. For each committed entry: Store::Begin, changes, WriteTxn::End; rows of other buckets
-//      through backend().batch(). Compactions through Store::Compact.
-//   2. At the end of the committed batch of entries: Store::Commit(index, term, conf state),
-//      exactly one backend write. A ResourceExhausted answer (disk full) keeps everything: call
-//      Commit again later, before any further entry. Any other error: end the process.
-//   3. From time to time: RequestFlush; FlushedIndex() then tells what a crash cannot take away.
-// Maintenance calls Compactor::Step (compaction.h) until it says done.
+// The caller must do the following, in this order, on the apply thread:
+//   1. For each committed entry, call Store::Begin, make the changes and call WriteTxn::End. Write
+//      to other buckets through backend().batch(), and compact through Store::Compact.
+//   2. After each batch of entries, call Store::Commit(index, term, conf state), which is exactly
+//      one backend write. ResourceExhausted (disk full) loses nothing: retry Commit before applying
+//      another entry. On any other error, exit the process.
+//   3. Call RequestFlush periodically. FlushedIndex() then reports what survives a crash.
+// The maintenance thread calls Compactor::Step (compaction.h) until it is idle.
 //
-// Invariants.
-//   1. Readers see the changes of a log entry all or none: WriteTxn::End advances the current
+// Invariants:
+//   1. Readers see the changes of a Raft entry atomically. WriteTxn::End advances the current
 //      revision only when all of them are in the index and the pending rows.
-//   2. A row that the index names can be read: it is in the value cache, else among the pending
-//      rows, else in the backend. Commit writes the backend first and clears pending rows after.
-//   3. A read at revision R is exact if R was not compacted when it began: what compaction C
-//      removes, from the index or from disk, it removes after every read begun before C was applied
-//      has ended.
-//   4. Whoever reads rows rather than the index skips the logically dead ones (revision <= C and
-//      not kept by C), so nothing observable depends on how far the physical purge has come.
-//   5. An EventSink gets the changes after they are visible, in revision order, and compactions in
-//      the same sequence.
+//   2. Every row in the index is readable from the value cache, the pending rows or the backend.
+//      Commit writes to the backend before it clears the pending rows.
+//   3. A read at revision R is exact if R was not compacted when the read began. A compaction
+//      removes nothing from the index or the disk until all reads that began before it was applied
+//      have ended.
+//   4. Code that scans rows instead of the index skips logically dead rows (those with revision <=
+//      C that compaction C does not keep), so the progress of the physical purge is not observable.
+//   5. The EventSink receives changes after they are visible, in revision order, with compactions
+//      in the same sequence.
 //
-// Threads: one apply thread writes; any number of threads read; one maintenance thread compacts.
-// Durable: what FlushedIndex() covers, always a prefix of whole committed batches. Everything above
-// is replayed from the raft log.
-// Left out: leases (it only tells a LeaseAttacher), watchers, sort orders and revision filters,
-// permission, quota.
+// One apply thread writes, any number of threads read, and one maintenance thread compacts. The
+// state up to FlushedIndex() is durable and is always a prefix of whole batches; later entries are
+// replayed from the Raft log. Other modules handle leases (this one only notifies a LeaseAttacher),
+// watchers, sorting, revision filters, permissions and the quota.
 //
 // Follows etcd server/storage/mvcc (kvstore.go, kvstore_txn.go, index.go, key_index.go, hash.go).
 
@@ -53,12 +54,12 @@
 
 namespace kvorum::mvcc {
 
-// Errors in a client's request. Faults of the disk are a Status instead: they mean that this member
-// can no longer be trusted and must stop.
+// Errors in a client's request. Storage failures are reported as a Status instead, and mean that
+// this member can no longer be trusted and must stop.
 enum class Error {
   kNone,
-  kCompacted,       // the revision is below the compacted one
-  kFutureRevision,  // the revision is above the current one
+  kCompacted,       // The revision is below the compacted revision.
+  kFutureRevision,  // The revision is above the current revision.
 };
 
 // The compacted revision of a store that was never compacted.
@@ -66,10 +67,11 @@ inline constexpr Revision kNeverCompacted{-1};
 // The current revision of a fresh store.
 inline constexpr Revision kFirstRevision{1};
 
-// An interval of keys, in etcd's notation. The views must outlive the call they are given to.
+// A key range in etcd's notation. The views must outlive the call that receives them.
 struct KeyRange {
   std::string_view key;
-  // Empty: only `key`. One zero byte: every key >= `key`. Else [key, end); nothing if end <= key.
+  // An empty `end` selects only `key`, and a single zero byte selects every key >= `key`. Otherwise
+  // the range is [key, end), which is empty if end <= key.
   std::string_view end = {};
 
   bool single() const { return end.empty(); }
@@ -82,41 +84,41 @@ struct KeyRange {
 
 struct Row {
   RowRevision revision;
-  SharedBytes bytes;  // canonical KeyValue
+  SharedBytes bytes;  // A canonical KeyValue.
 };
 
 struct RangeOptions {
-  int64_t limit = 0;     // rows; 0 or less: all
-  Revision revision{0};  // 0 or less: current
+  int64_t limit = 0;     // Maximum number of rows; unlimited if <= 0.
+  Revision revision{0};  // The current revision if <= 0.
   bool count_only = false;
-  bool uncounted = false;  // leaves RangeResult::count at 0, and so ends at the last row
-  // Rows carry key, create and mod revision and version, but neither value nor lease; from memory.
+  bool uncounted = false;  // Leaves RangeResult::count at 0, so the scan can stop at `limit`.
+  // Omits the value and the lease from each row, so the read is served from the index alone.
   bool keys_only = false;
 };
 
 struct RangeResult {
-  Error error = Error::kNone;  // when set, only `current` is meaningful
-  std::vector<Row> rows;       // ascending by key
-  int64_t count = 0;           // live keys in the interval, whatever the limit
-  Revision current;            // of the store when the read began
+  Error error = Error::kNone;  // If set, only `current` is meaningful.
+  std::vector<Row> rows;       // In ascending key order.
+  int64_t count = 0;           // Live keys in the range, regardless of the limit.
+  Revision current;            // The store's revision when the read began.
 };
 
 // The amount of data that a range read returns.
 struct RangeSize {
   int64_t rows = 0;
   int64_t bytes = 0;
-  int64_t keys_visited = 0;  // in the index, to determine the above
+  int64_t keys_visited = 0;  // Index keys visited to compute the size.
 };
 
 // Removes the bound on the keys that Store::MeasureRange visits.
 inline constexpr int64_t kAllKeys = int64_t{1} << 62;
 
-// Metadata of a live key, as the index has it without the value.
+// The metadata that the index holds for a live key.
 struct KeyMeta {
   RowRevision modified;
   Revision created;
   int64_t version = 0;
-  LeaseId lease;  // 0 when the revision asked for is not the key's latest
+  LeaseId lease;  // 0 unless the requested revision is the key's latest.
 };
 
 enum class EventType : uint8_t { kPut, kDelete };
@@ -124,13 +126,13 @@ enum class EventType : uint8_t { kPut, kDelete };
 struct Event {
   EventType type = EventType::kPut;
   RowRevision revision;
-  // Put: the canonical KeyValue. Delete: the tombstone's row, which has only the key; the client
-  // sees it with mod_revision = revision.main.
+  // For a put, the canonical KeyValue. For a delete, the tombstone's row, which has only the key;
+  // the client receives it with mod_revision = revision.main.
   SharedBytes row;
   // The key's revision just before this change, if it was live: ReadRow(*previous) is prev_kv. Not
   // set in events read back by ReadEvents.
   std::optional<RowRevision> previous;
-  // Its bytes where the value cache had them; empty otherwise.
+  // The row at `previous` if it was in the value cache, otherwise empty.
   SharedBytes previous_row;
 };
 
@@ -138,24 +140,24 @@ struct Event {
 struct EventBatch {
   Revision revision;
   std::vector<Event> events;
-  // Set instead of events: everything below was compacted at this point of the sequence.
+  // Set instead of `events`: at this point in the sequence, the store was compacted at this
+  // revision.
   std::optional<Revision> compacted;
 };
 
-// Implemented by the watch stage. Called on the apply thread, must not block, after the change is
-// visible to readers.
+// Receives the store's changes after they are visible to readers. The watch stage implements it.
+// Methods are called on the apply thread and must not block.
 class EventSink {
  public:
   virtual ~EventSink() = default;
-  // May be kept until the next Flush.
+  // Queues `batch`. Delivery may be deferred until the next Flush.
   virtual void Publish(EventBatch batch) = 0;
-  // The events published so far belong to a batch that is committed now.
+  // Signals that the events published so far have been committed to the backend.
   virtual void Flush() = 0;
 };
 
-// Implemented by server/lease: which keys a lease takes with it. Called on the apply thread, and on
-// the thread of Store::Open for the keys found there. The store has checked nothing about the
-// lease.
+// Tracks which keys are attached to a lease; server/lease implements it. It is called on the apply
+// thread, and by Store::Open for the keys that it loads. The store does not validate the lease.
 class LeaseAttacher {
  public:
   virtual ~LeaseAttacher() = default;

@@ -1,5 +1,5 @@
 #pragma once
-// PendingRows: rows of the `key` bucket that are visible but not yet in the backend.
+// PendingRows holds rows of the `key` bucket that are visible but not yet written to the backend.
 //
 // They are appended in revision order, so lookup is a binary search and catch-up reads walk them in
 // order. Guarded by the store's lock.
@@ -20,13 +20,13 @@ struct PendingRow {
 
 class PendingRows {
  public:
-  // REQUIRES: row.revision is above all before.
+  // REQUIRES: row.revision is greater than that of every earlier row.
   void Append(PendingRow row);
-  // Null when not pending.
+  // Returns null if the row is not pending.
   const PendingRow* Find(const RowRevision& revision) const;
-  // Those of revision >= `first`, ascending; valid until the next change.
+  // Returns the rows with revision >= `first`, in order. The span is valid until the next change.
   std::span<const PendingRow> From(const RowRevision& first) const;
-  // Hands all rows out, to be destroyed outside the lock.
+  // Removes and returns all rows, so that the caller can destroy them outside the lock.
   std::vector<PendingRow> TakeAll();
 
  private:

@@ -1,12 +1,14 @@
 #pragma once
-// ReadEpochs: lets a compaction wait for the reads that began before it.
+// ReadEpochs lets a compaction wait for the reads that began before it.
 //
-// A read enters the current epoch and leaves it when its guard dies. A compaction is applied, then
-// advances the epoch; what it makes superfluous may be removed once no read of an older epoch is
-// left.
+// A read enters the current epoch and leaves it when its guard is destroyed. Applying a compaction
+// advances the epoch. The compacted revisions may be removed once all reads of older epochs have
+// ended.
 //
-//   read A enters 0 | compaction advances to 1 | read B enters 1 | QuietBefore(1) is false, A is
-//   inside A leaves: QuietBefore(1) is true, B does not matter: it knows of the compaction
+//   read A enters epoch 0
+//   a compaction advances to epoch 1
+//   read B enters epoch 1                QuietBefore(1) is false, because A is still running
+//   read A ends                          QuietBefore(1) is true; B already sees the compaction
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -19,7 +21,7 @@ namespace kvorum::mvcc {
 // Thread-safe.
 class ReadEpochs {
  public:
-  // Keeps its epoch occupied for as long as it lives. Movable; must not outlive the ReadEpochs.
+  // Keeps a read in its epoch until released or destroyed. It must not outlive the ReadEpochs.
   class Guard {
    public:
     Guard() = default;
@@ -37,13 +39,13 @@ class ReadEpochs {
     int64_t epoch_ = 0;
   };
 
-  // To be called before the read looks at the compacted revision.
+  // Registers a read. Call it before loading the compacted revision.
   Guard Enter();
-  // Starts a new epoch and returns it. To be called after the compacted revision was raised.
+  // Starts a new epoch and returns it. Call it after raising the compacted revision.
   int64_t Advance();
-  // Reads that have not ended.
+  // Returns the number of reads in progress.
   int64_t open() const;
-  // Whether all reads of epochs below `epoch` have ended.
+  // Returns true if all reads of epochs before `epoch` have ended.
   bool QuietBefore(int64_t epoch) const;
 
  private:
@@ -51,7 +53,7 @@ class ReadEpochs {
 
   mutable absl::Mutex mutex_;
   int64_t current_ ABSL_GUARDED_BY(mutex_) = 0;
-  // Reads inside, by epoch; no zero counts.
+  // The number of open reads per epoch. Epochs without reads are erased.
   std::map<int64_t, int64_t> inside_ ABSL_GUARDED_BY(mutex_);
 };
 

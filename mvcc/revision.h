@@ -1,9 +1,9 @@
 #pragma once
-// RowRevision: the place of one change in the history of the store, and its form as a row key.
+// RowRevision identifies one change in the store's history. Its encoding is the key of the row.
 //
-// Every applied transaction that changes something takes one main revision; its changes are
-// numbered 0, 1, 2... by `sub`. A row of the `key` bucket is named by 17 bytes, so that byte order
-// is history order; a deletion (tombstone) appends 't':
+// Each transaction that changes something consumes one main revision, and `sub` numbers its changes
+// from 0. A key in the `key` bucket has 17 bytes, which sort in revision order. A deletion
+// (tombstone) appends 't':
 //
 //   main 5, sub 1           00 00 00 00 00 00 00 05 5f 00 00 00 00 00 00 00 01
 //   the same as a deletion  00 00 00 00 00 00 00 05 5f 00 00 00 00 00 00 00 01 74
@@ -38,17 +38,17 @@ struct RowRevision {
   }
 };
 
-// The row key of `revision`; 18 bytes for a tombstone.
+// Returns the row key of `revision`: 17 bytes, or 18 for a tombstone.
 std::string EncodeRowKey(const RowRevision& revision, bool tombstone = false);
 
-// "5.1", for messages.
+// Formats `revision` for messages, for example "5.1".
 std::string RevisionText(const RowRevision& revision);
 
 struct RowKey {
   RowRevision revision;
   bool tombstone = false;
 };
-// Nothing when `bytes` is not a row key. Also reads the 17-byte revisions of the meta bucket.
+// Returns nullopt if `bytes` is not a row key. Also parses the revisions in the meta bucket.
 std::optional<RowKey> ParseRowKey(std::string_view bytes);
 
 }  // namespace kvorum::mvcc

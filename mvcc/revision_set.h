@@ -1,8 +1,8 @@
 #pragma once
-// RevisionSet: a compact set of row revisions, for the millions a compaction lets go.
+// RevisionSet is a compact set of row revisions, for the millions that a compaction can drop.
 //
-// Revisions with sub 0, nearly all of them, are bits in chunks of 4,096 main revisions; the others
-// (later changes of one transaction) are an ordered set. 1,000,000 puts in a row take 125 KB.
+// Revisions with sub 0, which are the vast majority, are stored in bitmaps of 4,096 main revisions
+// each. The others are stored in an ordered set. One million consecutive puts use 125 KB.
 
 #include <absl/container/btree_set.h>
 
@@ -17,17 +17,17 @@
 
 namespace kvorum::mvcc {
 
-// Immutable use from many threads is safe; changing needs exclusion.
+// Const methods may be called concurrently. Mutation requires exclusive access.
 class RevisionSet {
  public:
-  // `generation`: how often the set of which this is the present form was begun anew.
+  // `generation` counts how often the store's dead set has been reset.
   explicit RevisionSet(int64_t generation) : generation_(generation) {}
   RevisionSet() : RevisionSet(0) {}
 
   void Insert(const RowRevision& revision);
   bool Contains(const RowRevision& revision) const;
-  // Contains, for revisions that mostly ascend: it searches only when it has to. The set must
-  // outlive it, unchanged.
+  // A faster Contains for mostly ascending revisions, which avoids a search where possible. The set
+  // must outlive the Scan and must not change.
   class Scan {
    public:
     explicit Scan(const RevisionSet* set) : set_(*set), next_(set->others_.begin()) {}
@@ -35,17 +35,18 @@ class RevisionSet {
 
    private:
     const RevisionSet& set_;
-    RowRevision last_;                                   // that was asked for
-    absl::btree_set<RowRevision>::const_iterator next_;  // the first that is not below it
+    RowRevision last_;                                   // The revision of the previous lookup.
+    absl::btree_set<RowRevision>::const_iterator next_;  // The first element >= last_.
   };
   void Merge(const RevisionSet& other);
-  // How many have first <= main <= last.
+  // Returns the number of revisions with first <= main <= last.
   int64_t CountBetween(Revision first, Revision last) const;
-  // The part of it in sub 0.
+  // Like CountBetween, but counts only revisions with sub 0.
   int64_t CountFirstsBetween(Revision first, Revision last) const;
 
-  // In pieces for storing: the numbers of all chunks with something in them; one chunk's bytes (its
-  // bits, then the others' main and sub as varints); and the way back. False for damaged `bytes`.
+  // Serialization by chunk. ChunkNumbers lists the non-empty chunks. EncodeChunk returns a chunk's
+  // bitmap, followed by main and sub of its other revisions as varints. InsertChunk decodes that
+  // form and returns false if `bytes` is corrupt.
   std::set<int64_t> ChunkNumbers() const;
   std::string EncodeChunk(int64_t number) const;
   bool InsertChunk(int64_t number, std::string_view bytes);
@@ -53,7 +54,7 @@ class RevisionSet {
   int64_t generation() const { return generation_; }
   int64_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
-  // Memory held, roughly.
+  // Returns the approximate memory used.
   int64_t memory_bytes() const {
     constexpr int64_t kChunkBytes = sizeof(Chunk) + 64;
     return static_cast<int64_t>(chunks_.size()) * kChunkBytes +
@@ -65,8 +66,8 @@ class RevisionSet {
   using Chunk = std::array<uint64_t, kChunkRevisions / 64>;
 
   int64_t generation_;
-  std::map<int64_t, Chunk> chunks_;      // by main / kChunkRevisions
-  absl::btree_set<RowRevision> others_;  // sub > 0
+  std::map<int64_t, Chunk> chunks_;      // Keyed by main / kChunkRevisions.
+  absl::btree_set<RowRevision> others_;  // Revisions with sub > 0.
   int64_t size_ = 0;
 };
 

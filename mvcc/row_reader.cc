@@ -18,7 +18,7 @@ void RowReader::Next() {
   Load();
 }
 
-// Sets the current row from where the two sources stand.
+// Loads the current row from the backend iterator or, once that is exhausted, the pending rows.
 void RowReader::Load() {
   const RowRevision before = valid_ ? key_.revision : RowRevision{};
   valid_ = false;

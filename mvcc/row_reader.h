@@ -1,5 +1,5 @@
 #pragma once
-// RowReader: rows of the `key` bucket in revision order, those not yet in the backend included.
+// RowReader iterates over the `key` bucket in revision order, including pending rows.
 
 #include <memory>
 #include <string_view>
@@ -13,21 +13,21 @@
 
 namespace kvorum::mvcc {
 
-// First the backend's rows, then the pending ones behind the last of them. It does not matter if a
-// commit came between the taking of the two: rows in both are given once, from the backend.
-// One thread. Pins the backend's files while it lives.
+// Yields the backend's rows and then the later pending rows. If a commit happened between capturing
+// the two, rows in both are returned once, from the backend. The reader pins the backend's files
+// while it exists. Not thread-safe.
 class RowReader {
  public:
-  // `pending` must have been taken before `committed` was made.
+  // REQUIRES: `pending` was captured before `committed` was created.
   RowReader(std::unique_ptr<Iterator> committed, std::vector<PendingRow> pending);
 
   bool Valid() const { return valid_; }
   void Next();
-  // Of the current row; the view lives until Next.
+  // Accessors for the current row. The results are valid until Next.
   const RowKey& key() const { return key_; }
   std::string_view key_bytes() const { return key_bytes_; }
   std::string_view value() const { return value_; }
-  // To be asked when Valid() turns false.
+  // The caller must check this when Valid() becomes false.
   const Status& status() const { return status_; }
 
  private:

@@ -20,7 +20,7 @@ class NoRows final : public Iterator {
   const Bucket bucket_;
 };
 
-// Forgets what it is given.
+// A batch that discards all writes.
 class NoBatch final : public Batch {
  public:
   void Put(Bucket, std::string_view, std::string_view) override {}
@@ -31,10 +31,10 @@ class NoBatch final : public Batch {
   bool empty() const override { return true; }
 };
 
-// It asks nothing of the disk.
+// The reported free space. It is ample because the placeholder needs no disk.
 constexpr int64_t kManyBytes = int64_t{1} << 40;
 
-// Its only row is that of the counters.
+// A backend whose only row is the counters.
 class StandInBackend final : public Backend {
  public:
   explicit StandInBackend(const Counters& counters) : counters_(counters.Encode()) {}

@@ -1,9 +1,9 @@
 #pragma once
-// NewStandInStore: a store without rows and without files, which says of itself what another one
-// did: its revision and its size. It takes the place of a store whose files have to go before the
-// next one can be built, so that whoever asks for such figures is answered meanwhile.
+// Creates a placeholder store that has no rows or files, but reports the revision and size of
+// `former`. It serves status requests when a store's files must be deleted before its replacement
+// can be built.
 //
-// Not to be read, written or watched: the caller sees to that.
+// The caller must ensure that the placeholder is not read, written or watched.
 
 #include <memory>
 

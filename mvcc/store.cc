@@ -10,7 +10,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Of bbolt's steps of a commit, the one that there is here.
+// Of bbolt's commit phases, only the write has an equivalent here.
 metrics::Histogram& commit_write_seconds = metrics::Default().AddHistogram(
     "etcd_debugging_disk_backend_commit_write_duration_seconds",
     "The latency distributions of commit.write called by bboltdb backend.",
@@ -122,7 +122,7 @@ Counters Store::MakeCounters() {
                   .size_bytes = size_bytes()};
 }
 
-// Puts what the compactor finished into the batch.
+// Adds the finished compaction and the changes of the dead set to the batch.
 void Store::NoteFinishedCompaction() {
   std::optional<Revision> finished;
   std::shared_ptr<const RevisionSet> dead;
@@ -170,7 +170,7 @@ Status Store::Commit(const CommitPosition& position) {
   FAILPOINT(afterCommit);
   commit_seconds.Observe(took);
   commit_write_seconds.Observe(took);
-  std::vector<PendingRow> written;  // lives longer than the lock is held: freeing them takes time
+  std::vector<PendingRow> written;  // Freeing the rows is slow, so it happens outside the lock.
   {
     absl::MutexLock lock(&mutex_);
     written = pending_.TakeAll();
@@ -190,7 +190,7 @@ Error Store::Compact(Revision revision) {
     job.hash_wanted = finished_ == compacted_;
     compacted_ = revision;
   }
-  // Reads of the new epoch know of the compaction; older ones may still need what it removes.
+  // Reads in the new epoch see the compaction. Older reads may still need what it removes.
   job.epoch = epochs_.Advance();
   {
     absl::MutexLock lock(&mutex_);

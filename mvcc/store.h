@@ -1,5 +1,5 @@
 #pragma once
-// Store: the key space. See mvcc.h for the contract, store_txn.h for writing.
+// Store is the multi-version key space. See mvcc.h for the contract and store_txn.h for writes.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -42,28 +42,28 @@ struct StoreOptions {
 struct HashKvResult {
   Error error = Error::kNone;
   uint32_t hash = 0;
-  Revision hashed;     // the revision hashed
-  Revision compacted;  // as of the hash; -1 for never
+  Revision hashed;     // The revision that was hashed.
+  Revision compacted;  // The compacted revision at that time, or -1.
   Revision current;
 };
 
 struct HashResult {
   uint32_t hash = 0;
-  Revision current;  // as of the hash
+  Revision current;  // The revision of the hashed state.
 };
 
 struct ReadEventsResult {
-  Error error = Error::kNone;  // kCompacted: `first` is below the compacted revision
-  // Whole revisions, ascending.
+  Error error = Error::kNone;  // kCompacted if `first` is below the compacted revision.
+  // Complete revisions, in ascending order.
   std::vector<EventBatch> batches;
-  // Where to go on; last + 1 when all was read.
+  // The revision to continue from, or last + 1 if everything was read.
   Revision next;
 };
 
 class Store {
  public:
-  // Reads the index back from the rows (about 1 us a row) and tells the lease attacher about leased
-  // keys. DataLoss when the rows are not as many as the last commit said.
+  // Rebuilds the index from the rows (about 1 us per row) and reports leased keys to the lease
+  // attacher. Returns DataLoss if the row count differs from the one stored by the last commit.
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options);
   ~Store();
@@ -71,18 +71,18 @@ class Store {
   // --- Apply thread ---
 
   WriteTxn Begin() { return WriteTxn(*this); }
-  // Writes everything since the last Commit as one; see mvcc.h for errors.
+  // Atomically writes all changes since the last Commit. See mvcc.h for errors.
   Status Commit(const CommitPosition& position);
-  // Reads below `revision` are refused from now on; removal is the Compactor's work.
+  // Rejects reads below `revision` from now on. The Compactor removes the data later.
   Error Compact(Revision revision);
-  // The backend, for rows of other buckets: batch(), flushes.
+  // Returns the backend, for writes to other buckets and for flushes.
   Backend& backend() { return *backend_; }
 
   // --- Any thread ---
 
   StatusOr<RangeResult> Range(const KeyRange& range, const RangeOptions& options = {}) const;
-  // The same answer if it takes no disk and at most `max_rows` rows; else nothing. Never blocks for
-  // longer than the index lock is held.
+  // Like Range, but returns nullopt if the read needs the backend or more than about `max_rows`
+  // rows. It blocks only on the store's lock.
   std::optional<RangeResult> TryRangeInMemory(const KeyRange& range, const RangeOptions& options,
                                               int64_t max_rows = 64) const;
   // Returns the size of Range's result from the index alone, or nullopt if that takes more than
@@ -91,48 +91,49 @@ class Store {
   // keys_only. It is zero if Range would fail.
   std::optional<RangeSize> MeasureRange(const KeyRange& range, const RangeOptions& options,
                                         int64_t max_keys) const;
-  // Keeps compactions applied from now on from removing anything while the guard lives, for who
-  // reads in several steps. Each single call above and below does so by itself. Let go soon.
+  // Prevents later compactions from removing anything while the guard exists. This is for reads
+  // that span several calls; a single call protects itself. Release the guard promptly.
   ReadEpochs::Guard HoldRemovals() const { return epochs_.Enter(); }
-  // The row of exactly that revision; nothing if it is gone (compacted) or was a deletion.
+  // Returns the row at exactly `revision`, or nullopt if it was compacted or is a deletion.
   StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const;
 
-  // Changes of the revisions [first, last], at least one revision's and no more than about
-  // `max_bytes` of rows. For watchers catching up. first >= 1; `last` above current means current.
-  // `as_of`: judged by that compaction instead of the last one; only for who holds back the purge
-  // of later ones.
+  // Returns the events of revisions [first, last], for watchers that are catching up. It reads at
+  // least one revision and stops after about `max_bytes` of rows. `first` must be >= 1, and `last`
+  // is capped at the current revision. `as_of` replaces the compacted revision with an earlier one;
+  // the caller must then hold back the purge of later compactions.
   StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                         std::optional<Revision> as_of = std::nullopt) const;
 
-  // CRC-32C over the history up to `revision` (0: current), equal on all members.
+  // Returns the CRC-32C of the history up to `revision` (0 for current). All members agree on it.
   StatusOr<HashKvResult> HashKv(Revision revision) const;
-  // The hashes HashKv answers from memory: of the last ten compactions, ascending.
+  // Returns the hashes of the last ten compactions in order. HashKv serves these from memory.
   std::vector<CompactionHash> compaction_hashes() const;
-  // CRC-32C over all buckets, of what is committed.
+  // Returns the CRC-32C of the committed rows of all buckets.
   StatusOr<HashResult> Hash() const;
-  // All committed rows of etcd's buckets in bucket order, without the logically dead ones: what a
-  // snapshot holds. Index, term and ConfState are among them. At the end its status() is DataLoss
-  // if rows were missing. Seek("") begins again, with the same rows. Up to then any bytes may stand
-  // for a value of bucket `key`, as many as it has: who wants lengths first reads values once.
+  // Returns an iterator over the contents of a snapshot: all committed rows of etcd's buckets, in
+  // bucket order, without logically dead rows. They include the index, term and ConfState. At the
+  // end, status() is DataLoss if rows were missing. In the first pass, values in bucket `key` have
+  // the right length but arbitrary content, which avoids reading them twice. Seek("") starts the
+  // second pass over the same rows.
   std::unique_ptr<Iterator> NewTwoPassIterator() const;
 
   Revision current_revision() const {
     return Revision(current_revision_.load(std::memory_order_acquire));
   }
-  // kNeverCompacted before the first compaction.
+  // Returns kNeverCompacted before the first compaction.
   Revision compacted_revision() const;
-  // Logical bytes in use, and their high-water mark until a defragmentation. Never 0.
+  // The logical bytes in use, and their high-water mark since the last defragmentation. Never 0.
   int64_t size_in_use_bytes() const { return size_in_use_.load(std::memory_order_relaxed); }
   int64_t size_bytes() const { return size_.load(std::memory_order_relaxed); }
-  // The last commit's position, read back at Open: where replay begins. 0 for a new store.
+  // Returns the position of the last commit before Open, where replay begins; 0 for a new store.
   CommitPosition opened_at() const { return opened_at_; }
-  // Reads under way.
+  // Returns the number of reads in progress.
   int64_t open_reads() const { return epochs_.open(); }
-  // Lets go of cached rows that nobody has read since the last call. To be called now and then.
+  // Evicts cached rows that have not been read since the last call. Call it periodically.
   void ForgetUnread();
-  // Live keys at the current revision.
+  // Returns the number of live keys at the current revision.
   int64_t key_count() const;
-  // Memory that the index takes; the rest of the store is bounded.
+  // Returns the memory used by the index. The store's other memory use is bounded.
   int64_t index_bytes() const;
 
  private:
@@ -143,7 +144,7 @@ class Store {
   struct Loader;
   class HistoryHash;
 
-  // Index keys visited under one hold of the lock: about 100 us.
+  // Maximum number of index keys visited per lock acquisition: about 100 us of work.
   static constexpr int64_t kSliceKeys = 1000;
   // Maximum number of changes that enter the index under one exclusive hold of the lock.
   static constexpr size_t kPublishSliceChanges = 256;
@@ -151,9 +152,9 @@ class Store {
   // A compaction whose removal has not begun.
   struct ScheduledCompaction {
     Revision revision;
-    Revision previous;         // the one before
-    bool hash_wanted = false;  // the one before was finished when this one was applied
-    int64_t epoch = 0;         // reads of earlier epochs must have ended
+    Revision previous;         // The revision of the previous compaction.
+    bool hash_wanted = false;  // True if the previous one had finished when this one was applied.
+    int64_t epoch = 0;         // Reads of earlier epochs must end first.
   };
 
   Store(std::unique_ptr<Backend> backend, const StoreOptions& options);
@@ -171,8 +172,8 @@ class Store {
   void FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const;
   StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;
 
-  // store_events.cc: all rows with first <= main <= last, dead ones included. The caller is in an
-  // epoch.
+  // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
+  // must hold a read epoch.
   std::unique_ptr<RowReader> ReadRows(Revision first, Revision last, Reading reading) const;
 
   // store_hash.cc
@@ -199,10 +200,10 @@ class Store {
   std::atomic<int64_t> current_revision_{kFirstRevision.value()};
   std::atomic<int64_t> size_in_use_{kEmptyStoreBytes};
   std::atomic<int64_t> size_{kEmptyStoreBytes};
-  // The next commit sets the high-water mark down.
+  // If set, the next commit resets the high-water mark.
   std::atomic<bool> defragmented_{false};
 
-  // Synchronises itself.
+  // Internally synchronized.
   mutable ReadEpochs epochs_;
 
   // Lock order: no other lock of this module is taken while this one is held.
@@ -215,15 +216,16 @@ class Store {
   PendingRows pending_ ABSL_GUARDED_BY(mutex_);
   Revision compacted_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;
   std::deque<ScheduledCompaction> scheduled_ ABSL_GUARDED_BY(mutex_);
-  // The last compaction the apply thread has noted as finished, and one the compactor wants noted.
+  // The last compaction that the apply thread recorded as finished, and the next one that the
+  // compactor needs recorded.
   Revision finished_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;
   std::optional<Revision> finish_wanted_ ABSL_GUARDED_BY(mutex_);
   CompactionHashes compaction_hashes_ ABSL_GUARDED_BY(mutex_);
-  // Rows logically gone but perhaps still in the backend. Never null.
+  // The dead set: rows that are compacted but may still be in the backend. Never null.
   std::shared_ptr<const RevisionSet> dead_ ABSL_GUARDED_BY(mutex_);
-  // Chunks of its earlier generation, to be removed from the backend.
+  // Chunks of the dead set's previous generation, to be deleted from the backend.
   std::set<int64_t> stale_dead_ ABSL_GUARDED_BY(mutex_);
-  // Its chunks that differ from what is stored.
+  // Chunks of the dead set that changed since they were last persisted.
   std::set<int64_t> unsaved_dead_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -1,4 +1,4 @@
-// Store::ReadEvents: history read back as events.
+// Implements Store::ReadEvents, which replays the history as events.
 #include <algorithm>
 #include <utility>
 
@@ -34,8 +34,9 @@ StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int6
   }
   if (first > last) return result;
 
-  // Above the compacted revision every revision left a row, so a gap means that rows are lost: a
-  // scan can end early, or skip, without an error. Revision 1 is the empty store's and has no row.
+  // Every revision above the compacted one has a row, so a gap means that rows are lost. This is
+  // checked because a scan can end early or skip rows without an error. Revision 1, that of the
+  // empty store, has no row.
   Revision expected = std::max({first, compacted + 1, kFirstRevision + 1});
   int64_t bytes = 0;
   const std::unique_ptr<RowReader> rows = ReadRows(first, last, Reading::kLookups);

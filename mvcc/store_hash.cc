@@ -12,7 +12,7 @@
 namespace kvorum::mvcc {
 
 namespace {
-// Rows read in one step, and their bytes.
+// Maximum number of rows and bytes read in one step.
 constexpr int64_t kSliceRows = 4096;
 constexpr int64_t kSliceBytes = 4 << 20;
 
@@ -99,7 +99,7 @@ StatusOr<HashKvResult> Store::HashKv(Revision revision) const {
     result.compacted = compacted_;
   }
   result.hashed = revision.value() == 0 ? result.current : revision;
-  // Below every row; the reference asks only positive revisions whether they are compacted.
+  // A negative revision precedes every row. etcd checks only positive revisions for compaction.
   if (revision.value() < 0) {
     result.hash = KeyHasher({.revision = revision, .compacted = result.compacted}).hash();
     return result;
@@ -154,7 +154,7 @@ std::unique_ptr<LogicalRows> Store::NewLogicalRows(NewRows new_rows) const {
     }
     std::unique_ptr<Iterator> rows = (*backend_.*new_rows)();
     absl::ReaderMutexLock lock(&mutex_);
-    // Else a compaction ended in between, and set and rows may not be of one moment.
+    // If a compaction finished in between, the set and the rows may not match, so retry.
     if (dead == dead_) {
       return std::make_unique<LogicalRows>(
           std::move(rows), std::move(dead),

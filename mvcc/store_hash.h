@@ -1,5 +1,5 @@
 #pragma once
-// The hash of a history in progress. Internal to the store.
+// Computes the hash of the store's history incrementally. Internal to the store.
 
 #include <memory>
 #include <string>
@@ -10,21 +10,22 @@
 
 namespace kvorum::mvcc {
 
-// Two walks, both in bounded steps: over the index, for what counts, then over the rows. The slices
-// of the index together are one state: writers only add above `revision`, and of what a compaction
-// may be dropping at this time nothing is counted. Its rows may be going, too; those that the index
-// still had at the beginning are held by the reader made before.
+// Makes two passes, both in bounded steps: over the index to decide which revisions are included,
+// and then over the rows. The index slices form a consistent view, because writers only add entries
+// above `revision` and nothing that a concurrent compaction drops is included. A concurrent purge
+// is harmless too, because the RowReader is created first and pins its rows.
 class Store::HistoryHash {
  public:
-  // The two differ when nothing lives at the revision hashed: a compaction keeps the tombstones
-  // that are exactly there, and so leaves out the rows that none of its revisions keeps; HashKV has
-  // no revision to keep then, and leaves none out.
+  // The modes differ only if no key is live at the hashed revision. A compaction keeps tombstones
+  // at exactly that revision, so its keep set (hash.h) is not empty and other rows are excluded.
+  // For HashKV the keep set is then empty, and no row is excluded.
   enum class Of { kHistory, kCompaction };
-  // CRC-32C over the history up to `revision`, of a store compacted at `compacted` before. The
-  // caller is in a read epoch that began before `compacted` was looked up, or is the compactor.
+  // Prepares a CRC-32C of the history up to `revision`, for a store last compacted at `compacted`.
+  // The caller must be the compactor, or have entered a read epoch before loading `compacted`.
   HistoryHash(const Store& store, Of of, Revision revision, Revision compacted);
 
-  // A few milliseconds of work; true when hash() is final. DataLoss when rows are missing.
+  // Does a few milliseconds of work. Returns true when hash() is final, or DataLoss if rows are
+  // missing.
   StatusOr<bool> Step();
   uint32_t hash() const { return hasher_->hash(); }
 
@@ -39,13 +40,13 @@ class Store::HistoryHash {
   const Revision compacted_;
   const std::unique_ptr<RowReader> rows_;
 
-  // The plan: which revisions the index says are in the history.
+  // State of the first pass, which finds the revisions that belong to the history.
   bool planned_ = false;
   std::string resume_;
   KeyHashOptions options_;
-  // Revisions <= the compacted one that are logically there; other rows up to it are dead.
+  // The revisions <= compacted_ that logically exist. Other rows up to compacted_ are dead.
   RevisionSet present_;
-  // Revisions up to the one hashed that are logically there.
+  // The number of revisions <= revision_ that logically exist.
   int64_t expected_rows_ = 0;
 
   std::optional<KeyHasher> hasher_;

@@ -1,4 +1,4 @@
-// Store::Open: the index read back from the rows.
+// Implements Store::Open, which rebuilds the index from the backend's rows.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -27,12 +27,12 @@ StatusOr<uint64_t> ReadMetaNumber(Backend& backend, std::string_view key) {
 
 }  // namespace
 
-// Reads a backend into a store that no other thread knows yet.
+// Loads a backend into a store that no other thread can access yet.
 //
-// Rows that compaction made superfluous may still be there, in part: a purge goes file by file. So
-// up to the compacted revision C nothing is derived from a row's predecessors: the newest row of a
-// key up to C stands for its whole history (it carries its own create_revision and version), and if
-// that is a tombstone below C, the key is not there.
+// The purge proceeds file by file, so any subset of the compacted rows may still exist. Up to the
+// compacted revision C, nothing is therefore derived from a row's predecessors. A key's newest row
+// up to C represents its whole history, because it carries its own create_revision and version. If
+// that row is a tombstone below C, the key does not exist.
 struct Store::Loader {
   explicit Loader(Store& s) : store(s) {}
 
@@ -53,10 +53,10 @@ struct Store::Loader {
   Revision current = kFirstRevision;
   int64_t other_bytes = 0;
   int64_t key_bytes = 0;
-  bool leased = false;     // some row is
-  RevisionSet known_dead;  // as stored
-  RevisionSet found_dead;  // beyond that
-  // Keys of which a tombstone below C was the newest row when it came.
+  bool leased = false;     // True if any row has a lease.
+  RevisionSet known_dead;  // The persisted dead set.
+  RevisionSet found_dead;  // Further dead rows found while loading.
+  // Keys that had a tombstone below C during loading.
   std::vector<std::string> tombstones;
   std::optional<Counters> counters;
 };
@@ -186,7 +186,7 @@ Status Store::Loader::AddKeyRow(const RowHead& row, std::string_view value) {
                                              .row_bytes = row.row_bytes});
   key_bytes += key.RowBytes(key.entries().back());
   leased |= row.lease != LeaseId(0);
-  // Rows that are being read anyway: the first lists after a restart should not have to again.
+  // Warm the cache with rows that were read anyway, for the first range reads after a restart.
   store.cache_.Remove(key);
   if (!value.empty() && store.cache_.HasRoom()) {
     store.cache_.PutIfRoom(key, SharedBytes(std::string(value)));
@@ -205,7 +205,7 @@ void Store::Loader::EraseCompactedTombstones() {
   for (const std::string& name : tombstones) {
     KeyIndex* key = store.index_.Find(name);
     if (key == nullptr || key->empty()) continue;
-    // Later rows may have followed it; then only the tombstone goes.
+    // If later rows follow the tombstone, only the tombstone is dropped.
     store.index_.Compact(*key, store.compacted_, [&](const KeyIndex::Entry& entry) {
       key_bytes -= key->RowBytes(entry);
       found_dead.Insert(entry.revision());
@@ -214,7 +214,8 @@ void Store::Loader::EraseCompactedTombstones() {
   }
 }
 
-// A scan that ended early without an error would otherwise pass for a smaller store.
+// Detects a scan that ended early without an error, which would otherwise look like a smaller
+// store.
 Status Store::Loader::CheckCounters() const {
   if (!counters) return absl::OkStatus();
   const int64_t found = store.index_.revisions();
@@ -222,8 +223,8 @@ Status Store::Loader::CheckCounters() const {
   if (compacting ? found <= counters->key_rows : found == counters->key_rows) {
     return absl::OkStatus();
   }
-  // An imported database's rows are counted as they are: it may have dead ones that no compaction
-  // of its own has seen.
+  // An import counts all rows of the file, which may include dead rows that are not in the dead
+  // set.
   if (found + found_dead.size() == counters->key_rows) return absl::OkStatus();
   return absl::DataLossError("found " + std::to_string(found) + " revisions, expected " +
                              std::to_string(counters->key_rows));

@@ -10,16 +10,17 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// Up to this many fetched rows may push others out of the cache; more only fill free room.
+// A read that fetches up to this many rows may evict cached rows. Larger reads only fill free
+// capacity.
 constexpr size_t kCachedFetches = 64;
-// Up to this many rows are looked up one by one.
+// Up to this many rows are fetched by point lookups, without an iterator.
 constexpr size_t kSingleFetches = 32;
-// The disk is asked for so many rows at once, at most. Their blocks wait in the kernel's cache.
+// Maximum number of rows requested from the disk at once. Their blocks wait in the page cache.
 constexpr size_t kFetchesAtOnce = 1024;
-// Less than this many rows apart is together: about a block or two, if rows are small.
+// Rows less than this far apart count as adjacent: one or two blocks, if rows are small.
 constexpr int64_t kNearRows = 32;
 constexpr int kStepsBeforeSeek = 8;
-// Keys lie all over the memory, and a scan would wait for each in turn.
+// Prefetch distance of a scan. Keys are scattered in memory, so each would be a CPU cache miss.
 constexpr int kKeysAhead = 6;
 
 metrics::Counter& rows_fetched_total = metrics::Default().AddCounter(
@@ -30,13 +31,13 @@ bool BeyondEnd(const KeyRange& range, std::string_view key) {
   return !range.unbounded() && key >= range.end;
 }
 
-// Judged by the fewest rows that can lie between them.
+// Decides by the minimum number of rows that can lie between the two revisions.
 bool AreNear(const RowRevision& before, const RowRevision& behind) {
   const int64_t revisions = behind.main - before.main;
   return (revisions == 0 ? behind.sub - before.sub : revisions + behind.sub) < kNearRows;
 }
 
-// Nothing at the end of the rows, and at a key that is none of a row.
+// Returns nullopt at the end of the iterator, or if its key is not a row key.
 std::optional<RowKey> KeyAt(const Iterator& it) {
   return it.Valid() ? ParseRowKey(it.key()) : std::nullopt;
 }
@@ -53,7 +54,7 @@ void AddRowSize(const KeyIndex& key, Revision at, bool keys_only, RangeSize* siz
 
 }  // namespace
 
-// Checks the revision, pins it and counts; done at once when no rows are wanted.
+// Validates and pins the revision, and counts the keys. Finishes the scan if no rows are needed.
 void Store::StartScan(Scan* scan) const {
   scan->result.current = current_revision();
   scan->at = scan->options.revision.value() > 0 ? scan->options.revision : scan->result.current;
@@ -85,7 +86,7 @@ void Store::StartScan(Scan* scan) const {
   scan->resume = scan->range.key;
 }
 
-// Takes the key into the result if it exists at the scan's revision.
+// Adds the key to the result if it exists at the scan's revision.
 void Store::Visit(const KeyIndex& key, Scan* scan) const {
   const std::optional<KeyMeta> meta = key.Find(scan->at);
   if (!meta) return;
@@ -137,7 +138,7 @@ void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
 }
 
 StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& options) const {
-  // Before looking at the compacted revision, see ReadEpochs.
+  // Enter the epoch before loading the compacted revision; see ReadEpochs.
   const ReadEpochs::Guard guard = epochs_.Enter();
   Scan scan{.range = range, .options = options};
   {
@@ -163,7 +164,7 @@ std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
   const int64_t rows =
       options.limit > 0 ? std::min(options.limit, scan.result.count) : scan.result.count;
   if (!scan.done && rows > max_rows + 1) return std::nullopt;
-  // One more, to see the end behind the last.
+  // Visit one more key to detect the end of the range.
   if (!scan.done) ScanSlice(&scan, max_rows + 1);
   if (!scan.done || !scan.missing.empty()) return std::nullopt;
   return std::move(scan.result);
@@ -186,7 +187,8 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
       if (key != nullptr && !full()) AddRowSize(*key, at, options.keys_only, &size);
       return size;
     }
-    // At a past revision Range visits every key for its count. Only a small bound can notice that.
+    // At a past revision, Range visits every key to count them. This is measured only for a small
+    // bound.
     const bool visits_all =
         (at != current || index_ahead_) && !options.uncounted && max_keys <= kSliceKeys;
     TreeIndex::Cursor cursor = index_.Seek(from);
@@ -201,9 +203,8 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
   }
 }
 
-// Reads the missing rows from the backend, outside the lock, and offers them to the cache. In the
-// order they lie there, which is that of revisions: a block is then read and unpacked once, not
-// once a row.
+// Reads the missing rows from the backend, outside the lock, and offers them to the cache. Reading
+// in revision order means that each block is read and decompressed once, instead of once per row.
 Status Store::FetchMissing(Scan* scan) const {
   std::vector<MissingRow> missing = std::exchange(scan->missing, {});
   if (missing.empty()) return absl::OkStatus();
@@ -219,12 +220,12 @@ Status Store::FetchMissing(Scan* scan) const {
   return absl::OkStatus();
 }
 
-// `missing` is ordered by revision. `in_runs`: rows that lie together are read by one iterator,
-// which costs little for each but a search in each younger file and level wherever it is set down.
-// The others are looked up, and the disk is asked for all of them before anybody waits for one.
+// `missing` is ordered by revision. With `in_runs`, adjacent rows are read through one iterator,
+// which is cheap per row but searches every level and newer file at each seek. The other rows use
+// point lookups, and readahead is started for all of them before the first blocking read.
 Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
                         std::vector<Row>* rows) const {
-  const auto near = [&](size_t n) {  // of the row before and this one
+  const auto near = [&](size_t n) {  // True if rows n - 1 and n are adjacent.
     return in_runs && n > 0 && n < missing.size() &&
            AreNear(missing[n - 1].revision, missing[n].revision);
   };
@@ -239,7 +240,7 @@ Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
     }
   }
   if (!together.empty()) RETURN_IF_ERROR(FetchRuns(together, rows));
-  // Also what a scan that ended early without an error looks like: ask for the row itself.
+  // Look up the remaining rows. This also covers a scan that ended early without an error.
   for (const MissingRow& wanted : missing) {
     Row& row = (*rows)[wanted.index];
     if (!row.bytes.empty()) continue;
@@ -260,8 +261,8 @@ Status Store::FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* r
   return absl::OkStatus();
 }
 
-// The row, which is not before where the iterator stands; nothing when it is not met. `step`: it
-// may be so close that a few steps cost less than a search.
+// Advances `it` to `revision` and returns that row, or empty bytes if it is not found. The iterator
+// must not be past it. `step` means that a few Next calls may be cheaper than a Seek.
 StatusOr<SharedBytes> Store::FetchFrom(Iterator& it, const RowRevision& revision, bool step) const {
   std::optional<RowKey> at = KeyAt(it);
   for (int n = 0; step && n < kStepsBeforeSeek && at && at->revision < revision; ++n) {
@@ -296,7 +297,7 @@ void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow
       const Row& row = rows[fetched[i].index];
       const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
       if (!kv) continue;
-      // const: the cache is no part of the observable state.
+      // The cast is safe because the cache is not part of the observable state.
       auto* key = const_cast<KeyIndex*>(index_.Find(kv->key));
       if (key == nullptr || key->empty() || key->modified() != row.revision) continue;
       if (evict) {

@@ -15,7 +15,7 @@ RowRevision WriteTxn::NextRevision() const {
 }
 
 const WriteTxn::Change* WriteTxn::FindChange(std::string_view key) const {
-  // Most transactions change one key: the map is not worth making for them.
+  // Most transactions change one key, so the map is not built for them.
   if (latest_.empty()) {
     return !changes_.empty() && changes_.front().key == key ? &changes_.front() : nullptr;
   }
@@ -65,7 +65,7 @@ StatusOr<RangeResult> WriteTxn::Read(const KeyRange& range, const RangeOptions& 
     result.current = revision();
     return result;
   }
-  // The base with enough rows to lose one for each own change, then the changes on top.
+  // Read the base revision with one extra row per own change, then apply the changes on top.
   RangeOptions base = options;
   base.revision = base_;
   base.count_only = false;
@@ -86,7 +86,7 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
     rows.insert_or_assign(std::string(kv->key), std::move(row));
   }
   for (const Change& change : changes_) {
-    // Live before this change, as far as this transaction has come.
+    // `previous` reflects the earlier changes of this transaction, so the count can be adjusted.
     if (!range.Contains(change.key)) continue;
     const bool existed = change.previous.has_value();
     result->count += (change.tombstone ? 0 : 1) - (existed ? 1 : 0);

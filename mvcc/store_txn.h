@@ -1,9 +1,9 @@
 #pragma once
-// WriteTxn: the changes of one log entry to the key space, and the reads that decide them.
+// WriteTxn collects the changes that one Raft entry makes to the key space.
 //
-// Use: the apply thread makes one with Store::Begin, reads (compares, pre-checks, ranges), changes,
-// and calls End once. Nothing is visible to other threads before End; reads inside the transaction
-// see its own changes. Abandoning it without End forgets the changes.
+// The apply thread creates it with Store::Begin, reads and writes through it, and calls End once.
+// Reads in the transaction see its own changes; other threads see none before End. Destroying it
+// without End discards the changes.
 //
 //   WriteTxn txn = store.Begin();
 //   if (!txn.Find("lock")) txn.Put("lock", "me", lease);
@@ -37,15 +37,15 @@ class WriteTxn {
   WriteTxn& operator=(const WriteTxn&) = delete;
   WriteTxn(WriteTxn&&) = default;
 
-  // The store's revision before this transaction; what it takes if it changes something is + 1.
+  // Returns the store's revision before this transaction.
   Revision base_revision() const { return base_; }
   bool changed() const { return !changes_.empty(); }
-  // base, or base + 1 once something changed: the revision of an operation's response header.
+  // Returns the revision for a response header: base, or base + 1 once something has changed.
   Revision revision() const { return changed() ? base_ + 1 : base_; }
 
-  // Metadata of a live key as of now in this transaction; nothing if it does not exist.
+  // Returns the key's metadata as this transaction sees it, or nullopt if the key does not exist.
   std::optional<KeyMeta> Find(std::string_view key);
-  // The key's row as of now in this transaction (canonical KeyValue); nothing if it does not exist.
+  // Like Find, but returns the key's row (a canonical KeyValue).
   StatusOr<std::optional<Row>> Get(std::string_view key);
 
   // As Store::Range, but with this transaction's changes visible when options.revision is 0 or
@@ -55,11 +55,11 @@ class WriteTxn {
   // Writes `key`; the caller has checked that a lease other than 0 exists. `lease` 0 detaches.
   void Put(std::string_view key, std::string_view value, LeaseId lease);
 
-  // Deletes every live key of the interval and returns how many. With `previous`, appends their
-  // rows in key order, and the status may be the disk's.
+  // Deletes every live key in the range and returns their number. If `previous` is not null,
+  // appends their rows to it in key order, which can fail with a storage error.
   StatusOr<int64_t> DeleteRange(const KeyRange& range, std::vector<Row>* previous = nullptr);
 
-  // Makes the changes visible, tells the lease attacher and the event sink. Returns revision().
+  // Makes the changes visible and notifies the lease attacher and event sink. Returns revision().
   Revision End();
 
  private:
@@ -68,10 +68,10 @@ class WriteTxn {
     bool tombstone = false;
     std::string key;
     SharedBytes row;
-    Revision created;                 // of the generation; puts only
-    int64_t version = 0;              // puts only
-    LeaseId lease;                    // puts only
-    std::optional<KeyMeta> previous;  // the key's state just before
+    Revision created;                 // The key's create revision. Puts only.
+    int64_t version = 0;              // Puts only.
+    LeaseId lease;                    // Puts only.
+    std::optional<KeyMeta> previous;  // The key's state before this change.
   };
   friend class Store;
 
@@ -87,7 +87,7 @@ class WriteTxn {
   Store* store_;
   Revision base_;
   std::vector<Change> changes_;
-  // Latest change of each key, for the reads that come after a change; built by the second change.
+  // Maps each key to its latest change, for later reads. Empty until the second change.
   std::map<std::string, size_t, std::less<>> latest_;
   OperationCounts counts_;
 };

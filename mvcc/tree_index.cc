@@ -9,12 +9,13 @@ namespace kvorum::mvcc {
 
 namespace {
 constexpr size_t kMaxChildren = 64;
-// Neighbours are joined when they fit into this much; below the maximum, so that the next insert
-// does not split them again.
+// Neighboring nodes are merged if they have at most this many children together. It is below the
+// maximum, so that the next insert does not split them again.
 constexpr size_t kJoinBelow = 48;
 
-// The keys of a leaf lie all over the memory. Asked for together they come in the time of one.
-// Always inline: g++ finds that such a function has no effect, and drops its calls.
+// The keys of a leaf are scattered in memory, and prefetching them together overlaps the cache
+// misses. It must be inlined, because g++ otherwise considers it free of effects and drops the
+// calls.
 [[gnu::always_inline]] inline void Prefetch(const KeyIndex* key) {
   __builtin_prefetch(key);
   __builtin_prefetch(&key->cache());
@@ -26,19 +27,19 @@ struct TreeIndex::Node {
   explicit Node(bool is_leaf) : leaf(is_leaf) {}
 
   bool leaf;
-  // Leaf: the keys in order, and the neighbour to the right.
+  // For a leaf: the keys in order, and the next leaf.
   std::vector<std::unique_ptr<KeyIndex>> keys;
   Node* next = nullptr;
-  // Inner: children in order; separators[i] is the lowest key child i may hold (that of the first
-  // child is not looked at), live[i] the live keys below it.
+  // For an inner node: the children in order. separators[i] is the lowest key that child i may hold
+  // (unused for the first child), and live[i] is the number of live keys in its subtree.
   std::vector<std::unique_ptr<Node>> children;
   std::vector<std::string> separators;
   std::vector<int64_t> live;
 
   size_t size() const { return leaf ? keys.size() : children.size(); }
 
-  // Leaf: position of the first key >= `key`. A binary search, which has the keys of its next step
-  // fetched while it waits for this one's.
+  // Returns the position of the first key >= `key` in a leaf. The binary search prefetches both
+  // candidates of its next step.
   size_t LowerBound(std::string_view key) const {
     size_t first = 0;
     for (size_t end = keys.size(); first < end;) {
@@ -53,7 +54,7 @@ struct TreeIndex::Node {
     }
     return first;
   }
-  // Inner: the child that may hold `key`.
+  // Returns the child of an inner node that may hold `key`.
   size_t ChildOf(std::string_view key) const {
     const auto it = std::upper_bound(separators.begin() + 1, separators.end(), key);
     return it - separators.begin() - 1;
@@ -73,7 +74,7 @@ using Node = TreeIndex::Node;
 
 namespace {
 
-// Moves the upper half of `node` into a new right neighbour; `separator` gets its lowest key.
+// Moves the upper half of `node` into a new right sibling, and sets `separator` to its lowest key.
 std::unique_ptr<Node> SplitNode(Node& node, std::string* separator) {
   auto right = std::make_unique<Node>(node.leaf);
   const auto half = static_cast<std::ptrdiff_t>(node.size() / 2);
@@ -95,7 +96,7 @@ std::unique_ptr<Node> SplitNode(Node& node, std::string* separator) {
   return right;
 }
 
-// Puts `right` behind child `at` of `parent` and sets both counts anew.
+// Inserts `right` after child `at` of `parent`, and recomputes the live counts of both.
 void AddSibling(Node& parent, size_t at, std::unique_ptr<Node> right, std::string separator) {
   const auto behind = static_cast<std::ptrdiff_t>(at) + 1;
   parent.live[at] = parent.children[at]->CountLive();
@@ -127,8 +128,8 @@ void JoinWithNext(Node& parent, size_t at) {
   parent.live.erase(parent.live.begin() + gone);
 }
 
-// Joins child `at` with its right neighbour if they are small, or if one has become too small to
-// stand alone (an empty leaf, an inner node of one child); halves the result if it is too large.
+// Merges child `at` with its right sibling if both are small or one has underflowed (an empty leaf,
+// or an inner node with one child). Splits the result if it is too large.
 void Rebalance(Node& parent, size_t at) {
   const size_t a = parent.children[at]->size();
   const size_t b = parent.children[at + 1]->size();
@@ -142,8 +143,8 @@ void Rebalance(Node& parent, size_t at) {
   AddSibling(parent, at, std::move(right), std::move(separator));
 }
 
-// Changes the key below `node`, made if needed, and counts what that does to its being live; the
-// caller splits `node` if it got too large.
+// Applies `change` to `key` in the subtree of `node`, inserting the key if necessary, and sets
+// `live` to the change in the live count. The caller splits `node` if it has become too large.
 KeyIndex& ChangeBelow(Node& node, std::string_view key, absl::FunctionRef<void(KeyIndex&)> change,
                       int64_t* live) {
   if (node.leaf) {
@@ -170,7 +171,7 @@ KeyIndex& ChangeBelow(Node& node, std::string_view key, absl::FunctionRef<void(K
   return found;
 }
 
-// Removes the key below `node`; afterwards `node` may be as small as empty.
+// Removes `key` from the subtree of `node`, which may leave `node` empty.
 void EraseBelow(Node& node, std::string_view key) {
   if (node.leaf) {
     const size_t at = node.LowerBound(key);
@@ -185,7 +186,7 @@ void EraseBelow(Node& node, std::string_view key) {
   if (at > 0 && at < node.children.size()) Rebalance(node, at - 1);
 }
 
-// The key's share of memory_bytes(): nothing once it is empty, as it is then about to go.
+// Returns the key's share of memory_bytes(). An empty key counts as 0, as it is about to be erased.
 int64_t Footprint(const KeyIndex& key) {
   return key.empty() ? 0 : static_cast<int64_t>(key.memory_bytes()) + TreeIndex::kNodeShareBytes;
 }
@@ -206,7 +207,7 @@ KeyIndex* TreeIndex::Find(std::string_view key) {
   return const_cast<KeyIndex*>(std::as_const(*this).Find(key));
 }
 
-// One revision more of the key, which `record` puts down.
+// Adds one revision to the key by calling `record`, and updates the counters.
 KeyIndex& TreeIndex::Change(std::string_view key, absl::FunctionRef<void(KeyIndex&)> record) {
   const auto change = [&](KeyIndex& found) {
     const int64_t footprint = Footprint(found);

@@ -1,9 +1,10 @@
 #pragma once
-// TreeIndex: ordered map key -> KeyIndex that counts live keys of an interval in O(log n).
+// TreeIndex is an ordered map from key to KeyIndex that counts the live keys of a range in O(log
+// n).
 //
-// A B-tree: leaves hold up to 64 keys, inner nodes up to 64 children with, for each child, its
-// first possible key and the number of live keys below it. A KeyIndex stays at its address until it
-// is erased.
+// It is a B-tree. Leaves hold up to 64 keys. Inner nodes hold up to 64 children, each with its
+// lowest possible key and the number of live keys in its subtree. A KeyIndex keeps its address
+// until it is erased.
 //
 //   inner   [ ""  : 3 live | "m" : 2 live ]        CountLive("b", "n") = rank("n") - rank("b")
 //            /                    \                  = (3 + live below "n" in the second leaf) -
@@ -26,7 +27,7 @@
 
 namespace kvorum::mvcc {
 
-// Not synchronised: the store's lock guards it.
+// Not thread-safe. The store's lock guards it.
 class TreeIndex {
  public:
   TreeIndex();
@@ -34,34 +35,34 @@ class TreeIndex {
   TreeIndex(const TreeIndex&) = delete;
   TreeIndex& operator=(const TreeIndex&) = delete;
 
-  // Null when the key has no revisions here.
+  // Returns null if the key is not in the index.
   const KeyIndex* Find(std::string_view key) const;
   KeyIndex* Find(std::string_view key);
 
-  // Record a change of the key, making its entry if needed.
+  // These record a change of the key, and insert the key if necessary.
   KeyIndex& Put(std::string_view key, const IndexPut& put);
   KeyIndex& Tombstone(std::string_view key, const RowRevision& revision);
-  // As of KeyIndex; the key may be empty afterwards and must then be erased.
+  // See the KeyIndex methods of the same names. The caller must erase a key that becomes empty.
   void Compact(KeyIndex& key, Revision at, const KeyIndex::Dropped& dropped);
   KeyIndex::Entries DropOldest(KeyIndex& key, size_t n);
-  // Empties the key's history; the caller records a change of it next, or erases it.
+  // Clears the key's history. The caller must then record a change of the key or erase it.
   void DropHistory(KeyIndex& key, const KeyIndex::Dropped& dropped);
-  // REQUIRES: the key is there and not live.
+  // REQUIRES: the key is present and not live.
   void Erase(std::string_view key);
 
-  // Live keys in the interval, O(log n).
+  // Returns the number of live keys in the range, in O(log n).
   int64_t CountLive(const KeyRange& range) const;
   int64_t live_keys() const { return live_keys_; }
-  // All revisions of all keys.
+  // Returns the total number of revisions of all keys.
   int64_t revisions() const { return revisions_; }
-  // Memory that the whole index takes, O(1): the keys and their entries to the byte, the nodes at
-  // kNodeShareBytes a key.
+  // Returns the memory used by the index, in O(1). Keys and entries are counted exactly, and tree
+  // nodes are estimated at kNodeShareBytes per key.
   int64_t memory_bytes() const { return memory_bytes_; }
   static constexpr int64_t kNodeShareBytes = 16;
 
   struct Node;
 
-  // A position in key order. Any change of the tree's keys makes it invalid.
+  // A position in key order. Inserting or erasing a key invalidates it.
   class Cursor {
    public:
     bool valid() const { return node_ != nullptr; }
@@ -71,10 +72,10 @@ class TreeIndex {
 
    private:
     friend class TreeIndex;
-    Node* node_ = nullptr;  // a leaf
+    Node* node_ = nullptr;  // Always a leaf.
     int at_ = 0;
   };
-  // The first key >= `key`.
+  // Returns a cursor at the first key >= `key`.
   Cursor Seek(std::string_view key) const;
 
  private:

@@ -5,7 +5,7 @@ namespace kvorum::mvcc {
 SharedBytes ValueCache::Get(const KeyIndex& key) {
   const KeyIndex::CacheSlot& slot = key.cache();
   if (slot.position < 0) return {};
-  // Written only when it changes, so that readers do not fight for the cache line.
+  // Store only on a change, to avoid cache line contention between readers.
   if (!slot.used.load(std::memory_order_relaxed)) slot.used.store(true, std::memory_order_relaxed);
   return slot.row;
 }
@@ -35,7 +35,7 @@ void ValueCache::Remove(KeyIndex& key) {
   if (slot.position < 0) return;
   bytes_ -= Cost(slot.row);
   slot.row = SharedBytes();
-  // The last one of the clock takes its place.
+  // Move the last element of `clock_` into the vacated position.
   KeyIndex* last = clock_.back();
   clock_[slot.position] = last;
   last->cache().position = slot.position;
@@ -49,7 +49,7 @@ bool ValueCache::ForgetUnread(size_t most) {
     if (key.cache().used.exchange(false, std::memory_order_relaxed)) {
       ++forgetting_;
     } else {
-      Remove(key);  // and another takes its place
+      Remove(key);  // Moves another key into this position.
     }
   }
   if (forgetting_ < clock_.size()) return true;

@@ -1,11 +1,11 @@
 #pragma once
-// ValueCache: the rows of keys' newest revisions, hung on the index, up to a number of bytes.
+// ValueCache caches the newest row of each key, up to a capacity in bytes.
 //
-// A row sits in its key's KeyIndex::CacheSlot, so a reader that found the key has the value: a hit
-// is a copied pointer. Eviction is by clock: each reader marks what it uses, the hand passes over
-// marked rows once and takes the first unmarked. The cache only knows a key's newest row: a put
-// replaces it, a deletion removes it. Rows that nobody reads leave after a while though there is
-// room, so that a burst of writes or a long list does not take memory for good (ForgetUnread).
+// A row is stored in its key's KeyIndex::CacheSlot, so a hit needs no second lookup and only copies
+// a pointer. Eviction uses the CLOCK algorithm: readers mark the rows that they use, and the hand
+// clears marks until it finds an unmarked row. A put replaces the key's row and a deletion removes
+// it. ForgetUnread also evicts unread rows while the cache is below capacity, so a burst of writes
+// or a large range read does not hold memory permanently.
 //
 // Guarded by the store's lock: shared for Get (marking is an atomic store), exclusive for the rest.
 
@@ -19,29 +19,28 @@ namespace kvorum::mvcc {
 
 class ValueCache {
  public:
-  // Bytes an entry costs beside its row: slot, string, control block.
+  // Overhead per cached row: the slot, the string and the control block.
   static constexpr int64_t kEntryOverheadBytes = 96;
   static constexpr size_t kWrittenRowBytes = 64 << 10;
 
   explicit ValueCache(int64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 
-  // The newest row if it is here; empty bytes otherwise.
+  // Returns the key's newest row, or empty bytes on a miss.
   static SharedBytes Get(const KeyIndex& key);
-  // Makes `row` the cached one, evicting others for it. A row above a 64th of the capacity is not
-  // kept.
+  // Caches `row`, evicting others if necessary. Rows over 1/64 of the capacity are not cached.
   void Put(KeyIndex& key, SharedBytes row);
-  // The same for a row that a put has made. A large one is left out until somebody reads it: to
-  // fetch it then costs little beside sending it, and here it would push many others out.
+  // Like Put, for a row that was just written. A large row is not cached until it is read: fetching
+  // it costs little compared with sending it, and it would evict many others.
   void PutWritten(KeyIndex& key, const SharedBytes& row) {
     Put(key, row.size() <= kWrittenRowBytes ? row : SharedBytes());
   }
-  // As Put, but only into free room: what a long scan read must not displace what is used.
+  // Like Put, but never evicts, so that a large scan does not displace hot rows.
   void PutIfRoom(KeyIndex& key, SharedBytes row);
   void Remove(KeyIndex& key);
-  // Goes on through all rows, `most` of them now, and removes those that nobody has read since it
-  // last came by. False: this was the last part of the round.
+  // Continues a sweep over the cache by up to `most` rows, evicting those not read since the
+  // previous sweep. Returns false when the sweep is complete.
   bool ForgetUnread(size_t most);
-  // False when next to nothing fits without eviction.
+  // Returns false if the cache is nearly full.
   bool HasRoom() const { return bytes_ + capacity_bytes_ / 64 < capacity_bytes_; }
 
   int64_t bytes() const { return bytes_; }
@@ -57,7 +56,7 @@ class ValueCache {
   int64_t bytes_ = 0;
   std::vector<KeyIndex*> clock_;
   size_t hand_ = 0;
-  size_t forgetting_ = 0;  // where ForgetUnread goes on
+  size_t forgetting_ = 0;  // The position at which ForgetUnread resumes.
 };
 
 }  // namespace kvorum::mvcc

@@ -1,5 +1,5 @@
 #pragma once
-// Protobuf's variable-length integers: seven bits a byte, lowest first, the top bit says "more".
+// Protobuf varints: seven bits per byte, least significant first, with a continuation bit on top.
 
 #include <cstdint>
 #include <string>
@@ -15,7 +15,7 @@ inline void AppendVarint(std::string* out, uint64_t value) {
   out->push_back(static_cast<char>(value));
 }
 
-// Takes one off the front of `in`; false, with `in` untouched, when there is none.
+// Consumes a varint from the front of `in`. Returns false and leaves `in` unchanged on failure.
 inline bool ReadVarint(std::string_view* in, uint64_t* out) {
   constexpr size_t kMaxBytes = 10;
   uint64_t value = 0;

@@ -1,14 +1,17 @@
 #pragma once
-// Backend: the durable rows under the store, an ordered map per bucket.
+// Backend is the persistent storage under the store: one ordered map per bucket, on RocksDB.
 //
-// One write is one Commit: everything put or deleted through batch() since the last one, together
-// with the applied index, its term and the counters. A crash leaves a prefix of whole commits, at
-// least up to FlushedIndex(). There is no log of its own; the raft log replays what is lost.
+// Each Commit atomically writes everything put or deleted through batch() since the last one,
+// together with the applied index, its term and the counters. A crash leaves a prefix of whole
+// commits, at least up to FlushedIndex(). RocksDB's own WAL is disabled, because lost commits are
+// replayed from the Raft log.
 //
-// Threads: batch(), Commit belong to the apply thread. Everything else may be called from any
-// thread. Errors: ResourceExhausted, disk full: the batch is kept, Commit may be repeated, reads go
-// on. Unavailable, not now: may be repeated, too. DataLoss, a row or block is not what was written:
-// stop using this member's store. Internal, anything else: the process must end.
+// batch() and Commit belong to the apply thread. Unless noted, the other methods are thread-safe.
+//
+// ResourceExhausted means that the disk is full: the batch is kept, Commit may be retried, and
+// reads continue. Unavailable is transient and may also be retried. DataLoss means that a row or
+// block is corrupt, and this member's store must no longer be used. After any other error
+// (Internal), the process must exit.
 
 #include <cstdint>
 #include <functional>
@@ -28,15 +31,15 @@ namespace kvorum::mvcc {
 
 class RevisionSet;
 
-// Whether a call that failed with `status` may succeed later, without anything being lost.
+// Returns true if a call that failed with `status` lost nothing and may be retried.
 inline bool MayRepeat(const Status& status) {
   return absl::IsResourceExhausted(status) || absl::IsUnavailable(status);
 }
 
-// Own bookkeeping, written with every commit.
+// kvorum's own bookkeeping, written with every commit.
 struct Counters {
   Revision current_revision;
-  // Rows of the `key` bucket that are logically there (the revisions in the index).
+  // The number of rows in the `key` bucket that logically exist (the revisions in the index).
   int64_t key_rows = 0;
   // Logical size of all rows, and its high-water mark since the last defragmentation.
   int64_t size_in_use_bytes = 0;
@@ -46,7 +49,7 @@ struct Counters {
   static std::optional<Counters> Parse(std::string_view bytes);
 };
 
-// Where in the raft log a commit stands.
+// The position of a commit in the Raft log.
 struct CommitPosition {
   Index index;
   Term term;
@@ -54,46 +57,46 @@ struct CommitPosition {
   std::optional<std::string> conf_state;
 };
 
-// How the rows of a view will be read.
+// The access pattern of an iterator.
 enum class Reading {
-  kLookups,  // some of them: what is read stays in the block cache
-  kScan,     // many: displaces nothing there
+  kLookups,  // Reads a few rows and fills the block cache.
+  kScan,     // Reads many rows and does not fill the block cache.
 };
 
-// A consistent view of one bucket's interval (or of all rows) as of its creation; sees commits
-// before, none after, and keeps its rows from being purged. Holds disk space: let go soon. One
-// thread at a time. `status()` must be asked when Valid() turns false.
+// A consistent view of a key range in one bucket, or of all rows, as of its creation. It pins its
+// SST files and their disk space, so release it promptly. Not thread-safe. The caller must check
+// status() when Valid() becomes false.
 class Iterator {
  public:
   virtual ~Iterator() = default;
   virtual bool Valid() const = 0;
   virtual void Next() = 0;
-  virtual void Seek(std::string_view key) = 0;  // to the first key >= `key` in the view's bucket
+  virtual void Seek(std::string_view key) = 0;  // Moves to the first key >= `key` in the bucket.
   virtual Bucket bucket() const = 0;
-  virtual std::string_view key() const = 0;  // without the tag; valid until Next
+  virtual std::string_view key() const = 0;  // Without the bucket tag. Valid until Next.
   virtual std::string_view value() const = 0;
   virtual Status status() const = 0;
 };
 
-// The pending write of the apply thread.
+// The apply thread's pending write batch.
 class Batch {
  public:
   virtual ~Batch() = default;
   virtual void Put(Bucket bucket, std::string_view key, std::string_view value) = 0;
   virtual void Delete(Bucket bucket, std::string_view key) = 0;
-  // The row as this batch leaves it: pending, else committed. Not for Bucket::kKey.
+  // Returns the row's pending value, or else its committed value. Not for Bucket::kKey.
   virtual StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) = 0;
   virtual bool empty() const = 0;
 };
 
 enum class PurgeResult {
   kRewrote,
-  kBusy,     // what there is to rewrite is being rewritten already: look again in a moment
-  kNothing,  // no file has that many purgeable rows
+  kBusy,     // The candidate files are already being compacted. Retry shortly.
+  kNothing,  // No file has enough purgeable rows.
 };
 
-// Takes the rows of bucket `key`: a row's value where it had to be read, else empty. An error ends
-// the visit.
+// Receives each row of bucket `key`. `value` is empty unless the row itself had to be read. An
+// error stops the scan.
 using HistoryVisitor = std::function<Status(const RowHead& head, std::string_view value)>;
 
 class Backend {
@@ -101,62 +104,65 @@ class Backend {
   virtual ~Backend() = default;
 
   virtual Batch& batch() = 0;
-  // Writes the batch with `position` and `counters` at once; see the errors above.
+  // Atomically writes the batch, `position` and `counters`. See above for errors.
   virtual Status Commit(const CommitPosition& position, const Counters& counters) = 0;
-  // Net change of the logical size of all buckets but `key` since the last call; apply thread.
+  // Returns the net change in the logical size of all buckets except `key` since the last call.
+  // Apply thread only.
   virtual int64_t TakeSizeDelta() = 0;
 
   virtual StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) = 0;
-  // The row if it can be had without waiting for the disk. Else the disk begins to read it, and
-  // Get is to be asked later: only that tells of errors, and that there is no such row.
+  // Returns the row if that needs no disk wait. Otherwise it starts a readahead and returns
+  // nullopt, and the caller must call Get later. Only Get reports errors and missing rows.
   virtual std::optional<std::string> TryGet(Bucket, std::string_view /*key*/) { return {}; }
-  // Rows with first <= key < last; `last` empty means to the bucket's end. Positioned on the first.
+  // Returns an iterator at the first of the rows with first <= key < last. An empty `last` means
+  // the end of the bucket.
   virtual std::unique_ptr<Iterator> NewIterator(Bucket bucket, std::string_view first = {},
                                                 std::string_view last = {},
                                                 Reading reading = Reading::kLookups) = 0;
-  // All rows in bucket order, our own at the end.
+  // Returns an iterator over all rows in bucket order, with Bucket::kLocal last.
   virtual std::unique_ptr<Iterator> NewFullIterator() = 0;
-  // The same for who wants the lengths of all rows first, and the rows themselves after Seek("").
-  // Up to then, any bytes may stand for a value of bucket `key`, as many as it has, and rows that
-  // were purged already may come once more.
+  // Like NewFullIterator, for a caller that needs the lengths of all rows first and reads the rows
+  // after Seek(""). In the first pass, values in bucket `key` have the right length but arbitrary
+  // content, and rows that were already purged may appear.
   virtual std::unique_ptr<Iterator> NewTwoPassIterator() = 0;
-  // All committed rows of bucket `key`, in order. Large values are not read, so damage to them is
-  // not found. REQUIRES: no Commit meanwhile.
+  // Visits all committed rows of bucket `key` in order. Large values are not read, so corruption in
+  // them is not detected. REQUIRES: no concurrent Commit.
   virtual Status VisitHistory(const HistoryVisitor& visit) = 0;
 
-  // Applied index and term of the last commit a crash cannot take away; 0 for none yet. Cheap
-  // unless a flush ended since the last call.
+  // Returns the applied index of the last durable commit, or 0 if there is none. It is cheap unless
+  // a flush has completed since the last call.
   virtual StatusOr<Index> FlushedIndex() = 0;
-  // A row as it is after a crash now; nothing when absent.
+  // Returns the row as it would be after a crash now, or nullopt if it would be absent.
   virtual StatusOr<std::optional<std::string>> GetFlushed(Bucket bucket, std::string_view key) = 0;
-  // Starts writing the memory tables out, at once or as soon as there is room; does not wait.
+  // Starts flushing the memtables, immediately or as soon as possible. Does not wait.
   virtual Status RequestFlush() = 0;
-  // The same, and waits: all commits before it are durable on return.
+  // Flushes the memtables and waits. All earlier commits are durable on return.
   virtual Status Flush() = 0;
-  // Of the disk, when what is in memory has been written out; less than 0 if that may not fit.
+  // Returns the free disk space minus the size of the memtables. A negative result means that a
+  // flush may not fit.
   virtual StatusOr<int64_t> BytesLeft() = 0;
-  // Called after each flush on a thread of the backend: must be short, must not call back here. Set
-  // before the first commit.
+  // Sets a callback that runs on a RocksDB thread after each flush. It must be fast and must not
+  // call the backend. Set it before the first commit.
   virtual void SetFlushListener(std::function<void()> listener) = 0;
 
-  // Lets the background rewrites leave out the rows of the `key` bucket whose revision is in
-  // `dead`. Replaces what was set before. See compaction.h for when a row may be named here.
+  // Lets RocksDB compactions drop the rows of the `key` bucket whose revision is in `dead`.
+  // Replaces the previous set. See compaction.h for when a row may be included.
   virtual void SetPurgeable(std::shared_ptr<const RevisionSet> dead) = 0;
-  // Rewrites one file (or a few young overlapping ones together) in which at least one row and at
-  // least `dead_share` of all are purgeable, about 50 ms for each 16 MB. kNothing at share 0: no
-  // purgeable row is left. Files with the most dead rows come first, as they need the least room:
-  // that of the rows that stay. ResourceExhausted when there is none for any of them.
+  // Rewrites one SST file (or a few overlapping level-0 files) in which at least one row, and at
+  // least the fraction `dead_share` of the rows, is purgeable. This takes about 50 ms per 16 MB.
+  // With a share of 0, kNothing means that no purgeable row is left. Files with the highest dead
+  // fraction come first, because a rewrite needs free space for the surviving rows. Returns
+  // ResourceExhausted if no candidate fits.
   virtual StatusOr<PurgeResult> PurgeOneFile(double dead_share) = 0;
 };
 
 struct BackendOptions {
   Env* env = nullptr;
   std::string directory;
-  // May be created; otherwise a missing or empty directory is an error, so that a lost database is
-  // never taken for a new member.
+  // If false, a missing or empty directory is an error, so that a lost database is never mistaken
+  // for a new member.
   bool create = false;
-  // Opens the files as they are: takes no lock, and creates, changes and removes nothing. Commits
-  // and flushes fail.
+  // Opens the files without locking or modifying anything. Commits and flushes fail.
   bool read_only = false;
   int64_t memtable_bytes = 16 << 20;
   int64_t block_cache_bytes = 32 << 20;

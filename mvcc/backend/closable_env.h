@@ -1,7 +1,7 @@
 #pragma once
-// ClosableEnv: what RocksDB runs on: files through our Env, a monotonic clock, and sleeps that end
-// when the store is closed. Its background threads sleep a second after each failed job, and
-// closing would wait for that.
+// ClosableEnv is the rocksdb::Env of the backend. It provides files through kvorum's Env, a
+// monotonic clock, and sleeps that can be interrupted. RocksDB's background threads sleep for a
+// second after each failed job, which would otherwise delay closing the store.
 
 #include <rocksdb/env.h>
 
@@ -13,11 +13,11 @@ namespace kvorum::mvcc {
 
 class ClosableEnv : public rocksdb::EnvWrapper {
  public:
-  // `env` must outlive it.
+  // `env` must outlive the result.
   static std::unique_ptr<ClosableEnv> New(kvorum::Env& env);
   const char* Name() const override { return "KvorumClosableEnv"; }
 
-  // From now on nobody sleeps. Thread-safe.
+  // Interrupts current sleeps and makes later ones return immediately. Thread-safe.
   void EndSleeps();
 
  private:

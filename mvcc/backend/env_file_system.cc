@@ -149,7 +149,7 @@ class AdapterFileSystem : public rocksdb::FileSystem {
 
   IOStatus FileExists(const std::string& path, const IOOptions&, IODebugContext*) override {
     const StatusOr<FileInfo> info = env_.Stat(path);
-    // RocksDB asks for exactly NotFound here.
+    // RocksDB expects exactly NotFound here.
     return absl::IsNotFound(info.status()) ? IOStatus::NotFound() : ToRocksDb(info.status());
   }
   IOStatus GetChildren(const std::string& dir, const IOOptions&, std::vector<std::string>* result,
@@ -222,7 +222,7 @@ class AdapterFileSystem : public rocksdb::FileSystem {
     return ToRocksDb(held->file->Unlock());
   }
 
-  // RocksDB asks before it tries again after a full disk.
+  // RocksDB calls this before it retries after a full disk.
   IOStatus GetFreeSpace(const std::string& path, const IOOptions&, uint64_t* free,
                         IODebugContext*) override {
     const StatusOr<uint64_t> bytes = env_.FreeBytes(path);

@@ -1,5 +1,6 @@
 #pragma once
-// RocksDB's files on our Env, so that tests put a disk that forgets under the whole store.
+// Adapts kvorum's Env to a rocksdb::FileSystem, so that tests can run the whole store on a
+// simulated disk that loses unsynced writes.
 
 #include <rocksdb/file_system.h>
 
@@ -10,18 +11,18 @@
 
 namespace kvorum::mvcc {
 
-// `env` must outlive the result. For PosixEnv() this is RocksDB's own file system, which knows
-// readahead and preallocation hints that Env does not offer; for any other Env an adapter through
-// which every access goes.
+// Returns RocksDB's own file system for PosixEnv(), because it supports readahead and preallocation
+// hints that Env lacks, and the adapter for any other Env. `env` must outlive the result.
 std::shared_ptr<rocksdb::FileSystem> NewEnvFileSystem(Env& env);
-// The adapter in any case.
+// Returns the adapter, even for PosixEnv().
 std::shared_ptr<rocksdb::FileSystem> NewAdapterFileSystem(Env& env);
 
-// A read of a table with this timeout (ReadOptions::io_timeout) is the adapter's File::TryReadAt,
-// and may end in TimedOut.
+// An SST read with this ReadOptions::io_timeout uses File::TryReadAt, and fails with TimedOut
+// instead of waiting for the disk.
 inline constexpr std::chrono::microseconds kNoWaitForDisk{1};
-// Reads tables through the adapter. It has to be outermost: RocksDB's own file system takes no heed
-// of timeouts, and an EnvWrapper's does not pass them on.
+// Wraps `rest` so that SST files are read through the adapter. It must be the outermost layer,
+// because RocksDB's own file system ignores timeouts and that of an EnvWrapper does not forward
+// them.
 std::shared_ptr<rocksdb::FileSystem> WithTableReadsFrom(
     Env& env, const std::shared_ptr<rocksdb::FileSystem>& rest);
 

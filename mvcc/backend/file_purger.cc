@@ -12,11 +12,11 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// Files of level 0 overlap and are rewritten together, the oldest first, up to about this much.
+// Level-0 files overlap and are rewritten together, oldest first, up to about this size.
 constexpr uint64_t kYoungBytes = 32 << 20;
-// Of the head and the end that every file has.
+// Allowance for the fixed metadata of an SST file.
 constexpr uint64_t kFileOverheadBytes = 64 << 10;
-// Rows of members, leases, users and the like are small, whatever the values of keys have.
+// Estimated size of a row outside bucket `key`. Members, leases and users are always small.
 constexpr uint64_t kOtherRowBytes = 1 << 10;
 
 std::string BaseName(const std::string& path) { return path.substr(path.rfind('/') + 1); }
@@ -95,7 +95,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
     last = std::max(last, file->largestkey);
     add(one);
   }
-  // RocksDB takes along what they overlap below.
+  // RocksDB also rewrites the overlapping level-1 files.
   for (const rocksdb::LiveFileMetaData& file : files) {
     if (file.level == 1 && file.smallestkey <= last && file.largestkey >= first) {
       add(Weigh(file, dead));
@@ -105,7 +105,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
   return candidates;
 }
 
-// Twice what stays, as rows differ in size and others need the disk, too.
+// Requires twice the estimated output, because rows vary in size and the disk has other users.
 uint64_t FilePurger::RoomFor(const Candidate& candidate) const {
   if (candidate.live_bytes == 0) return 0;
   const bool fell_short = candidate.files.front() == fell_short_;
@@ -117,7 +117,7 @@ StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
   RemoveTablesInStepsHere();
   const rocksdb::Status status =
       db_.CompactFiles(MakeCompactionOptions(), candidate.files, candidate.output_level);
-  // Someone else is rewriting it or has done so.
+  // Another compaction is rewriting the files or has already done so.
   if (status.IsAborted() || status.IsInvalidArgument()) return PurgeResult::kBusy;
   const Status rewritten = FromRocksDb(status);
   if (absl::IsResourceExhausted(rewritten)) fell_short_ = candidate.files.front();

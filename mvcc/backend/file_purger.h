@@ -1,9 +1,10 @@
 #pragma once
-// FilePurger: finds files with many dead rows and has them rewritten.
+// FilePurger finds SST files with many dead rows and has RocksDB compact them.
 //
-// A rewrite needs room for the rows that stay, until the old file is gone. Their size is told from
-// their share in the history's rows; where that was too little, the next attempt waits for room for
-// the whole file. So on a disk that is nearly full, the files that are dead altogether go first.
+// A rewrite needs free space for the surviving rows until the old file is deleted. That size is
+// estimated from the fraction of live rows. If the estimate was too low, the next attempt requires
+// space for the whole file. On a nearly full disk, files with only dead rows are therefore purged
+// first.
 
 #include <rocksdb/db.h>
 
@@ -20,7 +21,7 @@
 
 namespace kvorum::mvcc {
 
-// One thread. All must outlive it.
+// Not thread-safe. The constructor's references must outlive this object.
 class FilePurger {
  public:
   FilePurger(rocksdb::DB& db, const PurgeFilterFactory& filter, Env& env, std::string directory)
@@ -31,26 +32,26 @@ class FilePurger {
 
  private:
   struct FileRows {
-    int64_t all = 0;                     // of any bucket
-    std::optional<FileHistory> history;  // nothing for a file without rows of the history
+    int64_t all = 0;                     // Rows of all buckets.
+    std::optional<FileHistory> history;  // Unset if the file has no rows of bucket `key`.
   };
   struct Candidate {
     std::vector<std::string> files;
     int output_level = 0;
-    uint64_t bytes = 0;       // of all that is rewritten
-    uint64_t live_bytes = 0;  // the part that stays, roughly
-    int64_t rows = 0;         // of the history
+    uint64_t bytes = 0;       // Total size of the input files.
+    uint64_t live_bytes = 0;  // Estimated size of the surviving rows.
+    int64_t rows = 0;         // Rows of bucket `key`.
     int64_t dead = 0;
-    bool busy = false;  // one of them is being rewritten
+    bool busy = false;  // True if one of the files is being compacted.
 
     double share() const {
       return rows == 0 ? 0.0 : static_cast<double>(dead) / static_cast<double>(rows);
     }
   };
-  // Brings rows_ up to `files`. False if one of these is gone already.
+  // Updates `rows_` to cover `files`. Returns false if one of them has already been deleted.
   StatusOr<bool> ReadRows(const std::vector<rocksdb::LiveFileMetaData>& files);
   Candidate Weigh(const rocksdb::LiveFileMetaData& file, const RevisionSet& dead) const;
-  // All candidates, one for level 0.
+  // Returns all candidates. The level-0 files form a single candidate.
   std::vector<Candidate> WeighAll(const std::vector<rocksdb::LiveFileMetaData>& files,
                                   const RevisionSet& dead) const;
   uint64_t RoomFor(const Candidate& candidate) const;
@@ -60,8 +61,8 @@ class FilePurger {
   const PurgeFilterFactory& filter_;
   Env& env_;
   const std::string directory_;
-  std::map<std::string, FileRows> rows_;  // of the files there are, by name
-  std::string fell_short_;                // first file of the last rewrite that ran out of room
+  std::map<std::string, FileRows> rows_;  // The live SST files, by name.
+  std::string fell_short_;  // The first file of the last rewrite that ran out of space.
 };
 
 }  // namespace kvorum::mvcc

@@ -1,5 +1,6 @@
 #pragma once
-// FlushNotifier: what RocksDB has written out, and what became of it, for those who wait.
+// FlushNotifier tracks RocksDB's memtable flushes and background errors, and lets callers wait for
+// them.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -13,21 +14,21 @@
 
 namespace kvorum::mvcc {
 
-// Runs on RocksDB's threads, where the database must not be called. Comes after FullDisk among the
-// listeners, which says that some errors are none.
+// The callbacks run on RocksDB's threads and must not call the database. Register this listener
+// after FullDisk, which clears some errors.
 class FlushNotifier : public rocksdb::EventListener {
  public:
-  // Whether a flush ended since the last call.
+  // Returns true if a flush has completed since the last call.
   bool TakeFlushed() { return flushed_.exchange(false, std::memory_order_acq_rel); }
   void MarkFlushed() { flushed_.store(true, std::memory_order_release); }
   void SetListener(std::function<void()> listener) ABSL_LOCKS_EXCLUDED(mutex_);
 
-  // All up to `last` is on disk.
+  // Records that all writes up to `last` are on disk.
   void SetFlushed(rocksdb::SequenceNumber last) ABSL_LOCKS_EXCLUDED(mutex_);
-  // Counts the errors up to now.
+  // Returns the number of background errors so far.
   uint64_t errors() const ABSL_LOCKS_EXCLUDED(mutex_);
-  // Waits until all up to `last` is on disk, or there is an error after the first `errors`, which
-  // is then the result.
+  // Waits until all writes up to `last` are on disk. If the error count exceeds `errors` first,
+  // returns the latest error.
   Status WaitForFlush(rocksdb::SequenceNumber last, uint64_t errors) ABSL_LOCKS_EXCLUDED(mutex_);
 
   const char* Name() const override { return "kvorum.FlushNotifier"; }

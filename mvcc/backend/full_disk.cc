@@ -9,7 +9,7 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// Free space that a merge leaves to flushes and to the raft log.
+// Free space that a RocksDB compaction must leave for flushes and the WAL.
 constexpr uint64_t kMergeReserveBytes = 16 << 20;
 constexpr Duration kReportInterval = std::chrono::minutes(1);
 
@@ -30,9 +30,9 @@ StatusOr<int64_t> FullDisk::BytesLeft(rocksdb::DB& db) const {
   return static_cast<int64_t>(free - BytesInMemory(db));
 }
 
-// If other work of RocksDB's fails while it resumes, it gives up at once and leaves a flush in its
-// queue that it takes for scheduled: the next attempt would wait for that one for ever. So nothing
-// else may be under way.
+// If another background job fails during a resume, RocksDB aborts it and leaves a queued flush that
+// it wrongly considers scheduled. The next resume would wait for that flush forever, so no other
+// job may be running.
 Status FullDisk::Resume(rocksdb::DB& db) {
   if (!work_mutex_.TryLock()) {
     return absl::ResourceExhaustedError("no space left for the state store; rewriting a file");
@@ -45,7 +45,7 @@ Status FullDisk::Resume(rocksdb::DB& db) {
 Status FullDisk::ResumeAlone(rocksdb::DB& db) {
   const uint64_t in_memory = BytesInMemory(db);
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
-  // It takes less on disk, but how much less shows only when it is tried.
+  // A memtable is smaller on disk, but only a flush shows by how much.
   const bool fits = free >= in_memory || free >= tried_with_ + in_memory / 8;
   uint64_t flushes = 0;
   uint64_t merges = 0;
@@ -55,8 +55,8 @@ Status FullDisk::ResumeAlone(rocksdb::DB& db) {
     return absl::ResourceExhaustedError(StrCat("no space left to write out the state store: ", free,
                                                " bytes are free, ", in_memory, " are needed"));
   }
-  // RocksDB insists on this if a rewrite could not be noted, but forgets to do it. Going on allows
-  // it again.
+  // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not
+  // disable them itself. Resume enables them again.
   db.DisableFileDeletions();
   const rocksdb::Status status = db.Resume();
   db.EnableFileDeletions(/*force=*/false);
@@ -75,8 +75,8 @@ void FullDisk::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb:
              {"severity", static_cast<int>(error->severity())}, {"error", error->ToString()});
     return;
   }
-  // A failed merge is tried again and harms nobody, unless it is what writes wait for: without an
-  // error they would wait for ever.
+  // A failed compaction is retried and is harmless, unless writes are stalled on it. Without an
+  // error, those would wait forever.
   if (reason == rocksdb::BackgroundErrorReason::kCompaction) {
     if (!writes_held_up_) *error = rocksdb::Status::OK();
     return;

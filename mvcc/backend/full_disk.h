@@ -1,13 +1,14 @@
 #pragma once
-// FullDisk: gets RocksDB over a disk that has no room, and keeps it from making things worse.
+// FullDisk recovers RocksDB from a full disk, and keeps RocksDB from filling the disk further.
 //
-// RocksDB stops when it cannot write out a memory table. Its own recovery waits until 64 MiB are
-// free, and from a first failed merge on asks for twice the input of every rewrite: an operator
-// could then not make room by a compaction. So that recovery is turned off, and what is in memory
-// is written out, and RocksDB told to go on, when somebody wants to write and it may fit.
+// RocksDB stops accepting writes when a memtable flush fails. Its automatic recovery waits until 64
+// MiB are free, and after one failed compaction it requires twice the input size for every
+// compaction. An operator could then not free space with an MVCC compaction. Automatic recovery is
+// therefore disabled. Instead, the next write resumes RocksDB and flushes the memtables if they may
+// fit.
 //
-// A merge that RocksDB begins by itself is refused unless there is room for all its input. It would
-// otherwise fill the disk to the last byte, fail, and begin anew a second later.
+// A background compaction is refused unless the free space covers its whole input. It would
+// otherwise fill the disk completely, fail, and restart a second later.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -26,18 +27,18 @@ namespace kvorum::mvcc {
 
 class FullDisk : public rocksdb::EventListener {
  public:
-  // `env` must outlive it.
+  // `env` must outlive this.
   FullDisk(Env& env, std::string directory) : env_(env), directory_(std::move(directory)) {}
 
-  // Whether RocksDB has stopped for want of room.
+  // Returns true if RocksDB has stopped for lack of disk space.
   bool stopped() const { return stopped_.load(std::memory_order_acquire); }
-  // Has it go on, which writes out what is in memory; does nothing if it has not stopped.
-  // ResourceExhausted: there is not enough room yet, or other work that may fail for want of it has
-  // not ended. Any thread.
+  // Resumes RocksDB, if it has stopped, and flushes its memtables. Returns ResourceExhausted if
+  // there is not enough space yet, or if other work that may run out of space is still running.
+  // Thread-safe.
   Status Resume(rocksdb::DB& db) ABSL_LOCKS_EXCLUDED(work_mutex_);
-  // To be held while files are rewritten on demand.
+  // Must be held during a manual compaction.
   absl::Mutex& work_mutex() ABSL_LOCK_RETURNED(work_mutex_) { return work_mutex_; }
-  // See Backend.
+  // See Backend::BytesLeft.
   StatusOr<int64_t> BytesLeft(rocksdb::DB& db) const;
 
   const char* Name() const override { return "kvorum.FullDisk"; }
@@ -52,7 +53,7 @@ class FullDisk : public rocksdb::EventListener {
 
  private:
   Status ResumeAlone(rocksdb::DB& db) ABSL_EXCLUSIVE_LOCKS_REQUIRED(work_mutex_);
-  // Once a minute.
+  // Logs a warning, at most once per minute.
   void ReportRefusedMerge(uint64_t needed, uint64_t free);
 
   Env& env_;
@@ -61,7 +62,7 @@ class FullDisk : public rocksdb::EventListener {
   std::atomic<bool> writes_held_up_ = false;
 
   absl::Mutex work_mutex_;
-  // Free bytes at the last attempt, if it failed; 0 once one has succeeded.
+  // Free bytes at the last attempt to resume if it failed, otherwise 0.
   uint64_t tried_with_ ABSL_GUARDED_BY(work_mutex_) = 0;
   absl::Mutex report_mutex_;
   TimePoint next_report_ ABSL_GUARDED_BY(report_mutex_);

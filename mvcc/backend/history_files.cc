@@ -10,16 +10,16 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// One file's share of the history.
+// One SST file's rows of bucket `key`.
 struct FileRows {
   HistoryFiles::Stretch rows;
   RowHeadsReader heads;
-  bool shared = false;  // with rows of another file
+  bool shared = false;  // True if the range overlaps that of another file.
 };
 
-// `files` by their first row.
+// Marks the files that overlap another. REQUIRES: `files` is sorted by first row.
 void MarkShared(std::vector<FileRows>* files) {
-  FileRows* longest = nullptr;  // the one that has reached furthest so far
+  FileRows* longest = nullptr;  // The file with the highest last revision so far.
   for (FileRows& file : *files) {
     if (longest != nullptr && file.rows.first <= longest->rows.last) {
       file.shared = longest->shared = true;
@@ -30,9 +30,8 @@ void MarkShared(std::vector<FileRows>* files) {
 
 }  // namespace
 
-// Revisions only grow and rows are written once, so files should have stretches of the history to
-// themselves. The heads of one that has not are left alone: with them, the other's rows between
-// them would be passed over.
+// Revisions only grow and rows are written once, so files should not overlap. If they do, their
+// summaries are ignored, because using them would skip the other file's rows in between.
 StatusOr<HistoryFiles> HistoryFiles::Of(rocksdb::DB& db) {
   HistoryFiles all;
   RETURN_IF_ERROR(FromRocksDb(db.GetPropertiesOfAllTables(&all.properties_)));
@@ -41,7 +40,7 @@ StatusOr<HistoryFiles> HistoryFiles::Of(rocksdb::DB& db) {
     const std::optional<FileHistory> history = ReadFileHistory(*properties);
     if (!history) continue;
     RowHeadsReader heads(RowHeadsOf(*properties));
-    // Without heads nothing is known of the places within the first and the last revision.
+    // Without summaries, the sub revisions of the first and last rows are unknown.
     const bool exact = heads.valid();
     const RowRevision first = exact ? heads.first() : RowRevision{history->first_main, 0};
     const RowRevision last = exact ? heads.last() : RowRevision{history->last_main, INT64_MAX};

@@ -1,6 +1,6 @@
 #pragma once
-// HistoryFiles: which files of a RocksDB tell of their rows in bucket `key` by heads (row_heads.h),
-// and where the history has to be read, for want of them.
+// HistoryFiles classifies the SST files that hold rows of bucket `key`: those with usable row
+// summaries ("heads", see row_heads.h), and the revision ranges whose rows must be read in full.
 
 #include <rocksdb/db.h>
 
@@ -14,22 +14,24 @@ namespace kvorum::mvcc {
 
 class HistoryFiles {
  public:
-  // Ends included.
+  // A range of revisions, inclusive at both ends.
   struct Stretch {
     RowRevision first;
     RowRevision last;
   };
 
-  // As of now; what is only in memory has no file.
+  // Classifies the current SST files. Rows in memtables are not covered.
   static StatusOr<HistoryFiles> Of(rocksdb::DB& db);
 
-  // By revision. No other file has rows between the first and the last one of these.
+  // Returns the summaries in revision order. No other file has rows within the range of any of
+  // them.
   std::vector<RowHeadsReader>& headed() { return headed_; }
-  // Of the files without heads, and of those that share their stretch; in no order.
+  // Returns the ranges of files that have no summaries or overlap another file, in no particular
+  // order.
   const std::vector<Stretch>& headless() const { return headless_; }
 
  private:
-  rocksdb::TablePropertiesCollection properties_;  // what headed_ points into
+  rocksdb::TablePropertiesCollection properties_;  // Owns the bytes that `headed_` reads.
   std::vector<RowHeadsReader> headed_;
   std::vector<Stretch> headless_;
 };

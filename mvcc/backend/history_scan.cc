@@ -39,7 +39,7 @@ class HistoryScan {
                                RevisionText(heads.first()));
   }
 
-  // The rows behind `after` and before `end`, if a file without heads may have some.
+  // Visits the rows strictly between `after` and `end`, if a file without summaries may hold any.
   Status ReadBetween(const RowRevision& after, const RowRevision& end) {
     const auto& headless = files_.headless();
     if (std::none_of(headless.begin(), headless.end(), [&](const HistoryFiles::Stretch& rows) {

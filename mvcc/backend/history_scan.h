@@ -1,5 +1,5 @@
 #pragma once
-// HistoryScan: all rows of bucket `key`, for the index; see Backend::VisitHistory.
+// Scans all rows of bucket `key` to rebuild the index. See Backend::VisitHistory.
 
 #include <rocksdb/db.h>
 
@@ -11,8 +11,8 @@
 
 namespace kvorum::mvcc {
 
-// From the heads of the files that have some, from the rows themselves where a file has none.
-// REQUIRES: nothing is written meanwhile (files may be rewritten).
+// Reads the row summaries (row_heads.h) of files that have them, and the rows of all other files.
+// REQUIRES: no concurrent writes. RocksDB compactions may run.
 Status ScanHistory(rocksdb::DB& db, const HistoryVisitor& visit);
 
 }  // namespace kvorum::mvcc

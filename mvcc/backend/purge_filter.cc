@@ -19,8 +19,8 @@ std::optional<RowKey> ParseBackendKey(const rocksdb::Slice& key) {
   return ParseRowKey({key.data() + 1, key.size() - 1});
 }
 
-// The revisions that the rewrite on this thread leaves out. RocksDB makes a filter, the files it
-// passes, and drops it on one thread; the set may be replaced meanwhile.
+// The revisions that the compaction on this thread drops. RocksDB creates a filter, writes its
+// output files and destroys it on one thread, while the factory's set may be replaced at any time.
 thread_local std::shared_ptr<const RevisionSet> left_out_here;
 
 class PurgeFilter : public rocksdb::CompactionFilter {
@@ -40,12 +40,12 @@ class PurgeFilter : public rocksdb::CompactionFilter {
 
  private:
   const std::shared_ptr<const RevisionSet> dead_;
-  mutable RevisionSet::Scan scan_{dead_.get()};  // a factory's filter is called by one thread
+  mutable RevisionSet::Scan scan_{dead_.get()};  // Only one thread calls a factory's filter.
 };
 
 class HistoryCollector : public rocksdb::TablePropertiesCollector {
  public:
-  // `left_out`: what the file was rewritten without; null for one that holds all it was given.
+  // `left_out` is the dead set that filtered this file, or null if it was not filtered.
   explicit HistoryCollector(std::shared_ptr<const RevisionSet> left_out)
       : left_out_(std::move(left_out)) {}
   const char* Name() const override { return "kvorum.HistoryCollector"; }
@@ -54,7 +54,7 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
     if (type != rocksdb::kEntryPut) return rocksdb::Status::OK();
     if (const std::optional<RowKey> row = ParseBackendKey(key)) {
       const Revision main = row->revision.main;
-      if (history_.rows++ == 0) history_.first_main = main;  // keys ascend
+      if (history_.rows++ == 0) history_.first_main = main;  // Keys arrive in order.
       history_.last_main = main;
       AddHead(key, value);
     }
@@ -72,7 +72,8 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
       AppendBigEndian64(&value, static_cast<uint64_t>(v));
     }
     properties->insert({kHistoryProperty, value});
-    // The first call is for the file. RocksDB calls again for its listeners, which need no heads.
+    // The first call writes the file. RocksDB calls again for its listeners, which need no
+    // summaries.
     if (std::optional<std::string> heads = heads_.Finish()) {
       properties->insert({kHeadsProperty, *std::move(heads)});
     }
@@ -87,7 +88,7 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
     if (head) {
       heads_.Add(*head);
     } else {
-      heads_.Spoil();  // who reads the file itself will find what is wrong
+      heads_.Spoil();  // The file is then read in full, which reports the corruption.
     }
   }
 

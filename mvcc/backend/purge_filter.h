@@ -1,5 +1,6 @@
 #pragma once
-// The rows that background rewrites leave out, and the marks of files that are worth rewriting.
+// The RocksDB compaction filter that drops dead rows, and the SST properties that identify the
+// files worth rewriting.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -14,7 +15,7 @@
 
 namespace kvorum::mvcc {
 
-// Each rewrite gets the set that is current when it begins and keeps it to its end. Thread-safe.
+// Each RocksDB compaction uses the dead set that was current when it began. Thread-safe.
 class PurgeFilterFactory : public rocksdb::CompactionFilterFactory {
  public:
   const char* Name() const override { return "kvorum.PurgeFilter"; }
@@ -22,7 +23,7 @@ class PurgeFilterFactory : public rocksdb::CompactionFilterFactory {
       const rocksdb::CompactionFilter::Context& context) override;
 
   void Set(std::shared_ptr<const RevisionSet> dead);
-  // Null before the first Set.
+  // Returns null before the first Set.
   std::shared_ptr<const RevisionSet> Get() const;
 
  private:
@@ -30,22 +31,24 @@ class PurgeFilterFactory : public rocksdb::CompactionFilterFactory {
   std::shared_ptr<const RevisionSet> dead_ ABSL_GUARDED_BY(mutex_);
 };
 
-// The rows of bucket `key` in one file. (A file also holds rows of other buckets, so its first and
-// last key say nothing.)
+// Describes the rows of bucket `key` in one SST file. The file's smallest and largest keys cannot
+// be used for this, because it also holds other buckets.
 struct FileHistory {
   int64_t rows = 0;
   Revision first_main;
   Revision last_main;
-  // How many of the dead set, in its form of this generation, lie between the two and had been left
-  // out when the file was written: what the set has there beyond that is dead weight in this file.
+  // `left_out` is the number of revisions in that range that the dead set of this `generation`
+  // contained when the file was written, and that were therefore dropped. Any further dead
+  // revisions in the range are still in the file.
   int64_t generation = 0;
   int64_t left_out = 0;
 };
-// Notes a FileHistory in each file written, and in one of large values the heads of its rows.
+// Returns a collector that stores a FileHistory in each new SST file, and also row summaries if its
+// values are large.
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewHistoryCollectorFactory();
-// Nothing for a file without such rows.
+// Returns nullopt if the file has no rows of bucket `key`.
 std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& properties);
-// The file's heads (row_heads.h), living as long as `properties`; empty if it has none.
+// Returns the file's row summaries (row_heads.h), or an empty view. It points into `properties`.
 std::string_view RowHeadsOf(const rocksdb::TableProperties& properties);
 
 }  // namespace kvorum::mvcc

@@ -20,7 +20,7 @@ class ReadTx : public Iterator {
 
   bool Valid() const override {
     if (it_->Valid()) return true;
-    status().IgnoreError();  // reports corruption, even if the caller takes this for the end
+    status().IgnoreError();  // Reports corruption even if the caller ignores status().
     return false;
   }
   void Next() override { it_->Next(); }

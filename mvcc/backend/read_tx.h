@@ -1,5 +1,5 @@
 #pragma once
-// The Iterator over RocksDB: one bucket's interval, or all of etcd's buckets.
+// The RocksDB implementation of Iterator, over a key range in one bucket or over all buckets.
 
 #include <rocksdb/db.h>
 
@@ -10,7 +10,8 @@
 
 namespace kvorum::mvcc {
 
-// Bounds are backend keys; `upper` exclusive. Seek looks in `seek_bucket`; "" is the first row.
+// The bounds are backend keys, and `upper` is exclusive. Seek searches in `seek_bucket`, except
+// that Seek("") moves to `lower`.
 struct ReadTxOptions {
   std::string lower;
   std::string upper;
@@ -18,7 +19,7 @@ struct ReadTxOptions {
   Reading reading = Reading::kLookups;
 };
 
-// Positioned on the first row. `db` must outlive it.
+// Returns an iterator at the first row. `db` must outlive it.
 std::unique_ptr<Iterator> NewReadTx(rocksdb::DB& db, ReadTxOptions options);
 
 }  // namespace kvorum::mvcc

@@ -84,7 +84,7 @@ class RocksDbBackend : public Backend {
   StatusOr<std::optional<std::string>> GetFlushed(Bucket bucket, std::string_view key) override {
     RETURN_IF_ERROR(RetryFlush());
     rocksdb::ReadOptions options;
-    options.read_tier = rocksdb::kPersistedTier;  // skips the memory tables, as there is no log
+    options.read_tier = rocksdb::kPersistedTier;  // Skips the memtables, as the WAL is disabled.
     return ReadRocksDb(*db_, options, BackendKey(bucket, key));
   }
   Status RequestFlush() override;
@@ -103,7 +103,7 @@ class RocksDbBackend : public Backend {
   }
 
  private:
-  // Makes good a request that came while it could not be served.
+  // Retries a flush request that RocksDB could not accept earlier.
   Status RetryFlush() {
     return flush_wanted_.load(std::memory_order_acquire) ? RequestFlush() : absl::OkStatus();
   }
@@ -116,8 +116,8 @@ class RocksDbBackend : public Backend {
   const std::shared_ptr<FullDisk> full_disk_;
   const std::shared_ptr<PurgeFilterFactory> filter_;
   const std::unique_ptr<rocksdb::DB> db_;
-  RocksDbBatch batch_;  // apply thread
-  FilePurger purger_;   // maintenance thread
+  RocksDbBatch batch_;  // Apply thread only.
+  FilePurger purger_;   // Maintenance thread only.
 
   std::atomic<bool> flush_wanted_{false};
   absl::Mutex mutex_;
@@ -131,7 +131,7 @@ Status RocksDbBackend::Commit(const CommitPosition& position, const Counters& co
     written = batch_.Write(position, counters);
   }
   RETURN_IF_ERROR(written);
-  // The commit stands, whatever becomes of a flush that was asked for earlier.
+  // The commit has succeeded, even if an earlier flush request fails for lack of space.
   const Status flush = RetryFlush();
   return absl::IsResourceExhausted(flush) ? absl::OkStatus() : flush;
 }
@@ -140,9 +140,9 @@ Status RocksDbBackend::RequestFlush() {
   RETURN_IF_ERROR(ResumeIfStopped());
   rocksdb::FlushOptions options;
   options.wait = false;
-  options.allow_write_stall = true;  // else the call would wait for a stall to pass
+  options.allow_write_stall = true;  // Otherwise the call could block until a write stall ends.
   const rocksdb::Status status = db_->Flush(options);
-  // With all memory tables full there is no new one to go on with; the next call here tries again.
+  // If all memtables are full, RocksDB cannot switch to a new one. RetryFlush tries again later.
   flush_wanted_.store(status.IsTryAgain(), std::memory_order_release);
   if (status.IsTryAgain()) return absl::OkStatus();
   return FromRocksDb(status);
@@ -152,12 +152,13 @@ Status RocksDbBackend::Flush() {
   RETURN_IF_ERROR(ResumeIfStopped());
   rocksdb::FlushOptions options;
   options.wait = true;
-  // Else it would first wait for merges to catch up, which they never do on a full disk.
+  // Otherwise Flush would first wait for compactions to catch up, which never happens on a full
+  // disk.
   options.allow_write_stall = true;
   const rocksdb::SequenceNumber last = db_->GetLatestSequenceNumber();
   const uint64_t errors = notifier_->errors();
   RETURN_IF_ERROR(FromRocksDb(db_->Flush(options)), "flushing state store");
-  // RocksDB waits for the flush itself, but never again once it has resumed after an error.
+  // RocksDB stops honoring `wait` once it has resumed after an error, so wait here too.
   RETURN_IF_ERROR(notifier_->WaitForFlush(last, errors), "flushing state store");
   return absl::OkStatus();
 }
@@ -201,7 +202,8 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
     }
     return WithContext(failed, context);
   }
-  notifier->SetFlushed(db->GetLatestSequenceNumber());  // there is no log to read it from
+  // Without a WAL, everything that was recovered is in SST files.
+  notifier->SetFlushed(db->GetLatestSequenceNumber());
   return std::make_unique<RocksDbBackend>(options, std::move(env), std::unique_ptr<rocksdb::DB>(db),
                                           std::move(notifier), std::move(full_disk),
                                           std::move(filter));

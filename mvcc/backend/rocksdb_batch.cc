@@ -7,8 +7,8 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// Which rows can be read back and count for the size here: not those of `key`, which the store's
-// index knows, and not our own.
+// Returns true if the batch tracks the bucket's rows for reads and sizes. It does not track `key`,
+// which the store's index covers, or kLocal.
 bool KeptHere(Bucket bucket) { return bucket != Bucket::kKey && bucket != Bucket::kLocal; }
 
 }  // namespace
@@ -80,7 +80,8 @@ Status RocksDbBatch::Write(const CommitPosition& position, const Counters& count
   options.disableWAL = true;
   const rocksdb::Status written = db_.Write(options, &batch_);
   if (!written.ok()) {
-    // The next try has a position of its own. A full disk may take hours, and one try each second.
+    // The next attempt adds its own position. Without the rollback the batch would keep growing
+    // during hours of retries on a full disk.
     batch_.RollbackToSavePoint();
     return FromRocksDb(written);
   }

@@ -1,6 +1,6 @@
 #pragma once
-// The apply thread's pending write: a RocksDB WriteBatch, what it changes for who reads it back,
-// and what it changes in size.
+// RocksDbBatch is the apply thread's pending write. It wraps a rocksdb::WriteBatch, lets the caller
+// read its own writes and tracks the change in logical size.
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
@@ -13,7 +13,7 @@
 
 namespace kvorum::mvcc {
 
-// One thread. `db` must outlive it.
+// Not thread-safe. `db` must outlive it.
 class RocksDbBatch : public Batch {
  public:
   explicit RocksDbBatch(rocksdb::DB& db) : db_(db) {}
@@ -23,26 +23,26 @@ class RocksDbBatch : public Batch {
   StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) override;
   bool empty() const override { return batch_.Count() == 0; }
 
-  // Adds the rows of `position` and `counters` and writes everything. On failure all of it is kept
-  // and Write may be called again.
+  // Adds the rows for `position` and `counters` and writes the batch. On failure the batch is kept,
+  // and Write may be retried.
   Status Write(const CommitPosition& position, const Counters& counters);
   int64_t TakeSizeDelta();
 
  private:
-  // The size of the row as it is now; 0 when absent.
+  // Returns the row's current logical size, or 0 if it is absent.
   int64_t SizeOf(const std::string& backend_key);
   void Overlay(const std::string& backend_key, std::optional<std::string> value);
 
   rocksdb::DB& db_;
   rocksdb::WriteBatch batch_;
-  // Pending rows of all buckets but `key`, by backend key; nothing for a deleted one.
+  // Pending rows of etcd's buckets other than `key`, by backend key. Deletions are nullopt.
   std::map<std::string, std::optional<std::string>, std::less<>> overlay_;
   int64_t size_delta_ = 0;
-  // A read that failed while keeping the sizes; reported by Write.
+  // The first read error during size tracking. Write returns it.
   Status failed_read_;
 };
 
-// Get of one row; nothing when absent.
+// Returns the value of one row, or nullopt if it is absent.
 StatusOr<std::optional<std::string>> ReadRocksDb(rocksdb::DB& db,
                                                  const rocksdb::ReadOptions& options,
                                                  const std::string& backend_key);

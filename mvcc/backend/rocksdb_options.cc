@@ -20,11 +20,11 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// The bytes that one rewrite reads, and the size of the files that it writes.
+// The target size of an SST file, and thus the input size of a typical rewrite.
 constexpr uint64_t kTableBytes = 16 << 20;
 
-// RocksDB's own log: what it warns of goes into ours, the rest nowhere. On a full disk it repeats
-// itself each second, with other numbers.
+// Forwards RocksDB's warnings to the server log and discards the rest of its info log. Repeats are
+// suppressed, because on a full disk RocksDB logs the same message with new numbers every second.
 class ForwardingLogger : public rocksdb::Logger {
  public:
   ForwardingLogger() : Logger(rocksdb::InfoLogLevel::WARN_LEVEL) {}
@@ -52,7 +52,7 @@ class ForwardingLogger : public rocksdb::Logger {
   }
 
   absl::Mutex mutex_;
-  std::map<std::string, TimePoint> written_ ABSL_GUARDED_BY(mutex_);  // when last
+  std::map<std::string, TimePoint> written_ ABSL_GUARDED_BY(mutex_);  // When each was last logged.
 };
 
 }  // namespace
@@ -68,43 +68,43 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.stats_dump_period_sec = 0;
   o.stats_persist_period_sec = 0;
 
-  // One memory table is filled while others are written out.
+  // One memtable accepts writes while the others are flushed.
   o.write_buffer_size = static_cast<size_t>(options.memtable_bytes);
   o.max_write_buffer_number = 4;
   o.min_write_buffer_number_to_merge = 1;
-  // A row goes right behind the last revision, or beside its own former version (the applied
-  // index): the search begins at the last row of the same bucket and first byte. One thread writes.
+  // A new row follows the last revision or its own previous version (the applied index), so inserts
+  // start from a hint per bucket and first key byte. There is only one writer thread.
   o.allow_concurrent_memtable_write = false;
   o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(2));
   o.level0_file_num_compaction_trigger = 8;
   o.level0_slowdown_writes_trigger = 40;
   o.level0_stop_writes_trigger = 64;
-  // One flush and two compactions: a long rewrite must not block all others.
+  // One flush and two compactions, so that a long compaction does not block all others.
   o.max_background_jobs = 3;
   o.bytes_per_sync = 1 << 20;
   o.target_file_size_base = kTableBytes;
-  // A compaction filter would have every file rewritten once in 30 days, and so would their age
-  // alone. Nothing here is worth that: what is dead is looked for and rewritten (file_purger.h),
-  // and rows do not expire.
+  // With a compaction filter, RocksDB would rewrite every file after 30 days, and the TTL would do
+  // the same. Neither is needed, because rows do not expire and file_purger.h finds the dead ones.
   o.periodic_compaction_seconds = 0;
   o.ttl = 0;
-  // The caller flushes what it wants durable; closing is not the moment to find the disk full.
+  // The caller flushes what must be durable. Closing must not fail on a full disk.
   o.avoid_flush_during_shutdown = true;
   o.max_open_files = -1;
-  // The kernel reads ahead once blocks follow each other, and while they are being worked on.
-  // RocksDB's own reading ahead waits for what it asks for: scans from disk took 1.7 times as long.
+  // Let the kernel read ahead asynchronously for sequential access. RocksDB's own readahead is
+  // synchronous and made scans from disk 1.7 times slower.
   o.advise_random_on_open = false;
 
-  // LZ4 everywhere: files move between levels unchanged, so a bottommost setting would never act.
+  // All levels use LZ4. Files move between levels unchanged, so a bottommost setting would have no
+  // effect.
   o.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions table;
   table.block_size = 16 << 10;
   table.format_version = 5;
-  // The index knows each block's first key. An iterator is set down in every younger file as well,
-  // and would else read a block of each, however large its first value is.
+  // Store each block's first key in the index. A seek also positions the iterator in every newer
+  // file, and would otherwise read a block from each, however large its first value is.
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
   table.max_auto_readahead_size = 0;
-  table.checksum = rocksdb::kXXH3;  // the packaged crc32c is the slow software one
+  table.checksum = rocksdb::kXXH3;  // The packaged build has only a slow software CRC-32C.
   table.block_cache = rocksdb::NewLRUCache(static_cast<size_t>(options.block_cache_bytes));
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return o;
@@ -112,7 +112,7 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
 
 rocksdb::CompactionOptions MakeCompactionOptions() {
   rocksdb::CompactionOptions o;
-  o.compression = rocksdb::kDisableCompressionOption;  // which means the database's own
+  o.compression = rocksdb::kDisableCompressionOption;  // Selects the database's own compression.
   o.output_file_size_limit = kTableBytes;
   return o;
 }

@@ -1,6 +1,6 @@
 #pragma once
-// How RocksDB is set up. Each setting has its reason in the source; the measurements behind them
-// were taken with the packaged 7.8.3.
+// The RocksDB configuration. The source file explains the settings, which are based on measurements
+// with the packaged RocksDB 7.8.3.
 
 #include <rocksdb/options.h>
 
@@ -12,8 +12,8 @@ namespace kvorum::mvcc {
 
 // `rocksdb_env` must outlive the database.
 rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env* rocksdb_env);
-// For DB::CompactFiles, whose own defaults ignore what the database is told: they write one file
-// however large, in another compression.
+// Returns the options for DB::CompactFiles. Its defaults ignore the database's options: they write
+// one file of unlimited size, with a different compression.
 rocksdb::CompactionOptions MakeCompactionOptions();
 
 }  // namespace kvorum::mvcc

@@ -33,7 +33,7 @@ bool IsSymlink(const std::string& path) {
   return std::filesystem::is_symlink(path, ignored);
 }
 
-// The number itself is lost on the way here; its text ends the message.
+// Converts EDQUOT to NoSpace. The status has no errno, but its message ends with the errno's text.
 IOStatus WithQuota(IOStatus status) {
   if (!status.IsIOError() || status.subcode() != IOStatus::kNone) return status;
   const std::string text = status.ToString();
@@ -87,7 +87,7 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
                            std::unique_ptr<rocksdb::FSWritableFile>* result,
                            IODebugContext* context) override {
     if (tables_refused_here && IsTable(path)) return IOStatus::NoSpace(path);
-    // Opening would empty the link's target.
+    // Opening a symbolic link would truncate its target.
     if (IsSymlink(path)) {
       if (IOStatus removed = target()->DeleteFile(path, {}, context); !removed.ok()) return removed;
     }
@@ -114,13 +114,15 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
   }
 
  private:
-  // If a crash leaves a part of it, RocksDB removes that: the table is in no list of files then.
+  // Truncates the file in steps. It is no longer live, so RocksDB deletes any remainder after a
+  // crash.
   void Shrink(const std::string& path, const IOOptions& options, IODebugContext* context) {
     uint64_t size = 0;
     uint64_t names = 0;
     if (!target()->GetFileSize(path, options, &size, context).ok()) return;
     if (!target()->NumFileLinks(path, options, &names, context).ok() || names != 1) return;
-    std::unique_ptr<rocksdb::FSWritableFile> file;  // as the file system itself has no Truncate
+    // The file system's own Truncate is not implemented.
+    std::unique_ptr<rocksdb::FSWritableFile> file;
     if (!target()->ReopenWritableFile(path, {}, &file, context).ok()) return;
     while (size > kTableStepBytes) {
       size -= kTableStepBytes;

@@ -1,14 +1,14 @@
 #pragma once
-// RoomFileSystem: what RocksDB does not know of taking room on a disk, and of giving it back.
+// RoomFileSystem wraps RocksDB's file system to improve how it allocates and frees disk space.
 //
-// A quota that is used up is a full disk, too (EDQUOT): RocksDB knows only the other error number,
-// and would take this one for a disk that is broken. It reserves the size of all that a rewrite
-// reads before it writes the first row, of a disk that may have no more than that; here tables grow
+// It reports an exceeded quota (EDQUOT) as a full disk. RocksDB recognizes only ENOSPC and would
+// treat EDQUOT as a broken disk. It also preallocates SST files in small steps. RocksDB would
+// preallocate a compaction's whole input size before writing the first row, which may be all the
+// space that is left.
+//
+// On a file system mounted with `discard`, freeing blocks stalls the syncs of other files: deleting
+// a 16 MiB SST file delayed WAL syncs by 8 ms. Background threads therefore also delete SST files
 // in small steps.
-//
-// Where a file system tells the disk at once of blocks that are free (mount option `discard`), the
-// syncs of other files wait meanwhile: those of the raft log for 8 ms, when a table of 16 MiB went.
-// So threads that nobody waits for remove tables in small steps, too.
 
 #include <rocksdb/file_system.h>
 
@@ -18,9 +18,9 @@ namespace kvorum::mvcc {
 
 std::shared_ptr<rocksdb::FileSystem> NewRoomFileSystem(std::shared_ptr<rocksdb::FileSystem> target);
 
-// Whether this thread's next tables are refused for want of room, until it is told otherwise.
+// While set, creating an SST file on this thread fails with NoSpace.
 void RefuseTablesHere(bool refuse);
-// From now on this thread takes its time to remove a table: 1 ms a MiB.
+// Makes this thread delete SST files gradually from now on, at 1 ms per MiB.
 void RemoveTablesInStepsHere();
 
 }  // namespace kvorum::mvcc

@@ -77,7 +77,7 @@ std::optional<std::string> RowHeadsBuilder::Finish() {
   std::string ends;
   AppendRevision(&ends, first_);
   AppendRevision(&ends, last_);
-  rows_.insert(0, ends);  // in place: they may be megabytes
+  rows_.insert(0, ends);  // In place, because the summaries may be megabytes.
   return std::exchange(rows_, {});
 }
 

@@ -1,18 +1,20 @@
 #pragma once
-// RowHeads: what the index wants to know of a file's rows, without their values.
+// Row summaries ("heads"): the metadata that the index needs from an SST file's rows, without the
+// values.
 //
-// A start builds the index from all rows of bucket `key`. To read 20 GiB for the sake of a few
-// bytes of each row takes longer than anything else a start does, so a file of large values carries
-// these bytes beside them, among its properties: written with the file, gone with it, under a
-// checksum of RocksDB's. They stay in the memory while the file is open, so they may be a small
-// share of the values at most; a file of small values has none and is read itself.
+// At startup the index is rebuilt from all rows of bucket `key`. Reading 20 GiB for a few bytes per
+// row would dominate the startup time, so an SST file with large values stores those bytes in its
+// table properties. They are written and deleted with the file, and RocksDB checksums them. They
+// stay in memory while the file is open, so they are limited to a small fraction of the values'
+// size. A file with small values has no summaries and is read in full.
 //
 //   heads     = first last row*
 //   first, last = main, sub                  of the first and the last row, 8 bytes big-endian each
 //   row       = main - main of the row before, 2 * sub + tombstone, shared, rest, key[shared..]
 //               and, for a put: main - create revision, version, lease, size of the row's value
 //
-// Numbers of a row are varints; `shared` bytes of its key are those of the key before, `rest` come.
+// The numbers in a row are varints. Keys are prefix-compressed: the first `shared` bytes come from
+// the previous key, and `rest` bytes follow.
 
 #include <cstdint>
 #include <optional>
@@ -27,27 +29,27 @@ namespace kvorum::mvcc {
 struct RowHead {
   RowKey row;
   std::string_view key;
-  // Of puts only.
+  // The remaining fields are set only for puts.
   Revision created;
   int64_t version = 0;
   LeaseId lease;
-  uint32_t row_bytes = 0;  // size of the row's value
+  uint32_t row_bytes = 0;  // Size of the row's value.
 };
 
-// Of a row as it is stored; nothing if that is damaged.
+// Returns the summary of a stored row, or nullopt if the row is corrupt.
 std::optional<RowHead> ParseRowHead(std::string_view row_key, std::string_view value);
 
 class RowHeadsBuilder {
  public:
-  // Heads may take one part in so many of the values' bytes, and a little for a file of few rows.
+  // Summaries may use 1/kValueShare of the values' size, plus kAlways bytes.
   static constexpr size_t kValueShare = 32;
   static constexpr size_t kAlways = 4096;
 
-  // In ascending order.
+  // Adds a row. Rows must arrive in ascending order.
   void Add(const RowHead& head);
-  // Gives up: a row is not what it should be.
+  // Discards the summaries of this file, for example because a row is corrupt.
   void Spoil();
-  // Takes the bytes; nothing when there was no row, or the heads would have been too large.
+  // Returns the encoded summaries, or nullopt if there were no rows or they were discarded.
   std::optional<std::string> Finish();
 
  private:
@@ -56,24 +58,24 @@ class RowHeadsBuilder {
   size_t value_bytes_ = 0;
   RowRevision first_;
   RowRevision last_;
-  std::string key_;  // of the row before
+  std::string key_;  // The previous row's key.
 };
 
-// Reads what a builder wrote; `bytes` must outlive it.
+// Decodes the output of RowHeadsBuilder. `bytes` must outlive the reader.
 class RowHeadsReader {
  public:
   explicit RowHeadsReader(std::string_view bytes);
 
-  // Whether bytes begin as they should; the rest may be asked only then.
+  // Returns true if the data is well-formed so far. first() and last() require that.
   bool valid() const { return valid_; }
   const RowRevision& first() const { return first_; }
   const RowRevision& last() const { return last_; }
 
-  // Goes to the next row; false at the end, and where the bytes are damaged.
+  // Advances to the next row. Returns false at the end or on corrupt data.
   bool Next();
-  // The current row; its key lives until Next.
+  // Returns the current row. Its key is valid until Next.
   const RowHead& head() const { return head_; }
-  // Asked when Next said false: whether the row before was the last one.
+  // After Next returns false, returns true if all rows were read and false on corruption.
   bool complete() const { return valid_ && rest_.empty() && head_.row.revision == last_; }
 
  private:
@@ -85,7 +87,7 @@ class RowHeadsReader {
   bool valid_ = false;
   RowRevision first_;
   RowRevision last_;
-  Revision main_;  // of the row before
+  Revision main_;  // The previous row's main revision.
   std::string key_;
   RowHead head_;
 };

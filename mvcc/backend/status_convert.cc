@@ -24,7 +24,7 @@ struct Meaning {
   absl::StatusCode ours;
 };
 
-// The first that fits counts. Each code of RocksDB is here, so that none has a meaning by accident.
+// The first match applies. Every RocksDB code is listed, so that none is mapped by accident.
 constexpr Meaning kMeanings[] = {
     {Code::kNotFound, kAny, absl::StatusCode::kNotFound},
     {Code::kCorruption, kAny, absl::StatusCode::kDataLoss},
@@ -47,7 +47,7 @@ constexpr Meaning kMeanings[] = {
 };
 
 absl::StatusCode MeaningOf(const rocksdb::Status& status, const std::string& text) {
-  // Of a write that was held up, the text alone tells which error has held it up.
+  // For a stalled write, only the message identifies the underlying error.
   if (status.IsIncomplete() && text.find(rocksdb::Status::NoSpace().ToString()) != text.npos) {
     return absl::StatusCode::kResourceExhausted;
   }

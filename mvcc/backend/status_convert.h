@@ -1,5 +1,5 @@
 #pragma once
-// Between RocksDB's status and ours, both ways. Only for files of mvcc/backend/.
+// Conversions between rocksdb::Status and Status. Internal to mvcc/backend/.
 
 #include <rocksdb/io_status.h>
 #include <rocksdb/status.h>
@@ -8,9 +8,9 @@
 
 namespace kvorum::mvcc {
 
-// ResourceExhausted: the disk has no room for it. Unavailable: not now, and it may be tried again.
-// DataLoss: what is stored is damaged. NotFound: there is no such row or file. Internal: all else.
-// DataLoss is also reported to the corruption handler (corruption.h).
+// Returns ResourceExhausted for a full disk, Unavailable for a transient error, DataLoss for
+// corruption, NotFound for a missing row or file, and Internal for anything else. DataLoss is also
+// reported to the corruption handler (corruption.h).
 Status FromRocksDb(const rocksdb::Status& status);
 rocksdb::IOStatus ToRocksDb(const Status& status);
 

@@ -155,7 +155,7 @@ StatusOr<std::unique_ptr<Backend>> CreateStoreDir(const StoreDirOptions& options
   Batch& batch = backend->batch();
   batch.Put(Bucket::kLocal, kClusterIdKey, BigEndian64(options.identity.cluster.value()));
   batch.Put(Bucket::kLocal, kMemberIdKey, BigEndian64(options.identity.member.value()));
-  // A member of etcd has it from its first start on, and what members compare covers it.
+  // etcd writes this row at its first start, and the hash that members compare covers it.
   batch.Put(Bucket::kAuth, kAuthRevisionKey, BigEndian64(1));
   const int64_t size = kEmptyStoreBytes + backend->TakeSizeDelta();
   RETURN_IF_ERROR(backend->Commit(
@@ -167,7 +167,7 @@ StatusOr<std::unique_ptr<Backend>> CreateStoreDir(const StoreDirOptions& options
 
 Status PublishStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
   const std::string temp = JoinPath(member_dir, kNameFileTemp);
-  // The directory's name must be durable before anything names it.
+  // The directory entry must be durable before STORE refers to it.
   RETURN_IF_ERROR(env.SyncDir(member_dir));
   RETURN_IF_ERROR(env.WriteFile(temp, StoreDirName(n) + "\n"));
   RETURN_IF_ERROR(env.Rename(temp, JoinPath(member_dir, kNameFile)));

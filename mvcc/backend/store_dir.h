@@ -1,14 +1,14 @@
 #pragma once
-// Which directory holds the state, and whose state it is.
+// Manages the RocksDB directories of a member: which one is current, and which member owns it.
 //
-//   member/STORE        one line, the name of the current one: "store-0\n"
-//   member/store-<n>/   a RocksDB directory; n is 0 at birth, the snapshot's index afterwards
+//   member/STORE        one line with the name of the current directory: "store-0\n"
+//   member/store-<n>/   a RocksDB directory; n is 0 at bootstrap, later the snapshot's index
 //
-// A new store (birth, received snapshot, import) is built and flushed in a directory of its own and
-// becomes current by the rename of STORE and a sync of member/. So a crash at any point leaves
-// either the old store or the new one; directories that STORE does not name are leftovers. Where
-// there is no room for both, the old one is disowned before the new one is built: the caller has
-// what to build it from.
+// A new store (at bootstrap, from a received snapshot or from an import) is built and flushed in
+// its own directory. It becomes current when STORE is replaced by a rename and member/ is synced. A
+// crash at any point therefore leaves either the old store or the new one, and directories that
+// STORE does not name are leftovers. If the disk cannot hold both, the old store is disowned before
+// the new one is built; the caller must already have the file to build it from.
 //
 // Only directories named exactly store-<n> are ever removed. A store may be a symbolic link to
 // another volume; removing such a store removes the link and keeps its target.
@@ -25,7 +25,7 @@
 
 namespace kvorum::mvcc {
 
-// Whose state this is; carried in the store, compared with the WAL's metadata.
+// The owner of a store. It is saved in the store and compared with the WAL's metadata.
 struct StoreIdentity {
   ClusterId cluster;
   MemberId member;
@@ -36,7 +36,7 @@ struct StoreDirOptions {
   Env* env = nullptr;
   std::string member_dir;
   StoreIdentity identity;
-  BackendOptions backend;  // env, directory and create are set by the calls below
+  BackendOptions backend;  // The functions below set env, directory and create.
 };
 
 // Returns the path of store-<n>.
@@ -53,17 +53,17 @@ StatusOr<std::unique_ptr<Backend>> OpenStoreDir(const StoreDirOptions& options);
 // Checks that the current store can be opened, without writing to the disk.
 Status VerifyStoreDir(StoreDirOptions options);
 
-// Makes an empty store in member/store-<n>, with identity rows, flushed but not yet current. An
-// existing directory of that name is moved to store-<n>.orphaned if it may hold applied entries,
-// as after the loss of STORE, and is removed otherwise.
+// Creates and flushes an empty store with its identity in member/store-<n>, but does not make it
+// current. An existing directory of that name is moved to store-<n>.orphaned if it may hold applied
+// entries, as after the loss of STORE, and is removed otherwise.
 StatusOr<std::unique_ptr<Backend>> CreateStoreDir(const StoreDirOptions& options, uint64_t n);
-// Makes store-<n>, flushed before by the caller, the current one. Durable on return.
+// Durably makes store-<n> the current store. The caller must have flushed it.
 Status PublishStoreDir(Env& env, const std::string& member_dir, uint64_t n);
-// Removes store-<n>, which must neither be open nor the current one; OK if there is none.
+// Removes store-<n>, which must be neither open nor current. Returns OK if it does not exist.
 Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n);
 // Removes the store at `path`, under the same conditions.
 Status RemoveStoreTree(Env& env, const std::string& path);
-// No store is the current one any more. Durable on return; only then may its directory go.
+// Durably removes STORE, so that no store is current. Only then may the old directory be removed.
 Status DisownStoreDir(Env& env, const std::string& member_dir);
 // Removes every store-<n> that STORE does not name: all if there is no STORE, none if STORE names a
 // missing directory. REQUIRES: the caller has verified the current store, or the file that the next

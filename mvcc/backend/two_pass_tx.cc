@@ -13,7 +13,7 @@ namespace kvorum::mvcc {
 
 namespace {
 
-// None if they cannot be told: all values are read then.
+// Returns no files on an error, so that all values are read.
 HistoryFiles FilesOf(rocksdb::DB& db) {
   StatusOr<HistoryFiles> files = HistoryFiles::Of(db);
   return files.ok() ? *std::move(files) : HistoryFiles();
@@ -21,7 +21,7 @@ HistoryFiles FilesOf(rocksdb::DB& db) {
 
 class TwoPassTx : public Iterator {
  public:
-  // The files first: what is written out between the two calls is then read, and not missed.
+  // List the files first, so that rows flushed between the two calls are read rather than missed.
   TwoPassTx(rocksdb::DB& db, ReadTxOptions options)
       : files_(FilesOf(db)), rows_(NewReadTx(db, std::move(options))) {
     FindHeads();
@@ -49,7 +49,7 @@ class TwoPassTx : public Iterator {
   Status status() const override { return status_.ok() ? rows_->status() : status_; }
 
  private:
-  // Goes on by heads if the row is one that they tell of.
+  // Switches to a file's summaries if they cover the current row.
   void FindHeads() {
     std::vector<RowHeadsReader>& headed = files_.headed();
     if (next_ >= headed.size() || !rows_->Valid() || rows_->bucket() != Bucket::kKey) return;
@@ -61,7 +61,7 @@ class TwoPassTx : public Iterator {
     if (!ReadHead()) EndHeads();
   }
 
-  // False behind the last one.
+  // Reads the next summary. Returns false after the last one.
   bool ReadHead() {
     if (!heads_->Next()) return false;
     const RowHead& head = heads_->head();
@@ -82,10 +82,10 @@ class TwoPassTx : public Iterator {
     FindHeads();
   }
 
-  HistoryFiles files_;  // of the first pass
+  HistoryFiles files_;  // Used only in the first pass.
   const std::unique_ptr<Iterator> rows_;
-  size_t next_ = 0;                  // of the files with heads
-  RowHeadsReader* heads_ = nullptr;  // on the current row; null if rows_ is
+  size_t next_ = 0;                  // Index of the next file in files_.headed().
+  RowHeadsReader* heads_ = nullptr;  // Supplies the current row, or null if `rows_` does.
   std::string key_;
   size_t value_bytes_ = 0;
   std::string zeros_;

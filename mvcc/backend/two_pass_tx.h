@@ -1,7 +1,7 @@
 #pragma once
-// An Iterator for who has to know how large all rows are before reading them. Up to the first Seek,
-// large values are zeros, as many as they have bytes: their lengths are known from the heads of
-// their files (row_heads.h), and nothing of the values is read.
+// An Iterator for a caller that needs the sizes of all rows before reading them. Until the first
+// Seek, large values are replaced by zeros of the same length. The lengths come from the row
+// summaries (row_heads.h), so those values are not read from disk.
 
 #include <rocksdb/db.h>
 
@@ -12,7 +12,7 @@
 
 namespace kvorum::mvcc {
 
-// Positioned on the first row. The first pass may also have rows that were purged before the call.
+// Returns an iterator at the first row. The first pass may include rows that were already purged.
 std::unique_ptr<Iterator> NewTwoPassTx(rocksdb::DB& db, ReadTxOptions options);
 
 }  // namespace kvorum::mvcc

@@ -11,7 +11,7 @@ namespace kvorum::mvcc::boltfile {
 
 namespace {
 
-// In a freelist page's `count`: the true count is the first of the ids.
+// If a freelist page has this `count`, the real count is stored in place of the first ID.
 constexpr uint16_t kLongFreelist = 0xFFFF;
 constexpr size_t kIdBytes = 8;
 constexpr uint64_t kIdsAtOnce = 8192;
@@ -24,7 +24,7 @@ class PageMap {
  public:
   explicit PageMap(uint64_t pages) : used_(pages) {}
 
-  // REQUIRES: the pages are of the file.
+  // Marks `n` pages as used. REQUIRES: they are within the file.
   Status Use(PageId first, uint64_t n) {
     for (PageId id = first; id < first + n; ++id) {
       if (used_[id]) return PageError(id, "multiple references");
@@ -34,7 +34,7 @@ class PageMap {
   }
   uint64_t size() const { return used_.size(); }
   uint64_t used() const { return std::count(used_.begin(), used_.end(), true); }
-  // The first page in no use; size() for none.
+  // Returns the first unused page, or size() if there is none.
   PageId FirstUnused() const {
     return std::find(used_.begin(), used_.end(), false) - used_.begin();
   }
@@ -49,7 +49,7 @@ class FreelistChecker {
       : file_(file), meta_(meta), map_(*map) {}
 
   Status Run();
-  // Of the free pages.
+  // Returns the number of free pages.
   uint64_t ids() const { return ids_; }
 
  private:
@@ -61,7 +61,7 @@ class FreelistChecker {
   const Meta& meta_;
   PageMap& map_;
   const uint64_t begin_ = meta_.freelist * meta_.page_bytes;
-  uint64_t skipped_ = 0;  // words before the ids
+  uint64_t skipped_ = 0;  // Number of 8-byte words before the IDs.
   uint64_t ids_ = 0;
   PageId last_ = 0;
 };

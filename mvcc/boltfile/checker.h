@@ -1,9 +1,9 @@
 #pragma once
-// Check: whether a bbolt file is whole, down to its last page.
+// A full consistency check of a bbolt file.
 //
-// Beyond what a reader checks on its way: every page belongs to one node or is free, never both or
-// twice; where the free pages are stored, none is missing. Memory: a bit a page, and the reader's.
-// Follows go.etcd.io/bbolt tx_check.go.
+// In addition to the reader's checks, it verifies that no page is referenced twice or is both in
+// use and free. If the file has a freelist, every page must be either in use or listed. It needs
+// one bit of memory per page, plus the reader's memory. Follows go.etcd.io/bbolt tx_check.go.
 
 #include <cstdint>
 
@@ -13,14 +13,14 @@
 namespace kvorum::mvcc::boltfile {
 
 struct CheckReport {
-  uint64_t pages = 0;      // the whole file's
-  uint64_t reachable = 0;  // those of the trees, the metas and the freelist
-  uint64_t free = 0;       // 0 when the free pages are not stored
+  uint64_t pages = 0;      // All pages of the file.
+  uint64_t reachable = 0;  // Tree, meta and freelist pages.
+  uint64_t free = 0;       // 0 if the file has no freelist.
   uint64_t buckets = 0;
   uint64_t rows = 0;
 };
 
-// DataLoss with the first fault.
+// Checks the whole file. Returns DataLoss for the first inconsistency.
 StatusOr<CheckReport> Check(File& file);
 
 }  // namespace kvorum::mvcc::boltfile

@@ -14,7 +14,7 @@ namespace kvorum::mvcc::boltfile {
 namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
-// The last step for a piece may add a whole leaf, and branches.
+// The last step of a chunk may overshoot by a whole leaf and its branches.
 constexpr size_t kSurplusBytes = 64 << 10;
 constexpr uint64_t kSyncBytes = 16 << 20;
 
@@ -120,7 +120,7 @@ StatusOr<std::string> DatabaseExport::Read(size_t size) {
     RETURN_IF_ERROR(writer_->Finish().status());
     finished_ = true;
   }
-  if (taken_ == 0 && ready_.size() / 2 <= size) {  // the rest is less to copy than the piece
+  if (taken_ == 0 && ready_.size() / 2 <= size) {  // Copying the remainder is cheaper.
     size = std::min(size, ready_.size());
     std::string piece = std::exchange(ready_, ready_.substr(size));
     piece.resize(size);
@@ -128,7 +128,7 @@ StatusOr<std::string> DatabaseExport::Read(size_t size) {
   }
   std::string piece = ready_.substr(taken_, size);
   taken_ += piece.size();
-  // Not each time: of a large row many pieces are taken.
+  // Trim the buffer only occasionally, because a large row is read in many chunks.
   if (taken_ >= ready_.size() - taken_) {
     ready_ = ready_.substr(taken_);
     taken_ = 0;

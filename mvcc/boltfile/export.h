@@ -1,23 +1,23 @@
 #pragma once
-// DatabaseExport: the state as etcd's database file, for whoever wants a snapshot: etcdctl, a
-// follower that fell behind, a restore.
+// DatabaseExport streams the state as a bbolt file in etcd's format, for `etcdctl snapshot save`, a
+// lagging follower or a restore.
 //
 //   DatabaseExport database(store.NewTwoPassIterator());
 //   while (!*database.Plan()) {}                        // then bytes() and position() are known
 //   while (!(piece = *database.Read(32 << 10)).empty()) Send(piece);
 //
-// The file is that of one moment, when the iterator was made: its rows, index, term and ConfState
-// are of one commit, and logically dead rows are left out. All ten buckets are there. Writers do
-// not wait for any of it; what the iterator pins takes disk space until the export is destroyed.
-// For equal rows the file is equal.
+// The file is a snapshot as of the iterator's creation: its rows, index, term and ConfState belong
+// to one commit. It has all ten buckets and no logically dead rows. The export never blocks
+// writers, but the iterator pins disk space until the export is destroyed. The same rows always
+// produce the same file.
 //
-// Every call does a bounded piece of work, so it can be given up between any two. Memory: a few
-// times what Read was asked for and one row, and what the writer holds (writer.h).
+// Each Plan, Read or WriteNext does a bounded amount of work, so the export can be cancelled
+// between calls. It uses memory for a few times the Read size, one row and the writer (writer.h).
 //
-// Errors: DataLoss when rows are missing or damaged, before the last byte was handed out;
-// InvalidArgument when a row does not fit etcd's file (a key of more than 32,768 bytes). After an
-// error the export must be given up. Threads: one at a time, any.
-// Follows etcd server/storage/backend/backend.go (Snapshot).
+// Missing or corrupt rows cause DataLoss before the last byte is returned. A row that bbolt cannot
+// store (a key longer than 32,768 bytes) causes InvalidArgument. The export is unusable after an
+// error. It is not thread-safe, but may move between threads. Follows etcd
+// server/storage/backend/backend.go (Snapshot).
 
 #include <cstdint>
 #include <functional>
@@ -39,65 +39,66 @@ Status CheckNameFits(Bucket bucket, std::string_view key);
 
 class DatabaseExport {
  public:
-  // The most that one call of Plan may cover: some milliseconds of work.
+  // Maximum work per Plan call: a few milliseconds.
   static constexpr int64_t kPlanRows = 4096;
   static constexpr int64_t kPlanBytes = 4 << 20;
 
-  // `rows` as of Store::NewTwoPassIterator, at its beginning.
+  // `rows` must be a fresh iterator from Store::NewTwoPassIterator.
   explicit DatabaseExport(std::unique_ptr<Iterator> rows);
   DatabaseExport(const DatabaseExport&) = delete;
   DatabaseExport& operator=(const DatabaseExport&) = delete;
 
   using RowVisitor = std::function<Status(const Iterator& row)>;
-  // A part of the sizing; true when it is done. REQUIRES: not done before. `visit` gets each row
-  // but those of bucket `key`, once over all calls; its error ends the export.
+  // Runs one step of the sizing pass and returns true when it is complete. Over all calls, `visit`
+  // receives each row outside bucket `key` once, and its error aborts the export. REQUIRES: the
+  // pass is not complete yet.
   StatusOr<bool> Plan(const RowVisitor& visit = {});
-  // All of it, for a caller that may block.
+  // Runs the whole sizing pass, for a caller that may block.
   Status PlanAll();
 
-  // The rest REQUIRES that the planning is done.
+  // Returns the file size. This and the following methods require a completed sizing pass.
   uint64_t bytes() const { return layout_->bytes(); }
-  // Of the rows; the ConfState is there once a member's configuration ever changed. Index 0 for a
-  // store without commits.
+  // Returns the Raft position of the rows. It has a ConfState once any membership change has been
+  // applied. The index is 0 for a store without commits.
   const CommitPosition& position() const { return position_; }
-  // By this number, which has to be even, the file can be told from others, and from what becomes
-  // of it: a change has the next one. REQUIRES: nothing was read yet.
+  // Sets the file's bbolt transaction ID, which must be even. It distinguishes this file from
+  // others and from its own later versions, because each bbolt commit increments it. REQUIRES:
+  // nothing has been read yet.
   void set_txid(uint64_t txid) { txid_ = txid; }
 
-  // The file's next bytes: `size` (above 0) of them, fewer at its end, none behind it.
+  // Returns the next `size` (> 0) bytes of the file: fewer at the end, and none after it.
   StatusOr<std::string> Read(size_t size);
   using PieceVisitor = std::function<void(std::string_view piece)>;
-  // Writes the next piece to where it belongs in `file`; true when none is left. The caller syncs
-  // in the end; little has piled up by then, so that others who sync on that disk are not held up.
-  // `visit` gets the piece.
+  // Writes the next chunk to `file` and passes it to `visit`. Returns true when none is left. It
+  // syncs periodically, so that the caller's final sync is small and does not stall other syncs on
+  // the same disk.
   StatusOr<bool> WriteNext(File& file, const PieceVisitor& visit = {});
-  // All of them, for a caller that may block.
+  // Writes all chunks, for a caller that may block.
   Status WriteTo(File& file, const PieceVisitor& visit = {});
 
-  // Memory held at present beside the iterator.
+  // Returns the memory in use, excluding the iterator's.
   size_t memory_bytes() const { return writer_->memory_bytes() + ready_.capacity(); }
 
  private:
-  // Whether the next row is of the bucket that was started last.
+  // Returns true if the next row belongs to the current bucket.
   bool AtRow() const;
-  // Gives the next row, or the beginning of the next bucket, to the writer; false when there is
-  // nothing left.
+  // Passes the next row, or the start of the next bucket, to the writer. Returns false at the end.
   StatusOr<bool> Step();
   Status NotePosition();
   Status BeginWriting();
 
   const std::unique_ptr<Iterator> rows_;
   std::unique_ptr<Writer> writer_;
-  size_t buckets_ = 0;  // how many of kEtcdBuckets were started
+  size_t buckets_ = 0;  // Number of kEtcdBuckets started so far.
   CommitPosition position_;
-  std::optional<FileLayout> layout_;  // once sized
+  std::optional<FileLayout> layout_;  // Set by the sizing pass.
   uint64_t txid_ = Writer::kTxid;
   bool writing_ = false;
   bool finished_ = false;
-  std::string ready_;  // written, but not read yet from `taken_` on
+  std::string ready_;  // The writer's output. Bytes from `taken_` on are unread.
   size_t taken_ = 0;
-  uint64_t in_file_ = 0;  // bytes that WriteNext has written
-  uint64_t synced_ = 0;   // of them
+  uint64_t in_file_ = 0;  // Bytes written by WriteNext.
+  uint64_t synced_ = 0;   // How many of those are synced.
 };
 
 }  // namespace kvorum::mvcc::boltfile

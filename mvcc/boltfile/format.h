@@ -1,5 +1,5 @@
 #pragma once
-// The pieces of a bbolt file as they lie in it. Grammar and an example: format.md.
+// The on-disk structures of a bbolt file. See format.md for the grammar and an example.
 //
 // Follows go.etcd.io/bbolt internal/common (page.go, meta.go, bucket.go).
 
@@ -9,14 +9,14 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"  // asserts the byte order that Load and Store rely on
+#include "base/bytes.h"  // Asserts the byte order that Load and Append rely on.
 
 namespace kvorum::mvcc::boltfile {
 
-// Times the page size: an offset in the file. Pages 0 and 1 are the two metas.
+// A page's offset in the file divided by the page size. Pages 0 and 1 are the meta pages.
 using PageId = uint64_t;
 inline constexpr PageId kFirstDataPage = 2;
-// In Meta::freelist: whoever opens the file finds the free pages by walking the trees.
+// A Meta::freelist value: the file has no freelist, and free pages are found by walking the trees.
 inline constexpr PageId kNoFreelist = ~PageId{0};
 
 enum PageFlags : uint16_t {
@@ -29,13 +29,13 @@ enum PageFlags : uint16_t {
 struct PageHeader {
   uint64_t id = 0;
   uint16_t flags = 0;
-  uint16_t count = 0;     // elements; ids in a freelist page
-  uint32_t overflow = 0;  // pages that follow and belong to this one
+  uint16_t count = 0;     // Number of elements, or of IDs in a freelist page.
+  uint32_t overflow = 0;  // Number of following pages that belong to this node.
 };
 inline constexpr size_t kPageHeaderBytes = 16;
 static_assert(sizeof(PageHeader) == kPageHeaderBytes);
 
-// `pos` counts from the beginning of the element itself; the value follows the key.
+// `pos` is the key's offset from the start of this element. The value follows the key.
 struct LeafElement {
   uint32_t flags = 0;
   uint32_t pos = 0;
@@ -53,7 +53,7 @@ static_assert(sizeof(LeafElement) == kElementBytes && sizeof(BranchElement) == k
 // LeafElement::flags: the value is a bucket.
 inline constexpr uint32_t kBucketElement = 0x01;
 
-// A bucket's value. With root 0 the bucket is inline: a leaf node, header and all, follows.
+// The value of a bucket. If `root` is 0, the bucket is inline and a complete leaf node follows.
 struct BucketHeader {
   uint64_t root = 0;
   uint64_t sequence = 0;
@@ -65,10 +65,11 @@ inline constexpr size_t kPageBytesMin = 1 << 10;
 inline constexpr size_t kPageBytesMax = 16 << 20;
 // bbolt's limit.
 inline constexpr size_t kKeyBytesMax = 32768;
-// Ours, for what one row may take in memory; bbolt's is 2 GiB, a request is far smaller.
+// kvorum's limit, which bounds the memory for one row. bbolt allows 2 GiB, but requests are far
+// smaller.
 inline constexpr size_t kValueBytesMax = size_t{1} << 30;
 
-// A piece at the front of `bytes`, which must be as long.
+// Decodes a T from the front of `bytes`, which must hold at least sizeof(T) bytes.
 template <typename T>
 T Load(std::string_view bytes) {
   T piece;

@@ -18,14 +18,14 @@ namespace kvorum::mvcc::boltfile {
 
 namespace {
 
-// The largest revision accepted, which leaves room to count on.
+// The largest revision accepted, which leaves headroom for further revisions.
 constexpr Revision kRevisionMax{int64_t{1} << 62};
-// Changes of one transaction; the index has 31 bits for it.
+// The largest sub revision, for which the index has 31 bits.
 constexpr int64_t kSubMax = std::numeric_limits<int32_t>::max();
-// RocksDB rewrites what several of them have become, beside what it rewrites: so much more room
-// than the rows take is needed on the way.
+// RocksDB compacts several flushed memtables at a time and keeps the input until it is done. Small
+// memtables limit that temporary disk space.
 constexpr int64_t kMemtableBytes = 8 << 20;
-constexpr std::string_view kClusterVersionRow = "clusterVersion";  // of bucket `cluster`
+constexpr std::string_view kClusterVersionRow = "clusterVersion";  // In bucket `cluster`.
 constexpr Duration kReportEvery = std::chrono::seconds(5);
 
 StatusOr<BucketInfo> RequireBucket(const Reader& reader, Bucket bucket) {
@@ -34,16 +34,16 @@ StatusOr<BucketInfo> RequireBucket(const Reader& reader, Bucket bucket) {
   return absl::FailedPreconditionError("database has no bucket " + std::string(BucketName(bucket)));
 }
 
-// The rows of `meta` that say where all others stand.
+// The rows of `meta` that hold the Raft position, storage version and compacted revision.
 class MetaRows {
  public:
   Status Read(const Reader& reader);
-  // FailedPrecondition when they do not say where in the log.
+  // Returns FailedPrecondition if the index or the term is missing.
   Status RequirePosition() const;
 
   CommitPosition position;
   std::string storage_version;
-  Revision compacted = kNeverCompacted;  // or scheduled to be
+  Revision compacted = kNeverCompacted;  // Includes a compaction that is only scheduled.
 
  private:
   Status Note(std::string_view key, std::string_view value);
@@ -60,7 +60,7 @@ Status MetaRows::Read(const Reader& reader) {
   return row.status();
 }
 
-// Not OK when the value is not of the row's type.
+// Records one row. Fails if the value is malformed for its key.
 Status MetaRows::Note(std::string_view key, std::string_view value) {
   const Status damaged = absl::DataLossError("");
   if (key == kConsistentIndexKey || key == kTermKey) {
@@ -94,8 +94,7 @@ Status MetaRows::RequirePosition() const {
   return absl::OkStatus();
 }
 
-// Whether the index can take the row behind one of `last`; nothing in it must be able to break an
-// invariant there.
+// Returns true if the row may follow revision `last` without violating an invariant of the index.
 bool IsHistory(const RowKey& key, const KeyValueView& kv, const RowRevision& last) {
   const Revision main = key.revision.main;
   const int64_t sub = key.revision.sub;
@@ -104,7 +103,7 @@ bool IsHistory(const RowKey& key, const KeyValueView& kv, const RowRevision& las
          kv.version >= 0 && kv.version <= main.value();
 }
 
-// A row of bucket `key`, which comes behind `last`.
+// Validates a row of bucket `key` that follows revision `last`, and updates `last`.
 Status CheckKeyRow(std::string_view key, std::string_view value, RowRevision* last) {
   const std::optional<RowKey> row = ParseRowKey(key);
   const std::optional<KeyValueView> kv = KeyValueView::Parse(value);
@@ -120,7 +119,7 @@ class Importer {
  public:
   Importer(const Reader& reader, Backend& backend) : reader_(reader), backend_(backend) {}
 
-  // `position`: index and term of the rows; without an index, as they say themselves.
+  // Copies all rows. `position` overrides the file's index and term, unless they are 0.
   Status Run(Revision compacted, const CommitPosition& position);
   const Counters& counters() const { return counters_; }
 
@@ -128,21 +127,21 @@ class Importer {
   Status CopyBucket(Bucket bucket);
   Status Commit(const CommitPosition& position = {});
   void WarnOfOtherBuckets() const;
-  // Of an import that takes long, the log tells how far it is.
+  // Logs the progress of a long import.
   void TellProgress();
 
   const Reader& reader_;
   Backend& backend_;
   TimePoint next_report_ = SystemClock().Now() + kReportEvery;
   Counters counters_{.current_revision = kFirstRevision, .size_in_use_bytes = kEmptyStoreBytes};
-  RowRevision last_;  // of the rows of `key` so far
+  RowRevision last_;  // The last revision copied from bucket `key`.
   int64_t batch_bytes_ = 0;
 };
 
 Status Importer::Run(Revision compacted, const CommitPosition& position) {
   WarnOfOtherBuckets();
   counters_.current_revision = std::max(counters_.current_revision, compacted);
-  // A new store has a revision of the auth rules; the file's own takes its place, if it has one.
+  // A new store has an auth revision. Remove it so that only the file's, if any, remains.
   backend_.batch().Delete(Bucket::kAuth, kAuthRevisionKey);
   for (const Bucket bucket : kEtcdBuckets) RETURN_IF_ERROR(CopyBucket(bucket));
   RETURN_IF_ERROR(Commit(position));
@@ -178,11 +177,11 @@ Status Importer::CopyBucket(Bucket bucket) {
 }
 
 Status Importer::Commit(const CommitPosition& position) {
-  backend_.TakeSizeDelta();  // the sizes are counted here
+  backend_.TakeSizeDelta();  // Discarded, because the importer counts the sizes itself.
   counters_.size_bytes = counters_.size_in_use_bytes;
   batch_bytes_ = 0;
   TellProgress();
-  // Without a position: index, term and ConfState are rows of the file.
+  // With an empty position, the index, term and ConfState copied from the file are kept.
   return backend_.Commit(position, counters_);
 }
 

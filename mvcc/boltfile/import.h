@@ -1,18 +1,18 @@
 #pragma once
-// ImportDatabase: a new store from etcd's database file, with the file's rows, all and only.
+// ImportDatabase builds a new store that contains exactly the rows of an etcd bbolt file.
 //
-// For a database that a leader sent, a snapshot to restore, and the `snap/db` of an etcd whose
-// directory is taken over. The new store is not the current one before PublishStoreDir says so:
+// It is used for a snapshot from the leader, for a restore, and for the `snap/db` of a data
+// directory migrated from etcd. The new store becomes current only through PublishStoreDir:
 //
 //   auto imported = ImportDatabase({.database = ".../0000000000000010.snap.db", ...});
 //   ... a restore changes rows of `members` through imported->backend->batch(), commits, flushes
 //   RETURN_IF_ERROR(PublishStoreDir(env, member_dir, n));
-//   imported->backend.reset();  // small in memory and on the disk, and slow to go on with
+//   imported->backend.reset();  // reopen it: the import uses small memtables, which are slow
 //   auto store = Store::Open(OpenStoreDir(...), ...);
 //
-// Looked at here: what the store needs to be opened, and to know where its rows stand in the log.
-// Whether members, leases, users and the storage version make sense is for the server. Memory: a
-// batch of kBatchBytes or one row, the reader's, and the memory tables.
+// The import validates only what the store needs in order to open and to know its position in the
+// Raft log. The server validates members, leases, users and the storage version. Memory use is one
+// batch of kBatchBytes (or one larger row), the reader and the memtables.
 
 #include <cstdint>
 #include <memory>
@@ -26,49 +26,51 @@
 
 namespace kvorum::mvcc::boltfile {
 
-// Of rows that are committed together.
+// Size of the rows that are committed together.
 inline constexpr int64_t kBatchBytes = 1 << 20;
 
 struct ImportOptions {
-  std::string database;  // path of the bbolt file; not changed
-  // Env and place of the store, and whose it will be, whatever member the file came from.
+  std::string database;  // Path of the bbolt file, which is not modified.
+  // The Env, location and identity of the new store, regardless of which member wrote the file.
   StoreDirOptions store;
-  uint64_t number = 0;  // of the directory: store-<number>
-  // Where the rows stand in the log, if that is not for the file to say.
+  uint64_t number = 0;  // The directory is store-<number>.
+  // If set, overrides the Raft position recorded in the file.
   std::optional<CommitPosition> position;
 };
 
 struct ImportedStore {
-  std::unique_ptr<Backend> backend;  // flushed
-  // As asked for, else as the file has them; index and term are above 0, the ConfState may be
-  // missing.
+  std::unique_ptr<Backend> backend;  // Already flushed.
+  // The position from the options, or else from the file. The index and term are positive, but the
+  // ConfState may be missing.
   CommitPosition position;
-  std::string storage_version;  // "3.7.0"; "" before etcd 3.6
-  // For a further Commit, which adds TakeSizeDelta() to the sizes if it changes rows.
+  std::string storage_version;  // For example "3.7.0"; empty before etcd 3.6.
+  // The counters for a further Commit. A caller that changes rows adds TakeSizeDelta() to the
+  // sizes.
   Counters counters;
 };
 
-// A database's words about itself. Each may be missing in a young one.
+// The metadata of a database. Any field may be missing in a new database.
 struct DatabaseHead {
   CommitPosition position;
-  std::string storage_version;  // whose form the rows have: "3.7.0"; "" before etcd 3.6
+  std::string storage_version;  // The schema version, such as "3.7.0"; empty before etcd 3.6.
   std::string cluster_version;
 };
-// Reads two small buckets.
+// Returns the file's metadata. Reads only the small `meta` and `cluster` buckets.
 StatusOr<DatabaseHead> ReadDatabaseHead(Env& env, const std::string& path);
 
-// Whether ImportDatabase would take the file, and where its rows stand in the log. Reads all of it.
+// Reads the whole file, checks that ImportDatabase would accept it, and returns its Raft position.
 // Also verifies the checksum of file_checksum.h, if the file has one.
 StatusOr<CommitPosition> CheckDatabase(Env& env, const std::string& path);
-// The same where the position is not for the file to say.
+// Like CheckDatabase, but does not require the file to record a position.
 Status CheckDatabaseRows(Env& env, const std::string& path);
 
-// Takes about a microsecond a row, on the caller's thread. On an error nothing of the directory is
-// left.
+// Runs on the caller's thread and takes about a microsecond per row. On an error, the partly built
+// directory is removed.
 //
-// Errors: NotFound, no such file. DataLoss, the file is damaged. FailedPrecondition, it is whole
-// but no database of an etcd, or, where it has to tell its position, not of one from 3.5 on that
-// has ever applied an entry. ResourceExhausted, disk full; Internal, another error of the disk.
+// Returns NotFound if the file does not exist, and DataLoss if it is corrupt. Returns
+// FailedPrecondition if it is not an etcd database or if a required position is missing, because
+// the file predates etcd 3.5 or no entry was ever applied. Returns ResourceExhausted if the disk is
+// full, and Internal for other I/O errors.
 StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options);
 
 }  // namespace kvorum::mvcc::boltfile

@@ -40,7 +40,7 @@ StatusOr<Meta> ReadMetaAt(File& file, uint64_t page_offset) {
   return ParseMeta(std::string_view(bytes.data(), bytes.size()).substr(kPageHeaderBytes));
 }
 
-// The second meta alone: where it lies depends on the page size that it tells.
+// Finds the second meta page without the first, by trying each possible page size.
 StatusOr<Meta> SearchSecondMeta(File& file) {
   for (uint64_t offset = kPageBytesMin; offset <= kPageBytesMax; offset *= 2) {
     StatusOr<Meta> meta = ReadMetaAt(file, offset);

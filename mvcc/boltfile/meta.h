@@ -1,9 +1,9 @@
 #pragma once
-// Meta: what pages 0 and 1 say about the rest of a bbolt file.
+// Meta is the content of a meta page (page 0 or 1), which describes the rest of a bbolt file.
 //
-// A transaction of bbolt writes new pages, syncs, and then overwrites the older of the two metas.
-// So a file copied or killed at any moment has one valid meta at least, and the pages it leads to
-// are whole. Follows go.etcd.io/bbolt internal/common/meta.go, db.go.
+// A bbolt transaction writes new pages, syncs, and then overwrites the older meta page. After a
+// crash or a copy at any moment, the file therefore has at least one valid meta page, and the pages
+// reachable from it are intact. Follows go.etcd.io/bbolt internal/common/meta.go, db.go.
 
 #include <cstdint>
 #include <string>
@@ -16,25 +16,24 @@ namespace kvorum::mvcc::boltfile {
 
 struct Meta {
   uint32_t page_bytes = 0;
-  PageId root = 0;  // of the tree of buckets
+  PageId root = 0;  // Root page of the tree of buckets.
   uint64_t root_sequence = 0;
   PageId freelist = kNoFreelist;
-  uint64_t pages = 0;  // of the whole file; what lies beyond is garbage
+  uint64_t pages = 0;  // Number of pages in the file. Any later bytes are ignored.
   uint64_t txid = 0;
 };
 
-// The 64 bytes after the page's header, checksum included.
+// Returns the 64 bytes that follow the page header, including the checksum.
 std::string EncodeMeta(const Meta& meta);
-// DataLoss with bbolt's text ("invalid database", "version mismatch", "checksum error"), or when
-// the numbers cannot be true.
+// Returns DataLoss with bbolt's message ("invalid database", "version mismatch" or "checksum
+// error"), or if the page size or root page is impossible.
 StatusOr<Meta> ParseMeta(std::string_view bytes);
 
-// The newest valid meta of the file. DataLoss when there is none, or the file is shorter than it
-// says.
+// Returns the newest valid meta page. Returns DataLoss if there is none or the file is truncated.
 StatusOr<Meta> ReadMeta(File& file);
 
-// Takes both metas away, `meta` being the newest: whoever opens the file from now on, bbolt
-// included, finds an "invalid database".
+// Zeroes both meta pages, so that every reader, including bbolt, reports "invalid database". `meta`
+// is the newest meta page.
 Status EraseMetas(File& file, const Meta& meta);
 
 }  // namespace kvorum::mvcc::boltfile

@@ -6,7 +6,7 @@
 namespace kvorum::mvcc::boltfile {
 
 namespace {
-// Bytes read of a node at first: a page of the usual size, or its beginning.
+// Maximum size of the first read of a node. It covers a page of the usual size.
 constexpr size_t kFirstReadBytes = 16 << 10;
 }  // namespace
 
@@ -91,7 +91,7 @@ Status Node::ReadElements(size_t value_bytes_max) {
 
 StatusOr<std::string_view> Node::Bytes(uint64_t begin, uint64_t size) {
   if (begin + size <= buffer_.size()) return std::string_view(buffer_).substr(begin, size);
-  // A long one is not kept for the next.
+  // Release a large buffer once it is no longer needed.
   if (row_.capacity() > kBufferBytesMax && size <= kBufferBytesMax) std::string().swap(row_);
   row_.resize(size);
   ASSIGN_OR_RETURN(const size_t n, file_->ReadAt(offset_ + begin, row_));

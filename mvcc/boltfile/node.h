@@ -1,11 +1,10 @@
 #pragma once
-// Node: one node of a tree in a bbolt file, a page with those that overflow it, or the image of an
-// inline bucket. Internal to the reader.
+// Node is one B+tree node of a bbolt file: a page with its overflow pages, or an inline bucket.
+// Internal to the reader.
 //
-// Nothing in the file is believed before it is checked: reading a node makes sure that its elements
-// lie in it one behind the other, so that no byte of it can be handed out twice. Memory: the
-// element table and a page's beginning, at most kBufferBytesMax, and rows that do not lie in there
-// when they are asked for.
+// The file is untrusted. Reading a node verifies that its elements are in bounds, in order and
+// disjoint, so no byte can be returned twice. A node buffers its element table and the start of its
+// first page, at most kBufferBytesMax, and reads other rows on demand.
 
 #include <cstdint>
 #include <string>
@@ -22,7 +21,7 @@ struct LeafRow {
   bool is_bucket = false;
   std::string_view key;
   std::string_view value;
-  uint64_t value_offset = 0;  // in the file
+  uint64_t value_offset = 0;  // Offset in the file.
 };
 
 struct Branch {
@@ -30,34 +29,34 @@ struct Branch {
   PageId child = 0;
 };
 
-// One thread. `file` must outlive it.
+// Not thread-safe. `file` must outlive it.
 class Node {
  public:
-  // The largest table: 65,535 elements behind the header.
+  // Size of the header plus the largest element table, with 65,535 elements.
   static constexpr size_t kBufferBytesMax = kPageHeaderBytes + 65535 * kElementBytes;
 
-  // DataLoss when it is no branch or leaf of the file that `meta` describes, or has a value of more
-  // than `value_bytes_max`.
+  // Reads the node at page `id`. Returns DataLoss if it is not a valid branch or leaf of the file
+  // that `meta` describes, or has a value larger than `value_bytes_max`.
   static StatusOr<Node> ReadPage(File& file, const Meta& meta, PageId id, size_t value_bytes_max);
-  // The image of `bytes` bytes at `offset`: a leaf, without buckets.
+  // Reads the inline bucket of `bytes` bytes at `offset`, which must be a leaf.
   static StatusOr<Node> ReadInline(File& file, uint64_t offset, uint64_t bytes);
 
   bool leaf() const { return header_.flags == kLeafPage; }
   size_t count() const { return header_.count; }
-  // How many pages it takes; 1 for an inline one.
+  // Returns the number of pages that the node occupies, or 1 for an inline bucket.
   uint64_t pages() const { return uint64_t{header_.overflow} + 1; }
 
-  // REQUIRES: leaf(), i < count(). The views live until the next call.
+  // The result is valid until the next Row or BranchAt. REQUIRES: leaf(), i < count().
   StatusOr<LeafRow> Row(size_t i);
-  // REQUIRES: !leaf(), i < count(). Likewise.
+  // The result is valid until the next Row or BranchAt. REQUIRES: !leaf(), i < count().
   StatusOr<Branch> BranchAt(size_t i);
 
-  // Memory held at present.
+  // Returns the memory in use.
   size_t memory_bytes() const { return buffer_.capacity() + row_.capacity(); }
 
  private:
   struct Extent {
-    uint64_t begin = 0;  // of the key, from the node's beginning
+    uint64_t begin = 0;  // Offset of the key from the start of the node.
     uint64_t key_bytes = 0;
     uint64_t value_bytes = 0;
   };
@@ -66,25 +65,25 @@ class Node {
       : file_(&file), name_(std::move(name)), offset_(offset) {}
 
   Status Error(std::string_view what) const;
-  // Makes the first `size` bytes of the node present.
+  // Ensures that the first `size` bytes of the node are buffered.
   Status Fill(size_t size);
   Status CheckHeader(const Meta& meta, PageId id);
-  // Reads the element table and checks all of it. `header_` and `bytes_` are set.
+  // Reads and validates the element table. REQUIRES: `header_` and `bytes_` are set.
   Status ReadElements(size_t value_bytes_max);
   Extent ExtentOf(size_t i) const;
-  // Bytes of the node; from the buffer where they are there.
+  // Returns a range of the node's bytes, from the buffer if possible.
   StatusOr<std::string_view> Bytes(uint64_t begin, uint64_t size);
   std::string_view ElementAt(size_t i) const {
     return std::string_view(buffer_).substr(kPageHeaderBytes + i * kElementBytes);
   }
 
   File* file_;
-  std::string name_;  // for messages: "page 7"
-  uint64_t offset_;   // of the node in the file
+  std::string name_;  // For error messages, such as "page 7".
+  uint64_t offset_;   // Offset of the node in the file.
   uint64_t bytes_ = 0;
   PageHeader header_;
-  std::string buffer_;  // the node's beginning
-  std::string row_;     // what was asked for last beyond it
+  std::string buffer_;  // The first bytes of the node.
+  std::string row_;     // The last range that was read outside `buffer_`.
 };
 
 }  // namespace kvorum::mvcc::boltfile

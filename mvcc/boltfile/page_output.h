@@ -1,5 +1,5 @@
 #pragma once
-// PageOutput: nodes become pages of the file, one behind the other. Internal to the writer.
+// PageOutput writes nodes as consecutive pages of a bbolt file. Internal to the writer.
 
 #include <cstdint>
 #include <functional>
@@ -12,22 +12,22 @@
 
 namespace kvorum::mvcc::boltfile {
 
-// Takes the file's next bytes. The view lives as long as the call.
+// Receives the next bytes of the file. The view is valid only during the call.
 using Sink = std::function<Status(std::string_view)>;
 
-// Of every file written here; the page size of the hosts etcd runs on.
+// The page size of every file written here, which matches the hosts that etcd runs on.
 inline constexpr size_t kPageBytes = 4096;
 
-// One thread.
+// Not thread-safe.
 class PageOutput {
  public:
-  // Without a sink pages are counted, nothing more. `pages_max`: of the file; a node beyond is not
-  // begun.
+  // With a null sink, pages are only counted. A node that would extend the file beyond `pages_max`
+  // is rejected before any of it is written.
   PageOutput(Sink sink, uint64_t pages_max) : sink_(std::move(sink)), pages_max_(pages_max) {}
 
-  // The id the next node gets.
+  // Returns the page ID of the next node.
   PageId next() const { return next_; }
-  // Writes a node: the header, `pieces`, and zeros to the end of its last page. Returns its id.
+  // Writes a node: the header, `pieces`, and zero padding to a page boundary. Returns its page ID.
   StatusOr<PageId> Write(uint16_t flags, size_t count, std::span<const std::string_view> pieces);
 
  private:

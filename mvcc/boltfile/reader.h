@@ -1,19 +1,18 @@
 #pragma once
-// Reader: what is in a bbolt file, bucket by bucket, without believing it.
+// Reader reads the buckets of an untrusted bbolt file.
 //
-// For etcd's `snap/db`, snapshots saved by etcdctl, and databases that a leader sends. Top-level
-// buckets of plain rows are all there may be, as in every file of etcd's; a bucket in a bucket or a
-// row beside the buckets is refused. Free pages and whatever follows the last page are ignored, so
-// a snapshot with its trailing SHA-256 can be read as it is, and so can the file of a server that
-// was killed.
+// It is used for etcd's `snap/db`, snapshots saved by etcdctl and snapshots sent by a leader. As in
+// every etcd file, only top-level buckets of plain rows are allowed; nested buckets and rows
+// outside a bucket are rejected. Free pages and bytes after the last page are ignored, so it can
+// read a snapshot with a trailing SHA-256, and the file of a server that was killed.
 //
-// Everything wrong is DataLoss with a text that says where; an error of the disk is passed on. No
-// file makes a reader crash, go on for ever, or hold more than kBucketsMax names and, for each
-// cursor, one row and a few nodes of its tree (tree_cursor.h). Checked on the way: what the rows
-// read depend on, no more; checker.h looks at everything.
+// Corruption is reported as DataLoss with its location, and I/O errors are passed through. No input
+// can make the reader crash, loop forever, or hold more than kBucketsMax names plus one row and a
+// few nodes per cursor (tree_cursor.h). It validates only what the returned rows depend on;
+// checker.h validates the whole file.
 //
-// Threads: any number of cursors may be used at once, each by one thread.
-// Follows go.etcd.io/bbolt (db.go, bucket.go, cursor.go).
+// Different cursors may be used concurrently, each by one thread. Follows go.etcd.io/bbolt (db.go,
+// bucket.go, cursor.go).
 
 #include <memory>
 #include <optional>
@@ -33,22 +32,22 @@ struct BucketInfo {
   TreeRoot root;
 };
 
-// The rows of one bucket in key order.
+// Iterates over the rows of one bucket in key order.
 //
 //   for (cursor.SeekToFirst(); cursor.Valid(); cursor.Next()) Use(cursor.key(), cursor.value());
 //   RETURN_IF_ERROR(cursor.status());
 class Cursor {
  public:
   void SeekToFirst();
-  // False behind the last row and after an error.
+  // Returns false after the last row and after an error.
   bool Valid() const { return status_.ok() && tree_ && tree_->Valid(); }
   void Next();
-  // REQUIRES: Valid(). The views live until Next.
+  // The views are valid until Next. REQUIRES: Valid().
   std::string_view key() const { return tree_->row().key; }
   std::string_view value() const { return tree_->row().value; }
   const Status& status() const { return status_; }
 
-  // Memory held at present.
+  // Returns the memory in use.
   size_t memory_bytes() const { return tree_ ? tree_->memory_bytes() : 0; }
 
  private:
@@ -70,16 +69,16 @@ class Reader {
  public:
   static constexpr size_t kBucketsMax = 1024;
 
-  // Reads the metas and the names of the buckets. `file` must outlive the reader and its cursors
-  // and not be changed. `observer` is told of each page of the tree of buckets.
+  // Reads the meta pages and the bucket names. `file` must outlive the reader and its cursors, and
+  // must not change. `observer` is called for each page of the tree of buckets.
   static StatusOr<Reader> Open(File& file, const PageObserver& observer = {});
 
   const Meta& meta() const { return meta_; }
-  // In order of their names.
+  // Returns the buckets, sorted by name.
   const std::vector<BucketInfo>& buckets() const { return buckets_; }
-  // Null when there is none of that name.
+  // Returns null if there is no such bucket.
   const BucketInfo* FindBucket(std::string_view name) const;
-  // Not positioned yet.
+  // Returns an unpositioned cursor. Call SeekToFirst before using it.
   Cursor NewCursor(const BucketInfo& bucket, PageObserver observer = {}) const {
     return Cursor(*file_, meta_, bucket, std::move(observer));
   }

@@ -1,9 +1,9 @@
 #pragma once
-// TreeCursor: the rows of one tree of a bbolt file, in key order. Internal to the reader.
+// TreeCursor iterates over one B+tree of a bbolt file in key order. Internal to the reader.
 //
-// It ends whatever the file says: keys must ascend strictly from row to row and lie between those
-// of the branches above, every node below the root has a row, and a path has at most kDepthMax
-// nodes. So a page that is met twice, in a circle or from two parents, is an error.
+// It terminates on any input. Keys must be strictly ascending and within the bounds set by the
+// parent branches, every node except the root must have a row, and a path has at most kDepthMax
+// nodes. Reaching a page twice, through a cycle or from two parents, is therefore an error.
 
 #include <cstdint>
 #include <functional>
@@ -19,20 +19,20 @@
 
 namespace kvorum::mvcc::boltfile {
 
-// Where a tree begins: a page, or an inline image in the file.
+// The root of a tree: a page, or the location of an inline bucket in the file.
 struct TreeRoot {
-  PageId page = 0;  // 0: inline
+  PageId page = 0;  // 0 for an inline bucket.
   uint64_t inline_offset = 0;
   uint64_t inline_bytes = 0;
 };
 
-// Told of each page of the tree before what is on it: its id, and how many pages the node takes.
+// Called for each node before its contents are returned, with its page ID and page count.
 using PageObserver = std::function<Status(PageId, uint64_t)>;
 
-// One thread. `file` must outlive it.
+// Not thread-safe. `file` must outlive it.
 class TreeCursor {
  public:
-  // Deeper than any tree whose branches have two children and that fits a disk.
+  // Exceeds the depth of any tree that fits on a disk and has at least two children per branch.
   static constexpr size_t kDepthMax = 48;
 
   TreeCursor(File& file, const Meta& meta, size_t value_bytes_max, PageObserver observer)
@@ -41,27 +41,27 @@ class TreeCursor {
         value_bytes_max_(value_bytes_max),
         observer_(std::move(observer)) {}
 
-  // Goes to the first row.
+  // Moves to the first row.
   Status Begin(const TreeRoot& root);
-  // False behind the last row.
+  // Returns false after the last row.
   bool Valid() const { return !frames_.empty(); }
   // REQUIRES: Valid(). After an error the cursor must not be used.
   Status Next();
-  // REQUIRES: Valid(). The views live until Next.
+  // The views are valid until Next. REQUIRES: Valid().
   const LeafRow& row() const { return row_; }
 
-  // Memory held at present.
+  // Returns the memory in use.
   size_t memory_bytes() const;
 
  private:
   struct Frame {
     Node node;
     size_t at = 0;
-    std::optional<std::string> end;  // all keys of the node are below it
+    std::optional<std::string> end;  // Exclusive upper bound on the node's keys.
   };
 
   StatusOr<Node> ReadPage(PageId id);
-  // From the branch on top down to the leaf of its current child, and that leaf's first row.
+  // Descends from the current child of the innermost branch to its first row.
   Status Descend();
   Status DescendOnce();
   Status ReadRow();
@@ -70,9 +70,9 @@ class TreeCursor {
   const Meta meta_;
   const size_t value_bytes_max_;
   const PageObserver observer_;
-  std::vector<Frame> frames_;  // from the root to a leaf
-  std::string least_;          // no later key is below it
-  std::string last_key_;       // of the row before; "" for none
+  std::vector<Frame> frames_;  // The path from the root to a leaf.
+  std::string least_;          // Inclusive lower bound on all later keys.
+  std::string last_key_;       // The previous row's key, or empty.
   LeafRow row_;
 };
 

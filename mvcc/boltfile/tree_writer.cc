@@ -12,10 +12,11 @@ namespace {
 constexpr size_t kInlineBytesMax = kPageBytes / 4;
 constexpr size_t kBranchChildrenMin = 2;
 
-// Of the pages of a leaf, the part that may stay empty.
+// Up to 1/kEmptyShare of a leaf's pages may stay empty.
 constexpr size_t kEmptyShare = 8;
 
-// Whether a leaf of `bytes` is complete before a row of `row_bytes`, 0 for any.
+// Returns true if a leaf of `bytes` should be closed before adding a row of `row_bytes`, where 0
+// stands for a row of any size.
 bool IsFull(size_t bytes, size_t row_bytes) {
   const size_t room = (bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
   if (row_bytes > 0 && bytes + row_bytes <= room) return false;
@@ -23,7 +24,7 @@ bool IsFull(size_t bytes, size_t row_bytes) {
          (room - bytes) * kEmptyShare <= room;
 }
 
-// Where the data of element `i` begins, counted from that element.
+// Returns the offset of element `i`'s data from that element.
 uint32_t Position(size_t i, size_t count, size_t data_offset) {
   return static_cast<uint32_t>((count - i) * kElementBytes + data_offset);
 }
@@ -117,7 +118,7 @@ Status TreeWriter::WriteBranch(size_t level, std::vector<Child> children) {
   return AddChild(level + 1, {.first_key = std::move(children[0].first_key), .page = id});
 }
 
-// REQUIRES: the level has more than one child, here or written before.
+// Writes the level's remaining nodes. REQUIRES: the level has had more than one child in total.
 Status TreeWriter::FinishLevel(size_t at) {
   std::vector<Child> complete = std::move(levels_[at].complete);
   std::vector<Child> open = std::move(levels_[at].open);
@@ -145,7 +146,7 @@ StatusOr<PageId> TreeWriter::Finish() {
   if (!leaf_.rows.empty() || levels_.empty()) RETURN_IF_ERROR(WriteLeaf());
   for (size_t at = 0;; ++at) {
     const Level& level = levels_[at];
-    // A level above that has had more nodes holds back the one before.
+    // A level with several nodes always holds one back, so this level has only one child: the root.
     if (level.complete.empty() && level.open.size() == 1) return level.open[0].page;
     RETURN_IF_ERROR(FinishLevel(at));
   }

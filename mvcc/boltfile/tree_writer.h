@@ -1,15 +1,16 @@
 #pragma once
-// TreeWriter: rows in key order become the nodes of one tree. Internal to the writer.
+// TreeWriter builds one B+tree bottom-up from rows in key order. Internal to the writer.
 //
-// Leaves are filled to the page's end, as rows of `key` only ever come behind them. Where rows are
-// so large that more than an eighth would stay empty, a leaf goes on over up to kLeafPagesMax pages
-// (bbolt's own, of values of a page, are empty by a third). A branch is written once its children
-// are, so all ids are known when they are needed and memory is what is open: a leaf's rows, and on
-// each level of branches two nodes of a page, or of two children with longer keys. The node before
-// the last is held back because bbolt wants two children at least in every branch: what is left
-// over at the end may have to take one from it.
+// Leaves are filled completely, because new rows in `key` are only ever appended. If large rows
+// would leave more than an eighth of a leaf empty, the leaf extends over up to kLeafPagesMax pages.
+// (With page-sized values, bbolt's own leaves are a third empty.)
 //
-//   rows  a b | c d | e          leaves 3, 4, 6; the branch of a and c went out as 5 or waits
+// A branch is written after its children, so their page IDs are known. Memory is needed only for
+// the open nodes: one leaf, and two nodes per branch level, each of one page or, with long keys,
+// two children. The second-to-last node of a level is held back because bbolt requires at least two
+// children per branch, so the last node may have to borrow one from it.
+//
+//   rows  a b | c d | e          leaves 3, 4, 6; the branch of a and c is page 5 or is held back
 //
 // Follows go.etcd.io/bbolt node.go.
 
@@ -25,28 +26,28 @@
 
 namespace kvorum::mvcc::boltfile {
 
-// One thread. `output` must outlive it.
+// Not thread-safe. `output` must outlive it.
 class TreeWriter {
  public:
-  // Of a leaf, unless one row alone needs more.
+  // Maximum size of a leaf, unless a single row needs more.
   static constexpr size_t kLeafPagesMax = 8;
 
   explicit TreeWriter(PageOutput& output) : output_(output) {}
 
-  // InvalidArgument when the key is empty, not above the one before, or key or value is too long.
+  // Returns InvalidArgument if the key is empty or out of order, or the key or value is too long.
   Status Add(uint32_t flags, std::string_view key, std::string_view value);
-  // The whole tree as the image of an inline bucket, if it is as small as bbolt wants one to be.
+  // Returns the whole tree encoded as an inline bucket, or nullopt if it exceeds bbolt's threshold.
   std::optional<std::string> InlineImage() const;
-  // Writes what is left; the root's page.
+  // Writes the remaining nodes and returns the root page.
   StatusOr<PageId> Finish();
 
-  // Memory held at present.
+  // Returns the memory in use.
   size_t memory_bytes() const;
 
  private:
   struct Leaf {
     std::string first_key;
-    std::vector<LeafElement> rows;  // `pos` is set when it is written
+    std::vector<LeafElement> rows;  // `pos` is set when the leaf is written.
     std::string data;
 
     size_t bytes() const { return kPageHeaderBytes + rows.size() * kElementBytes + data.size(); }
@@ -58,7 +59,8 @@ class TreeWriter {
     size_t bytes() const { return kElementBytes + first_key.size(); }
   };
   struct Level {
-    std::vector<Child> complete;  // a node that only waits; empty if none was begun behind it yet
+    // The full node that is held back. Empty until a second node is started on this level.
+    std::vector<Child> complete;
     std::vector<Child> open;
     size_t open_bytes = kPageHeaderBytes;
   };
@@ -67,14 +69,14 @@ class TreeWriter {
   Status WriteLeaf();
   Status WriteLargeRow(uint32_t flags, std::string_view key, std::string_view value);
   Status AddChild(size_t level, Child child);
-  // Writes the branch and makes it a child on the next level.
+  // Writes the branch and adds it as a child to the next level up.
   Status WriteBranch(size_t level, std::vector<Child> children);
   Status FinishLevel(size_t level);
 
   PageOutput& output_;
   std::string last_key_;
   Leaf leaf_;
-  std::vector<Level> levels_;  // branches, from those above the leaves up
+  std::vector<Level> levels_;  // The branch levels, lowest first.
 };
 
 }  // namespace kvorum::mvcc::boltfile

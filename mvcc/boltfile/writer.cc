@@ -18,7 +18,7 @@ Writer::Writer() : output_(nullptr, std::numeric_limits<uint64_t>::max()), root_
 Writer::Writer(const FileLayout& layout, Sink sink, uint64_t txid)
     : layout_(layout), txid_(txid), output_(std::move(sink), layout.pages), root_(output_) {}
 
-// The metas, of which page 0 has the newer, and the freelist.
+// Writes the two meta pages, with the newer on page 0, and the freelist.
 Status Writer::WriteHead() {
   const FileLayout layout = layout_.value_or(FileLayout());
   Meta meta{.page_bytes = kPageBytes,

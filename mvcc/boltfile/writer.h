@@ -1,9 +1,9 @@
 #pragma once
-// Writer: a bbolt file from rows in order, in one stream and little memory.
+// Writer streams a bbolt file from sorted rows, using little memory.
 //
-// The metas come first in the file and know where it ends, so the rows are gone through twice: once
-// to size the file, once to write it. Where a page lies depends on the lengths of keys and values
-// alone, and both passes must bring equal ones:
+// The meta pages come first in the file but record its size, so the rows are processed twice: once
+// to size the file and once to write it. The layout depends only on the lengths of keys and values,
+// which must be the same in both passes:
 //
 //   Writer sizing;
 //   ... sizing.StartBucket(...), sizing.Add(...) for all rows ...
@@ -13,15 +13,16 @@
 //   ... the same rows ...
 //   RETURN_IF_ERROR(writer.Finish().status());
 //
-// The file is as bbolt would have it after a compaction: nodes full, small buckets inline, no free
-// page, an empty freelist (so that bbolt need not walk the trees to open it). It is the same for
-// the same rows. Memory: what is open of two trees (tree_writer.h) and a page; a row larger than
-// that goes to the sink as it is.
+// The result is like a compacted bbolt file: nodes are full, small buckets are inline, and there
+// are no free pages. It has an empty freelist, so that bbolt need not walk the trees to open it.
+// The same rows always produce the same file. Memory use is one page plus the open nodes of two
+// trees (tree_writer.h); a larger row goes to the sink without being copied.
 //
-// Errors: InvalidArgument for rows that bbolt could not hold (an empty or too long key or name, too
-// long a value, wrong order); Internal when the passes differ, with not more bytes written than
-// announced; the sink's. After an error the writer must not be used. Threads: one.
-// Follows go.etcd.io/bbolt (tx.go, bucket.go), `etcdutl defrag`.
+// The methods return InvalidArgument for rows that bbolt cannot store: an empty or oversized key or
+// bucket name, an oversized value, or the wrong order. They return Internal if the passes differ,
+// without writing more bytes than announced, and pass on errors from the sink. The writer is
+// unusable after an error. Not thread-safe. Follows go.etcd.io/bbolt (tx.go, bucket.go) and
+// `etcdutl defrag`.
 
 #include <cstdint>
 #include <optional>
@@ -44,22 +45,22 @@ struct FileLayout {
 
 class Writer {
  public:
-  // Of the transaction that seems to have written the file. Even, as bbolt writes the meta of page
-  // `txid % 2`: the first change of the file overwrites the older one.
+  // The default transaction ID of the file. It is even because bbolt writes meta page `txid % 2`,
+  // so the first commit to the file overwrites the older meta page.
   static constexpr uint64_t kTxid = 2;
 
-  // Sizes.
+  // Creates a writer for the sizing pass.
   Writer();
-  // Writes.
+  // Creates a writer for the writing pass.
   Writer(const FileLayout& layout, Sink sink, uint64_t txid = kTxid);
 
-  // Ends the bucket before; names ascend.
+  // Finishes the previous bucket and starts a new one. Names must be in ascending order.
   Status StartBucket(std::string_view name);
-  // A row of the bucket. REQUIRES: StartBucket.
+  // Adds a row to the current bucket. REQUIRES: StartBucket was called.
   Status Add(std::string_view key, std::string_view value);
   StatusOr<FileLayout> Finish();
 
-  // Memory held at present, the buffer of a page aside.
+  // Returns the memory in use, excluding the page buffer.
   size_t memory_bytes() const;
 
  private:
@@ -69,7 +70,7 @@ class Writer {
   const std::optional<FileLayout> layout_;
   const uint64_t txid_ = kTxid;
   PageOutput output_;
-  TreeWriter root_;  // the tree of buckets
+  TreeWriter root_;  // The tree of buckets.
   std::string bucket_name_;
   std::optional<TreeWriter> bucket_;
 };

@@ -1,12 +1,12 @@
 #pragma once
-// IntervalTree: half-open intervals of byte strings, each with a value; finds those that cover a
-// key.
+// IntervalTree maps half-open intervals of byte strings to values, and finds the intervals that
+// contain a key.
 //
-// A treap ordered by (begin, end) in which every node knows the greatest end below it, so that a
-// search skips subtrees that end before the key: O(log n + found) expected. Priorities come from a
-// fixed seed: the same operations give the same tree.
+// It is a treap ordered by (begin, end). Each node tracks the greatest end in its subtree, so a
+// search skips subtrees that end before the key and takes expected O(log n + matches) time.
+// Priorities come from a fixed seed, so the tree's shape is deterministic.
 //
-// Not thread-safe. Values stay where they are until erased.
+// Not thread-safe. A value keeps its address until it is erased.
 
 #include <cstdint>
 #include <memory>
@@ -19,7 +19,7 @@ namespace kvorum::mvcc {
 template <typename Value>
 class IntervalTree {
  public:
-  // The value of [begin, end), made if it is not there. `end` empty: no upper bound.
+  // Returns the value of [begin, end), inserting it if necessary. An empty `end` is unbounded.
   Value& FindOrInsert(std::string_view begin, std::string_view end) {
     if (Value* found = Find(begin, end)) return *found;
     auto node = std::make_unique<Node>();
@@ -33,7 +33,7 @@ class IntervalTree {
     return value;
   }
 
-  // Null when that very interval is not there.
+  // Returns null if exactly this interval is not present.
   Value* Find(std::string_view begin, std::string_view end) {
     Node* node = root_.get();
     while (node != nullptr) {
@@ -55,7 +55,7 @@ class IntervalTree {
     Visit(root_.get(), key, visit);
   }
 
-  // All values, in the order of (begin, end).
+  // Calls `visit(value)` for every interval, in the order of (begin, end).
   template <typename Visitor>
   void ForEach(Visitor&& visit) {
     VisitAll(root_.get(), visit);
@@ -84,7 +84,7 @@ class IntervalTree {
     if (a.unbounded || b.unbounded) return !a.unbounded;
     return a.end < b.end;
   }
-  // Negative, zero or positive: where (begin, end) stands relative to `node`.
+  // Returns a negative, zero or positive value if (begin, end) sorts before, at or after `node`.
   static int Compare(std::string_view begin, std::string_view end, const Node& node) {
     const int order = begin.compare(node.begin);
     return order != 0 ? order : end.compare(node.end);
@@ -137,7 +137,7 @@ class IntervalTree {
     return Update(std::move(from));
   }
 
-  // One tree of two, where everything in `left` is before everything in `right`.
+  // Joins two trees. REQUIRES: every interval in `left` sorts before every interval in `right`.
   static Link Join(Link left, Link right) {
     if (!left) return right;
     if (!right) return left;
@@ -153,7 +153,7 @@ class IntervalTree {
   static void Visit(Node* node, std::string_view key, Visitor& visit) {
     if (node == nullptr || !EndsAfter(*node->last_end, key)) return;
     Visit(node->left.get(), key, visit);
-    if (key < node->begin) return;  // so is everything to the right
+    if (key < node->begin) return;  // The right subtree also begins after `key`.
     if (EndsAfter(*node, key)) visit(node->value);
     Visit(node->right.get(), key, visit);
   }

@@ -1,4 +1,4 @@
-// Collecting, sending, victims and catch-up; see watch_stage.h.
+// Event delivery, victim retries and catch-up scans. See watch_stage.h.
 
 #include <algorithm>
 #include <limits>
@@ -9,15 +9,15 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Rows read by one catch-up scan; watchers share them.
+// Size of the rows read by one catch-up scan, which several watchers share.
 constexpr int64_t kScanBytes = 4 << 20;
-// Behind every watcher in the unsynced order.
+// Sorts after every unsynced watcher.
 constexpr std::pair<Revision, uint64_t> kEndOfSweep = {
     Revision(std::numeric_limits<int64_t>::max()), 0};
 
 }  // namespace
 
-// Hands every event of `batch` to the watchers of `group` that want it; they end up in touched_.
+// Collects each event of `batch` for the matching watchers of `group`, and adds those to touched_.
 Status WatchStage::Collect(const EventBatch& batch, WatcherGroup& group) {
   Status status;
   for (const Event& event : batch.events) {
@@ -36,7 +36,7 @@ Status WatchStage::CollectOne(PreparedEvent& event, Watcher& watcher) {
   if (!watcher.Wants(event.type())) return absl::OkStatus();
   if (watcher.collected.empty()) touched_.push_back(&watcher);
   if (watcher.collected.empty() || revision != watcher.collected_last) {
-    // A new revision: the only place where a response may end.
+    // A response may end only at a revision boundary.
     if (watcher.collected_revisions >= kMaxRevisionsPerWatchResponse ||
         watcher.collected_bytes >= kMaxWatchResponseBytes) {
       watcher.more_from = revision;
@@ -62,8 +62,8 @@ void WatchStage::SendCollected(Watcher& watcher, Revision header) {
   SendOrHold(watcher, std::move(response));
 }
 
-// After this the watcher is a victim if its sink was full. REQUIRES: min_revision is behind what
-// the response tells.
+// Sends the response, or holds it and makes the watcher a victim if the sink is full. REQUIRES:
+// min_revision is greater than every revision in the response.
 void WatchStage::SendOrHold(Watcher& watcher, WatchResponse&& response) {
   const int64_t events = static_cast<int64_t>(response.events.size());
   if (watcher.stream->TrySend(std::move(response))) {
@@ -72,14 +72,14 @@ void WatchStage::SendOrHold(Watcher& watcher, WatchResponse&& response) {
     return;
   }
   watcher.held = std::make_unique<WatchResponse>(std::move(response));
-  // Sent later, it must not claim more than this watch has seen by then.
+  // The response is sent later, so its header must not exceed what this watch has received.
   if (!watcher.held->canceled) watcher.held->revision = watcher.min_revision - 1;
   watcher.state = WatcherState::kVictim;
   watcher.stream->victims.push_back(&watcher);
   ++victims_;
 }
 
-// The stream's sink has room: sends what was held, until it says no again.
+// Sends the stream's held responses until its sink is full again.
 void WatchStage::RetryVictims(WatchStreamCore& stream) {
   std::vector<Watcher*> victims = std::exchange(stream.victims, {});
   victims_ -= static_cast<int64_t>(victims.size());
@@ -96,7 +96,7 @@ void WatchStage::RetryVictims(WatchStreamCore& stream) {
   }
 }
 
-// An unsynced watcher whose stream is full anyway: reading for it would only fill memory.
+// Suspends an unsynced watcher whose stream is full, because reading for it would only use memory.
 void WatchStage::Park(Watcher& watcher) {
   watcher.state = WatcherState::kVictim;
   watcher.stream->victims.push_back(&watcher);
@@ -111,7 +111,7 @@ void WatchStage::Unpark(Watcher& watcher) {
   }
 }
 
-// Into the group where it belongs. REQUIRES: in none.
+// Adds the watcher to the synced or the unsynced group. REQUIRES: it is in no group.
 void WatchStage::Place(Watcher& watcher) {
   const Revision compacted = std::max(compacted_revision(), source_->compacted_revision());
   const bool needs_store =
@@ -142,7 +142,7 @@ void WatchStage::RemoveFromGroups(Watcher& watcher) {
   }
 }
 
-// One scan for some of the unsynced watchers.
+// Runs one catch-up scan for some of the unsynced watchers.
 Status WatchStage::CatchUp() {
   CancelCompacted();
   if (unsynced_.empty()) return absl::OkStatus();
@@ -152,7 +152,7 @@ Status WatchStage::CatchUp() {
   ASSIGN_OR_RETURN(ReadEventsResult read,
                    source_->ReadEvents(chosen.front()->min_revision, delivered_revision(),
                                        kScanBytes, std::nullopt));
-  // A compaction came in between: cancelled by the next call.
+  // A compaction happened meanwhile. The next call cancels the affected watchers.
   if (read.error != Error::kNone) return absl::OkStatus();
 
   WatcherGroup group;
@@ -174,8 +174,8 @@ void WatchStage::CancelCompacted() {
   }
 }
 
-// Sweeps from old to new needs and starts over at the end, so that a watch far behind is not
-// overtaken for ever by others, nor holds them up.
+// Sweeps the unsynced watchers from old to new revisions and wraps around, so that a watch that is
+// far behind neither starves nor delays the others.
 std::vector<Watcher*> WatchStage::ChooseForScan() {
   auto it = unsynced_.lower_bound(scan_cursor_);
   if (it == unsynced_.end()) it = unsynced_.begin();
@@ -192,11 +192,11 @@ std::vector<Watcher*> WatchStage::ChooseForScan() {
   return chosen;
 }
 
-// `chosen` have collected what concerns them up to the revision `scanned`.
+// Sends what the `chosen` watchers have collected up to revision `scanned`, and regroups them.
 void WatchStage::FinishScan(const std::vector<Watcher*>& chosen, Revision scanned) {
   scan_cursor_ = std::min(scan_cursor_, ByNeed::Place(scanned + 1, 0));
   for (Watcher* watcher : chosen) {
-    if (watcher->min_revision > scanned) continue;  // its turn comes
+    if (watcher->min_revision > scanned) continue;  // A later scan serves it.
     unsynced_.erase(watcher);
     watcher->min_revision = watcher->more_from != Revision(0) ? watcher->more_from : scanned + 1;
     if (!watcher->collected.empty()) SendCollected(*watcher, delivered_revision());

@@ -21,7 +21,7 @@ StatusOr<WatchEvent> PreparedEvent::Make(bool with_previous) {
                     .prev_kv = with_previous ? *previous_ : SharedBytes()};
 }
 
-// A tombstone's row has no revision; its event has.
+// A tombstone's row has no revision, but its event needs mod_revision.
 SharedBytes PreparedEvent::EncodeDelete() const {
   return SharedBytes(KeyValueView{.key = view_.key, .mod_revision = revision()}.Encode());
 }

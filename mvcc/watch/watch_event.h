@@ -1,6 +1,6 @@
 #pragma once
-// PreparedEvent: one change of the store on its way to any number of watchers. Its watchers share
-// the bytes of the event and of the previous value, made once and only if wanted.
+// PreparedEvent prepares one store event for any number of watchers. The encoded event and the
+// previous value are computed lazily, once, and shared by all of them.
 
 #include <cstdint>
 #include <optional>
@@ -16,17 +16,17 @@ namespace kvorum::mvcc {
 
 class PreparedEvent {
  public:
-  // Both must outlive it. REQUIRES: event.row is canonical (the store wrote it).
+  // Both arguments must outlive this object. REQUIRES: event.row is a canonical KeyValue.
   PreparedEvent(const Event& event, const WatchSource& source);
 
   std::string_view key() const { return view_.key; }
   Revision revision() const { return event_.revision.main; }
   EventType type() const { return event_.type; }
 
-  // The event as a watch sees it. A Status is a fault of the disk.
+  // Returns the event as a watcher receives it. An error is a storage failure.
   StatusOr<WatchEvent> Make(bool with_previous);
 
-  // Whether Make needs nothing from the store for the previous row.
+  // Returns true if Make can provide the previous row without reading the store.
   bool knows_previous() const;
 
  private:
@@ -40,8 +40,8 @@ class PreparedEvent {
   const Event& event_;
   const WatchSource& source_;
   KeyValueView view_;
-  SharedBytes kv_;                       // set by the first Make
-  std::optional<SharedBytes> previous_;  // set by the first Make that wants it
+  SharedBytes kv_;                       // Set by the first Make.
+  std::optional<SharedBytes> previous_;  // Set by the first Make that needs it.
 };
 
 }  // namespace kvorum::mvcc

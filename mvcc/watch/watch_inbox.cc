@@ -7,7 +7,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Allocations around the bytes of a row.
+// Estimated memory per event in addition to its rows.
 constexpr int64_t kEventOverheadBytes = 128;
 constexpr int64_t kUnwatchedBytes = 64 << 10;
 
@@ -20,7 +20,7 @@ int64_t CostOf(const EventBatch& batch) {
   return cost;
 }
 
-// Remembers a dropped batch, in the spill that ends just before it if there is one.
+// Records a dropped batch, by extending the last queued Spill if possible.
 void AppendSpill(std::deque<WatchInput>* inputs, Revision revision) {
   if (!inputs->empty()) {
     if (auto* spill = std::get_if<Spill>(&inputs->back())) {
@@ -37,7 +37,7 @@ void AppendSpill(std::deque<WatchInput>* inputs, Revision revision) {
 void WatchInbox::PushBatch(EventBatch batch) {
   const int64_t cost = CostOf(batch);
   absl::MutexLock lock(&mutex_);
-  if (batch.compacted) Signal();  // its purge waits for the stage
+  if (batch.compacted) Signal();  // The purge waits for the stage to process this.
   if (!batch.compacted && event_bytes_ > 0 && event_bytes_ + cost > event_bytes_max_) {
     ++batches_dropped_;
     AppendSpill(&contents_.inputs, batch.revision);
@@ -51,7 +51,7 @@ void WatchInbox::Flush(bool watched) {
   absl::ReleasableMutexLock lock(&mutex_);
   if (contents_.inputs.empty()) return;
   if (!watched && event_bytes_ < kUnwatchedBytes) return;
-  lock.Release();  // or the stage would run into it, and sleep again
+  lock.Release();  // Otherwise the woken stage would block on the mutex.
   if (!WakeupBatch::Add(this)) changed_.SignalAll();
 }
 
@@ -68,7 +68,7 @@ bool WatchInbox::OfferLoneBatch() {
   if (batch == nullptr) return false;
   standing_in_ = true;
   mutex_.Unlock();
-  const bool delivered = stand_in_(*batch);  // it stays where it is: others only append
+  const bool delivered = stand_in_(*batch);  // `batch` stays valid: other threads only append.
   mutex_.Lock();
   standing_in_ = false;
   if (!delivered) return false;

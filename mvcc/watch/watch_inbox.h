@@ -1,12 +1,14 @@
 #pragma once
-// WatchInbox: what waits for the watch stage, event batches and stream requests.
+// WatchInbox is the watch stage's input queue for event batches and stream requests.
 //
-// Batches are bounded in bytes. At the bound a batch is dropped and only its revision kept, as part
-// of a Spill item at its place in the sequence; compactions and attached stores are never dropped.
-// Requests are bounded by their senders (WatchSink::Answer). Thread-safe, one consumer.
+// Queued batches are limited in bytes. Over the limit, a batch is dropped and a Spill item records
+// its revision at the same position in the queue. Compactions and attached stores are never
+// dropped. Senders limit the number of requests (see WatchSink::Answer). Thread-safe, with a single
+// consumer.
 //
-// While the consumer waits, a lone batch is offered to its stand-in, on the thread whose
-// WakeupBatch would wake it. The consumer stays in Wait meanwhile, so the two never run at once.
+// While the consumer is idle, a single batch may be delivered inline through StandIn, on the thread
+// whose WakeupBatch would otherwise wake the consumer. The consumer stays in Wait meanwhile, so the
+// two never run concurrently.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -30,14 +32,14 @@ namespace kvorum::mvcc {
 
 struct WatchStreamCore;
 
-// The dropped revisions [first, last]; to be read from the store.
+// The dropped revisions [first, last], which the stage must read from the store.
 struct Spill {
   Revision first;
   Revision last;
 };
 struct AttachSource {
   std::shared_ptr<const WatchSource> source;
-  // Of the source when it was attached.
+  // The source's revisions at the time it was attached.
   Revision current;
   Revision compacted;
 };
@@ -47,9 +49,9 @@ struct WatchRequest {
   enum class Kind { kOpen, kCreate, kCancel, kCancelIf, kProgress, kRoom, kClose };
   Kind kind;
   std::shared_ptr<WatchStreamCore> stream;
-  WatchCreate create;                          // kCreate
-  int64_t watch_id = 0;                        // kCancel
-  WatchStream::CancelReason reason = nullptr;  // kCancelIf
+  WatchCreate create;                          // For kCreate.
+  int64_t watch_id = 0;                        // For kCancel.
+  WatchStream::CancelReason reason = nullptr;  // For kCancelIf.
 };
 
 class WatchInbox final : private WakeupBatch::Target {
@@ -60,9 +62,9 @@ class WatchInbox final : private WakeupBatch::Target {
   WatchInbox(int64_t event_bytes_max, StandIn stand_in)
       : event_bytes_max_(event_bytes_max), stand_in_(std::move(stand_in)) {}
 
-  // Events wake nobody: the stage may sleep until Flush, which comes once for many batches.
+  // Queues events without waking the stage. Flush wakes it once for many batches.
   void PushBatch(EventBatch batch);
-  // While nothing is `watched`, the stage sleeps until there is memory worth giving back.
+  // Wakes the stage. If nothing is `watched`, does so only when enough memory can be freed.
   void Flush(bool watched);
   void PushAttach(AttachSource attach);
   void PushRequest(WatchRequest request);
@@ -72,11 +74,10 @@ class WatchInbox final : private WakeupBatch::Target {
     std::deque<WatchRequest> requests;
     bool empty() const { return inputs.empty() && requests.empty(); }
   };
-  // Everything that is here, each kind in order.
+  // Removes and returns all queued inputs and requests, each in order.
   Contents Take();
 
-  // Returns at once if something is here; else waits for it, for Wake or for the steady clock to
-  // reach `deadline`.
+  // Blocks until the inbox is not empty, Wake is called or the steady clock reaches `deadline`.
   void Wait(TimePoint deadline);
   void Wake();
 
@@ -85,7 +86,7 @@ class WatchInbox final : private WakeupBatch::Target {
  private:
   void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.SignalAll(); }
   void WakeIfFilled(Help help) override;
-  // False: the batch is left to the consumer.
+  // Tries to deliver the only queued batch inline. Returns false if the consumer must handle it.
   bool OfferLoneBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int64_t event_bytes_max_;
@@ -96,7 +97,7 @@ class WatchInbox final : private WakeupBatch::Target {
   int64_t event_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // the consumer waits
+  bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // True while the consumer is in Wait.
   bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,4 +1,4 @@
-// The requests of streams and progress; see watch_stage.h.
+// Stream requests and progress notifications. See watch_stage.h.
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// etcd's texts, which its clients turn back into errors.
+// These are etcd's messages, which its clients convert back into errors.
 constexpr char kReasonCompacted[] = "etcdserver: mvcc: required revision has been compacted";
 constexpr char kReasonEmptyRange[] = "mvcc: watcher range is empty";
 constexpr char kReasonDuplicateId[] = "mvcc: duplicate watch ID provided on the WatchStream";
@@ -19,7 +19,7 @@ metrics::Histogram& progress_seconds = metrics::Default().AddHistogram(
     "The total duration in seconds of running through the progress loop control stream response.",
     metrics::ExponentialBounds(.001, 2, 14));
 
-// Why `create` cannot be; empty if it can.
+// Returns the reason to reject `create`, or an empty string if it is valid.
 std::string ReasonToRefuse(const WatchStreamCore& stream, const WatchCreate& create) {
   if (create.start_revision < Revision(0)) return kReasonCompacted;
   if (!create.refusal.empty()) return create.refusal;
@@ -110,8 +110,8 @@ WatchResponse WatchStage::Create(WatchStreamCore& stream, WatchCreate& create) {
   watcher->progress_notify = create.progress_notify;
   watcher->fragment = create.fragment;
   const bool from_now = create.start_revision == Revision(0);
-  // The store may be ahead of what was delivered. Starting at the store's revision keeps a client
-  // from being sent a write it has seen acknowledged.
+  // The store may be ahead of the delivered revision. Starting after the store's revision avoids
+  // sending a write that the client has already seen acknowledged.
   CHECK_GE(current, delivered_revision()) << "events were published before they were visible";
   watcher->min_revision = from_now ? current + 1 : create.start_revision;
   watcher->progress_from = from_now ? current : create.start_revision;
@@ -149,8 +149,8 @@ void WatchStage::CancelIf(WatchStreamCore& stream, const WatchStream::CancelReas
   }
 }
 
-// True if everything up to the delivered revision was pushed and that revision is one the watch has
-// reached: not below its created header, not below the future revision it waits for.
+// Returns true if the watcher has received everything up to the delivered revision, and that
+// revision is not below its `created` header or its requested start revision.
 bool WatchStage::KnowsProgress(const Watcher& watcher) const {
   return watcher.state == WatcherState::kSynced && delivered_revision() >= watcher.progress_from;
 }
@@ -170,7 +170,7 @@ void WatchStage::Tick(TimePoint now) {
     const TimePoint begin = std::chrono::steady_clock::now();
     SendProgress(stream);
     progress_seconds.Observe(std::chrono::steady_clock::now() - begin);
-    // Ticks that were missed are not made up for.
+    // Missed ticks are skipped.
     stream.next_tick = std::max(stream.next_tick, now - stream.tick_period) + stream.tick_period;
     ticks_[{stream.next_tick, stream.serial}] = &stream;
   }
@@ -181,7 +181,7 @@ void WatchStage::SendProgress(WatchStreamCore& stream) {
     if (!watcher->progress_notify) continue;
     const bool quiet = std::exchange(watcher->quiet, true);
     if (!quiet || !KnowsProgress(*watcher)) continue;
-    // A full queue drops it: who has that much to read needs no sign of life.
+    // A full queue drops the response. A client with a backlog needs no progress notification.
     (void)stream.TrySend({.watch_id = id, .revision = delivered_revision()});
   }
 }

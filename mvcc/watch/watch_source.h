@@ -1,6 +1,6 @@
 #pragma once
-// The part of a store that the watch stage reads. A seam of its own, so that the stage is tested
-// against a model and a store can be exchanged under it (mvcc/watch/watchable_store.h, Attach).
+// WatchSource is the watch stage's read interface to a store. It allows testing the stage against a
+// model, and replacing the store at run time (see WatchableStore::Attach).
 
 #include <memory>
 #include <optional>
@@ -13,23 +13,24 @@
 
 namespace kvorum::mvcc {
 
-// Called on the stage's thread, the two revisions on the apply thread too. A Status is a fault of
-// the disk.
+// All methods are called on the stage's thread; the two revision accessors are also called on the
+// apply thread. An error is a storage failure.
 class WatchSource {
  public:
   virtual ~WatchSource() = default;
   virtual Revision current_revision() const = 0;
   virtual Revision compacted_revision() const = 0;
-  // As Store::ReadEvents.
+  // See Store::ReadEvents.
   virtual StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
                                                 std::optional<Revision> as_of) const = 0;
-  // The row of exactly that revision; nothing if it is gone.
+  // Returns the row at exactly `revision`, or nullopt if it no longer exists.
   virtual StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const = 0;
-  // The key's row as of `revision`; nothing if it did not exist or the revision is compacted.
+  // Returns the key's row at `revision`, or nullopt if the key did not exist or the revision is
+  // compacted.
   virtual StatusOr<std::optional<Row>> ReadKeyAt(std::string_view key, Revision revision) const = 0;
 };
 
-// Reads `store`.
+// Returns a WatchSource that reads `store`.
 std::shared_ptr<const WatchSource> NewStoreWatchSource(std::shared_ptr<const Store> store);
 
 }  // namespace kvorum::mvcc

@@ -8,10 +8,10 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Limits of one Step: events delivered, and bytes read back for a spill.
+// Limits per Step: the events delivered, and the bytes read from the store for a spill.
 constexpr int64_t kEventsPerStep = 2000;
 constexpr int64_t kSpillReadBytes = 1 << 20;
-// So many responses cost a stand-in no more than to wake the stage.
+// Delivering inline to this many watchers costs no more than waking the stage.
 constexpr int kStandInWatchers = 16;
 
 }  // namespace
@@ -55,8 +55,8 @@ StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
   }
   RETURN_IF_ERROR(HandleInputs());
   if (source_ == nullptr) return work_.inputs.empty() ? TimePoint::max() : now;
-  // Behind the batches that were queued when they were taken: who has seen a write acknowledged and
-  // then asks for progress is told of that write's revision.
+  // Requests run after the batches that were queued with them, so a progress request that follows
+  // an acknowledged write reports at least that write's revision.
   if (work_.inputs.empty()) HandleRequests(now);
   RETURN_IF_ERROR(CatchUp());
   Tick(now);
@@ -87,28 +87,28 @@ Status WatchStage::HandleInputs() {
 }
 
 StatusOr<int64_t> WatchStage::Handle(EventBatch& batch) {
-  if (source_ == nullptr) return 0;  // covered by the Attach that follows
+  if (source_ == nullptr) return 0;  // The next Attach covers this batch.
   if (batch.compacted) {
     set_compacted(std::max(compacted_revision(), *batch.compacted));
     return 0;
   }
-  if (batch.revision <= delivered_revision()) return 0;  // in the store when it was attached
+  if (batch.revision <= delivered_revision()) return 0;  // Already in the attached store.
   CHECK_EQ(batch.revision, delivered_revision() + 1) << "a revision was never published";
-  // Behind the last revision this thread would sleep, and may as well write. Before it, responses
-  // are better gathered by another.
+  // After the last revision this thread would sleep, so it may as well write the responses itself.
+  // Before that, another thread can batch them better.
   const WakeupBatch sinks(work_.inputs.size() == 1 ? Help::kWithoutBlocking : Help::kNone);
   RETURN_IF_ERROR(Notify(batch));
   return static_cast<int64_t>(batch.events.size());
 }
 
-// Reads a piece of what was dropped and delivers it as if it had been queued; `spill` shrinks.
+// Reads and delivers some of the dropped revisions, and removes them from `spill`.
 StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
   if (source_ == nullptr || spill.last <= delivered_revision()) {
     spill.first = spill.last + 1;
     return 0;
   }
   spill.first = std::max(spill.first, delivered_revision() + 1);
-  // Compactions behind it in the queue do not count yet; their purge waits for this stage.
+  // Compactions later in the queue do not apply yet, because their purge waits for this stage.
   ASSIGN_OR_RETURN(
       ReadEventsResult read,
       source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
@@ -127,12 +127,12 @@ StatusOr<int64_t> WatchStage::Handle(AttachSource& attach) {
   if (source_ == nullptr) return 0;
   UnsyncAllThatNeed(attach.current);
   set_delivered(attach.current);
-  // Later compactions arrive through the queue, in their turn.
+  // Later compactions arrive through the queue, in order.
   set_compacted(std::max(compacted_revision(), attach.compacted));
   return 0;
 }
 
-// Synced watchers that need a revision <= `last` will read it from the store.
+// Moves synced watchers that need a revision <= `last` to the unsynced group.
 void WatchStage::UnsyncAllThatNeed(Revision last) {
   std::vector<Watcher*> behind;
   synced_.ForEach([&](Watcher& watcher) {
@@ -146,7 +146,8 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
   }
 }
 
-// For a stand-in: one event, for a few watchers, with all that they want of it in memory.
+// Delivers `batch` inline if it is cheap: one event, few watchers and no store read. Otherwise
+// returns false.
 bool WatchStage::DeliverIfLight(const EventBatch& batch) {
   const bool next = work_.empty() && batch.revision == delivered_revision() + 1;
   if (!next || source_ == nullptr || batch.events.size() != 1) return false;
@@ -167,7 +168,7 @@ void WatchStage::CountSlow() {
   slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
 }
 
-// One revision to the synced watchers.
+// Delivers one revision to the synced watchers.
 Status WatchStage::Notify(const EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));

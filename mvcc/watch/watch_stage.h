@@ -1,9 +1,9 @@
 #pragma once
-// WatchStage: the WatchableStore. See mvcc/watch/watchable_store.h for the contract.
+// WatchStage implements WatchableStore. See mvcc/watch/watchable_store.h for the contract.
 //
-// Files: watch_stage.cc has Step and the event side (batches, spills, stores, compaction);
-// watch_requests.cc the streams' requests and progress; watch_delivery.cc collecting, sending,
-// victims and catch-up.
+// watch_stage.cc contains Step and the input handling (batches, spills, stores and compactions).
+// watch_requests.cc handles stream requests and progress notifications. watch_delivery.cc collects
+// and sends events, retries victims and runs catch-up scans.
 
 #include <atomic>
 #include <cstdint>
@@ -38,7 +38,7 @@ class WatchStage final : public WatchableStore {
   WatchStats stats() const override;
 
  private:
-  // Order of the unsynced watchers, so that those with near needs share a scan.
+  // Orders unsynced watchers by the next revision that they need, so that neighbors share a scan.
   struct ByNeed {
     using Place = std::pair<Revision, uint64_t>;
     using is_transparent = void;
@@ -95,7 +95,7 @@ class WatchStage final : public WatchableStore {
   Random* const random_;
   const WatchOptions options_;
 
-  // Synchronises itself.
+  // Internally synchronized.
   WatchInbox inbox_;
 
   // Written by the stage's thread, read by any.
@@ -106,7 +106,7 @@ class WatchStage final : public WatchableStore {
   std::atomic<int64_t> slow_count_{0};
   std::atomic<int64_t> events_sent_{0};
 
-  // The stage's thread only, or its stand-in's (watch_inbox.h).
+  // Accessed only by the stage's thread, or by a thread that delivers inline (watch_inbox.h).
   std::shared_ptr<const WatchSource> source_;
   WatchInbox::Contents work_;
   std::map<const WatchStreamCore*, std::shared_ptr<WatchStreamCore>> streams_;
@@ -114,8 +114,8 @@ class WatchStage final : public WatchableStore {
   WatcherGroup synced_;
   std::set<Watcher*, ByNeed> unsynced_;
   int64_t victims_ = 0;
-  ByNeed::Place scan_cursor_;      // where the next scan begins
-  std::vector<Watcher*> touched_;  // with something collected
+  ByNeed::Place scan_cursor_;      // Where the next catch-up scan begins.
+  std::vector<Watcher*> touched_;  // Watchers with collected events.
   uint64_t next_serial_ = 0;
 };
 

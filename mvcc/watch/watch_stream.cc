@@ -26,7 +26,7 @@ int64_t WatchStreamCore::TakeAutoId() {
 
 namespace {
 
-// Turns every call into a request of the stage.
+// Converts each call into a request in the stage's inbox.
 class StreamHandle final : public WatchStream {
  public:
   StreamHandle(WatchSink* sink, WatchInbox* inbox)
@@ -49,7 +49,7 @@ class StreamHandle final : public WatchStream {
   }
   void RequestProgress() override { Push({.kind = WatchRequest::Kind::kProgress}); }
   void OnRoom() override {
-    // The stage clears the flag before it looks at the victims, so no room is overlooked.
+    // The stage clears the flag before it retries the victims, so no signal is lost.
     if (!core_->room_signalled.exchange(true)) Push({.kind = WatchRequest::Kind::kRoom});
   }
 

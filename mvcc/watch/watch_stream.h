@@ -1,5 +1,5 @@
 #pragma once
-// The two sides of a WatchStream: the handle that api/ holds and the core that the stage knows.
+// A WatchStream consists of a handle, which api/ owns, and a core, which the stage uses.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -18,28 +18,28 @@
 
 namespace kvorum::mvcc {
 
-// Shared by the handle and the stage. The sink is reached only under the mutex, and Close clears it
-// under the same mutex: after Close has returned nobody touches the sink.
+// State shared by the handle and the stage. `sink` is only used under `mutex`, and Close clears it
+// under the same mutex, so the sink is never accessed after Close returns.
 struct WatchStreamCore {
   explicit WatchStreamCore(WatchSink* sink) : sink(sink) {}
 
-  // As WatchSink's; a closed stream takes and forgets everything.
+  // These forward to the WatchSink. A closed stream accepts and discards every response.
   bool TrySend(WatchResponse&& response);
   void Answer(std::optional<WatchResponse> response);
   void Close();
 
-  // An id nobody uses: the smallest from a counter that only goes up.
+  // Returns the next unused watch ID from an increasing counter.
   int64_t TakeAutoId();
 
   absl::Mutex mutex;
   WatchSink* sink ABSL_GUARDED_BY(mutex);
 
-  // A kRoom request is on its way already.
+  // True while a kRoom request is queued.
   std::atomic<bool> room_signalled{false};
 
   // The stage's thread only.
   std::map<int64_t, std::unique_ptr<Watcher>> watchers;
-  std::vector<Watcher*> victims;  // in the order they became it
+  std::vector<Watcher*> victims;  // In the order in which they became victims.
   int64_t next_auto_id = 0;
   uint64_t serial = 0;
   Duration tick_period{0};

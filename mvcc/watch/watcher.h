@@ -1,5 +1,5 @@
 #pragma once
-// Watcher: one watch as the stage knows it. Owned by its stream; the stage's thread only.
+// Watcher is the stage's state for one watch. Its stream owns it, and only the stage accesses it.
 
 #include <cstdint>
 #include <memory>
@@ -14,48 +14,48 @@ namespace kvorum::mvcc {
 
 struct WatchStreamCore;
 
-// Where a watcher is. All moves happen in WatchStage.
+// The group that a watcher belongs to. WatchStage makes all transitions.
 enum class WatcherState {
-  kSynced,    // entered at creation, after catch-up and from kVictim when nothing is missing
-  kUnsynced,  // entered at creation, by Attach and from kVictim when revisions are missing
-  kVictim,    // entered when the sink said no, or from kUnsynced when it did so to a sibling; left
-              // when the held response was taken
-  kGone,      // cancelled by a compaction or CancelIf, and told so: only its id is still taken
+  kSynced,    // Up to date. Entered at creation, after catch-up or from kVictim.
+  kUnsynced,  // Missing revisions. Entered at creation, by Attach or from kVictim.
+  kVictim,    // Waits for capacity in the sink, which rejected its response or, while it was
+              // unsynced, that of another watcher on the stream.
+  kGone,      // Cancelled by a compaction or CancelIf, and notified. Only its ID is still in use.
 };
 
 struct Watcher {
   // Constant after creation.
   WatchStreamCore* stream = nullptr;
   int64_t id = 0;
-  uint64_t serial = 0;  // unique in the stage; breaks ties in the unsynced order
+  uint64_t serial = 0;  // Unique within the stage. Breaks ties among unsynced watchers.
   std::string key;
-  std::string range_end;  // as KeyRange::end
+  std::string range_end;  // See KeyRange::end.
   bool no_put = false;
   bool no_delete = false;
   bool prev_kv = false;
   bool progress_notify = false;
   bool fragment = false;
-  // No progress below this: the revision of the created header, or the start that was asked for.
+  // The lowest revision that a progress response may report: the revision in the `created` header,
+  // or the requested start revision.
   Revision progress_from;
 
   WatcherState state = WatcherState::kUnsynced;
-  // The next revision it needs: everything below was sent, is held in `held`, or does not concern
-  // it.
+  // The next revision needed. Earlier events were sent, are in `held` or do not match the watch.
   Revision min_revision;
-  // No event since the last progress tick.
+  // True if no event was sent since the last progress tick.
   bool quiet = true;
-  // Of a victim: what the sink refused; null of one that only waits for room.
+  // The response that the sink rejected. Null for a victim that only waits for queue capacity.
   std::unique_ptr<WatchResponse> held;
 
-  // Scratch of one delivery: what is being collected for the next response.
+  // Events collected for the next response. Used only during one delivery.
   std::vector<WatchEvent> collected;
   int collected_revisions = 0;
   int64_t collected_bytes = 0;
   Revision collected_last;
-  // Set when the response is full: where the next one goes on.
+  // Set when the response is full, to the revision at which the next response starts.
   Revision more_from;
 
-  // Its place in the WatcherGroup that holds it.
+  // The watcher's position in its WatcherGroup.
   std::vector<Watcher*>* siblings = nullptr;
   size_t slot = 0;
 

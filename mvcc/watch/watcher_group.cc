@@ -5,7 +5,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// The tree's notation of an open end is the empty string, etcd's is one zero byte.
+// IntervalTree marks an unbounded end with an empty string, and etcd with one zero byte.
 std::string_view TreeEnd(const Watcher& watcher) {
   return watcher.range().unbounded() ? std::string_view() : std::string_view(watcher.range_end);
 }

@@ -1,8 +1,9 @@
 #pragma once
-// WatcherGroup: the watchers that want to hear of a key. Single keys by hash, ranges by an interval
-// tree, so that a change costs what matches it and not what is registered.
+// WatcherGroup finds the watchers that match a key. It indexes single keys in a hash map and ranges
+// in an interval tree, so the cost of an event depends on the matches rather than on the number of
+// watchers.
 //
-// Holds pointers, owns nothing. A watcher is in at most one group at a time. Not thread-safe.
+// The group does not own its watchers, and a watcher is in at most one group. Not thread-safe.
 // Follows etcd server/storage/mvcc/watcher_group.go.
 
 #include <functional>
@@ -18,9 +19,9 @@ namespace kvorum::mvcc {
 
 class WatcherGroup {
  public:
-  // REQUIRES: in no group.
+  // REQUIRES: `watcher` is not in any group.
   void Add(Watcher* watcher);
-  // REQUIRES: in this group.
+  // REQUIRES: `watcher` is in this group.
   void Remove(Watcher* watcher);
 
   // Calls `visit(Watcher&)` for every watcher whose range covers `key`. `visit` must not change the
@@ -35,7 +36,7 @@ class WatcherGroup {
     });
   }
 
-  // All of them; `visit` must not change the group.
+  // Calls `visit(Watcher&)` for every watcher. `visit` must not change the group.
   template <typename Visitor>
   void ForEach(Visitor&& visit) {
     for (auto& [key, watchers] : keys_) {
@@ -55,7 +56,7 @@ class WatcherGroup {
   };
   using Watchers = std::vector<Watcher*>;
 
-  // A node-based map: `siblings` points into it.
+  // The map must be node-based, because Watcher::siblings points into it.
   std::unordered_map<std::string, Watchers, Hash, std::equal_to<>> keys_;
   IntervalTree<Watchers> ranges_;
   size_t size_ = 0;
