@@ -26,7 +26,7 @@ ApplyStage::ApplyStage(Options options, Output output)
   term_.store(position.term.value());
 }
 
-// With several entries there are several writers, and the log has better things to do than to wait.
+// Several entries mean concurrent writers, so the WAL thread should not spend time applying inline.
 void ApplyStage::Push(std::vector<LogEntry> entries, Wakeup wakeup) {
   if (entries.size() > 1 || disk_full()) wakeup = Wakeup::kNow;
   inbox_.Push(Task(std::move(entries)), 1, wakeup);
@@ -44,12 +44,12 @@ bool ApplyStage::Step(Wait wait) {
 
 void ApplyStage::StandIn(std::vector<Task> tasks) {
   Work(std::move(tasks));
-  if (held_up_) inbox_.Wake();  // the stage's thread has fallen asleep without a time to try again
+  if (held_up_) inbox_.Wake();  // The stage's thread is sleeping without a retry deadline.
 }
 
 bool ApplyStage::Work(std::vector<Task> tasks) {
   for (Task& task : tasks) {
-    // The commit that is tried until there is room serves all that ask meanwhile.
+    // The commit that is being retried also satisfies these requests.
     if (held_up_ && std::holds_alternative<CommitRequest>(task)) continue;
     waiting_.push_back(std::move(task));
   }
@@ -62,7 +62,7 @@ bool ApplyStage::Work(std::vector<Task> tasks) {
   if (waiting_.empty()) return false;
   std::vector<Task> work = std::exchange(waiting_, {});
   for (size_t i = 0; i < work.size(); ++i) {
-    // Entries applied before a snapshot are finished before it.
+    // Commit the entries that precede a snapshot before installing it.
     if (std::holds_alternative<raft::SnapshotPtr>(work[i]) && commit_wanted_) Commit();
     if (held_up_) {
       std::move(work.begin() + static_cast<ptrdiff_t>(i), work.end(), std::back_inserter(waiting_));
@@ -80,7 +80,7 @@ void ApplyStage::TryAgain() {
   Take(snapshot);
 }
 
-// The last snapshot contains everything that comes before it.
+// Drops all tasks before the last queued snapshot, which includes their effects.
 void ApplyStage::SkipToSnapshot() {
   const auto last = std::find_if(waiting_.rbegin(), waiting_.rend(), [](const Task& task) {
     return std::holds_alternative<raft::SnapshotPtr>(task);
@@ -166,8 +166,8 @@ void ApplyStage::GoOn() {
   held_up_ = false;
 }
 
-// Those of this batch and those behind it. The alarm that would tell them cannot be applied before
-// there is space.
+// Fails the requests of this batch and all later ones. They cannot wait for the NOSPACE alarm,
+// because it cannot be applied until there is space.
 void ApplyStage::AnswerNoSpace() {
   options_.wait_list->RecordReceipts(batch_.results);
   options_.wait_list->FailAll(Error::kNoSpace);
@@ -184,7 +184,7 @@ void ApplyStage::Finish() {
   }
   output_.on_applied(batch_index_);
   for (const Term term : batch.terms_started) output_.on_term_started(term);
-  // Before the results are given out, which would otherwise answer those that have to wait.
+  // This must precede Complete, which would otherwise resume the requests that wait for the alarm.
   if (!batch.raise_no_space.empty()) output_.raise_no_space(std::move(batch.raise_no_space));
   const std::vector<WaitList::SlowCall> slow = options_.wait_list->Complete(batch.results);
   options_.read_index->OnApplied(batch_index_);

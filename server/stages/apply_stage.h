@@ -1,17 +1,18 @@
 #pragma once
-// ApplyStage: the one writer of the replicated state. Takes committed entries in index order, none
-// beyond what this member's own log holds durably; applies everything queued and commits it to the
-// store as one write, which also carries the index. Only then are calls answered, reads released
-// and raft told.
+// ApplyStage is the only writer of the replicated state. It receives committed entries in index
+// order, but only those that are also durable in this member's WAL. It applies everything queued
+// and commits it to the store as one write, which includes the applied index. Only then does it
+// complete requests, release linearizable reads and notify the raft loop.
 //
-// A full disk stops it, not the process: the same batch is tried again until there is room, so
-// nothing is skipped, and all calls that wait are told meanwhile. A snapshot from the leader is
-// tried again likewise; one that comes behind a batch without room takes its place, since it holds
-// the batch and may bring the room. Any other failure of the store ends the process.
+// A full disk pauses the stage instead of exiting the process. The stage retries the same batch
+// until there is space, so nothing is skipped, and meanwhile fails waiting requests with kNoSpace.
+// Installing a snapshot from the leader is retried in the same way. A snapshot queued after a
+// blocked batch replaces that batch, because it contains the batch and may free space. Any other
+// store failure is fatal.
 //
-// Threads: Push, RequestCommit, OnFlushed and the accessors on any, the rest on the stage. While
-// that is idle, a thread that may block can apply a lone entry in its place (bounded_queue.h).
-// Follows etcd server/etcdserver/server.go applyAll.
+// Push, RequestCommit, OnFlushed and the accessors are thread-safe; the rest runs on the stage's
+// thread. While the stage is idle, a thread that may block can apply a single entry inline
+// (bounded_queue.h). Follows etcd server/etcdserver/server.go applyAll.
 
 #include <atomic>
 #include <functional>
@@ -34,54 +35,57 @@ namespace kvorum::server {
 
 class ApplyStage : public Stage {
  public:
-  // Between two attempts to commit to a full disk.
+  // Interval between attempts to commit to a full disk.
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 
   // All pointers must outlive the stage.
   struct Options {
     StoreSlot* store = nullptr;
-    Applier* applier = nullptr;  // of requests
+    Applier* applier = nullptr;  // Applies client requests.
     Membership* membership = nullptr;
     LocalSnapshots* snapshots = nullptr;
     WaitList* wait_list = nullptr;
     ReadIndexQueue* read_index = nullptr;
     Clock* clock = nullptr;
-    // An entry that takes longer is worth a line in the log.
+    // Entries that take longer to apply are reported in the server log.
     Duration expected_duration = std::chrono::milliseconds(100);
   };
-  // Called on the stage's thread or its stand-in's; must not block.
+  // These callbacks run on the stage's thread or on a thread that applies inline. Except for
+  // `install`, they must not block.
   struct Output {
     std::function<void(Index, raftpb::ConfChange)> on_conf_change;
     std::function<void(Index)> on_applied;
     std::function<void(Term)> on_term_started;
-    // There is something for the compactor.
+    // Signals that a compaction was applied and the compactor has work.
     std::function<void()> on_compaction;
-    // Replaces the store by the database received for this snapshot, which stands at its index, and
-    // all that is made of it. May take long. To be called again later if it is ResourceExhausted,
-    // no room, or Unavailable, not yet; there are no other errors.
+    // Replaces the store, and all state derived from it, with the database received for this
+    // snapshot. It may be slow. The only errors are ResourceExhausted (disk full) and Unavailable
+    // (not ready yet); the stage retries after both.
     std::function<Status(const raft::SnapshotPtr&)> install;
-    // The store's disk is full: whoever can do without some of it leaves it to the store.
+    // Signals that the store's disk is full, so other components should release spare space.
     std::function<void()> make_room;
-    // This member is out of space; the calls with these ids wait for the alarm.
+    // Raises the NOSPACE alarm for this member. The requests with these IDs wait for the alarm.
     std::function<void(std::vector<uint64_t>)> raise_no_space;
   };
 
   ApplyStage(Options options, Output output);
 
-  // kMayWait: a lone entry may be applied by the thread of the caller's WakeupBatch.
+  // Queues committed entries. With kMayWait, a single entry may be applied inline by the thread of
+  // the caller's WakeupBatch.
   void Push(std::vector<LogEntry> entries, Wakeup wakeup = Wakeup::kNow);
-  // A snapshot from the leader, durable in the log, takes the place of everything applied so far.
+  // Queues a snapshot from the leader, already recorded in the WAL, which replaces the applied
+  // state.
   void Push(raft::SnapshotPtr snapshot);
-  // Makes a commit even if there is nothing to apply, for rows that others left in the batch.
+  // Forces a commit even if there is nothing to apply, to write rows that other components added.
   void RequestCommit();
   void OnFlushed();
 
   bool Step(Wait wait) override;
   void Wake() override { inbox_.Wake(); }
 
-  // Of the last entry applied and committed to the store.
+  // Returns the index of the last entry that was applied and committed to the store.
   Index applied() const { return Index(applied_.load(std::memory_order_acquire)); }
-  // Since the last try to commit. Nothing is applied until this passes.
+  // Returns true if the last commit attempt failed for lack of space. Nothing is applied meanwhile.
   bool disk_full() const { return disk_full_.load(std::memory_order_relaxed); }
   Term term() const { return Term(term_.load(std::memory_order_relaxed)); }
 
@@ -109,19 +113,20 @@ class ApplyStage : public Stage {
   const Output output_;
   EntryApplier entries_;
 
-  // Unbounded here: the raft loop hands out only so many bytes before it hears OnApplied.
+  // This queue needs no limit, because the raft loop limits the bytes that it hands out before it
+  // receives OnApplied.
   BoundedQueue<Task> inbox_;
 
-  // The stage's alone.
-  bool held_up_ = false;          // by a batch or a snapshot that is to be tried again
-  raft::SnapshotPtr installing_;  // null: it is a batch
-  std::vector<Task> waiting_;     // behind it
+  // Accessed only by the stage.
+  bool held_up_ = false;          // True while a batch or a snapshot waits for a retry.
+  raft::SnapshotPtr installing_;  // The snapshot to retry, or null for a batch.
+  std::vector<Task> waiting_;     // Tasks queued after the one to retry.
   TimePoint retry_at_;
   bool commit_wanted_ = false;
-  AppliedBatch batch_;  // applied, not yet committed
+  AppliedBatch batch_;  // Applied but not yet committed to the store.
   Index batch_index_;
   Term batch_term_;
-  uint64_t batch_bytes_ = 0;  // of log
+  uint64_t batch_bytes_ = 0;  // The batch's size in the Raft log.
   TraceLog trace_;
 
   // Written by the stage, read by any.

@@ -1,8 +1,9 @@
 #pragma once
-// DelayedCalls: things to do again after a while: questions to a leader that is not there yet. A
-// job of the timers stage.
+// DelayedCalls runs callbacks after a delay, for example to retry a request while there is no
+// leader. It is a job of the timers stage.
 //
-// Threads: After and Close on any, Step on the stage, where the calls run; they must not block.
+// After and Close are thread-safe. Step runs the callbacks on the stage's thread, so they must not
+// block.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -20,11 +21,11 @@ class DelayedCalls final : public Job {
   // `clock` must outlive this.
   explicit DelayedCalls(const Clock& clock) : clock_(clock) {}
 
-  // Bounded by the callers: one call under way each. After Close, and when that comes, `call` runs
-  // at once.
+  // Schedules `call`. There is no queue limit, because each request has at most one pending call.
+  // Close runs pending calls immediately, as does After once closed.
   void After(Duration delay, std::function<void()> call);
   TimePoint Step(TimePoint now) override;
-  // The server stops: nothing is worth waiting for.
+  // Runs all pending calls without further delay. Called at shutdown.
   void Close();
   bool closed() const;
 

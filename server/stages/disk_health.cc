@@ -63,7 +63,8 @@ void DiskStall::Tick(raft::RawNode& node) {
 
 void DiskFull::Tick(raft::RawNode& node, bool full) {
   if (!full || node.role() != raft::Role::kLeader) return asked_.clear();
-  if (node.transferee() != raft::kNone) return;  // which has an election timeout to take over
+  // The transferee has an election timeout to take over.
+  if (node.transferee() != raft::kNone) return;
   const MemberId target = node.BestTransferee(asked_);
   if (target == raft::kNone) return asked_.clear();
   if (asked_.empty()) {

@@ -1,8 +1,8 @@
 #pragma once
-// How a member of several gets by while one of its disks does not work: that under its raft log
-// stands still, or that under its store is full.
+// Failover policies for a member of a multi-member cluster whose WAL disk has stalled or whose
+// backend disk is full.
 //
-// Threads: the raft loop alone.
+// Both classes are used only by the raft loop.
 
 #include <cstddef>
 #include <vector>
@@ -12,25 +12,26 @@
 
 namespace kvorum::server {
 
-// DiskStall: what a member of several does while the disk under its raft log stands still.
+// DiskStall gives up the leadership while the WAL disk is stalled.
 //
-// Heartbeats go on meanwhile, so a leader would keep its place, and the others would commit what it
-// sends. But it applies only what is durable here: its clients would wait for the one disk that
-// does not work. So it hands the leadership to another voter, steps down if that has not come about
-// within an election timeout, and, leader or not, does not campaign before its disk works again.
+// Heartbeats continue during a stall, so a leader would stay in office and the followers would
+// commit its entries. But it applies only entries that are durable locally, so its clients would
+// wait for the stalled disk. The leader therefore transfers leadership to another voter, and steps
+// down if that does not succeed within an election timeout. No member with a stalled disk
+// campaigns.
 //
-// Stalled: there are unfinished writes, and for more than an election timeout none was finished.
-// That is how long the cluster would do without a leader that died, so waiting longer would be
-// worse than an election. A disk that is merely slow, and finishes one write after the other, has
-// not stalled, however many wait. Time is counted in ticks of the loop, so that a process which was
-// stopped or starved does not blame its disk.
+// The disk is stalled if writes are outstanding and none has completed for more than an election
+// timeout. The cluster would replace a dead leader in that time, so waiting longer would be worse
+// than an election. A slow disk that keeps completing writes is not stalled, however long its
+// queue. Time is counted in raft ticks, so that a suspended or CPU-starved process does not blame
+// its disk.
 //
-// The leadership goes only if that helps: if something is committed which is not durable here. With
-// an idle cluster, two voters, or the other voters down, nobody could lead without this disk
-// either. A sole voter just waits.
+// The leader yields only if that helps, which is when entries are committed but not durable
+// locally. In an idle cluster, with two voters, or with the other voters down, no other leader
+// would make more progress without this disk. A sole voter just waits.
 //
-// In etcd the raft loop writes the log itself, so a stall ends its heartbeats and the others have
-// to find out.
+// In etcd the raft loop writes the WAL itself, so a stall stops its heartbeats and the followers
+// must detect that.
 class DiskStall {
  public:
   struct Options {
@@ -39,21 +40,21 @@ class DiskStall {
   };
   explicit DiskStall(const Options& options) : options_(options) {}
 
-  // So many writes were handed to the WAL stage, or came back from it.
+  // These record that `writes` writes were submitted to, or completed by, the WAL stage.
   void Begun(size_t writes);
   void Finished(size_t writes);
-  // Some are under way.
+  // Returns true if any write is outstanding.
   bool writing() const { return unfinished_ > 0; }
 
-  // A tick has passed: does what is due with `node`, and tells the log where a stall begins and
-  // ends.
+  // Handles one tick: transfers leadership or steps down if necessary, and reports the start and
+  // end of a stall in the server log.
   void Tick(raft::RawNode& node);
 
-  // ---- Parts, for tests ----
+  // ---- Internals, public for tests ----
 
   enum class Advice { kNone, kHandOver, kStepDown };
-  // A tick has passed. `holds_up`: this member leads, and entries are committed that are not
-  // durable here.
+  // Advances by one tick and returns the action to take. `holds_up` is true if this member is the
+  // leader and has committed entries that are not durable locally.
   Advice Advance(bool holds_up);
   bool stalled() const { return silent_ticks_ > options_.election_timeout_ticks; }
 
@@ -61,30 +62,30 @@ class DiskStall {
   void Report();
 
   const Options options_;
-  size_t unfinished_ = 0;  // writes
-  // Ticks since one was finished, or since the first of them was begun.
+  size_t unfinished_ = 0;  // Outstanding writes.
+  // Ticks since a write last completed, or since the first outstanding write was submitted.
   int silent_ticks_ = 0;
-  int handing_over_ticks_ = 0;  // since the first attempt; 0: none was made
-  int reported_ticks_ = 0;      // of a stall that the log knows of; 0: of none
+  int handing_over_ticks_ = 0;  // Ticks since the transfer began; 0 if there is none.
+  int reported_ticks_ = 0;      // Length of the stall that has been logged; 0 if there is none.
 };
 
-// DiskFull: what a leader of several does while the disk under its store has no room.
+// DiskFull transfers leadership away from a leader whose backend disk is full.
 //
-// Nothing is applied here then: writes through this member are refused, linearizable reads wait.
-// Its raft log goes on, so the others would not find out, and once a leader holds all that it may
-// hold unapplied, nobody could write any more. So the leadership is offered to the other voters,
-// one after the other, until one takes it or there is room again. A voter whose disk is also full
-// refuses the leadership (RaftLoop). Nobody steps down or is kept from an election, or a cluster
-// that is full everywhere would have no leader.
+// Such a member applies nothing: it rejects writes, and its linearizable reads wait. Its WAL keeps
+// working, so the followers would not notice, and all writes in the cluster would stop once the
+// leader reached its limit of unapplied entries. It therefore offers the leadership to each other
+// voter in turn, until one accepts or space is available again. A voter whose disk is also full
+// declines (RaftLoop). No member steps down or is barred from elections, because a cluster in which
+// every disk is full would then have no leader.
 //
-// In etcd a full disk ends the process, and another member takes over.
+// In etcd a full disk exits the process, and another member takes over.
 class DiskFull {
  public:
-  // A tick has passed. `full`: for want of room the store takes nothing.
+  // Handles one tick. `full` is true if the store cannot accept writes for lack of disk space.
   void Tick(raft::RawNode& node, bool full);
 
  private:
-  std::vector<MemberId> asked_;  // to take over; begins anew when all were
+  std::vector<MemberId> asked_;  // Voters already tried. Cleared once all have been tried.
 };
 
 }  // namespace kvorum::server

@@ -9,7 +9,7 @@ namespace kvorum::server {
 
 bool DiskRoom::Refuses(int64_t cost) {
   if (cost == 0) return false;
-  // A fast disk is full sooner than the next look is due.
+  // A fast disk can fill up before the next periodic check.
   if (unseen_.fetch_add(cost, std::memory_order_relaxed) + cost > kLookBytes) {
     Look();
   } else {
@@ -36,11 +36,11 @@ void DiskRoom::MakeRoom() {
 DiskRoom::Lack DiskRoom::Measure(int64_t left) {
   const WalStage& log = *options_.log;
   const bool shared = log_shares_disk_;
-  // The next segment is the store's to use only until the log begins it.
+  // The store can use the spare segment's space only until the WAL starts writing to it.
   const uint64_t spare = log.spare_bytes();
   const bool lends = shared && log.room_bytes() >= spare + kKeptLogBytes;
   int64_t lacking = kKeptBytes - left - (lends ? static_cast<int64_t>(spare) : 0);
-  // The log takes its next segment when it needs it, if there is room for one.
+  // The WAL allocates its next segment on demand, so there must be space for one.
   const bool log_ends = log.room_bytes() < kKeptLogBytes;
   if (log_ends && shared) lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
   const bool of_log = log_ends && !shared && lacking <= 0;
@@ -66,7 +66,7 @@ void DiskRoom::Look() {
   unseen_.store(0, std::memory_order_relaxed);
   const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
   if (!left.ok()) return;
-  if (*left < 0) MakeRoom();  // what is in memory would not fit
+  if (*left < 0) MakeRoom();  // The memtables would not fit.
   const Lack lack = Measure(*left);
   {
     absl::MutexLock lock(&mutex_);
@@ -77,7 +77,7 @@ void DiskRoom::Look() {
     LOG_WARN("little space left on the disk; refusing requests that need more of it",
              {"directory", lack.directory}, {"free-bytes", lack.free_bytes},
              {"needed-bytes", lack.needed_bytes});
-    options_.flush();  // much of it may be for what is still in memory
+    options_.flush();  // Much of the shortage may be space reserved for the memtables.
   } else {
     LOG_INFO("there is space again on the disk; taking all requests", {"directory", lack.directory},
              {"free-bytes", options_.env->FreeBytes(lack.directory).value_or(0)});

@@ -1,15 +1,15 @@
 #pragma once
-// DiskRoom: keeps back the room that it takes to make room.
+// DiskRoom reserves enough disk space to run a compaction.
 //
-// A compaction is logged, applied and written out before it frees anything. On a disk that is full
-// to the last byte none of that can be done, and an operator could not get out without deleting
-// files. So while little is left, requests that add to the store are refused, as with a quota that
-// is used up; compactions and deletions go on. Other programs can fill the disk all the same: then
-// the raft log lends the store what it has reserved for its next segment.
+// A compaction must be written to the WAL, applied and flushed before it frees anything. None of
+// that works on a completely full disk, and an operator could then recover only by deleting files.
+// So while free space is low, requests that grow the store are rejected, as when the quota is
+// exceeded; compactions and deletions continue. If another program fills the disk anyway, the WAL
+// releases its preallocated next segment for the store to use.
 //
-// The log says when requests are refused and when they are taken again, and how much room that
-// takes; so does Maintenance.Status in between. The refusals themselves have etcd's text for a full
-// database, by which clients know it.
+// The server log reports when rejections start and stop and how much space is needed, and
+// Maintenance.Status reports the shortage while it lasts. Rejected requests get etcd's error for a
+// full database, which clients recognize.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -31,11 +31,12 @@ namespace kvorum::server {
 
 class DiskRoom {
  public:
-  // Of the disk, beyond what is still to be written out, and of the log's present segment.
+  // kKeptBytes is the free space required in addition to the unflushed memtables. kKeptLogBytes is
+  // the space required in the current WAL segment.
   static constexpr int64_t kKeptBytes = 16 << 20;
   static constexpr uint64_t kKeptLogBytes = 4 << 20;
   static constexpr Duration kInterval = std::chrono::milliseconds(100);
-  // Taken in since the last look: then the next is due, too.
+  // Free space is rechecked after admitting this many bytes, even within kInterval.
   static constexpr int64_t kLookBytes = 1 << 20;
 
   struct Options {
@@ -44,28 +45,28 @@ class DiskRoom {
     const StoreSlot* store = nullptr;
     const Clock* clock = nullptr;
     WalStage* log = nullptr;
-    // Has the store written out soon.
+    // Requests a flush of the store's memtables.
     std::function<void()> flush;
   };
   // Everything that the options point to must outlive this.
   explicit DiskRoom(Options options) : options_(std::move(options)) {}
 
-  // Whether a client's request with this SpaceCost has to wait for more room. Looks at the disk now
-  // and then. Any thread.
+  // Returns true if a client request with this SpaceCost must be rejected for lack of disk space.
+  // Rechecks the free space when due. Thread-safe.
   bool Refuses(int64_t cost);
-  // Looks at the disk if that is due, for times when nobody writes. Any thread.
+  // Rechecks the free space if kInterval has passed, for periods without writes. Thread-safe.
   void Refresh();
-  // Says how much is free, and how much has to be until requests are taken again; empty while they
-  // are. Any thread.
+  // Returns a message with the free and the required space, or "" if requests are being accepted.
+  // Thread-safe.
   std::string Shortage() const;
-  // The store lacks room now. Any thread.
+  // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
   void MakeRoom();
-  // The job that looks at the disk for the log and for metrics; it may block.
+  // The periodic job that checks the disk for the server log and for metrics. It may block.
   TimePoint Step(TimePoint now);
   const DiskUsage& usage() const { return usage_; }
 
  private:
-  // Of the disk that has too little.
+  // Describes the disk that is short of space.
   struct Lack {
     bool low = false;
     std::string directory;
@@ -78,8 +79,8 @@ class DiskRoom {
   Lack MeasureWalDisk();
 
   const Options options_;
-  // The flags do not tell: --wal-dir may be on the backend's file system, and member/wal may be a
-  // mount point or a symbolic link.
+  // This cannot be derived from the flags: --wal-dir may be on the backend's file system, and
+  // member/wal may be a mount point or a symbolic link.
   const bool log_shares_disk_ =
       OnSameFileSystem(*options_.env, options_.paths.wal, options_.paths.member);
   // The directory that messages name for the backend's file system.
@@ -87,8 +88,8 @@ class DiskRoom {
       OnSameFileSystem(*options_.env, options_.paths.data, options_.paths.member)
           ? options_.paths.data
           : options_.paths.member;
-  std::atomic<int64_t> look_at_ = 0;  // not before
-  std::atomic<int64_t> unseen_ = 0;   // bytes let in since the last look
+  std::atomic<int64_t> look_at_ = 0;  // Earliest time of the next periodic check.
+  std::atomic<int64_t> unseen_ = 0;   // Bytes admitted since the last check.
   std::atomic<bool> low_ = false;
   mutable absl::Mutex mutex_;
   Lack lack_ ABSL_GUARDED_BY(mutex_);

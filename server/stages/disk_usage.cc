@@ -4,7 +4,7 @@
 
 namespace kvorum::server {
 
-// Files come and go meanwhile: one that is not there any more counts nothing.
+// Files may be deleted during the walk; those count as 0.
 uint64_t DiskUsage::BytesBelow(const std::string& dir) const {
   uint64_t bytes = 0;
   for (const std::string& name : env_.List(dir).value_or(std::vector<std::string>())) {

@@ -1,6 +1,6 @@
 #pragma once
-// DiskUsage: how much of the disk this member takes, and how much is left, as metrics. The raft log
-// alone may keep 2 GiB for followers, beside a database of a few megabytes.
+// DiskUsage exports this member's used and free disk space as metrics. The database size is no
+// substitute: the WAL may retain 2 GiB for followers next to a database of a few megabytes.
 //
 //   kvorum_disk_used_bytes{part="wal|snap|store"}
 //   kvorum_disk_free_bytes{part="data|wal|snap"}
@@ -8,7 +8,7 @@
 // Free space is reported for "snap" only if member/snap has a file system of its own, and not at
 // all for a file system without a capacity.
 //
-// A scrape reads what the last look has found, so it never waits for a disk that stands still.
+// A scrape returns the last measurement, so it never blocks on a stalled disk.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -32,9 +32,9 @@ class DiskUsage {
   // `env` must outlive this.
   DiskUsage(Env& env, DataPaths paths) : env_(env), paths_(std::move(paths)) {}
 
-  // A job that may block: asks for the size of each file, some microseconds each.
+  // Measures the disk. It may block, because it stats each file (a few microseconds per file).
   TimePoint Step(TimePoint now);
-  // Any thread. Nothing before the first Step.
+  // Adds the last measurement to `samples`, or nothing before the first Step. Thread-safe.
   void Collect(metrics::Samples* samples) const;
 
  private:

@@ -1,13 +1,13 @@
 #pragma once
-// HeldProposals: writes and member changes on their way from the raft loop's inbox into the log,
-// while there is no leader to take them, or the log cannot keep up.
+// HeldProposals buffers writes and membership changes between the raft loop's inbox and the Raft
+// log, while there is no leader or the log cannot keep up.
 //
-// A proposal leaves in one of three ways: it enters the log, or it is failed in the wait list, as
-// its deadline has passed or as it was good for one term's leader only, or there is no room for it.
-// Writes keep their order, member changes theirs. Proposals that other members have forwarded wait
-// here for a leader, too; their calls are not in this wait list, so they are given up in silence.
+// A proposal is either passed to Raft or failed in the wait list. It fails if its deadline passes,
+// if it was valid only for the leader of one term, or if the buffer is full. Writes keep their
+// order, and so do membership changes. Proposals forwarded by other members also wait here for a
+// leader. They are not in this member's wait list, so they are dropped silently.
 //
-// Threads: the raft loop's.
+// Used only by the raft loop.
 
 #include <cstdint>
 #include <deque>
@@ -21,36 +21,36 @@
 namespace kvorum::server {
 
 struct Proposal {
-  uint64_t request_id = 0;  // in the wait list
+  uint64_t request_id = 0;  // The request's ID in the wait list.
   TimePoint deadline;
   SharedBytes data;
-  // Unless 0: given up with kNotLeader when this member does not lead in this term any more, so
-  // that it never reaches another leader.
+  // If not 0, the proposal fails with kNotLeader once this member is no longer the leader of this
+  // term, so that it never reaches another leader.
   Term leads_in{0};
 };
 
 struct ConfChangeProposal {
-  raftpb::ConfChange change;  // its id is the request's
+  raftpb::ConfChange change;  // Its `id` is the request ID.
   TimePoint deadline;
 };
 
 struct ForwardedProposal {
-  raft::Message message;  // kProp
+  raft::Message message;  // Always of type kProp.
   TimePoint deadline;
 };
 
-// Memory that they take.
+// These return the memory that their argument uses, in bytes.
 int64_t CostOf(const raft::Message& message);
 int64_t CostOf(const Proposal& proposal);
 int64_t CostOf(const ConfChangeProposal& proposal);
 
 class HeldProposals {
  public:
-  // `wait_list` must outlive this. At least one is held, however large.
+  // `wait_list` must outlive this. An empty buffer accepts a proposal of any size.
   HeldProposals(int64_t limit_bytes, WaitList* wait_list)
       : limit_bytes_(limit_bytes), wait_list_(*wait_list) {}
 
-  // Beyond the limit it fails with kTooManyRequests.
+  // Buffers the proposal, or fails it with kTooManyRequests if that would exceed the limit.
   void Hold(Proposal proposal);
   void Hold(ConfChangeProposal proposal);
   void Hold(ForwardedProposal proposal);
@@ -58,12 +58,13 @@ class HeldProposals {
   bool empty() const { return writes_.empty() && changes_.empty() && forwarded_.empty(); }
   int64_t bytes() const { return bytes_; }
 
-  // Those whose deadline has passed end with kDeadlineExceeded: not having entered the log, they
-  // are as if they had never begun.
+  // Fails expired proposals with kDeadlineExceeded. They never entered the Raft log, so they are
+  // certain to have no effect.
   void Expire(TimePoint now);
-  // Those that only the leader of another term than the node's may make end with kNotLeader.
+  // Fails proposals with kNotLeader if `node` is not the leader of their `leads_in` term.
   void GiveUpDeposed(const raft::RawNode& node);
-  // All writes, and member changes until one is under way: the next one raft would swallow.
+  // Proposes all writes, and membership changes until one is pending, because Raft would silently
+  // drop a second one.
   void ProposeTo(raft::RawNode& node);
 
  private:
@@ -76,7 +77,7 @@ class HeldProposals {
   std::deque<Proposal> writes_;
   std::deque<ConfChangeProposal> changes_;
   std::deque<ForwardedProposal> forwarded_;
-  int64_t bytes_ = 0;  // of all
+  int64_t bytes_ = 0;  // Total size of the three queues.
 };
 
 }  // namespace kvorum::server

@@ -1,6 +1,6 @@
 #pragma once
-// JobStage: a stage of things to be done now and then. Two of them make up a server's background:
-// `timers`, whose jobs never block, and `maintenance`, whose jobs may.
+// JobStage runs periodic and on-demand background jobs on one thread. A server has two: `timers`,
+// whose jobs never block, and `maintenance`, whose jobs may.
 
 #include <functional>
 #include <memory>
@@ -21,20 +21,20 @@ class Job {
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
 
-  // Does what there is to do and returns when it wants to run again: `now` for at once,
-  // TimePoint::max() for not before RunSoon. On the thread of the stage.
+  // Does the pending work on the stage's thread and returns the time of the next run: `now` for
+  // immediately, or TimePoint::max() for not until RunSoon.
   virtual TimePoint Step(TimePoint now) = 0;
-  // Makes Step due, once the job has a stage. Any thread.
+  // Schedules Step as soon as possible, provided the job has been added to a stage. Thread-safe.
   void RunSoon();
 
  private:
   friend class JobStage;
   JobStage* stage_ = nullptr;
-  size_t number_ = 0;  // there
+  size_t number_ = 0;  // The job's index in `stage_`.
 };
 
-// For a job with much to do, in pieces: when to go on, having worked on this piece since `began`.
-// Half of the time belongs to others, of whom some may have been waiting for the same lock or disk.
+// Returns when a long job should continue after a step that started at `began`. The job sleeps as
+// long as it worked, which leaves half of the time to other users of the same lock or disk.
 TimePoint AfterRest(const Clock& clock, TimePoint began);
 
 class JobStage : public Stage {
@@ -42,11 +42,12 @@ class JobStage : public Stage {
   // `clock` must outlive the stage.
   explicit JobStage(const Clock& clock) : clock_(clock) {}
 
-  // All before the first Step; jobs are due at once. This one must outlive the stage's steps.
+  // Adds a job that is due immediately. All jobs must be added before the first Step. `job` must
+  // outlive the stage's steps.
   void Add(Job& job);
-  // The stage keeps this one.
+  // Adds a job that the stage owns.
   Job& Add(std::unique_ptr<Job> job);
-  // A function as a job.
+  // Adds a job that calls `step`.
   Job& Add(std::function<TimePoint(TimePoint now)> step);
 
   bool Step(Wait wait) override;
@@ -62,7 +63,7 @@ class JobStage : public Stage {
   TimePoint NextDue() const;
 
   const Clock& clock_;
-  BoundedQueue<size_t> inbox_{1};  // bounded by the number of callers
+  BoundedQueue<size_t> inbox_{1};  // Bounded by the number of callers.
   std::vector<Entry> jobs_;
   std::vector<std::unique_ptr<Job>> own_;
 };

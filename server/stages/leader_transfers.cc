@@ -9,7 +9,7 @@ Error LeaderTransfers::Refusal(MemberId target) const {
   return parts_.is_voter(target) ? Error::kOk : Error::kBadLeaderTransferee;
 }
 
-// Raft is asked even if the member leads that is to lead, who then stays.
+// The request goes to Raft even if the target is already the leader, which then stays the leader.
 void LeaderTransfers::Begin(MemberId target, TimePoint deadline, Waiter* waiter) {
   if (const Error error = Refusal(target); error != Error::kOk) return ResumeOne(waiter, error);
   LOG_INFO("leadership transfer starting", {"local-member-id", HexId(parts_.self)},

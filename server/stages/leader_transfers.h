@@ -1,12 +1,12 @@
 #pragma once
-// LeaderTransfers: MoveLeader requests under way.
+// LeaderTransfers tracks the MoveLeader requests in progress.
 //
-// A request is handed to raft, once, and is done when its target leads. Raft gives up after an
-// election timeout without telling, so a transfer that failed ends with the client's deadline. Step
-// looks every tick.
+// Each request is passed to Raft once and completes when its target becomes the leader. Raft
+// silently aborts a transfer after an election timeout, so a failed transfer ends at the client's
+// deadline. Step polls the leader once per tick.
 //
-// Threads: Step on the timers, everything else on any. Follows etcd server/etcdserver/server.go
-// MoveLeader.
+// Step runs on the timers stage; the other methods are thread-safe. Follows etcd
+// server/etcdserver/server.go MoveLeader.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -25,25 +25,25 @@ namespace kvorum::server {
 
 class LeaderTransfers final : public Job {
  public:
-  // All of it must outlive this.
+  // Everything referenced here must outlive this object.
   struct Parts {
     MemberId self;
     const Clock* clock = nullptr;
-    Duration interval;                       // between two looks
-    std::function<MemberId()> leader;        // 0: none
-    std::function<bool(MemberId)> is_voter;  // of the members known here
-    std::function<void(MemberId)> transfer;  // asks raft; must not block
+    Duration interval;                       // The polling interval.
+    std::function<MemberId()> leader;        // Returns 0 if there is no leader.
+    std::function<bool(MemberId)> is_voter;  // According to the local membership.
+    std::function<void(MemberId)> transfer;  // Starts the transfer in Raft. Must not block.
   };
   explicit LeaderTransfers(Parts parts) : parts_(std::move(parts)) {}
 
   // See Server::MoveLeader.
   void Begin(MemberId target, TimePoint deadline, Waiter* waiter);
-  // True: the waiter was here and will not be resumed. The transfer goes on.
+  // Returns true if the waiter was removed and will not be resumed. The transfer continues.
   bool Abandon(Waiter* waiter);
-  // The process of `target` has ended. Calls that wait for it to lead get the answer of their
-  // deadline now; without this members of a cluster that stop at once would wait for each other.
+  // Call this when the process of `target` has exited. Transfers to it fail immediately with the
+  // timeout error. Otherwise members that shut down at the same time would wait for each other.
   void GiveUp(MemberId target);
-  // Ends all waits with `error`, and refuses new ones.
+  // Fails all waiters with `error` and rejects new ones.
   void Close(Error error);
 
   TimePoint Step(TimePoint now) override;
@@ -57,13 +57,13 @@ class LeaderTransfers final : public Job {
     Waiter* waiter;
   };
   Error Refusal(MemberId target) const;
-  // Ends those waits that `over` picks, with `error`.
+  // Completes the transfers for which `over` returns true, with `error`.
   void End(const std::function<bool(const Transfer&)>& over, Error error);
   void LogFinished(const Transfer& transfer, TimePoint now) const;
 
   const Parts parts_;
   absl::Mutex mutex_;
-  std::vector<Transfer> transfers_ ABSL_GUARDED_BY(mutex_);  // one a call that is open
+  std::vector<Transfer> transfers_ ABSL_GUARDED_BY(mutex_);  // One per pending request.
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

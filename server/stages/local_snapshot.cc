@@ -30,7 +30,7 @@ bool LocalSnapshots::IsDue(Index applied) const {
 
 void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {
   bytes_ += bytes;
-  // One that waits already is of before the version was set.
+  // A forced snapshot replaces a pending one, which predates the version change.
   if ((pending_ && !wanted_) || !IsDue(applied)) return;
   LOG_INFO("triggering snapshot", {"local-member-id", HexId(membership_.self())},
            {"local-member-applied-index", applied.value()},
@@ -44,13 +44,13 @@ void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {
   pending_->set_data(V2StoreJson(membership_));
   const Status status = store_->backend().RequestFlush();
   if (mvcc::MayRepeat(status)) {
-    pending_.reset();  // the next batch tries again
+    pending_.reset();  // The next batch retries.
     return;
   }
   if (!status.ok()) Fatal("failed to flush the store", {{"error", status}});
   bytes_ = 0;
   wanted_ = false;
-  OnFlushed();  // nothing may have been left to write
+  OnFlushed();  // The store may already be flushed.
 }
 
 void LocalSnapshots::OnFlushed() {
@@ -61,7 +61,8 @@ void LocalSnapshots::OnFlushed() {
   const Index index(pending_->metadata().index());
   if (*flushed < index) return;
   last_ = index;
-  // The store is ahead of the snapshot, so as far as they go the snapshot bounds the release.
+  // The store is durable at least up to the snapshot, so the snapshot's index limits the WAL
+  // release.
   save_({.snapshot = *std::exchange(pending_, std::nullopt), .release_to = index});
 }
 

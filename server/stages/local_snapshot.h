@@ -1,17 +1,18 @@
 #pragma once
-// LocalSnapshots: when to record a snapshot of our own state, and when the store is ready for it.
+// LocalSnapshots decides when this member takes a Raft snapshot, and waits until the store is
+// durable up to it.
 //
-// A snapshot at S says that nothing at or below S is needed from the log any more. So index,
-// ConfState and members are captured together, right after the batch that reached S was committed;
-// the store is asked to write itself out; and only when it is durable up to S does the snapshot go
-// to the WAL stage. One at a time.
+// A snapshot at index S means that the WAL entries up to S are no longer needed. The index,
+// ConfState and members are captured together, right after the batch that reached S is committed to
+// the store. The store is then flushed, and the snapshot goes to the WAL stage only once the store
+// is durable up to S. At most one snapshot is pending.
 //
-// While the cluster speaks the version of the release before ours, members may be replaced by those
-// of that release, for which jobs/downgrade_files.h keeps a copy of the database as far as the last
-// snapshot. So the first one is due as soon as that begins, since no log from before it would do,
-// and the others once the log has grown by as much as a copy has to write.
+// While the cluster version is that of the previous release, a member may be replaced by etcd of
+// that release. For that case jobs/downgrade_files.h maintains a bbolt file that covers the last
+// snapshot. A snapshot is then due immediately, because that etcd cannot replay the earlier
+// entries. Later snapshots wait until the Raft log has grown by the size of the bbolt file.
 //
-// Threads: the apply stage. Follows etcd server/etcdserver/server.go
+// Runs on the apply stage. Follows etcd server/etcdserver/server.go
 // snapshotIfNeededAndCompactRaftLog.
 
 #include <atomic>
@@ -28,30 +29,31 @@ namespace kvorum::server {
 
 class LocalSnapshots {
  public:
-  // When a snapshot is due: so much was applied since the last, which is at `last`.
+  // The thresholds for a snapshot, counted from the previous snapshot at index `last`.
   struct Options {
-    uint64_t entries = 0;  // more than so many
-    uint64_t bytes = 0;    // of log (server/stages/log_retention.h), or so many
+    uint64_t entries = 0;  // A snapshot is due after more than this many entries.
+    uint64_t bytes = 0;    // It is also due after this many bytes (server/stages/log_retention.h).
     Index last;
     uint64_t bytes_since_last = 0;
   };
-  // `save` takes a snapshot when it is due and durable. The references must outlive this.
+  // `save` receives each snapshot once the store is durable up to it. The references must outlive
+  // this.
   LocalSnapshots(const Options& options, const StoreSlot& store, const Membership& membership,
                  std::function<void(WalStage::LocalSnapshot)> save);
 
-  // The batch that ends at `applied` is committed; `bytes` of log were in it.
+  // Reports that a batch of `bytes` Raft log bytes, ending at `applied`, is committed to the store.
   void OnCommitted(Index applied, Term term, uint64_t bytes);
-  // The cluster's version was set; comes before the OnCommitted of its batch.
+  // Reports that the cluster version was set. Call it before OnCommitted for the same batch.
   void OnClusterVersion() {
     if (membership_.at_former_release()) Want();
   }
-  // The next commit takes a snapshot, however little was applied since the last. Any thread.
+  // Forces a snapshot at the next commit, regardless of the thresholds. Thread-safe.
   void Want() { wanted_.store(true); }
-  // A flush of the store has ended.
+  // Reports that a flush of the store has completed.
   void OnFlushed();
-  // A snapshot from the leader has replaced the store.
+  // Reports that a snapshot from the leader has replaced the store.
   void OnInstalled(Index index);
-  // So many bytes of log, or Options::bytes, have to be applied between two snapshots. Any thread.
+  // Requires at least `bytes` (or Options::bytes, if lower) between two snapshots. Thread-safe.
   void SetLeastBytes(uint64_t bytes) { least_bytes_.store(bytes, std::memory_order_relaxed); }
 
  private:
@@ -62,10 +64,10 @@ class LocalSnapshots {
   const Membership& membership_;
   const std::function<void(WalStage::LocalSnapshot)> save_;
   Index last_;
-  uint64_t bytes_;  // applied since, or since the one that is pending
+  uint64_t bytes_;  // Bytes applied since the last or the pending snapshot.
   std::atomic<bool> wanted_ = false;
   std::atomic<uint64_t> least_bytes_ = 0;
-  std::optional<raftpb::Snapshot> pending_;  // waits for the store
+  std::optional<raftpb::Snapshot> pending_;  // Waits for the store's flush.
 };
 
 }  // namespace kvorum::server

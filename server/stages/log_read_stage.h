@@ -1,12 +1,13 @@
 #pragma once
-// LogReadStage: reads back from the raft log what followers need and the raft loop no longer has in
-// memory. It may wait for the disk; nobody waits for it but those followers.
+// LogReadStage reads entries from the WAL for lagging followers when the raft loop no longer has
+// them in memory. It may block on the disk, which delays only those followers.
 //
-// Each of them has a reader of its own, which goes on where it ended; one that has not been used
-// for a while is closed, so that purged segments give their space back.
+// Each follower has its own reader, which resumes where it stopped. Idle readers are closed so that
+// the space of purged segments is freed.
 //
-// Holds one request a follower, and answers each with one message of entries at most. Threads: Push
-// on any, the rest on the stage; answers come on the stage's thread.
+// The stage holds one request per follower and responds with at most one message's worth of
+// entries. Push is thread-safe. Everything else, including the callback, runs on the stage's
+// thread.
 
 #include <functional>
 #include <map>
@@ -27,16 +28,16 @@ namespace kvorum::server {
 
 class LogReadStage : public Stage {
  public:
-  // A reader that was not used for so long is closed.
+  // A reader is closed after being idle for this long.
   static constexpr Duration kIdle = std::chrono::seconds(10);
 
-  // As RawNode::OnLogRead has it; must not block.
+  // Receives the arguments for RawNode::OnLogRead. Must not block.
   using Answer = std::function<void(uint64_t number, std::optional<std::vector<LogEntry>>)>;
 
   // The references must outlive the stage.
   LogReadStage(Env& env, const Clock& clock, std::string wal_dir, Answer answer);
 
-  // A newer read for a follower takes the place of an older one, which is not answered then.
+  // Queues a read. It replaces any queued read for the same follower, which gets no response.
   void Push(raft::LogRead read);
 
   bool Step(Wait wait) override;
@@ -57,7 +58,7 @@ class LogReadStage : public Stage {
   const std::string wal_dir_;
   const Answer answer_;
 
-  BoundedQueue<raft::LogRead> inbox_{1};  // bounded by the core: one for each follower
+  BoundedQueue<raft::LogRead> inbox_{1};  // Raft issues one read per follower at a time.
   std::map<MemberId, Reader> readers_;
 };
 

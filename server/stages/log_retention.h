@@ -1,14 +1,14 @@
 #pragma once
-// LogRetention: how much of the applied log is kept, and where.
+// LogRetention decides how much of the applied Raft log is kept, and where.
 //
 //   forgotten | on disk only, for followers that lag | in memory as well | not yet applied
 //
-// A follower that needs what is forgotten gets a snapshot. Offered are the catch-up entries, and of
-// these no more than LogBounds::catchup_bytes; in memory are the newest LogBounds::memory_bytes of
-// them. While a snapshot travels, and for a while after, the catch-up entries are not counted: who
-// gets it needs what comes behind it.
+// A follower that needs forgotten (compacted) entries receives a snapshot. The log retains the
+// catch-up entries, up to LogBounds::catchup_bytes, and keeps the newest LogBounds::memory_bytes of
+// them in memory. During a snapshot transfer and shortly afterwards only the byte limit applies,
+// because the recipient needs the entries after the snapshot.
 //
-// Arithmetic only; the raft loop's.
+// The class only computes indexes and does no I/O. It is used only by the raft loop.
 
 #include <cstdint>
 #include <deque>
@@ -23,35 +23,39 @@ class LogRetention {
  public:
   // Approximate cost of an entry besides its payload, in memory and on disk.
   static constexpr uint64_t kEntryBytes = 100;
-  // Sizes are remembered for groups of entries of so many bytes, so limits are kept to within that.
+  // Sizes are tracked in groups of entries of this many bytes, which is the precision of the
+  // limits.
   static constexpr uint64_t kStepBytes = 256 << 10;
-  // A member that joins a sole one with a longer log begins with a snapshot.
+  // Bytes retained by a single-member cluster. If the log is longer, a new member starts from a
+  // snapshot.
   static constexpr uint64_t kAloneBytes = 4 << 20;
 
-  // Bytes are those of a LogBounds, `entries` is --snapshot-catchup-entries.
+  // `entries` is --snapshot-catchup-entries, and `bounds` holds the byte limits.
   LogRetention(uint64_t entries, const LogBounds& bounds) : entries_(entries), bounds_(bounds) {}
 
-  // Handed out to be applied; in order, without gap.
+  // Records entries that were passed to the apply stage. They must arrive in order, without gaps.
   void Add(std::span<const LogEntry> entries);
 
   struct Ends {
-    Index forgotten;  // the last one forgotten
-    Index evicted;    // the last one not in memory, if it is not forgotten
+    Index forgotten;  // The last entry to discard entirely.
+    Index evicted;    // The last entry to evict from memory.
   };
-  // With everything up to `applied` applied. `all_entries`: a snapshot travels.
+  // Returns the boundaries once `applied` is applied. `all_entries` disables the entry-count limit,
+  // for use during a snapshot transfer.
   Ends At(Index applied, bool all_entries) const;
-  // The same of a cluster's only member. Nobody lags, so it keeps little, all in memory.
+  // Like At, for a single-member cluster. It has no followers, so it keeps few entries, all in
+  // memory.
   Ends AloneAt(Index applied) const;
-  // Entries up to `index` are forgotten.
+  // Reports that the entries up to `index` were discarded.
   void Forget(Index index);
 
  private:
   struct Step {
     Index last;
-    uint64_t begin = 0;  // of all bytes ever added
+    uint64_t begin = 0;  // Offsets into the total of all bytes ever added.
     uint64_t end = 0;
   };
-  // The last applied entry with `bytes` or more behind it.
+  // Returns the last applied entry that is followed by at least `bytes` bytes.
   Index LastBeyond(uint64_t bytes, Index applied) const;
 
   const uint64_t entries_;
@@ -60,7 +64,7 @@ class LogRetention {
   std::deque<Step> steps_;
 };
 
-// The entry's share of a log in bytes, by this count.
+// Returns the size of `entry` as counted for retention and snapshot thresholds.
 inline uint64_t LogBytes(const LogEntry& entry) {
   return entry.data.size() + LogRetention::kEntryBytes;
 }

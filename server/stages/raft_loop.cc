@@ -20,8 +20,8 @@ metrics::Counter& late_heartbeats_total = metrics::Default().AddCounter(
 metrics::Gauge& log_memory_bytes = metrics::Default().AddGauge(
     "kvorum_raft_log_memory_bytes", "What the entries of the raft log take of the memory.");
 
-// Heartbeats leave at the ticks of a leader, so one that is late has held up all of them. It is the
-// processor that was missing then; the text is the one that operators look for.
+// A leader sends heartbeats on ticks, so a late tick delays all of them. The cause here is CPU
+// starvation rather than the disk, but the message is etcd's, which operators search for.
 void WarnOfLateHeartbeats(const raft::RawNode& node, Duration interval, Duration since_last) {
   const Duration expected = 2 * interval;
   if (since_last <= expected || node.role() != raft::Role::kLeader) return;
@@ -42,7 +42,7 @@ SharedBytes ReadContext(uint64_t id) {
   return SharedBytes(std::move(bytes));
 }
 
-// The first sentences are etcd's, which panics with them.
+// The first sentences of the message are those of etcd's panic.
 [[noreturn]] void EndByLostLog(MemberId self, const raft::LostLog& lost) {
   Fatal(StrCat("tocommit(", lost.commit.value(), ") is out of range [lastIndex(",
                lost.last_index.value(),
@@ -52,7 +52,7 @@ SharedBytes ReadContext(uint64_t id) {
         {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
 }
 
-// A failpoint in the loop is to stop the loop's own thread, and no stand-in's.
+// Disables inline execution while a failpoint is active, so that it stops the loop's own thread.
 Wakeup LazyWakeup() { return FAILPOINT_ANY_ON() ? Wakeup::kNow : Wakeup::kMayWait; }
 
 }  // namespace
@@ -76,7 +76,7 @@ RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
                    .tick_interval = options_.tick_interval}),
       retention_(options_.catchup_entries, options_.log_bounds) {
   last_tick_.store(options_.clock->Now().time_since_epoch().count());
-  // Entries applied before the start are kept no better than those applied from now on.
+  // Apply the retention limits to the entries that were applied before the restart, too.
   const Index applied = node_.applied();
   if (applied >= storage_.FirstIndex()) {
     retention_.Add(*storage_.Entries(storage_.FirstIndex(), applied + 1, raft::Config::kNoLimit));
@@ -85,7 +85,7 @@ RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
   Publish();
 }
 
-// ---- In: any thread -----------------------------------------------------------------------------
+// ---- Inputs, from any thread ----
 
 bool RaftLoop::Propose(Proposal proposal) {
   const int64_t cost = CostOf(proposal);
@@ -151,7 +151,7 @@ std::optional<Index> RaftLoop::sole_voter_read_point() const {
 // ---- The loop -----------------------------------------------------------------------------------
 
 bool RaftLoop::Step(Wait wait) {
-  // The node's output from the start waits for no event.
+  // The first step does not block, because the node has output from startup.
   const bool block = wait == Wait::kYes && std::exchange(stepped_, true);
   std::vector<Event> events = block ? inbox_.PopAll(next_tick_) : inbox_.TryPopAll();
   const TimePoint now = options_.clock->Now();
@@ -163,11 +163,11 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) {
-    disk_stall_.Tick(node_);  // now that it knows what was finished
+    disk_stall_.Tick(node_);  // After the events, which report completed writes.
     disk_full_.Tick(node_, output_.disk_full());
   }
   CampaignIfAlone();
-  held_.GiveUpDeposed(node_);  // behind all events of this step: one may have deposed it
+  held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
   ProposeHeld();
   AskReadIndex(now);
   while (true) {
@@ -187,13 +187,13 @@ bool RaftLoop::LookForApplied() {
   return true;
 }
 
-// Whether something goes on as soon as more is applied: a configuration change, the handing out of
-// what is committed (which has a bound), or proposals that are held.
+// Returns true if apply progress would unblock something: a membership change, committed entries
+// that exceed the limit for the apply stage, or held proposals.
 bool RaftLoop::WaitsForApplied() const {
   return conf_change_under_way_ != Index(0) || !held_.empty() || ApplyIsBehind();
 }
 
-// Whether more could be applied than may be handed out now.
+// Returns true if there are committed, durable entries that the apply stage cannot be given yet.
 bool RaftLoop::ApplyIsBehind() const {
   return std::max(handed_out_, node_.applied()) < std::min(node_.committed(), node_.stable_index());
 }
@@ -206,7 +206,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
     recently_paused_until_.store((now + 2 * election_timeout).time_since_epoch().count());
   }
   last_tick_.store(now.time_since_epoch().count());
-  // Ticks missed by a loop that did not run are not made up for: time passed for nobody else in it.
+  // Ticks missed while the loop was not running are skipped, because it handled no messages either.
   next_tick_ += options_.tick_interval;
   if (next_tick_ <= now) next_tick_ = now + options_.tick_interval;
   node_.Tick();
@@ -217,7 +217,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   return true;
 }
 
-// A member that needs nobody's vote does not wait for an election timeout.
+// A sole voter campaigns immediately instead of waiting for an election timeout.
 void RaftLoop::CampaignIfAlone() {
   if (node_.leader() != raft::kNone || node_.role() != raft::Role::kFollower) return;
   const raftpb::ConfState state = node_.conf_state();
@@ -226,13 +226,14 @@ void RaftLoop::CampaignIfAlone() {
   if (alone) node_.Campaign();
 }
 
-// A message that is not taken might as well have been lost on its way.
+// Returns false if the message should be dropped, which Raft treats like network loss.
 bool RaftLoop::Takes(const raft::Message& message) const {
-  // A member that cannot apply anything does not take over.
+  // A member that cannot apply entries declines a leadership transfer.
   if (message.type == raft::MessageType::kTimeoutNow) return !output_.disk_full();
   if (message.type != raft::MessageType::kApp || message.entries.empty()) return true;
-  // A leader counts what was acknowledged, not what was applied. Only while there is something to
-  // apply: else it may take the leader's next append to learn what is committed.
+  // The leader's flow control counts acknowledged entries, not applied ones, so limit the memory
+  // here. Do so only while there are entries to apply: otherwise this member may need the next
+  // append to learn the commit index.
   const LogBounds& bounds = options_.log_bounds;
   return !ApplyIsBehind() ||
          storage_.memory_bytes() <= bounds.memory_bytes + bounds.uncommitted_bytes;
@@ -242,8 +243,8 @@ void RaftLoop::Handle(Received& received) {
   received_bytes_.fetch_sub(received.cost, std::memory_order_relaxed);
   if (!Takes(received.message)) return;
   if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
-    // Raft would drop it, and its client wait until the call times out. A transfer is given one
-    // election timeout, and the election another.
+    // Raft would drop the proposal, and its client would wait until it times out. Allow one
+    // election timeout for a transfer and another for the election.
     const Duration patience = 2 * options_.election_timeout_ticks * options_.tick_interval;
     held_.Hold(ForwardedProposal{.message = std::move(received.message),
                                  .deadline = options_.clock->Now() + patience});
@@ -263,7 +264,7 @@ void RaftLoop::Handle(WalStage::Durable& durable) {
 
 namespace {
 
-// Whether who gets `later` needs `earlier` no more: both answer appends, and alike.
+// Returns true if `later` makes `earlier` redundant: both are append responses of the same kind.
 bool Replaces(const raft::Message& later, const raft::Message& earlier) {
   return later.type == raft::MessageType::kAppResp && earlier.type == later.type &&
          earlier.to == later.to && earlier.term == later.term && earlier.reject == later.reject &&
@@ -275,8 +276,8 @@ bool Replaces(const raft::Message& later, const raft::Message& earlier) {
 void RaftLoop::SendDurable(std::vector<raft::Message> messages) {
   if (!was_leader_) FAILPOINT(raftBeforeFollowerSend);
   if (conf_change_under_way_ == Index(0)) return Send(std::move(messages));
-  // A full disk can keep the change from being applied for days, and the leader asks at every
-  // heartbeat.
+  // A full disk can block the change for days while the leader probes at every heartbeat, so
+  // redundant responses are dropped.
   std::vector<raft::Message>& held = messages_held_back_;
   for (raft::Message& message : messages) {
     if (!held.empty() && Replaces(message, held.back())) held.pop_back();
@@ -290,7 +291,7 @@ void RaftLoop::Handle(ConfChangeApplied& applied) {
 }
 
 void RaftLoop::Handle(Applied& applied) {
-  if (applied.index <= noted_applied_) return;  // a later one was left in applied_
+  if (applied.index <= noted_applied_) return;  // A later index was already read from applied_.
   noted_applied_ = applied.index;
   node_.OnApplied(applied.index);
   if (conf_change_under_way_ <= applied.index) {
@@ -304,8 +305,8 @@ bool RaftLoop::AwaitsLeader() const {
   return node_.leader() == raft::kNone || node_.transferee() != raft::kNone;
 }
 
-// Held proposals wait for a leader, the next one if the leadership is being handed over, and until
-// this disk and the followers have caught up. None is lost.
+// Held proposals wait for a leader (the new one, during a transfer), and until the WAL and the
+// followers have caught up. They are delayed, not dropped.
 bool RaftLoop::MayPropose() const {
   if (AwaitsLeader() || output_.log_congested()) return false;
   const uint64_t uncommitted = node_.uncommitted_bytes();
@@ -324,17 +325,17 @@ void RaftLoop::AskReadIndex(TimePoint now) {
   }
 }
 
-// ---- Out ----------------------------------------------------------------------------------------
+// ---- Outputs ----
 
 void RaftLoop::HandleReady(raft::Ready ready) {
-  // Before anything leaves: who learns of a commit from us must not find us reading behind it.
+  // Publish before sending, so that a local read cannot miss a commit that a peer has learned of.
   Publish();
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   for (const raft::ReadState& state : ready.read_states) {
     CHECK_EQ(state.context.size(), sizeof(uint64_t));
     parts_.read_index->OnAnswer(ReadBigEndian64(state.context.view()), state.index);
   }
-  // An answered round makes room for the reads that came meanwhile.
+  // A completed round lets the next one start, for the reads that arrived meanwhile.
   if (!ready.read_states.empty()) AskReadIndex(options_.clock->Now());
   if (was_leader_) FAILPOINT(raftBeforeLeaderSend);
   Send(std::move(ready.messages));
@@ -365,8 +366,8 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
   if (!ready.commit_only) FlushDeferred();
 }
 
-// A follower's answer to an append without entries, which tells it of a commit: everything that it
-// speaks of is durable. To send it through the WAL stage would cost two wake-ups, and a write.
+// Returns true if a follower's responses refer only to durable state, as for an append that just
+// advances the commit index. Sending them through the WAL stage would cost two wakeups and a write.
 bool RaftLoop::PromisesNothingNew(const raft::Ready& ready) const {
   return !ready.must_sync && !disk_stall_.writing() && node_.role() == raft::Role::kFollower;
 }
@@ -392,7 +393,7 @@ void RaftLoop::OnSoftState(const raft::SoftState& state) {
 void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
   for (const LogEntry& entry : entries) {
     if (raft::IsConfChange(entry)) conf_change_under_way_ = entry.index;
-    // The first entry of our own term: only from here on can a leader answer reads.
+    // A leader can serve ReadIndex requests only after committing the first entry of its term.
     if (entry.data.empty() && entry.term == node_.term()) retry_reads_ = true;
   }
   retention_.Add(entries);
@@ -401,13 +402,13 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
   if (LogTimeline* const timeline = parts_.wait_list->timeline()) {
     timeline->OnCommitted(handed_out_, options_.clock->Now());
   }
-  // Before the change is applied, and that reported.
+  // Set the flag before the apply stage can report the change.
   if (conf_change_under_way_ != Index(0)) waits_for_applied_.store(true);
   output_.apply(std::move(entries));
 }
 
-// A follower that needs what is forgotten gets a snapshot, as does one for which what is evicted
-// cannot be read from the disk.
+// Compacts and evicts applied entries. A follower receives a snapshot if it needs compacted
+// entries, or evicted entries that cannot be read from the WAL.
 void RaftLoop::TrimLog(Index applied) {
   const bool sending = snapshots_under_way_ > 0 || options_.clock->Now() < keep_log_until_;
   const bool alone = node_.config().IsSingleton() && node_.config().learners.empty();
@@ -415,7 +416,7 @@ void RaftLoop::TrimLog(Index applied) {
       alone ? retention_.AloneAt(applied) : retention_.At(applied, sending);
   const bool forget = ends.forgotten >= storage_.FirstIndex() + options_.compact_every;
   const bool evict = ends.evicted >= storage_.FirstInMemory();
-  // (Not if a newer snapshot has come from a leader.)
+  // Skip this if a newer snapshot has arrived from the leader.
   if ((forget || evict) && applied > storage_.CurrentSnapshot()->metadata.index) {
     CHECK_OK(storage_.CreateSnapshot(applied, node_.conf_state(), SharedBytes()));
     storage_.Evict(ends.evicted + 1);
@@ -439,8 +440,9 @@ void RaftLoop::Publish() {
   read_point_.store(ReadPoint().value(), std::memory_order_release);
 }
 
-// A member without any others is the only one to acknowledge writes, and does so after applying
-// them. So it may read beside those that are under way, but for what others were told of before.
+// In a single-member cluster only this member acknowledges writes, and only after applying them. A
+// read therefore need not wait for writes in flight, except for those committed while there were
+// still other members, which may have acknowledged them.
 Index RaftLoop::ReadPoint() {
   const Index committed = node_.SoleVoterReadIndex().value_or(Index(0));
   if (committed == Index(0) || !node_.config().learners.empty()) {

@@ -1,20 +1,22 @@
 #pragma once
-// RaftLoop: the one driver of raft::RawNode. Follow an entry from here: Propose -> inbox -> held
+// RaftLoop is the only driver of raft::RawNode. An entry takes this path: Propose -> inbox -> held
 // until there is a leader -> RawNode -> Ready -> WalStage -> OnDurable -> Ready -> ApplyStage ->
 // OnApplied.
 //
-// It never touches a disk and never waits for one, so ticks, heartbeats and read rounds go on while
-// a sync is under way. Leader, term and commit index are published in atomics.
+// The loop does no disk I/O, so ticks, heartbeats and ReadIndex rounds continue during a WAL sync.
+// The leader, term and commit index are published in atomics.
 //
-// Queues. Proposals: bounded in bytes, here and, while there is no leader or the log cannot keep
-// up, in `held_`; beyond that Propose says no. A held proposal is given up at its deadline.
-// Messages of other members: bounded in bytes; beyond that they are dropped, as raft allows. So are
-// entries while those in memory are beyond their bound and cannot be applied.
-// Everything else that comes in is bounded by what was sent out.
+// Backpressure: proposals are limited in bytes, both in the inbox and in `held_`, where they wait
+// while there is no leader or the log cannot keep up. Proposals over the limit are rejected, and
+// held ones fail at their deadline. Peer messages are also limited in bytes, and dropped over the
+// limit, which Raft tolerates. Incoming entries are dropped while the in-memory log is over its
+// limit and the apply stage is behind. All other inputs are responses, bounded by the loop's own
+// output.
 //
-// Threads: Step on the stage, everything else public on any. While the stage is idle, the thread
-// that brings a lone proposal or the end of a sync takes the step in its place (bounded_queue.h),
-// so Output is called on those, too, one at a time. Follows etcd server/etcdserver/raft.go.
+// Step runs on the stage's thread; the other public methods are thread-safe. While the stage is
+// idle, a thread that delivers a single proposal or a completed sync may run the step inline
+// (bounded_queue.h). Output can therefore be called on those threads too, but never concurrently.
+// Follows etcd server/etcdserver/raft.go.
 
 #include <atomic>
 #include <functional>
@@ -40,26 +42,27 @@ namespace kvorum::server {
 
 class RaftLoop : public Stage {
  public:
-  // Of proposals in the inbox, and again of proposals held.
+  // Limit for proposals in the inbox and, separately, for held proposals.
   static constexpr int64_t kProposalBytes = 64 << 20;
-  // Of peers' messages in the inbox.
+  // Limit for peer messages in the inbox.
   static constexpr int64_t kMessageBytes = 128 << 20;
-  // More than so many wake the loop's own thread: it then pays to work beside the others.
+  // Maximum number of events handled inline. More wake the raft thread, as parallelism then pays
+  // off.
   static constexpr size_t kStandInEvents = 2;
-  // While a snapshot travels, and for so long after, the log behind it is kept for who gets it.
+  // The entries after a snapshot are retained during its transfer and for this long afterwards.
   static constexpr Duration kSnapshotCatchup = std::chrono::seconds(30);
-  // Applied entries between two compactions of the log, at most.
+  // Maximum number of applied entries between two compactions of the in-memory Raft log.
   static constexpr uint64_t kCompactEvery = 100;
 
   struct Options {
     std::unique_ptr<Random> random;
     std::unique_ptr<raft::MemoryStorage> storage;
-    std::unique_ptr<raft::RawNode> node;  // made on `storage` and `random`
+    std::unique_ptr<raft::RawNode> node;  // Built on `storage` and `random`.
     Clock* clock = nullptr;
     Duration tick_interval;
-    int election_timeout_ticks = 0;          // as the node's
-    uint64_t catchup_entries = 0;            // are offered to followers below what is applied
-    uint64_t compact_every = kCompactEvery;  // applied entries; no more than that
+    int election_timeout_ticks = 0;          // Must match the node's setting.
+    uint64_t catchup_entries = 0;            // Applied entries retained for lagging followers.
+    uint64_t compact_every = kCompactEvery;  // In applied entries; at most kCompactEvery.
     LogBounds log_bounds;
   };
   // All must outlive the loop.
@@ -68,68 +71,72 @@ class RaftLoop : public Stage {
     ReadIndexQueue* read_index = nullptr;
     RequestIdGenerator* request_ids = nullptr;
   };
-  // Called on the loop's thread; must not block.
+  // These callbacks run on the thread that steps the loop and must not block.
   struct Output {
     std::function<void(WalStage::Append, Wakeup)> append;
     std::function<bool()> log_congested;
     std::function<void(std::vector<LogEntry>)> apply;
-    // Whether nothing is applied because the store's disk has no room.
+    // Returns true while the apply stage is blocked by a full disk.
     std::function<bool()> disk_full;
-    // A snapshot from the leader is durable in the log: its store is to be built now, before what
-    // comes to `apply` next.
+    // Installs a snapshot from the leader that is now durable in the WAL. It must take effect
+    // before any entries passed to `apply` later.
     std::function<void(raft::SnapshotPtr)> install;
     std::function<void(std::vector<raft::Message>)> send;
-    // To be answered by RawNode::OnLogRead.
+    // Reads entries from the WAL. The result must be passed to RawNode::OnLogRead.
     std::function<void(raft::LogRead)> read_log;
-    // This member has won or lost the leadership.
+    // Called when this member gains or loses the leadership.
     std::function<void(bool is_leader)> on_leadership;
-    // The error for a call that began then and got no answer in time.
+    // Returns the error for a request that started at `began` and timed out.
     std::function<Error(TimePoint began)> timeout_reason;
   };
 
   RaftLoop(Options options, const Parts& parts, Output output);
 
-  // -- in -----------------------------------------------------------------------------------------
-  // False: too many are waiting already. The loop may be woken by the caller's WakeupBatch only.
+  // ---- Inputs ----
+  //
+  // Queues a proposal. Returns false if the inbox is full. Waking the loop may be deferred to the
+  // caller's WakeupBatch.
   [[nodiscard]] bool Propose(Proposal proposal);
-  // At `deadline` it is given up if there was no leader to take it.
+  // Queues a membership change. It fails at `deadline` if there was no leader to accept it.
   void ProposeConfChange(raftpb::ConfChange change, TimePoint deadline);
-  // A message of another member, from the network. False: dropped, there are too many already.
+  // Queues a message from a peer. Returns false, and drops it, if the inbox is full.
   bool Receive(raft::Message message);
-  // Runs `work` on the loop's thread, between two events; for what is asked seldom: leadership
-  // transfers, reports of the transport, the progress of followers. Must not block. False, with
-  // nothing done, after Close.
+  // Runs `work` on the loop's thread, between two events. This is for infrequent operations such as
+  // leadership transfers, transport reports and queries of follower progress. `work` must not
+  // block. Returns false without running it after Close.
   bool Run(std::function<void(raft::RawNode&)> work);
-  // The transport has finished, or lost, a snapshot that went out by `send`.
+  // Reports that the transport has delivered, or failed to deliver, a snapshot passed to `send`.
   void OnSnapshotSent(MemberId to, bool ok);
-  // There are new reads in the ReadIndexQueue.
+  // Signals that the ReadIndexQueue has new reads.
   void WakeForReads();
-  // For a thread that may block: it may go on to apply what this commits.
+  // Reports completed WAL writes. The calling thread must be allowed to block, because it may apply
+  // the newly committed entries inline.
   void OnDurable(WalStage::Durable durable);
-  // The change committed at `index` was applied to the members, or refused (node id 0). In order,
-  // before OnApplied of `index`.
+  // Reports that the membership change at `index` was applied, or rejected (node ID 0). Calls must
+  // be in order and precede OnApplied for `index`.
   void OnConfChange(Index index, raftpb::ConfChange change);
   void OnApplied(Index index);
 
   bool Step(Wait wait) override;
   void Wake() override { inbox_.Wake(); }
-  // Does what is queued, takes nothing any more, and hands over what it keeps back. After the last
-  // Step.
+  // Closes the inbox, handles the queued events and submits deferred WAL writes. Call it after the
+  // last Step.
   void Close();
 
-  // -- published ----------------------------------------------------------------------------------
+  // ---- Published state ----
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_relaxed)); }
   bool is_leader() const { return leader() == id_; }
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
-  // The first entry that a follower may still be sent; those before it may leave the disk.
+  // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
   Index first_index() const { return Index(first_index_.load(std::memory_order_relaxed)); }
-  // A reader of a term also sees what on_leadership did when an earlier one ended.
+  // A caller that sees a term also sees the effects of on_leadership for the end of earlier terms.
   Term term() const { return Term(term_.load(std::memory_order_acquire)); }
-  // Set while this member leads alone: what is applied up to here may be read without a round.
+  // If this member is the leader and the only voter, returns an index such that a linearizable read
+  // needs no ReadIndex round once that index is applied.
   std::optional<Index> sole_voter_read_point() const;
-  // When the loop last ticked; an old one means that it does not run.
+  // Returns the time of the last tick. An old value means that the loop is not running.
   TimePoint last_tick() const { return TimePoint(Duration(last_tick_.load())); }
-  // Whether it ticked less than three intervals ago, so would know of another leader.
+  // Returns true if the loop ticked within three intervals, so its view of the leader is recent.
   bool active(TimePoint now) const { return now - last_tick() < 3 * options_.tick_interval; }
   // Returns true for two election timeouts after a pause in which another leader may have been
   // elected. The loop ticks again before it learns of that leader. Call it after active().
@@ -154,7 +161,7 @@ class RaftLoop : public Stage {
   using Event = std::variant<Proposal, ConfChangeProposal, Received, Work, ReadsWaiting,
                              WalStage::Durable, ConfChangeApplied, Applied>;
 
-  // False if there was nothing to do.
+  // Handles `events` and the resulting Ready structs. Returns false if there was nothing to do.
   bool Advance(std::vector<Event> events, TimePoint now, bool ticked);
   void Handle(Proposal& proposal) { held_.Hold(std::move(proposal)); }
   void Handle(ConfChangeProposal& proposal) { held_.Hold(std::move(proposal)); }
@@ -196,13 +203,13 @@ class RaftLoop : public Stage {
   raft::RawNode& node_;
 
   BoundedQueue<Event> inbox_;
-  std::atomic<int64_t> received_bytes_{0};  // of messages in it
+  std::atomic<int64_t> received_bytes_{0};  // Size of the peer messages in `inbox_`.
 
-  // The loop's alone.
+  // Accessed only by the loop.
   TimePoint next_tick_;
   HeldProposals held_;
-  // Writes that nobody waits for, a moved commit index alone: they travel with the next write that
-  // somebody waits for, or at the next tick, and cost no wake-up of their own.
+  // WAL writes that only advance the commit index. Nothing waits for them, so they are submitted
+  // with the next urgent write or at the next tick, which saves a wakeup.
   WalStage::Append deferred_;
   DiskStall disk_stall_;
   DiskFull disk_full_;
@@ -212,26 +219,26 @@ class RaftLoop : public Stage {
   bool was_leader_ = false;
   bool stepped_ = false;
   LogRetention retention_;
-  // Committed when this member began to lead without any other; 0: it does not.
+  // The commit index when this member became the leader of a single-member cluster, otherwise 0.
   Index alone_since_;
-  Index handed_out_;  // to the apply stage, up to here
+  Index handed_out_;  // The last entry passed to the apply stage.
   Index noted_applied_;
-  Index conf_change_under_way_;                    // handed out and not yet applied; 0: none
-  std::vector<raft::Message> messages_held_back_;  // meanwhile
+  Index conf_change_under_way_;  // Passed to the apply stage but not yet applied; 0 if none.
+  std::vector<raft::Message> messages_held_back_;  // Held until that change is applied.
 
   // Written by the loop, read by any.
   std::atomic<uint64_t> leader_{0};
   std::atomic<uint64_t> term_{0};
   std::atomic<uint64_t> committed_{0};
   std::atomic<uint64_t> first_index_{0};
-  std::atomic<uint64_t> read_point_{0};  // 0: none, so one number says both
+  std::atomic<uint64_t> read_point_{0};  // 0 stands for nullopt.
   std::atomic<Duration::rep> last_tick_{0};
   std::atomic<Duration::rep> recently_paused_until_{0};
 
-  // That something was applied is seldom worth a wake-up. So OnApplied leaves it here for the next
-  // Step, unless the loop says that it waits for it: then it becomes an event. Either writes its
-  // own before it reads the other's, so never do both miss. While a configuration change is under
-  // way the loop waits, for what is left here has no place among the events.
+  // Apply progress is rarely worth a wakeup, so OnApplied stores it in `applied_` for the next
+  // Step. It queues an event only if the loop has set `waits_for_applied_`. Each side writes its
+  // own variable before it reads the other's, so no update is missed. The flag is always set during
+  // a membership change, because `applied_` is not ordered with respect to queued events.
   std::atomic<uint64_t> applied_{0};
   std::atomic<bool> waits_for_applied_{false};
 };

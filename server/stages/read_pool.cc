@@ -11,7 +11,7 @@ void YieldingPace::OnClientRead(TimePoint now) {
   client_until_ = now + kClientGap;
 }
 
-// Rests add up, so several backups together get the share of one.
+// Sleeps accumulate, so concurrent backups together get the share of one.
 void YieldingPace::OnYieldingWork(TimePoint begin, TimePoint end) {
   absl::MutexLock lock(&mutex_);
   if (begin > client_until_) return;
@@ -38,7 +38,7 @@ void ReadPool::Stop() {
 }
 
 bool ReadPool::Run(std::function<void()> work) {
-  // The one thread of a stepped server must never rest.
+  // The single thread of a manually stepped server must never sleep.
   if (started_) pace_.OnClientRead(SystemClock().Now());
   return RunOn(urgent_, std::move(work));
 }

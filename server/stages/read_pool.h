@@ -1,10 +1,11 @@
 #pragma once
-// ReadPool: the threads on which reads run that need the disk or take long, and others that give
-// way to everything else. Until Start, work runs at once: a server whose stages are stepped has one
-// thread. Short reads have separate threads, so that they never wait behind long ones.
+// ReadPool runs reads that need the disk or take long, and low-priority ("yielding") work such as
+// backups. Short reads have separate threads, so they never queue behind long ones. Before Start,
+// work runs inline, because a manually stepped server has only one thread.
 //
-// Niceness does not reach the disk, the network or whoever takes the bytes. So while other work
-// comes here (clients' reads, but also hashes for peers), yielding work rests between its pieces.
+// A low CPU priority does not affect the disk, the network or the receiver. So while the other
+// pools are in use (for client reads, but also hashes for peers), low-priority work also sleeps
+// between its chunks.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -16,13 +17,13 @@
 
 namespace kvorum::server {
 
-// When yielding work may go on. Thread-safe.
+// Computes how long low-priority work must sleep. Thread-safe.
 class YieldingPace {
  public:
-  // A client that reads page after page counts as reading between two of them.
+  // Clients count as active for this long after a read, which covers the gaps of a paginated read.
   static constexpr Duration kClientGap = std::chrono::milliseconds(50);
   static constexpr int kRestFactor = 2;
-  // After one piece, however long the disk stood still. A stop waits for rests.
+  // Maximum sleep per chunk, even after a disk stall. Shutdown waits for these sleeps.
   static constexpr Duration kLongestRest = std::chrono::milliseconds(50);
 
   void OnClientRead(TimePoint now);

@@ -1,13 +1,13 @@
 #pragma once
-// Stage: an input queue, a step, an output; the unit of which a server is made.
+// A Stage is the building block of a server: an input queue, a Step function and an output.
 //
-// A stage owns its mutable state alone and is told everything through its queue. Whoever drains it
-// must be the only one doing so at that time: in production a StageThread, in tests and simulation
-// one loop that steps all stages of a server in turn on a clock it controls.
+// A stage exclusively owns its mutable state and receives all input through its queue. Only one
+// thread at a time may drain that queue. In production this is a StageThread. In tests and
+// simulation, one loop steps all stages of a server in turn, on a clock that it controls:
 //
 //   while (raft_loop.Step(Wait::kNo) | wal_stage.Step(Wait::kNo) | apply_stage.Step(Wait::kNo)) {}
 //
-// Shutdown: StageThread::Stop() lets the stage finish what is queued, then joins.
+// At shutdown, StageThread::Stop() lets the stage drain its queue and then joins the thread.
 
 #include <atomic>
 #include <string>
@@ -20,23 +20,25 @@ enum class Wait : bool { kNo, kYes };
 class Stage {
  public:
   virtual ~Stage() = default;
-  // Does everything that is queued or due; false if there was nothing. With kYes it first blocks
-  // until there is something, or until Wake(). One thread at a time.
+  // Does all queued or due work, and returns false if there was none. With kYes it first blocks
+  // until there is work or Wake() is called. It must not be called concurrently.
   virtual bool Step(Wait wait) = 0;
-  // Ends a blocking Step, also the next one. Thread-safe.
+  // Makes the current or next blocking Step return. Thread-safe.
   virtual void Wake() = 0;
 };
 
-// The thin shell: a thread that steps one stage until told to stop.
+// A thread that steps one stage until it is stopped.
 class StageThread {
  public:
-  // `name` is what debuggers and top show, at most 15 characters. `stage` must outlive this.
+  // `name` is the thread name in debuggers and top, at most 15 characters. `stage` must outlive
+  // this.
   StageThread(Stage& stage, std::string name);
-  ~StageThread();  // Stop()
+  ~StageThread();  // Calls Stop().
   StageThread(const StageThread&) = delete;
   StageThread& operator=(const StageThread&) = delete;
 
-  // The stage drains its queue, then the thread ends. Idempotent; not for the stage's own thread.
+  // Drains the stage's queue and joins the thread. Idempotent. Do not call it on the stage's
+  // thread.
   void Stop();
 
  private:

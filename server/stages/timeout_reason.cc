@@ -4,7 +4,7 @@
 
 namespace kvorum::server {
 
-// Others need at most two election timeouts to notice that a leader is gone, and to elect another.
+// Followers need at most two election timeouts to detect a failed leader and elect another.
 bool TimeoutReason::BeganUnderPreviousLeader(TimePoint began) const {
   return elected_at_ && began < *elected_at_ && began > *elected_at_ - 2 * parts_.election_timeout;
 }

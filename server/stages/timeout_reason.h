@@ -1,9 +1,9 @@
 #pragma once
-// TimeoutReason: what a client is told whose proposal got no answer in time: whether the leader
-// before this one may have taken it along, or a lost connection may have swallowed it. It is a
-// guess from what this member saw since the call began; the proposal may still be applied.
+// TimeoutReason chooses the error for a proposal that timed out: it may have been lost with the
+// previous leader, or with a connection. This is a guess based on what this member observed since
+// the request began, and the proposal may still be applied.
 //
-// Threads: the raft loop alone. Follows etcd server/etcdserver/server.go parseProposeCtxErr and
+// Used only by the raft loop. Follows etcd server/etcdserver/server.go parseProposeCtxErr and
 // util.go.
 
 #include <functional>
@@ -22,17 +22,18 @@ class TimeoutReason {
   struct Parts {
     MemberId self;
     Duration election_timeout;
-    std::function<MemberId()> leader;  // 0: none
-    // Voters and learners, as etcd counts them here.
+    std::function<MemberId()> leader;  // Returns 0 if there is no leader.
+    // Returns voters and learners, because etcd counts both here.
     std::function<std::vector<MemberInfo>()> members;
-    // As Peers::ActiveSince.
+    // See Peers::ActiveSince.
     std::function<std::optional<TimePoint>(MemberId)> active_since;
   };
   explicit TimeoutReason(Parts parts) : parts_(std::move(parts)) {}
 
-  // This member has become the leader.
+  // Records that this member became the leader.
   void OnElected(TimePoint now) { elected_at_ = now; }
-  // kTimeout, kTimeoutDueToLeaderFail or kTimeoutDueToConnectionLost, for a call that began then.
+  // Returns kTimeout, kTimeoutDueToLeaderFail or kTimeoutDueToConnectionLost for a request that
+  // started at `began`.
   Error Of(TimePoint began) const;
 
  private:

@@ -55,8 +55,8 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
   wal_->SetWaitForSpace([this](const Status& error) { return WaitForSpace(error); });
 }
 
-// Never refused: a Ready was taken and cannot be given back. The raft loop asks congested() before
-// it takes in more.
+// This never rejects a write, because a Ready cannot be returned to Raft. The raft loop checks
+// congested() before it proposes more.
 void WalStage::Push(Append append, Wakeup wakeup) {
   if (append.entries.size() != 1 || append.snapshot) wakeup = Wakeup::kNow;
   const int64_t cost = CostOf(append);
@@ -78,7 +78,7 @@ bool WalStage::Step(Wait wait) {
 
 void WalStage::StandIn(std::vector<Task> tasks) {
   Work(std::move(tasks));
-  // The stage's thread has fallen asleep without a time to try again.
+  // The stage's thread is sleeping without a retry deadline.
   if (!waiting_.empty()) inbox_.Wake();
 }
 
@@ -123,7 +123,7 @@ bool WalStage::Take(Task& task, Durable* done) {
 
 bool WalStage::MakeRoomFor(const Task& task) {
   constexpr int64_t kRecordOverhead = 64;
-  int64_t bytes = 4096;  // hard states and records of snapshots
+  int64_t bytes = 4096;  // Allowance for hard states and snapshot records.
   const Append* const append = std::get_if<Append>(&task);
   if (append != nullptr) bytes += CostOf(*append) + kRecordOverhead * std::ssize(append->entries);
   Status made = wal_->Reserve(static_cast<uint64_t>(bytes));
@@ -186,7 +186,7 @@ void WalStage::PublishRoom() {
   room_bytes_.store(tail + next, std::memory_order_relaxed);
 }
 
-// Now, rather than when the segment is full and somebody waits.
+// Preallocates the next segment now, so that no write waits for it when the current one is full.
 void WalStage::PrepareNextSegment() {
   const TimePoint now = clock_.Now();
   if (now < prepare_at_) return;
@@ -201,7 +201,7 @@ void WalStage::PrepareNextSegment() {
 
 void WalStage::SaveReceived(const raft::Snapshot& snapshot) {
   const raft::SnapshotMetadata& metadata = snapshot.metadata;
-  FAILPOINT(raftBeforeWALSaveSnaphot);  // etcd's spelling
+  FAILPOINT(raftBeforeWALSaveSnaphot);  // The misspelling is etcd's.
   CheckWrite(
       wal_->SaveSnapshot(
           {.index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state}),
@@ -221,7 +221,7 @@ void WalStage::Write(Append append, Durable* done) {
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;
-    // Now the record counts, so what is before it may go.
+    // Once the snapshot record is synced, the earlier segments can be released.
     if (!CheckWrite(wal_->Sync(), "failed to sync the raft log")) return;
     OrDie(wal_->ReleaseLockTo(append.snapshot->metadata.index),
           "failed to release segments of the raft log");
@@ -246,16 +246,16 @@ void WalStage::Finish(Durable* done) {
 void WalStage::Save(const LocalSnapshot& own) {
   const raftpb::SnapshotMetadata& metadata = own.snapshot.metadata();
   const Index index(metadata.index());
-  if (index < recorded_) return;  // overtaken by one of which nothing must take the place
+  if (index < recorded_) return;  // A later snapshot is already recorded.
   if (index == recorded_) return TellSaved(own);
-  // Replay ignores snapshot records above the last commit it finds, and the one it knew may be
-  // lost.
+  // Replay ignores snapshot records above the last commit index in the WAL, and the write that
+  // advanced that index may not have reached it.
   if (hard_state_.commit < index) {
     hard_state_.commit = index;
     if (!CheckWrite(wal_->Append(hard_state_, {}), "failed to write the raft log")) return;
   }
   const Status saved = snapshotter_.SaveSnap(own.snapshot);
-  if (absl::IsResourceExhausted(saved)) return;  // the next one will do, and the log stays
+  if (absl::IsResourceExhausted(saved)) return;  // Keep the WAL until the next snapshot.
   OrDie(saved, "failed to save snapshot");
   const Status recorded = wal_->SaveSnapshot(
       {.index = index, .term = Term(metadata.term()), .conf_state = metadata.conf_state()});

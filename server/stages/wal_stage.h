@@ -1,21 +1,22 @@
 #pragma once
-// WalStage: the one writer of the raft log and of the snapshot files.
+// WalStage is the only writer of the WAL and the snapshot files.
 //
-// Takes what the raft loop wants durable, in order; writes everything queued and syncs once for all
-// of it, then acknowledges all of it. Writes that need no sync (a moved commit index alone) are
-// acknowledged once the kernel has them. A snapshot of our own state is saved in the order that
-// survives any crash: a hard state whose commit covers it, the `.snap` file, the record, and only
-// then are older segments released. A snapshot from the leader likewise, but its store is built
-// after that, from the database received with it.
+// It implements group commit: it writes everything that the raft loop has queued, in order, syncs
+// once and then acknowledges all of it. Writes that need no sync (only the commit index moved) are
+// acknowledged once the kernel has them. A local snapshot is saved in a crash-safe order: a hard
+// state whose commit index covers it, the `.snap` file, the WAL record, and only then the release
+// of older segments. A snapshot from the leader is saved likewise, but its store is built
+// afterwards, from the database received with it.
 //
-// A write or sync that fails ends the process: what the disk holds is unknown from then on, and
-// every promise made to clients and peers rests on it. A full disk does not: nothing is written
-// before its room is reserved, and without room this stage waits, which to others is a disk that
-// stands still (disk_health.h). Where a reservation does not hold (wal/wait_for_space.h), the stage
-// blocks in the write until there is space.
+// A failed write or sync is fatal, because the disk's contents are then unknown and every guarantee
+// to clients and peers depends on them. A full disk is not fatal. Space is reserved before each
+// write, and the stage waits if that fails, which the raft loop sees as a disk stall
+// (disk_health.h). On file systems where a reservation does not hold (wal/wait_for_space.h), the
+// stage blocks in the write until there is space.
 //
-// Threads: Push.. on any, the rest on the stage, or on its stand-in for a lone entry. Follows etcd
-// server/etcdserver/raft.go and server/storage/storage.go; thesis 10.2.1.
+// Push is thread-safe. Unless noted, the rest runs on the stage's thread, or inline on another
+// thread for a single entry. Follows etcd server/etcdserver/raft.go and server/storage/storage.go,
+// and section 10.2.1 of the Raft thesis.
 
 #include <atomic>
 #include <cstdint>
@@ -40,35 +41,35 @@ namespace kvorum::server {
 
 class WalStage : public Stage {
  public:
-  // More bytes than this waiting here, and the raft loop takes no proposals.
+  // The raft loop stops proposing while more than this many bytes are queued.
   static constexpr int64_t kQueueBytes = 64 << 20;
-  // Between two attempts to prepare a segment on a full disk: each may take for a moment what room
-  // there is.
+  // Interval between attempts to preallocate a segment on a full disk. Each attempt may briefly
+  // consume all remaining space.
   static constexpr Duration kPrepareInterval = std::chrono::seconds(10);
-  // Between two attempts to write to one.
+  // Interval between attempts to write to a full disk.
   static constexpr Duration kRoomInterval = std::chrono::milliseconds(500);
-  // For how long the next segment's room is left to others.
+  // After releasing the spare segment, the stage waits this long before it preallocates another.
   static constexpr Duration kYieldInterval = std::chrono::seconds(60);
 
-  // The writes that one Ready, or several one after the other, ask for.
+  // The writes requested by one Ready, or by several consecutive ones.
   struct Append {
-    raft::SnapshotPtr snapshot;  // from the leader; replaces the log, the entries come behind it
+    raft::SnapshotPtr snapshot;  // From the leader. Replaces the log; `entries` follow it.
     std::vector<LogEntry> entries;
     std::optional<HardState> hard_state;
-    std::vector<raft::Message> messages;  // wait for the write
+    std::vector<raft::Message> messages;  // To be sent once the write is durable.
     std::vector<raft::AppendAck> acks;
   };
-  // A snapshot of our own state, which the store has made durable already. `release_to`: the log
-  // below is needed neither by the snapshot nor by the store. Dropped if there is a later one, of
-  // the leader perhaps: flushes of the store take their time.
+  // A snapshot of this member's state, which is already durable in the store. Neither the snapshot
+  // nor the store needs the WAL before `release_to`. It is dropped if a later snapshot, possibly
+  // from the leader, was recorded while the store was flushing.
   struct LocalSnapshot {
     raftpb::Snapshot snapshot;
     Index release_to;
-    // Called on the stage's thread once this one, or the leader's of the same index, is the last
-    // that the log records. Not for want of room on the disk: the next one will do.
+    // Called on the stage's thread once this snapshot, or the leader's at the same index, is the
+    // latest in the WAL. Not called if the disk is full, in which case the snapshot is skipped.
     std::function<void()> on_saved = {};
   };
-  // Everything of one or more Appends is durable.
+  // Reports that one or more Appends are durable.
   struct Durable {
     std::vector<raft::SnapshotPtr> snapshots;
     std::vector<raft::AppendAck> acks;
@@ -78,22 +79,24 @@ class WalStage : public Stage {
     std::function<void(Durable)> on_durable;
   };
 
-  // `hard_state`: the last one in the log. `output` is called on the stage's thread. `clock` and
-  // `timeline`, which is told of each sync unless it is null, must outlive the stage.
+  // `hard_state` is the last one in the WAL. `output` is called on the stage's thread. `timeline`
+  // records each sync and may be null. `clock` and `timeline` must outlive the stage.
   WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter, HardState hard_state,
            const Clock& clock, Output output, LogTimeline* timeline = nullptr);
 
-  // kMayWait: a lone entry may be written by the thread of the caller's WakeupBatch.
+  // Queues a write. With kMayWait, a single entry may be written inline by the thread of the
+  // caller's WakeupBatch.
   void Push(Append append, Wakeup wakeup = Wakeup::kNow);
   void Push(LocalSnapshot snapshot);
-  // Whether the queue is beyond its bound, or what is in it waits for room on the disk.
+  // Returns true if the queue is over its limit or the stage is waiting for disk space.
   bool congested() const { return inbox_.cost() > kQueueBytes || waits_for_room_.load(); }
-  // Bytes that the log can still take without more of the disk; what of that it could do without.
+  // room_bytes is what the WAL can still write without allocating more disk space. spare_bytes is
+  // the part of that which it could release: the preallocated next segment.
   uint64_t room_bytes() const { return room_bytes_.load(std::memory_order_relaxed); }
   uint64_t spare_bytes() const { return spare_bytes_.load(std::memory_order_relaxed); }
   // Returns true if WAL writes need free disk space despite preallocation. Any thread.
   bool writes_need_space() const { return writes_need_space_.load(std::memory_order_relaxed); }
-  // Leaves those to others on the disk. Any thread.
+  // Makes the stage release the spare segment for other users of the disk. Thread-safe.
   void YieldSpareBytes();
 
   bool Step(Wait wait) override;
@@ -102,7 +105,7 @@ class WalStage : public Stage {
   // Called at shutdown, from any thread. A write that is blocked by a full disk is abandoned,
   // together with everything queued after it; none of that is acknowledged.
   void StopWaitingForSpace() { stopping_.Notify(); }
-  // After the last Step: syncs and closes the log.
+  // Syncs and closes the WAL. Call it after the last Step.
   void Close();
 
  private:
@@ -110,9 +113,9 @@ class WalStage : public Stage {
 
   bool Work(std::vector<Task> tasks);
   void StandIn(std::vector<Task> tasks);
-  // False, with nothing done, if there is no room for it.
+  // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
-  // Reserves what it will write, and writes the file of a received snapshot.
+  // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.
   bool MakeRoomFor(const Task& task);
   void Write(Append append, Durable* done);
   void Finish(Durable* done);
@@ -130,20 +133,20 @@ class WalStage : public Stage {
 
   BoundedQueue<Task> inbox_;
 
-  // The stage's alone.
+  // Accessed only by the stage.
   const std::unique_ptr<wal::Wal> wal_;
   wal::snap::Snapshotter snapshotter_;
-  HardState hard_state_;       // last one written
-  Index recorded_;             // of the last snapshot that was saved here
-  TimePoint prepare_at_;       // not before; moved when there was no room
-  std::vector<Task> waiting_;  // for room
-  TimePoint retry_at_;         // them
+  HardState hard_state_;       // The last one written.
+  Index recorded_;             // Index of the last snapshot that this stage saved.
+  TimePoint prepare_at_;       // Earliest time for the next segment preallocation.
+  std::vector<Task> waiting_;  // Tasks that wait for disk space.
+  TimePoint retry_at_;         // When to retry `waiting_`.
   const Clock& clock_;
   const Output output_;
   LogTimeline* const timeline_;
-  Index unsynced_;  // last entry written and not synced, for the timeline; 0: none
+  Index unsynced_;  // For the timeline: the last entry written but not synced, or 0.
   TimePoint unsynced_since_;
-  bool abandoned_ = false;  // see StopWaitingForSpace()
+  bool abandoned_ = false;  // See StopWaitingForSpace().
 
   Notification stopping_;
   std::atomic<bool> writes_need_space_ = false;
