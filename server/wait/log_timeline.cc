@@ -4,15 +4,14 @@
 
 namespace kvorum::server {
 
-// Entries that take the place of others, those of a leader that was deposed, take that of their
-// batches, too.
+// Entries that overwrite those of a deposed leader also replace their batches.
 void LogTimeline::Add(const Batch& batch, Batches* batches) {
   while (!batches->empty() && batches->back().last >= batch.last) batches->pop_back();
   batches->push_back(batch);
   if (batches->size() > kBatches) batches->pop_front();
 }
 
-// The first of the batches may have begun behind the entry, so it says nothing of those before it.
+// The oldest batch may have started after `index`, so it is used only for its own last entry.
 LogTimeline::Batch LogTimeline::Find(const Batches& batches, Index index) const {
   const auto found =
       std::lower_bound(batches.begin(), batches.end(), index,

@@ -1,9 +1,9 @@
 #pragma once
-// LogTimeline: when the latest entries of the log passed the stages of this member. Only a member
-// that traces calls has one: stages mark a batch with one time, and a traced write looks up those
-// of its entry when it is done.
+// LogTimeline records when recent Raft entries passed through each stage of this member. It exists
+// only if tracing is enabled. The stages record one timestamp per batch, and a traced write looks
+// up the times of its entry when it completes.
 //
-// A batch is a run of entries up to `last`; the older ones are forgotten. Thread-safe.
+// A batch is a run of entries that ends at `last`. Old batches are discarded. Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -18,17 +18,17 @@ namespace kvorum::server {
 
 class LogTimeline {
  public:
-  // Batches remembered of each kind. A write waits for a few.
+  // Number of batches kept per stage. A write normally completes within a few batches.
   static constexpr size_t kBatches = 1024;
 
-  // The raft loop has given entries up to `last` their places.
+  // Records that the raft loop appended the entries up to `last` to the Raft log.
   void OnLogged(Index last, TimePoint now);
-  // The WAL stage has written and synced them.
+  // Records that the WAL stage wrote and synced the entries up to `last`.
   void OnSynced(Index last, TimePoint begun, TimePoint now);
-  // A quorum has them, and the apply stage is given them.
+  // Records that the entries up to `last` were committed and passed to the apply stage.
   void OnCommitted(Index last, TimePoint now);
 
-  // Sets what is known of the entry at `index`.
+  // Fills `times` with the known timestamps of the entry at `index`.
   void Fill(Index index, WriteTimes* times) const;
 
  private:

@@ -1,6 +1,7 @@
 #pragma once
-// Calls of the server to itself: publishing its attributes, revoking expired leases, raising
-// alarms. They go the way of a client's call and end in a function instead of a coroutine.
+// Waiters for the server's internal requests, such as publishing its attributes, revoking expired
+// leases and raising alarms. These take the same path as client requests, but complete with a
+// callback instead of resuming a coroutine.
 
 #include <functional>
 #include <utility>
@@ -10,10 +11,11 @@
 
 namespace kvorum::server {
 
-// Runs on the thread that resumes; must not block.
+// Runs on the thread that completes the request, and must not block.
 using OnDone = std::function<void(Error error)>;
 
-// Waiters that delete themselves after `done` ran. Given to the server like any other waiter.
+// These return a waiter that calls `done` and then deletes itself. Pass it to the server like any
+// other waiter.
 ProposalWaiter* NewOwnProposal(OnDone done);
 Waiter* NewOwnWait(OnDone done);
 

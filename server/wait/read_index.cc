@@ -29,7 +29,7 @@ ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Un
   if (closed_) return Added::kClosed;
   next_.push_back({.waiter = waiter, .deadline = deadline, .until = until});
   earliest_deadline_ = std::min(earliest_deadline_, deadline);
-  // While a round runs the loop looks here again when that ends.
+  // While a round is running, the loop checks the queue again when that round ends.
   return next_.size() == 1 && asked_ids_.empty() ? Added::kWakeRaft : Added::kQueued;
 }
 

@@ -1,19 +1,21 @@
 #pragma once
-// ReadIndexQueue: linearizable reads, from the call to the moment the local store may answer it.
+// ReadIndexQueue holds linearizable reads until the local store is recent enough to serve them.
 //
-// A read joins the batch that waits for the next round, so it never uses an index asked for before
-// it arrived. One round at a time: the raft loop takes the batch, asks the core under a fresh id
-// and hands back the answer; the batch then waits until the apply stage has reached the index.
+// A read joins the batch for the next ReadIndex round, so it never uses an index that was requested
+// before it arrived. One round runs at a time. The raft loop takes the batch, sends a ReadIndex
+// request with a fresh ID and reports the result. The batch then waits until the apply stage has
+// reached that index.
 //
 //   next_  --StartRound-->  asking_  --OnAnswer(index)-->  confirmed_[index]  --OnApplied-->
 //   resumed
 //
-// A round that gets no answer is asked again under another id; an answer to any id of the round
-// will do. A change of leader fails the round (kLeaderChanged): its answer could come from the old
-// one. Reads that wait for the store are not touched by that: their index is already right.
+// A round without a response is retried with a new ID, and a response to any of its IDs completes
+// it. A leader change fails the round with kLeaderChanged, because the response could come from the
+// old leader. Reads that are only waiting for the apply stage are unaffected, because their index
+// is already confirmed.
 //
-// Threads: Add, Abandon and Expire on any, OnApplied on the apply stage, the rest on the raft loop.
-// Waiters are resumed outside the lock. Follows etcd server/etcdserver/read/read.go.
+// Add, Abandon and Expire are thread-safe. OnApplied runs on the apply stage, and the rest on the
+// raft loop. Waiters are resumed outside the lock. Follows etcd server/etcdserver/read/read.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -32,41 +34,41 @@ namespace kvorum::server {
 
 class ReadIndexQueue {
  public:
-  // An unanswered round is asked again after this.
+  // A round without a response is retried after this interval.
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(500);
 
-  // `round_timeout`: how long a round may take before its reads get kTimeout.
+  // The reads of a round fail with kTimeout if it takes longer than `round_timeout`.
   explicit ReadIndexQueue(Duration round_timeout) : round_timeout_(round_timeout) {}
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
 
   enum class Added {
-    kQueued,    // a round will take it up; the raft loop knows already
-    kWakeRaft,  // the same, and the caller has to wake the raft loop
-    kClosed,    // not taken
+    kQueued,    // Queued, and the raft loop needs no wakeup.
+    kWakeRaft,  // Queued, and the caller must wake the raft loop.
+    kClosed,    // Rejected, because the queue is closed.
   };
   enum class Until : bool {
     kApplied,    // The local store has reached the read index.
     kConfirmed,  // A quorum has confirmed the leader; the apply stage may lag.
   };
-  // `deadline` is the client's: the read then gets kDeadlineExceeded, wherever it is.
+  // Queues a read. At the client's `deadline` it fails with kDeadlineExceeded, in any phase.
   [[nodiscard]] Added Add(TimePoint deadline, Waiter* waiter, Until until = Until::kApplied);
-  // True: the waiter was here and will not be resumed.
+  // Returns true if the waiter was removed and will not be resumed.
   bool Abandon(Waiter* waiter);
 
-  // The raft loop asks for a read index under the id given. `next_id` is used only if there is
-  // something to ask: a new round, or an unanswered one at its retry time (at once with
-  // `retry_now`, which a first commit in a new term calls for).
+  // Returns true if the raft loop must send a ReadIndex request with `next_id`, either for a new
+  // round or as a retry. `retry_now` skips the retry interval, which is needed after the first
+  // commit of a new term.
   bool StartRound(TimePoint now, uint64_t next_id, bool retry_now = false);
-  // `index` answers the request `id`; ignored unless that is of the running round.
+  // Reports the read index for request `id`. Ignored unless `id` belongs to the running round.
   void OnAnswer(uint64_t id, Index index);
   // Fails the running round.
   void OnLeaderChange();
-  // Ends reads and rounds that are out of time.
+  // Fails the reads and the round whose deadlines have passed.
   void Expire(TimePoint now);
-  // Everything up to `applied` is visible in the store.
+  // Reports that all entries up to `applied` are visible in the store.
   void OnApplied(Index applied);
-  // Ends every wait with `error`, and refuses new ones.
+  // Fails all waiters with `error` and rejects new ones.
   void Close(Error error);
 
  private:
@@ -86,13 +88,13 @@ class ReadIndexQueue {
   absl::Mutex mutex_;
   Batch next_ ABSL_GUARDED_BY(mutex_);
   Batch asking_ ABSL_GUARDED_BY(mutex_);
-  std::vector<uint64_t> asked_ids_ ABSL_GUARDED_BY(mutex_);  // of the running round; empty: none
+  std::vector<uint64_t> asked_ids_ ABSL_GUARDED_BY(mutex_);  // Empty if no round is running.
   TimePoint retry_at_ ABSL_GUARDED_BY(mutex_);
   TimePoint round_deadline_ ABSL_GUARDED_BY(mutex_);
   std::map<Index, Batch> confirmed_ ABSL_GUARDED_BY(mutex_);
-  // Last OnApplied; a read confirmed at or below it is done at once.
+  // The last index passed to OnApplied. A read confirmed at or below it completes immediately.
   Index applied_ ABSL_GUARDED_BY(mutex_);
-  // No deadline of a read is earlier.
+  // A lower bound on the deadlines of all reads.
   TimePoint earliest_deadline_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

@@ -1,7 +1,7 @@
 #pragma once
-// Ids of requests: unique in the cluster as long as members' low 16 bits differ and a restart takes
-// at least a millisecond. They find the waiting call again when an entry is applied, and serve as
-// lease ids. Same layout as the reference, pkg/idutil/id.go.
+// Generates request IDs, which match an applied entry to its waiting request and also serve as
+// lease IDs. They are unique in the cluster provided that the member IDs differ in their low 16
+// bits and a restart takes at least a millisecond. The layout is that of etcd's pkg/idutil/id.go.
 
 #include <atomic>
 #include <cstdint>
@@ -14,12 +14,12 @@ namespace kvorum::server {
 // Thread-safe.
 class RequestIdGenerator {
  public:
-  // 16 bits of the member id, 40 bits of unix milliseconds at `now`, 8 bits to count in (which
-  // overflow into the time).
+  // An ID consists of 16 bits of the member ID, 40 bits of Unix time in milliseconds at `now`, and
+  // an 8-bit counter that overflows into the time.
   RequestIdGenerator(MemberId member, WallTime now);
 
   uint64_t Next();
-  // A positive lease id.
+  // Returns an ID that is positive as a lease ID.
   LeaseId NextLeaseId();
 
  private:

@@ -6,7 +6,7 @@
 // (ProposalWaiter::receipt) and reads it after a later proposal of its own has been applied.
 // The receipt stays empty if the member receives the txn as part of a snapshot.
 //
-// Threads: thread-safe.
+// Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>

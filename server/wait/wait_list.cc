@@ -98,7 +98,7 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
                             .done = now};
           traced.emplace_back(result.index, waiter->times);
         }
-        // Refused or not: it went through the log.
+        // Any request that went through the Raft log counts as a success, even if it was rejected.
         ObserveRequest(it->second.operation, /*success=*/true, took);
         // Internal proposals are not client writes. The first one waits for a quorum at startup.
         if (!IsOwnProposal(*waiter)) steps.Add(it->second.since, result.begun, result.ended, now);

@@ -1,15 +1,15 @@
 #pragma once
-// WaitList: the calls whose proposal is on its way through the log, by request id.
+// WaitList holds the requests that wait for their proposal to be applied, by request ID.
 //
-// A call is in the list from before its proposal is queued until exactly one of these takes it out:
-// its entry was applied (Complete), its deadline passed (Expire), its proposal could not enter the
-// log (Fail), the client went away (Abandon), the server stops (Close). Whoever takes it out
-// resumes it, except Abandon.
+// A request is added before its proposal is queued. Exactly one of these removes it: Complete (its
+// entry was applied), Expire (its deadline passed), Fail (its proposal could not enter the Raft
+// log), Abandon (the client cancelled), or FailAll and Close (the disk is full or the server
+// stops). All except Abandon resume the waiter.
 //
-// Several calls may share an id: the writes refused for want of space wait for the one alarm that
-// their refusal raised, and are then told why they were refused, whatever became of the alarm.
+// Several requests may share an ID. Writes rejected for lack of space all wait for the NOSPACE
+// alarm that they triggered, and then receive their original error, whatever the alarm's outcome.
 //
-// Threads: thread-safe; waiters are resumed outside the lock. Follows etcd pkg/wait/wait.go.
+// Thread-safe. Waiters are resumed outside the lock. Follows etcd pkg/wait/wait.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -30,7 +30,7 @@ namespace kvorum::server {
 
 class WaitList {
  public:
-  // Calls that take longer are worth a line in the log. As in etcd, it cannot be set.
+  // Slower requests are reported in the server log. As in etcd, this is not configurable.
   static constexpr Duration kSlow = std::chrono::milliseconds(100);
 
   // The outcome of one applied entry.
@@ -38,7 +38,7 @@ class WaitList {
     uint64_t id = 0;
     Error error = Error::kOk;
     ApplyResponse response;
-    // Of the entry: its place, its data, and when its execution began and ended.
+    // The entry's index and data, and the start and end of its execution.
     Index index = {};
     SharedBytes request = {};
     TimePoint begun = {};
@@ -46,46 +46,47 @@ class WaitList {
   };
   // A call that took longer than kSlow.
   struct SlowCall {
-    size_t result = 0;  // its number among the results
-    TimePoint since;    // when it began to wait
+    size_t result = 0;  // Its position in the results.
+    TimePoint since;    // When it began to wait.
     TimePoint until;
-    int64_t revision = 0;  // of its answer
-    int responses = 0;     // in that of a txn
+    int64_t revision = 0;  // The revision in its response.
+    int responses = 0;     // The number of responses, for a txn.
   };
 
-  // `clock` must outlive this. `has_timeline`: writes may want to know their times.
+  // `clock` must outlive this. `has_timeline` enables the LogTimeline for traced writes.
   explicit WaitList(const Clock& clock = SystemClock(), bool has_timeline = false)
       : clock_(clock), timeline_(has_timeline ? std::make_unique<LogTimeline>() : nullptr) {}
   WaitList(const WaitList&) = delete;
   WaitList& operator=(const WaitList&) = delete;
 
-  // For the stages to fill in; null if nobody wants to know.
+  // Returns the timeline that the stages fill in, or null if tracing is disabled.
   LogTimeline* timeline() const { return timeline_.get(); }
 
-  // `answer` other than kOk is what the waiter gets in place of the entry's result; `operation`
-  // says under what name its duration is counted. False, with nothing done, after Close.
+  // Registers `waiter` under `id`. If `answer` is not kOk, the waiter receives it instead of the
+  // entry's result. `operation` labels the latency metric. Returns false and does nothing after
+  // Close.
   [[nodiscard]] bool Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter,
                          Error answer = Error::kOk, Operation operation = Operation::kOther);
-  // Whether somebody waits for `id`.
+  // Returns true if a waiter or a receipt is registered for `id`.
   bool Contains(uint64_t id) const;
 
-  // Hands results to the waiters that are still there, each group of a resumer at once. Moves the
-  // responses from `results`. Returns those that succeeded, but slowly.
+  // Moves the responses from `results` to the remaining waiters and resumes them, in one batch per
+  // resumer. Returns the successful requests that took longer than kSlow.
   std::vector<SlowCall> Complete(std::vector<Result>& results);
   // Fills in the receipts of these results (txn_receipt.h). Complete does this, too.
   void RecordReceipts(const std::vector<Result>& results);
-  // Keeps the waiters of `from` waiting under `to`, to be told `answer` when that is applied.
+  // Moves the waiters of `from` to `to`. They receive `answer` when that entry is applied.
   void Redirect(uint64_t from, uint64_t to, Error answer);
-  // Ends the wait for `id` with `error`.
+  // Fails the waiters of `id` with `error`.
   void Fail(uint64_t id, Error error);
-  // Ends every wait whose deadline has passed; `error_of` names the error for one that was added
-  // at the given time.
+  // Fails all waiters whose deadline has passed. `error_of` returns the error for a waiter that was
+  // added at the given time.
   void Expire(TimePoint now, const std::function<Error(TimePoint)>& error_of);
-  // True: `waiter` was in the list and will not be resumed.
+  // Returns true if `waiter` was removed and will not be resumed.
   bool Abandon(ProposalWaiter* waiter);
-  // Ends every wait there is with `error`.
+  // Fails all current waiters with `error`.
   void FailAll(Error error);
-  // The same, and refuses new ones.
+  // Like FailAll, and also rejects new waiters.
   void Close(Error error);
 
   size_t size() const;
@@ -96,13 +97,13 @@ class WaitList {
     TimePoint deadline;
     Error answer;
     Operation operation;
-    TimePoint since;  // when it was added
+    TimePoint since;  // When it was added.
   };
   using Entries = std::unordered_multimap<uint64_t, Entry>;
 
   void CountFailure(const Entry& entry) const;
   void RecordReceipt(const Result& result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Takes out those whose deadline has passed.
+  // Removes and returns the entries whose deadline has passed.
   std::vector<Entry> TakeLate(TimePoint now);
   void Insert(uint64_t id, const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
@@ -112,7 +113,7 @@ class WaitList {
   Entries entries_ ABSL_GUARDED_BY(mutex_);
   // A receipt outlasts its waiter, until the entry is applied or the caller drops the receipt.
   std::unordered_map<uint64_t, std::weak_ptr<TxnReceipt>> receipts_ ABSL_GUARDED_BY(mutex_);
-  // No deadline is earlier; so a sweep that would find nothing costs nothing.
+  // A lower bound on all deadlines, which lets Expire skip the scan.
   TimePoint earliest_deadline_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };

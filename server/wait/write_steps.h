@@ -1,9 +1,10 @@
 #pragma once
-// WriteSteps: where the time of writes goes, in the steps that the log line "trace" names for a
-// slow one (server/apply/trace_log.h). The thread that ends a batch of writes adds up their times,
-// all of which were read for other reasons, and adds the sums to the process's totals.
+// WriteSteps breaks write latency down for metrics, into the same steps as the "trace" log line
+// (server/apply/trace_log.h): consensus, execution and the commit to the store. The thread that
+// completes a batch of writes sums their times and then adds the sums to the process-wide totals.
+// It needs no additional clock reads.
 //
-// Threads: an object belongs to one; Collect on any.
+// An instance is not thread-safe, but Collect is.
 
 #include <chrono>
 
@@ -14,8 +15,8 @@ namespace kvorum::server {
 
 class WriteSteps {
  public:
-  // `called`: when its caller began to wait; `begun`, `ended`: its execution. Without these, which
-  // tests may leave out, it does not count.
+  // Adds one write. `called` is when the request began to wait, and `begun` and `ended` bracket its
+  // execution. A write without `begun`, which tests may omit, is not counted.
   void Add(TimePoint called, TimePoint begun, TimePoint ended, TimePoint committed) {
     if (begun == TimePoint()) return;
     ++writes_;

@@ -1,20 +1,20 @@
 #pragma once
-// When a write passed the stages of this member: what a trace of its call shows (api/tracing/). A
-// time that is not known is the epoch; those that are known are in this order.
+// The times at which a write passed each stage of this member, for tracing (api/tracing/). An
+// unknown time is the epoch. The known times are in the order of the fields.
 
 #include "base/clock.h"
 
 namespace kvorum::server {
 
 struct WriteTimes {
-  TimePoint waits;        // the call began to wait for its entry
-  TimePoint logged;       // the raft loop has given the entry its place in the log
-  TimePoint write_begun;  // the WAL stage has begun to write it
-  TimePoint synced;       // it is durable here
-  TimePoint committed;    // a quorum has it, and the apply stage was given it
+  TimePoint waits;        // The request began to wait for its entry.
+  TimePoint logged;       // The raft loop appended the entry to the Raft log.
+  TimePoint write_begun;  // The WAL stage began to write the entry.
+  TimePoint synced;       // The entry became durable on this member.
+  TimePoint committed;    // The entry was committed and passed to the apply stage.
   TimePoint apply_begun;
   TimePoint apply_ended;
-  TimePoint done;  // the store has it, and the call is told
+  TimePoint done;  // The entry was written to the store and the request completed.
 };
 
 }  // namespace kvorum::server
