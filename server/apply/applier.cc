@@ -13,7 +13,7 @@ namespace {
 using etcdserverpb::InternalRaftRequest;
 using google::protobuf::internal::WireFormatLite;
 
-// Each kind of request that is applied, by the field that holds it; the most frequent first.
+// Maps each request field that can be applied to its kind, the most frequent first.
 struct AppliedField {
   int number;
   bool (InternalRaftRequest::*is_set)() const;

@@ -1,14 +1,15 @@
 #pragma once
-// Applier: what a committed request does to the state. The state has one (backend_applier.h); the
-// reasons to refuse a request, or to answer otherwise than it went, are wrappers around it:
+// An Applier applies a committed request to the replicated state. BackendApplier
+// (backend_applier.h) makes the changes, and decorators around it reject requests or alter their
+// responses:
 //
 //   AlarmApplier(AuthApplier(QuotaApplier(BackendApplier)))
 //
-// Every member applies the same requests to the same state and so must decide alike: a wrapper may
-// look at replicated state (alarms, users and roles) to refuse. Differences between members (their
-// quota) may only change the answer.
+// Every member applies the same requests to the same state and must reach the same result. A
+// decorator may therefore reject a request only on the basis of replicated state (alarms, users and
+// roles). Per-member settings, such as the quota, may only change the response.
 //
-// Threads: the apply stage. Follows etcd server/etcdserver/apply.
+// Appliers run on the apply stage. Follows etcd server/etcdserver/apply.
 
 #include <string>
 #include <string_view>
@@ -20,9 +21,9 @@
 
 namespace kvorum::server {
 
-// The kind of a request, where only one of its fields may be set.
+// Identifies the request field that is set in an InternalRaftRequest. Only one may be set.
 enum class RequestKind {
-  kNone,  // no field that we know
+  kNone,  // No known field is set.
   kRange,
   kPut,
   kDeleteRange,
@@ -34,26 +35,25 @@ enum class RequestKind {
   kAlarm,
   kClusterVersionSet,
   kMemberAttrSet,
-  kAuthChange,    // of users, roles, or whether authentication is on
-  kAuthenticate,  // a login
+  kAuthChange,    // Changes users or roles, or enables or disables authentication.
+  kAuthenticate,  // A login.
   kDowngradeInfoSet,
-  // Only members that run etcd put these into the log: questions about users and roles, and what
-  // only etcd's tests log.
+  // Only etcd members propose these: reads of users and roles, and requests of etcd's own tests.
   kWithoutEffect,
 };
 RequestKind KindOf(const etcdserverpb::InternalRaftRequest& request);
 
 struct ApplyContext {
-  RequestKind kind = RequestKind::kNone;  // the request's
-  // Somebody waits for the response.
+  RequestKind kind = RequestKind::kNone;  // The kind of the request.
+  // True if a caller on this member waits for the response.
   bool want_response = false;
-  Index index;  // the entry's
+  Index index;  // The index of the entry.
 };
 
 struct ApplyResult {
   Error error = Error::kOk;
   ApplyResponse response;
-  // This member is out of space and should say so to the cluster.
+  // True if this member exceeds its quota and must raise the NOSPACE alarm.
   bool raise_no_space = false;
 };
 
@@ -70,7 +70,7 @@ RequestKind KindOfSerialized(std::string_view request);
 inline bool MayBeLogged(std::string_view request) {
   return KindOfSerialized(request) != RequestKind::kNone;
 }
-// The name of the field that is set, for the log; "" if none is.
+// Returns the name of the request field that is set, for the server log, or "" if none is.
 std::string FieldNameOf(const etcdserverpb::InternalRaftRequest& request);
 
 }  // namespace kvorum::server

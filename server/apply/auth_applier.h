@@ -1,7 +1,7 @@
 #pragma once
-// AuthApplier: logins, changes of users and roles, and what these may not do. A member passes on
-// what its clients ask for before anybody knows whether they may: that is decided here, by every
-// member alike, from the user and the revision that the request carries.
+// AuthApplier applies logins and changes of users and roles, and enforces RBAC for other requests.
+// Members propose client requests without checking permissions first. Every member makes the same
+// decision here, from the user name and auth revision in the request's header.
 //
 // Follows etcd server/etcdserver/apply/auth.go.
 

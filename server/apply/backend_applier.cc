@@ -47,7 +47,7 @@ ApplyResult BackendApplier::Apply(const etcdserverpb::InternalRaftRequest& reque
       return LeaseCheckpoint(request.lease_checkpoint());
     case RequestKind::kAlarm:
       return Alarm(request.alarm());
-    // Logged by others; these change nothing, and nobody waits for them here.
+    // Only etcd members propose these. They change nothing, and no local request waits for them.
     case RequestKind::kRange:
     case RequestKind::kWithoutEffect:
       return {};
@@ -61,7 +61,7 @@ ApplyResult BackendApplier::Put(const etcdserverpb::PutRequest& request) {
   WriteTxnView view(store(), txn);
   const Error error = OrDie(CheckPut(request, view, lease_exists_));
   if (error != Error::kOk) {
-    txn.End();  // its reads count
+    txn.End();  // Counts its reads in the metrics.
     return {.error = error};
   }
   etcdserverpb::PutResponse response;
@@ -83,7 +83,7 @@ ApplyResult BackendApplier::Txn(const etcdserverpb::TxnRequest& request, bool wa
   etcdserverpb::TxnResponse response;
   const Error error =
       OrDie(ApplyTxn(request, want_response, store(), txn, lease_exists_, &response));
-  txn.End();  // a refused one has changed nothing, but its reads count
+  txn.End();  // A rejected txn changes nothing, but its reads count in the metrics.
   if (error != Error::kOk) return {.error = error};
   return {.response = std::move(response)};
 }
@@ -108,7 +108,7 @@ ApplyResult BackendApplier::LeaseGrant(const etcdserverpb::LeaseGrantRequest& re
   return {.response = std::move(response)};
 }
 
-// All keys go in one revision, in their order.
+// Deletes all keys of the lease in one revision, in key order.
 ApplyResult BackendApplier::LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request) {
   const LeaseRevokeResult revoked = lessor_.Revoke(LeaseId(request.id()), rows());
   if (revoked.error != Error::kOk) return {.error = revoked.error};
@@ -151,7 +151,7 @@ ApplyResult BackendApplier::Alarm(const etcdserverpb::AlarmRequest& request) {
     case etcdserverpb::AlarmRequest::DEACTIVATE:
       if (alarms_.Deactivate(member, request.alarm(), rows())) answer_with_it();
       break;
-    // An action of a later release: without effect on any member that does not know it.
+    // An action from a later release has no effect on members that do not know it.
     default:
       return {.error = Error::kUnimplemented};
   }

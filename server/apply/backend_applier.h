@@ -1,8 +1,8 @@
 #pragma once
-// BackendApplier: the requests as they change store, leases and alarms. Each is one transaction of
-// the store at most, so takes one revision if it changes keys and none otherwise; its rows of other
-// buckets go into the same batch. A fault of the disk ends the process: half of a request may have
-// been seen by then. Follows etcd server/etcdserver/apply/backend.go.
+// BackendApplier applies requests to the store, the leases and the alarms. Each request is at most
+// one store transaction, so it consumes one revision if it changes keys and none otherwise. Its
+// writes to other buckets go into the same batch. A storage failure is fatal, because the request
+// may be partly applied by then. Follows etcd server/etcdserver/apply/backend.go.
 
 #include "mvcc/store.h"
 #include "server/alarm/alarm_store.h"
@@ -30,7 +30,7 @@ class BackendApplier : public Applier {
   ApplyResult LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request);
   ApplyResult LeaseCheckpoint(const etcdserverpb::LeaseCheckpointRequest& request);
   ApplyResult Alarm(const etcdserverpb::AlarmRequest& request);
-  // It is this thread that would replace it.
+  // Returning a reference is safe, because only this thread replaces the store.
   mvcc::Store& store() { return *slot_.Get(); }
   mvcc::Batch& rows() { return store().backend().batch(); }
 

@@ -9,7 +9,7 @@ using etcdserverpb::Compare;
 
 int Order(int64_t a, int64_t b) { return a < b ? -1 : a > b ? 1 : 0; }
 
-// `stored` against what the compare gives; a union that is not of the target counts as zero.
+// Compares `stored` with the operand. An operand whose type does not match the target counts as 0.
 int OrderOf(const Compare& compare, const mvcc::KeyValueView& stored) {
   switch (compare.target()) {
     case Compare::VERSION:
@@ -62,7 +62,7 @@ StatusOr<bool> Holds(const Compare& compare, TxnView& view) {
     ASSIGN_OR_RETURN(const auto meta, view.Find(compare.key()));
     return meta ? HoldsFor(compare, FromMeta(*meta)) : HoldsForNothing(compare);
   }
-  // The index knows neither the values nor, in a listing, the leases.
+  // A keys_only range read returns neither values nor leases.
   mvcc::RangeOptions options;
   options.keys_only = compare.target() != Compare::VALUE && compare.target() != Compare::LEASE;
   ASSIGN_OR_RETURN(const mvcc::RangeResult found, view.Range(range, options));

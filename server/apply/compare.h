@@ -1,5 +1,5 @@
 #pragma once
-// The conditions of a txn. Follows etcd server/etcdserver/txn/txn.go.
+// Evaluates the compare conditions of a txn. Follows etcd server/etcdserver/txn/txn.go.
 
 #include "base/status.h"
 #include "proto/rpc.pb.h"
@@ -7,8 +7,9 @@
 
 namespace kvorum::server {
 
-// Whether `compare` holds for every live key of its interval. With no such key, the value compares
-// as false whatever the operator, all else as zero. An unknown operator holds.
+// Returns true if `compare` holds for every live key in its range. If there is no such key, a value
+// comparison is false for every operator, and all other targets compare as zero. An unknown
+// operator evaluates to true.
 StatusOr<bool> Holds(const etcdserverpb::Compare& compare, TxnView& view);
 
 }  // namespace kvorum::server

@@ -6,7 +6,7 @@
 // is normalized or rejected before it is proposed, and an entry that arrives anyway is reported.
 // See docs/design/mixed-clusters.md.
 //
-// Threads: any.
+// These functions may be called on any thread.
 
 #include <string_view>
 

@@ -1,13 +1,13 @@
 #pragma once
-// EntryApplier: from an entry of the log to the change it makes. Empty entries start a term,
-// configuration changes go to the members, everything else is a request for the appliers.
+// EntryApplier decodes a Raft entry and dispatches it. An empty entry starts a term, a
+// configuration change goes to Membership, and any other entry is a request for the Applier.
 //
-// Whatever a member that runs etcd 3.6 or 3.7 logs is applied, and leaves the same behind as there;
-// so are requests of older releases (legacy_request.h). Where etcd ends, this does: for bytes that
-// do not parse, a request without header, a kind that no release up to now knows. Other members may
-// have applied it, so to skip it would be to diverge from them.
+// Every entry that an etcd 3.6 or 3.7 member can write is applied with the same result as in etcd,
+// as are requests of older releases (legacy_request.h). Like etcd, the process exits on an entry
+// that does not parse, a request without a header, or a request of an unknown kind. Other members
+// may have applied such an entry, so skipping it would make this member diverge.
 //
-// Threads: the apply stage. Follows etcd server/etcdserver/server.go apply, applyEntryNormal.
+// Runs on the apply stage. Follows etcd server/etcdserver/server.go apply, applyEntryNormal.
 
 #include <optional>
 #include <vector>
@@ -22,12 +22,12 @@
 
 namespace kvorum::server {
 
-// The work that is left once the changes of a batch of entries are committed.
+// The work that remains after a batch of entries is committed to the store.
 struct AppliedBatch {
   std::vector<WaitList::Result> results;
-  // Of those, answers that wait until the cluster knows that this member is out of space.
+  // IDs of the results whose responses must wait until the NOSPACE alarm is applied.
   std::vector<uint64_t> raise_no_space;
-  // For raft: the entry's index and the change as logged, or with node id 0 if refused.
+  // A membership change to report to Raft, with node ID 0 if it was rejected.
   struct ConfChange {
     Index index;
     raftpb::ConfChange change;
@@ -45,7 +45,7 @@ class EntryApplier {
   EntryApplier(Applier& applier, Membership& membership, const WaitList& wait_list)
       : applier_(applier), membership_(membership), wait_list_(wait_list) {}
 
-  // Changes go into `batch` and the store; what follows from them is added to `out`.
+  // Applies `entry` to `batch` and the store, and adds the follow-up work to `out`.
   void Apply(const LogEntry& entry, mvcc::Batch& batch, AppliedBatch* out);
 
  private:

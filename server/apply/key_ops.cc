@@ -35,7 +35,8 @@ Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
   if (request.ignore_value() || request.ignore_lease() || request.prev_kv()) {
     ASSIGN_OR_RETURN(previous, txn.Get(request.key()));
   }
-  // A key that is kept exists: CheckPut found it, and txns that delete it first are refused.
+  // With ignore_value or ignore_lease the key exists: CheckPut found it, and a txn that deletes it
+  // first is rejected.
   if (previous) {
     const auto kv = mvcc::KeyValueView::Parse(previous->bytes.view());
     CHECK(kv.has_value()) << "a row of the store is no KeyValue, at " << previous->revision;

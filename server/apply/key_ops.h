@@ -1,6 +1,6 @@
 #pragma once
-// The two changes of the key space, put and delete, on an open transaction: alone in an entry or as
-// operations of a txn. Follows etcd server/etcdserver/txn/put.go, delete.go.
+// Put and DeleteRange on an open transaction, as standalone requests or as operations of a txn.
+// Follows etcd server/etcdserver/txn/put.go, delete.go.
 
 #include <functional>
 
@@ -14,12 +14,12 @@ namespace kvorum::server {
 
 using LeaseExists = std::function<bool(LeaseId)>;
 
-// Whether a put can be done on the state of `view`: kLeaseNotFound, or kKeyNotFound if it keeps
-// value or lease of a key that does not exist.
+// Validates a put against `view`. Returns kLeaseNotFound for an unknown lease, or kKeyNotFound if
+// the put sets ignore_value or ignore_lease for a key that does not exist.
 StatusOr<Error> CheckPut(const etcdserverpb::PutRequest& request, TxnView& view,
                          const LeaseExists& lease_exists);
 
-// Does a put that CheckPut let through.
+// Executes a put that CheckPut accepted.
 Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
              etcdserverpb::PutResponse* response);
 

@@ -18,12 +18,12 @@ namespace {
 
 using google::protobuf::internal::WireFormatLite;
 
-// etcdserverpb.Request, as far as it matters.
+// The relevant fields of etcdserverpb.Request.
 struct LegacyRequest {
-  uint64_t id = 0;     // field 1
-  std::string method;  // 2
-  std::string path;    // 3
-  std::string value;   // 4
+  uint64_t id = 0;     // Field 1.
+  std::string method;  // Field 2.
+  std::string path;    // Field 3.
+  std::string value;   // Field 4.
 };
 
 bool ReadField(uint32_t tag, google::protobuf::io::CodedInputStream* in, LegacyRequest* request) {
@@ -42,7 +42,7 @@ bool ReadField(uint32_t tag, google::protobuf::io::CodedInputStream* in, LegacyR
   }
 }
 
-// Of those that were logged. Bytes that are none of it seldom name one.
+// Returns true for the v2 methods that were written to the Raft log. Other data rarely matches.
 bool IsMethod(std::string_view text) {
   return text == "PUT" || text == "POST" || text == "DELETE" || text == "QGET" || text == "SYNC";
 }
@@ -58,7 +58,7 @@ std::optional<LegacyRequest> ReadLegacy(std::string_view data) {
   return request;
 }
 
-// "/0/members/8e9e05c52164694d/attributes"
+// Extracts the member ID from a path such as "/0/members/8e9e05c52164694d/attributes".
 std::optional<MemberId> MemberOfPath(absl::string_view path) {
   uint64_t id = 0;
   const bool is_member = absl::ConsumePrefix(&path, "/0/members/") &&

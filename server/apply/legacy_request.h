@@ -1,12 +1,11 @@
 #pragma once
-// Requests of releases up to 3.5, which published members and the cluster's version through the API
-// of etcd's second version. A member that joins a cluster of that age gets its log from the start,
-// if that is short, and meets them there.
+// Decodes v2 API requests, which etcd up to 3.5 used to publish member attributes and the cluster
+// version. A member that joins such a cluster encounters them if the Raft log is short enough to be
+// replicated from the start.
 //
-// They are applied as etcd 3.6 does it (release-3.6 server/etcdserver/apply_v2.go). etcd 3.7 drops
-// them, and counts on what newer members publish; a member of 3.5 publishes nothing else. Requests
-// for keys of the second version end the process of either. Here these are dropped: no key of today
-// depends on them.
+// They are applied as in etcd 3.6 (release-3.6 server/etcdserver/apply_v2.go). etcd 3.7 drops them
+// and relies on what newer members publish, but a 3.5 member publishes nothing else. Both releases
+// exit on a request for a v2 key. kvorum drops such a request, because no v3 key depends on it.
 
 #include <optional>
 #include <string_view>
@@ -15,8 +14,8 @@
 
 namespace kvorum::server {
 
-// The request in `data`, as it is put today; if it was about something that exists no more, a
-// request without effect, and a line in the log. Nothing if `data` is no such request.
+// Converts the v2 request in `data` to its v3 equivalent. A request without an equivalent is logged
+// and converted to a no-op. Returns nullopt if `data` is not a v2 request.
 std::optional<etcdserverpb::InternalRaftRequest> ParseLegacyRequest(std::string_view data);
 
 }  // namespace kvorum::server

@@ -10,7 +10,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr int64_t kPutOverhead = 256;  // revision, index and row around key and value
+constexpr int64_t kPutOverhead = 256;  // For the revision, the index and the row's encoding.
 constexpr int64_t kLeaseCost = 64;
 
 int64_t CostOf(const etcdserverpb::PutRequest& put) {

@@ -1,6 +1,6 @@
 #pragma once
-// The space quota: what a request may cost, whether there is room for it, and the wrapper that says
-// so in its answer. Follows etcd server/storage/quota.go and server/etcdserver/apply/quota.go.
+// The backend space quota: the cost of a request, the check against the quota, and the applier that
+// reports a violation. Follows etcd server/storage/quota.go and server/etcdserver/apply/quota.go.
 
 #include <cstdint>
 
@@ -10,30 +10,31 @@
 
 namespace kvorum::server {
 
-// Bytes a request may add, 0 if it adds nothing that counts: puts and lease grants do, and txns by
-// the dearer of their branches.
+// Returns the number of bytes that a request may add to the store. Only puts, lease grants and txns
+// have a cost; a txn costs as much as its more expensive branch.
 int64_t SpaceCost(const etcdserverpb::InternalRaftRequest& request, RequestKind kind);
 
-// A larger quota than this is warned of, as in etcd, and works like any other.
+// As in etcd, a larger quota works but logs a warning.
 inline constexpr int64_t kMaxQuotaBytes = int64_t{8} << 30;
-// Says in the log which quota holds; `quota_bytes` as configured.
+// Reports the effective quota in the server log. `quota_bytes` is the configured value.
 void LogQuota(int64_t quota_bytes);
 
 class Quota {
  public:
-  // `quota_bytes` as configured: 0 is the default quota, negative means none. `store` must outlive
-  // this.
+  // `quota_bytes` is the configured value: 0 selects the default, and a negative value is
+  // unlimited. `store` must outlive this.
   Quota(int64_t quota_bytes, const StoreSlot& store);
-  // Any thread.
+  // Returns true if the store stays within the quota after `request`. Thread-safe.
   bool Fits(const etcdserverpb::InternalRaftRequest& request, RequestKind kind) const;
 
  private:
-  const int64_t quota_bytes_;  // negative: none
+  const int64_t quota_bytes_;  // Unlimited if negative.
   const StoreSlot& store_;
 };
 
-// Lets a request that does not fit be applied all the same, as every other member does, whatever
-// their quotas; but its caller is told, and the alarm raised.
+// Applies a request even if it exceeds the quota, because other members may have different quotas
+// and must reach the same state. The caller then receives kNoSpace, and the NOSPACE alarm is
+// raised.
 class QuotaApplier : public Applier {
  public:
   QuotaApplier(Applier& next, const Quota& quota) : next_(next), quota_(quota) {}

@@ -13,7 +13,7 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 
-// A row with the fields that filters and sorts look at.
+// A row with its decoded fields, for filtering and sorting.
 struct SortRow {
   mvcc::KeyValueView view;
   mvcc::Row row;
@@ -24,7 +24,8 @@ bool HasFilter(const RangeRequest& request) {
          request.min_create_revision() != 0 || request.max_create_revision() != 0;
 }
 
-// NONE with a target other than KEY sorts ascending, but only what the limit let through.
+// NONE with a target other than KEY sorts in ascending order, but after the store applied the
+// limit.
 RangeRequest::SortOrder EffectiveOrder(const RangeRequest& request) {
   if (request.sort_order() == RangeRequest::NONE && request.sort_target() != RangeRequest::KEY) {
     return RangeRequest::ASCEND;
@@ -92,7 +93,7 @@ std::vector<mvcc::Row> FilterAndSort(const RangeRequest& request, std::vector<mv
   return kept;
 }
 
-// keys_only by way of a value sort: the row was read whole, only its value is not to be seen.
+// For keys_only with a sort by value, the rows were read in full and their values must be removed.
 void DropValues(std::vector<mvcc::Row>* rows) {
   for (mvcc::Row& row : *rows) {
     auto view = mvcc::KeyValueView::Parse(row.bytes.view());
@@ -121,7 +122,7 @@ mvcc::RangeOptions StoreOptionsOf(const RangeRequest& request) {
   options.revision = Revision(request.revision());
   options.count_only = request.count_only();
   options.keys_only = request.keys_only() && request.sort_target() != RangeRequest::VALUE;
-  // One row more than asked for tells whether there are more.
+  // One extra row shows whether `more` must be set.
   const bool bounded = request.limit() > 0 && request.limit() < std::numeric_limits<int64_t>::max();
   if (bounded && !NeedsAllRows(request)) options.limit = request.limit() + 1;
   return options;

@@ -1,11 +1,10 @@
 #pragma once
-// Range: a RangeRequest's sort orders, revision filters and limits on top of what the store can do.
+// Implements a RangeRequest's sorting, revision filters and limit on top of the store.
 //
-// The store reads an interval in key order at one revision, counts it and stops at a limit. Here
-// the rest of the request is done: whether the limit may be pushed down, filters, sorting, `more`.
-// Used by the Range call on the store and by ranges inside a txn on its transaction. Rows stay in
-// their canonical bytes; they are looked into only where a filter or a sort by value needs it.
-// Follows etcd server/etcdserver/txn/range.go.
+// The store reads a key range in key order at one revision, counts it and stops at a limit. This
+// file decides whether the limit can be pushed down, filters, sorts and sets `more`. It serves both
+// the Range RPC and ranges inside a txn. Rows stay in their canonical encoding and are decoded only
+// for filtering and sorting. Follows etcd server/etcdserver/txn/range.go.
 
 #include <absl/functional/function_ref.h>
 
@@ -20,23 +19,23 @@ namespace kvorum::server {
 using RangeSource = absl::FunctionRef<StatusOr<mvcc::RangeResult>(const mvcc::KeyRange&,
                                                                   const mvcc::RangeOptions&)>;
 
-// Executes a validated request. An error of the request is in the Error; a fault of the disk is a
-// Status. Pure but for what `source` does.
+// Executes a validated request. The Error reports a problem with the request, and a failed Status
+// reports a storage failure. It has no side effects other than those of `source`.
 StatusOr<Error> ExecuteRange(const etcdserverpb::RangeRequest& request, RangeSource source,
                              RangeResult* result);
 
-// How the request is put to the store; a limit is pushed down only if nothing later may drop or
-// reorder rows.
+// Returns the store options for `request`. The limit is pushed down only if no later step can drop
+// or reorder rows.
 mvcc::RangeOptions StoreOptionsOf(const etcdserverpb::RangeRequest& request);
 
-// The rest: filters, sort, limit and `more` on what the store found.
+// Applies the filters, the sort order and the limit to the store's result, and sets `more`.
 void FinishRange(const etcdserverpb::RangeRequest& request, mvcc::RangeResult found,
                  RangeResult* result);
 
-// The message form, with the revision in the header; decodes the rows.
+// Decodes the rows of `result` into `response`, and sets the revision in its header.
 void FillRangeResponse(const RangeResult& result, etcdserverpb::RangeResponse* response);
 
-// As the store names it, as the client is told.
+// Converts a store error to the error that the client receives.
 Error FromStore(mvcc::Error error);
 
 }  // namespace kvorum::server

@@ -17,8 +17,8 @@ using google::protobuf::Reflection;
 
 void AppendMessage(const Message& message, std::string* out);
 
-// Further text would be cut off. So a large txn costs no more than the text that is left of it:
-// this runs where everybody waits for the next entry.
+// Returns true once further text would be truncated. Stopping early bounds the cost of a large txn,
+// which matters because this runs on the apply thread.
 bool IsFull(const std::string& out) { return out.size() > kMaxRequestTextBytes; }
 
 std::string Quoted(const std::string& text) {
@@ -26,7 +26,7 @@ std::string Quoted(const std::string& text) {
   return absl::StrCat("\"", absl::Utf8SafeCHexEscape(start), "\"");
 }
 
-// A field that is set, of any type; `index` is -1 unless it is repeated.
+// Formats a field of any scalar type. `index` is -1 unless the field is repeated.
 std::string ScalarText(const Message& message, const FieldDescriptor* field, int index) {
   const Reflection* const r = message.GetReflection();
   const bool one = index < 0;
@@ -53,7 +53,7 @@ std::string ScalarText(const Message& message, const FieldDescriptor* field, int
       const auto* const value = field->enum_type()->FindValueByNumber(number);
       return value != nullptr ? value->name() : absl::StrCat(number);
     }
-    default:  // of strings and bytes; etcd's requests have no floating point numbers
+    default:  // Strings and bytes. etcd's requests have no floating-point fields.
       return Quoted(one ? r->GetString(message, field)
                         : r->GetRepeatedString(message, field, index));
   }
@@ -64,7 +64,7 @@ bool IsSecret(const FieldDescriptor* field) {
          field->name() == "simple_token";
 }
 
-// Values that clients store, or compare with stored ones.
+// Returns true for values that clients store or compare with stored values.
 bool IsValue(const FieldDescriptor* field) {
   return field->name() == "value" && field->type() == FieldDescriptor::TYPE_BYTES;
 }
@@ -89,7 +89,7 @@ void AppendFields(const Message& message, std::string* out) {
   const Reflection* const r = message.GetReflection();
   std::vector<const FieldDescriptor*> fields;
   r->ListFields(message, &fields);
-  // Go prints them as they are declared, not by their numbers: the header of an entry comes first.
+  // Go prints fields in declaration order, not by number, so an entry's header comes first.
   std::sort(fields.begin(), fields.end(),
             [](const auto* a, const auto* b) { return a->index() < b->index(); });
   const char* separator = "";
@@ -131,7 +131,7 @@ void AppendOp(const etcdserverpb::RequestOp& op, std::string* out) {
   }
 }
 
-// A txn and its operations have a form of their own.
+// A txn and its operations have their own format.
 void AppendMessage(const Message& message, std::string* out) {
   if (const auto* op = dynamic_cast<const etcdserverpb::RequestOp*>(&message)) {
     AppendOp(*op, out);

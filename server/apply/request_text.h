@@ -1,6 +1,6 @@
 #pragma once
-// Requests as text for the log, in the form of Go's protobuf library: `key:"a" value_size:3`.
-// Values are replaced by their sizes and passwords left out, so a line shows no data. Follows etcd
+// Formats requests for the server log in the style of Go's protobuf library: `key:"a"
+// value_size:3`. Values are replaced by their sizes and passwords are omitted. Follows etcd
 // api/etcdserverpb/raft_internal_stringer.go.
 
 #include <google/protobuf/message.h>
@@ -11,13 +11,13 @@
 
 namespace kvorum::server {
 
-// A line gets no more than this of one request, and "..." for the rest.
+// Longer text is truncated to this size and followed by "...".
 inline constexpr size_t kMaxRequestTextBytes = 16 << 10;
 
-// A message of a client: PutRequest, TxnRequest, RangeRequest, ...
+// Formats a client request, such as a PutRequest, TxnRequest or RangeRequest.
 std::string RequestText(const google::protobuf::Message& request);
 
-// A logged entry, with its header.
+// Formats the request in a Raft entry, including its header.
 std::string EntryText(const etcdserverpb::InternalRaftRequest& entry);
 
 }  // namespace kvorum::server

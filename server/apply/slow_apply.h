@@ -1,7 +1,7 @@
 #pragma once
-// The log line "apply request took too long" about a request whose execution outlasted
-// --warning-apply-duration, in etcd's fields; each is counted in etcd_server_slow_apply_total.
-// Follows etcd server/etcdserver/txn/util.go.
+// Logs etcd's warning "apply request took too long" for a request that took longer than
+// --warning-apply-duration, and counts it in etcd_server_slow_apply_total. Follows etcd
+// server/etcdserver/txn/util.go.
 
 #include <google/protobuf/message.h>
 
@@ -13,15 +13,15 @@
 
 namespace kvorum::server {
 
-// About an entry. `result`: what it came to, nullptr if it has no result.
+// Warns about a slow Raft entry. `result` is null if the entry has no result.
 void WarnOfSlowApply(const LogEntry& entry, const WaitList::Result* result, Duration took,
                      Duration expected);
 
-// About a read, which is no entry.
+// Describes a slow read, which does not go through the Raft log.
 struct SlowRead {
-  std::string_view kind;      // "read-only range" or "read-only txn"
-  std::string_view response;  // what the line says of the answer; empty if there was none
-  std::string_view error;     // empty: none
+  std::string_view kind;      // Either "read-only range" or "read-only txn".
+  std::string_view response;  // A summary of the response; empty if there was none.
+  std::string_view error;     // Empty on success.
   Duration took{};
   Duration expected{};
 };

@@ -13,7 +13,7 @@ namespace kvorum::server {
 namespace {
 
 struct Described {
-  std::string_view operation;  // empty: has no trace
+  std::string_view operation;  // Empty if the request is not traced.
   std::string detail;
 };
 
@@ -35,7 +35,7 @@ Described Describe(const etcdserverpb::InternalRaftRequest& request,
   }
 }
 
-// Those that took their share of the threshold or more.
+// Returns the steps that took longer than their share of the threshold.
 std::vector<std::string> StepsOf(const WaitList::Result& result, const WaitList::SlowCall& call) {
   const std::pair<std::string_view, Duration> steps[] = {
       {"process raft request", result.begun - call.since},

@@ -1,11 +1,10 @@
 #pragma once
-// The log line "trace" about a write that took longer than 100 ms from its call to its answer: the
-// steps that took much of it, and how long each. Fields and form are etcd's; the steps behind
-// "process raft request" are this store's. Nothing is measured for it: all its times were read for
-// other reasons.
+// TraceLog writes the "trace" log line for a write that took longer than 100 ms from request to
+// response. The line lists the slow steps and their durations. The format is etcd's, but the steps
+// after "process raft request" are specific to kvorum. It needs no additional clock reads.
 //
-// Follows etcd pkg/traceutil/trace.go, server/etcdserver/v3_server.go raftRequest. Like there, only
-// puts, txns and compactions have one.
+// Follows etcd pkg/traceutil/trace.go and server/etcdserver/v3_server.go raftRequest. As in etcd,
+// only puts, txns and compactions are traced.
 
 #include <span>
 
@@ -16,16 +15,16 @@ namespace kvorum::server {
 
 class TraceLog {
  public:
-  // More a second are not written: when a disk stands still, all calls are slow for one reason.
+  // Rate limit. During a disk stall, all requests are slow for the same reason.
   static constexpr int kLinesPerSecond = 100;
 
-  // `calls` refer to `results`. Apply stage.
+  // Logs `calls`, which refer to elements of `results`. Runs on the apply stage.
   void Write(std::span<const WaitList::Result> results, std::span<const WaitList::SlowCall> calls,
              const Clock& clock);
 
  private:
   TimePoint second_ends_;
-  int lines_ = 0;  // in this second
+  int lines_ = 0;  // Lines in the current second.
 };
 
 }  // namespace kvorum::server

@@ -29,7 +29,7 @@ Error CheckRange(const etcdserverpb::RangeRequest& range, const TxnView& view) {
   return Error::kOk;
 }
 
-// Carries one txn out along its path. `txn` is null when there is nothing but ranges.
+// Executes one txn along its path. `txn` is null for a read-only txn.
 class Execution {
  public:
   Execution(TxnView& view, mvcc::WriteTxn* txn, bool want_ranges)
@@ -45,7 +45,7 @@ class Execution {
     }
     return absl::OkStatus();
   }
-  // Of a range, in a txn that only reads.
+  // Returns the error of a failed range, which is possible only in a read-only txn.
   Error failure() const { return failure_; }
 
  private:
@@ -75,7 +75,7 @@ class Execution {
         return view_.Range(range, options);
       };
       ASSIGN_OR_RETURN(const Error error, ExecuteRange(request, read, &result));
-      // Only a read-only txn can fail here, when a compaction overtook it.
+      // Only a read-only txn can fail here, if its revision was compacted meanwhile.
       CHECK(error == Error::kOk || txn_ == nullptr) << "a checked range of a txn failed";
       if (error != Error::kOk) failure_ = error;
       FillRangeResponse(result, response);
@@ -135,8 +135,7 @@ StatusOr<Error> CheckPath(const TxnRequest& txn, const TxnPath& path, TxnView& v
 
 namespace {
 
-// Walks the path in the order of execution. `deleted_from`: the smallest key from which on
-// everything is deleted so far.
+// Walks the path in execution order. All keys >= `deleted_from` have been deleted so far.
 bool KeepsDeleted(const TxnRequest& txn, const TxnPath& path,
                   std::optional<std::string_view>* deleted_from) {
   auto nested = path.nested.begin();
@@ -176,7 +175,7 @@ StatusOr<Error> ApplyTxn(const TxnRequest& request, bool want_ranges, const mvcc
 
 namespace {
 
-// To be done again if the view was overtaken.
+// The caller must retry if view.overtaken() is true afterwards.
 StatusOr<Error> ReadTxnOnce(const TxnRequest& request, StoreView& view, TxnResponse* response) {
   response->Clear();
   ASSIGN_OR_RETURN(const TxnPath path, ChoosePath(request, view));

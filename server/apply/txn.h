@@ -1,10 +1,10 @@
 #pragma once
-// A txn in three steps, so that it is applied whole or not at all: the path (which branch is taken,
-// here and in every nested txn met on the way), the check of every operation on that path, both on
-// the state before the txn; then execution, which cannot fail any more.
+// A txn runs in three steps, so that it is atomic. ChoosePath decides which branch the txn and each
+// nested txn take. CheckPath validates every operation on that path. Both see the state before the
+// txn. The operations are then executed, and can no longer be rejected.
 //
-// So a nested compare does not see what an earlier operation of the same txn wrote, and a put that
-// keeps its value must find the key before the txn. Follows etcd server/etcdserver/txn/txn.go.
+// As a result, a nested compare does not see earlier writes of the same txn, and a put with
+// ignore_value requires the key to exist before the txn. Follows etcd server/etcdserver/txn/txn.go.
 
 #include <optional>
 #include <vector>
@@ -20,7 +20,7 @@ namespace kvorum::server {
 // Which branch each txn takes.
 struct TxnPath {
   bool succeeded = false;
-  std::vector<TxnPath> nested;  // of the nested txns of the taken branch, in order
+  std::vector<TxnPath> nested;  // The paths of the nested txns in the taken branch, in order.
 
   const google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>& Taken(
       const etcdserverpb::TxnRequest& txn) const {
@@ -28,34 +28,36 @@ struct TxnPath {
   }
 };
 
-// True if every operation of both branches is a range: such a txn needs no log entry.
+// Returns true if every operation of both branches is a range. Such a txn needs no Raft entry.
 bool IsReadOnly(const etcdserverpb::TxnRequest& txn);
-// True if it may be answered from the local store at once, however stale: read-only, and each of
-// its ranges asks for that.
+// Returns true if the txn is read-only and all its ranges are serializable, so the local store may
+// serve it even if it is stale.
 bool IsSerializable(const etcdserverpb::TxnRequest& txn);
 
 StatusOr<TxnPath> ChoosePath(const etcdserverpb::TxnRequest& txn, TxnView& view);
 
-// The first operation on the path that cannot be done, in order.
+// Returns the error of the first invalid operation on the path, or kOk.
 StatusOr<Error> CheckPath(const etcdserverpb::TxnRequest& txn, const TxnPath& path, TxnView& view,
                           const LeaseExists& lease_exists);
 
-// Whether a put on the path would keep the value or the lease of a key that an earlier operation on
-// it deletes by range_end "\0", everything from a key on. api/validate rejects such a txn, but
-// etcd and earlier releases of kvorum propose it. etcd panics when it applies it.
+// Returns true if a put on the path has ignore_value or ignore_lease for a key that an earlier
+// operation deletes with range_end "\0" (all keys from a given key). api/validate rejects such a
+// txn, but etcd and earlier releases of kvorum propose it. etcd panics when it applies it.
 bool KeepsWhatItDeletes(const etcdserverpb::TxnRequest& txn, const TxnPath& path);
 
-// Apply stage: does the whole of it, or answers with an error and changes nothing. `want_ranges`
-// false: nobody waits, ranges need not be read. The caller ends `txn` if it is changed().
+// Executes the whole txn on the apply stage, or returns an error and changes nothing. If
+// `want_ranges` is false, no caller waits for the response and ranges are skipped. The caller must
+// end `txn`.
 StatusOr<Error> ApplyTxn(const etcdserverpb::TxnRequest& request, bool want_ranges,
                          const mvcc::Store& store, mvcc::WriteTxn& txn,
                          const LeaseExists& lease_exists, etcdserverpb::TxnResponse* response);
 
-// Any thread. REQUIRES: IsReadOnly(request).
+// Executes a read-only txn on any thread. REQUIRES: IsReadOnly(request).
 StatusOr<Error> ReadTxn(const etcdserverpb::TxnRequest& request, const mvcc::Store& store,
                         etcdserverpb::TxnResponse* response);
 
-// The same answer if MemoryView can give it; else nothing, and `response` holds nothing of use.
+// Like ReadTxn, but within the limits of MemoryView. Returns nullopt if the txn cannot be served
+// that way, and `response` is then unspecified.
 std::optional<Error> ReadTxnInMemory(const etcdserverpb::TxnRequest& request,
                                      const mvcc::Store& store, etcdserverpb::TxnResponse* response);
 

@@ -1,6 +1,6 @@
 #pragma once
-// TxnView: the state a txn looks at while it decides, before it changes anything. Either the store
-// at one revision (a txn that only reads) or the open transaction of the apply stage.
+// TxnView is the state that a txn reads. It is either the store at one revision, for a read-only
+// txn, or the apply stage's open transaction.
 
 #include <functional>
 #include <optional>
@@ -19,16 +19,17 @@ class TxnView {
  public:
   virtual ~TxnView() = default;
 
-  // The revision that Range reads when asked for revision 0.
+  // Returns the revision that Range reads if options.revision is 0.
   virtual Revision revision() const = 0;
   virtual Revision compacted_revision() const = 0;
-  // Metadata of a live key, found without reading its value.
+  // Returns the metadata of a live key without reading its value.
   virtual StatusOr<std::optional<mvcc::KeyMeta>> Find(std::string_view key) = 0;
   virtual StatusOr<mvcc::RangeResult> Range(const mvcc::KeyRange& range,
                                             const mvcc::RangeOptions& options) = 0;
 };
 
-// The apply stage's transaction, whose own changes are visible. Both must outlive the view.
+// A view of the apply stage's transaction, including its changes. The store and the transaction
+// must outlive the view.
 class WriteTxnView : public TxnView {
  public:
   WriteTxnView(const mvcc::Store& store, mvcc::WriteTxn& txn) : store_(store), txn_(txn) {}
@@ -48,8 +49,9 @@ class WriteTxnView : public TxnView {
   mvcc::WriteTxn& txn_;
 };
 
-// The store as of the view's making, however it changes meanwhile. A read comes back with
-// kCompacted if a compaction overtook it; the caller then starts again with a new view. Any thread.
+// A view of the store at the revision that was current at construction. If that revision is
+// compacted meanwhile, reads return kCompacted and the caller must retry with a new view. It may be
+// used on any thread.
 class StoreView : public TxnView {
  public:
   explicit StoreView(const mvcc::Store& store)
@@ -63,7 +65,7 @@ class StoreView : public TxnView {
   StatusOr<mvcc::RangeResult> Range(const mvcc::KeyRange& range,
                                     const mvcc::RangeOptions& options) override;
 
-  // Whether a read at the view's own revision was refused because of a compaction.
+  // Returns true if a read failed because the view's own revision was compacted.
   bool overtaken() const { return overtaken_; }
 
  protected:
@@ -78,8 +80,8 @@ class StoreView : public TxnView {
   mvcc::OperationCounts counts_;
 };
 
-// The same, for a thread that must not wait: a read that would touch the disk, or makes all reads
-// together longer than the bounds below, fails with Unavailable.
+// A StoreView for a thread that must not block. A read fails with Unavailable if it needs the disk
+// or if the view's reads would exceed kRows or kBytes in total.
 class MemoryView final : public StoreView {
  public:
   static constexpr int64_t kRows = 256;

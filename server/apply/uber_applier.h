@@ -1,6 +1,6 @@
 #pragma once
-// UberApplier: the state's applier behind all of its wrappers, in the order that applier.h gives.
-// Follows etcd server/etcdserver/apply/uber_apply.go.
+// UberApplier assembles BackendApplier and its decorators in the order given in applier.h. Follows
+// etcd server/etcdserver/apply/uber_apply.go.
 
 #include "server/apply/alarm_applier.h"
 #include "server/apply/auth_applier.h"
@@ -12,7 +12,7 @@ namespace kvorum::server {
 
 class UberApplier final : public Applier {
  public:
-  // `state` must outlive this. `quota_bytes` as in Quota, `on_divergence` as in AuthApplier.
+  // `state` must outlive this. See Quota for `quota_bytes` and AuthApplier for `on_divergence`.
   UberApplier(ReplicatedState& state, int64_t quota_bytes, std::function<void()> on_divergence = {})
       : quota_(quota_bytes, state.store()),
         backend_(state.store(), state.lessor(), state.alarms()),
@@ -26,7 +26,7 @@ class UberApplier final : public Applier {
     return alarm_.Apply(request, context);
   }
 
-  // This member's, for writes that are yet to be logged, too.
+  // Returns this member's quota, which is also checked before a write is proposed.
   const Quota& quota() const { return quota_; }
 
  private:
