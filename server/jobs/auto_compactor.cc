@@ -18,7 +18,7 @@ std::unique_ptr<AutoCompactor> AutoCompactor::New(const CompactionRetention& ret
 
 TimePoint AutoCompactor::Step(TimePoint now) {
   if (under_way_) {
-    if (!finished_.load(std::memory_order_acquire)) return TimePoint::max();  // until RunSoon
+    if (!finished_.load(std::memory_order_acquire)) return TimePoint::max();  // Until RunSoon.
     Finish(now);
     wait_until_ = BeginWait(now);
   }

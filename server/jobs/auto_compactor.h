@@ -1,17 +1,17 @@
 #pragma once
-// AutoCompactor: forgets history without being asked. One of two modes decides what to keep:
+// AutoCompactor compacts the key space automatically, in one of two modes:
 //
-//   periodic   what was written in the last P. The revision is sampled every S = min(P, 1h) / 10;
-//              once P has passed since the start, and from then on every min(P, 1h), the oldest
-//              sample of the window of P is compacted. A failure is tried again after S.
-//   revision   the last N revisions, looked at every five minutes.
+//   periodic   Keeps the history of the last period P, and samples the revision every
+//              S = min(P, 1h) / 10. It compacts at the oldest sample in the window of P, first
+//              after P and then every min(P, 1h). A failure is retried after S.
+//   revision   Keeps the last N revisions, and checks every five minutes.
 //
-// Members that do not lead are paused: they sample, and compact nothing. A compaction is a proposal
-// like a client's, without `physical`: it is done when it is applied, the purge follows in the
-// background. Its revision may be compacted already, by a client or another leader; that counts as
-// done.
+// Only the leader compacts; other members just sample. A compaction is proposed like a client's
+// request without `physical`: it completes when it is applied, and the purge follows in the
+// background. If a client or another leader has already compacted the revision, that counts as
+// success.
 //
-// Threads: Step on the timers stage. Follows etcd server/etcdserver/api/v3compactor.
+// Step runs on the timers stage. Follows etcd server/etcdserver/api/v3compactor.
 
 #include <atomic>
 #include <cstdint>
@@ -32,30 +32,31 @@ enum class CompactionMode { kPeriodic, kRevision };
 
 struct CompactionRetention {
   CompactionMode mode = CompactionMode::kPeriodic;
-  Duration period{0};     // periodic; 0: off
-  int64_t revisions = 0;  // revision; 0: off
+  Duration period{0};     // For periodic mode; 0 disables it.
+  int64_t revisions = 0;  // For revision mode; 0 disables it.
   bool off() const { return period == Duration(0) && revisions == 0; }
 };
 
-// The flags --auto-compaction-mode ("periodic" or "revision") and --auto-compaction-retention: a
-// number of hours or of revisions, or a duration; in revision mode its nanoseconds are the number.
-// Empty: off. InvalidArgument with etcd's text; also for what etcd would take and then fail on:
-// less than nothing, and more than a duration holds.
+// Parses --auto-compaction-mode ("periodic" or "revision") and --auto-compaction-retention. The
+// retention is a number of hours or revisions, or a duration; in revision mode a duration's
+// nanoseconds are the revision count. An empty retention disables compaction. Returns
+// InvalidArgument with etcd's message for invalid input, and also for negative or overflowing
+// values, which etcd accepts and then fails on.
 StatusOr<CompactionRetention> ParseCompactionRetention(std::string_view mode,
                                                        std::string_view retention);
 
 class AutoCompactor : public Job {
  public:
   using OnCompacted = std::function<void(Error error)>;
-  // All of it must outlive the compactor's calls, also those still under way.
+  // Everything referenced here must outlive the compactor's calls, including pending ones.
   struct Parts {
-    std::function<Revision()> revision;  // the store's current one
+    std::function<Revision()> revision;  // Returns the store's current revision.
     std::function<bool()> leads;
     // Proposes a compaction; calls back exactly once, on any thread.
     std::function<void(Revision, OnCompacted)> compact;
   };
 
-  // Null when `retention` is off.
+  // Returns null if `retention` is off.
   static std::unique_ptr<AutoCompactor> New(const CompactionRetention& retention, Parts parts);
   TimePoint Step(TimePoint now) final;
 
@@ -63,12 +64,12 @@ class AutoCompactor : public Job {
   explicit AutoCompactor(Parts parts) : parts_(std::move(parts)) {}
   const Parts& parts() const { return parts_; }
 
-  // A round: before its first wait, and after that of the one before. Returns when the wait ends.
+  // Starts a round, at the first Step or after the previous round. Returns when its wait ends.
   virtual TimePoint BeginWait(TimePoint now) = 0;
-  // The wait is over: what to compact, if anything.
+  // Called when the wait ends. Returns the revision to compact at, if any.
   virtual std::optional<Revision> Choose(TimePoint now) = 0;
   virtual void LogStarting(Revision revision) const = 0;
-  // Writes its line and remembers what was done.
+  // Logs and records a successful compaction.
   virtual void OnDone(Revision revision, TimePoint now, Duration took) = 0;
   virtual void LogFailed(Revision revision, Error error) const = 0;
 
@@ -78,12 +79,12 @@ class AutoCompactor : public Job {
 
   const Parts parts_;
 
-  // The stage's alone.
-  std::optional<TimePoint> wait_until_;  // not set before the first round
+  // Accessed only by the stage.
+  std::optional<TimePoint> wait_until_;  // Unset before the first round.
   std::optional<Revision> under_way_;
   TimePoint started_at_;
 
-  Error result_ = Error::kOk;  // before finished_
+  Error result_ = Error::kOk;  // Written before `finished_` is set.
   std::atomic<bool> finished_ = false;
 };
 

@@ -25,7 +25,7 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   using Progress = mvcc::Compactor::Progress;
   {
     absl::MutexLock lock(&mutex_);
-    if (closed_) return TimePoint::max();  // what is left is for the next start
+    if (closed_) return TimePoint::max();  // The remaining work resumes after a restart.
   }
   mvcc::Compactor& compactor = compactor_.Get();
   if (generation_ != compactor_.generation()) {

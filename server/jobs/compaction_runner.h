@@ -1,9 +1,10 @@
 #pragma once
-// CompactionRunner: has the store's compactor remove what compactions made superfluous, and tells
-// the calls that wait for that. A job of the maintenance stage.
+// CompactionRunner is the maintenance job that drives the store's Compactor and completes the
+// requests that wait for a physical compaction.
 //
-// The purge waits for the watch stage: watches that catch up read the rows a compaction takes.
-// Threads: Step on the maintenance stage, the rest on any.
+// The Compactor is held back until the watch stage has processed the compaction, because that stage
+// may still need the compacted rows. Step runs on the maintenance stage; the other methods are
+// thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -23,30 +24,31 @@
 
 namespace kvorum::server {
 
-// How fast to go; at zero the store's other users get half of the time.
+// Throttles compaction. With the zero defaults, it runs half of the time.
 struct CompactionPace {
-  size_t batch_limit = 0;            // revisions removed from the index at a time
-  Duration rest = Duration::zero();  // behind each batch, and each file that was rewritten
+  size_t batch_limit = 0;            // Maximum revisions removed from the index per batch.
+  Duration rest = Duration::zero();  // Sleep after each batch and each rewritten SST file.
 };
 
-// The compactor of the store there is now. Calls that waited for a compaction of a former store
-// wait for nothing any more: the store that took its place was built compacted. Maintenance stage.
+// Owns the Compactor of the current store. When the store is replaced, requests that waited for a
+// compaction of the old one can complete, because the new store was built without compacted rows.
+// Used only on the maintenance stage.
 class CurrentCompactor {
  public:
   // Both must outlive this.
   CurrentCompactor(const StoreSlot& slot, const Clock& clock, size_t batch_limit)
       : slot_(slot), clock_(clock), batch_limit_(batch_limit) {}
 
-  // The same until the store is replaced.
+  // Returns the compactor, and creates a new one if the store has been replaced.
   mvcc::Compactor& Get() {
     if (std::shared_ptr<mvcc::Store> now = slot_.Get(); now != store_) {
       compactor_ = std::make_unique<mvcc::Compactor>(*now, clock_, batch_limit_);
-      store_ = std::move(now);  // the former one's, if any, ends here
+      store_ = std::move(now);  // May destroy the old store, now that its compactor is gone.
       ++generation_;
     }
     return *compactor_;
   }
-  // Counts the stores Get has met.
+  // Returns the number of stores that Get has seen.
   uint64_t generation() const { return generation_; }
 
  private:
@@ -60,26 +62,25 @@ class CurrentCompactor {
 
 class CompactionRunner final : public Job {
  public:
-  // How long to wait for readers, watches, flushes and commits before looking again.
+  // Polling interval while waiting for readers, the watch stage, flushes and commits.
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(10);
   static constexpr Duration kFullDiskInterval = std::chrono::seconds(1);
 
-  // `request_commit` makes the apply stage commit; false if that has no room on the disk.
-  // `make_room`: the disk is full, whoever can do without some of it leaves it to the store. All
-  // must outlive this.
+  // `request_commit` makes the apply stage commit, and returns false if the disk is full.
+  // `make_room` makes other components release spare disk space. All arguments must outlive this.
   CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches, const Clock& clock,
                    CompactionPace pace, std::function<bool()> request_commit,
                    std::function<void()> make_room);
 
-  // Does a bounded piece of work.
+  // Does a bounded amount of work.
   TimePoint Step(TimePoint now) override;
   CurrentCompactor& compactor() { return compactor_; }
 
-  // Completes `waiter` when every compaction applied so far is done, or with kDiskFull when there
-  // is no room for that: it is then done once there is.
+  // Completes `waiter` when every compaction applied so far has finished. If the disk is full, the
+  // waiter fails with kDiskFull and the compaction resumes once there is space.
   void Wait(Waiter* waiter);
   bool Abandon(Waiter* waiter);
-  // Ends every wait with `error`, and refuses new ones.
+  // Fails all waiters with `error` and rejects new ones.
   void Close(Error error);
 
  private:
@@ -87,7 +88,7 @@ class CompactionRunner final : public Job {
     Revision revision;
     Waiter* waiter;
   };
-  // Those whose compaction `is_done`.
+  // Resumes the waiters for whose revision `is_done` returns true.
   void Resume(const std::function<bool(Revision)>& is_done, Error error = Error::kOk);
   TimePoint AwaitRoom(TimePoint now, const Status& status);
 
@@ -96,7 +97,7 @@ class CompactionRunner final : public Job {
   const Clock& clock_;
   const Duration rest_;
   CurrentCompactor compactor_;
-  uint64_t generation_ = 0;  // of the store compacted last
+  uint64_t generation_ = 0;  // Identifies the store that was compacted last.
   TimePoint rests_until_;
   const std::function<bool()> request_commit_;
   const std::function<void()> make_room_;

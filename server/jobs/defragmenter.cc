@@ -52,7 +52,7 @@ TimePoint Defragmenter::Step(TimePoint now) {
   }
   options_.compactor->Get();
   if (options_.compactor->generation() != generation_) {
-    End(Error::kOk);  // the store that has taken its place is as tidy as can be
+    End(Error::kOk);  // The replacement store was freshly built and needs no defragmentation.
     return now;
   }
   const mvcc::Compactor& compactor = options_.compactor->Get();
@@ -91,7 +91,7 @@ TimePoint Defragmenter::RewriteOne(TimePoint now) {
            {"current-db-size-in-use-bytes", sizes.in_use},
            {"current-db-size-in-use", HumanBytes(sizes.in_use)}, {"took", after - began_});
   seconds.Observe(after - began_);
-  options_.request_commit();  // which makes the new sizes part of what is stored
+  options_.request_commit();  // Persists the new sizes.
   End(Error::kOk);
   return after;
 }

@@ -1,13 +1,13 @@
 #pragma once
-// Defragmenter: runs the calls of Server::Defragment. A job of the maintenance stage.
+// Defragmenter is the maintenance job that serves Server::Defragment.
 //
-// Files are rewritten one at a time, each followed by a rest as long as the rewrite took, so
-// writers keep at least half of disk and processor, and compactions go on in between. A run first
-// lets the compactions that were applied before it end, as what they free is what it is after; but
-// not for long if these wait for a slow reader.
+// It rewrites SST files one at a time and then sleeps as long as the rewrite took, so writers keep
+// at least half of the disk and CPU, and compactions can run in between. A run first waits for
+// earlier compactions, because it reclaims the space that they free. If those are blocked by a slow
+// reader, it waits at most kReaderGrace.
 //
-// One run at a time; a call that comes during a run belongs to the next.
-// Threads: Step on the maintenance stage, the rest on any.
+// There is one run at a time, and a request that arrives during a run joins the next. Step runs on
+// the maintenance stage; the other methods are thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -28,7 +28,7 @@ namespace kvorum::server {
 
 class Defragmenter final : public Job {
  public:
-  // How long to wait for compactions and files before looking again, and for slow readers in all.
+  // The polling interval while waiting for compactions and files, and the timeout for slow readers.
   static constexpr Duration kRetryInterval = std::chrono::milliseconds(10);
   static constexpr Duration kReaderGrace = std::chrono::seconds(3);
 
@@ -36,52 +36,52 @@ class Defragmenter final : public Job {
     const StoreSlot* store = nullptr;
     CurrentCompactor* compactor = nullptr;
     const Clock* clock = nullptr;
-    std::string path;                      // of the store, for the log
-    std::function<void()> request_commit;  // makes the apply stage commit
+    std::string path;                      // The store's path, for the server log.
+    std::function<void()> request_commit;  // Makes the apply stage commit.
   };
   // Everything that the options point to must outlive this.
   explicit Defragmenter(Options options) : options_(std::move(options)) {}
 
-  // Does a bounded piece of work.
+  // Does a bounded amount of work.
   TimePoint Step(TimePoint now) override;
 
-  // Completes `waiter` when a run that begins after this call has set the sizes down.
+  // Completes `waiter` when a run that starts after this call has lowered the reported size.
   void Wait(Waiter* waiter);
-  // At start: asks for a run if it would free `threshold_bytes`; else says in the log that it would
-  // not.
+  // Called at startup. Schedules a run if it would free at least `threshold_bytes`, and otherwise
+  // logs that it is skipped.
   void WantAtStart(uint64_t threshold_bytes);
   bool Abandon(Waiter* waiter);
-  // Ends every wait with `error` and the run with them, and refuses new ones.
+  // Stops the run, fails all waiters with `error` and rejects new ones.
   void Close(Error error);
 
  private:
-  // The sizes that the log tells of a run.
+  // The sizes that the server log reports for a run.
   struct Sizes {
     int64_t total = 0;
     int64_t in_use = 0;
   };
 
-  // Takes the waiting calls into a new run; false if there are none.
+  // Starts a run for the waiting requests. Returns false if there are none.
   bool Begin(TimePoint now);
   bool HeldUp(TimePoint now);
   TimePoint RewriteOne(TimePoint now);
-  // For want of room on the disk.
+  // Fails the run for lack of disk space.
   TimePoint GiveUp(TimePoint now, const Status& status);
   void End(Error error);
   Sizes SizesNow() const;
 
   const Options options_;
 
-  // Of the maintenance stage: the run.
+  // State of the current run. Accessed only by the maintenance stage.
   bool running_ = false;
-  uint64_t generation_ = 0;  // of the store it is about
+  uint64_t generation_ = 0;  // Identifies the store being defragmented.
   TimePoint began_;
   TimePoint readers_only_since_;
   Sizes before_;
 
   absl::Mutex mutex_;
-  std::vector<Waiter*> next_ ABSL_GUARDED_BY(mutex_);     // belong to the run to come
-  std::vector<Waiter*> waiting_ ABSL_GUARDED_BY(mutex_);  // belong to this run
+  std::vector<Waiter*> next_ ABSL_GUARDED_BY(mutex_);     // Waiters for the next run.
+  std::vector<Waiter*> waiting_ ABSL_GUARDED_BY(mutex_);  // Waiters for the current run.
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -11,7 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-// "3.7.0", as versions of clusters and of stores have no patch.
+// Returns the server version with patch 0, such as "3.7.0", as cluster and storage versions use.
 std::string OwnMinorVersion() {
   const std::string version = kServerVersion;
   return version.substr(0, version.rfind('.')) + ".0";
@@ -52,7 +52,7 @@ TimePoint DowngradeFiles::Step(TimePoint now) {
     return now + kLookInterval;
   }
   const TimePoint began = parts_.clock->Now();
-  // Another store came meanwhile, and another snapshot with it.
+  // The store was replaced meanwhile, which also triggers a new snapshot.
   if (parts_.store->Get() != store_) {
     writer_.reset();
     store_.reset();
@@ -99,7 +99,7 @@ void DowngradeFiles::OnSaved(uint64_t round) {
            {"server-version", kServerVersion});
 }
 
-// Whatever has failed on the way.
+// Requests a new snapshot while there is no valid bbolt file, whatever the cause of the failure.
 void DowngradeFiles::TryAgain(TimePoint now) {
   if (whole()) return retry_at_.reset();
   if (!retry_at_) retry_at_ = now + kRetryInterval;
@@ -109,7 +109,7 @@ void DowngradeFiles::TryAgain(TimePoint now) {
   parts_.request_commit();
 }
 
-// The log must not grow for want of a database, nor the disk be filled by it.
+// Saves the snapshot without a bbolt file, so that neither the WAL nor the file fills the disk.
 void DowngradeFiles::GiveUp(const Status& status) {
   ExitIfStoreDamaged(status);
   LOG_WARN("failed to write the database for etcd of the former release; trying again",
@@ -123,7 +123,7 @@ void DowngradeFiles::GiveUp(const Status& status) {
   parts_.save(std::exchange(current_, {}));
 }
 
-// A snapshot that waits is dropped: the next one will do, and the log stays until then.
+// Removes the bbolt file. A waiting snapshot is dropped, and the WAL is kept until the next one.
 TimePoint DowngradeFiles::End(TimePoint now) {
   writer_.reset();
   store_.reset();

@@ -1,24 +1,26 @@
 #pragma once
-// DowngradeFiles: keeps the data directory such that an etcd of the release before ours can start
-// on it, for as long as the cluster speaks that release's version: while a downgrade is under way,
-// or an upgrade from it. Our log and `.snap` files are etcd's at any time. The database, `snap/db`,
-// is written beside our store (server/bootstrap/etcd_database_writer.h).
+// DowngradeFiles keeps the data directory usable by etcd of the previous release while the cluster
+// runs at that release's version, that is, during a downgrade to it or an upgrade from it. The WAL
+// and `.snap` files are always in etcd's format. This job also writes the bbolt file `snap/db` next
+// to the RocksDB backend (server/bootstrap/etcd_database_writer.h).
 //
-// That etcd goes on from the last snapshot in the log and needs a database that reaches as far. So
-// each snapshot of our own waits here until the database is written, of a later state; only then is
-// it recorded, and the log behind it released. A kill at any point leaves a database that goes with
-// the log, and costs no write: etcd applies what the log has behind it. Nothing gets into the log
-// that this release does not read (tests/server/apply/logged_kinds_test.cc).
+// etcd starts from the last snapshot in the WAL and needs a bbolt file that is at least as recent.
+// Each local snapshot therefore waits here until such a file is written. Only then is the snapshot
+// recorded and the older WAL released. A crash at any point leaves a file that matches the WAL and
+// loses no write, because etcd replays the later entries. kvorum writes no entry that the previous
+// release cannot read (tests/server/apply/logged_kinds_test.cc).
 //
-// As the first snapshot is taken when the version has been set, no entry of before is left for etcd
-// to read, where it would find the newer version and refuse. Until that is done, the member goes on
-// to call its storage by our own version: this is how an operator sees when to replace it.
+// The first snapshot is taken after the cluster version is set, so etcd replays no earlier entry,
+// where it would find the newer version and refuse to start. Until that snapshot is saved, the
+// member reports its own version as the storage version. This tells the operator when the member
+// can be replaced.
 //
-// Where the disk has no room for the database, the member goes on without and tries again. When the
-// version rises, the database is removed: it would soon be behind the log, and of no use.
+// If the disk has no space for the bbolt file, the member continues without it and retries. When
+// the cluster version rises, the file is removed, because it would soon be too old for the WAL.
 //
-// Threads: Step on the maintenance stage, Take and OnReplaced on the apply stage, the rest on any.
-// Follows etcd server/etcdserver/version/monitor.go (UpdateStorageVersionIfNeeded).
+// Step runs on the maintenance stage, and Take and OnReplaced on the apply stage. The other methods
+// are thread-safe. Follows etcd server/etcdserver/version/monitor.go
+// (UpdateStorageVersionIfNeeded).
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -44,9 +46,9 @@ namespace kvorum::server {
 
 class DowngradeFiles final : public Job {
  public:
-  // Between two looks whether the cluster's version has risen.
+  // Interval between checks for a higher cluster version.
   static constexpr Duration kLookInterval = std::chrono::seconds(1);
-  // After a database, or what goes with it, could not be written.
+  // Delay before a retry if the bbolt file or its snapshot could not be written.
   static constexpr Duration kRetryInterval = std::chrono::seconds(30);
 
   // All pointers must outlive this.
@@ -57,18 +59,20 @@ class DowngradeFiles final : public Job {
     const Membership* membership = nullptr;
     const StoreSlot* store = nullptr;
     LocalSnapshots* snapshots = nullptr;
-    // Has the log record a snapshot.
+    // Records a snapshot in the WAL.
     std::function<void(WalStage::LocalSnapshot)> save;
-    // Makes the apply stage commit, and by that take a snapshot that is wanted.
+    // Makes the apply stage commit, which also takes any requested snapshot.
     std::function<void()> request_commit;
   };
   explicit DowngradeFiles(Parts parts) : parts_(std::move(parts)) {}
 
-  // A snapshot of our own state that can be recorded, once there is a database for it.
+  // Passes a local snapshot to `save`, after writing a bbolt file for it if one is needed.
   void Take(WalStage::LocalSnapshot own);
-  // A snapshot from the leader has replaced the store. LocalSnapshots takes one of its own then.
+  // Reports that a snapshot from the leader replaced the store. LocalSnapshots then takes a new
+  // one.
   void OnReplaced() { Forget(); }
-  // The release that can go on with the directory, as "3.6.0"; empty if the store does not say.
+  // Returns the release that can start on the directory, such as "3.6.0", or "" if the store has no
+  // storage version.
   std::string storage_version() const;
 
   TimePoint Step(TimePoint now) override;
@@ -76,27 +80,27 @@ class DowngradeFiles final : public Job {
  private:
   bool BeginNext();
   void Finish();
-  // The snapshot that waited is in the log.
+  // Called once the waiting snapshot is recorded in the WAL.
   void OnSaved(uint64_t round);
   void TryAgain(TimePoint now);
   void GiveUp(const Status& status);
   TimePoint End(TimePoint now);
-  // The database that is there goes with the log no more.
+  // Marks the existing bbolt file as no longer matching the WAL.
   void Forget();
   bool whole() const;
 
   const Parts parts_;
 
-  // The maintenance stage's.
-  std::shared_ptr<mvcc::Store> store_;          // of which the database is written now
-  std::unique_ptr<EtcdDatabaseWriter> writer_;  // null: none is
-  WalStage::LocalSnapshot current_;             // waits for it
+  // Accessed only by the maintenance stage.
+  std::shared_ptr<mvcc::Store> store_;          // The store being exported.
+  std::unique_ptr<EtcdDatabaseWriter> writer_;  // Null unless an export is running.
+  WalStage::LocalSnapshot current_;             // The snapshot that waits for the export.
   std::optional<TimePoint> retry_at_;
-  bool may_be_there_ = true;  // a database
+  bool may_be_there_ = true;  // True if a bbolt file may exist.
 
   mutable absl::Mutex mutex_;
   std::optional<WalStage::LocalSnapshot> next_ ABSL_GUARDED_BY(mutex_);
-  uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // counts calls of Forget
+  uint64_t round_ ABSL_GUARDED_BY(mutex_) = 0;  // Incremented by Forget.
   bool whole_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,8 +1,8 @@
 #pragma once
-// DowngradeMonitor: the leader ends a downgrade when all members run the release it leads to. To
-// 3.7 from a later release, that is: members of ours are never older.
+// DowngradeMonitor makes the leader end a downgrade once all members run the target release. In
+// practice this is a downgrade from a later release to 3.7, because a kvorum member is never older.
 //
-// Threads: Step on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
+// Step runs on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
 
 #include "base/clock.h"
 #include "server/jobs/version_monitor.h"
@@ -11,12 +11,12 @@
 
 namespace kvorum::server {
 
-// Whether all of `servers` are known and of the release that `downgrade` leads to.
+// Returns true if the versions of all `servers` are known and match the downgrade's target.
 bool IsDowngraded(const MemberVersions& servers, const Downgrade& downgrade);
 
 class DowngradeMonitor final : public Job {
  public:
-  // Looks every `interval`; never if that is not positive.
+  // Checks every `interval`, or never if `interval` is not positive.
   DowngradeMonitor(const VersionMonitor::Parts& parts, Duration interval)
       : parts_(parts), interval_(interval) {}
 

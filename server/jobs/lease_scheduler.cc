@@ -19,7 +19,8 @@ TimePoint LeaseScheduler::Step(TimePoint now) {
 }
 
 void LeaseScheduler::Scan(TimePoint now) {
-  const Term term = parts_.raft->term();  // before anything that a later one might have changed
+  // Read first, before any state that a later term could change.
+  const Term term = parts_.raft->term();
   if (!parts_.lessor->primary()) return;
   if (!parts_.raft->is_leader() || !parts_.raft->active(now)) {
     if (parts_.lessor->size() > 0) {
@@ -30,7 +31,7 @@ void LeaseScheduler::Scan(TimePoint now) {
   }
   if (term != std::exchange(term_, term)) expired_.clear();
   checkpoint_entries_left_ = kCheckpointEntriesPerScan;
-  if (!expired_.empty()) return;  // the log is behind
+  if (!expired_.empty()) return;  // Earlier revocations are still queued.
   const std::vector<LeaseId> expired = parts_.lessor->TakeExpired();
   expired_.assign(expired.begin(), expired.end());
 }
@@ -71,7 +72,7 @@ void LeaseScheduler::ProposeCheckpoints() {
     checkpoint->set_remaining_ttl(rest.remaining_seconds);
   }
   checkpoint_under_way_.store(true);
-  // The lessor schedules the next one whatever becomes of this.
+  // The lessor schedules the next checkpoint whether or not this one succeeds.
   parts_.proposer->ProposeAsLeader(term_, std::move(request), [this](Error) {
     checkpoint_under_way_.store(false);
     RunSoon();

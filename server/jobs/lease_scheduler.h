@@ -1,18 +1,18 @@
 #pragma once
-// LeaseScheduler: what the leader does about leases on its own: it proposes the revocation of those
-// whose time is over, and checkpoints of how much is left of long ones.
+// LeaseScheduler does the leader's background work for leases. It proposes the revocation of
+// expired leases, and checkpoints of the remaining TTL of long ones.
 //
-// Twice a second it takes up to 10,000 expired leases; of their revocations 128 at most are under
-// way, so that clients' writes are not held up by them, and the next ones are taken when all of
-// these have begun. One that fails is handed over again by the lessor. Checkpoints go one entry
-// after the other, up to a thousand leases in each.
+// Twice per second it collects up to 10,000 expired leases. At most 128 revocations are in flight,
+// so that they do not delay client writes, and no more leases are collected until all have been
+// proposed. If a revocation fails, the lessor reports the lease again. Checkpoints are proposed one
+// entry at a time, with up to 1,000 leases each.
 //
-// Nothing is proposed while the raft loop has not ticked for three heartbeats: a loop that hangs
-// may have been deposed without knowing. A proposal is good for the term of the scan only: a
-// process that was stopped ticks before it hears of the next leader, who may have renewed the
-// lease. (etcd passes such a revocation on to that leader.)
+// Nothing is proposed if the raft loop has not ticked for three heartbeat intervals, because a
+// stuck loop may have been deposed without noticing. A proposal is valid only in the term of its
+// scan: a process that was suspended ticks before it learns of the new leader, which may have
+// renewed the lease. (etcd forwards such a revocation to the new leader.)
 //
-// Threads: Step on the timers stage. Follows etcd server/lease/lessor.go runLoop and
+// Step runs on the timers stage. Follows etcd server/lease/lessor.go runLoop and
 // server/etcdserver/server.go revokeExpiredLeases.
 
 #include <atomic>
@@ -30,9 +30,9 @@ namespace kvorum::server {
 
 class LeaseScheduler final : public Job {
  public:
-  // Revocations under way at a time (etcd: 16).
+  // Maximum number of revocations in flight (16 in etcd).
   static constexpr size_t kMaxPendingRevokes = 128;
-  // Entries of checkpoints in one scan: half of etcd's leaseCheckpointRate.
+  // Maximum number of checkpoint entries per scan: half of etcd's leaseCheckpointRate.
   static constexpr size_t kCheckpointEntriesPerScan = 500;
 
   // All pointers must outlive this.
@@ -54,11 +54,11 @@ class LeaseScheduler final : public Job {
 
   const Parts parts_;
 
-  // The stage's alone.
+  // Accessed only by the stage.
   TimePoint next_scan_ = TimePoint::min();
-  std::deque<LeaseId> expired_;  // at most kLeaseExpiryScanMax
+  std::deque<LeaseId> expired_;  // At most kLeaseExpiryScanMax.
   size_t checkpoint_entries_left_ = 0;
-  Term term_;  // that this member led in when it last looked at the leases
+  Term term_;  // This member's term as the leader at the last scan.
 
   std::atomic<size_t> revokes_under_way_ = 0;
   std::atomic<bool> checkpoint_under_way_ = false;

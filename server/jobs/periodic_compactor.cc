@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration kIntervalMax = std::chrono::hours(1);
 constexpr int kStepsPerInterval = 10;
-// Of a sampling step, so that a period of a few microseconds does not keep the timers busy.
+// Minimum sampling interval, so that a period of a few microseconds does not keep the timers busy.
 constexpr Duration kStepMin = std::chrono::milliseconds(1);
 
 }  // namespace

@@ -1,5 +1,5 @@
 #pragma once
-// PeriodicCompactor: keeps the history of the last period. See auto_compactor.h.
+// PeriodicCompactor keeps the history of the last `period`. See auto_compactor.h.
 
 #include <deque>
 
@@ -21,14 +21,14 @@ class PeriodicCompactor : public AutoCompactor {
 
  private:
   const Duration period_;
-  const Duration interval_;  // between two compactions
-  const Duration step_;      // between two samples
-  const size_t window_;      // samples
+  const Duration interval_;  // Time between compactions.
+  const Duration step_;      // Time between samples.
+  const size_t window_;      // Number of samples kept.
 
   std::deque<Revision> samples_;
   Revision last_compacted_{0};
-  std::optional<TimePoint> last_success_;  // at first: the start
-  Duration quiet_time_;                    // that has to pass since then
+  std::optional<TimePoint> last_success_;  // Initially the start time.
+  Duration quiet_time_;  // Minimum time from last_success_ to the next compaction.
 };
 
 }  // namespace kvorum::server

@@ -1,10 +1,10 @@
 #pragma once
-// Publisher: what a member says about itself through the log when it starts: its name and client
-// URLs, again and again until that is applied. A member is ready when it is, and the cluster has
-// agreed on a version (server/jobs/version_monitor.h).
+// Publisher proposes this member's name and client URLs at startup, and retries until the entry is
+// applied. The member is ready once that has happened and the cluster has agreed on a version
+// (server/jobs/version_monitor.h).
 //
-// Threads: Step on the timers stage, the rest on any. Follows etcd server/etcdserver/server.go
-// publishV3.
+// Step runs on the timers stage; the other methods are thread-safe. Follows etcd
+// server/etcdserver/server.go publishV3.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -29,7 +29,7 @@ class Publisher final : public Job {
   Publisher(const Config& config, ClusterId cluster, const Membership& membership,
             Proposer& proposer, std::function<void()> on_caught_up);
 
-  // Proposes what is missing.
+  // Proposes the attributes if necessary, and checks whether the member is ready.
   TimePoint Step(TimePoint now) override;
 
   // Blocks until the member is ready (true) or Stop was called (false).
@@ -51,9 +51,9 @@ class Publisher final : public Job {
   const std::function<void()> on_caught_up_;
 
   mutable absl::Mutex mutex_;
-  absl::CondVar changed_;  // state_
+  absl::CondVar changed_;  // Signaled when `state_` changes.
   State state_ ABSL_GUARDED_BY(mutex_) = State::kPublishing;
-  bool under_way_ ABSL_GUARDED_BY(mutex_) = false;  // a proposal of ours
+  bool under_way_ ABSL_GUARDED_BY(mutex_) = false;  // True while a proposal is in flight.
 };
 
 }  // namespace kvorum::server

@@ -1,4 +1,4 @@
-// --auto-compaction-retention; see auto_compactor.h.
+// Parses --auto-compaction-retention. See auto_compactor.h.
 
 #include <charconv>
 #include <limits>
@@ -11,7 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-// As Go's strconv.Atoi: an optional sign and decimal digits that fit.
+// Parses like Go's strconv.Atoi: an optional sign and decimal digits, without overflow.
 std::optional<int64_t> ParseDecimal(std::string_view text) {
   if (text.starts_with('+')) {
     text.remove_prefix(1);

@@ -1,5 +1,5 @@
 #pragma once
-// RevisionCompactor: keeps the last revisions. See auto_compactor.h.
+// RevisionCompactor keeps the last `retention` revisions. See auto_compactor.h.
 
 #include "server/jobs/auto_compactor.h"
 

@@ -15,7 +15,7 @@ std::string ClusterVersionOf(int minor_version) {
   return StrCat(minor_version / 1000, ".", minor_version % 1000, ".0");
 }
 
-// Nothing if one member's is unknown.
+// Returns the lowest minor version of all members, or nullopt if any version is unknown.
 std::optional<int> LeastOf(const MemberVersions& servers) {
   std::optional<int> least;
   for (const auto& [id, version] : servers) {
@@ -35,7 +35,7 @@ std::optional<int> LeastOf(const MemberVersions& servers) {
   return least;
 }
 
-// Members go down by one minor release at a time.
+// Returns the downgrade's target version, if valid. A downgrade spans one minor release.
 std::optional<std::string> Lowered(int now, int least, const Downgrade& downgrade) {
   const std::optional<int> target = ParseMinorVersion(downgrade.target_version);
   if (target == now) return std::nullopt;

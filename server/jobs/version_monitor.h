@@ -1,13 +1,13 @@
 #pragma once
-// VersionMonitor: the leader's care for the version of the cluster: the least that all members
-// speak. It asks them every few seconds, and as soon as it begins to lead, and proposes a version
-// where there is none, or where all members have become newer. While one cannot be asked, a version
-// that was set stays; where there is none yet, the oldest possible is set.
+// VersionMonitor maintains the cluster version, which is the lowest version of any member. The
+// leader queries all members when it is elected and then every few seconds. It proposes a version
+// if none is set or if all members have been upgraded. While a member is unreachable, an existing
+// version is kept, and a missing one is set to the oldest supported version.
 //
-// While a downgrade is announced, the version is that of its target, for members of which it makes
-// room; see downgrade_monitor.h for its end.
+// While a downgrade is enabled, the cluster version is lowered to its target so that members of
+// that release can join. See downgrade_monitor.h for how a downgrade ends.
 //
-// Threads: Step on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
+// Step runs on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -28,10 +28,10 @@
 
 namespace kvorum::server {
 
-// Of each member; nothing for one that did not answer.
+// The server version of each member, or nullopt for a member that did not respond.
 using MemberVersions = std::map<MemberId, std::optional<std::string>>;
 
-// The version to set ("3.7.0"), or nothing if `current` (empty: none) is to stay.
+// Returns the version to set, such as "3.7.0", or nullopt to keep `current` (empty if unset).
 std::optional<std::string> DecideClusterVersion(const std::string& current,
                                                 const MemberVersions& servers,
                                                 const Downgrade& downgrade);
@@ -40,7 +40,7 @@ class VersionMonitor final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(4);
 
-  // All pointers must outlive this; `peers` may be null where there are none.
+  // All pointers must outlive this. `peers` may be null if there are no peers.
   struct Parts {
     const Membership* membership = nullptr;
     const RaftLoop* raft = nullptr;
@@ -51,13 +51,13 @@ class VersionMonitor final : public Job {
 
   TimePoint Step(TimePoint now) override;
 
-  // Asks all members. `done` gets the answers when the last is there, on the thread that brings it
-  // or on this one.
+  // AskMembers queries the version of every member. `done` receives the results on the thread that
+  // delivers the last response, or on the calling thread.
   using Done = std::function<void(const MemberVersions&)>;
   static void AskMembers(const Parts& parts, Done done);
 
  private:
-  // One look at all members; kept by the answers still to come.
+  // One query of all members. The pending callbacks own it.
   struct Round {
     absl::Mutex mutex;
     MemberVersions versions ABSL_GUARDED_BY(mutex);
