@@ -11,7 +11,7 @@ namespace {
 class CompactionTest : public StoreTest {
  protected:
   void NewCompactor() { compactor_ = std::make_unique<Compactor>(*store_, SystemClock()); }
-  // Steps until the compactor reports `wanted`; commits and flushes on the way if it needs that.
+  // Steps until the compactor returns `wanted`, and commits and flushes when it waits for that.
   void StepUntil(Compactor::Progress wanted) {
     for (;;) {
       const auto progress = compactor_->Step();
@@ -29,13 +29,13 @@ class CompactionTest : public StoreTest {
     ASSERT_EQ(store_->Compact(revision), Error::kNone);
     Finish();
   }
-  // Rows of the `key` bucket that are really there.
+  // Returns the number of rows physically present in bucket `key`.
   int64_t RowsInBackend() {
     int64_t n = 0;
     for (auto it = store_->backend().NewIterator(Bucket::kKey); it->Valid(); it->Next()) ++n;
     return n;
   }
-  // Rewrites whatever has a purgeable row.
+  // Rewrites every SST file that has a purgeable row.
   void PurgeAll() {
     for (;;) {
       const auto result = store_->backend().PurgeOneFile(0);
@@ -87,7 +87,8 @@ TEST_F(CompactionTest, DeadRowsLeaveTheDisk) {
   ASSERT_OK(store_->backend().Flush());
   EXPECT_EQ(RowsInBackend(), 202);
   CompactAt(store_->current_revision());
-  // a's newest; b's tombstone, which is exactly at the compaction.
+  // The newest row of a remains, and the tombstone of b, which is exactly at the compacted
+  // revision.
   EXPECT_EQ(RowsInBackend(), 2);
   EXPECT_TRUE(compactor_->Done(store_->current_revision()));
   EXPECT_EQ(ListAll(), "a=199");
@@ -117,7 +118,7 @@ class WatchedBackend : public ForwardingBackend {
   const std::function<void()>& before_;
 };
 
-// The flush that the compactor waits for has to be one that holds what it waits for.
+// The flush that the compactor waits for must include the commit of `finishedCompactRev`.
 TEST_F(CompactionTest, NoFlushIsAskedForBeforeTheEndIsWritten) {
   std::function<void()> before_commit;
   store_.reset();
@@ -183,14 +184,14 @@ TEST_F(CompactionTest, PurgeGoesOnAfterARestart) {
   EXPECT_EQ(RowsInBackend(), 1);
 }
 
-// The reason for the stored set of dead rows.
+// This case is why the dead set is persisted.
 TEST_F(CompactionTest, KeyStaysDeletedThoughItsTombstoneWasPurgedFirst) {
   Put("a", "1");
   Delete("a");
   Put("b", "1");
   ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
   StepUntil(Compactor::Progress::kWaitDurable);
-  // The state after a rewrite of the tombstone's file alone.
+  // Simulate a purge of only the tombstone's file.
   store_->backend().batch().Delete(Bucket::kKey,
                                    EncodeRowKey({.main = Revision(3)}, /*tombstone=*/true));
   compactor_.reset();
@@ -226,7 +227,7 @@ TEST_F(CompactionTest, SizeInUseFallsButTheHighWaterMarkStays) {
   EXPECT_EQ(store_->size_bytes(), full);
 }
 
-// Longer than what one hold of the lock may cover.
+// The history is longer than one slice.
 TEST_F(CompactionTest, LongHistoryOfOneKeyIsDroppedInSlices) {
   const int64_t count = 3 * static_cast<int64_t>(Compactor::kSliceRevisions) + 5;
   Put("a", "1");
@@ -246,7 +247,7 @@ TEST_F(CompactionTest, LongHistoryOfOneKeyIsDroppedInSlices) {
   EXPECT_EQ(RowsInBackend(), 3);
   const int64_t left = store_->size_in_use_bytes();
   EXPECT_LT(left, full - count * 30);
-  CommitAndReopen();  // which counts anew
+  CommitAndReopen();  // Recomputes the size.
   EXPECT_EQ(store_->size_in_use_bytes(), left);
   EXPECT_EQ(ListAll(), "a=1 hot=x z=2");
 }

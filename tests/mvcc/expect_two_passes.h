@@ -1,5 +1,5 @@
 #pragma once
-// For iterators of two passes: the first has the rows of the second, with their lengths, in order.
+// Checks that both passes of a two-pass iterator return the same keys and value lengths, in order.
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@
 
 namespace kvorum::mvcc {
 
-// `rows` at its beginning.
+// `rows` must be at its first row.
 inline void ExpectTwoPassesAlike(Iterator& rows) {
   const auto pass = [&rows] {
     std::vector<std::tuple<Bucket, std::string, size_t>> seen;

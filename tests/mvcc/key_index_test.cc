@@ -12,8 +12,8 @@
 namespace kvorum::mvcc {
 namespace {
 
-// A key written from a text such as "2 4 6t 8": puts and tombstones at main revisions, sub 0;
-// "15.1" gives a sub revision.
+// Builds a KeyIndex from text such as "2 4 6t 8": puts and tombstones ("t") at those main
+// revisions. "15.1" specifies a sub revision.
 class KeyIndexTest : public ::testing::Test {
  protected:
   void Write(const std::string& text) {
@@ -46,7 +46,7 @@ class KeyIndexTest : public ::testing::Test {
     }
     return text;
   }
-  // "modified created version", or "-".
+  // Returns "modified created version", or "-" if the key does not exist.
   std::string Find(int64_t at) const {
     const std::optional<KeyMeta> meta = key_.Find(Revision(at));
     if (!meta) return "-";
@@ -62,7 +62,7 @@ class KeyIndexTest : public ::testing::Test {
   std::vector<int64_t> dropped_;
 };
 
-// Three generations, as in the reference's scenario (key_index_test.go, newTestKeyIndex).
+// Three generations, as in etcd's key_index_test.go (newTestKeyIndex).
 constexpr char kThreeGenerations[] = "2 4 6t 8 10 12t 14 15.1 16t";
 
 TEST_F(KeyIndexTest, FindsTheGenerationAndTheVersion) {
@@ -98,7 +98,7 @@ TEST_F(KeyIndexTest, CompactionKeepsTheNewestUpToItAndEverythingAbove) {
       {3, "2 4 6t 8 10 12t 14 15.1 16t", "2.0"},
       {4, "4 6t 8 10 12t 14 15.1 16t", "4.0"},
       {5, "4 6t 8 10 12t 14 15.1 16t", "4.0"},
-      {6, "6t 8 10 12t 14 15.1 16t", "-"},  // a tombstone exactly there stays, but has no hash
+      {6, "6t 8 10 12t 14 15.1 16t", "-"},  // A tombstone at the revision is kept but not hashed.
       {7, "8 10 12t 14 15.1 16t", "-"},
       {8, "8 10 12t 14 15.1 16t", "8.0"},
       {9, "8 10 12t 14 15.1 16t", "8.0"},

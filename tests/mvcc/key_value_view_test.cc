@@ -20,7 +20,7 @@ TEST(KeyValueViewTest, EmptyIsEmpty) {
 TEST(KeyValueViewTest, BytesAreThoseOfTheProtobufLibrary) {
   const auto random = NewSeededRandom(1);
   const auto number = [&] {
-    // Of every length, the negative ones included; often zero.
+    // Covers every varint length, including negative numbers, and is often zero.
     const uint64_t shift = random->Uniform(80);
     return shift >= 64 ? int64_t{0} : static_cast<int64_t>(random->Next() >> shift);
   };
@@ -74,7 +74,7 @@ TEST(KeyValueViewTest, UnknownFieldsAreSkipped) {
       "\x55"
       "1234",
       20);
-  const std::string bytes = unknown + key;  // the view looks into it
+  const std::string bytes = unknown + key;  // Must outlive the view.
   const auto view = KeyValueView::Parse(bytes);
   ASSERT_TRUE(view);
   EXPECT_EQ(view->key, "k");

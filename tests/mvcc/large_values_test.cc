@@ -1,4 +1,4 @@
-// Values that are large beside what the index knows of them: what is read for which answer.
+// Tests how much each operation reads from disk when values are large.
 #include <gtest/gtest.h>
 
 #include "base/random.h"
@@ -15,7 +15,7 @@ constexpr size_t kValueBytes = 4096;
 class LargeValuesTest : public StoreTest {
  protected:
   LargeValuesTest() {
-    options_.value_cache_bytes = 0;  // all is on the disk
+    options_.value_cache_bytes = 0;  // Every read goes to the backend.
     CHECK_OK(Open());
   }
 
@@ -23,13 +23,14 @@ class LargeValuesTest : public StoreTest {
     std::string digits = std::to_string(i);
     return "key/" + std::string(6 - digits.size(), '0') + digits;
   }
-  // That no compression makes smaller.
+  // Returns an incompressible value.
   std::string Value(size_t bytes = kValueBytes) {
     std::string value(bytes, '\0');
     for (char& c : value) c = static_cast<char>(random_->Uniform(256));
     return value;
   }
-  // Later rows go to one file: RocksDB has none to merge, which would read them at any time.
+  // Reopens with a memtable large enough for one SST file, so that no background compaction adds
+  // reads.
   void OpenForOneFile() {
     store_.reset();
     StoreDirOptions directory = DirOptions();
@@ -38,7 +39,7 @@ class LargeValuesTest : public StoreTest {
     CHECK_OK(backend.status());
     OpenWith(*std::move(backend));
   }
-  // In transactions of 100, as bulk loads are.
+  // Writes `keys` keys in transactions of 100, like a bulk load.
   void Fill(int64_t keys) {
     for (int64_t first = 0; first < keys; first += 100) {
       WriteTxn txn = store_->Begin();
@@ -105,7 +106,7 @@ TEST_F(LargeValuesTest, LeasedKeysAreToldWithoutThem) {
   EXPECT_EQ(attached.keys, (std::map<std::string, LeaseId>{{"a", LeaseId(77)}}));
 }
 
-// The rows of a page lie in a few stretches, with gaps of which nothing is wanted.
+// The page's rows lie in a few runs, and the gaps between them must not be read.
 TEST_F(LargeValuesTest, APageOfScatteredRowsReadsLittleElse) {
   constexpr int64_t kKeys = 8000;
   constexpr int64_t kPageRows = 200;
@@ -128,7 +129,8 @@ TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
   OpenForOneFile();
   for (int64_t i = 0; i < kRows; ++i) {
     WriteTxn txn = store_->Begin();
-    // Amid others: a start reads the file's first and last block, and the store's cache keeps them.
+    // Surround the row with others, because startup reads and caches the file's first and last
+    // blocks.
     for (int other = 0; other < 100; ++other) {
       if (other == 50) txn.Put(Key(i), Value(), LeaseId(0));
       txn.Put("other" + Key(other), Value(400), LeaseId(0));
@@ -144,7 +146,7 @@ TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
   EXPECT_EQ(env_.TakeReadsAhead(), std::vector<int64_t>(kRows, before));
 }
 
-// An iterator is set down in each younger file, too, where its rows cannot be.
+// A seek also positions the iterator in every newer file, which cannot contain these rows.
 TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
   constexpr int64_t kPageRows = 40;
   OpenForOneFile();
@@ -162,7 +164,7 @@ TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
   EXPECT_EQ(BytesReadBy(page), alone);
 }
 
-// Its first pass wants their lengths alone.
+// The first pass needs only the lengths of the values.
 TEST_F(LargeValuesTest, AnExportReadsThemOnce) {
   constexpr int64_t kKeys = 4000;
   OpenForOneFile();
@@ -180,7 +182,7 @@ TEST_F(LargeValuesTest, AnExportReadsThemOnce) {
 
 class MixedValuesTest : public LargeValuesTest, public ::testing::WithParamInterface<int> {};
 
-// Files with heads and files without, of rows that were deleted and compacted, too.
+// Covers files with and without row summaries, including deleted and compacted rows.
 TEST_P(MixedValuesTest, AStartFindsWhatWasThere) {
   random_ = NewSeededRandom(GetParam());
   auto compactor = std::make_unique<Compactor>(*store_, SystemClock());

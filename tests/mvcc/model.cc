@@ -65,7 +65,8 @@ std::map<std::string, Model::Generations> Model::MakeIndex() const {
   return index;
 }
 
-// In the first generation that reaches `at` (or the last), the newest revision <= at.
+// Returns the newest revision <= `at` in the first generation that reaches `at`, or else in the
+// last.
 std::optional<RowRevision> Model::Kept(const Generations& generations, int64_t at,
                                        size_t* generation) {
   size_t g = 0;

@@ -1,5 +1,5 @@
 #pragma once
-// Model: what a store must be, in the most naive way: every state of every revision, and all rows.
+// A naive reference model of the store, which keeps the full state of every revision and all rows.
 
 #include <cstdint>
 #include <map>
@@ -37,10 +37,10 @@ class Model {
   int64_t compacted() const { return compacted_; }
   const State& At(int64_t revision) const { return states_.at(revision); }
   const State& Now() const { return states_.back(); }
-  // Rows that compaction has not taken.
+  // Returns the rows that have not been compacted.
   const std::vector<ModelRow>& rows() const { return rows_; }
 
-  // A transaction: changes, then End. Reads in between see `Draft()`.
+  // A transaction consists of changes followed by End. Reads in between use `Draft()`.
   void Put(const std::string& key, const std::string& value, int64_t lease);
   std::vector<std::string> Delete(const KeyRange& range);
   const State& Draft() const { return draft_ ? *draft_ : Now(); }
@@ -52,15 +52,15 @@ class Model {
   const std::map<int64_t, HashResult>& compaction_hashes() const { return compaction_hashes_; }
 
  private:
-  // A key's revisions by generation, as the reference has them: a tombstone ends one, an empty one
-  // follows.
+  // A key's revisions by generation, as in etcd: a tombstone ends a generation and starts an empty
+  // one.
   using Generations = std::vector<std::vector<RowRevision>>;
   std::map<std::string, Generations> MakeIndex() const;
   static std::optional<RowRevision> Kept(const Generations& generations, int64_t at,
                                          size_t* generation);
   void AddRow(bool tombstone, const std::string& key, std::string bytes);
 
-  std::vector<State> states_ = {{}, {}};  // revision 0 does not exist, 1 is empty
+  std::vector<State> states_ = {{}, {}};  // Revision 0 does not exist, and 1 is empty.
   std::vector<ModelRow> rows_;
   std::optional<State> draft_;
   std::vector<ModelRow> draft_rows_;

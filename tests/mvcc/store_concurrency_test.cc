@@ -1,5 +1,5 @@
-// One writer, readers on other threads, a compactor: readers see transactions whole, and pinned
-// revisions stand still. Run under ThreadSanitizer too.
+// Runs a writer, readers and a compactor concurrently. Readers must see transactions atomically,
+// and reads at a fixed revision must be repeatable. Also run this under ThreadSanitizer.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -112,7 +112,7 @@ TEST_F(StoreConcurrencyTest, ReadersSeeTransactionsWhole) {
     }
     ASSERT_OK(store_->HashKv(Revision(0)));
   });
-  // Whatever a compaction is doing, nothing that is logically there may seem to be missing.
+  // No phase of a compaction may make a live row appear to be missing.
   Run([this](Random&) {
     ASSERT_OK(store_->HashKv(Revision(0)));
     ASSERT_OK(store_->Hash());

@@ -1,5 +1,5 @@
-// Crashes at random points of random histories: what comes back is the state after some commit,
-// whole, and not older than what the store had called flushed.
+// Crashes at random points of random histories. The recovered state must be exactly that of some
+// commit, no older than the last reported flush.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -24,7 +24,7 @@ class StoreCrashTest : public StoreTest, public ::testing::WithParamInterface<in
 
   void Transaction() {
     WriteTxn txn = store_->Begin();
-    // Two keys of one transaction always have the same value: half a batch would show.
+    // Both keys of a transaction get the same value, so a partial batch would be detected.
     const std::string value(10 + Pick(300), static_cast<char>('a' + Pick(26)));
     for (const char* half : {"left", "right"}) {
       txn.Put(half, value, LeaseId(0));
@@ -65,7 +65,7 @@ class StoreCrashTest : public StoreTest, public ::testing::WithParamInterface<in
     }
   }
 
-  // Pulls the plug. Returns what FlushedIndex had promised.
+  // Simulates a power loss. Returns the FlushedIndex from before it.
   uint64_t Crash() {
     const auto flushed = store_->backend().FlushedIndex();
     CHECK_OK(flushed.status());
@@ -77,7 +77,7 @@ class StoreCrashTest : public StoreTest, public ::testing::WithParamInterface<in
                   .seed = static_cast<uint64_t>(Pick(1 << 30))});
     return flushed->value();
   }
-  // Goes on from what is on the disk.
+  // Reopens the store from the disk.
   Status Recover() {
     RETURN_IF_ERROR(Open());
     index_ = store_->opened_at().index;
@@ -123,7 +123,7 @@ TEST_P(StoreCrashTest, ComesBackAsAWholeCommitNotBeforeTheFlushedOne) {
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, StoreCrashTest, ::testing::Range(1, 17));
 
-// The control: on a disk that lies about syncing, the same check must fail.
+// A negative control: on a disk that ignores syncs, the same check must fail.
 class StoreCrashControlTest : public StoreCrashTest {};
 
 TEST_P(StoreCrashControlTest, LossIsNoticedWhenSyncDoesNothing) {

@@ -1,5 +1,5 @@
 #pragma once
-// A store on a disk of the test's choice, with verbs short enough for one-line cases.
+// A fixture with a store on a fault-injecting disk, and helpers for one-line test cases.
 
 #include <gtest/gtest.h>
 
@@ -40,7 +40,7 @@ class StoreTest : public ::testing::Test {
     CHECK_OK(PublishStoreDir(env_, kMemberDir, 0));
     OpenWith(*std::move(backend));
   }
-  // Opens what is on the disk.
+  // Opens the store that is on the disk.
   Status Open() {
     store_.reset();
     ASSIGN_OR_RETURN(auto backend, OpenStoreDir(DirOptions()));
@@ -48,7 +48,7 @@ class StoreTest : public ::testing::Test {
     return absl::OkStatus();
   }
   void Reopen() { ASSERT_OK(Open()); }
-  // Flushes first: nothing is lost.
+  // Commits, flushes and reopens the store, so nothing is lost.
   void CommitAndReopen() {
     Commit();
     ASSERT_OK(store_->backend().Flush());
@@ -79,7 +79,7 @@ class StoreTest : public ::testing::Test {
     CHECK_OK(result.status());
     return *std::move(result);
   }
-  // "a=1 b=2", in order; "compacted" or "future" for errors.
+  // Returns the range as "a=1 b=2", or "compacted" or "future" for an error.
   std::string List(std::string_view key, std::string_view end = {}, RangeOptions options = {}) {
     return Text(Range(key, end, options));
   }

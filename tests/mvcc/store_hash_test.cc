@@ -1,4 +1,4 @@
-// The hashes against what a real v3.7 gave, and against themselves across compaction and restart.
+// Compares the hashes with those of a real etcd 3.7, and across compactions and restarts.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -12,7 +12,7 @@ namespace {
 
 class StoreHashTest : public StoreTest {
  protected:
-  // The history of the reference's database whose hashes are known.
+  // Writes the history for which etcd's hashes are known.
   void WriteKnownHistory() {
     Put("a", "1");
     for (int i = 1; i <= 12; ++i) Put("k" + std::to_string(i), "v" + std::to_string(i));
@@ -54,7 +54,7 @@ TEST_F(StoreHashTest, EqualsTheReferencesHashes) {
   ASSERT_EQ(store_->current_revision(), Revision(16));
   ASSERT_EQ(store_->Compact(Revision(16)), Error::kNone);
   WriteKnownEnd();
-  // At every stage: compaction announced, done, written, read back.
+  // Check each phase: compaction applied, finished, and reloaded.
   EXPECT_EQ(HashKv(0), kKnownHashAt18);
   EXPECT_EQ(HashKv(17), kKnownHashAt17);
   FinishCompactions();
@@ -85,7 +85,7 @@ TEST_F(StoreHashTest, CompactionHashIsKeptAndIsThatOfBefore) {
   ASSERT_EQ(store_->compaction_hashes().size(), 1u);
 }
 
-// Both as the original has them: its compactions keep tombstones, its HashKV does not.
+// Both values match etcd, whose compactions keep tombstones while its HashKV does not.
 TEST_F(StoreHashTest, CompactionWhereNothingLivesHasAHashOfItsOwn) {
   Put("a", "1");
   Put("b", "1");
@@ -121,7 +121,7 @@ TEST_F(StoreHashTest, WholeHashCoversAllBucketsButNotThePosition) {
   Put("a", "1");
   Commit();
   const uint32_t before = Hash();
-  Commit();  // another index
+  Commit();  // Changes only the index.
   EXPECT_EQ(Hash(), before);
   store_->backend().batch().Put(Bucket::kAuthUsers, "root", "x");
   Commit();
@@ -150,7 +150,7 @@ TEST_F(StoreHashTest, WholeHashCoversAllBucketsButNotThePosition) {
   EXPECT_EQ(Hash(), expected);
 }
 
-// Writes while the rows are read are in neither.
+// Uncommitted writes affect neither the hash nor its revision.
 TEST_F(StoreHashTest, WholeHashNamesTheRevisionThatItIsOf) {
   Put("a", "1");
   Commit();

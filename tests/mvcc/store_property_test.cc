@@ -1,4 +1,4 @@
-// Random histories against the model: whatever happened before, the store answers like it.
+// Runs random histories, and checks that the store always responds like the model.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -12,7 +12,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Keeps what the store attaches, to compare it with the model's leases.
+// Records the store's lease attachments, for comparison with the model.
 class RecordingLeases : public LeaseAttacher {
  public:
   void Attach(LeaseId lease, std::string_view key) override {
@@ -45,7 +45,7 @@ class StorePropertyTest : public StoreTest, public ::testing::WithParamInterface
 
   int64_t Pick(int64_t n) { return static_cast<int64_t>(random_->Uniform(n)); }
   std::string Key() { return "k" + std::to_string(Pick(kKeys)); }
-  // A single key, an interval (maybe inverse), or everything from a key.
+  // Returns a single key, a range (possibly reversed), or all keys from a given key.
   std::pair<std::string, std::string> Interval() {
     switch (Pick(4)) {
       case 0:
@@ -74,7 +74,7 @@ class StorePropertyTest : public StoreTest, public ::testing::WithParamInterface
 
   void Transaction() {
     WriteTxn txn = store_->Begin();
-    std::set<std::string> touched;  // the server refuses two changes of a key
+    std::set<std::string> touched;  // The server rejects two changes of one key.
     const int64_t operations = Pick(3) == 0 ? 1 + Pick(4) : 1;
     for (int64_t i = 0; i < operations; ++i) {
       if (Pick(4) == 0) {
@@ -140,7 +140,7 @@ class StorePropertyTest : public StoreTest, public ::testing::WithParamInterface
   void CommitAndReopenAll() {
     compactor_.reset();
     leases_.attached.clear();
-    if (Pick(2) == 0) Commit();  // so that the next has little to do
+    if (Pick(2) == 0) Commit();  // Leaves the next commit almost empty.
     CommitAndReopen();
     NewCompactor();
   }

@@ -10,7 +10,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Writes to a tree and to a map of key -> live.
+// Applies each write to both a TreeIndex and a map from key to liveness.
 class TreeIndexTest : public ::testing::Test {
  protected:
   void Put(const std::string& key) {
@@ -115,7 +115,7 @@ TEST_P(TreeIndexPropertyTest, IsAnOrderedMapThatCounts) {
   const int64_t keys = GetParam() % 2 == 0 ? 300 : 20000;
   const auto key = [&] { return "k" + std::to_string(random->Uniform(keys)); };
   for (int i = 0; i < 40000; ++i) {
-    // Phases of growth and of decline.
+    // Alternate between growing and shrinking the tree.
     const bool growing = i / 8000 % 2 == 0;
     const std::string k = key();
     const auto it = expected_.find(k);

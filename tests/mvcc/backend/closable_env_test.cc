@@ -10,7 +10,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-constexpr int kAnHour = 3'600'000'000 / 2;  // as many microseconds as fit
+constexpr int kAnHour = 3'600'000'000 / 2;  // Halved so that the microseconds fit in an int.
 
 TEST(ClosableEnvTest, CloseEndsSleepsAndThereAreNoneAfterwards) {
   FaultEnv files;

@@ -1,4 +1,4 @@
-// The store on a disk that fills up: what is refused, what goes on, what comes back.
+// Tests what the store rejects on a full disk, what keeps working, and how it recovers.
 #include "mvcc/backend/full_disk.h"
 
 #include <gtest/gtest.h>
@@ -29,8 +29,8 @@ class FullDiskTest : public StoreTest {
     for (char& c : noise) c = static_cast<char>(random_->Uniform(256));
     return noise;
   }
-  // One key that stays, and `dead` megabytes of one that is overwritten; all of it compacted, and
-  // flushed into files that are not yet rewritten.
+  // Writes one key that survives and `dead_megabytes` of overwrites of another, flushes them and
+  // applies a compaction. The SST files are not rewritten yet.
   void WriteMostlyDead(int dead_megabytes) {
     Put("stays", Noise(1000));
     for (int i = 0; i < dead_megabytes * 16; ++i) Put("hot", Noise(64 << 10));
@@ -38,7 +38,7 @@ class FullDiskTest : public StoreTest {
     ASSERT_OK(store_->backend().Flush());
     ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
   }
-  // The next step is the purge.
+  // Steps the compactor until the purge is next.
   void StepUntilDurable() {
     for (;;) {
       const auto progress = compactor_->Step();
@@ -48,7 +48,7 @@ class FullDiskTest : public StoreTest {
     }
     ASSERT_OK(store_->backend().Flush());
   }
-  // Compacts to the end or to an error, which is the result.
+  // Runs the compactor until it is idle or fails.
   Status Compact() {
     for (;;) {
       const auto progress = compactor_->Step();
@@ -61,12 +61,12 @@ class FullDiskTest : public StoreTest {
     }
   }
   uint64_t UsedBytes() {
-    env_.SyncEverything();  // what is removed comes back with a crash until then
+    env_.SyncEverything();  // Deleted files use space until the deletion is synced.
     return env_.AllocatedBytes();
   }
   Status TryCommit() { return store_->Commit({.index = ++index_, .term = Term(1)}); }
 
-  // RocksDB tries again what has failed after a second.
+  // Retries until the commit succeeds. RocksDB retries a failed job after a second.
   Status CommitOnceThereIsRoom() {
     for (;;) {
       Status status = TryCommit();
@@ -91,7 +91,7 @@ TEST_F(FullDiskTest, WritesAreRefusedUntilWhatIsInMemoryFits) {
   env_.ClearFaults();
   EXPECT_CODE(kResourceExhausted, TryCommit()) << "it cannot fit";
 
-  env_.SetFreeBytes(4 * kMegabyte);  // RocksDB itself would ask for 64
+  env_.SetFreeBytes(4 * kMegabyte);  // RocksDB's own recovery would require 64 MiB.
   ASSERT_OK(CommitOnceThereIsRoom());
   const StatusOr<int64_t> left = store_->backend().BytesLeft();
   ASSERT_OK(left);
@@ -104,7 +104,8 @@ TEST_F(FullDiskTest, WritesAreRefusedUntilWhatIsInMemoryFits) {
   EXPECT_EQ(ListAll(), "a=1 b=1 before=1");
 }
 
-// RocksDB then answers CompactionTooLarge, as long as there is not twice the input and more.
+// After such a failure, RocksDB returns CompactionTooLarge unless more than twice the input is
+// free.
 TEST_F(FullDiskTest, ARewriteThatRanOutOfRoomIsTriedAgainWithLittle) {
   WriteMostlyDead(4);
   StepUntilDurable();
@@ -126,7 +127,7 @@ TEST_F(FullDiskTest, ACompactionNeedsRoomForTheRowsThatStayOnly) {
 }
 
 TEST_F(FullDiskTest, WithoutAnyRoomTheFilesGoOfWhichNothingStays) {
-  // The rows of this that stay are rewritten in three files, of which the second is all history.
+  // The surviving rows are rewritten into three files. The second holds only rows of bucket `key`.
   WriteMostlyDead(25);
   for (int i = 0; i < 42 * 16; ++i) Put("hot" + std::to_string(i), Noise(64 << 10));
   Commit();
@@ -145,8 +146,8 @@ TEST_F(FullDiskTest, WithoutAnyRoomTheFilesGoOfWhichNothingStays) {
   EXPECT_LT(UsedBytes(), 2 * kMegabyte);
 }
 
-// RocksDB's own merges find no room: flushes go on until their files are too many, and then writes
-// are refused instead of waiting for ever.
+// If RocksDB's compactions have no space, flushes continue until there are too many level-0 files.
+// Writes must then fail instead of stalling forever.
 TEST_F(FullDiskTest, WithoutRoomToMergeFilesWritesEndInAnError) {
   env_.SetFreeBytes(8 * kMegabyte);
   Status refused;

@@ -23,8 +23,8 @@ class HistoryScanTest : public ::testing::Test {
     backend_ = *std::move(backend);
   }
 
-  // A file of rows `first`, `first` + `step`, ... up to `last`: with heads of its rows if these are
-  // large, without if they are small and many.
+  // Writes an SST file with revisions `first`, `first` + `step`, ... up to `last`. It has row
+  // summaries if the values are large, and none if they are small and numerous.
   void WriteFile(int64_t first, int64_t last, int64_t step, size_t value_bytes) {
     const std::string value(value_bytes, 'v');
     for (int64_t main = first; main <= last; main += step) {
@@ -40,7 +40,7 @@ class HistoryScanTest : public ::testing::Test {
     ASSERT_OK(backend_->Commit({.index = Index(1), .term = Term(1)}, {}));
     ASSERT_OK(backend_->Flush());
   }
-  // Revisions in the order they are told; how many of them without their values.
+  // Returns the visited revisions in order, and counts those without a value in `heads_only`.
   std::vector<int64_t> Visit(int64_t* heads_only) {
     std::vector<int64_t> seen;
     *heads_only = 0;
@@ -74,10 +74,10 @@ TEST_F(HistoryScanTest, FilesInTheirOrderAreReadByTheirHeadsWhereTheyHaveThem) {
   EXPECT_EQ(heads_only, 200);
 }
 
-// That does not happen as long as revisions only grow; but rows that a start does not see are gone.
+// Files do not overlap while revisions only grow, but a row that startup skipped would be lost.
 TEST_F(HistoryScanTest, RowsWithinAStretchOfHeadsAreNotPassedOver) {
   WriteFile(1000, 9000, 100, kLarge);
-  WriteFile(2001, 3999, 2, kSmall);  // even more rows, between those
+  WriteFile(2001, 3999, 2, kSmall);  // More rows, between those of the first file.
   WriteFile(20000, 20099, 1, kLarge);
   int64_t heads_only = 0;
   EXPECT_EQ(Visit(&heads_only), Written());

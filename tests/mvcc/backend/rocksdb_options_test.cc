@@ -29,7 +29,8 @@ class RocksDbOptionsTest : public ::testing::Test {
   std::unique_ptr<rocksdb::DB> db_;
 };
 
-// RocksDB fills in defaults when it is opened, some of them because there is a compaction filter.
+// RocksDB fills in defaults when it opens a database, some of them because of the compaction
+// filter.
 TEST_F(RocksDbOptionsTest, NoFileIsRewrittenForItsAge) {
   EXPECT_EQ(db_->GetOptions().periodic_compaction_seconds, 0u);
   EXPECT_EQ(db_->GetOptions().ttl, 0u);

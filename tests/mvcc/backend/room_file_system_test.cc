@@ -19,7 +19,7 @@ namespace {
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-// A file on which every write ends in `error`, as RocksDB's own file system words it.
+// A file whose writes fail with `error`, in the wording of RocksDB's own file system.
 class FailingFile : public rocksdb::FSWritableFile {
  public:
   explicit FailingFile(int error) : error_(error) {}
@@ -99,7 +99,7 @@ TEST(RoomFileSystemTest, RefusesTablesOfOneThread) {
   EXPECT_NE(Create(*files, "/store/000015.sst"), nullptr);
 }
 
-// Counts how often files are cut, on the machine's disk.
+// Counts truncations on the real file system.
 class CountingFileSystem : public rocksdb::FileSystemWrapper {
  public:
   CountingFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}

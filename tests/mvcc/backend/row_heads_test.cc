@@ -118,13 +118,13 @@ TEST(RowHeadsTest, WhatIsCutOffIsNoticed) {
   }
 }
 
-// Whatever is in there: revisions ascend, and nothing behind the end is read.
+// For any input, revisions must ascend and the reader must stay within the buffer.
 TEST(RowHeadsTest, DamagedBytesGiveNothingThatTheIndexWouldNotTake) {
   const std::optional<std::string> bytes =
       Build({Put(5, 0, "aaaa"), Put(6, 0, "aabb"), Tombstone(7, "aa"), Put(8, 0, "b")});
   for (size_t at = 0; at < bytes->size(); ++at) {
     for (int bit = 0; bit < 8; ++bit) {
-      // On the heap, where asan sees its end.
+      // Copy to the heap, where ASan detects overreads.
       std::vector<char> damaged(bytes->begin(), bytes->end());
       damaged[at] = static_cast<char>(damaged[at] ^ (1 << bit));
       RowHeadsReader reader({damaged.data(), damaged.size()});

@@ -17,7 +17,7 @@ RocksStatus Of(RocksStatus::Code code, RocksStatus::SubCode subcode = RocksStatu
   return {code, subcode, RocksStatus::kNoError, "text"};
 }
 
-// The meanings that callers rely on: Internal ends the process.
+// Callers rely on these mappings. In particular, Internal is fatal.
 TEST(StatusConvertTest, EveryCodeHasAMeaning) {
   const std::map<RocksStatus::Code, StatusCode> meanings = {
       {RocksStatus::kOk, StatusCode::kOk},
@@ -48,7 +48,7 @@ TEST(StatusConvertTest, EveryCodeHasAMeaning) {
 TEST(StatusConvertTest, AFullDiskHasManyNames) {
   EXPECT_CODE(kResourceExhausted, FromRocksDb(Of(RocksStatus::kIOError, RocksStatus::kNoSpace)));
   EXPECT_CODE(kResourceExhausted, FromRocksDb(Of(RocksStatus::kIOError, RocksStatus::kSpaceLimit)));
-  // As DBImpl::DelayWrite answers when writes are held up and the reason will not pass by itself.
+  // DBImpl::DelayWrite returns this if writes are stalled by a persistent error.
   const RocksStatus full = RocksStatus::NoSpace("While appending to file: 000012.sst");
   EXPECT_CODE(kResourceExhausted, FromRocksDb(RocksStatus::Incomplete(full.ToString())));
   EXPECT_CODE(kUnavailable, FromRocksDb(RocksStatus::Incomplete("Write stall")));

@@ -1,5 +1,5 @@
 #pragma once
-// Bolt files in memory: made from rows, read back to rows, and looked at as a File.
+// Helpers that build in-memory bbolt files from rows, read them back, and wrap them as a File.
 
 #include <algorithm>
 #include <map>
@@ -18,7 +18,7 @@ namespace kvorum::mvcc::boltfile {
 using Rows = std::map<std::string, std::string>;
 using Buckets = std::map<std::string, Rows>;
 
-// A file that is only read. Notes the largest read.
+// A read-only File that records the size of the largest read.
 class StringFile : public File {
  public:
   explicit StringFile(std::string_view bytes) : bytes_(bytes) {}
@@ -94,7 +94,7 @@ inline StatusOr<Buckets> ReadImage(std::string_view image) {
   return ReadImage(file);
 }
 
-// "k000042": as many keys as wanted, in order.
+// Returns a key such as "k000042". The keys sort in the order of `n`.
 inline std::string NumberedKey(size_t n) {
   std::string digits = std::to_string(n);
   return "k" + std::string(6 - std::min<size_t>(6, digits.size()), '0') + digits;
@@ -106,7 +106,7 @@ inline Rows NumberedRows(size_t n, std::string_view value) {
   return rows;
 }
 
-// Overwrites a piece of the image.
+// Overwrites the image at `offset` with the bytes of `piece`.
 template <typename T>
 void Patch(std::string* image, size_t offset, const T& piece) {
   std::memcpy(image->data() + offset, &piece, sizeof(piece));

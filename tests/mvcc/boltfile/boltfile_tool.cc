@@ -1,11 +1,11 @@
-// boltfile_tool: our reader, writer, import and export on files, for tests that hold them against
-// bbolt (tests/compat/boltfile_test.go).
+// boltfile_tool runs kvorum's reader, writer, import and export on files, for the tests that
+// compare them with bbolt (tests/compat/boltfile_test.go).
 //
-//   check FILE          what the checker counts
-//   rows FILE           all rows, one a line: bucket, key, value in hex, separated by tabs; a line
-//                       of the name alone begins each bucket
-//   write FILE          a file with the rows from standard input, in the same form
-//   transfer FILE OUT   imports FILE into a store, prints what the store says of it, exports to OUT
+//   check FILE          prints the checker's counts
+//   rows FILE           prints one row per line: bucket, key and value in hex, separated by tabs;
+//                       a line with only the name starts each bucket
+//   write FILE          writes a file with the rows from standard input, in the same format
+//   transfer FILE OUT   imports FILE into a store, prints the store's status and exports to OUT
 //   export MEMBER OUT   exports the store of a member's directory, which no server may be using
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>

@@ -13,7 +13,7 @@ StatusOr<CheckReport> CheckImage(std::string_view image) {
   return Check(file);
 }
 
-// An image with `spare` pages behind the trees, and a freelist with `ids`.
+// Returns an image with `spare` extra pages after the trees, and a freelist that contains `ids`.
 std::string WithFree(size_t spare, const std::vector<uint64_t>& ids, bool long_count = false) {
   const FileLayout layout = *Size({{"b", {{"k", "v"}}}});
   std::string image = *WriteImage({{"b", {{"k", "v"}}}});
@@ -78,7 +78,7 @@ TEST(BoltCheckerTest, TwoBucketsMustNotShareATree) {
   std::string image = *WriteImage({{"a", rows}, {"b", rows}});
   StringFile file(image);
   ASSERT_OK_AND_ASSIGN(const Reader reader, Reader::Open(file));
-  // The root of b, the last thing in the root page, becomes that of a.
+  // Point the root of b, the last item in the root page, at the root of a.
   const auto header = BucketHeader{.root = reader.FindBucket("a")->root.page};
   std::string old;
   Append(&old, BucketHeader{.root = reader.FindBucket("b")->root.page});

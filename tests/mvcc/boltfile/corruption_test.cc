@@ -1,4 +1,4 @@
-// Files with anything wrong in them: the reader answers with a status or with rows, and in bounds.
+// For any corruption, the reader must return an error or rows, and stay in bounds.
 #include <gtest/gtest.h>
 
 #include "base/random.h"
@@ -9,10 +9,10 @@
 namespace kvorum::mvcc::boltfile {
 namespace {
 
-// Of a page: the header and the first elements, where a change means most.
+// Covers a page's header and first elements, where corruption has the most effect.
 constexpr size_t kDenseBytes = 96;
 
-// Metas that fit what they say now, so that what follows is looked at.
+// Recomputes the checksums of the meta pages, so that the reader proceeds past them.
 void RepairMetas(std::string* image) {
   for (const size_t page : {0, 1}) {
     const size_t at = page * kPageBytes + kPageHeaderBytes;
@@ -29,7 +29,7 @@ void RepairMetas(std::string* image) {
   }
 }
 
-// An inline bucket, a leaf, a tree of three levels, a row of several pages.
+// Returns an image with an inline bucket, a leaf, a three-level tree and a multi-page row.
 const std::string& Image() {
   static const std::string image = [] {
     Rows tree;
@@ -75,7 +75,7 @@ TEST(BoltCorruptionTest, PagesMayChangePlaces) {
     for (size_t b = 2; b < pages; ++b) {
       std::string image = Image();
       image.replace(a * kPageBytes, kPageBytes, Image(), b * kPageBytes, kPageBytes);
-      // Also as if it belonged there.
+      // Also try it with a matching page ID.
       Patch(&image, a * kPageBytes, uint64_t{a});
       (void)UseImage(image);
     }
@@ -94,7 +94,7 @@ TEST_P(BoltRandomCorruptionTest, ManyBytesMayBeWrong) {
       if (random->Uniform(2) == 0) {
         image[at] = static_cast<char>(random->Next());
       } else {
-        // A small number at the place of a size, an id or a position.
+        // Write a small number where a size, an ID or an offset may be.
         Patch(&image, at & ~uint64_t{3}, static_cast<uint32_t>(random->Uniform(5000)));
       }
     }

@@ -1,5 +1,5 @@
 #pragma once
-// Stores and database files, and the ways between them.
+// A fixture for exporting stores to bbolt files and importing them.
 
 #include <map>
 #include <memory>
@@ -17,7 +17,7 @@ class DatabaseTest : public StoreTest {
  protected:
   static constexpr char kDatabase[] = "/database";
 
-  // The whole file, read in pieces of `piece` bytes.
+  // Returns the whole file, read in chunks of `piece` bytes.
   static StatusOr<std::string> ReadWhole(DatabaseExport* database, size_t piece) {
     for (bool done = false; !done;) {
       ASSIGN_OR_RETURN(done, database->Plan());
@@ -42,26 +42,26 @@ class DatabaseTest : public StoreTest {
     RETURN_IF_ERROR(env_.WriteFile(kDatabase, image));
     return ImportDatabase({.database = kDatabase, .store = DirOptions(), .number = 1});
   }
-  // The file's rows become the store.
+  // Replaces the store with an import of `image`.
   void Adopt(std::string_view image) {
     ASSERT_OK_AND_ASSIGN(ImportedStore imported, Import(image));
     store_.reset();
     ASSERT_OK(PublishStoreDir(env_, kMemberDir, 1));
     OpenWith(std::move(imported.backend));
   }
-  // All buckets, as an export would have them.
+  // Returns the contents of all buckets, as an export would contain them.
   Buckets RowsOfStore() {
     Buckets buckets;
     for (const Bucket bucket : kEtcdBuckets) buckets[std::string(BucketName(bucket))];
     const std::unique_ptr<Iterator> row = store_->NewTwoPassIterator();
-    row->Seek("");  // for the values
+    row->Seek("");  // The second pass has the real values.
     for (; row->Valid(); row->Next()) {
       buckets[std::string(BucketName(row->bucket()))].emplace(row->key(), row->value());
     }
     CHECK_OK(row->status());
     return buckets;
   }
-  // The least that an import takes, and what it leads to.
+  // Returns the smallest database that an import accepts.
   static Buckets SmallDatabase() {
     return {{"key", {}}, {"meta", {{"consistent_index", BigEndian(9)}, {"term", BigEndian(3)}}}};
   }

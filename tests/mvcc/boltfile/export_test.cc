@@ -63,7 +63,7 @@ TEST_F(DatabaseExportTest, PositionIsThatOfTheRows) {
   EXPECT_EQ(found["key"].size(), 1u);
 }
 
-// Between any two calls others write and compact, and the file stays that of its beginning.
+// Writes and compactions between the calls do not change the exported file.
 TEST_F(DatabaseExportTest, WritersGoOnMeanwhile) {
   for (int i = 0; i < 10'000; ++i) Put("key" + std::to_string(i % 1000), std::string(100, 'v'));
   Commit();
@@ -96,9 +96,9 @@ TEST_F(DatabaseExportTest, DeadRowsAreLeftOutBeforeTheyArePurged) {
   Commit();
   Compact(90);
   const std::string compacting = *Export();
-  EXPECT_EQ((*ReadImage(compacting))["key"].size(), 100u);  // removal has not begun
+  EXPECT_EQ((*ReadImage(compacting))["key"].size(), 100u);  // Nothing is purged yet.
   Purge();
-  EXPECT_EQ((*ReadImage(*Export()))["key"].size(), 12u);  // 90 to 101
+  EXPECT_EQ((*ReadImage(*Export()))["key"].size(), 12u);  // Revisions 90 to 101.
   EXPECT_EQ(*ReadImage(*Export()), RowsOfStore());
 }
 
@@ -137,7 +137,7 @@ TEST_F(DatabaseExportTest, ARowThatDoesNotFitEtcdsFileIsNamed) {
                 "`etcdctl user list` and delete it with `etcdctl user delete`"));
 }
 
-// A scan of RocksDB that ends early, without an error, in the pass after `whole_passes`.
+// Simulates a RocksDB scan that ends early without an error, after `whole_passes` complete passes.
 class EndsEarly : public Iterator {
  public:
   static constexpr int kRows = 10;

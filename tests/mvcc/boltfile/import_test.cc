@@ -54,7 +54,7 @@ TEST_F(ImportDatabaseTest, AStoreSurvivesTheTransfer) {
   EXPECT_EQ(store_->opened_at().term, Term(2));
   EXPECT_EQ(store_->opened_at().conf_state, "{}");
 
-  // It is durable, and goes on like any other.
+  // The imported store is durable and accepts writes.
   env_.Crash();
   Reopen();
   EXPECT_EQ(Put("new", "row"), current + 1);
@@ -147,12 +147,12 @@ TEST_F(ImportDatabaseTest, DamagedRowsAreRefused) {
   EXPECT_EQ(error("key", KeyRow(0, "a").first, value), damaged);
   EXPECT_EQ(error("key", KeyRow(-1, "a").first, value), damaged);
   EXPECT_EQ(error("key", EncodeRowKey({Revision(5), int64_t{1} << 31}), value), damaged);
-  EXPECT_EQ(error("key", KeyRow(4, "a").first, value), damaged);  // created later
+  EXPECT_EQ(error("key", KeyRow(4, "a").first, value), damaged);  // Created after its revision.
   KeyValueView kv{.key = "a", .create_revision = Revision(5), .version = -1};
   EXPECT_EQ(error("key", KeyRow(5, "a").first, kv.Encode()), damaged);
 }
 
-// The index takes each revision once.
+// The index accepts each revision only once.
 TEST_F(ImportDatabaseTest, APutAndADeletionOfOneRevisionAreRefused) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), KeyRow(5, "a", true)};
@@ -164,7 +164,7 @@ TEST_F(ImportDatabaseTest, ADamagedFileLeavesNothingBehind) {
   Buckets buckets = SmallDatabase();
   for (int i = 2; i < 3000; ++i) buckets["key"].insert(KeyRow(i, "key" + std::to_string(i)));
   std::string image = *WriteImage(buckets);
-  image[image.size() / 2 / kPageBytes * kPageBytes] ^= 1;  // a page's id
+  image[image.size() / 2 / kPageBytes * kPageBytes] ^= 1;  // Corrupts a page ID.
   EXPECT_CODE(kDataLoss, Import(image));
   EXPECT_FALSE(env_.Exists("/member/store-1"));
   EXPECT_CODE(kDataLoss, Import(image.substr(0, image.size() - 1)));
@@ -213,7 +213,7 @@ TEST_F(ImportDatabaseTest, WhereThereIsNoRoomForBothTheOldStoreGoesFirst) {
 TEST_F(ImportDatabaseTest, AFullDiskIsToldWithWhatIsNeededAndTheNextCallBeginsAnew) {
   const std::unique_ptr<Random> random = NewSeededRandom(1);
   for (int i = 0; i < 300; ++i) {
-    std::string value(10000, '\0');  // of a kind that no compression makes small
+    std::string value(10000, '\0');  // Filled with incompressible bytes.
     for (char& c : value) c = static_cast<char>(random->Uniform(256));
     Put("k" + std::to_string(i), value);
   }
@@ -253,7 +253,7 @@ TEST_F(ImportDatabaseTest, ACheckSaysWhatAnImportWouldSay) {
   EXPECT_EQ(check(buckets).status(), ErrorOf(buckets));
 }
 
-// A copy taken in the middle of a compaction: it is resumed.
+// A compaction that was running when the file was copied is resumed.
 TEST_F(ImportDatabaseTest, AScheduledCompactionGoesOn) {
   Buckets buckets = SmallDatabase();
   for (int i = 2; i < 50; ++i) buckets["key"].insert(KeyRow(i, "key" + std::to_string(i % 5)));
@@ -265,7 +265,7 @@ TEST_F(ImportDatabaseTest, AScheduledCompactionGoesOn) {
   EXPECT_TRUE(compactor.Unfinished());
 }
 
-// As `etcdutl snapshot restore --bump-revision --mark-compacted` leaves it.
+// `etcdutl snapshot restore --bump-revision --mark-compacted` produces such a file.
 TEST_F(ImportDatabaseTest, ABumpedRevisionCounts) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), {EncodeRowKey({Revision(1005)}), ""}};
@@ -278,7 +278,7 @@ TEST_F(ImportDatabaseTest, ABumpedRevisionCounts) {
   EXPECT_EQ(Put("a", "next"), Revision(1006));
 }
 
-// Rows that no compaction of ours has seen, in a file that says it is compacted.
+// The file claims to be compacted but still has dead rows, which are in no dead set.
 TEST_F(ImportDatabaseTest, SuperfluousRowsBelowTheCompactionAreLeftToIt) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), KeyRow(6, "a"), KeyRow(7, "b"), KeyRow(8, "b", true),

@@ -10,11 +10,11 @@ namespace {
 
 using ::kvorum::ReadLittleEndian64;
 
-// The numbers of a database that etcd 3.7 wrote.
+// Values from a database that etcd 3.7 wrote.
 constexpr Meta kOfEtcd{.page_bytes = 4096, .root = 3, .pages = 5, .txid = 28};
 constexpr size_t kChecksumOffset = 56;
 
-// A file of empty pages with `meta` on page `page`.
+// Writes `meta` to page `page`, and extends the image with empty pages if necessary.
 void PutMeta(std::string* image, const Meta& meta, size_t page) {
   image->resize(std::max<size_t>(image->size(), meta.pages * meta.page_bytes));
   image->replace(page * meta.page_bytes + kPageHeaderBytes, 64, EncodeMeta(meta));

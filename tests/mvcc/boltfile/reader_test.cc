@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kPage = kPageBytes;
 
-// A file with one bucket "b" of three levels, and the places of its pages.
+// A file with one three-level bucket "b", and the IDs of its pages.
 class BoltReaderTest : public ::testing::Test {
  protected:
   BoltReaderTest() {
@@ -186,7 +186,7 @@ TEST_F(BoltReaderTest, AKeyMustBeBelowTheNextBranch) {
 }
 
 TEST_F(BoltReaderTest, AKeyMustNotBeBelowItsBranch) {
-  // In the branch alone: the leaf keeps its first key, which is now below.
+  // Change only the branch key, so that the leaf's first key is less than it.
   const size_t at = image_.find(NumberedKey(4), branch_ * kPage);
   ASSERT_LT(at, (branch_ + 1) * kPage);
   image_.replace(at, 7, NumberedKey(5));
@@ -214,7 +214,7 @@ TEST(BoltReaderRootTest, AnInlineBucketIsCheckedLikeAPage) {
   EXPECT_EQ(code(8, kBranchPage), absl::StatusCode::kDataLoss);            // flags
   EXPECT_EQ(code(10, 2), absl::StatusCode::kDataLoss);                     // count
   EXPECT_EQ(code(12, 1), absl::StatusCode::kDataLoss);                     // overflow
-  EXPECT_EQ(code(kPageHeaderBytes, 1), absl::StatusCode::kDataLoss);       // a bucket in it
+  EXPECT_EQ(code(kPageHeaderBytes, 1), absl::StatusCode::kDataLoss);       // nested bucket
   EXPECT_EQ(code(kPageHeaderBytes + 4, 15), absl::StatusCode::kDataLoss);  // pos
 }
 
@@ -242,7 +242,7 @@ TEST(BoltReaderRootTest, ThereIsABoundOnBuckets) {
             "root bucket: has too many buckets");
 }
 
-// The most a cursor holds on its way through the bucket.
+// Returns a cursor's peak memory use while it scans the bucket.
 size_t MostHeld(std::string_view image, std::string_view bucket) {
   StringFile file(image);
   const StatusOr<Reader> reader = Reader::Open(file);
@@ -266,7 +266,7 @@ TEST(BoltReaderMemoryTest, OfARowOfManyPagesItsBytesAreHeld) {
   EXPECT_LE(MostHeld(image, "b"), kRow + 4 * kPage);
 }
 
-// Nothing longer is read at once, however many pages the node has.
+// No read is larger than one row, however many pages the node has.
 TEST(BoltReaderMemoryTest, ANodeOfManyPagesIsReadRowByRow) {
   const Buckets buckets{{"b", {{"a", std::string(3 << 20, 'a')}, {"b", "small"}}}};
   const std::string image = *WriteImage(buckets);

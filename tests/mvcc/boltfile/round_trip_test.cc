@@ -1,4 +1,4 @@
-// Whatever rows are written come back, and the file is whole.
+// Any rows that are written can be read back, and the file passes the checker.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
@@ -9,7 +9,7 @@
 namespace kvorum::mvcc::boltfile {
 namespace {
 
-// Mostly short, now and then of several pages.
+// Generates mostly short values, and occasionally one of several pages.
 rc::Gen<std::string> AnyValue() {
   const auto of_size = [](int from, int to) {
     return rc::gen::map(rc::gen::pair(rc::gen::inRange(from, to), rc::gen::arbitrary<char>()),
@@ -43,8 +43,7 @@ void CheckRoundTrip(const Buckets& buckets) {
 
 RC_GTEST_PROP(BoltRoundTripTest, AnyRowsComeBack, ()) { CheckRoundTrip(*AnyBuckets()); }
 
-// From one row to a hundred thousand, all of one length, so that each level of branches is met full
-// and nearly empty.
+// Uses 1 to 100,000 rows of equal length, to cover both full and nearly empty branch levels.
 RC_GTEST_PROP(BoltRoundTripTest, AnyNumberOfRowsComesBack, ()) {
   const auto most = *rc::gen::weightedElement<int64_t>(
       {{8, 1}, {8, 10}, {8, 100}, {8, 1000}, {8, 10'000}, {1, 100'000}});

@@ -1,5 +1,6 @@
 #pragma once
-// Any bytes, taken for a bolt file: read and checked, with what must hold whatever they are.
+// Reads and checks arbitrary bytes as a bbolt file, and asserts the invariants that hold for any
+// input.
 
 #include <algorithm>
 #include <string>
@@ -10,8 +11,8 @@
 
 namespace kvorum::mvcc::boltfile {
 
-// All rows of a bucket. They ascend, and no byte comes twice: else a small file could stand for an
-// endless one.
+// Reads all rows of a bucket. Keys must ascend and no byte may be returned twice, or a small file
+// could produce unbounded output.
 inline Status ReadBucket(const Reader& reader, const BucketInfo& info, size_t image_bytes) {
   size_t bytes = 0;
   std::string last;
@@ -31,12 +32,12 @@ inline Status ReadBuckets(std::string_view image) {
   for (const BucketInfo& info : reader.buckets()) {
     RETURN_IF_ERROR(ReadBucket(reader, info, image.size()));
   }
-  // No read is longer than what there is, the first look for a meta or a node aside.
+  // No read exceeds the file size, except for the first read of a meta page or a node.
   CHECK_LE(file.longest_read(), std::max(image.size(), kPageBytes));
   return absl::OkStatus();
 }
 
-// The checker's verdict on the image; the process ends if the reader is not in order.
+// Returns the checker's result for the image. Aborts if the reader violates an invariant.
 inline Status UseImage(std::string_view image) {
   StringFile file(image);
   const Status checked = Check(file).status();

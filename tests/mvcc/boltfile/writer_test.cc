@@ -29,7 +29,7 @@ TEST(BoltWriterTest, AFileWithoutBucketsIsFourPages) {
   EXPECT_TRUE(ReadImage(image)->empty());
 }
 
-// As the example in format.md.
+// Matches the example in format.md.
 TEST(BoltWriterTest, ASmallFileIsAsInTheDescription) {
   ASSERT_OK_AND_ASSIGN(const std::string image, WriteImage({{"b", {{"key", "value"}}}, {"e", {}}}));
   const std::string expected(
@@ -100,7 +100,7 @@ TEST(BoltWriterTest, ARowLargerThanAPageTakesSeveral) {
   EXPECT_EQ(HeaderOf(image, 3).overflow, 4u);
 }
 
-// Rows just above a page, or half of it, would fill half of what they take.
+// With naive packing, rows just over a page or half a page would leave half of the space empty.
 TEST(BoltWriterTest, LittleIsEmptyWhateverTheRowsAreLike) {
   for (const size_t value : {100, 900, 1500, 2100, 4096, 5000, 9000, 30'000, 33'000, 70'000}) {
     const Rows rows = NumberedRows(100, std::string(value, 'v'));
@@ -116,7 +116,7 @@ TEST(BoltWriterTest, LargeRowsBetweenSmallOnesKeepTheirOrder) {
   ExpectRoundTrip({{"a", {}}, {"b", rows}, {"c", {{"k", "v"}}}});
 }
 
-// Every branch has two children at least, whatever number is left over at the end of each level.
+// Every branch has at least two children, however many are left over at the end of a level.
 TEST(BoltWriterTest, NoBranchHasASingleChild) {
   for (size_t leaves = 1; leaves < 420; ++leaves) {
     const std::string image = *WriteImage({{"b", NumberedRows(leaves, std::string(4000, 'v'))}});
@@ -199,7 +199,7 @@ TEST(BoltWriterTest, TheSinksErrorIsPassedOn) {
   }
 }
 
-// A hundred thousand rows of the `key` bucket's shape, and what is held of them.
+// Writes 100,000 rows shaped like those of bucket `key`, and checks the writer's memory.
 TEST(BoltWriterTest, MemoryDoesNotGrowWithTheRows) {
   constexpr size_t kBound = 64 << 10;
   Writer writer;

@@ -1,4 +1,5 @@
-// History, compaction, slow consumers, overflow of the event queue, store exchange.
+// Tests catch-up from history, compaction, slow consumers, event queue overflow and store
+// replacement.
 
 #include <gmock/gmock.h>
 
@@ -117,7 +118,7 @@ TEST_F(WatchCatchUpTest, CancelByCompactionWaitsForRoom) {
 
 TEST_F(WatchCatchUpTest, SyncedWatchSurvivesACompactionThatIsAheadOfTheStage) {
   Watch({.key = "a"});
-  // The store runs ahead: writes and a compaction above them before the stage gets a turn.
+  // The store applies writes and a compaction of them before the stage runs.
   PutMany("a", 3);
   Compact(4);
   EXPECT_EQ(stage_->compacted_revision(), kNeverCompacted);

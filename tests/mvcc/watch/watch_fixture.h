@@ -1,5 +1,5 @@
 #pragma once
-// Common parts of the watch tests: a model of the store, a sink with a bound, and verbs.
+// Shared parts of the watch tests: a model of the store, a bounded sink and helpers.
 
 #include <gtest/gtest.h>
 
@@ -22,13 +22,13 @@ namespace kvorum::mvcc {
 // One change as the tests write it.
 struct Change {
   std::string key;
-  std::optional<std::string> value;  // nothing: delete
+  std::optional<std::string> value;  // nullopt for a delete.
 };
 
-// A store without a disk: all of history, the visible revision, a compacted revision.
+// An in-memory store with the whole history, a current revision and a compacted revision.
 class ModelSource : public WatchSource {
  public:
-  // Makes the changes the next revision and returns its batch, ready to be published.
+  // Applies the changes as the next revision and returns the batch to publish.
   EventBatch Write(const std::vector<Change>& changes) {
     EventBatch batch{.revision = current_ + 1};
     int64_t sub = 0;
@@ -125,13 +125,13 @@ class ModelSource : public WatchSource {
 
   Revision current_ = kFirstRevision;
   Revision compacted_ = kNeverCompacted;
-  std::vector<EventBatch> history_;  // [0] is revision 2
+  std::vector<EventBatch> history_;  // Element 0 is revision 2.
   std::map<std::string, Live> live_;
   int batches_per_read_ = 1000000;
   mutable int reads_ = 0;
 };
 
-// Keeps what it is given; full when it holds `capacity` responses.
+// A sink that stores its responses and is full at `capacity` responses.
 class FakeSink : public WatchSink {
  public:
   bool TrySend(WatchResponse&& response) override {
@@ -149,7 +149,7 @@ class FakeSink : public WatchSink {
 
   void set_capacity(int n) { capacity_ = n; }
   int answers() const { return answers_; }
-  // True once after a refusal.
+  // Returns true if a response was rejected since the last call.
   bool TakeRefused() { return std::exchange(refused_, false); }
   std::vector<WatchResponse> TakeAll() {
     std::vector<WatchResponse> all(std::make_move_iterator(queue_.begin()),
@@ -165,7 +165,7 @@ class FakeSink : public WatchSink {
   std::deque<WatchResponse> queue_;
 };
 
-// "put k=v @5", "delete k @6", with " was v" when there is a previous value.
+// Returns "put k=v @5" or "delete k @6", followed by " was v" if there is a previous value.
 inline std::string Describe(const WatchEvent& event) {
   const KeyValueView kv = *KeyValueView::Parse(event.kv.view());
   std::string text = (event.is_delete ? "delete " : "put ") + std::string(kv.key);
@@ -205,7 +205,7 @@ class WatchTest : public ::testing::Test {
 
   // Steps until there is nothing to do before the next tick.
   void Run() {
-    int rests = 0;  // twice: the first may not have looked at what was queued meanwhile
+    int rests = 0;  // Two idle steps are needed, as the first may miss new input.
     for (int i = 0; i < 100000; ++i) {
       StatusOr<TimePoint> next = stage_->Step(now_);
       ASSERT_TRUE(next.ok()) << next.status();
@@ -224,26 +224,26 @@ class WatchTest : public ::testing::Test {
   void Write(const std::vector<Change>& changes) { stage_->Publish(store_->Write(changes)); }
   void Compact(int64_t revision) { stage_->Publish(store_->Compact(Revision(revision))); }
 
-  // Everything the sink got.
+  // Runs the stage and returns all responses in the sink.
   std::vector<WatchResponse> Take(FakeSink& sink) {
     Run();
     return sink.TakeAll();
   }
   std::vector<WatchResponse> Take() { return Take(sink_); }
-  // The only response there is.
+  // Returns the only response, and fails the test unless there is exactly one.
   WatchResponse TakeOne() {
     std::vector<WatchResponse> all = Take();
     EXPECT_EQ(all.size(), 1u);
     return all.size() == 1 ? std::move(all.front()) : WatchResponse{.watch_id = -99};
   }
-  // Creates a watch that must succeed; its id.
+  // Creates a watch that must succeed, and returns its ID.
   int64_t Watch(WatchCreate create) {
     stream_->Create(std::move(create));
     const WatchResponse created = TakeFirstCreated();
     EXPECT_TRUE(created.created && !created.canceled) << created.cancel_reason;
     return created.watch_id;
   }
-  // Creates a watch and forgets its answer only.
+  // Returns the first response, and keeps the others in `rest_`.
   WatchResponse TakeFirstCreated() {
     std::vector<WatchResponse> all = Take();
     EXPECT_FALSE(all.empty());
@@ -259,7 +259,8 @@ class WatchTest : public ::testing::Test {
   std::unique_ptr<WatchableStore> stage_;
   std::vector<std::unique_ptr<WatchStream>> streams_;
   WatchStream* stream_ = nullptr;
-  std::vector<WatchResponse> rest_;  // what came behind the created answer of Watch()
+  // The responses that followed the `created` response in Watch().
+  std::vector<WatchResponse> rest_;
 };
 
 }  // namespace kvorum::mvcc

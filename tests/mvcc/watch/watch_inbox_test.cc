@@ -20,7 +20,7 @@ TEST(WatchInboxTest, BatchesAreThereBeforeTheyAreFlushed) {
   EXPECT_TRUE(inbox.Take().empty());
 }
 
-// Would not end if the flush woke nobody.
+// This test hangs if Flush does not wake the stage.
 TEST(WatchInboxTest, FlushWakesWhoWaits) {
   WatchInbox inbox(1 << 20, NeverStandsIn);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
@@ -29,7 +29,7 @@ TEST(WatchInboxTest, FlushWakesWhoWaits) {
   stage.join();
 }
 
-// Likewise. In some of the rounds the stage is asleep before the batch comes.
+// This test also hangs on failure. In some rounds the stage is asleep before the batch arrives.
 TEST(WatchInboxTest, WithoutWatchesACompactionOrMuchMemoryWakesWhoWaits) {
   EventBatch large = BatchAt(2);
   large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});

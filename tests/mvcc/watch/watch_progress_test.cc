@@ -1,4 +1,4 @@
-// Progress: on request and by ticker.
+// Tests requested and periodic progress notifications.
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
-// Random histories, sinks and requests: what a watch was sent is compared with what the model's
-// history says it had to be sent. A failure prints its seed.
+// Runs random histories, sinks and requests, and compares what each watch received with the model's
+// history. A failure prints its seed.
 
 #include "tests/mvcc/watch/watch_fixture.h"
 
@@ -12,7 +12,7 @@ constexpr int kSteps = 1500;
 // One watch as its client sees it.
 struct ClientWatch {
   WatchCreate create;
-  Revision start;  // resolved; 0 until created
+  Revision start;  // The effective start revision; 0 until created.
   std::vector<std::string> seen;
   Revision last_revision;
   Revision last_progress;
@@ -179,7 +179,7 @@ class World {
     return KeyValueView::Parse(event.kv.view())->mod_revision;
   }
 
-  // Everything up to `revision` must have come.
+  // All events up to `revision` must have arrived.
   void CheckProgress(ClientWatch& watch, Revision revision) {
     EXPECT_GE(revision + 1, watch.start) << "progress before the watch begins";
     EXPECT_GE(revision, watch.last_progress);
@@ -220,7 +220,7 @@ class World {
     return expected;
   }
 
-  // Everything is published, delivered and consumed.
+  // Runs until all events are published, delivered and consumed.
   void Settle() {
     PublishSome();
     int rests = 0;
@@ -232,7 +232,7 @@ class World {
         stream.sink.set_capacity(1000);
         stream.handle->OnRoom();
       }
-      // Thrice: a step at rest may not have looked at what was queued meanwhile.
+      // Wait for three idle steps, because one may miss input that was queued meanwhile.
       rests = *next > now_ ? rests + 1 : 0;
       if (rests == 3) return;
     }

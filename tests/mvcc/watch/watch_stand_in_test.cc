@@ -1,4 +1,4 @@
-// Events that the thread of the store delivers itself, while the stage waits.
+// Tests inline delivery of events on the store's thread while the stage is idle.
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ class WatchStandInTest : public WatchTest {
  protected:
   static constexpr int kTries = 100;  // the stage may not be asleep yet
 
-  // Publishes the batch while a thread waits as the stage does. True: it was delivered here.
+  // Publishes the batch while another thread is in Wait. Returns true if it was delivered inline.
   bool StandsInFor(EventBatch batch, Help help = Help::kAny) {
     const Revision revision = batch.revision;
     absl::Notification begun;
@@ -30,13 +30,14 @@ class WatchStandInTest : public WatchTest {
       stage_->Flush();
     }
     const bool delivered = stage_->delivered_revision() == revision;
-    if (delivered) stage_->Wake();  // else it has been woken, or this would not end
+    if (delivered) stage_->Wake();  // Otherwise Flush must have woken it.
     stage.join();
     Run();
-    stage_->Wait(TimePoint::min());  // takes a Wake that came too late
+    stage_->Wait(TimePoint::min());  // Consumes a late Wake.
     return delivered;
   }
-  // Whether that happens in any of many tries. Each tells `watches` of all its changes.
+  // Returns true if any of kTries attempts is delivered inline. Each attempt must deliver all
+  // changes to `watches` watches.
   bool EverStandsIn(const std::vector<Change>& changes, size_t watches, Help help = Help::kAny) {
     for (int i = 0; i < kTries; ++i) {
       const bool stood_in = StandsInFor(store_->Write(changes), help);
@@ -50,7 +51,7 @@ class WatchStandInTest : public WatchTest {
     }
     return false;
   }
-  // On a busy machine it may take many more tries.
+  // A busy host may need many more attempts, so retry for up to 30 seconds.
   bool HasPatience() const { return SystemClock().Now() - began_ < std::chrono::seconds(30); }
 
   const TimePoint began_ = SystemClock().Now();
@@ -78,7 +79,7 @@ TEST_F(WatchStandInTest, NotForSeveralEvents) {
   EXPECT_FALSE(EverStandsIn({{"a", "1"}, {"b", "1"}}, 1));
 }
 
-// The model's events never bring their previous row along.
+// The model's events never include their previous row.
 TEST_F(WatchStandInTest, NotIfThePreviousRowHasToBeRead) {
   Put("a", "0");
   Watch({.key = "a", .prev_kv = true});

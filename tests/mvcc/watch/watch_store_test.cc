@@ -1,4 +1,4 @@
-// The watch stage on a real store: what the model of the other watch tests takes for granted.
+// Tests the watch stage on a real store, to verify the assumptions of the other tests' model.
 
 #include <gmock/gmock.h>
 
@@ -17,7 +17,7 @@ class WatchStoreTest : public StoreTest {
     CommitAndReopen();
     Attach();
     stream_ = stage_->NewStream(&sink_);
-    Take();  // a test may exchange the store: the stage must have taken this one over by then
+    Take();  // Process the Attach now, because a test may replace the store.
   }
   void TearDown() override {
     stream_.reset();
@@ -37,7 +37,7 @@ class WatchStoreTest : public StoreTest {
     }
     return sink_.TakeAll();
   }
-  // Every event there is, response by response.
+  // Returns all pending events, grouped by response.
   std::vector<std::vector<std::string>> TakeEvents() {
     std::vector<std::vector<std::string>> texts;
     for (const WatchResponse& response : Take()) {
@@ -106,7 +106,7 @@ TEST_F(WatchStoreTest, DroppedBatchesComeFromTheStore) {
   stream_.reset();
   auto stage = WatchableStore::New(random_.get(), {.event_queue_bytes = 500});
   options_.events = stage.get();
-  CommitAndReopen();  // the store that is closed still has the old one
+  CommitAndReopen();  // The closing store still uses the old stage.
   stage_ = std::move(stage);
   Attach();
   stream_ = stage_->NewStream(&sink_);

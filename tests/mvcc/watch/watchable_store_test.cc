@@ -1,4 +1,4 @@
-// Requests, synced delivery, filters, previous values and stream life.
+// Tests requests, delivery to synced watches, filters, previous values and stream lifetime.
 
 #include "mvcc/watch/watchable_store.h"
 
@@ -25,7 +25,7 @@ TEST_F(WatchTest, CreatedAnswerCarriesTheStoresRevision) {
 }
 
 TEST_F(WatchTest, WatchFromNowStartsBehindWhatIsVisible) {
-  // Visible, but still on its way to the stage.
+  // This write is visible in the store but has not reached the stage yet.
   const EventBatch late = store_->Write({{"a", "1"}});
   stream_->Create({.key = "a"});
   EXPECT_EQ(TakeOne().revision, Revision(2));
@@ -221,7 +221,7 @@ TEST_F(WatchTest, RequestsWaitForTheFirstStore) {
   EXPECT_TRUE(TakeOne().created);
 }
 
-// The thin shell, with writers and a stream that comes and goes beside it. For the sanitizers.
+// Runs the stage on its own thread while another opens and closes streams, for the sanitizers.
 TEST_F(WatchTest, ShellThreadServesStreamsOfOtherThreads) {
   std::atomic<bool> stop{false};
   std::thread shell([&] {

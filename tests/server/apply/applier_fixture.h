@@ -1,6 +1,6 @@
 #pragma once
-// A store with leases, alarms, users and the whole chain of appliers on it, without log or stages;
-// requests in protobuf's text form.
+// A fixture with a store, leases, alarms, users and the whole applier chain, but no Raft log or
+// stages. Requests are written in protobuf text format.
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
@@ -56,7 +56,7 @@ class ApplierTest : public ::testing::Test {
     return applier_->Apply(request, {.kind = KindOf(request), .want_response = want_response});
   }
   Error ErrorOf(const std::string& text) { return Apply(text).error; }
-  // The response of a request that must go well.
+  // Applies a request that must succeed, and returns its response.
   template <typename Response>
   Response Get(const std::string& text) {
     ApplyResult result = Apply(text);
@@ -88,7 +88,7 @@ class ApplierTest : public ::testing::Test {
     FillRangeResponse(result, &response);
     return response;
   }
-  // "key=value" of each row, by commas.
+  // Returns the rows as comma-separated "key=value" pairs.
   static std::string Rows(const etcdserverpb::RangeResponse& response) {
     std::string out;
     for (const mvccpb::KeyValue& kv : response.kvs()) {

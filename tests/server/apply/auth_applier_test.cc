@@ -1,5 +1,5 @@
-// With authentication on, what a request may is decided at its turn: by every member alike, or
-// their keys would differ.
+// With authentication enabled, permissions are checked when a request is applied. Every member must
+// decide identically, or their data would diverge.
 
 #include "server/apply/auth_applier.h"
 
@@ -53,7 +53,7 @@ TEST_F(AuthApplierTest, RequestsOfNobodyAndOfEarlierRulesAreRefused) {
   EXPECT_EQ(Value("a"), "a=1");
 }
 
-// In either branch, at any depth, taken or not.
+// This covers both branches at any depth, whether or not they are taken.
 TEST_F(AuthApplierTest, ATxnNeedsAllItsPermissions) {
   const std::string allowed =
       "compare { key: 'b' } success { request_put { key: 'a' } } success { request_range { key: "

@@ -207,7 +207,7 @@ TEST_F(LeaseApplyTest, RevokeWithoutKeysTakesNoRevision) {
 
 class AlarmRequestTest : public ApplierTest {
  protected:
-  // "member:type" of each alarm in the answer.
+  // Returns "member:type" for each alarm in the response.
   std::string Alarms(const std::string& text) {
     std::string out;
     const auto response = Get<etcdserverpb::AlarmResponse>("alarm { " + text + " }");

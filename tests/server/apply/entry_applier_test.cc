@@ -19,7 +19,7 @@ class EntryApplierTest : public ApplierTest {
  protected:
   void SetUp() override {
     ApplierTest::SetUp();
-    // In place of the end of the process.
+    // Throw instead of exiting the process.
     SetFatalHandlerForTest([](std::string_view msg) { throw std::string(msg); });
   }
   void TearDown() override { SetFatalHandlerForTest({}); }
@@ -64,7 +64,7 @@ TEST_F(EntryApplierTest, ResultCarriesTheIdOfItsRequest) {
   EXPECT_EQ(out.results[0].id, 5u);
   EXPECT_EQ(out.results[0].error, Error::kOk);
   EXPECT_EQ(Value("a"), "a=1");
-  // The id outside the header is older and comes first.
+  // The legacy ID outside the header takes precedence.
   EXPECT_EQ(ApplyRequest("ID: 6 header { ID: 5 } put { key: 'a' }").results[0].id, 6u);
 }
 
@@ -95,7 +95,7 @@ TEST_F(EntryApplierTest, MembersAndVersionAreSetThroughTheLog) {
   EXPECT_EQ(members_.cluster_version(), "3.7.0");
 }
 
-// In the log it lies one message deeper than in the client's request.
+// In a Raft entry, the txn is nested one level deeper than in the client's request.
 TEST_F(EntryApplierTest, TxnIsAppliedHoweverDeepItIsNested) {
   for (const int depth : {49, 1000}) {
     etcdserverpb::TxnRequest txn;
@@ -113,7 +113,7 @@ TEST_F(EntryApplierTest, TxnIsAppliedHoweverDeepItIsNested) {
   }
 }
 
-// Releases up to 3.5 publish themselves and the version like this.
+// etcd up to 3.5 publishes member attributes and the cluster version in this form.
 TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
   ApplyEntry(EntryType::kConfChange, AddingMember(0x4a).SerializeAsString());
   const auto legacy = [](std::string_view method, std::string_view path, std::string_view value) {
@@ -125,7 +125,7 @@ TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
       out += text;
       tag = static_cast<char>(tag + 8);
     }
-    return out + std::string("\x28\x00\x32\x00", 4);  // fields that say nothing
+    return out + std::string("\x28\x00\x32\x00", 4);  // Irrelevant fields.
   };
   const AppliedBatch out =
       ApplyEntry(EntryType::kNormal, legacy("PUT", "/0/members/4a/attributes",
@@ -135,7 +135,7 @@ TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
   EXPECT_EQ(members_.Find(MemberId(0x4a))->client_urls.at(0), "http://a:2379");
   ApplyEntry(EntryType::kNormal, legacy("PUT", "/0/version", "3.5.0"));
   EXPECT_EQ(members_.cluster_version(), "3.5.0");
-  // Keys of that version are nobody's any more.
+  // Requests for v2 keys are dropped.
   ::testing::internal::CaptureStderr();
   EXPECT_EQ(ApplyEntry(EntryType::kNormal, legacy("DELETE", "/1/key", "")).results.size(), 1u);
   EXPECT_THAT(::testing::internal::GetCapturedStderr(),
@@ -147,7 +147,7 @@ TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
   EXPECT_THAT(Death(EntryType::kNormal, legacy("PUSH", "/1/key", "")), HasSubstr("does not parse"));
 }
 
-// Members that run etcd up to 3.6 log such a name.
+// etcd up to 3.6 can write such a name to the Raft log.
 TEST_F(EntryApplierTest, NameThatIsNotUtf8IsAppliedAndReadsAsOneThatIs) {
   ApplyEntry(EntryType::kConfChange, AddingMember(4).SerializeAsString());
   auto request = Request("header { ID: 5 } cluster_member_attr_set { member_ID: 4 }");
@@ -169,8 +169,8 @@ TEST_F(EntryApplierTest, WhatCannotBeAppliedEndsTheProcess) {
               HasSubstr("kind that this build does not know"));
 }
 
-// All that a member running etcd 3.6 or 3.7 can put into the log: what comes of it here. All of it
-// gets into the log while this member leads.
+// Lists the outcome of every kind of request that etcd 3.6 or 3.7 can propose. A kvorum leader must
+// accept all of them into the Raft log.
 TEST_F(EntryApplierTest, EachKindOfEntryHasAnOutcome) {
   struct Case {
     const char* request;
@@ -218,7 +218,7 @@ TEST_F(EntryApplierTest, EachKindOfEntryHasAnOutcome) {
     EXPECT_TRUE(MayBeLogged(data)) << c.request;
     seen.insert(FieldNameOf(request));
   }
-  // None is missing but `header` and `ID`.
+  // The cases cover every field except `header` and `ID`.
   EXPECT_EQ(static_cast<int>(seen.size()) + 2,
             etcdserverpb::InternalRaftRequest::descriptor()->field_count());
 }

@@ -1,5 +1,5 @@
-// A member can be replaced by one of the release before, which reads our log: so nothing that a
-// request in the log may hold is newer.
+// A member can be replaced by etcd of the previous release, which replays its WAL. A logged request
+// must therefore contain nothing from a newer release.
 
 #include <google/protobuf/descriptor.h>
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@
 namespace kvorum::server {
 namespace {
 
-// Looks at the releases that the options of the proto files name.
+// Checks the etcd versions in the options of the proto files.
 class LoggedKinds {
  public:
   void Visit(const google::protobuf::Descriptor& message) {

@@ -27,9 +27,9 @@ TEST(SpaceCostTest, Table) {
       {"txn { success { request_range { key: 'a' } } }", 0},
       {"txn { success { request_put { key: 'a' } } success { request_put { key: 'b' } } }",
        2 * 257},
-      // The dearer branch counts.
+      // The more expensive branch counts.
       {"txn { success { request_put { key: 'a' } } failure { request_put { key: 'bcd' } } }", 259},
-      // At any depth.
+      // Nested txns count at any depth.
       {"txn { success { request_txn { failure { request_put { key: 'a' } } } }"
        " success { request_put { key: 'b' } } }",
        2 * 257},
@@ -40,7 +40,7 @@ TEST(SpaceCostTest, Table) {
   }
 }
 
-// The lines, without time and place.
+// Returns the lines that LogQuota writes, without timestamps and source locations.
 std::string LoggedQuota(int64_t quota_bytes) {
   const std::string path = testing::TempDir() + "/quota_log";
   std::remove(path.c_str());

@@ -20,7 +20,7 @@ class RangeTest : public ApplierTest {
   etcdserverpb::RangeResponse All(const std::string& text) {
     return Range("key: '\\0' range_end: '\\0' " + text);
   }
-  // The keys, in the order of the answer.
+  // Returns the keys in response order.
   std::string Keys(const std::string& text) {
     std::string out;
     const auto response = All(text);
@@ -37,7 +37,7 @@ TEST_F(RangeTest, SortTable) {
       {"", "abc"},
       {"sort_order: ASCEND", "abc"},
       {"sort_order: DESCEND", "cba"},
-      {"sort_order: ASCEND sort_target: VERSION limit: 2", nullptr},  // a tie: only c is certain
+      {"sort_order: ASCEND sort_target: VERSION limit: 2", nullptr},  // A tie; only c is certain.
       {"sort_order: DESCEND sort_target: VERSION limit: 1", "c"},
       {"sort_order: ASCEND sort_target: CREATE", "bac"},
       {"sort_order: DESCEND sort_target: CREATE", "cab"},
@@ -47,7 +47,7 @@ TEST_F(RangeTest, SortTable) {
       {"sort_order: DESCEND sort_target: VALUE", "abc"},
       {"sort_order: DESCEND limit: 2", "cb"},
       {"sort_order: ASCEND sort_target: VALUE limit: 1", "c"},
-      // Without an order the target sorts what the limit (and one more) let through by key.
+      // Without a sort order, only the first limit + 1 rows in key order are sorted.
       {"sort_target: VALUE", "cba"},
       {"sort_target: VALUE limit: 1", "b"},
   };
@@ -93,7 +93,7 @@ TEST_F(RangeTest, MoreTellsWhetherTheLimitCutAnything) {
   EXPECT_FALSE(All("limit: -1").more());
   EXPECT_EQ(All("limit: -1").kvs_size(), 3);
   EXPECT_EQ(All("limit: 9223372036854775807").kvs_size(), 3);
-  // Of what the filters let through.
+  // `more` refers to the rows that pass the filters.
   EXPECT_FALSE(All("min_mod_revision: 5 limit: 1").more());
   EXPECT_TRUE(All("min_mod_revision: 3 limit: 1").more());
 }

@@ -76,7 +76,7 @@ TEST(SlowApplyTest, ReadHasItsKindAsPrefix) {
 }
 
 TEST(SlowApplyTest, MemberWarnsBeyondItsLimitOnly) {
-  for (const Duration limit : {Duration(-1), Duration(0)}) {  // the test's clock stands still
+  for (const Duration limit : {Duration(-1), Duration(0)}) {  // The test's clock is frozen.
     MemberHarness member;
     member.config.warning_apply_duration = limit;
     member.OpenAndWaitReady();

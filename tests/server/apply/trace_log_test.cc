@@ -19,7 +19,7 @@ class TraceLogTest : public ::testing::Test {
  protected:
   void SetUp() override { member_.OpenAndWaitReady(); }
 
-  // The log of a write that takes so long until it is applied.
+  // Returns the server log of a write that is delayed by `delay` before it is applied.
   std::string LinesOf(etcdserverpb::InternalRaftRequest request, Duration delay) {
     testing::internal::CaptureStderr();
     const auto call = member_.Start(std::move(request));
@@ -81,7 +81,7 @@ TEST(TraceLogRateTest, ManySlowCallsAreNotAllTold) {
   testing::internal::CaptureStderr();
   log.Write(results, calls, clock);
   const std::string lines = testing::internal::GetCapturedStderr();
-  // The log itself would write 109 of them.
+  // The logger's own sampling would allow 109 lines.
   EXPECT_LE(std::count(lines.begin(), lines.end(), '\n'), TraceLog::kLinesPerSecond);
   EXPECT_FALSE(lines.empty());
 }

@@ -11,7 +11,7 @@ using etcdserverpb::TxnResponse;
 
 class TxnTest : public ApplierTest {
  protected:
-  // Whether a txn with these compares takes its success branch.
+  // Returns true if a txn with these compares takes its success branch.
   bool Succeeds(const std::string& compares) { return Txn(compares).succeeded(); }
 };
 
@@ -22,9 +22,9 @@ class CompareTest : public TxnTest {
   void SetUp() override {
     ApplierTest::SetUp();
     Get<etcdserverpb::LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
-    Put("a", "1");              // 2
-    Put("a", "5", "lease: 7");  // 3: version 2, created 2
-    Put("b", "6");              // 4
+    Put("a", "1");              // Revision 2.
+    Put("a", "5", "lease: 7");  // Revision 3: version 2, created at 2.
+    Put("b", "6");              // Revision 4.
   }
 };
 
@@ -48,10 +48,10 @@ TEST_F(CompareTest, TargetsAndResults) {
       {"key: 'a' target: VALUE value: '1' result: GREATER", true},
       {"key: 'a' target: LEASE lease: 7 result: EQUAL", true},
       {"key: 'b' target: LEASE lease: 0 result: EQUAL", true},
-      // A union of another kind, or none, compares with zero.
+      // A missing operand, or one of another type, compares as zero.
       {"key: 'a' target: VERSION result: GREATER", true},
       {"key: 'a' target: VERSION value: '2' result: EQUAL", false},
-      // An operator we do not know holds.
+      // An unknown operator evaluates to true.
       {"key: 'a' target: VERSION version: 9 result: 77", true},
   };
   for (const auto& c : kCases) {
@@ -190,7 +190,7 @@ TEST_F(TxnTest, OnlyTheTakenBranchIsChecked) {
 }
 
 TEST_F(TxnTest, ChecksSeeTheStateBefore) {
-  // The key is made by the same txn, and the revision is the one the txn will take.
+  // The same txn creates the key, or the revision, that the later operation needs.
   EXPECT_EQ(ErrorOf("txn { success { request_put { key: 'a' value: '1' } } "
                     "success { request_put { key: 'a' ignore_value: true } } }"),
             Error::kKeyNotFound);
@@ -207,7 +207,7 @@ TEST_F(TxnTest, RangeAtCompactedRevisionIsRefused) {
   EXPECT_EQ(ErrorOf("txn { success { request_range { key: 'a' revision: 4 } } }"), Error::kOk);
 }
 
-// The duplicate check lets these through: it takes range_end "\0" for the end of an empty interval.
+// The duplicate key check misses these, because it treats range_end "\0" as an empty range.
 TEST_F(TxnTest, PutThatKeepsWhatTheTxnDeletedIsRefused) {
   Put("b", "1");
   const std::string del = "request_delete_range { key: 'a' range_end: '\\0' } ";
@@ -228,7 +228,7 @@ TEST_F(TxnTest, PutThatKeepsIsDoneWhereNothingDeletedItsKeyBefore) {
   Put("b", "1");
   const std::string del = "success { request_delete_range { key: 'c' range_end: '\\0' } } ";
   const std::string keep = "success { request_put { key: 'b' ignore_value: true } } ";
-  EXPECT_EQ(ErrorOf("txn { " + del + keep + "}"), Error::kOk);  // from a later key on
+  EXPECT_EQ(ErrorOf("txn { " + del + keep + "}"), Error::kOk);  // The delete starts at a later key.
   EXPECT_EQ(Value("b"), "b=1");
   EXPECT_EQ(ErrorOf("txn { success { request_delete_range { key: 'a' range_end: '\\0' } } "
                     "success { request_put { key: 'b' value: '2' } } }"),
@@ -302,7 +302,7 @@ TEST_F(TxnTest, ReadOnlyTxnInMemoryAnswersTheSameOrNothing) {
   const char future[] = "txn { success { request_range { key: 'a' revision: 9 } } }";
   EXPECT_EQ(ReadTxnInMemory(Request(future).txn(), *store_, &response), Error::kFutureRevision);
 
-  // More bytes than it may read, in several ranges together.
+  // Several ranges together exceed the byte limit.
   Put("large", std::string(MemoryView::kBytes * 2 / 3, 'x'));
   const char once[] = "txn { success { request_range { key: 'large' } } }";
   EXPECT_EQ(ReadTxnInMemory(Request(once).txn(), *store_, &response), Error::kOk);
@@ -310,7 +310,7 @@ TEST_F(TxnTest, ReadOnlyTxnInMemoryAnswersTheSameOrNothing) {
       "txn { success { request_range { key: 'large' } } success { request_range { key: 'large' } } "
       "}";
   EXPECT_EQ(ReadTxnInMemory(Request(twice).txn(), *store_, &response), std::nullopt);
-  // More rows.
+  // The compare exceeds the row limit.
   for (int i = 0; i <= MemoryView::kRows; ++i) Put("r" + std::to_string(i), "v");
   const char rows[] = "txn { compare { key: 'r' range_end: 's' target: VERSION version: 1 } }";
   EXPECT_EQ(ReadTxnInMemory(Request(rows).txn(), *store_, &response), std::nullopt);

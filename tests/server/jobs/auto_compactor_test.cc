@@ -1,4 +1,4 @@
-// Both modes of automatic compaction on a clock that stands still, and their flag.
+// Tests both modes of automatic compaction on a manual clock, and the parsing of their flags.
 
 #include "server/jobs/auto_compactor.h"
 
@@ -18,7 +18,7 @@ using std::chrono::seconds;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-// A stage with a compactor as its only job, and a store that is a number.
+// A stage whose only job is the compactor. A revision counter replaces the store.
 class AutoCompactorTest : public ::testing::Test {
  protected:
   void Start(const CompactionRetention& retention) {
@@ -45,7 +45,7 @@ class AutoCompactorTest : public ::testing::Test {
     while (stage_.Step(Wait::kNo)) {
     }
   }
-  // In pieces of `piece`, the revision growing by one in each.
+  // Advances the clock by `total` in steps of `piece`, and adds one revision per step.
   void Pass(Duration total, Duration piece) {
     for (Duration passed(0); passed < total; passed += piece) {
       ++revision_;
@@ -72,7 +72,7 @@ TEST_F(AutoCompactorTest, HourlyKeepsTheLastHour) {
   EXPECT_THAT(compacted_, IsEmpty()) << "nothing before a whole period";
   Pass(minutes(6), minutes(6));
   EXPECT_THAT(compacted_, ElementsAre(1)) << "the revision of an hour ago";
-  // From then on the window is full, and its oldest sample a step older than the hour.
+  // The window is now full, and its oldest sample is one step older than an hour.
   Pass(minutes(54), minutes(6));
   EXPECT_EQ(compacted_.size(), 1u);
   Pass(minutes(6), minutes(6));
@@ -160,7 +160,7 @@ TEST_F(AutoCompactorTest, EndOfTheServerEndsAWait) {
   StartPeriodic(minutes(10));
   Pass(minutes(10), minutes(1));
   held_(Error::kStopped);
-  Settle();  // and no line about a failure
+  Settle();  // No failure is logged.
   EXPECT_THAT(compacted_, ElementsAre(1));
 }
 

@@ -1,4 +1,4 @@
-// --compaction-batch-limit and --compaction-sleep-interval on a member stepped by hand.
+// Tests --compaction-batch-limit and --compaction-sleep-interval on a manually stepped member.
 
 #include <gtest/gtest.h>
 
@@ -14,11 +14,12 @@ TEST(CompactionPaceTest, BatchesAreAsSmallAndRestsAsLongAsAskedFor) {
   member.OpenAndWaitReady();
   for (int i = 0; i < 10; ++i) ASSERT_EQ(member.Put("a", "1"), Error::kOk);
   const TimePoint began = member.clock.Now();
-  ASSERT_EQ(member.Compact(member.server->revision().value()), Error::kOk);  // nine are superseded
+  // Drops nine revisions.
+  ASSERT_EQ(member.Compact(member.server->revision().value()), Error::kOk);
   TestWait done;
   member.server->WaitCompacted(&done);
   ASSERT_TRUE(member.StepUntil([&] { return done.done(); }));
-  // Two between three batches, and one behind the file that is rewritten.
+  // There are two sleeps between the three batches, and one after the rewritten file.
   EXPECT_GE(member.clock.Now() - began, std::chrono::seconds(30));
   EXPECT_LT(member.clock.Now() - began, std::chrono::seconds(40));
 }

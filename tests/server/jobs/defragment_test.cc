@@ -1,4 +1,4 @@
-// Server::Defragment and Hash on a member stepped by hand.
+// Tests Server::Defragment and Hash on a manually stepped member.
 #include <gtest/gtest.h>
 
 #include "base/strings.h"
@@ -11,8 +11,8 @@ class DefragmentTest : public ::testing::Test {
  protected:
   void SetUp() override { member_.OpenAndWaitReady(); }
 
-  // A history of which too little is dead for the compaction itself to rewrite files: `dead`
-  // superseded revisions beside 100 others.
+  // Writes `dead` superseded revisions and 100 live ones. With few dead rows, the compaction itself
+  // rewrites no files.
   void WriteHistory(int dead) {
     const std::string value(1000, 'x');
     for (int i = 0; i < 100; ++i) ASSERT_EQ(member_.Put(StrCat("k", i), value), Error::kOk);
@@ -83,7 +83,7 @@ TEST_F(DefragmentTest, SizesAreDurableWithoutAnyFurtherWrite) {
   EXPECT_EQ(RowsOnDisk(), 100);
 }
 
-// The two are independent calls to the client, and what is freed must be found.
+// Compact and Defragment are separate requests, but the second must reclaim what the first frees.
 TEST_F(DefragmentTest, WaitsForCompactionsAppliedBefore) {
   WriteHistory(200);
   ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
@@ -106,7 +106,7 @@ TEST_F(DefragmentTest, CallDuringARunBelongsToTheNext) {
   ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
   TestWait first;
   member_.server->Defragment(&first);
-  member_.StepUntilIdle();  // the run has begun and waits
+  member_.StepUntilIdle();  // The run has started and is waiting.
   TestWait second;
   member_.server->Defragment(&second);
   reader.Release();

@@ -19,7 +19,7 @@ class DowngradeFilesTest : public ::testing::Test {
  protected:
   DowngradeFilesTest() { member_.config.snapshot_count = 5; }
 
-  // An empty version ends what was announced.
+  // Enables a downgrade to `version`, or cancels it if `version` is empty.
   void Announce(const std::string& version) {
     etcdserverpb::InternalRaftRequest request;
     request.mutable_downgrade_info_set()->set_enabled(!version.empty());
@@ -41,8 +41,8 @@ class DowngradeFilesTest : public ::testing::Test {
     return wal::snap::Snapshotter(member_.env, "/data/member/snap").LoadNewestAvailable(records);
   }
 
-  // Etcd 3.6 needs a database that reaches as far as the last snapshot, of its own version, and
-  // behind that snapshot no entry that sets a later one.
+  // etcd 3.6 needs a bbolt file of its own version that covers the last snapshot, and no later
+  // entry that sets a newer version.
   void ExpectEtcdCanStart() {
     ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot snapshot, NewestSnapshot());
     const raftpb::SnapshotMetadata& at = snapshot.metadata();
@@ -83,7 +83,7 @@ TEST_F(DowngradeFilesTest, TheStorageIsOfTheFormerReleaseOnceItCanStart) {
   ExpectEtcdCanStart();
 }
 
-// Snapshots go on, and the database with them; the power is cut wherever that gets to.
+// Snapshots and the bbolt file keep advancing, and each round cuts the power at a different step.
 TEST_F(DowngradeFilesTest, ItCanStartAfterACrashAtAnyStep) {
   BeginDowngrade();
   for (int round = 0; round < 40; ++round) {
@@ -109,7 +109,7 @@ TEST_F(DowngradeFilesTest, TheDatabaseGoesWhenTheVersionRises) {
   Announce("");
   ASSERT_TRUE(Becomes("3.7.0"));
   EXPECT_TRUE(member_.StepUntil([&] { return !member_.env.Exists(kDatabaseForEtcd); }));
-  // Snapshots wait for nothing then.
+  // Snapshots no longer wait for a bbolt file.
   ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot before, NewestSnapshot());
   for (int i = 0; i < 10; ++i) ASSERT_EQ(member_.Put("k", "v"), Error::kOk);
   EXPECT_TRUE(member_.StepUntil([&] {

@@ -18,7 +18,7 @@ TEST(IsDowngradedTest, OnceAllMembersAreOfTheRelease) {
 
 class DowngradeMonitorTest : public ::testing::Test {
  protected:
-  // As members of a later release would have, which are gone now.
+  // Enables a downgrade, as former members of a later release would have done.
   void Announce(const std::string& version) {
     membershippb::DowngradeInfoSetRequest request;
     request.set_enabled(true);

@@ -80,7 +80,7 @@ class ApplyStageTest : public ApplierTest {
   std::atomic<std::thread::id> found_full_on_;
 };
 
-// The compactor asks every few milliseconds, for as long as the disk is full.
+// The compactor requests a commit every few milliseconds while the disk is full.
 TEST_F(ApplyStageTest, RequestsForACommitDoNotPileUpWhileTheDiskIsFull) {
   backend_->full = true;
   stage_->RequestCommit();
@@ -97,7 +97,7 @@ TEST_F(ApplyStageTest, RequestsForACommitDoNotPileUpWhileTheDiskIsFull) {
   EXPECT_EQ(backend_->commits, 1) << "what has piled up asks for another";
 }
 
-// The stage's thread sleeps for good when its stand-in finds the disk full.
+// The stage's thread is sleeping without a deadline when an inline apply finds the disk full.
 TEST_F(ApplyStageTest, AnEntryThatAStandInCouldNotCommitIsTriedAgain) {
   MakeStage(&SystemClock());
   const StageThread thread(*stage_, "apply");
@@ -168,7 +168,7 @@ TEST_F(ApplyStageTest, ASnapshotIsTriedAgainUntilThereIsRoom) {
   EXPECT_EQ(installs_, 3);
 }
 
-// Readers of the former store are no lack of room: writes are not refused for them.
+// Waiting for readers of the old store is not a full disk, so writes must not be rejected.
 TEST_F(ApplyStageTest, ASnapshotThatHasToWaitIsNoFullDisk) {
   install_status_ = absl::UnavailableError("not yet");
   stage_->Push(SnapshotAt(5));
@@ -179,7 +179,7 @@ TEST_F(ApplyStageTest, ASnapshotThatHasToWaitIsNoFullDisk) {
   EXPECT_EQ(stage_->applied(), Index(5));
 }
 
-// It holds the batch, and where it is installed there may be room again.
+// The snapshot contains the batch, and installing it may free space.
 TEST_F(ApplyStageTest, ASnapshotTakesThePlaceOfABatchWithoutRoom) {
   backend_->full = true;
   stage_->RequestCommit();

@@ -1,5 +1,5 @@
-// A disk without room for the store: writes are told, reads go on, nothing is skipped, and another
-// member leads.
+// On a full backend disk, writes fail, reads continue, no entry is skipped, and the leadership
+// moves to another member.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -16,7 +16,8 @@ namespace {
 
 using ::testing::IsEmpty;
 
-// Only the store finds no room, whatever the disk says of itself: requests are not refused earlier.
+// Fails only the store's writes and leaves the reported free space unchanged, so that requests are
+// not rejected earlier.
 void Fill(FaultEnv& env) {
   env.Inject({.op = FaultEnv::Op::kWrite,
               .and_all_after = true,
@@ -24,7 +25,7 @@ void Fill(FaultEnv& env) {
               .status = absl::ResourceExhaustedError("no space left on device")});
 }
 void Empty(FaultEnv& env) { env.ClearFaults(); }
-// The store's threads have a clock of their own.
+// Retries in real time, because RocksDB's threads do not use the test's clock.
 template <typename Harness>
 bool StepUntilRoomIsFound(Harness& harness, const std::function<bool()>& done) {
   const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(60);
@@ -43,7 +44,7 @@ class DiskFullTest : public ::testing::Test {
 
   void FillDisk() { Fill(member_.env); }
   void MakeRoom() { Empty(member_.env); }
-  // The store only notices when it writes out what it holds in memory. Puts until one is refused.
+  // Puts and flushes until a put is rejected. The store notices a full disk only when it flushes.
   int PutUntilRefused() {
     int puts = 0;
     EXPECT_TRUE(member_.StepUntil([&] {
@@ -61,7 +62,7 @@ TEST_F(DiskFullTest, WritesAreToldAndAllOfThemAreAppliedOnceThereIsRoom) {
   const int puts = PutUntilRefused();
   const Index applied = member_.server->status().raft_applied_index;
 
-  // Told at once, not at the end of their patience.
+  // The write fails immediately, not at its deadline.
   const TimePoint asked = member_.clock.Now();
   EXPECT_EQ(member_.Put("late", "1"), Error::kNoSpace);
   EXPECT_LT(member_.clock.Now() - asked, std::chrono::seconds(1));
@@ -110,17 +111,17 @@ TEST_F(DiskFullTest, CompactionWaitsForRoomAndSaysSo) {
   EXPECT_EQ(member_.Value("a"), "49");
 }
 
-// Compactions and deletions make room, and need some themselves.
+// Compactions and deletions free space, but need some first.
 TEST_F(DiskFullTest, TheLastOfTheDiskIsKeptForCompactionsAndDeletions) {
   for (int i = 0; i < 50; ++i) ASSERT_EQ(member_.Put("a", StrCat(i)), Error::kOk);
   member_.Stop();
-  member_.env.Inject({.op = FaultEnv::Op::kWrite,  // the log has nothing to lend
+  member_.env.Inject({.op = FaultEnv::Op::kWrite,  // Leaves the WAL without a spare segment.
                       .and_all_after = true,
                       .path_part = "/0.tmp",
                       .status = absl::ResourceExhaustedError("no space left on device")});
   member_.OpenAndWaitReady();
   member_.env.SetFreeBytes(DiskRoom::kKeptBytes / 2);
-  member_.clock.Advance(DiskRoom::kInterval);  // it has looked when it started
+  member_.clock.Advance(DiskRoom::kInterval);  // The last check was at startup.
   ASSERT_TRUE(member_.StepUntil([&] { return member_.Put("b", "1") == Error::kNoSpace; }));
   EXPECT_EQ(member_.Value("b"), std::nullopt);
   etcdserverpb::InternalRaftRequest deletion;
@@ -138,7 +139,7 @@ TEST_F(DiskFullTest, TheLastOfTheDiskIsKeptForCompactionsAndDeletions) {
 TEST_F(DiskFullTest, OneLineAndTheStatusSayHowMuchRoomWritesNeed) {
   constexpr uint64_t kFree = 5 << 20;
   member_.Stop();
-  member_.env.Inject({.op = FaultEnv::Op::kWrite,  // the log has nothing to lend
+  member_.env.Inject({.op = FaultEnv::Op::kWrite,  // Leaves the WAL without a spare segment.
                       .and_all_after = true,
                       .path_part = "/0.tmp",
                       .status = absl::ResourceExhaustedError("no space left on device")});
@@ -155,8 +156,8 @@ TEST_F(DiskFullTest, OneLineAndTheStatusSayHowMuchRoomWritesNeed) {
   ASSERT_NE(at, std::string::npos) << errors[0];
   const uint64_t needed = std::stoull(errors[0].substr(at + free.size()));
   EXPECT_GE(needed, static_cast<uint64_t>(DiskRoom::kKeptBytes));
-  member_.env.SetFreeBytes(needed + (1 << 20));  // the store may hold more in memory by now
-  // Nobody has to write for it.
+  member_.env.SetFreeBytes(needed + (1 << 20));  // The memtables may have grown.
+  // The status recovers without a write.
   EXPECT_TRUE(member_.StepUntil([&] { return member_.server->status().errors.empty(); }));
   EXPECT_EQ(member_.Put("b", "1"), Error::kOk);
   const std::string lines = testing::internal::GetCapturedStderr();
@@ -184,7 +185,7 @@ class DiskFullClusterTest : public ::testing::Test {
     ASSERT_NE(first_, kNobody);
   }
   size_t Other(int n) const { return (first_ + static_cast<size_t>(n)) % cluster_.nodes.size(); }
-  // Writes through these members, whose disks are full, until `done`.
+  // Fills the disks of `members` and writes through them until `done` returns true.
   void FillUntil(const std::vector<size_t>& members, const std::function<bool()>& done) {
     for (const size_t i : members) Fill(cluster_.nodes[i]->env);
     ASSERT_TRUE(cluster_.StepUntil([&] {
@@ -203,7 +204,7 @@ class DiskFullClusterTest : public ::testing::Test {
 
   std::vector<std::unique_ptr<TestCall>> calls_;
   ClusterHarness cluster_{3};
-  size_t first_ = 0;  // the leader at the beginning
+  size_t first_ = 0;  // The initial leader.
 };
 
 TEST_F(DiskFullClusterTest, ALeaderHandsOver) {
@@ -215,7 +216,7 @@ TEST_F(DiskFullClusterTest, ALeaderHandsOver) {
 
 TEST_F(DiskFullClusterTest, TheOneThatHasRoomIsFound) {
   const bool in_order = cluster_.IdOf(Other(1)) < cluster_.IdOf(Other(2));
-  const size_t full = Other(in_order ? 1 : 2);  // is asked first
+  const size_t full = Other(in_order ? 1 : 2);  // The first transfer target.
   const size_t has_room = Other(in_order ? 2 : 1);
   FillUntil({first_, full}, [&] { return cluster_.leader() == has_room; });
   EXPECT_EQ(cluster_.Put(has_room, "after", "1"), Error::kOk);
@@ -226,7 +227,7 @@ TEST_F(DiskFullClusterTest, WhereAllAreFullTheLeaderStays) {
   FillUntil({0, 1, 2}, [this] {
     return NoticesThatItIsFull(0) && NoticesThatItIsFull(1) && NoticesThatItIsFull(2);
   });
-  cluster_.StepFor(3 * ElectionTimeout());  // whoever took over before it noticed
+  cluster_.StepFor(3 * ElectionTimeout());  // A member may take over before it notices.
   const size_t leader = cluster_.leader();
   ASSERT_NE(leader, kNobody);
   const Term term = cluster_.at(leader).status().raft_term;

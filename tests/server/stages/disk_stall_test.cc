@@ -12,11 +12,11 @@ namespace {
 
 using Advice = DiskStall::Advice;
 
-constexpr int kElection = 10;  // ticks
+constexpr int kElection = 10;  // In ticks.
 
 class DiskStallAdviceTest : public ::testing::Test {
  protected:
-  // Expects no advice for so many ticks.
+  // Expects Advice::kNone for `ticks` ticks.
   void Quiet(int ticks, bool holds_up) {
     for (int i = 0; i < ticks; ++i) ASSERT_EQ(stall_.Advance(holds_up), Advice::kNone) << i;
   }
@@ -70,7 +70,7 @@ TEST_F(DiskStallAdviceTest, AHandoverHasAnElectionTimeout) {
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver);
   Quiet(kElection - 1, true);
   EXPECT_EQ(stall_.Advance(true), Advice::kStepDown);
-  Quiet(100, false);  // it leads no more
+  Quiet(100, false);  // It is no longer the leader.
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver) << "elected in spite of it";
 }
 
@@ -104,7 +104,7 @@ class DiskStallTest : public ::testing::Test {
   Duration ElectionTimeout() const {
     return std::chrono::milliseconds(cluster_->nodes[0]->config.election_timeout_ms);
   }
-  // Until another member than the first leads.
+  // Expects a member other than the initial leader to become the leader within `time`.
   void ExpectTakeoverWithin(Duration time) {
     const TimePoint begin = cluster_->clock.Now();
     ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->LeaderBut(first_) != kNobody; }));
@@ -118,8 +118,8 @@ class DiskStallTest : public ::testing::Test {
   }
 
   std::unique_ptr<ClusterHarness> cluster_;
-  size_t first_ = 0;                       // the leader at the beginning
-  std::optional<raft::MessageType> lost_;  // messages of this kind
+  size_t first_ = 0;                       // The initial leader.
+  std::optional<raft::MessageType> lost_;  // Messages of this type are dropped.
   std::map<MemberId, int> campaigns_;
 };
 
@@ -164,7 +164,7 @@ TEST_F(DiskStallTest, ItStepsDownIfNobodyTakesOver) {
   lost_ = raft::MessageType::kTimeoutNow;
   cluster_->StallDisk(first_);
   const auto put = cluster_->StartPut(first_, "during", "1");
-  // The stall, the time for the handover, and at most twice that for the others' election.
+  // One timeout to detect the stall, one for the transfer, and at most two for the election.
   ExpectTakeoverWithin(5 * ElectionTimeout());
   EXPECT_EQ(campaigns_[cluster_->IdOf(first_)], 0);
   EXPECT_EQ(cluster_->Get(cluster_->LeaderBut(first_), "during"), "1");
@@ -201,7 +201,7 @@ TEST_F(DiskStallTest, ALeaderWhoseDiskNobodyWaitsForStays) {
   EXPECT_EQ(cluster_->at(first_).term(), term);
 }
 
-// The other one could commit nothing without this disk either.
+// The other voter could not commit anything without this disk either.
 TEST_F(DiskStallTest, OneOfTwoVotersStays) {
   Open(2);
   cluster_->StallDisk(first_);
@@ -229,7 +229,7 @@ TEST_F(DiskStallTest, ASoleVoterJustWaits) {
   EXPECT_EQ(cluster_->at(0).term(), term);
 }
 
-// Its first term is not on disk yet: it must lead as soon as it is.
+// Its first term is not durable yet. It must become the leader as soon as it is.
 TEST_F(DiskStallTest, ASoleVoterLeadsWhenItsDiskAwakes) {
   cluster_ = std::make_unique<ClusterHarness>(1);
   ASSERT_OK(cluster_->Open(0));
@@ -258,7 +258,7 @@ TEST_F(DiskStallTest, AFollowerDisturbsNobody) {
   ExpectSameEverywhere();
 }
 
-// Its vote is needed and waits for its disk, and to be the one elected it does not even try.
+// The election needs the stalled follower's vote, which waits for its disk. It must not campaign.
 TEST_F(DiskStallTest, AFollowerLeavesAnElectionToOthers) {
   Open(3);
   const size_t slow = Other(1);

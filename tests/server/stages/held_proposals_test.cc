@@ -22,7 +22,7 @@ class Call : public ProposalWaiter, private Resumer {
   void Resume(std::span<Waiter* const>) override { ended = true; }
 };
 
-// The only voter of its cluster, which leads once it has campaigned.
+// A sole voter, which becomes the leader once it has campaigned.
 class HeldProposalsTest : public testing::Test {
  protected:
   HeldProposalsTest() {
@@ -82,7 +82,7 @@ class HeldProposalsTest : public testing::Test {
 };
 
 TEST_F(HeldProposalsTest, WhatFindsNoRoomFails) {
-  Call& first = Hold(1, 5000);  // alone, it may be larger than the limit
+  Call& first = Hold(1, 5000);  // The first proposal may exceed the limit.
   Call& second = Hold(2, 10);
   EXPECT_FALSE(first.ended);
   ASSERT_TRUE(second.ended);

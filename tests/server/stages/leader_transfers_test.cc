@@ -19,7 +19,7 @@ using ::testing::IsEmpty;
 constexpr MemberId kOther(2);
 constexpr MemberId kLearner(3);
 
-// Members 1, the leader, and 2; raft does what the test says.
+// Member 1 is the leader and member 2 a follower. The test simulates Raft.
 class LeaderTransfersTest : public ::testing::Test {
  protected:
   LeaderTransfersTest() {
@@ -144,8 +144,8 @@ TEST(MoveLeaderTest, OnlyMemberMovesToItselfAlone) {
   EXPECT_EQ(member.Put("a", "1"), Error::kOk) << "it leads as before";
 }
 
-// Each member is given a put at each step of a transfer, so some meet a leader that hands over, and
-// some one that has stepped down and knows of no other yet.
+// Each member receives a put at every step of a transfer, so some puts reach a leader that is
+// transferring, and some reach one that has stepped down and knows no successor yet.
 TEST(MoveLeaderTest, EveryPutMeanwhileIsAppliedOnce) {
   for (const bool succeeds : {true, false}) {
     SCOPED_TRACE(succeeds ? "the other takes over" : "the transfer is given up");

@@ -32,7 +32,7 @@ class LogReadStageTest : public ::testing::Test {
                  .term = Term(1),
                  .max_bytes = 1 << 20});
   }
-  // "number: indices" or "number: none", since the last call.
+  // Returns the responses since the last call, as "number: indices" or "number: none".
   std::vector<std::string> Answers() {
     while (stage_.Step(Wait::kNo)) {
     }
@@ -84,7 +84,7 @@ TEST_F(LogReadStageTest, WhatCannotBeReadIsAnsweredToo) {
   EXPECT_EQ(Answers(), (Lines{"3: 1"}));
 }
 
-// A purged segment can be read on by who has it open, but not for ever.
+// An open reader can continue in a purged segment, but only until it is closed as idle.
 TEST_F(LogReadStageTest, AReaderThatIsNotUsedIsClosed) {
   Ask(1, 7, 1, 2);
   EXPECT_EQ(Answers(), (Lines{"1: 1"}));

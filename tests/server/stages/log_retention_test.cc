@@ -9,7 +9,7 @@ namespace {
 
 constexpr uint64_t kStep = LogRetention::kStepBytes;
 
-// Adds entries [first, last], each of `bytes` all in all.
+// Adds entries [first, last], each of `bytes` including the overhead.
 void Add(LogRetention* log, uint64_t first, uint64_t last, uint64_t bytes) {
   std::vector<LogEntry> entries;
   for (uint64_t i = first; i <= last; ++i) {
@@ -61,7 +61,7 @@ TEST(LogRetentionTest, WhatIsNotAppliedStays) {
   EXPECT_EQ(ends.forgotten, Index(40)) << "by the bytes behind it";
 }
 
-// Small and large ones, mixed: never more than the bounds and a step.
+// With mixed entry sizes, the retained bytes never exceed the limits by more than a step.
 TEST(LogRetentionTest, TheBoundsHoldForAnyEntries) {
   const auto random = NewSeededRandom(1);
   const LogBounds bounds{.memory_bytes = 8 * kStep, .catchup_bytes = 40 * kStep};

@@ -18,10 +18,10 @@ using raft::MessageType;
 constexpr MemberId kLeader(2);
 constexpr MemberId kThird(3);
 constexpr Term kTerm(1);
-// Of what may be applying, of applied entries in memory, and of others.
+// The limit for entries being applied, for applied entries in memory and for all other entries.
 constexpr uint64_t kBoundBytes = 1 << 20;
 
-// A follower; its leader, its disk and its apply stage are the test's.
+// A follower. The test acts as its leader, its WAL stage and its apply stage.
 class RaftLoopTest : public testing::Test {
  protected:
   RaftLoopTest()
@@ -44,7 +44,7 @@ class RaftLoopTest : public testing::Test {
     while (loop_.Step(Wait::kNo)) {
     }
   }
-  // An append of the leader's that follows `prev`; the entries have no data.
+  // Delivers an append from the leader with `entries` after index `prev`.
   void Append(uint64_t prev, std::vector<raft::Entry> entries, uint64_t commit) {
     for (raft::Entry& entry : entries) {
       entry.term = kTerm;
@@ -69,7 +69,7 @@ class RaftLoopTest : public testing::Test {
     loop_.OnDurable(std::move(durable));
     StepAll();
   }
-  // Up to where the leader was told that the log is the same, since the last call; in order.
+  // Returns the indexes acknowledged to the leader since the last call, in order.
   std::vector<Index> Answers() {
     std::vector<Index> answers;
     for (const raft::Message& message : std::exchange(sent_, {})) {
@@ -136,7 +136,7 @@ TEST_F(RaftLoopTest, ACommitAloneIsAnsweredWithoutAWrite) {
   EXPECT_EQ(Answers(), std::vector<Index>{Index(1)});
   EXPECT_TRUE(writes_.empty());
   EXPECT_EQ(handed_out_, 1u);
-  // It is written along with the next entry.
+  // The commit index is written together with the next entry.
   Append(1, {{}}, 1);
   ASSERT_EQ(writes_.size(), 1u);
   ASSERT_TRUE(writes_[0].hard_state.has_value());
@@ -178,7 +178,7 @@ TEST_F(RaftLoopTest, EntriesThatCannotBeAppliedDoNotFillTheMemory) {
   EXPECT_EQ(Answers(), std::vector<Index>{Index(2)}) << "nothing else is refused";
   loop_.OnApplied(Index(1));
   StepAll();
-  last_ = 2;  // sent again
+  last_ = 2;  // The leader resends the entry.
   Append(2, {large}, 2);
   FinishWrites();
   EXPECT_EQ(Answers(), std::vector<Index>{Index(3)});

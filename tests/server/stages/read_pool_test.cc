@@ -59,7 +59,7 @@ TEST(YieldingPaceTest, ADiskThatStoodStillEarnsNoLongRest) {
   EXPECT_EQ(pace.rest_until(), AtMs(60'000) + YieldingPace::kLongestRest);
 }
 
-// A piece's rest is known only when it has returned, so the next few may slip in before it.
+// A chunk's sleep is known only after it has returned, so the next few chunks may start earlier.
 TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
   constexpr int kPieces = 20;
   const std::string work(1 << 20, 'x');

@@ -21,7 +21,7 @@ class TimeoutReasonTest : public ::testing::Test {
     Join(3);
     clock_.Advance(seconds(60));
   }
-  // Members 1 to `count`, all connected since now.
+  // Creates members 1 to `count`, all connected as of now.
   void Join(uint64_t count) {
     members_.clear();
     for (uint64_t id = 1; id <= count; ++id) {

@@ -103,7 +103,7 @@ TEST_F(WalStageTest, SnapshotsOfBothKindsAreRecorded) {
 
 TEST_F(WalStageTest, AnOwnSnapshotNeverFollowsALaterOneOfTheLeaders) {
   Receive(20);
-  SaveOwn(10);  // its flush has taken so long
+  SaveOwn(10);  // Its flush finished late.
   SaveOwn(20);
   EXPECT_EQ(Records(), (std::vector<uint64_t>{0, 20}));
   EXPECT_EQ(saved_, std::vector<uint64_t>{20}) << "the leader's will do";
@@ -123,8 +123,7 @@ TEST_F(WalStageTest, WithoutRoomForTheNextSegmentThisOneIsWritten) {
   EXPECT_TRUE(env_.Exists(std::string(kWalDir) + "/0.tmp"));
 }
 
-// Beyond the end of the last segment, which cannot be had, nothing is written, and nobody is told
-// that it was.
+// If the next segment cannot be allocated, nothing is written or acknowledged beyond the last one.
 TEST_F(WalStageTest, WithoutRoomItWaitsAndLosesNothing) {
   env_.Inject({.op = FaultEnv::Op::kWrite,
                .and_all_after = true,
@@ -155,7 +154,7 @@ class WalStageThreadTest : public WalStageTest {
   WalStageThreadTest() : WalStageTest(&SystemClock()) {}
 };
 
-// The stage's thread sleeps for good when its stand-in finds no room.
+// The stage's thread is sleeping without a deadline when an inline write finds the disk full.
 TEST_F(WalStageThreadTest, AnEntryForWhichAStandInFoundNoRoomIsTriedAgain) {
   env_.Inject({.op = FaultEnv::Op::kWrite,
                .and_all_after = true,

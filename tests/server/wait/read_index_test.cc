@@ -72,7 +72,7 @@ TEST_F(ReadIndexTest, UnansweredRoundIsAskedAgainAndAnyOfItsIdsWillDo) {
   EXPECT_EQ(a_.resumed, 0);
   reads_.OnAnswer(1, Index(0));
   EXPECT_EQ(a_.resumed, 1);
-  reads_.OnAnswer(3, Index(0));  // late, of a round that is over
+  reads_.OnAnswer(3, Index(0));  // A late response to a finished round.
 }
 
 TEST_F(ReadIndexTest, FirstCommitOfATermRetriesAtOnce) {
@@ -94,7 +94,7 @@ TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
   EXPECT_EQ(a_.resumed, 1);
   EXPECT_EQ(b_.resumed, 0);
   EXPECT_EQ(waits_for_store.resumed, 0);
-  reads_.OnAnswer(2, Index(5));  // of the old leader
+  reads_.OnAnswer(2, Index(5));  // A response from the old leader.
   EXPECT_TRUE(Start(3));
   reads_.OnAnswer(3, Index(5));
   reads_.OnApplied(Index(5));

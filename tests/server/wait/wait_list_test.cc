@@ -17,7 +17,7 @@ class CountingCall : public ProposalWaiter, private Resumer {
   void Resume(std::span<Waiter* const>) override { ++resumed; }
 };
 
-// Notes the batches it gets.
+// Records the size of each batch that it resumes.
 class CountingResumer : public Resumer {
  public:
   void Resume(std::span<Waiter* const> batch) override { batches.push_back(batch.size()); }
@@ -45,7 +45,7 @@ class WaitListTest : public ::testing::Test {
 
   ManualClock clock_;
   WaitList list_{clock_};
-  TimePoint added_at_;  // the last call that expired
+  TimePoint added_at_;  // When the last expired request was added.
   CountingCall call_;
 };
 
