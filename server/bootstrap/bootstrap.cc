@@ -28,21 +28,20 @@ Status PrepareDirectories(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(CreateDurableDirs(env, ParentDir(paths.wal)), "cannot access WAL directory");
   const std::string probe = JoinPath(paths.data, ".touch");
   const Status touched = env.WriteFile(probe, "");
-  // On a full disk what follows makes room first, and says what is missing.
+  // A full disk is not an error yet: later steps free disk space and report how much is missing.
   if (!absl::IsResourceExhausted(touched)) {
     RETURN_IF_ERROR(touched, "cannot write to data directory");
     RETURN_IF_ERROR(env.RemoveFile(probe));
   }
-  // Those made by a start that was killed before it synced them. Above the data directory we may
-  // not be allowed to.
+  // An earlier start may have been killed before it synced the directories that it created. We may
+  // lack the permission to sync the parent of the data directory.
   (void)env.SyncDir(ParentDir(paths.data));
   RETURN_IF_ERROR(env.SyncDir(paths.data));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
   return wal::snap::RemovePartialFiles(env, paths.snap);
 }
 
-// One AddNode entry for each member, in the order of their ids, as every member of the cluster
-// writes it.
+// Writes one AddNode entry per member, in ID order. Every initial member writes the same entries.
 Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
   std::vector<LogEntry> entries;
   for (const MemberInfo& member : plan.members) {
@@ -82,8 +81,8 @@ Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
   return wal->Close();
 }
 
-// A crash between the two writes of CreateLog: the log names a member and holds nothing. That of a
-// member which joins begins like this.
+// Returns true if a crash between the two writes of CreateLog left a WAL with only its metadata.
+// For a joining member, such a WAL is normal.
 bool IsUnfinished(const Config& config, const wal::Replay& replay, const wal::WalSnapshot& start) {
   return config.initial_cluster_state != "existing" && start.index == Index(0) &&
          replay.entries.empty() && replay.hard_state.empty();
@@ -100,8 +99,8 @@ Status FinishLog(const Config& config, wal::Wal& wal, const PlanParts& parts, wa
   return WriteInitialLog(plan, wal);
 }
 
-// The log in memory. The configuration in force comes from the store, which is ahead of the
-// snapshot's; a store that has applied nothing leaves it to the entries.
+// Builds the in-memory Raft log. The ConfState comes from the backend, which is at least as recent
+// as the snapshot. If the backend has applied nothing, the entries establish the ConfState.
 StatusOr<std::unique_ptr<raft::MemoryStorage>> FillStorage(const wal::WalSnapshot& start,
                                                            const Membership& membership,
                                                            std::vector<LogEntry> entries) {
@@ -126,7 +125,7 @@ uint64_t LogBytesUpTo(const raft::MemoryStorage& storage, Index applied) {
 
 // Performs only reads. Returns the snapshot record at which replay begins.
 StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
-  // A running etcd does not take our lock on the directory, and its writes would look like damage.
+  // A running etcd does not take our directory lock, and its writes would look like corruption.
   if (wal::IsLocked(env, paths.wal)) {
     return absl::FailedPreconditionError(
         StrCat("failed to open WAL: ", paths.wal,
@@ -137,8 +136,8 @@ StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
   return std::move(state.start);
 }
 
-// On a full disk the log has left its room to the store, which is open now: the log takes it back
-// before other programs do.
+// On a full disk, the WAL has given up its preallocated space so that the backend could open. This
+// reserves the space again before other programs use it.
 void ReserveTail(const wal::Options& options, wal::Wal& wal) {
   if (wal.tail_bytes() + 1 >= options.segment_bytes) return;
   const Status reserved = wal.Reserve(options.segment_bytes - wal.tail_bytes() - 1);

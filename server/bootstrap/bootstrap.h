@@ -1,12 +1,12 @@
 #pragma once
-// Bootstrap: from a data directory to everything a member starts from; creates the directory if
-// there is none.
+// Bootstrap: recovers a member's state from its data directory, which it creates if necessary.
 //
-// The raft log is the root: it says who we are and what was promised. A new member is its log alone
-// (one entry for each initial member, committed; none for a member that joins a cluster and gets
-// its log from there), and is then recovered like any other; the store is made from the log. So a
-// crash at any point of creation leaves either nothing, or a log that
-// the next start completes.
+// The WAL is the source of truth: it holds the member's identity, its Raft vote and its
+// acknowledged entries. To create a member, Bootstrap writes only the WAL and then recovers from it
+// as after any restart, which creates the RocksDB backend. The new WAL has one committed entry per
+// initial member, or no entry if the member joins an existing cluster and receives the Raft log
+// from it. A crash during creation therefore leaves either nothing or a WAL that the next start
+// completes.
 //
 // Nothing is written before verify_directory.h has accepted the directory. It refuses a corrupt WAL
 // and parts that do not belong together, such as another member's backend, a backend without a WAL,
@@ -31,21 +31,22 @@ namespace kvorum::server {
 
 struct Recovered {
   mvcc::StoreIdentity identity;
-  std::unique_ptr<wal::Wal> wal;           // open for writing, locked
-  HardState written;                       // the last one in the log
-  Index snapshot_index;                    // of the record the log was read from
-  uint64_t log_bytes = 0;                  // applied behind it (server/stages/log_retention.h)
-  std::unique_ptr<mvcc::Backend> backend;  // the current store's
-  std::unique_ptr<Membership> membership;  // as of the store
-  std::unique_ptr<raft::MemoryStorage> storage;  // the log, with the commit index as known now
-  Index applied;                                 // for raft: what it need not hand out again
-  bool fresh = false;                            // there was no log before
-  // Whom to talk to until the log says who belongs to the cluster; of a member that joins.
+  std::unique_ptr<wal::Wal> wal;  // Locked and open for writing.
+  HardState written;              // The last HardState in the WAL.
+  Index snapshot_index;           // The snapshot record at which replay began.
+  uint64_t log_bytes = 0;  // Bytes applied since that snapshot (server/stages/log_retention.h).
+  std::unique_ptr<mvcc::Backend> backend;  // The current RocksDB backend.
+  std::unique_ptr<Membership> membership;  // As of the backend's applied index.
+  // The Raft log, with the highest known commit index.
+  std::unique_ptr<raft::MemoryStorage> storage;
+  Index applied;       // Raft need not deliver entries up to this index again.
+  bool fresh = false;  // True if this start created the WAL.
+  // For a joining member: the peers to contact until the Raft log provides the membership.
   std::vector<MemberInfo> remotes;
 };
 
-// Errors are for the operator: they say which file, and what to do where that is known. `peers` is
-// asked only by a member without log; null: there is nobody to ask.
+// Errors are written for the operator: they name the file and, where it is known, the next step.
+// `peers` is queried only if the member has no WAL yet. If it is null, no peer is queried.
 StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr);
 
 }  // namespace kvorum::server

@@ -18,7 +18,8 @@ namespace kvorum::server {
 namespace {
 
 constexpr Duration kResolveTimeout = std::chrono::seconds(30);
-// For one URL, at bootstrap; members that start at the same time do not answer.
+// The timeout per URL. It is short because members that are starting at the same time do not
+// respond.
 constexpr Duration kBootstrapTimeout = std::chrono::seconds(1);
 constexpr Duration kJoinTimeout = std::chrono::seconds(10);
 
@@ -34,7 +35,7 @@ StatusOr<InitialCluster> ParseWithSelf(const Config& config) {
   return cluster;
 }
 
-// URLs that one list has and the other lacks.
+// Returns the URLs of `all` that are not in `from`.
 Urls Missing(const Urls& all, const Urls& from) {
   Urls missing;
   for (const std::string& url : all) {
@@ -83,13 +84,13 @@ const MemberInfo* FindById(const std::vector<MemberInfo>& members, MemberId id) 
   return it == members.end() ? nullptr : &*it;
 }
 
-// A member publishes its client URLs once it runs, and from then on it has a log.
+// A member publishes its client URLs once it is running, so a member that has published had a WAL.
 bool HasPublished(const Peers::Cluster& cluster, MemberId id) {
   const MemberInfo* const member = FindById(cluster.members, id);
   return member != nullptr && !member->client_urls.empty();
 }
 
-// A member without a log that the cluster knows to have had one.
+// Returns the error for a member that has no WAL although the cluster has seen it run.
 Status DataIsGone(MemberId self) {
   return absl::FailedPreconditionError(
       StrCat("member ", HexId(self),
@@ -97,7 +98,7 @@ Status DataIsGone(MemberId self) {
              "cluster and add it again"));
 }
 
-// A member that has lost its directory must not vote a second time under its old id.
+// A member that has lost its data directory must not vote a second time under its old ID.
 bool WasStartedBefore(const ClusterPlan& plan, const Config& config, Peers* peers) {
   const Urls urls = UrlsOfOthers(plan.members, config.name);
   if (peers == nullptr || urls.empty()) return false;
@@ -143,7 +144,7 @@ Status TakeId(const MemberInfo& member, UrlMatch match, const PlanParts& parts, 
   return absl::OkStatus();
 }
 
-// Known versions must be ones we can follow, and at least one must be known.
+// Returns true if at least one peer reports a cluster version and we support all reported versions.
 bool IsCompatible(const ClusterPlan& plan, const Config& config, Peers& peers) {
   bool any = false;
   for (const MemberInfo& member : plan.members) {

@@ -1,7 +1,8 @@
 #pragma once
-// ClusterPlan: who a member without a log is going to be: one of the first members of a new
-// cluster, all of which compute the same from their flags, or one that an existing cluster has
-// already added and that learns from it who it is. Follows etcd server/etcdserver/bootstrap.go.
+// ClusterPlan: the identity and the initial membership of a member that has no WAL yet. The initial
+// members of a new cluster all compute the same plan from their flags. A member that was added to
+// an existing cluster fetches its ID from that cluster. Follows etcd
+// server/etcdserver/bootstrap.go.
 
 #include <vector>
 
@@ -18,21 +19,22 @@ namespace kvorum::server {
 struct ClusterPlan {
   ClusterId cluster;
   MemberId self;
-  std::vector<MemberInfo> members;  // sorted by id
-  // The cluster exists: its log, not ours, says who belongs to it.
+  std::vector<MemberInfo> members;  // Sorted by ID.
+  // True if the cluster already exists, so the membership will come from its Raft log.
   bool joins = false;
 };
 
-// The surroundings of a plan. `peers` may be null: then nobody is asked, and joining is refused.
+// The dependencies of PlanCluster. If `peers` is null, no peer is queried and joining fails.
 struct PlanParts {
   Peers* peers = nullptr;
   const Clock* clock = nullptr;
   Resolve resolve = LookUpHost;
 };
 
-// As --initial-cluster-state says. InvalidArgument if the settings contradict each other,
-// FailedPrecondition if the cluster's answer contradicts them, Unavailable if none came. The texts
-// are etcd's. Blocks for as long as the other members take to answer.
+// Plans a new cluster or a join, according to --initial-cluster-state. Returns InvalidArgument if
+// the settings contradict each other, FailedPrecondition if the cluster's response contradicts
+// them, and Unavailable if no peer responds to a join. The messages are etcd's. Blocks while it
+// queries the other members.
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanParts& parts);
 
 // Gives each member of `ours` the ID and the learner status of the `existing` member at the same

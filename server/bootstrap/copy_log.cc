@@ -11,7 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-// Sorted, and so in the order of the log.
+// Returns the numbered file names that end in `ending`. They are sorted, which is WAL order.
 StatusOr<std::vector<std::string>> NamesWithEnding(Env& env, const std::string& dir,
                                                    std::string_view ending) {
   ASSIGN_OR_RETURN(std::vector<std::string> names, env.List(dir));
@@ -35,7 +35,7 @@ Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir, L
   RETURN_IF_ERROR(CreateDurableDirs(env, snap));
   ASSIGN_OR_RETURN(std::vector<std::string> segments, NamesWithEnding(env, from.wal, ".wal"));
   if (segments.empty()) return absl::NotFoundError(StrCat("no raft log in ", from.wal));
-  // The log goes on in the last one.
+  // The last segment is still appended to, so it is never hard-linked.
   const std::string last = std::move(segments.back());
   segments.pop_back();
   for (const std::string& name : segments) {

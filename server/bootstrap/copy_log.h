@@ -1,5 +1,5 @@
 #pragma once
-// A copy of a member's raft log and `.snap` files, on which an etcd can go on.
+// Copies a member's WAL and `.snap` files into a directory from which etcd can resume.
 
 #include <string>
 
@@ -15,9 +15,10 @@ enum class LogCopyMode {
   kIndependent,
 };
 
-// Into `member_dir`/wal and `member_dir`/snap, which are made; durable on return, but for the name
-// of `member_dir`. Files that nobody will write to any more are linked if `mode` allows it.
-// REQUIRES: nobody writes to the log meanwhile.
+// Creates `member_dir`/wal and `member_dir`/snap and copies the files into them. The copy is
+// durable on return, except for the directory entry of `member_dir` itself. Files that will not be
+// written again are hard-linked if `mode` allows it.
+// REQUIRES: the WAL is not written during the call.
 Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir,
                LogCopyMode mode = LogCopyMode::kLinkIfPossible);
 

@@ -10,7 +10,7 @@
 namespace kvorum::server {
 namespace {
 
-// Below member/, and below a store that RocksDB has open.
+// The name of both our lock file in member/ and RocksDB's lock file in the backend's directory.
 constexpr std::string_view kLockFileName = "LOCK";
 constexpr Duration kRetryLockInterval = std::chrono::milliseconds(50);
 constexpr Duration kTellInterval = std::chrono::minutes(1);
@@ -38,7 +38,7 @@ StatusOr<std::unique_ptr<File>> LockData(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(CreateDurableDirs(env, paths.member), "cannot access data directory");
   ASSIGN_OR_RETURN(auto lock, LockFile(env, paths, paths.member));
   const StatusOr<std::string> store = mvcc::CurrentStoreDir(env, paths.member);
-  // Free again at once: RocksDB takes it for itself.
+  // This lock is released immediately, because RocksDB acquires it itself.
   if (store.ok() && env.Exists(*store)) RETURN_IF_ERROR(LockFile(env, paths, *store).status());
   return lock;
 }

@@ -1,9 +1,9 @@
 #pragma once
-// One server at a time on a data directory.
+// The lock that allows only one server at a time to use a data directory.
 //
-// A unit or a pod is often started while the one that it replaces is still ending. As with etcd,
-// the new one waits, and goes on with what the other has left. Nothing of the directory may be
-// read before: the other still changes it.
+// A systemd unit or a pod often starts while its predecessor is still shutting down. As in etcd,
+// the new server waits and then resumes from the state that the old one left. It must not read the
+// directory before it has the lock, because the old server may still be writing.
 
 #include <memory>
 
@@ -13,9 +13,9 @@
 
 namespace kvorum::server {
 
-// Creates the member's directory if there is none, and returns its lock, which is held until the
-// file is closed. Blocks for as long as another process has it, or has the store open, as kvorumutl
-// does while it works; the log says so at once and then every minute.
+// Creates the member directory if necessary and locks it. The lock is held until the returned file
+// is closed. Blocks while another process holds the lock or has the RocksDB backend open, as
+// kvorumutl does. While blocked, it logs a warning immediately and then once a minute.
 StatusOr<std::unique_ptr<File>> LockData(Env& env, const DataPaths& paths);
 
 }  // namespace kvorum::server

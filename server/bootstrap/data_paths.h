@@ -1,9 +1,9 @@
 #pragma once
-// Where things are below the data directory; etcd's layout, with our store beside the log.
+// The layout of the data directory. It is etcd's, with the RocksDB backend added next to the WAL.
 //
-//   <data>/member/wal/        segments of the raft log, unless --wal-dir names another place
-//   <data>/member/snap/       .snap files, received databases
-//   <data>/member/STORE       names the store in use, member/store-<n>/
+//   <data>/member/wal/        WAL segments, unless --wal-dir is set
+//   <data>/member/snap/       .snap files and bbolt files received from the leader
+//   <data>/member/STORE       the name of the current backend directory, member/store-<n>/
 // Follows etcd server/storage/datadir/datadir.go.
 
 #include <string>
@@ -27,7 +27,7 @@ struct DataPaths {
     paths.snap = JoinPath(paths.member, "snap");
     return paths;
   }
-  // The database of an etcd that ran here, or that we have made for one (etcd_files.h).
+  // The bbolt file, either left by etcd or written by kvorum for etcd (etcd_files.h).
   std::string etcd_database() const { return JoinPath(snap, "db"); }
 };
 
@@ -38,7 +38,7 @@ inline bool OnSameFileSystem(Env& env, const std::string& one, const std::string
   return !first.ok() || !second.ok() || first->device == second->device;
 }
 
-// `path`, or the first of `path`-2, `path`-3, ... that is not taken: for what is set aside.
+// Returns the first of `path`, `path`-2, `path`-3, ... that does not exist. Used to name backups.
 inline std::string FreeName(Env& env, const std::string& path) {
   std::string name = path;
   for (int i = 2; env.Exists(name); ++i) name = path + "-" + std::to_string(i);

@@ -10,15 +10,16 @@
 namespace kvorum::server {
 namespace {
 
-// Of the disk: for the raft log, and for the next start.
+// Disk space that must remain free for the WAL and for the next start.
 constexpr uint64_t kLeftBytes = 128 << 20;
 
-// Even, and with room to count on. Nobody else's file has it, at the same index neither.
+// Returns a random, even transaction ID that is small enough for etcd to keep incrementing it. The
+// ID tells this file from any other, even from one at the same applied index.
 uint64_t NewTransactionNumber() { return NewSystemRandom()->Next() >> 2 << 1; }
 
 }  // namespace
 
-// A name that the next start removes, ours or an etcd's.
+// Both kvorum and etcd remove a file with this temporary name at startup.
 EtcdDatabaseWriter::EtcdDatabaseWriter(Env& env, DataPaths paths, const mvcc::Store& store)
     : env_(env),
       paths_(std::move(paths)),
@@ -40,7 +41,7 @@ StatusOr<bool> EtcdDatabaseWriter::Step() {
   if (file_ == nullptr) {
     ASSIGN_OR_RETURN(const bool planned, database_->Plan());
     if (!planned) return false;
-    // Nothing was applied: an etcd begins with an empty one by itself.
+    // No entry has been applied. etcd creates an empty bbolt file by itself.
     if (database_->position().index == Index(0)) return true;
     RETURN_IF_ERROR(Begin(), "cannot write etcd's database");
     return false;

@@ -1,14 +1,15 @@
 #pragma once
-// Writes etcd's database file (etcd_files.h) in pieces of some milliseconds, while a member runs:
+// Writes etcd's bbolt file (etcd_files.h) while the member is running, in steps of a few
+// milliseconds:
 //
 //   EtcdDatabaseWriter writer(env, paths, store);
-//   while (!*writer.Step()) Rest();
+//   while (!*writer.Step()) Sleep();
 //
-// The file holds the rows of the store at the moment of the first Step; nobody who writes to the
-// store waits for it. An older file of ours stays in force until this one is whole and durable, and
-// then gives way to it: no crash leaves the directory without either.
+// The file holds the store's contents as of the first Step. Writes to the store are not blocked. A
+// file that kvorum wrote earlier stays in place until the new one is complete and durable, and is
+// then replaced atomically, so a crash leaves one of the two.
 //
-// Threads: one at a time. Follows etcd server/storage/backend/backend.go (Snapshot).
+// Threads: not thread-safe. Follows etcd server/storage/backend/backend.go (Snapshot).
 
 #include <cstdint>
 #include <memory>
@@ -25,19 +26,19 @@ namespace kvorum::server {
 
 class EtcdDatabaseWriter {
  public:
-  // `env` and `store` must outlive this.
+  // `env` and `store` must outlive this object.
   EtcdDatabaseWriter(Env& env, DataPaths paths, const mvcc::Store& store);
-  ~EtcdDatabaseWriter();  // removes what is not finished
+  ~EtcdDatabaseWriter();  // Removes an unfinished file.
   EtcdDatabaseWriter(const EtcdDatabaseWriter&) = delete;
   EtcdDatabaseWriter& operator=(const EtcdDatabaseWriter&) = delete;
 
-  // Does some more; true when that was the last. Writes no file if no entry was applied yet. After
-  // an error the writer must be given up: ResourceExhausted if there is no room, DataLoss if the
-  // store lacks rows, InvalidArgument if one of them does not fit into such a file; else errors of
-  // the disk.
+  // Performs the next step and returns true if it was the last. Writes no file if no entry has been
+  // applied yet. Returns ResourceExhausted if disk space is insufficient, DataLoss if the store
+  // lacks records, InvalidArgument if a record does not fit into a bbolt file, or an I/O error. The
+  // writer must not be used after an error.
   StatusOr<bool> Step();
 
-  // Of the file, once it is written.
+  // Returns the size of the file. Valid once the file is written.
   uint64_t bytes() const { return database_->bytes(); }
 
  private:
@@ -46,12 +47,12 @@ class EtcdDatabaseWriter {
 
   Env& env_;
   const DataPaths paths_;
-  const std::string part_;  // the file's name until it is whole
+  const std::string part_;  // The temporary path of the incomplete file.
   const mvcc::Store& store_;
 
-  std::optional<mvcc::boltfile::DatabaseExport> database_;  // from the first Step on
-  std::unique_ptr<File> file_;                              // once that is planned
-  uint64_t number_ = 0;                                     // of the file's transaction
+  std::optional<mvcc::boltfile::DatabaseExport> database_;  // Set by the first Step.
+  std::unique_ptr<File> file_;                              // Opened once the export is planned.
+  uint64_t number_ = 0;                                     // The file's bbolt transaction ID.
 };
 
 }  // namespace kvorum::server

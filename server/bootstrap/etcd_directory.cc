@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view kReleases[] = {"3.6.", "3.7."};
 
-// Of what is kept, until it is whole.
+// Returns the path that the backup of etcd's files has until it is complete.
 std::string UnfinishedOriginal(const DataPaths& paths) {
   return JoinPath(paths.member, "etcd-original.tmp");
 }
@@ -28,7 +28,7 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
                                    std::span<const LogEntry> entries) {
   if (applied.index == start.index) return raft::EntryId{.term = start.term, .index = start.index};
   const auto entry = std::ranges::find(entries, applied.index, &LogEntry::index);
-  // A young database names no term.
+  // A recently created bbolt file may not record a term yet.
   if (entry != entries.end() && (applied.term == Term(0) || entry->term == applied.term)) {
     return raft::EntryId{.term = entry->term, .index = entry->index};
   }
@@ -40,7 +40,7 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
 }
 
 Status CheckRelease(const mvcc::boltfile::DatabaseHead& head, const std::string& database) {
-  // An etcd notes the first some seconds after the second.
+  // etcd records the storage version a few seconds after the cluster version.
   const std::string& version =
       head.storage_version.empty() ? head.cluster_version : head.storage_version;
   for (const std::string_view release : kReleases) {
@@ -61,7 +61,7 @@ Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
   const auto head = mvcc::boltfile::ReadDatabaseHead(env, database);
   // A later read may succeed, and the takeover would then skip this check.
   if (absl::IsInternal(head.status())) return WithContext(head.status(), "cannot read " + database);
-  // A damaged file is another's to report; that of a restored snapshot has any version.
+  // Later checks report a damaged file. The file of a restored snapshot may have any version.
   if (!head.ok()) return absl::OkStatus();
   const Status followed = CheckRelease(*head, database);
   if (followed.ok()) return followed;
@@ -124,7 +124,7 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
     RETURN_IF_ERROR(MoveFile(env, paths.etcd_database(), kept));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
   }
-  // One may be there: etcd was started on this directory again since.
+  // An earlier backup exists if etcd has run on this directory again since the last migration.
   const std::string original = FreeName(env, JoinPath(paths.member, "etcd-original"));
   RETURN_IF_ERROR(env.Rename(unfinished, original));
   RETURN_IF_ERROR(env.SyncDir(paths.member));

@@ -1,19 +1,22 @@
 #pragma once
-// The data directory of a member that etcd has served so far: kvorum takes the member over.
+// In-place migration ("takeover") of a data directory that etcd has used so far.
 //
-// The raft log goes on where it is, in the same form, and with it what the member has promised. The
-// store is made of `snap/db`, which holds what the log's entries up to its consistent index have
-// done; the others are applied as after any restart. So members, users, leases, alarms and the
-// revision stay. Of etcd 3.6 and 3.7, stopped or killed. A directory of an older one is refused: it
-// may know its members from another place.
+// kvorum continues the WAL in place and in the same format, which preserves the member's vote and
+// acknowledged entries. It builds the RocksDB backend from `snap/db`, which reflects the entries up
+// to its consistent index, and applies later entries as after any restart. Members, users, leases,
+// alarms and the revision are therefore preserved. Directories of etcd 3.6 and 3.7 are supported,
+// after a clean stop or a crash. Older ones are refused, because those releases may keep the
+// membership elsewhere.
 //
-// All that was there is kept until the user removes it, as a directory on which etcd starts:
+// The original state is kept as a data directory on which etcd can start, until the user removes
+// it:
 //
-//   member/etcd-original/member/snap/db, .../wal/*.wal     links, and a copy of the last segment
+//   member/etcd-original/member/snap/db, .../wal/*.wal   hard links; the last segment is a copy
 //
-// It is made ready as `etcd-original.tmp` before the store becomes the current one, and gets the
-// database after that. So a crash leaves etcd's directory, for the next start to begin again, or
-// the store, and FinishTakeover does the rest.
+// This backup is prepared as `etcd-original.tmp` before the backend becomes current, and the bbolt
+// file is moved into it afterwards. A crash therefore leaves either etcd's directory, in which case
+// the next start begins again, or the backend, in which case FinishTakeover completes the
+// migration.
 // Follows etcd server/etcdserver/bootstrap.go.
 
 #include <memory>
@@ -32,36 +35,38 @@
 
 namespace kvorum::server {
 
-// Advice for a log and a database that do not fit: the other way to them.
+// Advice for errors about a mismatched WAL and bbolt file, which an interrupted restore also
+// causes.
 inline constexpr char kRestoreCutShort[] =
     "If a restore of a snapshot was cut short here, restore it again, into a new directory";
 
-// FailedPrecondition for the directory of an etcd whose release cannot be followed. Only reads.
+// Returns FailedPrecondition if an unsupported etcd release left the directory. Does not write.
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths);
 
-// The same for a database whose head was read.
+// Performs the same check on a bbolt file whose metadata has already been read.
 Status CheckRelease(const mvcc::boltfile::DatabaseHead& head, const std::string& database);
 
-// Where a database that has applied that stands in the log. `start` is the log's last snapshot,
-// `entries` are those behind it. FailedPrecondition if they do not hold it: then database and log
-// are of different times or members.
+// Finds the last entry that the bbolt file `database` has applied in the WAL, and returns its term
+// and index. `start` is the WAL's last snapshot record, and `entries` are the entries after it.
+// Returns FailedPrecondition if the entry is not there, which means that the file and the WAL are
+// from different times or members.
 StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId applied,
                                    const wal::WalSnapshot& start,
                                    std::span<const LogEntry> entries);
 
-// Builds the store, makes it the current one and returns it, flushed. `start` and `entries` as
-// above. About 2 us a row.
+// Builds the backend from the bbolt file, makes it current and returns it, flushed. `start` and
+// `entries` are as for PlaceInLog. Takes about 2 us per record.
 //
-// FailedPrecondition if log and database do not belong together; else errors of
-// mvcc::boltfile::ImportDatabase. On an error etcd can go on.
+// Returns FailedPrecondition if the WAL and the bbolt file do not match, or an error of
+// mvcc::boltfile::ImportDatabase. After an error, etcd can still use the directory.
 StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const DataPaths& paths,
                                                                const mvcc::StoreIdentity& identity,
                                                                const wal::WalSnapshot& start,
                                                                std::span<const LogEntry> entries);
 
-// Whether a crash has left one half done.
+// Returns true if a crash has interrupted a migration.
 bool IsTakeoverUnfinished(Env& env, const DataPaths& paths);
-// Does the rest if there was a crash after the store had become the current one.
+// Completes a migration whose backend is already current. Does nothing if none is in progress.
 Status FinishTakeover(Env& env, const DataPaths& paths);
 
 }  // namespace kvorum::server

@@ -18,7 +18,7 @@ namespace {
 
 std::string NumberFile(const DataPaths& paths) { return JoinPath(paths.member, "SNAP-DB"); }
 
-// The number of the file's last transaction; nothing if there is no file, or no database in it.
+// Returns the file's last transaction ID, or nullopt if the file is missing or is not valid bbolt.
 StatusOr<std::optional<uint64_t>> ReadTransactionNumber(Env& env, const std::string& path) {
   const StatusOr<std::unique_ptr<File>> file = env.Open(path, OpenMode::kRead);
   if (absl::IsNotFound(file.status())) return std::nullopt;
@@ -59,7 +59,7 @@ Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& st
 
 Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& part,
                            uint64_t txid) {
-  // A crash before the exchange leaves the older file, which then is as much ours.
+  // A crash before the final rename leaves the older file, so the marker must list its ID as well.
   std::string numbers = StrCat(txid, "\n");
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older,
                    ReadTransactionNumber(env, paths.etcd_database()));

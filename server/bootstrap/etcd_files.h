@@ -1,16 +1,18 @@
 #pragma once
-// The database file of an etcd, made of our store, so that an etcd and its tools go on with the
-// directory of a member that has stopped. The rest there is etcd's at any time: the raft log, and
-// the `.snap` files that go with its records (server/stages/wal_stage.h), which etcd 3.6 wants.
+// Exports the store as etcd's bbolt file, so that etcd and its tools can use the data directory of
+// a stopped member. The other files are always in etcd's format: the WAL, and the `.snap` files for
+// its snapshot records (server/stages/wal_stage.h), which etcd 3.6 requires.
 //
-//   member/snap/db         the file
-//   member/SNAP-DB         the number of its transaction, in a line: a change of it has another
+//   member/snap/db         the bbolt file
+//   member/SNAP-DB         its transaction ID as a line of text, and that of the file it replaced
 //
-// By these two a start knows whether the file is still as we have written it. Then our store has
-// all that is in it, and it goes; else somebody else was here (returned_directory.h).
+// Any write to the bbolt file changes its transaction ID, so a start can tell whether the file is
+// still as kvorum wrote it. If so, the RocksDB backend has all of its contents and the file can be
+// removed. Otherwise another program has changed it (returned_directory.h).
 //
-// A crash leaves the whole file, the one before it, or none. Started on it, an etcd applies what
-// the log has behind it; where the log has been cut off further on, it refuses to start.
+// A crash leaves the complete new file, the previous file, or none. When etcd starts on the file,
+// it applies the later WAL entries. It refuses to start if the WAL has been truncated past the
+// file's index.
 // Follows etcd server/storage/backend/backend.go.
 
 #include <cstdint>
@@ -23,26 +25,26 @@
 
 namespace kvorum::server {
 
-// Writes the file: the rows of `store` at this moment, with their index, ConfState, members and
-// storage version, which is the cluster's: "3.6.0" in a cluster at 3.6. Nothing if no entry was
-// applied yet. Durable on return. Blocks, some us a row; writers to the store do not wait, on
-// whatever thread this is called.
+// Writes the current contents of `store` to the bbolt file, including the applied index, ConfState,
+// members and storage version. The storage version follows the cluster version, such as "3.6.0" in
+// a 3.6 cluster. Writes nothing if no entry has been applied yet. The file is durable on return.
+// Blocks for a few microseconds per record. May be called on any thread, and does not block writes
+// to the store.
 //
-// ResourceExhausted if there is no room; DataLoss if the store lacks rows. An error leaves an older
-// file, if there was one.
+// Returns ResourceExhausted if disk space is insufficient, and DataLoss if the store lacks records.
+// After an error, an older file remains in place.
 Status WriteEtcdDatabase(Env& env, const DataPaths& paths, const mvcc::Store& store);
-// The last step, for a caller that has written the file itself, in pieces: gives it its name.
-// `part` is whole and synced, and lies in paths.snap; its transaction has the number `txid`, which
-// no other file has.
+// Records `txid` and renames `part` to `snap/db`. This is the last step of an incremental export.
+// REQUIRES: `part` is complete, synced and in paths.snap, and `txid` is its unique transaction ID.
 Status PublishEtcdDatabase(Env& env, const DataPaths& paths, const std::string& part,
                            uint64_t txid);
 
-// Whether there is a file, and it is the one written last. Reads its first pages.
+// Returns true if `snap/db` exists and is unchanged since kvorum wrote it. Reads its meta pages.
 StatusOr<bool> HasOwnEtcdDatabase(Env& env, const DataPaths& paths);
 
-// Removes it, whoever has written it. Durable on return; OK if there is none.
+// Durably removes `snap/db`, regardless of who wrote it. Returns OK if it does not exist.
 Status RemoveEtcdDatabase(Env& env, const DataPaths& paths);
-// From now on whatever is there is another's.
+// Removes the SNAP-DB marker, so that `snap/db` no longer counts as written by kvorum.
 Status DisownEtcdDatabase(Env& env, const DataPaths& paths);
 
 }  // namespace kvorum::server

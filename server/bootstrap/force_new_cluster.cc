@@ -33,7 +33,7 @@ StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
   return change;
 }
 
-// Takes away an uncommitted removal of this member, and what is behind it.
+// Drops an uncommitted removal of this member, together with all later entries.
 Status DropOwnRemoval(const ForceParts& parts, Index commit, std::vector<LogEntry>* entries) {
   for (size_t i = 0; i < entries->size(); ++i) {
     const LogEntry& entry = (*entries)[i];
@@ -50,7 +50,7 @@ Status DropOwnRemoval(const ForceParts& parts, Index commit, std::vector<LogEntr
   return absl::OkStatus();
 }
 
-// Applies the entries' changes to the members, as the apply stage would.
+// Applies the configuration changes in `entries` to `members`, as the apply stage would.
 Status ApplyChanges(std::span<const LogEntry> entries, MemberTable* members) {
   for (const LogEntry& entry : entries) {
     if (entry.type != EntryType::kConfChange) continue;
@@ -69,7 +69,8 @@ raftpb::ConfChange AddVoter(MemberId id, std::string context) {
   return change;
 }
 
-// This member first, so that there is always a voter.
+// Returns the changes that leave this member as the only voter. It is added or promoted first, so
+// that there is always a voter.
 std::vector<raftpb::ConfChange> ChangesToBeAlone(const ForceParts& parts) {
   std::vector<raftpb::ConfChange> changes;
   const auto self = parts.members.members.find(parts.self);
@@ -90,7 +91,7 @@ std::vector<raftpb::ConfChange> ChangesToBeAlone(const ForceParts& parts) {
   return changes;
 }
 
-// A change that the apply stage refuses would leave a configuration that nobody can vote in.
+// Checks that the apply stage will accept every change. A rejected one could leave no voter.
 Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable members) {
   for (const raftpb::ConfChange& change : changes) {
     ASSIGN_OR_RETURN(const ConfChangeContext context, ContextOf(change));
@@ -108,8 +109,8 @@ Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable 
   return absl::OkStatus();
 }
 
-// At each start with the flag: one that was left in a unit would remove the members that have been
-// added since, every time.
+// Warns at every start with the flag. If the flag is left in a systemd unit, every restart removes
+// the members that were added since.
 void TellOfRemovals(const ForceParts& parts) {
   std::vector<std::string> removed;
   for (const auto& [id, member] : parts.members.members) {
@@ -157,7 +158,7 @@ Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay) {
 
   const Index last = parts.start.index + log.size();
   HardState state = replay->hard_state;
-  // At least 1: a member that has joined may have heard nothing yet.
+  // The term must be at least 1, but a joining member may not have heard from a leader yet.
   state.term = std::max({state.term, *TermAt(parts, *replay, last), Term(1)});
   std::vector<LogEntry> entries = ToEntries(changes, state.term, last);
   state.commit = entries.back().index;

@@ -1,24 +1,26 @@
 #pragma once
-// ForceNewCluster: --force-new-cluster, for a member whose cluster has lost its quorum for good. It
-// goes on alone, with its data, its id and its cluster's id; the others are removed and their ids
-// never come back.
+// ForceNewCluster: implements --force-new-cluster, the disaster recovery for a cluster that has
+// permanently lost its quorum. The member continues as a single-member cluster with its data,
+// member ID and cluster ID. The other members are removed, and their IDs cannot be reused.
 //
-// The log stays. Behind it are written, committed by decree, changes of the configuration that
-// remove every other member; they are applied like any others. So the log alone makes the new
-// cluster, durably and at once: a crash before leaves the old one, and the same start makes it
-// again. On a member that is alone nothing is left to do. At each start with the flag the log warns
-// of it, and names the members that are removed.
+// The existing Raft log is kept. Configuration changes that remove every other member are appended
+// to the WAL, marked as committed without consensus, and later applied like any other entry. That
+// WAL write alone creates the new cluster, durably and atomically: a crash before it leaves the old
+// cluster, and the start can be repeated. Nothing is written if the member is already alone. Every
+// start with the flag logs a warning that names the removed members.
 //
-// Entries not known to be committed count as well: a member hears of a commit later than the client
-// whose write it is, and after a power cut may not remember. An entry that only lost members can
-// confirm is in doubt for the client, too, so either outcome is right, and only one loses nothing
-// acknowledged. The exception is an uncommitted removal of this member, with all behind it.
+// Entries that are not known to be committed are kept too, because a member can learn of a commit
+// later than the client does, and can lose its commit index in a power failure. If only the lost
+// members could confirm an entry, its client does not know the outcome either. Both keeping and
+// dropping it are then correct, but only keeping all entries never loses an acknowledged write. The
+// exception is an uncommitted removal of this member, which is dropped with all later entries.
 //
-// Follows etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot, server/storage/util.go
-// CreateConfigChangeEnts. Differs: etcd drops what it does not know to be committed, at each start
-// with the flag; a learner is made a voter first, where etcd ends in a panic for want of voters; a
-// store that has applied another entry than the log holds, and a member that the cluster has
-// removed, are refused.
+// Follows etcd server/etcdserver/bootstrap.go bootstrapWALFromSnapshot and server/storage/util.go
+// CreateConfigChangeEnts, with these differences:
+//   - etcd drops the entries that it does not know to be committed, at every start with the flag.
+//   - A learner is promoted first. etcd panics because no voter is left.
+//   - The start is refused if the backend has applied an entry that differs from the WAL's, or if
+//     the cluster has removed this member.
 
 #include <string>
 #include <vector>
@@ -31,21 +33,21 @@
 
 namespace kvorum::server {
 
-// Facts known when the log has been read and the store been opened.
+// The inputs of ForceNewCluster, known once the WAL is read and the backend is open.
 struct ForceParts {
   MemberId self;
   ClusterId cluster;
-  raft::EntryId start;    // the log's entries begin behind it
-  raft::EntryId applied;  // by the store
-  MemberTable members;    // as of the store
-  // Of this member, if the log does not know it.
+  raft::EntryId start;    // The snapshot after which the replayed entries begin.
+  raft::EntryId applied;  // The last entry that the backend has applied.
+  MemberTable members;    // The membership as of `applied`.
+  // This member's peer URLs. Used only if the membership does not include it yet.
   std::vector<std::string> peer_urls;
 };
 
-// Writes to `wal`, syncs it, and makes `replay` what a reader of it would find now. On an error of
-// the log nothing is to be relied on; FailedPrecondition and DataLoss come before anything is
-// written. REQUIRES: `wal` is open for writing, `replay` is what was read from it, and
-// VerifyDataDirectory has found the applied and the committed entries in it.
+// Appends the changes to `wal`, syncs it, and updates `replay` to match. FailedPrecondition and
+// DataLoss are returned before anything is written. After a WAL error, the state is undefined.
+// REQUIRES: `wal` is open for writing, `replay` was read from it, and VerifyDataDirectory has found
+// the applied and the committed entries in it.
 Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay);
 
 }  // namespace kvorum::server

@@ -1,13 +1,13 @@
 #pragma once
-// HasMember: whether a data directory says who its member is and who belongs to the cluster.
+// HasMember: checks whether a data directory already holds a member's identity and membership.
 
 #include "base/env.h"
 #include "server/config.h"
 
 namespace kvorum::server {
 
-// False for a new directory, and for one whose creation was cut short: then Bootstrap needs the
-// initial cluster. Reads at most a log that no store has been made from yet.
+// Returns false for a new directory and for one whose creation was interrupted. Bootstrap then
+// needs the initial cluster. Reads the WAL only if there is neither a backend nor a bbolt file.
 bool HasMember(const Config& config, Env& env);
 
 }  // namespace kvorum::server

@@ -5,7 +5,7 @@
 namespace kvorum::server {
 namespace {
 
-// The log may be elsewhere (--wal-dir), and a restored directory has no store yet.
+// Either is enough: the WAL may be elsewhere (--wal-dir), and a restored directory has no backend.
 bool HoldsMember(Env& env, const std::string& dir) {
   const std::string member = JoinPath(dir, "member");
   return env.Exists(JoinPath(member, "wal")) || env.Exists(JoinPath(member, "STORE"));

@@ -1,7 +1,7 @@
 #pragma once
-// Data of a member right above or below a directory: where a start that finds none should perhaps
-// have looked. /var/lib/kvorum and /var/lib/kvorum/data are easily taken for each other, and the
-// wrong one makes a new, empty member.
+// Finds member data in the parent or a child of an empty data directory, which suggests that
+// --data-dir is wrong. /var/lib/kvorum and /var/lib/kvorum/data are easily confused, and starting
+// on the wrong one creates a new, empty member.
 
 #include <string>
 #include <vector>
@@ -10,7 +10,7 @@
 
 namespace kvorum::server {
 
-// The data directories found, as --data-dir would name them. Unreadable ones are left out.
+// Returns the data directories found, as values for --data-dir. Skips unreadable directories.
 std::vector<std::string> FindNearbyData(Env& env, const std::string& data_dir);
 
 }  // namespace kvorum::server

@@ -15,8 +15,9 @@
 namespace kvorum::server {
 namespace {
 
-// To open a store RocksDB writes lists of its files and its options anew. Where that ends halfway,
-// what it leaves takes room from the next attempt, which then ends elsewhere.
+// The free disk space required to open a backend. RocksDB rewrites its MANIFEST and OPTIONS files
+// when it opens. If that fails halfway, the leftovers use up space, and the next attempt fails at a
+// different point.
 constexpr uint64_t kOpenBytes = 1 << 20;
 
 StatusOr<uint64_t> ReadNumber(mvcc::Backend& backend, std::string_view key) {
@@ -45,20 +46,21 @@ StatusOr<raft::EntryId> AppliedTo(mvcc::Backend& backend) {
 
 namespace {
 
-// The current store, if it reaches to where the log begins or nothing else does; null if it is to
-// be built from the database of that index (`received`).
+// Opens the current backend. `received` says whether the leader's snapshot at `log_start` is on
+// disk. If it is, returns null when the backend must be rebuilt from it, because the backend is
+// older or cannot be opened.
 StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& paths,
                                                      const mvcc::StoreDirOptions& options,
                                                      Index log_start, bool received) {
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-  // One that cannot be opened beside a received database makes room for it.
+  // With a received snapshot, a backend that fails to open is removed, which frees disk space.
   if (!received) {
     RETURN_IF_ERROR(CheckRoom(env, paths.member, kOpenBytes), "cannot open the state store");
   }
   StatusOr<std::unique_ptr<mvcc::Backend>> backend = mvcc::OpenStoreDir(options);
   if (!received) return backend;
   if (!backend.ok()) {
-    // Another member's, or in use.
+    // The backend belongs to another member or is in use.
     if (absl::IsFailedPrecondition(backend.status())) return backend.status();
     LOG_WARN("failed to open the state store; building it from the received database",
              {"error", backend.status()});
@@ -77,10 +79,11 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
                                                          std::span<const LogEntry> entries) {
   const mvcc::StoreDirOptions options{
       .env = &env, .member_dir = paths.member, .identity = identity};
-  // The log counts with none of the others. To open a store takes some room, too.
+  // The WAL refers to no other received snapshot. Removing them frees space for opening the
+  // backend.
   RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap,
                                            [&start](Index index) { return index != start.index; }));
-  // A snapshot from the leader that the log begins with: its store may not have been built yet.
+  // If the WAL begins with a snapshot from the leader, its backend may not have been built yet.
   ASSIGN_OR_RETURN(const bool has_snap_db,
                    env.CheckExists(JoinPath(paths.snap, wal::snap::SnapDbName(start.index))));
   const bool received = has_snap_db && start.index > Index(0);
@@ -98,7 +101,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
         return TakeOverEtcdDirectory(env, paths, identity, start, entries);
       }
       RETURN_IF_ERROR(FinishTakeover(env, paths));
-      // The member may still need ours, or removes it (server/jobs/downgrade_files.h).
+      // A bbolt file that kvorum wrote may still be needed. The running member removes it otherwise
+      // (server/jobs/downgrade_files.h).
       ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
       if (!own) RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
       RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(env, paths.snap, [](Index) { return true; }));
@@ -107,10 +111,10 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   }
   if (received) {
     LOG_INFO("Recovering from snapshot backend", {"snapshot-index", start.index.value()});
-    // The old store first: nobody reads it, and there may be no room beside it.
+    // Remove the old backend first: it has no readers, and the disk may not have space for both.
     RETURN_IF_ERROR(mvcc::DisownStoreDir(env, paths.member));
     RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-    // An etcd that was killed now would put the received one in its place.
+    // Remove the outdated snap/db too. etcd would also replace it with the received snapshot.
     RETURN_IF_ERROR(RemoveEtcdDatabase(env, paths));
     return InstallReceivedDatabase(env, paths, identity, start.index);
   }
@@ -121,7 +125,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
     if (additions.empty()) return TakeOverEtcdDirectory(env, paths, identity, start, entries);
     return ImportRestoredDatabase(env, paths, identity, start, additions);
   }
-  // A log that begins at the beginning makes the whole store; any other does not.
+  // The WAL can rebuild the whole state only if it begins at the first entry.
   if (start.index > Index(0)) {
     return absl::FailedPreconditionError(
         StrCat("database of the backend is missing below ", paths.member,

@@ -1,13 +1,16 @@
 #pragma once
-// OpenMemberStore: the store that goes with a member's log: the one in use, the one of a database
-// that the leader has sent and the log already counts with, or an empty one for a log that begins
-// at the beginning. A directory as `snapshot restore` leaves it gets its store here, too
-// (restored_directory.h), and one that etcd has served (etcd_directory.h), for a while only as well
-// (returned_directory.h). A store that the log's start does not fit is for the caller to refuse.
+// OpenMemberStore: opens or builds the RocksDB backend that matches a member's WAL. That is one of:
+//   - the current backend;
+//   - a backend built from the leader's snapshot, if the WAL already records that snapshot;
+//   - a backend built from `snap/db`, after `snapshot restore` (restored_directory.h), after etcd
+//     has used the directory (etcd_directory.h), or after etcd has used it between two runs of
+//     kvorum (returned_directory.h);
+//   - an empty backend, if the WAL begins at the first entry.
+// The caller must refuse a backend that does not match the start of the WAL.
 //
-// On a full disk, files that no start needs are removed first. A start that then lacks room to open
-// the store, or to build it, changes nothing and says how much is free and how much is needed. It
-// can be repeated, and ends in the same way until there is room.
+// Files that no start needs are removed first, in case the disk is full. If there is still too
+// little disk space to open or build the backend, the start changes nothing else and reports the
+// free and the required space. It can be retried, and fails in the same way until space is freed.
 //
 // Follows etcd server/etcdserver/bootstrap.go bootstrapBackend, recoverSnapshot.
 
@@ -27,15 +30,16 @@ namespace kvorum::server {
 
 StatusOr<bool> HasStore(Env& env, const DataPaths& paths);
 
-// `start`: the snapshot that the log is read from; `entries`: those after it. FailedPrecondition if
-// there is no store and the log cannot make it; else errors of the store. Blocks, for as long as it
-// takes to build one of a database.
+// `start` is the snapshot record at which WAL replay begins, and `entries` are the entries after
+// it. Returns FailedPrecondition if there is no backend and the WAL alone cannot rebuild it, or an
+// error of the backend. Blocks during the import if the backend is built from a bbolt file.
 StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPaths& paths,
                                                          const mvcc::StoreIdentity& identity,
                                                          const wal::WalSnapshot& start,
                                                          std::span<const LogEntry> entries);
 
-// The last entry that the store has applied; 0 and 0 if none. DataLoss if it does not say.
+// Returns the last entry that the backend has applied, with term and index 0 if there is none.
+// Returns DataLoss if the stored values are malformed.
 StatusOr<raft::EntryId> AppliedTo(mvcc::Backend& backend);
 
 }  // namespace kvorum::server

@@ -1,11 +1,11 @@
 #pragma once
-// From a database that the leader has sent, `<index>.snap.db`, to the member's store.
+// Builds the member's RocksDB backend from a snapshot that the leader has sent, `<index>.snap.db`.
 //
-// The log names the snapshot before its store is there. So whoever finds the log ahead of the store
-// builds the store from the database, at run time and after a crash alike; the former one stays
-// current until the new one is whole, unless its room was needed (server/store_exchange.h). The
-// database is removed when the store is durable. Follows etcd server/etcdserver/server.go
-// applySnapshot.
+// The WAL records the snapshot before its backend exists. Whenever the WAL begins after the
+// backend's applied index, at run time or after a crash, the backend is therefore built from this
+// file. The old backend stays current until the new one is complete, unless its disk space is
+// needed (server/store_exchange.h). The file is removed once the new backend is durable.
+// Follows etcd server/etcdserver/server.go applySnapshot.
 
 #include <memory>
 
@@ -17,10 +17,10 @@
 
 namespace kvorum::server {
 
-// Builds the store, makes it the current one and returns it, flushed. NotFound if no database of
-// that index is there; FailedPrecondition if it does not stand at that index; else errors of
-// mvcc::boltfile::ImportDatabase. On an error nothing has changed, and the next call may begin
-// anew. Blocks, about 2 us a row.
+// Builds the backend, makes it current and returns it, flushed. Returns NotFound if there is no
+// file for `index`, FailedPrecondition if the file has a different applied index, or an error of
+// mvcc::boltfile::ImportDatabase. After these errors nothing has changed, and the call can be
+// retried. Blocks for about 2 us per record.
 StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index index);
 

@@ -18,7 +18,8 @@ LessorOptions TimesOf(const Config& config) {
           .checkpoints = config.lease_checkpoint};
 }
 
-// Older members would not know what to do with a rest in a lease's row.
+// Returns true from cluster version 3.6 on. Older members do not support a persisted remaining TTL
+// in a lease record.
 bool KnowsLeaseRests(const std::string& cluster_version) {
   const std::vector<std::string> parts = absl::StrSplit(cluster_version, '.');
   int major = 0;

@@ -1,10 +1,11 @@
 #pragma once
-// ReplicatedState: everything the log makes, opened together in the order their rows depend on one
-// another: members, users, alarms and leases first, then the key space, which tells the leases
-// their keys, then the watches on it. Written by the apply stage, read by any thread.
+// ReplicatedState: owns all state that results from applying the Raft log. The parts are opened in
+// dependency order: members, users, alarms and leases first, then the key-value store, which
+// attaches keys to their leases, and then the watches. The apply stage writes the state, and any
+// thread may read it.
 //
-// Also passes on the backend's flushes, which it reports on a thread of its own, to stages that are
-// made later and end earlier.
+// It also forwards the backend's flush notifications, which arrive on a background thread, to
+// stages that are created after it and destroyed before it.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -26,7 +27,7 @@ namespace kvorum::server {
 
 class ReplicatedState {
  public:
-  // Takes backend and members out of `recovered`. `clock` must outlive this.
+  // Moves the backend and the membership out of `recovered`. `clock` must outlive the result.
   static StatusOr<std::unique_ptr<ReplicatedState>> Open(Recovered& recovered, const Config& config,
                                                          const Clock& clock,
                                                          std::unique_ptr<Random> random);
@@ -40,19 +41,20 @@ class ReplicatedState {
   const StoreSlot& store() const { return store_; }
   mvcc::WatchableStore& watches() { return *watches_; }
 
-  // Puts another store in the place of this one: alarms, members and leases are read from it, then
-  // it is opened and shown to readers and watches. Blocks, about 1 us a row. On an error nothing
-  // is to be relied on. Apply stage.
+  // Replaces the store with one on `backend`. Reloads members, alarms, users and leases, then opens
+  // the store and publishes it to readers and watches. Blocks for about 1 us per record. After an
+  // error, the state is undefined. Call only on the apply stage.
   Status Replace(std::unique_ptr<mvcc::Backend> backend);
-  // Nobody is given the store any more, until Replace; its figures stay. Apply stage.
+  // Replaces the store with a placeholder that keeps only its statistics, so that no new reader
+  // gets the store until Replace. Call only on the apply stage.
   Status StandIn();
 
-  // Called after each flush of the store, on any thread, until replaced by an empty one; when that
-  // returns, no call is running.
+  // Sets a callback that runs after each flush of the backend, on any thread. An empty function
+  // clears it. When this returns, the previous callback is no longer running.
   void SetFlushListener(std::function<void()> listener);
 
  private:
-  // Outlives this if the backend's thread still holds it.
+  // Shared with the backend's flush callback, which may outlive ReplicatedState.
   struct FlushRelay {
     absl::Mutex mutex;
     std::function<void()> listener ABSL_GUARDED_BY(mutex);
@@ -65,14 +67,14 @@ class ReplicatedState {
   Status OpenStore(std::unique_ptr<mvcc::Backend> backend);
 
   const int64_t row_cache_bytes_;
-  const std::unique_ptr<Random> random_;  // of the watch stage
+  const std::unique_ptr<Random> random_;  // Used by the watch stage.
   const std::shared_ptr<FlushRelay> flush_relay_ = std::make_shared<FlushRelay>();
   std::unique_ptr<Membership> membership_;
   AlarmStore alarms_;
   AuthStore auth_;
   Lessor lessor_;
   std::unique_ptr<mvcc::WatchableStore> watches_;
-  StoreSlot store_;  // its store is also held by the watch stage and by readers
+  StoreSlot store_;  // The watch stage and readers share ownership of the store.
 };
 
 }  // namespace kvorum::server

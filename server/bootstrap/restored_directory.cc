@@ -13,7 +13,7 @@
 namespace kvorum::server {
 namespace {
 
-// No restore is for more. A longer log need not be read.
+// No restore creates more members than this, so a longer WAL need not be read.
 constexpr Index kMostMembers(1000);
 
 Status ClearBucket(mvcc::Backend& backend, mvcc::Bucket bucket) {
@@ -22,7 +22,7 @@ Status ClearBucket(mvcc::Backend& backend, mvcc::Bucket bucket) {
   return row->status();
 }
 
-// The members that the log adds, and only these.
+// Replaces the stored membership with the members in `additions`.
 StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& additions,
                                          MemberId self, mvcc::Backend& backend) {
   RETURN_IF_ERROR(ClearBucket(backend, mvcc::Bucket::kMembers));
@@ -39,7 +39,7 @@ StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& 
       StrCat("the raft log belongs to member ", HexId(self), " and does not add it"));
 }
 
-// Replaces the imported rows that belong to the new cluster; the others stay as they are.
+// Replaces the imported membership and applied position with the new cluster's. Keeps the rest.
 Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSnapshot& start,
               MemberId self, mvcc::boltfile::ImportedStore* imported) {
   mvcc::Backend& backend = *imported->backend;

@@ -1,14 +1,14 @@
 #pragma once
-// The directory that `snapshot restore` of etcd's tools (or ours) leaves: etcd's layout, with a
-// database where we have a store. The first start on it makes the store.
+// The first start on a directory created by `snapshot restore` of etcd's tools or of kvorumutl.
+// Such a directory has etcd's layout, with a bbolt file from which the RocksDB backend is built.
 //
-// The members are read from the log, which is nothing but their additions, as releases up to 3.4
-// do not write them into the database. Where the database stands in the log is the log's word,
-// too.
+// The WAL contains only the AddNode entries of the members. The membership is read from there,
+// because releases up to 3.4 do not write it to the bbolt file. The applied index and term also
+// come from the WAL.
 //
-// The database is removed once the store that was made of it is current and durable. So a crash at
-// any point leaves the database, for the next start to begin again, or the store, beside which a
-// left-over database is removed.
+// The bbolt file is removed once the backend is current and durable. A crash therefore leaves
+// either the file, in which case the next start begins again, or the backend, in which case the
+// next start removes a leftover file.
 // Follows etcd etcdutl/snapshot/v3_snapshot.go, etcdctl 3.4 clientv3/snapshot.
 
 #include <memory>
@@ -24,18 +24,18 @@
 
 namespace kvorum::server {
 
-// The additions of members that a restore begins the log with. None: the log is not one that a
-// restore has left, as a member has run on it. `start` is the log's last snapshot, `goes_on` says
-// whether the log has entries behind it.
+// Returns the AddNode changes that a restore wrote to the WAL. The result is empty if the WAL is
+// not fresh from a restore, because a member has run on it. `start` is the WAL's last snapshot
+// record, and `goes_on` is true if entries follow it.
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
                                                               bool goes_on);
 
-// Builds the store, makes it the current one and returns it, flushed. `additions` as above, not
-// empty. About 2 us a row.
+// Builds the backend, makes it current and returns it, flushed. `additions` is the non-empty result
+// of ReadRestoredMembers. Takes about 2 us per record.
 //
-// Errors: FailedPrecondition, the database is no etcd's; else of mvcc::boltfile::ImportDatabase. On
-// an error nothing has changed.
+// Returns FailedPrecondition if the file is not an etcd database, or an error of
+// mvcc::boltfile::ImportDatabase. After these errors nothing has changed.
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions);

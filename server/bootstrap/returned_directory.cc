@@ -20,13 +20,14 @@ using mvcc::boltfile::DatabaseHead;
 
 constexpr std::string_view kReplacedStore = "replaced-store";
 
-// An etcd that was started here by mistake makes a file, finds that the log does not fit, and ends.
+// Returns true if the file has no applied entry. An etcd that is started here by mistake creates
+// such a file, finds that the WAL does not match it, and exits.
 bool IsBarelyBegun(const StatusOr<DatabaseHead>& head, const FileInfo& file) {
   if (head.ok()) return head->position.index == Index(0);
   return file.size == 0 || absl::IsFailedPrecondition(head.status());
 }
 
-// Also of one that the cluster has removed meanwhile.
+// Checks that the bbolt file lists `self` as a current or a removed member.
 Status CheckKnowsMember(Env& env, const std::string& database, MemberId self) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(database, OpenMode::kRead));
   ASSIGN_OR_RETURN(const auto reader, mvcc::boltfile::Reader::Open(*file));
@@ -43,7 +44,7 @@ Status CheckKnowsMember(Env& env, const std::string& database, MemberId self) {
       StrCat("it is of another cluster, without member ", HexId(self)));
 }
 
-// As etcd says of its own file.
+// Returns the message that etcd prints for the same mismatch.
 std::string_view EtcdsWords(Index applied, const wal::WalSnapshot& start) {
   return applied < start.index
              ? "failed to find database snapshot file (snap: snapshot file doesn't exist)"
@@ -99,7 +100,8 @@ Status SetStoreAside(Env& env, const DataPaths& paths) {
   // The bbolt file has been verified. FinishSettingAside relies on there being no other store.
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   const std::string aside = FreeName(env, JoinPath(paths.member, kReplacedStore));
-  // Before the store is disowned: then it would be a leftover, and removed.
+  // Rename before clearing STORE. Otherwise a crash would leave a stale directory, which is
+  // removed.
   RETURN_IF_ERROR(env.Rename(current, aside));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
   LOG_WARN(

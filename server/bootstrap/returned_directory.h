@@ -1,16 +1,16 @@
 #pragma once
-// A directory that comes back to kvorum with a `snap/db` beside our store that we have not written
-// (etcd_files.h): an etcd has served the member meanwhile, or an operator has changed the file with
-// etcd's tools or put another in its place. So the file counts, and the store that it replaces is
-// kept until the user removes it:
+// Handles a directory that has both a RocksDB backend and a `snap/db` that kvorum did not write
+// (etcd_files.h). Either etcd has run on the directory since kvorum did, or an operator has
+// modified the file with etcd's tools or replaced it. The bbolt file therefore takes precedence,
+// and the old backend is kept until the user removes it:
 //
-//   member/replaced-store/     the store's directory, as it was
+//   member/replaced-store/     the backend's directory, unchanged
 //
-// The file must be whole, of this member and of a release that can be followed, and the raft log
-// must go on from its index. Otherwise the start is refused, with nothing changed.
+// The file must be intact, belong to this member and come from a supported release, and the WAL
+// must continue from its applied index. Otherwise the start is refused and nothing is changed.
 //
-// The store is set aside before another one is built. From then on the directory is one that an
-// etcd has left (etcd_directory.h), and a crash leaves it so.
+// The old backend is moved before the new one is built. From then on, even after a crash, the
+// directory is treated like one that etcd has left (etcd_directory.h).
 
 #include <span>
 
@@ -24,22 +24,23 @@
 
 namespace kvorum::server {
 
-// Whether `snap/db` is to take the place of the current store, which has applied `store`. False for
-// none, our own, one that an etcd has begun and written nothing to, and what an interrupted start
-// has left of the one that the store was made of.
+// Returns true if `snap/db` must replace the current backend, whose last applied entry is `store`.
+// Returns false if the file is missing, was written by kvorum, was created by etcd but never
+// written to, or is the backend's own source, left over from an interrupted start.
 //
-// `self`, `start`, `entries`: the log's member, last snapshot, and what is behind it. Reads all of
-// the file if it is another's. FailedPrecondition or DataLoss if it must not be taken; the text
-// names its index and the store's.
+// `self`, `start` and `entries` are the WAL's member ID, its last snapshot record and the entries
+// after that. Reads the whole file if another program wrote it. Returns FailedPrecondition or
+// DataLoss if the file is unusable; the message gives the applied indexes of the file and the
+// backend.
 StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId self,
                                      raft::EntryId store, const wal::WalSnapshot& start,
                                      std::span<const LogEntry> entries);
 
-// Sets the current store aside; it must not be open. There is none then.
+// Moves the current backend to `replaced-store`, leaving none current. It must not be open.
 Status SetStoreAside(Env& env, const DataPaths& paths);
 // Returns true if a crash has interrupted SetStoreAside, so that STORE names a missing directory.
 StatusOr<bool> IsSettingAsideUnfinished(Env& env, const DataPaths& paths);
-// Does the rest if there was a crash in the midst of it.
+// Completes a SetStoreAside that a crash has interrupted. Does nothing otherwise.
 Status FinishSettingAside(Env& env, const DataPaths& paths);
 
 }  // namespace kvorum::server

@@ -78,7 +78,7 @@ Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
       log.replay.entries[applied.index - log.start.index - 1].term == applied.term) {
     return absl::OkStatus();
   }
-  std::string etcd_text;  // its log message and its error, which scripts may search for
+  std::string etcd_text;  // etcd's log message and error, which scripts may search for.
   if (applied.index > log.last_index()) {
     etcd_text =
         StrCat("adjusted commit index is ahead of the last WAL entry: ", "adjusted commit index ",

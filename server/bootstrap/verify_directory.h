@@ -23,11 +23,11 @@ namespace kvorum::server {
 
 struct DirectoryState {
   wal::Metadata identity;
-  wal::WalSnapshot start;  // where replay begins
+  wal::WalSnapshot start;  // The snapshot record at which replay begins.
   HardState hard_state;
   Index last_index;
-  std::optional<raft::EntryId> applied;    // absent if there is no usable RocksDB backend
-  std::optional<wal::TornTail> torn_tail;  // startup repairs it
+  std::optional<raft::EntryId> applied;    // Absent if there is no usable RocksDB backend.
+  std::optional<wal::TornTail> torn_tail;  // Startup repairs it.
 };
 
 // An error names the file, the cause and the next step. REQUIRES: no server runs on the directory.
