@@ -1,6 +1,6 @@
 #pragma once
-// The `--initial-cluster` setting: "name=url,name=url,...", a name may come several times. Follows
-// etcd client/pkg/types/urlsmap.go.
+// Parses `--initial-cluster`, which has the form "name=url,name=url,...". A name may occur several
+// times. Follows etcd client/pkg/types/urlsmap.go.
 
 #include <map>
 #include <string>
@@ -12,16 +12,16 @@
 
 namespace kvorum::server {
 
-// Peer URLs of each named member, sorted, as flags::ParseUrlList writes them.
+// Maps each member name to its peer URLs, sorted and normalized by flags::ParseUrlList.
 using InitialCluster = std::map<std::string, std::vector<std::string>>;
 
-// InvalidArgument if anybody's URL is none, in the words of flags::ParseUrlList.
+// Returns InvalidArgument, with the message of flags::ParseUrlList, if any URL is invalid.
 StatusOr<InitialCluster> ParseInitialCluster(std::string_view text);
-// "name=url,name=url", sorted.
+// Formats the cluster as "name=url,name=url", sorted.
 std::string TextOf(const InitialCluster& cluster);
 
-// The members these URLs make under `token`, sorted by id. InvalidArgument if two of them come out
-// with one id or a URL is there twice.
+// Returns the members, sorted by ID. Each ID is derived from the member's URLs and `token`. Returns
+// InvalidArgument if two members get the same ID or a URL occurs twice.
 StatusOr<std::vector<MemberInfo>> MembersOf(const InitialCluster& cluster, std::string_view token);
 
 }  // namespace kvorum::server

@@ -49,7 +49,7 @@ void AppendEscapedAscii(std::string* out, char c) {
   }
 }
 
-// Go's rendering of a list of strings: a nil slice is null, and an empty one stands for it here.
+// Encodes a list of strings as Go does. An empty vector stands for a nil slice, which is `null`.
 std::string UrlList(const std::vector<std::string>& urls) {
   if (urls.empty()) return "null";
   std::string out = "[";
@@ -105,7 +105,7 @@ std::string GoJsonString(std::string_view text) {
       out.append("\\ufffd");
     } else if (rune.bytes == 1) {
       AppendEscapedAscii(&out, piece[0]);
-    } else if (piece == "\u2028" || piece == "\u2029") {  // line ends to JavaScript
+    } else if (piece == "\u2028" || piece == "\u2029") {  // JavaScript line terminators.
       out.append(piece == "\u2028" ? "\\u2028" : "\\u2029");
     } else {
       out.append(piece);

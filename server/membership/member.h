@@ -1,9 +1,10 @@
 #pragma once
-// One member as the cluster knows it, and its two written forms: the JSON of the `members` bucket
-// and of configuration changes, and the ids derived from peer URLs.
+// MemberInfo describes one cluster member. This file also has its JSON encoding, which is used in
+// the `members` bucket and in configuration changes, and the derivation of member and cluster IDs.
 //
-// The JSON is Go's: fields in a fixed order, empty ones left out, `<`, `>` and `&` escaped, ids as
-// plain numbers beyond 2^53. Follows etcd server/etcdserver/api/membership/member.go, cluster.go.
+// The JSON matches Go's: fields have a fixed order, empty fields are omitted, `<`, `>` and `&` are
+// escaped, and IDs are plain numbers even beyond 2^53.
+// Follows etcd server/etcdserver/api/membership/member.go, cluster.go.
 
 #include <optional>
 #include <span>
@@ -19,7 +20,7 @@ namespace kvorum::server {
 
 struct MemberInfo {
   MemberId id;
-  std::string name;  // empty until the member has published itself
+  std::string name;  // Empty until the member has published its attributes.
   std::vector<std::string> peer_urls;
   std::vector<std::string> client_urls;
   bool is_learner = false;
@@ -27,29 +28,30 @@ struct MemberInfo {
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
 
-// Row of the `members` bucket, and context of a ConfChange that adds or updates a member.
+// Returns the value for the `members` bucket, which is also the context of a ConfChange that adds
+// or updates a member.
 std::string EncodeMemberJson(const MemberInfo& member);
 
-// Context of a ConfChange: a member, and whether the change promotes a learner.
+// The context of a ConfChange: a member, and whether the change promotes a learner.
 struct ConfChangeContext {
   MemberInfo member;
   bool is_promote = false;
 };
 std::string EncodePromoteContext(MemberId id);
 
-// Both take what an older or newer release may have written: unknown fields are ignored, missing
-// ones empty. InvalidArgument if it is not such an object.
+// Both parsers accept the output of older and newer releases: they ignore unknown fields and leave
+// missing ones empty. They return InvalidArgument for malformed input.
 StatusOr<MemberInfo> ParseMemberJson(std::string_view json);
 StatusOr<ConfChangeContext> ParseConfChangeContext(std::string_view json);
 
-// Id of a member: of its sorted peer URLs, the cluster's token and, for a member added at run time,
-// the time of that.
+// Hashes the sorted peer URLs, the cluster token and, for a member added at run time, the time of
+// the addition.
 MemberId ComputeMemberId(std::vector<std::string> peer_urls, std::string_view cluster_token,
                          std::optional<WallTime> added_at = std::nullopt);
-// Id of a cluster: of the ids of its first members, in any order.
+// Hashes the IDs of the initial members, which may be given in any order.
 ClusterId ComputeClusterId(std::vector<MemberId> members);
 
-// `text` as a JSON string with Go's escapes, quotes included.
+// Returns `text` as a quoted JSON string with Go's escapes.
 std::string GoJsonString(std::string_view text);
 
 }  // namespace kvorum::server

@@ -1,8 +1,9 @@
 #pragma once
-// MemberTable: who belongs to the cluster and who did, and what a change of the configuration makes
-// of that. Every member decides alike, so nothing but the table and the change is looked at.
+// MemberTable: the current and the removed members, and the rules for validating and applying a
+// configuration change. All members must reach the same result, so it depends only on the table and
+// the change.
 //
-// Threads: a value. Follows etcd server/etcdserver/api/membership/cluster.go
+// Threads: a value type without locking. Follows etcd server/etcdserver/api/membership/cluster.go
 // ValidateConfigurationChange.
 
 #include <map>
@@ -16,19 +17,20 @@
 
 namespace kvorum::server {
 
-// The member that a change describes; DataLoss if it does not parse or names two members.
+// Parses the context of a change; a removal has an empty one. Returns InvalidArgument if it is
+// malformed, and DataLoss if its member ID differs from the change's.
 StatusOr<ConfChangeContext> ContextOf(const raftpb::ConfChange& change);
 
 struct MemberTable {
   std::map<MemberId, MemberInfo> members;
-  std::set<MemberId> removed;  // ids that never come back
+  std::set<MemberId> removed;  // These IDs can never be reused.
   int64_t max_learners = 1;
 
-  // Why the change is not to be made; kOk: it is.
+  // Returns the reason for rejecting the change, or kOk if the change is valid.
   Error Refusal(const raftpb::ConfChange& change, const ConfChangeContext& context) const;
-  // REQUIRES: not refused.
+  // Applies the change. REQUIRES: Refusal returned kOk.
   void Change(const raftpb::ConfChange& change, const ConfChangeContext& context);
-  // The configuration for raft, never joint.
+  // Returns the Raft configuration, which is never a joint configuration.
   raftpb::ConfState conf_state() const;
 
  private:

@@ -198,7 +198,7 @@ void Membership::ApplyAttributes(const membershippb::ClusterMemberAttrSetRequest
   absl::MutexLock lock(&mutex_);
   const auto it = table_.members.find(MemberId(request.member_id()));
   if (it == table_.members.end()) {
-    // Published just before it was removed.
+    // The member published its attributes just before it was removed.
     LOG_WARN("skipped attributes update of removed member",
              {"updated-peer-id", HexId(request.member_id())});
     return;
@@ -207,7 +207,7 @@ void Membership::ApplyAttributes(const membershippb::ClusterMemberAttrSetRequest
   member.name = request.member_attributes().name();
   member.client_urls.assign(request.member_attributes().client_urls().begin(),
                             request.member_attributes().client_urls().end());
-  // As the row is read at the next start: in UTF-8, whatever was published.
+  // The round trip replaces invalid UTF-8, so that memory matches what the next start will load.
   member = *ParseMemberJson(EncodeMemberJson(member));
   PutMember(member, batch);
 }
@@ -221,12 +221,12 @@ void Membership::ApplyClusterVersion(const std::string& version, mvcc::Batch& ba
   }
   cluster_version_ = version;
   batch.Put(mvcc::Bucket::kCluster, kClusterVersionKey, version);
-  // Schemas older than 3.6 have no such row.
+  // Schemas older than 3.6 have no storage version.
   const auto minor = ParseMinorVersion(version);
   if (minor && *minor >= 3006) {
     storage_version_ = version;
     batch.Put(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey, version);
-  } else if (!storage_version_.empty()) {  // after a downgrade
+  } else if (!storage_version_.empty()) {  // The cluster was downgraded.
     storage_version_.clear();
     batch.Delete(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey);
   }

@@ -1,12 +1,13 @@
 #pragma once
-// Membership: who belongs to the cluster, as the applied log says, the version agreed on, and
-// whether that is to go down.
+// Membership: the cluster's members, the cluster version and the downgrade state, as of the last
+// applied entry.
 //
-// Kept in memory for everybody to read and in the buckets `members`, `members_removed` and
-// `cluster` for the next start; the rows travel in the batch of the entry that changed them. raft's
-// configuration is derived from it: voters are the members that are no learners.
+// The state is kept in memory for readers and persisted in the buckets `members`, `members_removed`
+// and `cluster`, in the same write batch as the entry that changed it. The Raft configuration is
+// derived from it: every member that is not a learner is a voter.
 //
-// Threads: Load before the stages start or, like Apply.., on the apply stage; the rest on any.
+// Threads: call Load before the stages start or on the apply stage, and the Apply methods on the
+// apply stage. The other methods are thread-safe.
 // Follows etcd server/etcdserver/api/membership/cluster.go.
 
 #include <absl/base/thread_annotations.h>
@@ -28,55 +29,56 @@
 
 namespace kvorum::server {
 
-// Announced by a client: members are to be replaced by those of the release before.
+// A client enables a downgrade before the members are replaced with the previous minor release.
 struct Downgrade {
   bool enabled = false;
-  std::string target_version;  // "3.6.0"; empty if not enabled
+  std::string target_version;  // For example "3.6.0". Empty unless enabled.
 };
 
 class Membership {
  public:
-  // `self`: the member this process is; `max_learners`: how many the cluster may have.
+  // `self` is the local member. `max_learners` limits the number of learners in the cluster.
   explicit Membership(MemberId self, int64_t max_learners = 1)
       : self_(self), table_{.members = {}, .removed = {}, .max_learners = max_learners} {}
   Membership(const Membership&) = delete;
   Membership& operator=(const Membership&) = delete;
 
-  // Reads the rows, in place of what was known. DataLoss if one makes no sense,
-  // FailedPrecondition if the cluster has agreed on
-  // a version newer than ours: then we would not understand its entries.
+  // Replaces the in-memory state with the backend's. Fails if a record is malformed. Returns
+  // FailedPrecondition if the cluster version is newer than this server's, because the server might
+  // not understand the cluster's entries.
   Status Load(mvcc::Backend& backend);
-  // Adds what one row says, of any bucket; errors as above.
+  // Loads one record and ignores it if it is not about membership. Errors are as for Load.
   Status LoadRow(const mvcc::Iterator& row);
 
-  // Applies a committed change. An error means it was refused: nothing has changed, and raft is to
-  // be told the same with node id 0. A context that does not parse is a DataLoss.
+  // Applies a committed change. A value other than Error::kOk means that the change was rejected:
+  // nothing has changed, and the caller must pass the change to Raft with node ID 0. Returns the
+  // error of ContextOf if the context is invalid.
   StatusOr<Error> ApplyConfChange(const raftpb::ConfChange& change, mvcc::Batch& batch);
   void ApplyAttributes(const membershippb::ClusterMemberAttrSetRequest& request,
                        mvcc::Batch& batch);
-  // Also sets the version of the stored schema, which follows the cluster's.
+  // Also sets the storage version, which follows the cluster version.
   void ApplyClusterVersion(const std::string& version, mvcc::Batch& batch);
   void ApplyDowngrade(const membershippb::DowngradeInfoSetRequest& request, mvcc::Batch& batch);
 
-  // Sorted by id.
+  // Returns the members, sorted by ID.
   std::vector<MemberInfo> Members() const;
   std::optional<MemberInfo> Find(MemberId id) const;
-  // False for a member this one does not know (yet): the learner's rules are then off.
+  // Returns false for a member that is not known yet, so the restrictions on learners do not apply.
   bool IsLearner(MemberId id) const;
   bool IsRemoved(MemberId id) const;
-  // Members of earlier times, whose ids never come back.
+  // Returns the IDs of removed members, which can never be reused.
   std::vector<MemberId> Removed() const;
-  // "3.7.0"; empty while there is none.
+  // Returns a version such as "3.7.0", or an empty string if none has been decided yet.
   std::string cluster_version() const;
-  // Whether members of the minor release before ours belong to the cluster, or may: it speaks their
-  // version.
+  // Returns true if the cluster version is the minor release before this server's, so the cluster
+  // may include members of that release.
   bool at_former_release() const;
   Downgrade downgrade() const;
-  // Of the stored schema: "3.7.0"; empty when the store does not say.
+  // Returns the schema version, such as "3.7.0", or an empty string if the backend records none.
   std::string storage_version() const;
-  // A copy of all this, to see what changes would make of it.
+  // Returns a copy of the member table, on which changes can be tried out.
   MemberTable Table() const;
-  // The configuration for raft: from the members, never joint.
+  // Returns the Raft configuration, which is derived from the members and is never joint.
   raftpb::ConfState conf_state() const;
   MemberId self() const { return self_; }
 
@@ -94,12 +96,12 @@ class Membership {
   std::string storage_version_ ABSL_GUARDED_BY(mutex_);
 };
 
-// The row `confState` of the meta bucket: Go's JSON of a raftpb.ConfState.
+// Returns the value of `confState` in the meta bucket, which is Go's JSON for a raftpb.ConfState.
 std::string EncodeConfStateJson(const raftpb::ConfState& state);
-// DataLoss if it is not one.
+// Returns DataLoss if the JSON is malformed.
 StatusOr<raftpb::ConfState> ParseConfStateJson(std::string_view json);
 
-// "3.7" of "3.7.1" as a number that orders: major * 1000 + minor. Nothing if it is no version.
+// Returns major * 1000 + minor, such as 3007 for "3.7.1", or nullopt for an invalid version.
 std::optional<int> ParseMinorVersion(std::string_view version);
 
 }  // namespace kvorum::server

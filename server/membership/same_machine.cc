@@ -29,7 +29,7 @@ std::optional<IpAddress> ParseAddress(const std::string& host) {
   return error ? std::nullopt : std::optional(ip);
 }
 
-// A connection to the unspecified address is one to the machine itself.
+// The unspecified address counts as local, because connecting to it reaches the local host.
 bool IsLocal(const std::string& host) {
   if (host.empty() || host == "localhost" || host.ends_with(".localhost")) return true;
   const std::optional<IpAddress> ip = ParseAddress(host);

@@ -1,6 +1,6 @@
 #pragma once
-// Whether peer URLs lead to this machine, by what it knows of itself: its interfaces, its name and
-// /etc/hosts. No name service is asked, so nobody waits for one.
+// Checks whether peer URLs refer to the local host. It uses only the network interfaces, the host
+// name and /etc/hosts, so it never blocks on DNS.
 
 #include <set>
 #include <string>
@@ -8,19 +8,20 @@
 
 namespace kvorum::server {
 
-// Addresses and names of this machine, other than loopback addresses and "localhost".
+// The addresses and names of a host. Loopback addresses and "localhost" need not be listed.
 struct MachineNames {
-  std::set<std::string> addresses;  // as inet_ntop writes them
-  std::set<std::string> hosts;      // in lower case
+  std::set<std::string> addresses;  // In the format of inet_ntop.
+  std::set<std::string> hosts;      // In lower case.
 };
 MachineNames NamesOfThisMachine();
-// Of the lines of /etc/hosts, those names that stand for one of `addresses` or for a loopback one.
+// Returns the names that `hosts_file`, the contents of /etc/hosts, maps to one of `addresses` or to
+// a loopback address.
 std::set<std::string> LocalHosts(const std::string& hosts_file,
                                  const std::set<std::string>& addresses);
 
-// Whether nobody on another machine can connect to any of these URLs.
+// Returns true if none of the URLs is reachable from another host.
 bool OnlyOnSameMachine(const std::vector<std::string>& urls);
-// Whether one of these URLs leads to the machine of that name.
+// Returns true if any of the URLs is local or uses a name or an address of `machine`.
 bool LeadsTo(const std::vector<std::string>& urls, const MachineNames& machine);
 
 }  // namespace kvorum::server

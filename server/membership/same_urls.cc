@@ -21,7 +21,7 @@ namespace {
 
 constexpr Duration kRetryInterval = std::chrono::seconds(1);
 
-// As Go quotes a list.
+// Formats the list as Go's %q does.
 std::string Listed(const std::vector<std::string>& urls) {
   std::string list = "[";
   for (const std::string& url : urls) StrAppend(&list, list.size() > 1 ? " " : "", GoQuote(url));
@@ -109,7 +109,7 @@ class UrlPairing {
 
   const ComparedUrls& a_;
   const ComparedUrls& b_;
-  std::vector<std::optional<size_t>> partners_;  // for each URL of b_, an index into a_
+  std::vector<std::optional<size_t>> partners_;  // For each URL of b_, an index into a_.
   std::vector<bool> visited_;
 };
 

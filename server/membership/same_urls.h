@@ -20,9 +20,9 @@ using Resolve = std::function<StatusOr<std::vector<std::string>>(const std::stri
 // Each level accepts everything that the previous one accepts.
 enum class UrlMatch {
   kSameText,
-  kWithoutLookup,  // ignores the case of names and the spelling of addresses and ports
-  kFirstAddress,   // a name also matches its first address
-  kAnyAddress,     // two hosts match if they have an address in common
+  kWithoutLookup,  // Ignores the case of names and the spelling of addresses and ports.
+  kFirstAddress,   // A name also matches its first address.
+  kAnyAddress,     // Two hosts match if they have an address in common.
 };
 
 // Returns OK if the URLs of `a` and `b` match in pairs, in any order, and InvalidArgument

@@ -17,7 +17,7 @@ struct Voters {
 
   size_t count = 0;
   size_t started = 0;
-  size_t connected = 0;  // this member counts as connected to itself
+  size_t connected = 0;  // Includes the local member.
 };
 
 bool IsLearner(const ReconfigView& view, MemberId id) {
@@ -33,11 +33,11 @@ Error CheckAdd(const ReconfigView& view, bool as_learner) {
   const Voters voters(view);
   if (!as_learner) {
     const size_t after = voters.count + 1;
-    // A first member alone has to be able to grow.
+    // A single-member cluster must be able to add its second member.
     const bool first_growth = voters.started == 1 && after == 2;
     if (!first_growth && voters.started < QuorumOf(after)) return Error::kMemberNotEnoughStarted;
   }
-  // The new member counts as unreachable. For a learner, too, as the reference has it.
+  // The new member counts as an unreachable voter. As in etcd, this applies to a learner too.
   if (voters.count == 1) return Error::kOk;
   return voters.connected >= QuorumOf(voters.count + 1) ? Error::kOk : Error::kUnhealthy;
 }
@@ -46,7 +46,7 @@ Error CheckRemove(const ReconfigView& view, MemberId id) {
   if (IsLearner(view, id)) return Error::kOk;
   const Voters left(view, id);
   if (left.started < QuorumOf(left.count)) return Error::kMemberNotEnoughStarted;
-  // A member that is down already is not part of any quorum that works.
+  // Removing a member that is already down cannot break a working quorum.
   if (id != view.self && !view.active(id)) return Error::kOk;
   const Voters now(view);
   return now.connected >= 2 + (now.count - 1) / 2 ? Error::kOk : Error::kUnhealthy;

@@ -1,9 +1,9 @@
 #pragma once
-// The rules of `--strict-reconfig-check`: which change of the voters would put the quorum at risk.
-// Pure arithmetic over the members as applied and over who has been reachable for a while; what it
-// refuses, an operator can still have with the check off.
+// The rules of `--strict-reconfig-check`, which reject membership changes that would put the quorum
+// at risk. They are pure functions of the applied membership and of peer connectivity. An operator
+// can force a rejected change by turning the check off.
 //
-// A member has "started" when it has published its name. Follows etcd
+// A member counts as "started" once it has published its name. Follows etcd
 // server/etcdserver/api/membership/cluster.go IsReadyTo*, server/etcdserver/util.go,
 // server/etcdserver/server.go may*Member.
 
@@ -18,19 +18,19 @@ namespace kvorum::server {
 struct ReconfigView {
   std::vector<MemberInfo> members;
   MemberId self;
-  // Whether another member has been reachable without interruption since before kHealthInterval.
+  // Returns true if a peer has been continuously reachable for at least kHealthInterval.
   std::function<bool(MemberId)> connected;
-  // Whether it is reachable at all.
+  // Returns true if a peer is reachable now.
   std::function<bool(MemberId)> active;
 };
 
-// How long a member must have been reachable to count as one of the healthy.
+// How long a member must have been reachable to count as healthy.
 inline constexpr Duration kHealthInterval = std::chrono::seconds(5);
 
-// kOk, kMemberNotEnoughStarted or kUnhealthy.
+// The checks return kOk, kMemberNotEnoughStarted or kUnhealthy.
 Error CheckAdd(const ReconfigView& view, bool as_learner);
 Error CheckRemove(const ReconfigView& view, MemberId id);
-// Of a learner that has caught up.
+// Checks the promotion of a learner that has already caught up.
 Error CheckPromote(const ReconfigView& view);
 
 }  // namespace kvorum::server

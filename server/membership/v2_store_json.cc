@@ -5,10 +5,10 @@
 namespace kvorum::server {
 namespace {
 
-// The reader indexes into the history of events as if it had this many, so it gets as many nulls.
+// etcd indexes the event history up to this capacity, so the array is filled with as many nulls.
 constexpr int kHistoryCapacity = 1000;
 
-// Writes the tree depth first; every node was created at an index of its own.
+// Writes the v2 node tree depth-first and gives each node its own creation index.
 class TreeWriter {
  public:
   void BeginDirectory(std::string_view path, std::string_view name) {
@@ -31,7 +31,7 @@ class TreeWriter {
  private:
   void BeginNode(std::string_view path, std::string_view name) {
     if (!first_child_) out_.push_back(',');
-    // The root has no name: it is a field of the store.
+    // The root has no name here, because it is a field of the store object.
     if (!name.empty()) StrAppend(&out_, GoJsonString(name), ":");
     StrAppend(&out_, "{\"Path\":", GoJsonString(path), ",\"CreatedIndex\":", index_,
               ",\"ModifiedIndex\":", index_, ",\"ExpireTime\":\"0001-01-01T00:00:00Z\",");

@@ -1,6 +1,7 @@
 #pragma once
-// The data of a `.snap` file: the membership as the JSON of etcd's former store, which nobody opens
-// at a normal start, but etcd up to 3.6 reads when a directory is given back, and its tools print.
+// Encodes the membership as the JSON of etcd's v2 store, which is the payload of a `.snap` file.
+// kvorum does not read it at startup, but etcd up to 3.6 reads it after a rollback to etcd, and
+// etcd's tools print it.
 // Follows etcd server/etcdserver/api/v2store and api/membership/storev2.go.
 
 #include <string>
