@@ -12,7 +12,8 @@ using mvcc::CompactionHash;
 
 TimePoint CompactHashChecker::Step(TimePoint now) {
   if (asking_) {
-    if (!answered_.load(std::memory_order_acquire)) return TimePoint::max();  // until RunSoon
+    // RunSoon will wake us.
+    if (!answered_.load(std::memory_order_acquire)) return TimePoint::max();
     asking_ = false;
     const CompactionHash& own = unchecked_[looked_at_++];
     return Compare(own, std::exchange(answers_, {})) ? End(now) : AskNext(now);
@@ -55,13 +56,13 @@ TimePoint CompactHashChecker::End(TimePoint now) {
   return NextRound(now);
 }
 
-// ---- Judging the answers ------------------------------------------------------------------------
+// ---- Comparing the responses --------------------------------------------------------------------
 
 namespace {
 
 using MembersByHash = std::map<uint32_t, std::vector<MemberId>>;
 
-// Why an answer cannot be compared; empty if it can.
+// Returns the reason why a peer's hash cannot be compared, or an empty string if it can.
 std::string SkipReason(const CompactionHash& own, const PeerHash& peer) {
   if (!peer.hash) return "no response";
   if (peer.hash->compacted == own.compacted) return "";
@@ -75,7 +76,7 @@ std::string HexIds(const std::vector<MemberId>& ids) {
   return text;
 }
 
-// Takes out the hash that a majority of `members` has, if there is one.
+// Removes the hash that a majority of `members` share. Returns false if there is no such hash.
 bool TakeMajority(size_t members, MembersByHash* by_hash) {
   return std::erase_if(*by_hash,
                        [&](const auto& entry) { return entry.second.size() > members / 2; }) > 0;

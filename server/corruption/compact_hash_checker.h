@@ -1,18 +1,20 @@
 #pragma once
-// CompactHashChecker: finds members whose data has gone different, by the hashes of compactions.
+// CompactHashChecker: detects members whose data has diverged by comparing compaction hashes.
 //
-// All members compact at the same revisions, and each hashes the history that a compaction saw
-// (mvcc/compaction.h keeps the last ten). Now and then a leader takes the hashes that it has not
-// compared yet, newest first, and asks the others for theirs:
+// All members compact at the same revisions, and each hashes the key revisions that a compaction
+// scans (mvcc/compaction.h keeps the last ten hashes). Periodically, the leader goes through the
+// hashes that it has not verified yet, newest first, and requests the same hash from its peers:
 //
-//   all have the same   done: this one and older ones are not looked at again
-//   some have another   a CORRUPT alarm for each member that is not in the majority with one hash;
-//                       without such a majority for member 0, which stands for the cluster; done
-//   some cannot say     (no answer, or another compaction before) the next older one is tried
+//   - If all hashes match, the round ends. This hash and older ones are not checked again.
+//   - If hashes differ, the leader raises a CORRUPT alarm for each member outside the majority, and
+//     the round ends. If no hash has a majority, the alarm is for member ID 0, the whole cluster.
+//   - If a peer does not respond or had a different previous compaction, the next older hash is
+//     tried.
 //
-// A member without others has nobody to ask, and says that it looked.
+// A single-member cluster has nothing to compare, and only logs the check.
 //
-// Threads: Step on the timers; it never blocks. Follows etcd server/etcdserver/corrupt.go.
+// Threads: Step runs on the timers stage and never blocks. Follows etcd
+// server/etcdserver/corrupt.go.
 
 #include <atomic>
 #include <functional>
@@ -31,16 +33,16 @@ namespace kvorum::server {
 
 class CompactHashChecker final : public Job {
  public:
-  // All of it must outlive the checker, and that the calls of `peers` still under way.
+  // Everything must outlive the checker, and the checker must outlive pending calls to `peers`.
   struct Parts {
     MemberId self;
-    Duration interval;  // from the end of one round to the next, positive
-    Duration timeout;   // that of a question, for the log
+    Duration interval;  // From the end of one round to the start of the next. Must be positive.
+    Duration timeout;   // The timeout of a peer request. Only used for logging.
     std::function<bool()> leads;
-    // The hashes kept, by revision, ascending.
+    // Returns the retained hashes in ascending order of revision.
     std::function<std::vector<mvcc::CompactionHash>()> hashes;
-    PeerHashes* peers = nullptr;  // null: there are no other members
-    // Proposes the alarm CORRUPT for that member.
+    PeerHashes* peers = nullptr;  // Null if there are no other members.
+    // Proposes the CORRUPT alarm for the given member.
     std::function<void(MemberId)> raise_corrupt;
   };
   explicit CompactHashChecker(Parts parts) : parts_(std::move(parts)) {}
@@ -52,20 +54,20 @@ class CompactHashChecker final : public Job {
   TimePoint Begin(TimePoint now);
   TimePoint AskNext(TimePoint now);
   TimePoint End(TimePoint now);
-  // False: an older hash may tell more.
+  // Returns false if the comparison is inconclusive, so that an older hash should be tried.
   bool Compare(const mvcc::CompactionHash& own, const std::vector<PeerHash>& answers);
   bool OnEqual(const mvcc::CompactionHash& own, size_t compared, size_t peers);
 
   const Parts parts_;
 
-  // The stage's alone.
-  std::optional<TimePoint> round_at_;            // not set before the first Step
-  std::vector<mvcc::CompactionHash> unchecked_;  // of the round under way, descending
-  size_t looked_at_ = 0;                         // of these
+  // Used only by Step.
+  std::optional<TimePoint> round_at_;            // Unset before the first Step.
+  std::vector<mvcc::CompactionHash> unchecked_;  // This round's hashes, newest first.
+  size_t looked_at_ = 0;                         // How many of them have been compared.
   bool asking_ = false;
   Revision latest_checked_{0};
 
-  std::vector<PeerHash> answers_;  // before answered_
+  std::vector<PeerHash> answers_;  // Written before `answered_` is set.
   std::atomic<bool> answered_ = false;
 };
 

@@ -1,10 +1,11 @@
 #pragma once
-// CorruptionChecks: the checks that this member's settings ask for, wired to the server: the one at
-// a start (initial_check.h), that of all data (periodic_checker.h) and that of compactions
-// (compact_hash_checker.h).
+// CorruptionChecks: creates the corruption checks that the configuration enables and connects them
+// to the server. They are the startup check (initial_check.h), the periodic check of all keys
+// (periodic_checker.h) and the compaction hash check (compact_hash_checker.h). It also owns the
+// check in divergence_checker.h.
 //
-// Threads: CheckAtStart and AddJobs before the stages start; the checks run on the timers and the
-// read pool.
+// Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the timers
+// stage and the read pool.
 
 #include <memory>
 
@@ -26,7 +27,7 @@ namespace kvorum::server {
 
 class CorruptionChecks {
  public:
-  // All pointers must outlive this.
+  // The objects pointed to must outlive CorruptionChecks.
   struct Parts {
     const Config* config = nullptr;
     const Clock* clock = nullptr;
@@ -34,17 +35,17 @@ class CorruptionChecks {
     const StoreSlot* store = nullptr;
     const RaftLoop* raft = nullptr;
     Proposer* proposer = nullptr;
-    Peers* peers = nullptr;  // null: there is nobody else
+    Peers* peers = nullptr;  // Null if there are no other members.
     Server* server = nullptr;
     JobStage* timers = nullptr;
   };
   explicit CorruptionChecks(const Parts& parts);
 
-  // Compares with the other members if that is wanted; see InitialCheck. Blocks.
+  // Runs InitialCheck if it is enabled. Blocks.
   Status CheckAtStart() const;
-  // To the timers.
+  // Adds the recurring checks to the timers stage.
   void AddJobs();
-  // Starts the checks of divergence_checker.h. Any thread, after AddJobs.
+  // Starts the checks of divergence_checker.h. May be called on any thread after AddJobs.
   void OnDivergentEntry();
 
  private:
@@ -56,7 +57,7 @@ class CorruptionChecks {
   void RaiseCorrupt(MemberId id);
 
   const Parts parts_;
-  std::unique_ptr<MemberHashes> others_;           // null: there are no other members
+  std::unique_ptr<MemberHashes> others_;           // Null if there are no other members.
   std::unique_ptr<DivergenceChecker> divergence_;  // Null if `others_` is null.
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 using Answer = peer::Answer<peer::HashKvResult>;
 
-// Why a member has no hash to give; etcd's texts. Empty: what there is to say was said.
+// Returns etcd's log message for a peer that could not provide a hash.
 std::string_view ReasonOf(Error error) {
   switch (error) {
     case Error::kFutureRevision:
@@ -45,7 +45,7 @@ void LogDifference(std::string_view what, MemberId self, const mvcc::HashKvResul
            {"remote-peer-hash", theirs.hash});
 }
 
-// Whether the answer proves that the two members' data differ.
+// Returns true if the response proves that the two members' data differ.
 bool Differs(MemberId self, const mvcc::HashKvResult& own, const MemberInfo& peer,
              const Answer& answer) {
   if (answer.error != Error::kOk) {
@@ -60,8 +60,8 @@ bool Differs(MemberId self, const mvcc::HashKvResult& own, const MemberInfo& pee
   return comparable;
 }
 
-// All at a time: members that start together do not answer each other yet, and each would otherwise
-// wait for one after the other.
+// Queries all peers in parallel. Members that start together do not respond to each other yet, so
+// sequential requests would add up their timeouts.
 std::vector<Answer> AskAll(const std::vector<MemberInfo>& others, Peers& peers, Revision revision,
                            Duration timeout) {
   std::vector<Answer> answers(others.size(), Answer{.error = Error::kTimeout, .value = {}});
@@ -70,7 +70,8 @@ std::vector<Answer> AskAll(const std::vector<MemberInfo>& others, Peers& peers, 
   for (size_t i = 0; i < others.size(); ++i) {
     const bool queued = threads.Run(
         [&, i] { answers[i] = peers.AskHashKv(others[i].peer_urls, revision, timeout); });
-    if (!queued) break;  // more members than anybody has; they count as silent
+    // The queue is full, which takes an unrealistic number of members. The rest count as timed out.
+    if (!queued) break;
   }
   threads.Stop();
   return answers;

@@ -1,10 +1,10 @@
 #pragma once
-// InitialCheck: whether this member's data is that of the others, before it serves anybody. Only a
-// member that has a log is to be checked: one without is about to get its data from the others.
+// InitialCheck: compares this member's data with its peers' before it serves clients. Run it only
+// for a member that already had a WAL; a new member has yet to receive its data.
 //
-// Found is a difference at this member's revision after the same compaction. A member that cannot
-// say (not reached, behind, or compacted beyond) proves nothing and is passed over, with a line in
-// the log. Follows etcd server/etcdserver/corrupt.go InitialCheck, which asks one after the other.
+// The check fails if a peer has the same compact revision but a different hash at this member's
+// revision. A peer that is unreachable, lags behind or has compacted that revision is logged and
+// skipped. Follows etcd server/etcdserver/corrupt.go InitialCheck, but queries peers in parallel.
 
 #include "base/clock.h"
 #include "base/status.h"
@@ -14,10 +14,10 @@
 
 namespace kvorum::server {
 
-// DataLoss with etcd's text if the data differs from another member's; the store's own error if it
-// cannot be read to its last row. `peers`, null if there are none, is open and not started;
-// `timeout` is for each of their URLs. Blocks: reads the store, then asks all at a time, each on a
-// thread of its own.
+// Returns DataLoss with etcd's message if the data differs from a peer's, or the store's error if
+// the store cannot be read completely. `peers` must be open but not started, or null if there are
+// no peers. `timeout` applies to each peer URL. Blocks while it hashes the store and then queries
+// all peers, each on its own thread.
 Status InitialCheck(const mvcc::Store& store, const Membership& membership, Peers* peers,
                     Duration timeout);
 

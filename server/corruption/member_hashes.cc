@@ -12,7 +12,7 @@
 namespace kvorum::server {
 namespace {
 
-// Kept by the answers still to come.
+// The state of one Ask call, shared by the callbacks of its pending requests.
 struct Round {
   absl::Mutex mutex;
   std::vector<PeerHash> answers ABSL_GUARDED_BY(mutex);

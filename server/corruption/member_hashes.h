@@ -1,5 +1,5 @@
 #pragma once
-// MemberHashes: asks the other members for their hashes over the network.
+// MemberHashes: the implementation of PeerHashes that requests the hashes over the network.
 
 #include "server/corruption/peer_hashes.h"
 #include "server/membership/membership.h"
@@ -9,7 +9,7 @@ namespace kvorum::server {
 
 class MemberHashes final : public PeerHashes {
  public:
-  // Both must outlive this.
+  // Both arguments must outlive this object.
   MemberHashes(const Membership& membership, Peers& peers)
       : membership_(membership), peers_(peers) {}
 

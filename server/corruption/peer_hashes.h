@@ -1,5 +1,5 @@
 #pragma once
-// PeerHashes: the way to the other members' hashes; the seam between the checks and the network.
+// PeerHashes: the interface through which the corruption checks fetch the other members' hashes.
 
 #include <functional>
 #include <optional>
@@ -10,19 +10,19 @@
 
 namespace kvorum::server {
 
-// Another member's answer; no hash if it gave none.
+// One peer's response. `hash` is empty if the request failed.
 struct PeerHash {
   MemberId id;
   std::optional<mvcc::CompactionHash> hash;
-  Revision current{0};  // of its store when it was asked; counts only with a hash
+  Revision current{0};  // The peer's current revision. Valid only if `hash` is set.
 };
 
 class PeerHashes {
  public:
   using OnAnswers = std::function<void(std::vector<PeerHash> answers)>;
   virtual ~PeerHashes() = default;
-  // Asks each other member for its hash at `revision`. Does not block; calls back exactly once, on
-  // any thread, within a bounded time, with one answer a member.
+  // Requests the hash at `revision` from every other member. Does not block. Calls `done` exactly
+  // once, on any thread and within a bounded time, with one element per peer.
   virtual void Ask(Revision revision, OnAnswers done) = 0;
 };
 

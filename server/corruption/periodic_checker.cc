@@ -10,7 +10,7 @@ using mvcc::CompactionHash;
 
 TimePoint PeriodicChecker::Step(TimePoint now) {
   if (running_) {
-    if (!ended_.load(std::memory_order_acquire)) return TimePoint::max();  // until RunSoon
+    if (!ended_.load(std::memory_order_acquire)) return TimePoint::max();  // RunSoon will wake us.
     running_ = false;
   }
   if (!round_at_) {
@@ -69,7 +69,7 @@ void PeriodicChecker::End() {
   RunSoon();
 }
 
-// ---- Judging the answers ------------------------------------------------------------------------
+// ---- Comparing the responses --------------------------------------------------------------------
 
 namespace {
 
@@ -85,7 +85,7 @@ bool ChangedByItself(const CompactionHash& first, const CompactionHash& second) 
   return changed;
 }
 
-// REQUIRES: peer.hash.
+// REQUIRES: peer.hash is set.
 bool IsAhead(const CompactionHash& leader, const PeerHash& peer) {
   const bool by_revision = peer.current > leader.revision;
   if (by_revision) {
@@ -103,7 +103,7 @@ bool IsAhead(const CompactionHash& leader, const PeerHash& peer) {
   return by_revision || by_compaction;
 }
 
-// REQUIRES: peer.hash, which is of the leader's first revision.
+// REQUIRES: peer.hash is set, and was computed at the revision of `first`.
 bool IsDifferent(const CompactionHash& first, const CompactionHash& second, const PeerHash& peer) {
   if (peer.hash->compacted != first.compacted || peer.hash->hash == first.hash) return false;
   LOG_WARN("same compact revision then hashes must match",

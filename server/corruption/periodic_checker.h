@@ -1,16 +1,17 @@
 #pragma once
-// PeriodicChecker: --corrupt-check-time. Now and then a leader compares all data with the other
-// members': it hashes its own, asks them for their hash at that revision, makes sure that it knows
-// all that is committed, and hashes once more. CORRUPT is raised, for one member a round at most,
+// PeriodicChecker: implements --corrupt-check-time, with which the leader periodically compares all
+// of its keys with its peers'. The leader hashes its store, requests each peer's hash at that
+// revision, waits until it has applied all committed entries, and hashes again. It raises the
+// CORRUPT alarm for at most one member per round:
 //
-//   for itself      if the same revision has another hash than a moment ago
-//   for another     whose revision or last compaction is beyond the leader's, or whose hash differs
-//                   after the same compaction
+//   - for itself, if its two hashes of the same revision differ;
+//   - for a peer whose revision or compact revision is ahead of the leader's, or whose hash differs
+//     at the same compact revision.
 //
-// A member that gives no answer is passed over. Hashing reads all keys, so it is the read pool's.
+// A peer that does not respond is skipped. Hashing reads all keys, so it runs on the read pool.
 //
-// Threads: Step on the timers; it never blocks. Follows etcd server/etcdserver/corrupt.go
-// PeriodicCheck, server/etcdserver/server.go monitorKVHash.
+// Threads: Step runs on the timers stage and never blocks. Follows etcd
+// server/etcdserver/corrupt.go PeriodicCheck, server/etcdserver/server.go monitorKVHash.
 
 #include <atomic>
 #include <functional>
@@ -29,23 +30,23 @@ namespace kvorum::server {
 
 class PeriodicChecker final : public Job {
  public:
-  // Of all keys at the present revision, which the hash's is then, too.
+  // The hash of all local keys at the current revision, which `hash.revision` reports.
   struct OwnHash {
-    Error error = Error::kOk;  // the rest counts only with kOk
+    Error error = Error::kOk;  // `hash` is valid only if this is kOk.
     mvcc::CompactionHash hash;
   };
 
-  // All of it must outlive the checker, and that the calls under way. Each function that takes a
-  // callback calls it exactly once, on any thread, within a bounded time.
+  // Everything must outlive the checker, and the checker must outlive the calls in progress. Each
+  // function that takes a callback calls it exactly once, on any thread, within a bounded time.
   struct Parts {
     MemberId self;
-    Duration interval;  // positive
+    Duration interval;  // Must be positive.
     std::function<bool()> leads;
     std::function<void(std::function<void(OwnHash)>)> hash;
-    PeerHashes* peers = nullptr;  // null: there are no other members
-    // Waits until all that is committed now is applied.
+    PeerHashes* peers = nullptr;  // Null if there are no other members.
+    // Waits until everything that is committed now has been applied.
     std::function<void(OnDone)> catch_up;
-    // Proposes the alarm CORRUPT for that member.
+    // Proposes the CORRUPT alarm for the given member.
     std::function<void(MemberId)> raise_corrupt;
   };
   explicit PeriodicChecker(Parts parts) : parts_(std::move(parts)) {}
@@ -53,7 +54,7 @@ class PeriodicChecker final : public Job {
   TimePoint Step(TimePoint now) override;
 
  private:
-  // A round, one after the other; each calls the next.
+  // The steps of a round, in order. Each one starts the next.
   void HashFirst();
   void AskPeers();
   void CatchUp();
@@ -64,11 +65,11 @@ class PeriodicChecker final : public Job {
 
   const Parts parts_;
 
-  // The stage's alone.
-  std::optional<TimePoint> round_at_;  // not set before the first Step
+  // Used only by Step.
+  std::optional<TimePoint> round_at_;  // Unset before the first Step.
   bool running_ = false;
 
-  // The round's.
+  // The state of the current round.
   mvcc::CompactionHash first_;
   std::vector<PeerHash> answers_;
   std::atomic<bool> ended_ = false;
