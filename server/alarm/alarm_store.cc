@@ -20,7 +20,7 @@ AlarmMember MakeAlarm(MemberId member, int type) {
   return alarm;
 }
 
-// The whole row is its key.
+// Returns the key of an alarm's record. The value is empty.
 std::string RowOf(MemberId member, AlarmType type) {
   return SerializeBounded(MakeAlarm(member, type));
 }

@@ -1,9 +1,10 @@
 #pragma once
-// AlarmStore: the alarms of the cluster, as the applied log says. An alarm is a member and a kind;
-// it is there until somebody takes exactly that one away. Kept in memory for everybody to read and
-// in the bucket `alarm` for the next start.
+// AlarmStore: the cluster's active alarms, as of the last applied entry. An alarm is a pair of a
+// member ID and a type, and stays active until that exact pair is deactivated. Alarms are kept in
+// memory for readers and persisted in the `alarm` bucket.
 //
-// Threads: Load before the stages start, Activate and Deactivate on the apply stage, Get on any.
+// Threads: call Load before the stages start or on the apply stage, and Activate and Deactivate on
+// the apply stage. Get and Any are thread-safe.
 // Follows etcd server/etcdserver/api/v3alarm/alarms.go.
 
 #include <absl/base/thread_annotations.h>
@@ -26,21 +27,22 @@ class AlarmStore {
   AlarmStore(const AlarmStore&) = delete;
   AlarmStore& operator=(const AlarmStore&) = delete;
 
-  // DataLoss if a row makes no sense.
+  // Replaces the in-memory alarms with the backend's. Returns DataLoss if a record is malformed.
   Status Load(mvcc::Backend& backend);
 
-  // Idempotent. REQUIRES: type is not NONE.
+  // Activates an alarm. Idempotent. REQUIRES: `type` is not NONE.
   void Activate(MemberId member, etcdserverpb::AlarmType type, mvcc::Batch& batch);
-  // False if there was none.
+  // Returns false if the alarm was not active.
   bool Deactivate(MemberId member, etcdserverpb::AlarmType type, mvcc::Batch& batch);
 
-  // Those of one kind, or all for NONE.
+  // Returns the active alarms of `type`, or all of them if `type` is NONE.
   std::vector<etcdserverpb::AlarmMember> Get(etcdserverpb::AlarmType type) const;
-  // Whether any member has raised it.
+  // Returns true if an alarm of `type` is active for any member.
   bool Any(etcdserverpb::AlarmType type) const;
 
  private:
-  using Key = std::pair<int, MemberId>;  // type first, so that a kind is one interval
+  // The type comes first, so that alarms of one type are adjacent.
+  using Key = std::pair<int, MemberId>;
 
   mutable absl::Mutex mutex_;
   std::set<Key> alarms_ ABSL_GUARDED_BY(mutex_);
