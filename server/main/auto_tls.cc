@@ -20,7 +20,7 @@ std::vector<std::string> HostsOf(const std::vector<std::string>& urls) {
   return hosts;
 }
 
-// `port`: "client" or "peer", also the name of the directory.
+// `port` is "client" or "peer", and is also the name of the certificate directory.
 StatusOr<tls::Options> SelfSigned(const tls::Options& given, const Config& config,
                                   const std::string& port, const std::vector<std::string>& urls) {
   tls::Options options;
@@ -58,7 +58,7 @@ Status PreparePeerTls(Config* config) {
   }
   ASSIGN_OR_RETURN(config->peer_tls,
                    SelfSigned(config->peer_tls, *config, "peer", config->listen_peer_urls));
-  // The others' certificates are as much of their own making.
+  // The peers' certificates are self-signed too, so they cannot be verified.
   config->peer_tls.skip_server_verification = true;
   config->peer_tls.verify_client_san = true;
   return absl::OkStatus();

@@ -1,16 +1,17 @@
 #pragma once
-// The certificates that a member makes for its own ports: --auto-tls and --peer-auto-tls.
+// Self-signed certificates for --auto-tls and --peer-auto-tls.
 //
-// They stand below <data-dir>/fixtures and are made at the first start. As in etcd they replace all
-// other settings of that port but versions and cipher suites: who connects is then not asked for a
-// certificate. Certificates that are given go first.
+// They are generated at the first start and stored under <data-dir>/fixtures. As in etcd, they
+// replace all TLS settings of the port except the versions and cipher suites, so no client
+// certificate is required. Explicitly configured certificates take precedence.
 
 #include "base/status.h"
 #include "server/config.h"
 
 namespace kvorum::server {
 
-// Before Transport::Listen and FrontEnd::Listen. Makes files.
+// These update the TLS options in `config` and may create files. Call them before Transport::Listen
+// and FrontEnd::Listen.
 Status PrepareClientTls(Config* config);
 Status PreparePeerTls(Config* config);
 

@@ -1,17 +1,17 @@
 #pragma once
-// FailpointPort: where tests set the failpoints of a server that runs (base/failpoint.h). Only
-// builds that have failpoints open it. Speaks gofail's protocol:
+// FailpointPort: an HTTP endpoint through which tests control the failpoints of a running server
+// (base/failpoint.h). Only builds with failpoints open it. It implements gofail's protocol:
 //
-//   GET /               all points, a line "name=terms" each
-//   GET /name           its terms; 404 if it is off
-//   GET /name/count     how many passes they have taken
-//   PUT /name           sets the terms in the body
-//   PUT /failpoints     "name=terms;name=terms" in the body
-//   DELETE /name        switches it off
+//   GET /               lists all failpoints, one "name=terms" per line
+//   GET /name           returns the terms, or 404 if the failpoint is disabled
+//   GET /name/count     returns how often the terms were triggered
+//   PUT /name           sets the terms to the request body
+//   PUT /failpoints     sets several failpoints from "name=terms;name=terms" in the body
+//   DELETE /name        disables the failpoint
 //
-// The port does not end by a `panic` that it was just sent: the answer leaves first.
+// A `panic` failpoint is delayed until the response to the request that set it has been sent.
 //
-// Threads: one of its own. Follows runtime/http.go of github.com/etcd-io/gofail.
+// Threads: runs its own thread. Follows runtime/http.go of github.com/etcd-io/gofail.
 
 #include <memory>
 #include <string>
@@ -27,7 +27,7 @@ namespace kvorum::server {
 
 class FailpointPort {
  public:
-  // "127.0.0.1:22381"; a port 0 is replaced by a free one.
+  // Listens on `address`, such as "127.0.0.1:22381". Port 0 selects a free port.
   static StatusOr<std::unique_ptr<FailpointPort>> Open(const std::string& address);
   ~FailpointPort();
 
@@ -45,8 +45,8 @@ class FailpointPort {
   http::Acceptor acceptor_;
 };
 
-// For the start of a server: sets the points of $GOFAIL_FAILPOINTS, and opens a port at
-// $GOFAIL_HTTP; null if that is not set.
+// Enables the failpoints in $GOFAIL_FAILPOINTS and listens on $GOFAIL_HTTP. Returns null if
+// $GOFAIL_HTTP is not set. Called at startup.
 StatusOr<std::unique_ptr<FailpointPort>> StartFailpoints();
 
 }  // namespace kvorum::server

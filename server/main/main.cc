@@ -1,4 +1,5 @@
-// The kvorum server: flags, one member, its network front, and an orderly end.
+// The kvorum server: parses the flags, runs one member and its network front end, and shuts down
+// gracefully.
 
 #include <absl/synchronization/mutex.h>
 #include <sys/resource.h>
@@ -45,7 +46,7 @@ namespace {
 
 using server::StopSignals;
 
-// Files and threads need these descriptors; a limit that leaves none for clients serves nobody.
+// File descriptors reserved for files and threads. The limit must be higher to serve any client.
 constexpr rlim_t kReservedDescriptors = 150;
 
 // etcd labels every such failure "discovery failed", which misleads for all but one cause.
@@ -61,7 +62,7 @@ bool EnoughDescriptors() {
 
 void LogStart(const server::Config& config, const server::CompactionRetention& retention) {
   const bool by_revision = retention.mode == server::CompactionMode::kRevision;
-  // As etcd has it, which keeps a number of revisions in a duration, too.
+  // As in etcd, a retention in revisions is logged as a duration too.
   const Duration kept = by_revision ? Duration(retention.revisions) : retention.period;
   const int64_t quota =
       config.quota_backend_bytes == 0 ? server::kDefaultQuotaBytes : config.quota_backend_bytes;
@@ -91,7 +92,7 @@ void LogStart(const server::Config& config, const server::CompactionRetention& r
       {"auto-compaction-interval", kept}, {"v2-deprecation", "write-only"});
 }
 
-// The error of a port that could not be opened names the flags of a bad TLS file.
+// If a port could not be opened because of a bad TLS file, adds the file's flags to the error.
 template <typename T>
 StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
                         std::string_view prefix) {
@@ -99,7 +100,7 @@ StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
   return server::tls::WithFlags(port.status(), tls, prefix);
 }
 
-// Serves until a signal arrives, or until the member ends by itself (then 0).
+// Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
 StatusOr<int> Serve(server::Config config, const server::discovery::Options& discovery,
                     bool profiles, StopSignals& signals) {
   RETURN_IF_ERROR(server::PreparePeerTls(&config));
@@ -123,7 +124,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
   front_options.list_memory_bytes = config.MemoryFor(front_options.list_memory_bytes, 8);
   MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
   front_options.memory = &memory;
-  // Before the port of the clients, and both before anything is written.
+  // Bind the peer port before the client port, and both before any member data is written.
   ASSIGN_OR_RETURN(const auto peers,
                    NamingFlags(server::peer::Transport::Listen(config), config.peer_tls, "peer-"));
   ASSIGN_OR_RETURN(const std::unique_ptr<api::FrontEnd> front,
@@ -131,7 +132,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
   ASSIGN_OR_RETURN(const server::CompactionRetention retention,
                    server::ParseCompactionRetention(config.auto_compaction_mode,
                                                     config.auto_compaction_retention));
-  // Options and keys that cannot be used end the start before anything is written.
+  // Invalid auth token options or keys must fail the start before any member data is written.
   RETURN_IF_ERROR(
       server::TokenProvider::New(config.auth_token, config.auth_token_ttl, &SystemClock())
           .status());
@@ -148,7 +149,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
                                              .on_end = [&signals] { signals.Release(); }};
   ASSIGN_OR_RETURN(const std::unique_ptr<server::Server> opened,
                    server::Server::Open(config, dependencies));
-  // Up to here, damage refuses the start with an error.
+  // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
   server::Server& member = *opened;
   member.Start();
@@ -176,8 +177,8 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
 
 int Main(int argc, char** argv) {
   InstallCrashHandler(server::flags::kKvorumVersion);
-  // The packaged library is built to record the order of every lock that is taken. Tests run with
-  // it; a server would pay for it with each request.
+  // The packaged Abseil records the order of all lock acquisitions to detect deadlocks. Tests keep
+  // that enabled, but in the server it would slow down every request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   RaiseDescriptorLimit();
   const server::flags::Outcome outcome =
@@ -206,7 +207,7 @@ int Main(int argc, char** argv) {
   }
   if (!ended.ok()) return FailStart(ended.status());
   if (*ended != 0) StopSignals::EndBy(*ended);
-  return EXIT_SUCCESS;  // the cluster has removed this member
+  return EXIT_SUCCESS;  // The member was removed from the cluster.
 }
 
 }  // namespace

@@ -14,7 +14,7 @@
 namespace kvorum::server {
 namespace {
 
-// To a process with this capability the limit does not apply.
+// Returns true if the process has CAP_IPC_LOCK, which exempts it from RLIMIT_MEMLOCK.
 bool MayLockAnyAmount() {
   __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
   __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};

@@ -1,13 +1,14 @@
 #pragma once
-// --memory-mlock: no page of the server is swapped out, so that none has to be waited for. Its
-// memory then grows to its peak and stays there: nothing locked goes back to the kernel.
+// Implements --memory-mlock, which prevents swapping so that the server never waits for a
+// swapped-out page. Memory usage then stays at its peak, because locked pages are not returned to
+// the kernel.
 
 #include "base/status.h"
 
 namespace kvorum::server {
 
-// Locks what there is and what will come, each page from its first use on. FailedPrecondition where
-// RLIMIT_MEMLOCK sets a limit: at it, allocations would fail.
+// Locks all current and future pages, each when it is first accessed. Returns FailedPrecondition if
+// RLIMIT_MEMLOCK limits the process, because allocations would fail at that limit.
 Status LockMemory();
 
 }  // namespace kvorum::server

@@ -13,7 +13,7 @@
 namespace kvorum::server {
 namespace {
 
-// A segment that was never writable shows its file as it is.
+// Releases the read-only segments of one loaded object. This is safe because they match the file.
 int ReleaseObject(dl_phdr_info* object, size_t /*size*/, void* /*context*/) {
   const auto page = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
   for (int i = 0; i < object->dlpi_phnum; ++i) {
@@ -31,7 +31,7 @@ int ReleaseObject(dl_phdr_info* object, size_t /*size*/, void* /*context*/) {
 
 void ReleaseStartPages() { dl_iterate_phdr(ReleaseObject, nullptr); }
 
-// For arenas to come, and for those that are there.
+// Sets the decay time for future arenas, and then for the existing ones.
 void ReturnPagesSoon() {
   if (mallctl == nullptr) return;
   ssize_t decay_ms = 100;

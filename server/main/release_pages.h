@@ -1,15 +1,15 @@
 #pragma once
-// Memory that the process has no more use for, given back to the kernel.
+// Reduces resident memory by returning unused pages to the kernel.
 
 namespace kvorum::server {
 
-// Unmaps the code and constants of the program and its libraries. Pages that are needed again come
-// back from the kernel's cache, a fault for each 64 KiB; the rest, a third of an idle member's
-// memory, does not. Data is left alone.
+// Drops the resident pages of code and constants of the program and its libraries. Pages that are
+// needed again are faulted in from the page cache, 64 KiB at a time. The others, about a third of
+// an idle member's memory, stay released. Writable data is not affected.
 void ReleaseStartPages();
 
-// Has the allocator keep freed pages for a tenth of a second instead of ten, which costs processor
-// time where they are soon needed again.
+// Makes jemalloc keep freed pages for 100 ms instead of 10 s. This costs CPU time if the pages are
+// needed again soon.
 void ReturnPagesSoon();
 
 }  // namespace kvorum::server

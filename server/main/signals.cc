@@ -49,7 +49,8 @@ int StopSignals::Wait() {
 void StopSignals::Release() {
   if (released_.exchange(true)) return;
   released_.notify_all();
-  pthread_kill(watcher_.native_handle(), SIGTERM);  // ends its sigwait; it looks at released_ first
+  // Wakes the watcher from sigwait(). It checks `released_` before acting on the signal.
+  pthread_kill(watcher_.native_handle(), SIGTERM);
 }
 
 void StopSignals::EndBy(int signal) {
@@ -63,7 +64,7 @@ void StopSignals::EndBy(int signal) {
   sigaddset(&set, signal);
   pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
   kill(getpid(), signal);
-  // Blocked in every other thread, so it is delivered to this one.
+  // Every other thread blocks the signal, so it is delivered to this one.
   for (;;) pause();
 }
 

@@ -1,7 +1,8 @@
 #pragma once
-// SIGINT and SIGTERM as etcd treats them: until the member is ready they end the process at once,
-// as if nobody handled them; afterwards the first one asks for an orderly stop and the process then
-// ends by that same signal, so that whoever waits for it sees why it ended.
+// StopSignals: handles SIGINT and SIGTERM as etcd does. Until the member is ready, they terminate
+// the process immediately, as if there were no handler. After that, the first signal starts a
+// graceful shutdown, and the process then terminates with that same signal so that its parent sees
+// the cause.
 
 #include <atomic>
 #include <csignal>
@@ -11,22 +12,22 @@ namespace kvorum::server {
 
 class StopSignals {
  public:
-  // Blocks both signals in the calling thread and all it starts later: construct it in main before
-  // any thread. SIGUSR1, SIGUSR2 and SIGPIPE are ignored from here on.
+  // Blocks both signals in the calling thread and in all threads that it starts later, so construct
+  // it in main before starting any thread. Also ignores SIGUSR1, SIGUSR2 and SIGPIPE.
   StopSignals();
   ~StopSignals();
   StopSignals(const StopSignals&) = delete;
   StopSignals& operator=(const StopSignals&) = delete;
 
-  // From now on a signal is for Wait().
+  // After this call, a signal is delivered to Wait() instead of terminating the process.
   void SetReady() { ready_.store(true); }
-  // Blocks until a signal arrives; returns its number.
+  // Blocks until a signal arrives, and returns its number.
   int Wait();
-  // Makes Wait return 0: the process stops for another reason.
+  // Makes Wait() return 0. Used when the process stops for a reason other than a signal.
   void Release();
 
-  // Ends the process by `signal`, as its default action does; with pid 1, which no default action
-  // ends, by exit code 0.
+  // Terminates the process with the default action of `signal`. PID 1 is immune to default actions,
+  // so it exits with code 0 instead.
   [[noreturn]] static void EndBy(int signal);
 
  private:
