@@ -1,5 +1,6 @@
-# How a member without data finds its cluster; find_cluster.h first. Only main sees it. gRPC is here
-# as a client; c-ares, which gRPC brings along, in srv_lookup.cc alone.
+# Cluster discovery for a member that has no data yet. Start reading at find_cluster.h. Only
+# server/main depends on this library. It uses gRPC as a client. Only srv_lookup.cc uses c-ares,
+# which comes with gRPC.
 kvorum_library(kvorum_server_discovery
   SOURCES
     channels.cc

@@ -18,9 +18,9 @@ namespace {
 
 using grpc::experimental::StaticDataCertificateProvider;
 
-// That of Go's clients: servers end connections that ping them more often than every 5 s.
+// The minimum of Go's gRPC client. Servers close connections that ping more often than every 5 s.
 constexpr Duration kKeepaliveTimeMin = std::chrono::seconds(10);
-// Between two attempts to connect.
+// The bounds of the reconnect backoff.
 constexpr int kReconnectMsMin = 100;
 constexpr int kReconnectMsMax = 1000;
 
@@ -35,7 +35,7 @@ bool WantsTls(const ServiceOptions& options) {
          !options.server_name.empty();
 }
 
-// Errors in Go's words, where gRPC would only fail each handshake.
+// Validates the TLS files up front, with Go's messages. gRPC would merely fail every handshake.
 Status CheckFiles(const ServiceOptions& options) {
   return tls::CheckDiscoveryFiles({.cert_file = options.cert_file,
                                    .key_file = options.key_file,
@@ -104,11 +104,11 @@ StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const Service
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS,
                    Milliseconds(std::max(options.keepalive_time, kKeepaliveTimeMin)));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Milliseconds(options.keepalive_timeout));
-  // The wait for other members may be long and without a message.
+  // Keep pinging on an idle stream, because the wait for other members can be long.
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMsMin);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMsMax);
-  // Members are not reached through one, either.
+  // Ignore HTTP proxy settings, as peer connections do.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   if (!options.server_name.empty()) arguments.SetSslTargetNameOverride(options.server_name);
 

@@ -12,16 +12,17 @@
 
 namespace kvorum::server::discovery {
 
-// An endpoint as gRPC takes it. "http://h:1", "https://h:1", "unix:///run/x.sock",
-// "unixs:///run/x.sock", or "h:1", which has TLS if the options ask for it.
+// An endpoint converted to a gRPC target. TargetOf accepts "http://h:1", "https://h:1",
+// "unix:///run/x.sock", "unixs:///run/x.sock" and "h:1". The last form uses TLS if the options
+// require it.
 struct Target {
   std::string address;
   bool tls = false;
 };
 Target TargetOf(const std::string& endpoint, const ServiceOptions& options);
 
-// One for each endpoint, in their order; none of them is connected yet. InvalidArgument or NotFound
-// with Go's text for files that cannot be used.
+// Returns one unconnected channel per endpoint, in order. Returns InvalidArgument or NotFound, with
+// Go's message, if a TLS file is unusable.
 StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ServiceOptions& options);
 
 }  // namespace kvorum::server::discovery

@@ -1,7 +1,8 @@
 #pragma once
-// FindCluster: the members of a new cluster, found instead of named by --initial-cluster.
+// FindCluster: discovers the initial members of a new cluster, as an alternative to
+// --initial-cluster.
 //
-// Asks the discovery service that a token is for (join_cluster.h), or the name service about a
+// It uses either a discovery service with a token (join_cluster.h) or the DNS SRV records of a
 // domain (srv_cluster.h). Follows etcd server/embed/config.go PeerURLsMapAndToken and
 // server/etcdserver/bootstrap.go.
 
@@ -12,10 +13,11 @@
 
 namespace kvorum::server::discovery {
 
-// Puts what it finds into config->initial_cluster, and a token into initial_cluster_token. Does
-// nothing if the options name neither, and for a member that has its data already. Blocks for as
-// long as the answers take, and with a token until the cluster is complete.
-// REQUIRES: the data directory is locked. Errors are for the operator, in etcd's words.
+// Stores the members in config->initial_cluster, and the discovery token, if any, in
+// config->initial_cluster_token. Does nothing if discovery is not configured or the member already
+// has data. Blocks during the lookups and, with a token, until all members have registered. Errors
+// are written for the operator and use etcd's messages.
+// REQUIRES: the data directory is locked.
 Status FindCluster(const Options& options, Env& env, Config* config);
 
 }  // namespace kvorum::server::discovery

@@ -17,10 +17,10 @@ namespace {
 
 using ChannelPtr = std::shared_ptr<grpc::Channel>;
 
-// Between two looks whether an endpoint is connected, and two attempts of one call.
+// The interval between connectivity checks, and between attempts of one RPC.
 constexpr std::chrono::milliseconds kPause(25);
 
-// The first key behind all that begin with `prefix`.
+// Returns the range end that covers all keys with `prefix`.
 std::string EndOf(std::string prefix) {
   prefix.back() = static_cast<char>(prefix.back() + 1);
   return prefix;
@@ -85,7 +85,7 @@ class GrpcRegistry final : public Registry {
         return absl::OkStatus();
       }
     }
-    ForgetToken();  // in case that was it
+    ForgetToken();  // The token may have expired.
     if (response.canceled()) {
       context.TryCancel();
       (void)stream->Finish();
@@ -109,8 +109,8 @@ class GrpcRegistry final : public Registry {
     return listing;
   }
 
-  // `call` with a deadline and the user's token; again, while the time for it lasts, if the
-  // endpoint was up and breaks off. So calls have to be ones that may be repeated.
+  // Runs `call` with a deadline and the auth token. If a connected endpoint becomes unavailable,
+  // retries until the dial and request timeouts have elapsed, so `call` must be idempotent.
   template <typename Call>
   Status Ask(Call call) {
     const TimePoint end =
@@ -137,8 +137,8 @@ class GrpcRegistry final : public Registry {
     return channel.GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY;
   }
 
-  // One that is up, each in its turn. If none is within the time for that, the next all the same: a
-  // call to it says why.
+  // Returns the next connected channel in round-robin order. If none connects within the dial
+  // timeout, returns the next channel anyway, so that an RPC on it reports the cause.
   ChannelPtr NextChannel() {
     const TimePoint end = SystemClock().Now() + options_.dial_timeout;
     do {
@@ -155,7 +155,7 @@ class GrpcRegistry final : public Registry {
     return channels_[++turn_ % channels_.size()];
   }
 
-  // Gets a token for the user, unless there is one. A service without authentication needs none.
+  // Obtains an auth token if there is none yet. A service with authentication disabled needs none.
   Status LogIn(const ChannelPtr& channel) {
     if (!auth_token_.empty() || options_.user.empty() || options_.password.empty()) {
       return absl::OkStatus();
@@ -184,19 +184,19 @@ class GrpcRegistry final : public Registry {
   void AddToken(grpc::ClientContext* context) const {
     if (!auth_token_.empty()) context->AddMetadata("token", auth_token_);
   }
-  // After a failure, as tokens expire. One that was given stays.
+  // Called after a failure, because tokens expire. A token from the options is kept.
   void ForgetToken() { auth_token_ = options_.auth_token; }
 
   const ServiceOptions options_;
   const std::vector<ChannelPtr> channels_;
-  size_t turn_ = 0;  // counts up; modulo the number of channels, whose it is
+  size_t turn_ = 0;  // The round-robin counter, used modulo the number of channels.
   std::string auth_token_;
 };
 
 }  // namespace
 
 StatusOr<std::unique_ptr<Registry>> OpenRegistry(const ServiceOptions& options) {
-  // gRPC writes plain lines to stderr. Whatever is wrong comes back from the calls as well.
+  // Silence gRPC, which writes unstructured lines to stderr. The RPCs report the same errors.
   gpr_set_log_function([](gpr_log_func_args*) {});
   ASSIGN_OR_RETURN(auto channels, OpenChannels(options));
   return std::make_unique<GrpcRegistry>(options, std::move(channels));

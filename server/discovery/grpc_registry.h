@@ -1,5 +1,5 @@
 #pragma once
-// The registry of a discovery service that is reached by gRPC.
+// The implementation of Registry that accesses a discovery service over gRPC.
 
 #include <memory>
 
@@ -9,9 +9,10 @@
 
 namespace kvorum::server::discovery {
 
-// Connects with the first call. Each call goes to an endpoint that is up, and to another if it
-// breaks off. FailedPrecondition of a call: the service refuses the user. REQUIRES: there are
-// endpoints. InvalidArgument or NotFound for TLS files that cannot be used.
+// Returns a registry that connects on first use. It sends each RPC to a connected endpoint, and
+// fails over to another if the connection breaks. Its methods return FailedPrecondition if the
+// service rejects the credentials. OpenRegistry itself returns InvalidArgument or NotFound if a TLS
+// file is unusable. REQUIRES: options.endpoints is not empty.
 StatusOr<std::unique_ptr<Registry>> OpenRegistry(const ServiceOptions& options);
 
 }  // namespace kvorum::server::discovery

@@ -19,7 +19,7 @@ namespace {
 
 constexpr int kDoublingsMax = 8;
 
-// As Go joins paths: a token may have slashes in it, or at its end.
+// Normalizes the key as Go's path.Join does, because a token may contain or end with slashes.
 std::string KeyOf(const std::string& token, std::string_view rest) {
   const std::string key = StrCat("/_etcd/registry/", token, "/", rest);
   return std::filesystem::path(key).lexically_normal().string();
@@ -29,7 +29,7 @@ std::string Trimmed(const std::string& text) {
   return std::string(absl::StripAsciiWhitespace(text));
 }
 
-// Those who have entered themselves, in the order in which they did.
+// The registered members, in order of registration.
 class Members {
  public:
   Members(std::string prefix, size_t size) : prefix_(std::move(prefix)), size_(size) {}
@@ -53,7 +53,7 @@ class Members {
   size_t size() const { return size_; }
   size_t found() const { return rows_.size(); }
   bool complete() const { return rows_.size() >= size_; }
-  // Whether there is no place for the member with this key.
+  // Returns true if the cluster is complete without the member that has this key.
   bool IsFullFor(const std::string& key) const {
     return complete() && std::none_of(rows_.begin(), rows_.begin() + static_cast<ptrdiff_t>(size_),
                                       [&](const RegistryRow& row) { return row.key == key; });
@@ -83,7 +83,7 @@ class Members {
 
   std::string prefix_;
   size_t size_;
-  std::vector<RegistryRow> rows_;  // sorted by create_revision
+  std::vector<RegistryRow> rows_;  // Sorted by create_revision.
 };
 
 class Join {
@@ -97,14 +97,14 @@ class Join {
         own_peers_(joiner.peers) {}
 
   StatusOr<std::string> Run() {
-    // A cluster that is complete without this member is left as it is.
+    // Check first, so that this member does not register with a cluster that is already full.
     RETURN_IF_ERROR(FindMembers().status());
     RETURN_IF_ERROR(Persist("register member itself", [this] { return Register(); }));
     for (;;) {
       ASSIGN_OR_RETURN(Members members, FindMembers());
       const Status waited = Wait(&members);
       if (waited.ok()) return members.Text();
-      // Members may have come while nobody watched: the list is read again.
+      // Members may register while the watch is down, so the next iteration lists them again.
       if (!absl::IsUnavailable(waited)) return waited;
       LOG_WARN("lost the discovery service while waiting for peers", {"error", waited});
       BackOff("watch for peers", 1);
@@ -112,7 +112,7 @@ class Join {
   }
 
  private:
-  // Calls `step` until its outcome is final.
+  // Retries `step` with backoff for as long as it returns Unavailable.
   template <typename Step>
   auto Persist(std::string_view name, Step step) -> decltype(step()) {
     for (int retries = 1;; ++retries) {
@@ -204,7 +204,7 @@ class Join {
   const std::string members_prefix_;
   const std::string own_key_;
   const std::string own_peers_;
-  int64_t revision_ = 0;  // of the members found last
+  int64_t revision_ = 0;  // The revision of the latest member listing.
 };
 
 }  // namespace

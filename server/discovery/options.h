@@ -1,6 +1,5 @@
 #pragma once
-// The settings of discovery (find_cluster.h), as the --discovery-* flags have them; validated by
-// server/flags.
+// The values of the --discovery-* flags (find_cluster.h). server/flags validates them.
 
 #include <string>
 #include <vector>
@@ -9,36 +8,37 @@
 
 namespace kvorum::server::discovery {
 
-// The discovery service: another etcd or kvorum, as a client of it sees it.
+// Client settings for the discovery service, which is another etcd or kvorum cluster.
 struct ServiceOptions {
-  std::vector<std::string> endpoints;  // URLs or "host:port"; empty: there is no service
-  // All positive.
+  std::vector<std::string> endpoints;  // URLs or "host:port". Empty if no service is used.
+  // All durations must be positive.
   Duration dial_timeout = std::chrono::seconds(2);
-  Duration request_timeout = std::chrono::seconds(5);  // begins with a connection
+  Duration request_timeout = std::chrono::seconds(5);  // Excludes the time to connect.
   Duration keepalive_time = std::chrono::seconds(2);
   Duration keepalive_timeout = std::chrono::seconds(6);
 
-  // PEM files; empty: no certificate of our own, and the system's authorities.
+  // PEM files. If they are empty, no client certificate is sent and the system CAs are trusted.
   std::string cert_file;
   std::string key_file;
   std::string trusted_ca_file;
-  std::string server_name;         // what the certificate has to be good for; empty: the host
-  bool insecure_transport = true;  // without TLS, where neither an URL nor a file asks for it
+  // The name to verify in the server certificate. Defaults to the endpoint's host.
+  std::string server_name;
+  bool insecure_transport = true;  // Use plaintext unless the URL or a TLS option requires TLS.
   bool skip_verification = false;
 
-  // A name with its password, or a token that is there already (JWT); empty: nobody.
+  // Either a user name and password, or an existing token (JWT). Empty for no authentication.
   std::string user;
   std::string password;
   std::string auth_token;
 };
 
-// At most one of the two is set.
+// At most one of the two methods, the discovery service or DNS, is configured.
 struct Options {
-  std::string token;  // the name of the cluster at the service
+  std::string token;  // Identifies the cluster at the discovery service.
   ServiceOptions service;
 
-  std::string domain;          // whose SRV records name the members
-  std::string service_suffix;  // "x" for "_etcd-server-x"
+  std::string domain;          // The domain whose SRV records list the members.
+  std::string service_suffix;  // "x" selects the service "_etcd-server-x".
 };
 
 }  // namespace kvorum::server::discovery

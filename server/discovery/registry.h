@@ -1,8 +1,8 @@
 #pragma once
-// Registry: the keys of a discovery service, as a member that looks for its cluster uses them.
+// Registry: the key-value operations that JoinCluster performs on a discovery service.
 //
-// Errors: Unavailable if the same call may succeed later; any other is final. The calls block for
-// no longer than the service's timeouts, but for Watch.
+// Unavailable means that the call can be retried; any other error is permanent. All methods except
+// Watch block for no longer than the configured timeouts.
 
 #include <cstdint>
 #include <functional>
@@ -23,18 +23,18 @@ class Registry {
  public:
   struct Listing {
     std::vector<RegistryRow> rows;
-    int64_t revision = 0;  // that it shows
+    int64_t revision = 0;  // The revision at which the keys were read.
   };
 
   virtual ~Registry() = default;
 
-  // The row of one key, if it is there.
+  // Reads one key. The listing is empty if the key does not exist.
   virtual StatusOr<Listing> Get(const std::string& key) = 0;
-  // All rows whose keys begin with `prefix`.
+  // Reads all keys that begin with `prefix`.
   virtual StatusOr<Listing> List(const std::string& prefix) = 0;
   virtual Status Put(const std::string& key, const std::string& value) = 0;
-  // Hands over each row that is written below `prefix` from `revision` on, until `on_row` returns
-  // false; OK then. Blocks for as long as that takes.
+  // Calls `on_row` for each put under `prefix`, starting at `revision`. Blocks until `on_row`
+  // returns false, and then returns OK.
   virtual Status Watch(const std::string& prefix, int64_t revision,
                        const std::function<bool(const RegistryRow&)>& on_row) = 0;
 };

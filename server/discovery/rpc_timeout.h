@@ -39,7 +39,7 @@ class RpcTimeout {
       // The timer that reconnects the channel has stalled as well.
       grpc::experimental::ChannelResetConnectionBackoff(channel);
     });
-    if (thread.ok()) thread_ = *std::move(thread);  // otherwise only gRPC's deadline applies
+    if (thread.ok()) thread_ = *std::move(thread);  // Otherwise only gRPC's deadline applies.
   }
   ~RpcTimeout() {
     finished_.Notify();

@@ -41,7 +41,7 @@ class DomainReader {
     }
   }
 
-  // Adds the members that the records of one service name.
+  // Adds the members listed in the SRV records of one service.
   Status Read(const std::string& scheme, const std::string& service) {
     std::string full = service;
     if (!question_.service_suffix.empty()) StrAppend(&full, "-", question_.service_suffix);
@@ -62,7 +62,7 @@ class DomainReader {
   }
 
   const std::vector<std::string>& members() const { return members_; }
-  // A host that has to be below the domain and is not; empty if there is none.
+  // Returns a host that must be within the domain but is not, or an empty string if there is none.
   const std::string& stranger() const { return stranger_; }
   bool found_self() const { return found_self_; }
 
@@ -96,7 +96,8 @@ class DomainReader {
     return places;
   }
 
-  // The last record's error, if there is one; an error if there are no records.
+  // Adds all records of a service. Returns the status of the last one, or an error if there are
+  // none.
   Status AddAll(const std::string& scheme, const std::string& service) {
     const std::string name = StrCat("_", service, "._tcp.", question_.domain);
     ASSIGN_OR_RETURN(const std::vector<SrvRecord> records, names_.records(name));

@@ -1,13 +1,13 @@
 #pragma once
-// ClusterOfDomain: the members of a new cluster as the SRV records of a domain name them:
+// ClusterOfDomain: discovers the initial members of a cluster from the DNS SRV records of a domain:
 //
 //   _etcd-server-ssl._tcp.example.com  SRV  0 0 2380 a.example.com    https://a.example.com:2380
 //   _etcd-server._tcp.example.com      SRV  0 0 2380 b.example.com    http://b.example.com:2380
 //
-// A member knows itself by its advertised URL; the others get numbers for names, until they have
-// published their own. Follows etcd client/pkg/srv and server/embed/config.go GetDNSClusterNames.
-// Differs: a host that does not resolve now stays a member, where etcd forgets it and so begins
-// another cluster than the others.
+// A member recognizes its own record by its advertised peer URL. The other members are named by
+// numbers until they publish their names. Follows etcd client/pkg/srv and server/embed/config.go
+// GetDNSClusterNames, except that a host that does not resolve yet remains a member. etcd drops
+// such a host, and so bootstraps a different cluster than its peers do.
 
 #include <functional>
 #include <string>
@@ -21,13 +21,13 @@ namespace kvorum::server::discovery {
 
 struct DomainQuestion {
   std::string domain;
-  std::string service_suffix;  // "x" for "_etcd-server-x"; may be empty
-  // Of the member that asks.
+  std::string service_suffix;  // "x" selects the service "_etcd-server-x". May be empty.
+  // The name and the peer URLs of the local member.
   std::string name;
   std::vector<std::string> advertised_urls;
-  // Whether it believes any certificate that the system's authorities have signed. Then hosts with
-  // https have to be below the domain: an attacker who forges answers of the name service can have
-  // such a certificate for a host of his own, but for none of these.
+  // True if peer certificates are verified against the system CAs. Hosts that use https must then
+  // be within the domain, because an attacker who spoofs DNS can obtain a valid certificate for a
+  // host of their own, but not for a host in the domain.
   bool by_system_authorities = false;
 };
 
@@ -37,9 +37,9 @@ struct NameService {
   std::function<StatusOr<std::vector<std::string>>(const std::string& host)> addresses = LookUpHost;
 };
 
-// As --initial-cluster takes it. Blocks for as long as the name service takes. An error of the
-// name service, in etcd's words, if it has no records at all; NotFound if none of them is this
-// member's; FailedPrecondition for a host that must not be there.
+// Returns the members in the format of --initial-cluster. Blocks on DNS. Returns the DNS error,
+// with etcd's message, if there are no records, NotFound if no record matches the local member, and
+// FailedPrecondition if a host violates the rule of `by_system_authorities`.
 StatusOr<std::string> ClusterOfDomain(const DomainQuestion& question, const NameService& names);
 
 }  // namespace kvorum::server::discovery

@@ -29,7 +29,7 @@ struct Answer {
 std::vector<SrvRecord> RecordsOf(const ares_srv_reply* first) {
   std::vector<const ares_srv_reply*> replies;
   for (const auto* reply = first; reply != nullptr; reply = reply->next) replies.push_back(reply);
-  // All members number each other alike.
+  // Sort deterministically, so that all members see the records in the same order.
   std::sort(replies.begin(), replies.end(), [](const auto* a, const auto* b) {
     return std::tuple(a->priority, std::string_view(a->host), a->port) <
            std::tuple(b->priority, std::string_view(b->host), b->port);
@@ -38,7 +38,7 @@ std::vector<SrvRecord> RecordsOf(const ares_srv_reply* first) {
   for (const ares_srv_reply* reply : replies) {
     std::string target = reply->host;
     if (target.ends_with('.')) target.pop_back();
-    // The root stands for "not offered here".
+    // The target "." means that the service is not offered.
     if (!target.empty()) records.push_back({.target = std::move(target), .port = reply->port});
   }
   return records;
@@ -56,7 +56,8 @@ void OnAnswer(void* arg, int status, int /*timeouts*/, unsigned char* bytes, int
   ares_free_data(reply);
 }
 
-// Waits for the sockets of `channel`, at most until `deadline`, and lets it go on.
+// Polls the sockets of `channel` until `deadline` at the latest, and lets c-ares process the
+// events.
 void Step(ares_channel channel, TimePoint deadline) {
   ares_socket_t sockets[ARES_GETSOCK_MAXNUM];
   const int wanted = ares_getsock(channel, sockets, ARES_GETSOCK_MAXNUM);
@@ -80,7 +81,7 @@ void Step(ares_channel channel, TimePoint deadline) {
     ares_process_fd(channel, readable ? one.fd : ARES_SOCKET_BAD,
                     writable ? one.fd : ARES_SOCKET_BAD);
   }
-  ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // queries whose time is over
+  ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);  // Processes query timeouts.
 }
 
 Status ErrorOf(int status, const std::string& name) {
@@ -116,7 +117,7 @@ StatusOr<QueriesPtr> OpenQueries(const NameServers& servers) {
 
 StatusOr<std::vector<SrvRecord>> LookUpSrv(const std::string& name, const NameServers& servers) {
   const TimePoint deadline = SystemClock().Now() + servers.timeout;
-  Answer answer;  // outlives the channel, which may still tell it of its end
+  Answer answer;  // Must outlive the channel, whose destruction may still invoke the callback.
   ASSIGN_OR_RETURN(const QueriesPtr channel, OpenQueries(servers));
   ares_search(channel.get(), name.c_str(), kClassIn, kTypeSrv, OnAnswer, &answer);
   while (!answer.done) {

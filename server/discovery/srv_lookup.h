@@ -1,6 +1,6 @@
 #pragma once
-// Questions to the name service. SRV records are asked for by c-ares, within a time limit: glibc's
-// own call has none for a server that takes a connection and says nothing.
+// DNS SRV lookups with a timeout. They use c-ares, because glibc's resolver waits forever for a
+// server that accepts a connection and never responds.
 
 #include <cstdint>
 #include <string>
@@ -12,20 +12,21 @@
 namespace kvorum::server::discovery {
 
 struct SrvRecord {
-  std::string target;  // a host, without the dot at its end
+  std::string target;  // A host name without the trailing dot.
   uint16_t port = 0;
 
   friend bool operator==(const SrvRecord&, const SrvRecord&) = default;
 };
 
 struct NameServers {
-  std::string addresses;  // "127.0.0.1:53,..."; empty: those of /etc/resolv.conf
-  Duration timeout = std::chrono::seconds(30);  // for the whole lookup
+  std::string addresses;  // "127.0.0.1:53,...". If empty, /etc/resolv.conf is used.
+  Duration timeout = std::chrono::seconds(30);  // For the whole lookup.
 };
 
-// The records of "_etcd-server._tcp.example.com", by priority and then by target; at least one. A
-// name without a dot at its end is also looked for in the domains that /etc/resolv.conf searches.
-// NotFound if there are none, Unavailable if nobody says so in time; in Go's words.
+// Returns at least one record for a name such as "_etcd-server._tcp.example.com", sorted by
+// priority and then by target. A name without a trailing dot is also tried in the search domains of
+// /etc/resolv.conf. Returns NotFound if there are no records, and Unavailable on a timeout or a
+// server failure, with Go's messages.
 StatusOr<std::vector<SrvRecord>> LookUpSrv(const std::string& name,
                                            const NameServers& servers = NameServers());
 
