@@ -1,4 +1,5 @@
-# TLS of all ports; tls.h first. OpenSSL is named here and in auth/ only; Asio in stream only.
+# TLS for all ports. Start reading at tls.h. OpenSSL is used only here and in auth/. Within this
+# folder, only stream.h and stream.cc use Asio.
 kvorum_library(kvorum_server_tls
   SOURCES
     chain.cc

@@ -15,11 +15,11 @@
 namespace kvorum::server::tls {
 namespace {
 
-// How many links, and how many authorities of one name, are tried where OpenSSL found no way. A
-// signature takes time, and what is presented may be long.
+// The maximum number of chain links, and of CAs with the same name, that are examined after OpenSSL
+// has failed to build a chain. Signature checks are expensive, and the peer may send a long chain.
 constexpr int kTriedMax = 8;
 
-// RFC 3339 with the offset of that zone: "2026-11-21T22:00:00+01:00", or "Z" in UTC.
+// Formats the time in RFC 3339, such as "2026-11-21T22:00:00+01:00", or with "Z" for UTC.
 std::string TimeText(const std::tm& t, long offset_seconds) {
   char text[64];
   const size_t n = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &t);
@@ -43,7 +43,7 @@ std::string BoundText(const ASN1_TIME* bound) {
   return ASN1_TIME_to_tm(bound, &utc) == 1 ? TimeText(utc, 0) : std::string();
 }
 
-// Empty, or why it is not valid now.
+// Returns an error message if the certificate is expired or not yet valid, or else an empty string.
 std::string ExpiryError(X509* certificate) {
   constexpr std::string_view kExpired = "x509: certificate has expired or is not yet valid: ";
   const ASN1_TIME* const from = X509_get0_notBefore(certificate);
@@ -73,7 +73,7 @@ std::string_view SignatureFailure(int kind) {
                                : "x509: Ed25519 verification failure";
 }
 
-// Empty, or why `authority` cannot have signed `child`.
+// Returns the reason why `authority` cannot have signed `child`, or an empty string if it did.
 std::string SignatureError(X509* child, X509* authority) {
   if (X509_check_ca(authority) == 0 ||
       (X509_get_key_usage(authority) & X509v3_KU_KEY_CERT_SIGN) == 0) {
@@ -114,8 +114,8 @@ std::string NameForHint(X509* certificate) {
   return name;
 }
 
-// Says whether an authority of the right name, `depth` above the leaf, can be trusted. Only what it
-// did not sign leaves the authority unknown.
+// Checks a CA that has the name of the child's issuer and is `depth` levels above the leaf. The
+// verdict is kUnknownAuthority only if the CA did not sign `child`.
 ChainResult CheckAuthority(X509* child, X509* authority, int depth) {
   if (const std::string why = SignatureError(child, authority); !why.empty()) {
     return {Verdict::kUnknownAuthority,
@@ -135,7 +135,7 @@ ChainResult CheckAuthority(X509* child, X509* authority, int depth) {
   return {};
 }
 
-// Those of the store that have the name of the child's issuer, but for the child itself.
+// Returns the trusted CAs whose subject is the issuer of `child`, excluding `child` itself.
 std::vector<X509Ptr> AuthoritiesFor(X509_STORE_CTX* chain, X509* child) {
   STACK_OF(X509)* const all = X509_STORE_CTX_get1_certs(chain, X509_get_issuer_name(child));
   std::vector<X509Ptr> authorities;
@@ -150,7 +150,7 @@ std::vector<X509Ptr> AuthoritiesFor(X509_STORE_CTX* chain, X509* child) {
   return authorities;
 }
 
-// The first of these authorities that has something against it.
+// Checks the result of AuthoritiesFor, and returns the first failure.
 ChainResult CheckStore(X509_STORE_CTX* chain, X509* child, int depth) {
   ChainResult result;
   for (const X509Ptr& authority : AuthoritiesFor(chain, child)) {
@@ -161,7 +161,7 @@ ChainResult CheckStore(X509_STORE_CTX* chain, X509* child, int depth) {
   return result;
 }
 
-// Why there is no chain, link by link as far as OpenSSL got.
+// Explains why verification failed by checking each link of the partial chain that OpenSSL built.
 ChainResult NoChain(X509_STORE_CTX* chain) {
   ChainResult result;
   const STACK_OF(X509)* const built = X509_STORE_CTX_get0_chain(chain);
@@ -193,14 +193,14 @@ ChainResult ResultOf(X509_STORE_CTX* chain) {
   }
 }
 
-// False if the certificate restricts its use to others.
+// Returns false if the certificate's extended key usage excludes `usage`.
 bool IsMeantFor(X509* certificate, Usage usage) {
   const uint32_t wanted = usage == Usage::kClientAuth ? XKU_SSL_CLIENT : XKU_SSL_SERVER;
-  // Without the extension all bits are set.
+  // OpenSSL reports all bits as set if the extension is absent.
   return (X509_get_extended_key_usage(certificate) & (wanted | XKU_ANYEKU)) != 0;
 }
 
-// The same of all of the chain.
+// Applies the same check to every certificate in the chain.
 bool IsMeantFor(X509_STORE_CTX* chain, Usage usage) {
   const STACK_OF(X509)* const built = X509_STORE_CTX_get0_chain(chain);
   for (int i = 0; i < sk_X509_num(built); ++i) {
@@ -210,7 +210,8 @@ bool IsMeantFor(X509_STORE_CTX* chain, Usage usage) {
 }
 
 bool IsStrong(X509* certificate) {
-  constexpr int kLeastBits = 80;  // those of OpenSSL's security level 1: no SHA-1, RSA from 1024
+  // OpenSSL's security level 1: no SHA-1, and RSA keys of at least 1024 bits.
+  constexpr int kLeastBits = 80;
   int signature_bits = 0;
   X509_get_signature_info(certificate, nullptr, nullptr, &signature_bits, nullptr);
   EVP_PKEY* const key = X509_get0_pubkey(certificate);
@@ -227,9 +228,9 @@ bool ConstraintsAllow(X509* authority, X509* leaf) {
   return allow;
 }
 
-// Whether an authority of the store that has the leaf's own name has signed it. OpenSSL takes a
-// leaf of its issuer's name, without a key identifier, for signed by itself, and looks no further;
-// Go goes by the signature. A user who varies only the addresses makes such certificates.
+// Returns true if the leaf is signed by a trusted CA with the same subject as the leaf. OpenSSL
+// treats such a leaf as self-signed if it has no key identifier, and searches no further, whereas
+// Go checks the signature. Users create such certificates when they vary only the SANs.
 bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
   X509* const leaf = X509_STORE_CTX_get0_cert(chain);
   if (!IsStrong(leaf)) return false;
@@ -243,7 +244,7 @@ bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
   return found;
 }
 
-// Checks the leaf by itself.
+// Performs the checks that need only the leaf: critical extensions, expiry and host name.
 ChainResult CheckLeaf(X509* leaf, const std::string& host) {
   if ((X509_get_extension_flags(leaf) & EXFLAG_CRITICAL) != 0) {
     return {Verdict::kRefused, "x509: unhandled critical extension"};
@@ -264,7 +265,8 @@ ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& h
   ChainResult leaf = CheckLeaf(X509_STORE_CTX_get0_cert(chain), host);
   if (leaf.verdict != Verdict::kTrusted) return leaf;
   X509_VERIFY_PARAM* const how = X509_STORE_CTX_get0_param(chain);
-  // Go takes any certificate of the file for an end of the chain, and does not look at key usage.
+  // Go accepts any certificate in the CA file as a trust anchor, and ignores key usage. Extended
+  // key usage is checked below.
   X509_VERIFY_PARAM_set_flags(how, X509_V_FLAG_PARTIAL_CHAIN);
   X509_VERIFY_PARAM_set_purpose(how, X509_PURPOSE_ANY);
   const bool trusted = X509_verify_cert(chain) == 1;

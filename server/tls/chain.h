@@ -1,6 +1,6 @@
 #pragma once
-// Whether a presented certificate leads to an authority. OpenSSL builds and judges the chain; what
-// is Go's own is the order of the checks, extended key usage, and the words.
+// Certificate chain verification. OpenSSL builds and verifies the chain. The order of the checks,
+// the extended key usage rules and the error messages follow Go's crypto/x509.
 
 #include <string>
 
@@ -9,16 +9,16 @@
 namespace kvorum::server::tls {
 
 enum class Usage { kClientAuth, kServerAuth };
-// Which alert says it.
+// The result of a verification. It determines which TLS alert is sent.
 enum class Verdict { kTrusted, kUnknownAuthority, kExpired, kRefused };
 
 struct ChainResult {
   Verdict verdict = Verdict::kTrusted;
-  std::string error;  // "x509: ..."; empty if trusted
+  std::string error;  // "x509: ...", or empty if the chain is trusted.
 };
 
-// `chain` holds the leaf, what the other side sent with it, and the store of the authorities.
-// `host`: what the leaf must be good for; empty: anything.
+// Verifies `chain`, which holds the leaf, the intermediates that the peer sent and the trusted CAs.
+// Unless `host` is empty, the leaf must also be valid for that host.
 ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& host);
 
 }  // namespace kvorum::server::tls

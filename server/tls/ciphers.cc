@@ -10,7 +10,7 @@ namespace {
 
 struct Suite {
   std::string_view go_name;
-  std::string_view openssl_name;  // empty: not there
+  std::string_view openssl_name;  // Empty if this OpenSSL build lacks the suite.
   bool by_default;
 };
 
@@ -46,7 +46,7 @@ constexpr auto kSuites = std::to_array<Suite>({
 constexpr auto kTls13Suites = std::to_array<std::string_view>(
     {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"});
 
-// etcd takes two names that Go has dropped.
+// etcd also accepts two legacy names that Go has dropped.
 std::string_view CurrentName(std::string_view name) {
   if (name == "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305") {
     return "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256";

@@ -1,5 +1,5 @@
 #pragma once
-// Cipher suites by the names of Go's crypto/tls, as --cipher-suites takes them.
+// Translates the Go crypto/tls cipher suite names of --cipher-suites to OpenSSL's names.
 
 #include <string>
 #include <string_view>
@@ -9,15 +9,15 @@
 
 namespace kvorum::server::tls {
 
-// OpenSSL's list for TLS 1.2: those of `go_names`, or Go's defaults if that is empty, in Go's order
-// of preference, as Go does not follow that of the flag either. Suites of TLS 1.3 are always on, so
-// their names add nothing; the list may thus be empty. InvalidArgument with etcd's text for a name
-// that Go does not have. Suites that this OpenSSL was built without (RC4, 3DES) are left out and
-// added to *unsupported by name.
+// Returns OpenSSL's TLS 1.2 cipher list for `go_names`, or for Go's defaults if that is empty. As
+// in Go, the list is in Go's order of preference, regardless of the flag's order. TLS 1.3 suites
+// are always enabled, so their names add nothing and the list may be empty. Suites that this
+// OpenSSL build lacks (RC4, 3DES) are omitted, and their names are appended to *unsupported.
+// Returns InvalidArgument with etcd's message for a name that Go does not know.
 StatusOr<std::string> OpenSslCiphers(const std::vector<std::string>& go_names,
                                      std::vector<std::string>* unsupported);
 
-// The same of TLS 1.3.
+// Returns OpenSSL's cipher list for TLS 1.3, which is not configurable.
 std::string_view OpenSslTls13Ciphers();
 
 }  // namespace kvorum::server::tls

@@ -38,7 +38,7 @@ std::vector<uint16_t> OfferedVersions(SSL* ssl) {
       size > 1) {
     return Numbers(list + 1, size - 1);
   }
-  // Without the extension it is 1.2 or older, whatever the number says.
+  // Without the supported_versions extension, the maximum is TLS 1.2 whatever legacy_version says.
   const unsigned newest = std::min(SSL_client_hello_get0_legacy_version(ssl), TLS1_2_VERSION + 0u);
   std::vector<uint16_t> versions;
   for (unsigned version = newest; version >= TLS1_VERSION; --version) {
@@ -72,7 +72,7 @@ StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours,
       as_without |= name == "h2" && other == "http/1.1";
     }
   }
-  // Go treats a client of HTTP/1.1 alone as one that does not speak ALPN.
+  // Like Go, an "h2" server treats a client that offers only HTTP/1.1 as one without ALPN.
   if (as_without) return std::string_view();
   std::string list;
   for (const std::string_view other : theirs) list += (list.empty() ? "" : " ") + GoQuote(other);

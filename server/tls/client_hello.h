@@ -1,5 +1,5 @@
 #pragma once
-// A server's notes on a client's first message, for its errors, and its choices from it.
+// Server-side helpers that inspect a ClientHello, to negotiate the connection and to report errors.
 
 #include <cstdint>
 #include <string>
@@ -12,17 +12,18 @@
 
 namespace kvorum::server::tls {
 
-// The versions a client offers, as Go understands them.
+// Returns the TLS versions that the client offers, as Go interprets them.
 std::vector<uint16_t> OfferedVersions(SSL* ssl);
 
-// The cipher suites a client offers.
+// Returns the cipher suites that the client offers.
 std::vector<uint16_t> OfferedCiphers(SSL* ssl);
 
-// The newest version of `offered` that lies in the range; 0: none.
+// Returns the highest version in `offered` from `min` to `max`, or 0 if there is none.
 uint16_t PickVersion(const std::vector<uint16_t>& offered, Version min, Version max);
 
-// `offered` as it travels (each name after its length). The picked name is a part of `offered`;
-// empty: none, which is fine. An error in Go's words if the two sides do not go together.
+// Selects the ALPN protocol. `offered` is in wire format, a list of length-prefixed names. Returns
+// a view into `offered`, an empty view to proceed without ALPN, or Go's error if the two sides have
+// no protocol in common.
 StatusOr<std::string_view> PickAlpn(const std::vector<std::string>& ours, std::string_view offered);
 
 }  // namespace kvorum::server::tls

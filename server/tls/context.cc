@@ -17,14 +17,14 @@ namespace {
 
 using Loader = StatusOr<std::shared_ptr<const Material>> (*)(std::shared_ptr<const Options>);
 
-// Go's %q of a list.
+// Formats the list as Go's %q does.
 std::string Quoted(const std::vector<std::string>& all) {
   std::string text = "[";
   for (const std::string& one : all) text += (text.size() > 1 ? " " : "") + GoQuote(one);
   return text + "]";
 }
 
-// Material of one side, loaded anew when a file has changed.
+// Caches the Material for the server or the client role, and reloads it when a file has changed.
 class Cache {
  public:
   Cache(std::shared_ptr<const Options> options, std::vector<std::string> files, Loader load)
@@ -38,13 +38,14 @@ class Cache {
     for (int reads = 1;; ++reads) {
       StatusOr<std::shared_ptr<const Material>> fresh = load_(options_);
       if (IsGood(fresh)) {
-        // As they were before the files were read: a change in between is seen the next time.
+        // The stamps predate the read, so a concurrent change causes a reload on the next call.
         stamps_ = std::move(stamps);
         material_ = *fresh;
         return fresh;
       }
-      // A pair that is being replaced may have been read half old, half new. Other errors are not
-      // kept either: they may be over without a sign at the file, such as a lack of descriptors.
+      // If the files changed, retry: during a rotation we may have read a new certificate with the
+      // old key. Errors are never cached, because some, such as running out of file descriptors, go
+      // away without a change to the file.
       std::vector<FileStamp> now = StampsOf(files_);
       if (reads == kReadsMax || now == stamps) return fresh;
       stamps = std::move(now);

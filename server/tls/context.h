@@ -1,8 +1,9 @@
 #pragma once
-// Context: TLS settings of one kind of port, with files read again when they have changed.
+// Context: the TLS configuration of one kind of port. It reloads its files when they change.
 //
-// The files are looked at (inode, size, times) at each handshake, and read only if they differ.
-// Threads: any; the methods lock shortly.
+// Each handshake checks the inode, size and timestamps of the files, which are read again only if
+// those differ.
+// Threads: thread-safe. The methods briefly hold a mutex.
 
 #include <memory>
 #include <string>
@@ -12,25 +13,26 @@
 
 namespace kvorum::server::tls {
 
-// The keys and certificates that one handshake works with: material.h.
+// The keys and certificates for a handshake. Defined in material.h.
 struct Material;
 
 class Context {
  public:
-  // Reads all files once, so that what cannot be used is known at start. Errors in Go's words.
-  // Without a certificate (Options::empty) it serves calls of our own only.
+  // Reads all files once, so that unusable files are reported at startup, with Go's messages. A
+  // context without a certificate (Options::empty) supports only outgoing connections.
   static StatusOr<std::shared_ptr<Context>> New(Options options);
   virtual ~Context() = default;
 
   virtual const Options& options() const = 0;
 
-  // For session.cc: what the files hold now. An error if the authorities cannot be used; a
-  // certificate that cannot be is in the material, as the other side is told of it.
+  // Return the current contents of the files, for session.cc. They fail if the CA file is unusable.
+  // An unusable certificate is recorded in the Material instead, so that the handshake can report
+  // the failure to the peer.
   virtual StatusOr<std::shared_ptr<const Material>> ForServer() = 0;
   virtual StatusOr<std::shared_ptr<const Material>> ForClient() = 0;
 };
 
-// As etcd logs it at start under "tls-info".
+// Formats the options as etcd does in the "tls-info" field of its startup log.
 std::string Describe(const Options& options);
 
 }  // namespace kvorum::server::tls

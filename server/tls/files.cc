@@ -31,7 +31,7 @@ Status FileError(std::string_view what, const std::string& path, int error) {
   return error == ENOENT ? absl::NotFoundError(text) : absl::UnavailableError(text);
 }
 
-// Closes at the end of the scope.
+// Owns a file descriptor and closes it on destruction.
 class Descriptor {
  public:
   explicit Descriptor(int fd) : fd_(fd) {}
@@ -57,7 +57,7 @@ std::vector<FileStamp> StampsOf(const std::vector<std::string>& paths) {
 }
 
 StatusOr<std::string> ReadWholeFile(const std::string& path) {
-  // Not blocking: the name may be that of a pipe nobody writes.
+  // O_NONBLOCK avoids hanging if the path is a FIFO without a writer.
   const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (file.get() < 0) return FileError("open", path, errno);
   std::string bytes;

@@ -1,5 +1,5 @@
 #pragma once
-// The files a Context is made of: whether they have changed, and their bytes.
+// Reads the files of a Context and detects changes to them.
 
 #include <cstdint>
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace kvorum::server::tls {
 
-// The attributes that tell one version of a file from another. All zero: it cannot be looked at.
+// The attributes that distinguish versions of a file. All are zero if stat() fails.
 struct FileStamp {
   uint64_t device = 0;
   uint64_t inode = 0;
@@ -20,11 +20,11 @@ struct FileStamp {
   friend bool operator==(const FileStamp&, const FileStamp&) = default;
 };
 
-// Of each file in turn; an empty path has the zero stamp.
+// Returns one stamp per path. An empty path gets the zero stamp.
 std::vector<FileStamp> StampsOf(const std::vector<std::string>& paths);
 
-// The whole file, which has 64 MiB at most. Errors in Go's words ("open a.pem: no such file or
-// directory"); a missing file is NotFound.
+// Reads a file of at most 64 MiB. Errors have Go's messages ("open a.pem: no such file or
+// directory"). Returns NotFound if the file is missing.
 StatusOr<std::string> ReadWholeFile(const std::string& path);
 
 }  // namespace kvorum::server::tls

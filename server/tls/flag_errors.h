@@ -1,6 +1,6 @@
 #pragma once
-// Errors of a Context that cannot be made say what is wrong with a file, in etcd's words, and often
-// not with which.
+// Adds flag and file names to the errors of Context::New. Those errors are etcd's messages, which
+// often do not say which file is at fault.
 
 #include <string_view>
 
@@ -9,9 +9,9 @@
 
 namespace kvorum::server::tls {
 
-// `error` with the flags and files before its text that it is about: "--trusted-ca-file=/ca.pem:
-// x509: malformed certificate". Unchanged if it is not about a file. `prefix` of the flags: "" or
-// "peer-". Reads the files again.
+// Prefixes `error` with the flags and files that caused it, as in "--trusted-ca-file=/ca.pem: x509:
+// malformed certificate". Returns it unchanged if no file caused it. `prefix` is the prefix of the
+// flag names, "" or "peer-". Reads the files again to find the cause.
 Status WithFlags(const Status& error, const Options& options, std::string_view prefix);
 
 // Checks the files of --discovery-cert, --discovery-key and --discovery-cacert, any of which may be

@@ -101,7 +101,7 @@ constexpr auto kReasons = std::to_array<NamedReason>({
      "tls: too many non-advancing records"},
 });
 
-// "127.0.0.1:2379", "[::1]:2379"; of unix sockets the path, or "@" for one without a name.
+// Returns "127.0.0.1:2379" or "[::1]:2379". For a unix socket, returns the path, or "@" if unnamed.
 std::string AddressText(const sockaddr_storage& address, socklen_t length) {
   char host[INET6_ADDRSTRLEN];
   if (address.ss_family == AF_INET) {

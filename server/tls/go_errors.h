@@ -1,6 +1,6 @@
 #pragma once
-// Errors of TLS in the words of Go's crypto/tls, as they stand in etcd's log and in the output of
-// its clients.
+// Formats TLS errors as Go's crypto/tls does, so that they match etcd's log and the output of its
+// clients.
 
 #include <cstdint>
 #include <string>
@@ -11,22 +11,22 @@
 
 namespace kvorum::server::tls {
 
-// "bad certificate" for 42; "alert(7)" for one without a name.
+// Returns the name of an alert, such as "bad certificate" for 42, or "alert(7)" for an unnamed one.
 std::string AlertText(int alert);
 
-// "read tcp 127.0.0.1:2379->127.0.0.1:40112" for the two ends of the socket; `operation` is "read"
-// or "write".
+// Describes an operation on a socket, as in "read tcp 127.0.0.1:2379->127.0.0.1:40112". `operation`
+// is "read" or "write".
 std::string SocketText(std::string_view operation, int fd);
 
-// A list of numbers as %x prints it: "[302 301]".
+// Formats the list as Go's %x does: "[302 301]".
 std::string HexList(const std::vector<uint16_t>& numbers);
 
-// For one of OpenSSL's reasons (ERR_GET_REASON of its SSL library), where Go says more than which
-// alert it sent; empty otherwise. `server`: which side we are.
+// Returns Go's message for an OpenSSL reason code (ERR_GET_REASON in the SSL library), or an empty
+// string if Go reports only the alert that it sent. `server` is true if we are the server.
 std::string_view ReasonText(int reason, bool server);
 
-// The current thread's first error in OpenSSL's words, for what hardly fails but for want of
-// memory; its queue is empty afterwards.
+// Returns OpenSSL's message for the first error in this thread's error queue, and clears the queue.
+// Used for calls that rarely fail unless memory runs out.
 std::string TakeOpenSslError();
 
 }  // namespace kvorum::server::tls

@@ -13,9 +13,9 @@
 namespace kvorum::server::tls {
 namespace {
 
-// Go's, without its post-quantum ones, which this OpenSSL does not have.
+// Go's key exchange groups, except for the post-quantum ones, which this OpenSSL version lacks.
 constexpr char kGroups[] = "X25519:P-256:P-384:P-521";
-// RSA of 1024 bits at least and no SHA-1 below signatures: what Go takes.
+// Matches Go: RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
 constexpr int kSecurityLevel = 1;
 
 int OpenSslNumber(Version version) {
@@ -31,13 +31,13 @@ void SetBehaviour(SSL_CTX* ctx) {
                                SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-  // One system call for a record's header and body, or for several records.
+  // Read-ahead fetches a record's header and body, or several records, in one system call.
   SSL_CTX_set_read_ahead(ctx, 1);
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(ctx, 0);
 }
 
-// Versions, suites and groups.
+// Sets the TLS versions, cipher suites and key exchange groups.
 Status SetAlgorithms(const Options& options, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
   SSL_CTX_set_security_level(ctx, kSecurityLevel);
@@ -65,7 +65,7 @@ Status UsePair(SSL_CTX* ctx, const std::string& cert_file, const std::string& ke
   return absl::OkStatus();
 }
 
-// The names that a server asks for, so that clients with several certificates know which to show.
+// Advertises the accepted CA names, so that a client with several certificates can choose one.
 Status AskForAuthorities(SSL_CTX* ctx, const std::vector<X509Ptr>& authorities) {
   for (const X509Ptr& authority : authorities) {
     if (SSL_CTX_add_client_CA(ctx, authority.get()) != 1) return OpenSslFailure("authorities");

@@ -1,6 +1,6 @@
 #pragma once
-// Material: what the files of a Context hold at one time, as OpenSSL takes it. Never changes, so
-// that connections share it.
+// Material: a snapshot of a Context's certificate, key, CA bundle and CRL, loaded into an SSL_CTX.
+// It is immutable, so connections can share it.
 
 #include <memory>
 #include <set>
@@ -16,22 +16,22 @@ struct Material {
   std::shared_ptr<const Options> options;
   bool server = false;
   SslCtxPtr ctx;
-  // Some suite of TLS 1.2 is on.
+  // True if at least one TLS 1.2 cipher suite is enabled.
   bool has_tls12_ciphers = false;
-  // Where the own pair comes from (empty: there is none), and why it cannot be used.
+  // The files of the local key pair (empty if there is none), and the result of loading them.
   std::string cert_file;
   std::string key_file;
   Status pair_status;
-  // Of the revocation list, for servers.
+  // The contents of the CRL and the result of loading it. Only servers use them.
   std::set<std::string> revoked_serials;
   Status revoked_status;
 
-  // True if those who connect must show a certificate, or those we call a good one.
+  // Returns true if the peer must present a certificate that is verified against the CAs.
   bool checks_peer() const;
 };
 
-// Reads the files. An error if the authorities cannot be used; what is wrong with the rest is said
-// in the material.
+// These read the files. They return an error if the CA file is unusable. Errors in the key pair and
+// the CRL are recorded in the Material instead.
 StatusOr<std::shared_ptr<const Material>> LoadServerMaterial(
     std::shared_ptr<const Options> options);
 StatusOr<std::shared_ptr<const Material>> LoadClientMaterial(

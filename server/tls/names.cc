@@ -9,7 +9,7 @@
 namespace kvorum::server::tls {
 namespace {
 
-// How many names an error lists.
+// From this many names on, an error gives their count instead of listing them.
 constexpr size_t kNamesListedMax = 100;
 
 std::string Lower(std::string_view text) {
@@ -36,7 +36,7 @@ bool IsLabel(std::string_view label, bool wildcard_allowed) {
   return true;
 }
 
-// A name of DNS; a pattern may begin with "*.".
+// Returns true if `host` is a valid DNS name. If `pattern` is set, it may begin with "*.".
 bool IsHostname(std::string_view host, bool pattern) {
   if (!pattern) host = WithoutFinalDot(host);
   if (host.empty() || host == "*") return false;
@@ -48,7 +48,7 @@ bool IsHostname(std::string_view host, bool pattern) {
   }
 }
 
-// Both in lower case, the host without its final dot.
+// REQUIRES: both arguments are in lower case, and `host` has no trailing dot.
 bool MatchesPattern(std::string_view pattern, std::string_view host) {
   if (pattern.empty() || host.empty()) return false;
   if (!pattern.starts_with("*.")) return pattern == host;

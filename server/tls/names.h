@@ -1,6 +1,6 @@
 #pragma once
-// The names a certificate is good for, compared as Go's x509 compares them: the common name never
-// counts.
+// Host name verification with the rules of Go's crypto/x509. Only subject alternative names (SANs)
+// are matched, never the common name.
 
 #include <string>
 #include <string_view>
@@ -11,21 +11,22 @@
 
 namespace kvorum::server::tls {
 
-// The last common name of the subject; empty without one.
+// Returns the last common name of the subject, or an empty string if there is none.
 std::string CommonName(X509* certificate);
 
-// Common name and the DNS and IP names of the subject alternative names. `verified` stays false.
+// Returns the common name and the DNS and IP SANs. Leaves `verified` false.
 PeerIdentity IdentityOf(X509* certificate);
 
-// True if `text` is an IP address, in [ ] or not; *canonical is how Go prints it.
+// Returns true if `text` is an IP address, with or without brackets, and sets *canonical to Go's
+// format of it.
 bool ParseIp(std::string_view text, std::string* canonical);
 
-// True if a certificate with these names is good for `host`, a name or an IP address. One wildcard
-// as the whole first label is honoured.
+// Returns true if a certificate with these names is valid for `host`, a DNS name or an IP address.
+// A wildcard is supported only as the entire first label.
 bool IsGoodFor(const PeerIdentity& names, std::string_view host);
 
-// Why it is not: "x509: certificate is valid for 127.0.0.1, not 10.0.0.1" and its kin. `has_san`:
-// the certificate has an extension for subject alternative names at all.
+// Returns Go's message for a mismatch, such as "x509: certificate is valid for 127.0.0.1, not
+// 10.0.0.1". `has_san` is true if the certificate has a SAN extension.
 std::string HostnameError(const PeerIdentity& names, bool has_san, std::string_view host);
 
 }  // namespace kvorum::server::tls

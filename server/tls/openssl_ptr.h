@@ -1,5 +1,5 @@
 #pragma once
-// Owners of OpenSSL's objects.
+// std::unique_ptr types for OpenSSL objects.
 
 #include <openssl/bio.h>
 #include <openssl/crypto.h>

@@ -19,7 +19,7 @@ namespace {
 
 struct PemFile {
   std::vector<PemBlock> blocks;
-  std::string_view why_empty;  // if there are no blocks; may be empty
+  std::string_view why_empty;  // The likely reason why there are no blocks, if it is known.
 };
 
 // Returns Go's error text, followed by `hint` if there is one.
@@ -31,7 +31,7 @@ StatusOr<PemFile> ReadPem(const std::string& file) {
   ASSIGN_OR_RETURN(std::string text, ReadWholeFile(file));
   PemBlocks blocks = ParsePem(text);
   const std::string_view why_empty = blocks.whole.empty() ? WhyNotPem(text) : "";
-  OPENSSL_cleanse(text.data(), text.size());  // it may hold a key
+  OPENSSL_cleanse(text.data(), text.size());  // The text may contain a private key.
   if (!blocks.broken.empty()) {
     LOG_WARN("skipping broken PEM blocks", {"path", file}, {"first-line", blocks.broken.front()},
              {"count", blocks.broken.size()});
@@ -39,7 +39,7 @@ StatusOr<PemFile> ReadPem(const std::string& file) {
   return PemFile{std::move(blocks.whole), why_empty};
 }
 
-// As Go prints a list of strings.
+// Formats the block types as Go prints a slice of strings.
 std::string TypesOf(const std::vector<PemBlock>& blocks) {
   std::string text = "[";
   for (const PemBlock& block : blocks) text += (text.size() > 1 ? " " : "") + block.type;
@@ -55,7 +55,7 @@ StatusOr<X509Ptr> ParseCertificate(const std::string& der) {
   X509Ptr certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
   ERR_clear_error();
   if (!certificate) return absl::InvalidArgumentError("x509: malformed certificate");
-  // Reads the extensions, so that threads share the object without writing to it.
+  // This makes OpenSSL cache the extensions now, so that threads can share the object read-only.
   if (X509_check_purpose(certificate.get(), -1, 0) != 1) {
     return absl::InvalidArgumentError("x509: malformed extension");
   }

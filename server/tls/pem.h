@@ -1,5 +1,5 @@
 #pragma once
-// Certificates, keys and revocation lists from files, with the errors of Go's tls.X509KeyPair.
+// Loads certificates, keys and CRLs from files, with the error messages of Go's tls.X509KeyPair.
 
 #include <set>
 #include <string>
@@ -12,22 +12,23 @@ namespace kvorum::server::tls {
 
 struct KeyPair {
   X509Ptr leaf;
-  std::vector<X509Ptr> chain;  // without the leaf
+  std::vector<X509Ptr> chain;  // The intermediates, without the leaf.
   KeyPtr key;
 };
 
-// Both files as PEM; the key's is never asked a passphrase for. Checks that they belong together.
+// Loads two PEM files and checks that the key matches the certificate. Never prompts for a
+// passphrase.
 StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file);
 
-// All certificates of a PEM file. A file without PEM blocks only gets a warning, because etcd
-// starts with it.
+// Loads all certificates of a CA bundle. A file without PEM blocks causes only a warning, because
+// etcd starts with such a file.
 StatusOr<std::vector<X509Ptr>> LoadAuthorities(const std::string& file);
 
-// Serial numbers (big endian, without leading zeros) of a revocation list in DER. Its signature and
-// expiry are not checked, as etcd does not either.
+// Returns the serial numbers (big-endian, without leading zeros) in a DER-encoded CRL. As in etcd,
+// the CRL's signature and expiry are not checked.
 StatusOr<std::set<std::string>> LoadRevokedSerials(const std::string& file);
 
-// The serial of a certificate in the same form.
+// Returns a certificate's serial number in the same form.
 std::string SerialBytes(const ASN1_INTEGER* serial);
 
 }  // namespace kvorum::server::tls

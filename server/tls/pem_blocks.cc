@@ -19,7 +19,7 @@ constexpr std::string_view kBase64Digits =
 
 bool IsBlank(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
-// The first line of `text`, without the blanks at its end; takes it off.
+// Removes the first line from `text` and returns it without trailing white space.
 std::string_view TakeLine(std::string_view* text) {
   std::string_view line = text->substr(0, text->find('\n'));
   text->remove_prefix(std::min(line.size() + 1, text->size()));
@@ -27,7 +27,7 @@ std::string_view TakeLine(std::string_view* text) {
   return line;
 }
 
-// "Proc-Type: 4,ENCRYPTED" and the like, which stand before the data.
+// Skips the headers that precede the data, such as "Proc-Type: 4,ENCRYPTED".
 std::string_view WithoutHeaders(std::string_view body) {
   for (std::string_view rest = body; TakeLine(&rest).find(':') != std::string_view::npos;) {
     body = rest;
@@ -35,7 +35,8 @@ std::string_view WithoutHeaders(std::string_view body) {
   return body;
 }
 
-// OpenSSL's decoder also takes padding in the middle and drops what may be an end mark.
+// A strict check is needed because OpenSSL's decoder accepts padding in the middle and ignores
+// trailing characters that could be an end marker.
 bool IsBase64(const std::string& text) {
   const size_t digits = std::min(text.find_first_not_of(kBase64Digits), text.size());
   const size_t padding = text.size() - digits;
@@ -55,15 +56,15 @@ std::optional<std::string> DecodeBody(std::string_view body) {
                     static_cast<int>(text.size()));
     der->resize(der->size() - static_cast<size_t>(std::count(text.begin(), text.end(), '=')));
   }
-  OPENSSL_cleanse(text.data(), text.size());  // it may have been a key
+  OPENSSL_cleanse(text.data(), text.size());  // The text may contain a private key.
   return der;
 }
 
-// A block whose end has not been seen.
+// A block whose END line has not been reached yet.
 struct Begun {
   size_t line;
-  std::string_view label;  // "CERTIFICATE-----"
-  std::string_view rest;   // of the file, from the line behind
+  std::string_view label;  // For example "CERTIFICATE-----".
+  std::string_view rest;   // The rest of the file after the BEGIN line.
 };
 
 std::optional<PemBlock> Finish(const Begun& begun, std::string_view end_line) {

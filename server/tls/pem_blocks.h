@@ -1,8 +1,8 @@
 #pragma once
-// The blocks of a PEM file, read as Go's encoding/pem does, so that files that serve etcd serve
-// here: a block begins and ends with a line of its own, text around blocks counts for nothing,
-// lines may end in blanks and CR, and a broken block is skipped, not what stands behind it. Beyond
-// Go, a byte-order mark hides no block.
+// A PEM parser that follows Go's encoding/pem, so that every file that works with etcd works here.
+// The BEGIN and END markers must be on their own lines, text between blocks is ignored, and lines
+// may end in white space or CR. A malformed block is skipped, and parsing continues after it.
+// Unlike Go, the parser also skips a leading byte-order mark.
 
 #include <string>
 #include <string_view>
@@ -11,14 +11,15 @@
 namespace kvorum::server::tls {
 
 struct PemBlock {
-  std::string type;  // "CERTIFICATE"
+  std::string type;  // For example "CERTIFICATE".
   std::string der;
-  bool encrypted = false;  // by its type (PKCS #8) or by a Proc-Type header
+  bool encrypted = false;  // Indicated by the type (PKCS #8) or by a Proc-Type header.
 };
 
 struct PemBlocks {
   std::vector<PemBlock> whole;
-  std::vector<size_t> broken;  // where such a one begins, or ends without a beginning: lines from 1
+  // The 1-based line numbers of malformed blocks: of the BEGIN line, or of an unmatched END line.
+  std::vector<size_t> broken;
 };
 
 PemBlocks ParsePem(std::string_view text);

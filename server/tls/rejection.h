@@ -1,6 +1,5 @@
 #pragma once
-// The log line, as etcd's, for a connection that did not get through: its handshake failed, or a
-// rule about certificates did.
+// Logs a rejected connection as etcd does, after a failed handshake or a failed certificate check.
 
 #include <string>
 #include <string_view>
@@ -9,9 +8,9 @@
 
 namespace kvorum::server::tls {
 
-// `port`: "client" or "peer"; `session` is null if it could not even begin. A client that connects
-// and says nothing, as load balancers do, is worth a line for debugging only. Follows etcd
-// server/embed/config_logging.go.
+// `port` is "client" or "peer". `session` is null if it could not be created. A client that
+// disconnects without sending anything, as load balancers do, is logged only at debug level.
+// Follows etcd server/embed/config_logging.go.
 void LogRejected(std::string_view port, const std::string& remote_address, const Session* session,
                  std::string_view error);
 

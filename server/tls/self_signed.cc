@@ -20,7 +20,7 @@ namespace kvorum::server::tls {
 namespace {
 
 constexpr int64_t kYearSeconds = int64_t{365} * 24 * 3600;
-// Times are nanoseconds of 64 bits, which end in 2262.
+// Times are 64-bit nanosecond counts, which overflow in the year 2262.
 constexpr unsigned kYearsMax = 200;
 constexpr size_t kSerialBytes = 16;
 constexpr mode_t kCertPermissions = 0644;
@@ -34,7 +34,7 @@ Status Failure() {
   return absl::InternalError("cannot generate x509 certificate: " + TakeOpenSslError());
 }
 
-// "10.0.0.1" of "10.0.0.1:2380" and of itself, "::1" of "[::1]:2380".
+// Strips the port, if any: "10.0.0.1:2380" becomes "10.0.0.1", and "[::1]:2380" becomes "::1".
 std::string WithoutPort(const std::string& host) {
   std::string ip;
   if (ParseIp(host, &ip)) return ip;
@@ -115,7 +115,7 @@ StatusOr<Pem> Generate(const std::vector<std::string>& hosts, std::time_t from, 
   }
   const BioPtr cert_pem(BIO_new(BIO_s_mem()));
   const BioPtr key_pem(BIO_new(BIO_s_secmem()));
-  // The traditional form is "EC PRIVATE KEY", as etcd writes it.
+  // The traditional format gives an "EC PRIVATE KEY" block, as etcd writes it.
   if (PEM_write_bio_X509(cert_pem.get(), certificate.get()) != 1 ||
       PEM_write_bio_PrivateKey_traditional(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr,
                                            nullptr) != 1) {

@@ -1,5 +1,5 @@
 #pragma once
-// Certificates that a server makes for itself: --auto-tls and --peer-auto-tls.
+// Generates self-signed certificates for --auto-tls and --peer-auto-tls.
 
 #include <string>
 #include <vector>
@@ -9,14 +9,15 @@
 
 namespace kvorum::server::tls {
 
-// Fills in <dir>/cert.pem and <dir>/key.pem as the pair of both directions. Files that are there
-// are taken as they are, however old; else an ECDSA P-521 pair is made, good for `hosts` ("host" or
-// "host:port") and `years`, the key readable by the owner alone. A crash on the way leaves no half
-// a file.
+// Returns `options` with <dir>/cert.pem and <dir>/key.pem as both the server and the client key
+// pair. Existing files are reused, even if the certificate has expired. Otherwise an ECDSA P-521
+// pair is generated that is valid for `hosts` ("host" or "host:port") and for `years`. Only the
+// owner can read the key. Each file is written atomically.
 //
-// Options about others (authorities, revocation list, demands on their certificates) are dropped
-// with a warning, as others have made their certificates themselves: etcd drops them, too.
-// InvalidArgument with etcd's text if years is 0. Follows etcd client/pkg/transport SelfCert.
+// The options that verify peers (CA bundle, CRL, required certificates and allowed names) are
+// dropped with a warning, because the peers' certificates are self-signed too. etcd also drops
+// them. Returns InvalidArgument if `years` is 0 (with etcd's message) or more than 200.
+// Follows etcd client/pkg/transport SelfCert.
 StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
                                  const std::vector<std::string>& hosts, unsigned years);
 

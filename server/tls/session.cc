@@ -25,7 +25,7 @@ int Length(size_t size) {
   return static_cast<int>(std::min<size_t>(size, std::numeric_limits<int>::max()));
 }
 
-// The host as SNI carries it; empty: it does not, of addresses.
+// Returns the SNI name for `host`, or an empty string for an IP address, which SNI does not allow.
 std::string SniName(std::string_view host) {
   std::string ip;
   if (ParseIp(host, &ip)) return {};
@@ -33,7 +33,7 @@ std::string SniName(std::string_view host) {
   return std::string(host);
 }
 
-// As it travels: each name after its length.
+// Encodes the names in ALPN's wire format, in which each is prefixed with its length.
 std::string AlpnOffer(const std::vector<std::string>& names) {
   std::string offer;
   for (const std::string& name : names) offer += static_cast<char>(name.size()) + name;
@@ -74,7 +74,7 @@ Status SessionImpl::Init() {
   SSL_set_connect_state(ssl_.get());
   const std::string offer = AlpnOffer(material_->options->client_alpn);
   const auto* const bytes = reinterpret_cast<const unsigned char*>(offer.data());
-  // Unlike the others it returns 0 for success.
+  // Unlike most OpenSSL functions, SSL_set_alpn_protos returns 0 on success.
   if (!offer.empty() &&
       SSL_set_alpn_protos(ssl_.get(), bytes, static_cast<unsigned>(offer.size())) != 0) {
     return absl::InvalidArgumentError("tls: " + TakeOpenSslError());
@@ -116,7 +116,7 @@ Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
   untold_ = false;
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   if (read_ended_) return Progress::kEnd;
-  // Record by record: what has arrived is taken without asking the socket again.
+  // SSL_read returns one record at a time. Continue only while OpenSSL has buffered data.
   while (*n < size && (*n == 0 || SSL_has_pending(ssl_.get()))) {
     ERR_clear_error();
     const int result = SSL_read(ssl_.get(), bytes + *n, Length(size - *n));
@@ -127,7 +127,7 @@ Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
     const Progress progress = Outcome(result);
     drained_ = progress == Progress::kWantRead;
     if (*n == 0) return progress;
-    // An end or an error is told by the next call.
+    // The next call reports the end of the stream or the error.
     untold_ = progress == Progress::kEnd || progress == Progress::kFailed;
     return Progress::kDone;
   }
@@ -178,7 +178,7 @@ Progress SessionImpl::Outcome(int result) {
 }
 
 bool SessionImpl::HasEnded(int ssl_error) const {
-  // OpenSSL says "zero return" of anything that fails after an end was received.
+  // After close_notify was received, OpenSSL reports every failure as SSL_ERROR_ZERO_RETURN.
   if (!socket_.write_error.empty() || !socket_.read_error.empty()) return false;
   if (ssl_error == SSL_ERROR_ZERO_RETURN) return true;
   return ssl_error == SSL_ERROR_SYSCALL && socket_.ended && socket_.received.at_boundary();
@@ -196,7 +196,7 @@ Progress SessionImpl::Fail(std::string error) {
 std::string SessionImpl::FailureText(int ssl_error) {
   if (!refusal_.empty()) return refusal_;
   if (!socket_.write_error.empty() && SSL_is_init_finished(ssl_.get())) {
-    char byte;  // the other side may have said why before it closed
+    char byte;  // The peer may have sent an alert before it closed the connection.
     SSL_peek(ssl_.get(), &byte, 1);
   }
   if (alert_received_.has_value()) return "remote error: tls: " + AlertText(*alert_received_);

@@ -1,12 +1,13 @@
 #pragma once
-// Session: TLS on one connected socket, which stays the caller's and outlives it. It never blocks,
-// whether the socket would or not.
+// Session: a non-blocking TLS connection over one connected socket. The caller owns the socket,
+// which must outlive the session. No method blocks, even on a blocking socket.
 //
-// A step is tried, and says what it waits for; the caller waits for that and tries again. Handshake
-// until kDone, then Read and Write in any order. The first error is final. The socket may be of any
-// kind; a broken one raises no SIGPIPE.
+// An operation that cannot proceed returns kWantRead or kWantWrite. The caller then waits for the
+// socket and retries. Call Handshake until it returns kDone, and then Read and Write in any order.
+// The first error is permanent. Any type of stream socket works, and a broken connection does not
+// raise SIGPIPE.
 //
-// Threads: one at a time. Reads and writes of one session exclude each other, too.
+// Threads: not thread-safe. A read and a write must not run concurrently either.
 
 #include <cstddef>
 #include <memory>
@@ -21,54 +22,56 @@ namespace kvorum::server::tls {
 
 enum class Progress { kDone, kWantRead, kWantWrite, kEnd, kFailed };
 
-// The other side's identity, as its certificate has it. Empty without a certificate.
+// The identity in the peer's certificate. Empty if the peer sent no certificate.
 struct PeerIdentity {
-  bool verified = false;  // by authorities, that is
+  bool verified = false;  // True if the certificate was verified against the trusted CAs.
   std::string common_name;
   std::vector<std::string> dns_names;
-  std::vector<std::string> ip_addresses;  // as text
+  std::vector<std::string> ip_addresses;  // In text form.
 };
 
 class Session {
  public:
-  // Errors: of the authorities' file. One of the certificate fails the handshake, so that the other
-  // side hears of it.
+  // Returns an error if the CA file is unusable. An unusable certificate fails the handshake
+  // instead, so that the peer receives an alert.
   static StatusOr<std::unique_ptr<Session>> NewServer(Context* context, int fd);
-  // `server_name`: the host of the URL; what its certificate must be good for. It may be empty only
-  // where servers are not verified. Offers the options' client_alpn.
+  // `server_name` is the host of the URL, for which the server's certificate must be valid. It may
+  // be empty only if server verification is disabled. The session offers Options::client_alpn.
   static StatusOr<std::unique_ptr<Session>> NewClient(Context* context, int fd,
                                                       std::string server_name);
   virtual ~Session() = default;
 
-  // kDone only after the rules about who may connect were applied as well (authorities, revoked,
-  // common names, host names; not those of verify.h that look up names).
+  // Advances the handshake. Returns kDone only after the peer has passed the checks of the CAs, the
+  // CRL, the allowed common names and the allowed host names. The checks of verify.h, which need
+  // DNS, are not included.
   virtual Progress Handshake() = 0;
-  // kDone with *n > 0 bytes; kEnd: the other side has ended the stream, in order or not.
+  // Returns kDone after reading *n > 0 bytes, or kEnd if the peer has closed the stream, with or
+  // without close_notify.
   virtual Progress Read(char* bytes, size_t size, size_t* n) = 0;
-  // kDone with the *n > 0 bytes that found room. The rest must be offered again first, and as it
-  // was: a part of it may be on its way.
+  // Returns kDone after writing *n > 0 bytes. The next call must begin with the remaining bytes,
+  // unchanged, because some of them may already be in transit.
   virtual Progress Write(const char* bytes, size_t size, size_t* n) = 0;
-  // True if Read may give something, the end or an error included, without looking at the socket,
-  // so that waiting for the socket would miss it. Never after Read has said kWantRead.
+  // Returns true if Read may return buffered data, the end of the stream or an error, which polling
+  // the socket would miss. Always false right after Read has returned kWantRead.
   virtual bool pending() const = 0;
-  // Says to the other side that nothing follows; best effort, once.
+  // Sends close_notify, at most once and on a best-effort basis.
   virtual void SendEnd() = 0;
 
-  // After kFailed: what happened in Go's words, such as "tls: client didn't provide a certificate",
-  // "remote error: tls: bad certificate", "EOF".
+  // After kFailed, returns Go's message for the error, such as "tls: client didn't provide a
+  // certificate", "remote error: tls: bad certificate" or "EOF".
   virtual const std::string& error() const = 0;
-  // The words for a caller who has waited too long: "read tcp 127.0.0.1:2379->...: i/o timeout".
+  // Returns the message for a caller's timeout: "read tcp 127.0.0.1:2379->...: i/o timeout".
   virtual std::string TimeoutError() const = 0;
-  // After the handshake.
+  // Returns the negotiated ALPN protocol. Valid after the handshake.
   virtual std::string_view alpn() const = 0;
-  // Known as soon as its authority is, so of those who are refused for their names as well.
+  // Set as soon as the chain is verified, so it is also available if the peer's name is rejected.
   virtual const PeerIdentity& peer() const = 0;
-  // The name that a client asked for by SNI; of those who are refused as well.
+  // Returns the name that the client sent by SNI, even if the handshake failed.
   virtual std::string_view server_name() const = 0;
 };
 
-// The CommonName of the other side's certificate if authorities vouch for it, else "". `session`
-// may be null.
+// Returns the common name of the peer's certificate if it was verified against the CAs, and ""
+// otherwise. `session` may be null.
 inline std::string VerifiedName(const Session* session) {
   return session != nullptr && session->peer().verified ? session->peer().common_name : "";
 }

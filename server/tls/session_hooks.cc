@@ -1,4 +1,4 @@
-// OpenSSL's callbacks into a session during a handshake.
+// The callbacks through which OpenSSL calls a session during the handshake.
 
 #include <openssl/err.h>
 
@@ -28,7 +28,7 @@ std::string Hex(std::string_view bytes) {
   return text;
 }
 
-// As etcd logs it at each handshake.
+// Logs an unusable key pair, as etcd does at every handshake.
 void LogPairError(const Material& material) {
   const bool missing = absl::IsNotFound(material.pair_status);
   const std::string_view message =
@@ -39,7 +39,7 @@ void LogPairError(const Material& material) {
            {"error", material.pair_status.message()});
 }
 
-// The alerts that OpenSSL sends for its own errors: bad_certificate, unknown_ca, and so on.
+// Returns the OpenSSL error that triggers the right alert: bad_certificate, unknown_ca, and so on.
 int OpenSslErrorFor(Verdict verdict) {
   switch (verdict) {
     case Verdict::kTrusted:
@@ -160,7 +160,7 @@ bool SessionImpl::CheckPeer(X509_STORE_CTX* chain) {
     const Usage usage = server ? Usage::kClientAuth : Usage::kServerAuth;
     ChainResult result = VerifyChain(chain, usage, host_);
     if (result.verdict != Verdict::kTrusted) {
-      // As a client, Go says the same for whatever is wrong.
+      // Go's client sends the same alert for every verification failure.
       return Refuse(chain, server ? OpenSslErrorFor(result.verdict) : X509_V_ERR_CERT_REJECTED,
                     "tls: failed to verify certificate: " + result.error);
     }

@@ -1,6 +1,6 @@
 #pragma once
-// SessionImpl: a Session on OpenSSL. Errors are put together from what the hooks below have noted
-// while OpenSSL was at work; go_errors.h has the words.
+// SessionImpl: the OpenSSL implementation of Session. It builds error messages from the state that
+// its callbacks record during OpenSSL calls, and from the texts in go_errors.h.
 
 #include <memory>
 #include <optional>
@@ -20,10 +20,10 @@ class SessionImpl : public Session {
  public:
   SessionImpl(std::shared_ptr<const Material> material, int fd, std::string host);
 
-  // Makes the context's handshakes call the hooks of their sessions. Once, before the first.
+  // Installs the session callbacks in the SSL_CTX. Call it once, before the first handshake.
   static void InstallHooks(Material* material);
 
-  // Before anything else.
+  // Must be called before any other method.
   Status Init();
 
   Progress Handshake() override;
@@ -42,7 +42,7 @@ class SessionImpl : public Session {
 
   enum class Phase { kHandshake, kOpen, kFailed };
 
-  // Called by OpenSSL.
+  // Callbacks from OpenSSL.
   int OnClientHello(int* alert);
   bool OnCertificateNeeded();
   int OnAlpn(std::string_view offered, const unsigned char** picked, unsigned char* length);
@@ -56,26 +56,26 @@ class SessionImpl : public Session {
 
   void FinishHandshake();
   void NoteServerName();
-  // Of a call that returned `result` <= 0.
+  // Translates the result of an OpenSSL call that returned `result` <= 0.
   Progress Outcome(int result);
-  // True if the other side has ended the stream, in order or at the end of a record.
+  // Returns true if the peer has closed the stream, with close_notify or at a record boundary.
   bool HasEnded(int ssl_error) const;
   Progress Fail(std::string error);
   std::string FailureText(int ssl_error);
   std::string ReasonsText();
 
   const std::shared_ptr<const Material> material_;
-  const std::string host_;  // of the URL; empty for servers
+  const std::string host_;  // The host of the URL. Empty for servers.
   SocketState socket_;
   SslPtr ssl_;
   Phase phase_ = Phase::kHandshake;
   bool read_ended_ = false;
-  bool drained_ = false;  // the last Read wanted more from the socket
-  bool untold_ = false;   // behind its bytes it met the end, or an error
+  bool drained_ = false;  // The last Read needed more data from the socket.
+  bool untold_ = false;   // The last Read returned data, and has an end or error left to report.
   bool end_sent_ = false;
   std::optional<int> alert_sent_;
   std::optional<int> alert_received_;
-  std::string refusal_;  // by a hook; what goes before all else
+  std::string refusal_;  // Set by a callback. Takes precedence over all other error messages.
   std::string error_;
   std::string alpn_;
   std::string server_name_;

@@ -19,14 +19,14 @@ constexpr uint16_t kImpossibleVersion = 0x1000;
 
 bool IsRetry(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
-// Go's answer to a hello of SSL 2.0; to what is no TLS at all it gives none.
+// Sends the alert with which Go responds to an SSL 2.0 hello. Go sends none for non-TLS data.
 void SendVersionAlert(int fd) {
   constexpr unsigned char kAlert[] = {kAlertRecord, 3, 1, 0, 2, 2, SSL_AD_PROTOCOL_VERSION};
   [[maybe_unused]] const ssize_t n = send(fd, kAlert, sizeof(kAlert), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-// True if all that the other side says is that it will not talk. OpenSSL would answer a client's
-// with an alert of its own.
+// Returns true if the peer's first record is a fatal alert or close_notify. This is handled here
+// because OpenSSL would respond to a client's alert with an alert of its own.
 bool EndsWithAlert(SocketState* state) {
   const RecordMeter& meter = state->received;
   if (!meter.has_first_alert()) return false;
@@ -36,7 +36,7 @@ bool EndsWithAlert(SocketState* state) {
   return true;
 }
 
-// False if the other side does not speak TLS, judged as Go judges it: by the first header alone.
+// Returns false if the peer does not speak TLS. Like Go, it checks only the first record header.
 bool LooksLikeTls(SocketState* state) {
   const RecordMeter& meter = state->received;
   if (!meter.has_first_header()) return true;
@@ -94,7 +94,7 @@ int Write(BIO* bio, const char* bytes, size_t size, size_t* n) {
 
 long Control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
 
-// Lives as long as the process.
+// The method table is created once and never freed.
 const BIO_METHOD* Method() {
   static const BIO_METHOD* const method = [] {
     BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "kvorum");

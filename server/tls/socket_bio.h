@@ -1,6 +1,7 @@
 #pragma once
-// A socket under OpenSSL: sends without SIGPIPE, and keeps what Go's errors need to know: what the
-// system said, and where in TLS's records the bytes stopped.
+// An OpenSSL BIO for a socket. It sends without raising SIGPIPE, and records what Go's error
+// messages need: the system error, and the position in the TLS record stream at which the data
+// stopped.
 
 #include <array>
 #include <cstddef>
@@ -11,21 +12,21 @@
 
 namespace kvorum::server::tls {
 
-// Follows the record headers in a stream of bytes that come in any pieces.
+// Tracks the TLS record boundaries in a byte stream that arrives in arbitrary chunks.
 class RecordMeter {
  public:
   void Add(const unsigned char* bytes, size_t size);
 
-  // All bytes so far are whole records.
+  // Returns true if the bytes so far end at a record boundary.
   bool at_boundary() const { return header_bytes_ == 0 && body_left_ == 0; }
-  // The bytes that came first: a header, and what a record that is an alert holds.
+  // These describe the first record: its header and, if it is an alert, its body.
   bool has_first_header() const { return first_bytes_ >= kHeaderBytes; }
   uint8_t first_type() const { return first_[0]; }
   uint16_t first_version() const { return static_cast<uint16_t>(first_[1] << 8 | first_[2]); }
   bool has_first_alert() const { return first_bytes_ == first_.size() && first_[4] == 2; }
   uint8_t first_alert_level() const { return first_[5]; }
   uint8_t first_alert() const { return first_[6]; }
-  // A length that no record may have; 0: none yet.
+  // Returns the first record length that exceeded the TLS limit, or 0 if none did.
   size_t oversized() const { return oversized_; }
 
  private:
@@ -42,12 +43,12 @@ class RecordMeter {
   size_t first_bytes_ = 0;
 };
 
-// The state that a BIO of NewSocketBio works on. Must outlive it.
+// The state of a BIO from NewSocketBio. It must outlive the BIO.
 struct SocketState {
   int fd = -1;
   RecordMeter received;
-  bool ended = false;  // the other side sends nothing more
-  // The first failure of each direction, in Go's words.
+  bool ended = false;  // True once the socket has returned EOF.
+  // The first error in each direction, with Go's message.
   std::string read_error;
   std::string write_error;
 };

@@ -10,8 +10,8 @@ namespace {
 
 using Error = Stream::Error;
 
-// Steps the session until it is done; the stream and its session outlive it, or the socket was
-// closed before.
+// Drives the handshake to completion. The stream and its session must outlive the handshake, unless
+// the socket is closed first.
 void StepHandshake(Stream* stream, std::function<void(Error)> done) {
   const Progress progress = stream->session()->Handshake();
   if (progress == Progress::kDone) return done({});
@@ -45,7 +45,7 @@ void Stream::Close() {
 }
 
 size_t Stream::TryWrite(const Parts& parts) {
-  if (!socket_.is_open()) return 0;  // its number may be another's now
+  if (!socket_.is_open()) return 0;  // The descriptor may have been reused.
   if (session_ != nullptr) return Transfer</*kReading=*/false, Parts>{this, parts}.Once().n;
   std::array<iovec, std::tuple_size_v<Parts>> pieces;
   for (size_t i = 0; i < parts.size(); ++i) {

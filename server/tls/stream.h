@@ -1,15 +1,15 @@
 #pragma once
-// Stream: a connected socket, plain or with TLS on it, as Asio's and Beast's algorithms take it
-// (AsyncReadStream and AsyncWriteStream).
+// Stream: a connected socket, with or without TLS, that satisfies the AsyncReadStream and
+// AsyncWriteStream requirements of Asio and Beast.
 //
-// The plain form costs nothing over the socket itself. One read and one write at a time, which may
-// overlap. Close ends what is under way with operation_aborted. It may be moved while nothing is
-// under way.
+// Without TLS it adds no overhead to the socket. At most one read and one write may be pending, and
+// they may overlap. Close completes pending operations with operation_aborted. The stream may be
+// moved only while no operation is pending.
 //
-// Errors of TLS come as kTlsFailed; session()->error() has the words. An end of the stream is
-// boost::asio::error::eof, in order or not.
+// A TLS error is reported as kTlsFailed, and session()->error() has the message. The end of the
+// stream is boost::asio::error::eof, with or without close_notify.
 //
-// Threads: those of the executor, one at a time.
+// Threads: use it on the executor's threads, one at a time.
 
 #include <array>
 #include <cstddef>
@@ -40,24 +40,25 @@ class Stream {
 
   executor_type get_executor() { return socket_.get_executor(); }
   Socket& socket() { return socket_; }
-  // Null: plain.
+  // Returns null for a plaintext stream.
   Session* session() { return session_.get(); }
-  // For who goes on without a Stream; while nothing is under way.
+  // Transfers the session to a caller that continues without a Stream. No operation may be pending.
   std::unique_ptr<Session> ReleaseSession() { return std::move(session_); }
 
-  // Handshakes, and reads and writes through the session from then on. The timeout is the caller's,
-  // by Close.
+  // Performs the handshake. All later reads and writes go through `session`. There is no timeout;
+  // the caller enforces one by calling Close.
   void Handshake(std::unique_ptr<Session> session, std::function<void(Error)> done);
-  // With TLS, first says to the other side that nothing follows.
+  // Closes the socket. With TLS, it first sends close_notify.
   void Close();
 
-  // Bytes that are to leave in one go, from where they are.
+  // The buffers of one gathered write.
   using Parts = std::array<boost::asio::const_buffer, 3>;
-  // Takes what there is room for without waiting; 0: wait for it with async_write_some, which also
-  // meets the errors, and offer it these bytes first. Not while a write is under way.
+  // Writes as much as possible without blocking and returns the number of bytes. After 0, the
+  // caller must retry the same bytes with async_write_some, which waits for the socket and reports
+  // errors. Must not be called while a write is pending.
   size_t TryWrite(const Parts& parts);
 
-  // Handlers are void(Error, size_t), and never called from within.
+  // Handlers have the signature void(Error, size_t), and are never invoked inline by these calls.
   template <typename Buffers, typename Token>
   auto async_read_some(const Buffers& buffers, Token&& token) {
     return Initiate<true>(buffers, std::forward<Token>(token));
@@ -67,12 +68,12 @@ class Stream {
     return Initiate<false>(buffers, std::forward<Token>(token));
   }
 
-  // The Error that stands for a session's failure.
+  // Returns the error code that reports a failure of the TLS session.
   static Error kTlsFailed() { return boost::system::errc::make_error_code(kFailedCode); }
 
  private:
   static constexpr auto kFailedCode = boost::system::errc::protocol_error;
-  // Small buffers of one write travel in one record.
+  // Small buffers of one write are coalesced into one TLS record of up to this size.
   static constexpr size_t kRecordBytes = 16384;
 
   struct Step {
@@ -105,7 +106,7 @@ struct Stream::Transfer {
   template <typename Self>
   void operator()(Self& self, Error error = {}) {
     if (!first && step.progress != Progress::kWantRead && step.progress != Progress::kWantWrite) {
-      return self.complete(ToError(step.progress), step.n);  // posted below
+      return self.complete(ToError(step.progress), step.n);  // Posted below.
     }
     if (!error && !stream->socket_.is_open()) error = boost::asio::error::operation_aborted;
     if (error) return self.complete(error, 0);
@@ -140,7 +141,7 @@ Stream::Step Stream::Transfer<kReading, Buffers>::Once() {
     if (at == end) return {};
     const boost::asio::const_buffer one(*at);
     if (one.size() >= kRecordBytes || std::next(at) == end) return stream->WriteOnce(one);
-    // Offered again, the same buffers make the same record.
+    // A retry with the same buffers produces the same bytes, as Session::Write requires.
     std::array<char, kRecordBytes> record;
     const size_t n = boost::asio::buffer_copy(boost::asio::buffer(record), buffers);
     return stream->WriteOnce(boost::asio::buffer(record.data(), n));

@@ -58,7 +58,7 @@ StatusOr<std::vector<std::string>> AddressesOf(const std::string& name) {
   return addresses;
 }
 
-// "10.0.0.1" of "10.0.0.1:2380", "::1" of "[::1]:2380"; empty if it is no such thing.
+// Returns "10.0.0.1" for "10.0.0.1:2380" and "::1" for "[::1]:2380", or "" if there is no port.
 std::string HostOf(const std::string& address) {
   const size_t colon = address.rfind(':');
   if (colon == std::string::npos) return {};
@@ -73,7 +73,8 @@ bool MatchesReverse(const std::vector<std::string>& patterns, std::string name) 
   });
 }
 
-// *why: of the last lookup that failed, if none succeeded.
+// Returns true if DNS links `host` to one of `patterns`. Otherwise *why is the last lookup error,
+// or OK if no lookup failed.
 bool HasDnsName(const std::string& host, const std::vector<std::string>& patterns,
                 const Lookup& lookup, Status* why) {
   const StatusOr<std::vector<std::string>> names = lookup.names_of(host);

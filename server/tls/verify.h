@@ -1,12 +1,14 @@
 #pragma once
-// The names of a connecting certificate against the address it comes from, as etcd's peer and
-// metrics listeners check it after the handshake.
+// Checks the SANs of a client certificate against the client's address, as etcd's peer and metrics
+// listeners do after the handshake.
 //
-// A certificate without IP and DNS names passes. Else the address must be one of its IP names, or
-// have a name, by reverse lookup, that is one of its DNS names ("*.zone" included), or be an
-// address of one of them, by lookup. Follows etcd client/pkg/transport/listener_tls.go.
+// A certificate without IP or DNS SANs passes. Otherwise one of these must hold:
+//   - The address is one of the IP SANs.
+//   - A reverse lookup of the address matches a DNS SAN, which may be a wildcard ("*.zone").
+//   - A DNS SAN resolves to the address.
 //
-// `remote_address` is "ip:port", or "@" for a unix socket, which no certificate with names passes.
+// `remote_address` is "ip:port", or "@" for a unix socket, for which every certificate with SANs
+// fails. Follows etcd client/pkg/transport/listener_tls.go.
 
 #include <functional>
 #include <string>
@@ -17,16 +19,17 @@
 
 namespace kvorum::server::tls {
 
-// True when no lookup is needed, and then *outcome says what it is.
+// Returns true and sets *outcome if the check can be decided without DNS.
 bool VerifyAddressWithoutLookup(const PeerIdentity& peer, const std::string& remote_address,
                                 Status* outcome);
 
-// With lookups, which may block for seconds: not on an event loop's thread. Errors in etcd's words.
+// Performs the full check. DNS lookups may block for seconds, so do not call this on an event loop.
+// Errors have etcd's messages.
 Status VerifyAddress(const PeerIdentity& peer, const std::string& remote_address);
 
-// The name service, for tests.
+// The DNS resolver, which tests can replace.
 struct Lookup {
-  // Names of an address, and addresses of a name, as text; errors in Go's words.
+  // Reverse and forward lookups. Addresses are in text form, and errors have Go's messages.
   std::function<StatusOr<std::vector<std::string>>(const std::string& ip)> names_of;
   std::function<StatusOr<std::vector<std::string>>(const std::string& name)> addresses_of;
 };
