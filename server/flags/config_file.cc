@@ -21,12 +21,12 @@ namespace {
 
 constexpr size_t kConfigBytesMax = 1 << 20;
 
-// In the order in which etcd looks at them.
+// In the order in which etcd checks them.
 constexpr std::string_view kUrlFlags[] = {"listen-peer-urls",        "listen-client-urls",
                                           "listen-client-http-urls", "initial-advertise-peer-urls",
                                           "advertise-client-urls",   "listen-metrics-urls"};
 
-// Waits for the end of a pipe: shells hand over files made on the spot as such.
+// Reads until EOF, because the path may be a pipe, as with a shell's process substitution.
 StatusOr<std::string> ReadText(const std::string& path) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
                                                              &std::fclose);
@@ -45,7 +45,8 @@ std::string TakeText(std::string_view flag, ConfigSettings* settings) {
   return node.empty() ? std::string() : std::get<std::string>(node.mapped());
 }
 
-// Empty texts leave the default. The result: etcd's last words about a bad one.
+// Moves the URL and host settings to `values`. An empty string keeps the default. Returns etcd's
+// fatal message for an invalid setting, or an empty string on success.
 std::string TakeUrls(ConfigSettings* settings, FlagValues* values) {
   const auto last_words = [](std::string_view key, const Status& status) {
     return StrCat("unexpected error setting up ", key, ": ", status.message(), "\n");
@@ -55,7 +56,7 @@ std::string TakeUrls(ConfigSettings* settings, FlagValues* values) {
     if (text.empty()) continue;
     const StatusOr<std::vector<Url>> urls = ParseUrlList(absl::StrSplit(text, ','));
     if (!urls.ok()) {
-      // etcd says so, too.
+      // etcd's message names the same wrong key.
       const bool client = flag == "advertise-client-urls";
       return last_words(client ? "advertise-peer-urls" : flag, urls.status());
     }
@@ -83,7 +84,7 @@ void TakeTheRest(ConfigSettings settings, FlagValues* values) {
       values->Put(flag, std::move(text));
     }
   }
-  // Only flags need it beside the URLs to listen on.
+  // Mark the flag as set: unlike the command line, a file may omit it despite listen-client-urls.
   values->PutList("advertise-client-urls", values->List("advertise-client-urls"));
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// --config-file: the settings of a server in etcd's YAML. Follows etcd server/embed/config.go
-// (ConfigFromFile).
+// Reads --config-file, a server configuration in etcd's YAML format. Follows etcd
+// server/embed/config.go (ConfigFromFile).
 
 #include <string>
 #include <vector>
@@ -12,12 +12,13 @@
 namespace kvorum::server::flags {
 
 struct ConfigFileResult {
-  Status status;               // a bad file, for the log
-  std::string last_words;      // for stderr, where etcd ends at once and logs nothing
-  std::vector<LogLine> lines;  // warnings
+  Status status;  // The error to log if the file is invalid.
+  // A fatal message for stderr, for errors on which etcd exits without logging.
+  std::string last_words;
+  std::vector<LogLine> lines;  // Warnings.
 };
 
-// Sets what the file says; the rest stays as it is. The file has 1 MiB at most.
+// Sets the values that the file specifies and leaves the others. The file may have at most 1 MiB.
 ConfigFileResult ReadConfigFile(const std::string& path, FlagValues* values);
 
 }  // namespace kvorum::server::flags

@@ -1,5 +1,5 @@
 #pragma once
-// The keys of a configuration file: their types, and the flags that mean the same.
+// The keys of the configuration file, with their types and their equivalent flags.
 //
 // Follows the structs that etcd decodes the file into (server/embed/config.go: configYAML).
 
@@ -11,27 +11,27 @@ namespace kvorum::server::flags {
 enum class KeyType {
   kSection,
   kText,
-  kCommaText,  // a string of comma-separated elements in etcd
-  kGates,      // as kCommaText, with elements of the form name=true
+  kCommaText,  // In etcd, a string of comma-separated elements.
+  kGates,      // Like kCommaText, with elements of the form name=true.
   kList,
-  kNames,  // a list whose elements may contain commas
+  kNames,  // A list whose elements may contain commas.
   kBoolean,
   kInt64,
   kUint64,
   kUint32,
-  kNanoseconds,   // its flag takes a duration
-  kMilliseconds,  // its flag takes an integer
-  kSeconds,       // its flag takes an integer
+  kNanoseconds,   // The flag's value is a duration.
+  kMilliseconds,  // The flag's value is an integer.
+  kSeconds,       // The flag's value is an integer.
 };
 
 struct ConfigKey {
-  std::string_view section;  // "discovery-config.client"; empty at the top level
+  std::string_view section;  // For example "discovery-config.client". Empty at the top level.
   std::string_view name;
   KeyType type;
-  std::string_view flag = {};  // empty: of the same name
+  std::string_view flag = {};  // Empty if the flag has the same name as the key.
 };
 
-// The flag of keys that are checked and then have no effect, as in etcd.
+// The `flag` of keys that are validated and then ignored, as in etcd.
 inline constexpr std::string_view kNoFlag = "-";
 
 std::span<const ConfigKey> AllConfigKeys();

@@ -25,7 +25,7 @@ const ConfigKey* FindKey(std::string_view section, std::string_view name) {
   return nullptr;
 }
 
-// Of settings that flags alone can have there is no old key either.
+// Finds a key with an etcd 3.6 name. A setting that exists only as a flag has no old key either.
 const FlagDefinition* FindOldKey(std::string_view name) {
   for (const FlagDefinition& flag : OldFlags()) {
     if (!absl::EqualsIgnoreCase(ToAbsl(flag.name), ToAbsl(name))) continue;
@@ -55,7 +55,7 @@ class ConfigDecoder {
  public:
   explicit ConfigDecoder(ConfigSettings* settings) : settings_(*settings) {}
 
-  // `section`: its path, empty for the top of the file.
+  // `section` is the path of `object`, which is empty at the top level.
   Status Decode(const Json& object, const Json& as_written, const std::string& section) {
     for (const auto& [name, value] : object.items()) {
       const ConfigKey* key = FindKey(section, name);

@@ -16,17 +16,17 @@
 namespace kvorum::server::flags {
 
 struct ConfigSettings {
-  // By flag, for the keys that are neither missing nor null.
+  // The values by flag name. Missing and null keys are omitted.
   std::map<std::string_view, ConfigValue> by_flag;
-  // Likewise, by a name of etcd 3.6. The file may have the new name as well, which counts more.
+  // The values of keys with etcd 3.6 names. If the file also has the new name, that one wins.
   std::vector<std::pair<const FlagDefinition*, std::string>> by_old_flag;
-  std::vector<std::string> unknown_keys;  // "client-transport-security.foo"
+  std::vector<std::string> unknown_keys;  // Full paths, such as "client-transport-security.foo".
   // The unknown keys that try to enable a removed feature.
   std::vector<const RemovedFlag*> removed_features;
 };
 
-// Keys match in any case. Returns InvalidArgument, naming the key and the expected form, for the
-// first value in the order of keys that does not fit its key.
+// Keys are case-insensitive. Returns InvalidArgument, naming the key and the expected form, for the
+// first value in key order that has the wrong form.
 StatusOr<ConfigSettings> DecodeConfig(const Yaml& file);
 
 }  // namespace kvorum::server::flags

@@ -18,8 +18,8 @@ namespace {
 using Json = nlohmann::json;
 using Strings = std::vector<std::string>;
 
-// A number counts as written, so that the token 0123 does not become "83". A boolean does not
-// count: "wal-dir: no" is more likely an attempt to turn something off than a directory.
+// A number keeps its spelling, so that the token 0123 does not become "83". A boolean is rejected:
+// "wal-dir: no" is more likely an attempt to turn something off than a directory name.
 std::optional<std::string> StringValue(const Json& value, const Json& as_written) {
   if (!value.is_string() && !value.is_number()) return std::nullopt;
   return as_written.get<std::string>();
@@ -78,7 +78,7 @@ std::optional<std::string> IntegerValue(const StatusOr<Integer>& number) {
   return std::to_string(*number);
 }
 
-// A quoted number without a unit is rejected: its author hardly meant nanoseconds.
+// A quoted number without a unit is rejected, because it is unlikely to mean nanoseconds.
 std::optional<std::string> NanosecondsValue(const Json& value) {
   const StatusOr<Duration> duration =
       ParseGoDuration(FlagSyntax(value) + (value.is_number_integer() ? "ns" : ""));
@@ -163,7 +163,7 @@ std::string FoundForm(KeyType type, const Json& value, const Json& as_written) {
     const bool plain = type == KeyType::kSection || ArrayValue(value, as_written).has_value();
     return plain ? "a list" : "a list with an element that is not a string";
   }
-  // The value may be a password or a whole file.
+  // Do not echo the value, which may be a password or a whole file.
   if (type == KeyType::kSection) return value.is_string() ? "a string" : "a single value";
   const std::string& text = as_written.get_ref<const std::string&>();
   if (value.is_boolean() && type == KeyType::kText) {

@@ -12,7 +12,7 @@
 
 namespace kvorum::server::flags {
 
-// Connecting a datagram socket only looks up the route; the address is one reserved for examples.
+// Connecting a UDP socket only looks up the route. The address is reserved for documentation.
 std::string DefaultRouteHost() {
   const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return "";

@@ -5,12 +5,12 @@
 
 namespace kvorum::server::flags {
 
-// The IPv4 address with which this machine would reach the outside, sending nothing; empty if it
-// could not. etcd advertises it when it listens on 0.0.0.0 and was told nothing else.
+// Returns the source IPv4 address of the default route, or an empty string if there is none. Sends
+// no packet. etcd advertises this address if it listens on 0.0.0.0 and no advertised URL is set.
 std::string DefaultRouteHost();
 
-// The host of the first of `urls` that is an IP address by which another machine could know this
-// one: no name, not a loopback address, not "every address". Empty if none is.
+// Returns the first host in `urls` that is an IP address other than a loopback or the unspecified
+// address, or an empty string if there is none. Host names are skipped.
 std::string FirstRoutableHost(const std::vector<std::string>& urls);
 
 }  // namespace kvorum::server::flags

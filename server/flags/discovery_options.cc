@@ -9,7 +9,7 @@
 namespace kvorum::server::flags {
 namespace {
 
-// A time that is none stands for the default.
+// A zero or negative duration keeps the default.
 void SetTime(const FlagValues& values, std::string_view flag, Duration* time) {
   const Duration given = *ParseGoDuration(values.Text(flag));
   if (given > Duration::zero()) *time = std::min(given, kLongestWait);

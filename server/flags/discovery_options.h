@@ -1,5 +1,5 @@
 #pragma once
-// The --discovery-* flags.
+// Converts the --discovery-* flags to discovery::Options.
 
 #include <vector>
 
@@ -9,11 +9,11 @@
 
 namespace kvorum::server::flags {
 
-// Whether the initial cluster is found rather than named: any discovery takes the default of
-// --initial-cluster away, but no value that was given.
+// Returns true if the initial cluster comes from discovery. A discovery flag overrides the default
+// of --initial-cluster, but not an explicit value.
 bool IsFound(const FlagValues& values);
 
-// REQUIRES: values are validated. Warnings go to `lines`.
+// Appends warnings to `lines`. REQUIRES: `values` is validated.
 discovery::Options DiscoveryOptions(const FlagValues& values, std::vector<LogLine>* lines);
 
 }  // namespace kvorum::server::flags

@@ -22,7 +22,7 @@ struct Gate {
 constexpr std::string_view kAllAlpha = "AllAlpha";
 constexpr std::string_view kAllBeta = "AllBeta";
 
-// Each has its function here, unless there is nothing that it could switch.
+// kvorum implements every gate, except those that control something that it does not have.
 constexpr Gate kGates[] = {
     {kAllAlpha, Stage::kAll, false},
     {kAllBeta, Stage::kAll, false},
@@ -32,10 +32,10 @@ constexpr Gate kGates[] = {
     {"LeaseCheckpoint", Stage::kAlpha, false},
     {"LeaseCheckpointPersist", Stage::kAlpha, false},
     {"PriorityRequest", Stage::kAlpha, false},
-    // Of connections to other members, of which a single one has none.
+    // Affects connections to peers, so it has no effect in a single-member cluster.
     {"SetMemberLocalAddr", Stage::kAlpha, false},
     {"StopGRPCServiceOnDefrag", Stage::kAlpha, false},
-    // Of etcd's backend.
+    // Applies only to etcd's bbolt backend.
     {"TxnModeWriteWithSharedBuffer", Stage::kBeta, true},
 };
 
@@ -65,7 +65,7 @@ Status Apply(std::string_view setting, Settings* settings) {
   return absl::OkStatus();
 }
 
-// The settings in one text, whether or not there are such gates.
+// Parses one flag value without checking that the gates exist.
 StatusOr<Settings> Parse(std::string_view text) {
   Settings settings;
   for (const std::string& setting :
@@ -75,7 +75,7 @@ StatusOr<Settings> Parse(std::string_view text) {
   return settings;
 }
 
-// "All of a stage" sets the gates that nobody has set yet, now or in an earlier flag.
+// Implements AllAlpha and AllBeta: sets the gates of `stage` that no flag has set so far.
 void SetTheRest(Stage stage, bool on, Settings* settings) {
   for (const Gate& gate : kGates) {
     if (gate.stage == stage) settings->emplace(gate.name, on);

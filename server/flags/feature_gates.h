@@ -1,6 +1,6 @@
 #pragma once
-// --feature-gates: "Name=bool,Name=bool". Follows etcd server/features/etcd_features.go and
-// pkg/featuregate.
+// Parses --feature-gates, which has the form "Name=bool,Name=bool". Follows etcd
+// server/features/etcd_features.go and pkg/featuregate.
 
 #include <string>
 #include <string_view>
@@ -11,16 +11,16 @@
 
 namespace kvorum::server::flags {
 
-// `text` put on top of the canonical value `before`: repeated flags add up, and AllAlpha and
-// AllBeta set only what nothing has set so far. InvalidArgument with etcd's text for unknown gates
-// and bad values.
+// Merges `text` into the canonical value `before`, so that repeated flags accumulate. AllAlpha and
+// AllBeta affect only the gates that are not set yet. Returns InvalidArgument with etcd's message
+// for an unknown gate or an invalid value.
 StatusOr<std::string> MergeFeatureGates(std::string_view before, std::string_view text);
 
-// How a gate stands under the canonical value `gates`: as it was set, by name or by AllAlpha or
-// AllBeta, else its default.
+// Returns the state of a gate in the canonical value `gates`. A gate that was set neither by name
+// nor by AllAlpha or AllBeta has its default.
 bool FeatureEnabled(std::string_view gates, std::string_view name);
 
-// All gates as they stand under `gates`.
+// Returns every gate with its state in `gates`.
 std::vector<Feature> AllFeatures(std::string_view gates);
 
 }  // namespace kvorum::server::flags

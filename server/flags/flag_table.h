@@ -1,7 +1,7 @@
 #pragma once
-// Every flag that etcd 3.7 knows, and one of our own: its kind, its default, what this build does
-// with it, and a line of help. One table, so that parsing, environment, refusal and --help cannot
-// disagree.
+// The table of all etcd 3.7 flags and kvorum's own, each with its type, default, level of support
+// and help text. Command-line parsing, environment variables, validation and --help all use this
+// one table, so they cannot disagree.
 //
 // Follows etcd server/embed/config.go and server/etcdmain/config.go.
 
@@ -20,48 +20,52 @@ enum class Kind {
   kUint,
   kUint32,
   kDuration,
-  kUrls,           // http, https, unix, unixs; deduplicated and sorted
-  kCorsOrigins,    // as kUrls, or "*"
-  kUniqueStrings,  // deduplicated and sorted
-  kChoice,         // one of `choices`
-  kChoices,        // a list of `choices`; repeated flags add up
+  kUrls,           // http, https, unix or unixs URLs, deduplicated and sorted.
+  kCorsOrigins,    // Like kUrls, or "*".
+  kUniqueStrings,  // Deduplicated and sorted.
+  kChoice,         // One of `choices`.
+  kChoices,        // A list of `choices`. Repeated flags accumulate.
   kFeatureGates,
-  kIgnored,  // taken and forgotten, as a bool
-  kRenamed,  // another name for the flag that `choices` names
-  kFeature,  // a bool for the feature gate that `choices` names
+  kIgnored,  // Parsed like a boolean flag and then discarded.
+  kRenamed,  // An alias of the flag that `choices` names.
+  kFeature,  // A boolean that sets the feature gate that `choices` names.
 };
 
 enum class Support {
-  kUsed,      // has its function here
-  kInert,     // without any effect: in etcd too, as long as other flags are at their defaults, or
-              // because what it would tune is not there
-  kNoEffect,  // has an effect in etcd but none here; a value other than the default gets a warning
+  // The flag is implemented.
+  kUsed,
+  // The flag is silently ignored. Either it has no effect in etcd while the other flags are at
+  // their defaults, or it tunes something that kvorum does not have.
+  kInert,
+  // The flag has an effect only in etcd. A value other than the default causes a warning.
+  kNoEffect,
 };
 
 struct FlagDefinition {
-  std::string_view section;  // of the help text
+  std::string_view section;  // The section of the help text.
   std::string_view name;
   Kind kind;
-  std::string_view initial;  // the default
+  std::string_view initial;  // The default value.
   Support support;
   std::string_view help;
-  std::string_view choices = {};  // separated by '|'
+  std::string_view choices = {};  // Separated by '|'.
 };
 
-// In the order of the help text.
+// Returns the flags in the order of the help text.
 std::span<const FlagDefinition> AllFlags();
-// REQUIRES: it is one of them.
+// REQUIRES: `name` is in AllFlags().
 const FlagDefinition& FindFlag(std::string_view name);
 
-// Names that etcd 3.6 has taken and 3.7 refuses. They are not among AllFlags.
+// Returns the flags that etcd 3.6 accepts and 3.7 rejects. They are not in AllFlags().
 std::span<const FlagDefinition> OldFlags();
 
-// One form for all texts that mean the same, starting from the value the flag has had so far. The
-// message of a Status is what Go's flag package prints behind the colon.
+// Parses `text` and returns the flag's new value in canonical form, which is the same for all
+// equivalent spellings. `before` is the flag's previous value. An error's message is the part that
+// Go's flag package prints after the colon.
 StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view before,
                                 std::string_view text);
 
-// "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
+// Returns the flag's variable, such as "ETCD_LISTEN_CLIENT_URLS" for "listen-client-urls".
 std::string EnvironmentName(std::string_view flag);
 
 }  // namespace kvorum::server::flags

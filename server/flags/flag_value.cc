@@ -34,8 +34,8 @@ bool IsChoice(const FlagDefinition& flag, std::string_view text) {
   return false;
 }
 
-// The quirks of etcd's set-valued URL flags: an empty text, and one that is in the list already,
-// change nothing.
+// Reproduces a quirk of etcd's URL flags: an empty value, or a URL that is already in the list,
+// leaves the list unchanged.
 StatusOr<std::string> CanonicalUrls(std::string_view before, std::string_view text) {
   const std::vector<std::string> had = Split(before, ',');
   if (text.empty() || std::find(had.begin(), had.end(), text) != had.end()) {
@@ -104,7 +104,7 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
       return MergeFeatureGates(before, text);
     case Kind::kIgnored:
       return std::string();
-    case Kind::kRenamed:  // FlagValues looks up what they mean
+    case Kind::kRenamed:  // FlagValues::Set resolves these two to their target flags.
     case Kind::kFeature:
       break;
   }

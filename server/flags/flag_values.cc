@@ -28,7 +28,7 @@ Variable Split(std::string_view entry) {
   return {entry.substr(0, equals), entry.substr(equals + 1)};
 }
 
-// The table in the order of names, as Go visits flags, then the old names.
+// Returns the flags sorted by name, which is the order that Go uses, followed by the old flags.
 std::vector<const FlagDefinition*> FlagsByName() {
   std::vector<const FlagDefinition*> flags;
   for (const FlagDefinition& flag : AllFlags()) flags.push_back(&flag);
@@ -50,7 +50,8 @@ void WarnOfRemovedFeature(const Variable& variable, std::vector<LogLine>* lines)
   }
 }
 
-// Variables that set nothing: strangers get a warning, those beside their flag are fatal.
+// Checks the unused variables. An unknown ETCD_* variable causes a warning, and one whose flag is
+// also set is fatal.
 void CheckUnused(const std::vector<std::string>& environment, const std::set<std::string>& used,
                  const std::set<std::string>& flags_given, EnvironmentResult* result) {
   for (const std::string& entry : environment) {
@@ -78,7 +79,7 @@ void CheckUnused(const std::vector<std::string>& environment, const std::set<std
 FlagValues::FlagValues() {
   for (const FlagDefinition& flag : AllFlags()) {
     StatusOr<std::string> value = std::string(flag.initial);
-    // Durations and the like have a form of their own; sets of URLs may be empty or "*".
+    // Only durations need canonicalizing. Other defaults, such as "" or "*" for URLs, stay as is.
     if (flag.kind == Kind::kDuration) value = Canonical(flag, "", flag.initial);
     CHECK(value.ok()) << flag.name;
     values_[flag.name] = *std::move(value);
@@ -149,7 +150,7 @@ EnvironmentResult ReadEnvironment(const std::vector<std::string>& all, FlagValue
       flags_given.insert(name);
       continue;
     }
-    // An old name does not change what was given by the new one.
+    // A variable with an old name does not override a value that was set under the new name.
     if (flag->kind == Kind::kRenamed && values->IsSet(flag->choices)) continue;
     const auto it = by_name.find(name);
     if (it == by_name.end() || it->second.empty()) continue;

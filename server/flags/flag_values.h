@@ -1,5 +1,6 @@
 #pragma once
-// The values of all flags while the command line and the environment are read.
+// FlagValues: the canonical value of every flag, collected from the command line, the environment
+// or a configuration file.
 
 #include <map>
 #include <set>
@@ -13,50 +14,53 @@
 
 namespace kvorum::server::flags {
 
-// Settings that only a configuration file can have: the common names allowed to clients; the name
-// in the discovery service's certificate, and a token for it.
+// Settings that exist only in the configuration file: the allowed common names of clients, the name
+// in the discovery service's certificate, and an auth token for that service.
 inline constexpr std::string_view kClientCertAllowedCn = "client-cert-allowed-cn";
 inline constexpr std::string_view kDiscoveryServerName = "discovery-server-name";
 inline constexpr std::string_view kDiscoveryAuthToken = "discovery-auth-token";
 
 class FlagValues {
  public:
-  // Everything at its default.
+  // Initializes every flag to its default.
   FlagValues();
 
-  // An old flag sets what it means as well.
+  // Parses `text` and sets the flag. An etcd 3.6 flag also sets its replacement.
   Status Set(const FlagDefinition& flag, std::string_view text);
-  // From a configuration file: canonical already, and elements may have commas in them.
+  // These set a value from a configuration file. It must be canonical already. List elements may
+  // contain commas.
   void Put(std::string_view flag, std::string value);
   void PutList(std::string_view flag, std::vector<std::string> elements);
-  // Given on the command line, by a variable or by a file.
+  // Returns true if the flag was set on the command line, by a variable or in a file.
   bool IsSet(std::string_view flag) const { return set_.contains(flag); }
 
-  // The canonical value. REQUIRES for all of these: the flag is in the table, and of that kind.
+  // These return the canonical value. REQUIRES: the flag is in the table and has the matching kind.
   const std::string& Text(std::string_view flag) const { return values_.find(flag)->second; }
   bool Bool(std::string_view flag) const { return Text(flag) == "true"; }
   int64_t Int(std::string_view flag) const;
   uint64_t Uint(std::string_view flag) const;
-  // The elements of a list; none for "".
+  // Returns the elements of a list, or no elements for "".
   std::vector<std::string> List(std::string_view flag) const;
 
  private:
   std::map<std::string_view, std::string> values_;
-  std::map<std::string_view, std::vector<std::string>> lists_;  // what PutList has set
+  std::map<std::string_view, std::vector<std::string>> lists_;  // The values set by PutList.
   std::set<std::string_view> set_;
 };
 
-// The outcome of reading the environment.
+// The result of ReadEnvironment.
 struct EnvironmentResult {
-  Status status;          // a bad value
-  bool shadowed = false;  // a variable beside its flag: fatal, the last line says so
+  Status status;  // Not OK if a variable has an invalid value.
+  // True if both a flag and its variable are set. That is fatal, and the last of `lines` reports
+  // it.
+  bool shadowed = false;
   std::vector<LogLine> lines;
 };
 
-// Sets every flag that is not set yet from its ETCD_* variable; empty ones do not count.
+// Sets every flag that is not set yet from its ETCD_* variable. Empty variables are ignored.
 EnvironmentResult ReadEnvironment(const std::vector<std::string>& environment, FlagValues* values);
 
-// Returns the first contradiction, in etcd's order.
+// Checks the values for consistency. Returns the first error, in the order of etcd's checks.
 Status Validate(const FlagValues& values);
 
 inline constexpr char kAdvertiseClientUrlsMissing[] =

@@ -1,5 +1,5 @@
 #pragma once
-// Warnings about flags that are not what they were.
+// Warnings about flags that are deprecated, renamed or have no effect in kvorum.
 
 #include <vector>
 

@@ -67,14 +67,14 @@ std::string ConfigFilePath(const FlagValues& values, const std::vector<std::stri
   return "";
 }
 
-// The checks that files and flags have in common, and the Config.
+// Runs the checks that apply to both files and flags, and builds the Config.
 Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<std::string>& args,
                  const std::string& default_host) {
   if (const Status status = ValidateLogging(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }
   if (!log::ParseLevel(LogLevel(values)).ok()) {
-    // A panic of the original, which prints plain text.
+    // etcd panics here, which prints plain text.
     outcome.exit_code = kExitSyntax;
     outcome.err = "panic: unrecognized level: " + GoQuote(values.Text("log-level")) + "\n";
     return outcome;
@@ -91,8 +91,8 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   return outcome;
 }
 
-// Flags and variables count no more, but for the timeouts between members, which have no key: etcd
-// takes them from the command line all the same.
+// Flags and variables are ignored, except for the peer connection timeouts. Those have no key in
+// the file, and etcd still reads them from the command line.
 Outcome StartFromFile(const std::string& path, const FlagValues& flags,
                       const std::vector<std::string>& args, const std::string& default_host) {
   FlagValues values;
@@ -110,7 +110,7 @@ Outcome StartFromFile(const std::string& path, const FlagValues& flags,
   outcome.lines = std::move(file.lines);
   outcome = Conclude(std::move(outcome), values, args, default_host);
   if (!outcome.config) {
-    outcome.log.reset();  // etcd's initial logger tells of a bad file
+    outcome.log.reset();  // etcd reports an invalid file with its default logger.
     return outcome;
   }
   outcome.lines.insert(
@@ -122,7 +122,7 @@ Outcome StartFromFile(const std::string& path, const FlagValues& flags,
   return outcome;
 }
 
-// Of two fields at most, because a log line's fields are written out in the source.
+// Supports at most two fields, because log::Write needs a field list of fixed length.
 void WriteLine(const LogLine& line) {
   const auto field = [&line](size_t i) {
     const auto& [key, value] = line.fields[i];
@@ -154,7 +154,7 @@ Outcome ParseFlags(const std::vector<std::string>& args,
   std::vector<LogLine> warnings;
   const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings);
   if (read.help || !read.error.empty()) {
-    // Help is what was asked for, and all of it can go into a pipe.
+    // Help that was requested goes entirely to stdout, so that it can be piped.
     if (read.help) {
       outcome.out = UsageText() + FlagListText();
     } else {
@@ -190,7 +190,7 @@ Outcome Parse(const std::vector<std::string>& args) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   Outcome outcome = ParseFlags(args, environment, DefaultRouteHost());
-  // From the first line on nobody has to read them for the server to start.
+  // Install the non-blocking logger first, so that an unread stderr cannot block startup.
   Status status = log::Install({});
   for (const LogLine& line : outcome.early_lines) WriteLine(line);
   if (outcome.log) {
@@ -202,7 +202,7 @@ Outcome Parse(const std::vector<std::string>& args) {
     }
   }
   for (const LogLine& line : outcome.lines) WriteLine(line);
-  if (!outcome.config) log::Flush();  // before what the caller prints
+  if (!outcome.config) log::Flush();  // The log must precede the caller's output.
   return outcome;
 }
 

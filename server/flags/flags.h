@@ -1,19 +1,20 @@
 #pragma once
-// The command line and the environment of the server, made into a Config.
+// Parses the server's command line, environment and configuration file into a Config.
 //
-// A flag beats its ETCD_* variable, which beats the default; with a configuration file both are
-// ignored. Every flag of etcd 3.4 to 3.7 is known. A flag that has no effect here gets a warning,
-// and a flag that enables a removed feature is an error (removed_flags.h).
+// A flag's value comes from the command line, or else from its ETCD_* variable, or else from its
+// default. With a configuration file, flags and variables are ignored. Every flag of etcd 3.4 to
+// 3.7 is recognized. A flag that has no effect here causes a warning, and a flag that enables a
+// removed feature is an error (removed_flags.h).
 //
-// A start can end like this, before any server exists:
-//   exit 2, plain text   syntax: unknown flag, bad value; the text, then the usage
-//   exit 1, a log line   values that contradict each other, a bad file:
-//                        "failed to verify flags"; a variable beside its flag
-//   exit 1, plain text   a bad URL in the file
+// Parsing can make the process exit before a server is created:
+//   exit 2, plain text   an unknown flag or a malformed value; the usage follows the error
+//   exit 1, a log line   conflicting values or an invalid file ("failed to verify flags"),
+//                        or a flag that is set together with its variable
+//   exit 1, plain text   an invalid URL in the file
 //   exit 0               --help, --version
 //
-// Texts, their streams and the order of checks are etcd's (server/etcdmain/config.go,
-// server/embed/config.go, pkg/flags).
+// The messages, their output streams and the order of the checks are etcd's
+// (server/etcdmain/config.go, server/embed/config.go, pkg/flags).
 
 #include <optional>
 #include <string>
@@ -31,39 +32,43 @@ namespace kvorum::server::flags {
 
 inline constexpr char kKvorumVersion[] = "0.1.0";
 
-// A log line to be written when the logger is ready.
+// A log line that is held until the logger is configured.
 struct LogLine {
   using Value = std::variant<std::string, std::vector<std::string>>;
   log::Level level = log::Level::kInfo;
   std::string message;
-  std::vector<std::pair<std::string, Value>> fields;  // at most two
+  std::vector<std::pair<std::string, Value>> fields;  // At most two.
 };
 
 struct Outcome {
-  // Set: start with it. Else end with exit_code.
+  // If this is set, the server starts with it. Otherwise the process exits with `exit_code`.
   std::optional<Config> config;
-  discovery::Options discovery;  // beside a config: how to find config->initial_cluster
+  // How to discover config->initial_cluster. Valid if `config` is set.
+  discovery::Options discovery;
   int exit_code = 0;
-  std::string out;  // for stdout
-  std::string err;  // for stderr
-  // --enable-pprof. Profiles are of the process, not of the member that `config` is for.
+  std::string out;  // Text for stdout.
+  std::string err;  // Text for stderr.
+  // --enable-pprof. It is not in `config`, because it applies to the process and not to the member.
   bool profiles = false;
 
-  // Lines that Parse has logged already: with etcd's initial logger, then with the configured one.
+  // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
+  // one.
   std::vector<LogLine> early_lines;
   std::vector<LogLine> lines;
-  // Where `lines` go; not set when the settings were never looked at or are bad: then to stderr.
+  // The logger for `lines`. If the log settings are invalid or were not reached, this is unset and
+  // the lines go to stderr.
   std::optional<log::Setup> log;
 };
 
-// Pure, but for reading the configuration file. `args` with the program's name, `environment` as
-// "NAME=value", `default_host` the address of this machine's default route or empty.
+// Has no side effects, apart from reading the configuration file. `args` includes the program name,
+// and `environment` has entries of the form "NAME=value". `default_host` is the source address of
+// the default route, or empty.
 Outcome ParseFlags(const std::vector<std::string>& args,
                    const std::vector<std::string>& environment,
                    const std::string& default_host = "");
 
-// The same for this process: reads its environment, sets up its logger, writes the log lines. out
-// and err are left to the caller.
+// Calls ParseFlags with this process's environment, installs the logger and writes the log lines.
+// The caller must print `out` and `err`.
 Outcome Parse(const std::vector<std::string>& args);
 
 }  // namespace kvorum::server::flags

@@ -1,8 +1,9 @@
 #pragma once
-// The syntax of Go's flag package: -x and --x are the same, "--x=v" or "--x v", a bool takes no
-// separate word, "--" and the first word that is no flag end the flags.
+// GoFlagSet: a command-line parser with the syntax of Go's flag package. -x and --x are equivalent.
+// A value is given as "--x=v" or "--x v", but a boolean flag accepts only the first form. Parsing
+// stops at "--" or at the first argument that is not a flag.
 //
-// Error texts and the moment of each error (the first ends parsing) are Go's.
+// As in Go, the first error stops parsing, and the messages are Go's.
 
 #include <functional>
 #include <map>
@@ -16,18 +17,19 @@ namespace kvorum::server::flags {
 
 class GoFlagSet {
  public:
-  // Takes a value's text; the message of its Status is what follows the colon in the error.
-  // The message of an Unimplemented status is the whole error, because the value is well-formed.
+  // Parses and stores a flag's value. An error's message is printed after the colon of Go's
+  // message. The message of an Unimplemented status is the whole error, because the value is
+  // well-formed.
   using Setter = std::function<Status(std::string_view)>;
 
   void Add(std::string_view name, bool is_bool, Setter set);
 
   struct Result {
-    bool help = false;               // -h or -help, which nobody defined
-    std::string error;               // empty: fine
-    std::vector<std::string> words;  // what stands behind the flags
+    bool help = false;               // True for -h or -help, unless they are defined as flags.
+    std::string error;               // Empty on success.
+    std::vector<std::string> words;  // The arguments after the flags.
   };
-  // `args` without the program's name.
+  // `args` does not include the program name.
   Result Parse(const std::vector<std::string>& args) const;
 
  private:

@@ -12,11 +12,11 @@ Status RangeError() { return absl::OutOfRangeError("value out of range"); }
 char Lower(char c) { return static_cast<char>(c | ('a' - 'A')); }
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Whether every underscore stands between digits, where a base prefix counts as one.
+// Returns true if every underscore is between two digits. A base prefix counts as a digit.
 bool UnderscoresAreFine(std::string_view s) {
   if (!s.empty() && (s[0] == '-' || s[0] == '+')) s.remove_prefix(1);
   bool hex = false;
-  char last = '^';  // '0' for a digit, '_', or something else
+  char last = '^';  // The previous character's class: '0' for a digit, '_', or any other value.
   if (s.size() >= 2 && s[0] == '0') {
     const char base = Lower(s[1]);
     if (base == 'b' || base == 'o' || base == 'x') {
@@ -39,7 +39,7 @@ bool UnderscoresAreFine(std::string_view s) {
   return last != '_';
 }
 
-// Takes the prefix off `digits` and says what base it means.
+// Removes the base prefix from `digits` and returns the base.
 uint64_t TakeBase(std::string_view* digits) {
   if (digits->empty() || digits->front() != '0') return 10;
   if (digits->size() >= 3) {
@@ -59,7 +59,7 @@ std::optional<uint64_t> DigitValue(char c) {
   return std::nullopt;
 }
 
-// As strconv.ParseUint with base 0. An overflow is reported before bad characters behind it.
+// Follows strconv.ParseUint with base 0. An overflow is reported before later invalid characters.
 StatusOr<uint64_t> ParseMagnitude(std::string_view text, uint64_t max) {
   if (text.empty()) return SyntaxError();
   std::string_view digits = text;

@@ -1,6 +1,6 @@
 #pragma once
-// Values as Go's flag and strconv packages read and print them, with their error texts. Operators
-// and scripts know these forms: 0x10, 1_000, T, "parse error".
+// Parses values as Go's flag and strconv packages do, with the same error messages. Operators and
+// scripts rely on forms such as 0x10, 1_000 and T, and on the message "parse error".
 
 #include <cstdint>
 #include <string>
@@ -11,15 +11,16 @@
 
 namespace kvorum::server::flags {
 
-// 1, t, T, TRUE, true, True and their opposites. InvalidArgument "parse error".
+// Accepts 1, t, T, TRUE, true, True and their opposites. Otherwise returns InvalidArgument "parse
+// error".
 StatusOr<bool> ParseGoBool(std::string_view text);
 
-// Base by prefix (0x, 0o, 0b, 0) and underscores between digits. InvalidArgument "parse error", or
-// OutOfRange "value out of range".
+// These accept a base prefix (0x, 0o, 0b, 0) and underscores between digits. They return
+// InvalidArgument "parse error" or OutOfRange "value out of range".
 StatusOr<int64_t> ParseGoInt(std::string_view text);
 StatusOr<uint64_t> ParseGoUint(std::string_view text);
 
-// The same with strconv's own words: `strconv.ParseUint: parsing "-1": invalid syntax`.
+// Like ParseGoUint, but with strconv's messages: `strconv.ParseUint: parsing "-1": invalid syntax`.
 StatusOr<uint32_t> ParseGoUint32(std::string_view text);
 
 }  // namespace kvorum::server::flags

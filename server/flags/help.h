@@ -5,11 +5,11 @@
 
 namespace kvorum::server::flags {
 
-// How to call the server; for stderr, also after a bad flag.
+// Returns the usage summary, which is printed for --help and after an invalid flag.
 std::string UsageText();
-// Every flag with its default; for stdout.
+// Returns the list of flags with their defaults, for --help.
 std::string FlagListText();
-// Four lines in etcd's form, of which tools read the first, and one of our own.
+// Returns four lines in etcd's format, of which tools parse the first, and then kvorum's version.
 std::string VersionText();
 
 }  // namespace kvorum::server::flags

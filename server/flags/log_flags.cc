@@ -44,7 +44,7 @@ Status ReadCount(const OrderedJson& value, std::string_view field, int64_t* coun
   if (!fits) return WrongType(value, field, "an integer");
   *count = value.get<int64_t>();
   if (*count >= 0) return absl::OkStatus();
-  // etcd takes it, and then loses every line.
+  // etcd accepts a negative value, and then loses every log line.
   return Invalid(StrCat("invalid log rotation config: ", field, " must not be negative"));
 }
 
@@ -55,7 +55,7 @@ Status ReadSwitch(const OrderedJson& value, std::string_view field, bool* on) {
 }
 
 Status ReadSetting(const std::string& key, const OrderedJson& value, log::Rotation* rotation) {
-  const std::string field = ToLower(key);  // Go's decoder takes any case
+  const std::string field = ToLower(key);  // Go's JSON decoder ignores the case of keys.
   if (value.is_null()) return absl::OkStatus();
   if (field == "maxsize") {
     int64_t megabytes = 0;
@@ -68,10 +68,10 @@ Status ReadSetting(const std::string& key, const OrderedJson& value, log::Rotati
   if (field == "maxbackups") return ReadCount(value, field, &rotation->backups_max);
   if (field == "localtime") return ReadSwitch(value, field, &rotation->local_time);
   if (field == "compress") return ReadSwitch(value, field, &rotation->compress);
-  return absl::OkStatus();  // unknown ones, too
+  return absl::OkStatus();  // Like Go's decoder, ignore unknown keys.
 }
 
-// Rotation is for one file. etcd counts the journal as one.
+// Rotation requires a single file among the outputs. etcd counts the journal as a file.
 Status CheckRotatedOutputs(const std::vector<std::string>& outputs) {
   const auto files = std::count_if(outputs.begin(), outputs.end(), [](const std::string& output) {
     return output != kDefaultOutput && output != "stderr" && output != "stdout";
@@ -130,7 +130,8 @@ log::Setup LogSetup(const FlagValues& values) {
   setup.outputs = LogOutputs(values);
   std::replace(setup.outputs.begin(), setup.outputs.end(), std::string(kDefaultOutput),
                std::string("stderr"));
-  if (Has(setup.outputs, kDiscard)) setup.outputs = {kDiscard};  // it swallows the others' lines
+  // /dev/null disables all other outputs.
+  if (Has(setup.outputs, kDiscard)) setup.outputs = {kDiscard};
   if (values.Bool("enable-log-rotation")) {
     setup.rotation = *ParseRotation(values.Text("log-rotation-config-json"));
   }
@@ -149,7 +150,7 @@ StatusOr<log::Rotation> ParseRotation(const std::string& json) {
     return Invalid(StrCat(kPrefix, "invalid character ",
                           GoQuoteByte(static_cast<unsigned char>(json[error.byte - 1])),
                           " at byte ", error.byte));
-  } catch (const OrderedJson::out_of_range&) {  // "1e999"
+  } catch (const OrderedJson::out_of_range&) {  // For example "1e999".
     return Invalid("invalid log rotation config: json: a number is out of range");
   }
   log::Rotation rotation;

@@ -1,7 +1,7 @@
 #pragma once
-// The flags of logging: --logger, --log-* and --enable-log-rotation.
+// Validates and converts the logging flags: --logger, --log-* and --enable-log-rotation.
 //
-// Follows etcd server/embed/config_logging.go, texts and order of its refusals included.
+// Follows etcd server/embed/config_logging.go, including its error messages and their order.
 
 #include <string>
 #include <vector>
@@ -12,19 +12,20 @@
 
 namespace kvorum::server::flags {
 
-// Checked before everything else. The level's name is left out: a bad one ends etcd in a panic.
+// Runs before all other validation. It does not check --log-level: etcd panics on an invalid level,
+// so the caller reports that separately.
 Status ValidateLogging(const FlagValues& values);
 
-// The level's name in lower case. zap takes any case, and nothing for "info".
+// Returns the level's name in lower case. As in zap, case is ignored and "" means "info".
 std::string LogLevel(const FlagValues& values);
 
-// As given; "default" if nothing is.
+// Returns the configured outputs, or "default" if there are none.
 std::vector<std::string> LogOutputs(const FlagValues& values);
 
-// REQUIRES: values are validated, and LogLevel(values) is a level.
+// REQUIRES: `values` is validated, and LogLevel(values) is a valid level.
 log::Setup LogSetup(const FlagValues& values);
 
-// --log-rotation-config-json.
+// Parses the value of --log-rotation-config-json.
 StatusOr<log::Rotation> ParseRotation(const std::string& json);
 
 }  // namespace kvorum::server::flags

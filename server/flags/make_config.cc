@@ -55,7 +55,7 @@ Duration ProgressInterval(const FlagValues& values, std::vector<LogLine>* log_li
   return kMinProgressInterval;
 }
 
-// The longer of both; what is shorter than the default is raised to it.
+// Returns the larger of the read and write timeouts, but at least the default.
 Duration RaftTimeout(const FlagValues& values, std::vector<LogLine>* log_lines) {
   Duration longest = Defaults().raft_timeout;
   for (const std::string flag : {"raft-read-timeout", "raft-write-timeout"}) {
@@ -67,7 +67,7 @@ Duration RaftTimeout(const FlagValues& values, std::vector<LogLine>* log_lines) 
   return longest;
 }
 
-// 0 stands for the default.
+// A value of 0 selects the default.
 Duration TokenTtl(const FlagValues& values) {
   constexpr uint64_t kMost = kLongestWait / std::chrono::seconds(1);
   const uint64_t seconds = values.Uint("auth-token-ttl");
@@ -118,8 +118,8 @@ Duration UnaryWarningDuration(const FlagValues& values) {
   return given == Duration::zero() ? Defaults().warning_unary_request_duration : given;
 }
 
-// The original's gRPC library adjusts these: without both times its own defaults hold, and it pings
-// no more often than once a second.
+// Mirrors the adjustments of etcd's gRPC library: its own defaults apply unless both the interval
+// and the timeout are positive, and it pings at most once a second.
 void KeepaliveTimes(const FlagValues& values, Config* config) {
   const Duration min_time = DurationOf(values, "grpc-keepalive-min-time");
   config->grpc_keepalive_min_time = min_time > Duration::zero() ? min_time : kGrpcMinTime;
@@ -130,7 +130,7 @@ void KeepaliveTimes(const FlagValues& values, Config* config) {
   config->grpc_keepalive_timeout = timeout;
 }
 
-// The only URL of `advertised` is the default's, and the first of `listening` is on every address.
+// Returns true if `advertised` is just the default URL and the first listen URL is on 0.0.0.0.
 bool WantsDefaultHost(const std::vector<std::string>& advertised, const std::string& initial,
                       const std::vector<std::string>& listening) {
   if (advertised != std::vector<std::string>{initial} || listening.empty()) return false;
@@ -144,7 +144,7 @@ void UseHost(const std::string& host, const std::string& listening, std::string*
                 SplitHostPort(ParseUrl(listening)->host)->port;
 }
 
-// Where connections to other members come from.
+// Chooses the source address for connections to peers.
 void FindMemberLocalAddress(Config* config, std::vector<LogLine>* lines) {
   const auto& urls = config->initial_advertise_peer_urls;
   lines->push_back({log::Level::kInfo,
@@ -224,7 +224,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   log.uncommitted_bytes = config.MemoryFor(log.uncommitted_bytes, 8);
   log.inflight_bytes = config.MemoryFor(log.inflight_bytes, 16);
   config.snap_db_on_stop = values.Bool("snap-db-on-stop");
-  // Negative ones mean the default, too.
+  // Negative values select the default, as 0 does.
   config.compaction_batch_limit =
       static_cast<size_t>(std::max<int64_t>(values.Int("compaction-batch-limit"), 0));
   config.compaction_sleep_interval =
@@ -253,8 +253,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   return config;
 }
 
-// Defaults that follow from other settings. Order matters: the cluster is made of the advertised
-// URLs.
+// The order matters, because the initial cluster is built from the advertised peer URLs.
 void DeriveDefaults(const std::string& default_host, Config* config, std::vector<LogLine>* lines) {
   bool used = false;
   auto& peers = config->initial_advertise_peer_urls;

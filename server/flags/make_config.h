@@ -1,5 +1,5 @@
 #pragma once
-// From validated flag values to a Config.
+// Builds a Config from validated flag values.
 
 #include <string>
 #include <vector>
@@ -10,11 +10,12 @@
 
 namespace kvorum::server::flags {
 
-// REQUIRES: values are validated. Warnings go to `lines`.
+// Appends warnings to `lines`. REQUIRES: `values` is validated.
 Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines);
 
-// Defaults that follow from other settings: the data directory and the cluster from the name, and
-// the advertised URLs from `default_host` (may be empty) when the server listens everywhere.
+// Fills in the defaults that depend on other settings. The data directory and the initial cluster
+// are derived from the name. If the server listens on 0.0.0.0, the advertised URLs use
+// `default_host`, unless that is empty.
 void DeriveDefaults(const std::string& default_host, Config* config, std::vector<LogLine>* lines);
 
 }  // namespace kvorum::server::flags

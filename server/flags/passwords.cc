@@ -8,7 +8,7 @@ constexpr std::string_view kMask = "***";
 }  // namespace
 
 std::string WithoutPassword(std::string_view flag, std::string_view value) {
-  size_t password = value.size();  // where it begins
+  size_t password = value.size();  // The offset at which the password begins.
   if (flag == "discovery-password") password = 0;
   if (const size_t colon = value.find(':'); flag == "discovery-user" && colon < value.size()) {
     password = colon + 1;

@@ -1,5 +1,5 @@
 #pragma once
-// Passwords among the flags, which the log does not show.
+// Masks passwords in flags and environment variables before they are logged.
 
 #include <string>
 #include <string_view>
@@ -7,10 +7,10 @@
 
 namespace kvorum::server::flags {
 
-// `value` of a flag with "***" for the password in it.
+// Returns the flag's `value` with any password replaced by "***".
 std::string WithoutPassword(std::string_view flag, std::string_view value);
 
-// The same of a command line.
+// Masks the passwords in a whole command line.
 std::vector<std::string> WithoutPasswords(std::vector<std::string> args);
 // Masks the value of "NAME=value" if the name ends in PASSWORD, like ETCD_ROOT_PASSWORD in
 // Bitnami's images.

@@ -8,7 +8,7 @@
 namespace kvorum::server::flags {
 namespace {
 
-// The TLS flags of one kind of port: those of peers begin with "peer-".
+// Reads the TLS flags of one kind of port. `prefix` is "peer-" for the peer port.
 tls::Options PortTls(const FlagValues& values, const std::string& prefix) {
   tls::Options options;
   options.cert_file = values.Text(prefix + "cert-file");

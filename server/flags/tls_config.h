@@ -1,5 +1,5 @@
 #pragma once
-// The flags of TLS, of clients and between members, as the ports take them.
+// Converts the client and peer TLS flags to tls::Options.
 
 #include <optional>
 #include <string>
@@ -10,10 +10,11 @@
 
 namespace kvorum::server::flags {
 
-// "TLS1.2" or "TLS1.3"; nothing for "". InvalidArgument with etcd's text.
+// Parses "TLS1.2" or "TLS1.3". Returns nullopt for "", and InvalidArgument with etcd's message for
+// anything else.
 StatusOr<std::optional<tls::Version>> TlsVersion(const std::string& text);
 
-// client_tls, peer_tls and what certificates are to be made. REQUIRES: values are validated.
+// Sets client_tls, peer_tls and the auto-TLS fields of `config`. REQUIRES: `values` is validated.
 void SetTls(const FlagValues& values, Config* config);
 
 }  // namespace kvorum::server::flags

@@ -13,7 +13,7 @@
 namespace kvorum::server::flags {
 namespace {
 
-// The text before `separator`, and the text behind it; `found` says whether it was there.
+// The text before and after a separator. `found` is false if the separator does not occur.
 struct Cut {
   std::string_view before;
   std::string_view after;
@@ -43,7 +43,7 @@ std::string_view Trim(std::string_view text) {
 
 bool IsAlnum(char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; }
 
-// "scheme:rest"; no scheme when the text does not begin like one.
+// Splits "scheme:rest". `found` is false if the text does not begin with a valid scheme.
 StatusOr<Cut> CutScheme(std::string_view text) {
   for (size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
@@ -129,7 +129,7 @@ Status ParseAuthority(std::string_view authority, Url* url) {
 // Parses the text between the scheme and the query, and appends it to url->text.
 Status ParseHierarchy(std::string_view rest, Url* url) {
   const bool has_scheme = !url->scheme.empty();
-  if (has_scheme && !rest.starts_with('/')) {  // "localhost:2379" is a scheme and opaque text
+  if (has_scheme && !rest.starts_with('/')) {  // "localhost:2379" is a scheme and opaque text.
     url->opaque = rest;
     url->text += rest;
     return absl::OkStatus();
@@ -162,7 +162,7 @@ StatusOr<Url> ParseWithoutFragment(std::string_view text) {
   return url;
 }
 
-// One element of a flag's list.
+// Parses and validates one element of a URL flag.
 StatusOr<Url> ParseServerUrl(std::string_view text) {
   ASSIGN_OR_RETURN(Url url, ParseUrl(text));
   if (url.is_unix()) return url;

@@ -1,6 +1,7 @@
 #pragma once
-// Lists of URLs as etcd takes them in flags: http, https, unix or unixs; for the first two a host,
-// a port and no path. Error texts are those of Go's net/url and of etcd client/pkg/types/urls.go.
+// Parses the URLs in etcd's flags. The scheme is http, https, unix or unixs. An http or https URL
+// must have the form host:port and no path. The error messages are those of Go's net/url and of
+// etcd client/pkg/types/urls.go.
 
 #include <string>
 #include <string_view>
@@ -12,11 +13,11 @@
 namespace kvorum::server::flags {
 
 struct Url {
-  std::string scheme;  // lower case
-  std::string host;    // decoded, with the port: "127.0.0.1:2379", "[fe80::1%eth0]:2379"
-  std::string path;    // decoded
-  std::string opaque;  // the text after the scheme if it has no leading slash, as in "unix:name"
-  std::string text;    // the whole URL as Go prints it; member IDs are hashes of this form
+  std::string scheme;  // In lower case.
+  std::string host;    // Decoded, with the port: "127.0.0.1:2379", "[fe80::1%eth0]:2379".
+  std::string path;    // Decoded.
+  std::string opaque;  // The text after the scheme if it has no leading slash, as in "unix:name".
+  std::string text;    // The whole URL as Go prints it. Member IDs are hashes of this form.
 
   bool is_unix() const { return scheme == "unix" || scheme == "unixs"; }
   // The file name of a unix socket.
@@ -24,30 +25,31 @@ struct Url {
 };
 
 struct HostPort {
-  std::string host;  // without brackets
+  std::string host;  // Without brackets.
   std::string port;
 };
 
-// The error that refuses a flag's value.
+// Returns the error for an invalid flag value.
 inline Status Invalid(std::string text) { return absl::InvalidArgumentError(std::move(text)); }
 
-// InvalidArgument when there is no port, or too many colons.
+// Splits "host:port". Returns InvalidArgument if the port is missing or there are too many colons.
 StatusOr<HostPort> SplitHostPort(std::string_view text);
 
-// One URL, any scheme. InvalidArgument `parse "x": why`.
+// Parses one URL with any scheme. Returns InvalidArgument of the form `parse "x": reason`.
 StatusOr<Url> ParseUrl(std::string_view text);
 
-// URLs separated by commas, sorted by text, without repetitions. Blanks around each are dropped.
+// Parses comma-separated URLs and ignores white space around each. Sorts and deduplicates them.
 StatusOr<std::vector<Url>> ParseUrls(std::string_view list);
-// The same of a list of its own, repetitions kept; an empty list is an InvalidArgument.
+// Like ParseUrls, but for a list, and keeps duplicates. Returns InvalidArgument for an empty list.
 StatusOr<std::vector<Url>> ParseUrlList(const std::vector<std::string>& list);
 
-// The texts.
+// Returns the `text` of each URL.
 std::vector<std::string> Texts(const std::vector<Url>& urls);
 
-// For addresses to listen on: an IP or "localhost". InvalidArgument with etcd's text.
+// Checks listen URLs, whose hosts must be IP addresses or "localhost". Returns InvalidArgument with
+// etcd's message.
 Status CheckBindUrls(const std::vector<std::string>& urls);
-// For addresses to tell others: a host must be there.
+// Checks advertised URLs, whose hosts must not be empty.
 Status CheckHostUrls(const std::vector<std::string>& urls);
 
 }  // namespace kvorum::server::flags

@@ -1,5 +1,5 @@
-// Checks of values against each other; see flag_values.h. The order decides which of several errors
-// is told, and is etcd's.
+// Checks the flag values for consistency; see flag_values.h. The checks run in etcd's order, so
+// that the same error is reported if there are several.
 
 #include <absl/strings/str_join.h>
 
@@ -39,7 +39,7 @@ Status ValidateUrls(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-// A flag has but these choices, a file may say anything.
+// The flag is restricted to these choices already, but a configuration file can contain any string.
 Status ValidateClusterState(const FlagValues& values) {
   const std::string& state = values.Text("initial-cluster-state");
   if (state == "new" || state == "existing") return absl::OkStatus();
@@ -47,7 +47,7 @@ Status ValidateClusterState(const FlagValues& values) {
 }
 
 Status ValidateDiscovery(const FlagValues& values) {
-  // An empty list that was given is a list of one empty endpoint.
+  // An explicitly empty list counts as a list with one empty endpoint.
   const bool endpoints = values.IsSet("discovery-endpoints");
   const bool service = !values.Text("discovery-srv").empty();
   const bool cluster = !values.Text("initial-cluster").empty() && !IsFound(values);
@@ -95,7 +95,7 @@ Status ValidateCompaction(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-// With less even an empty member would refuse what is asked of it.
+// Below the minimum, even an empty member would reject requests.
 Status ValidateMemory(const FlagValues& values) {
   const int64_t limit = values.Int("memory-limit-bytes");
   if (limit == 0 || limit >= kLeastMemoryLimitBytes) return absl::OkStatus();
@@ -140,7 +140,7 @@ Status ValidateTls(const FlagValues& values) {
   return absl::OkStatus();
 }
 
-// They go into the log, where an etcd of 3.7 would end at each start on what is not UTF-8.
+// These values are written to the Raft log. Invalid UTF-8 there makes etcd 3.7 exit at every start.
 Status ValidateTexts(const FlagValues& values) {
   for (const char* flag : {"name", "initial-advertise-peer-urls", "advertise-client-urls"}) {
     const std::string& text = values.Text(flag);

@@ -18,7 +18,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Aliases repeat what they name, and may do so over and over.
+// Limits alias expansion, which can otherwise grow exponentially.
 constexpr size_t kCopiedNodesMax = 100'000;
 constexpr size_t kDepthMax = 500;
 
@@ -28,7 +28,7 @@ std::string TextOf(const yaml_char_t* text) {
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
 }
 
-// libyaml's events of a text, one at a time.
+// Reads libyaml's parser events one at a time.
 class EventReader {
  public:
   explicit EventReader(std::string_view text) {
@@ -44,7 +44,7 @@ class EventReader {
   EventReader(const EventReader&) = delete;
   EventReader& operator=(const EventReader&) = delete;
 
-  // The event is there until the next call.
+  // The event remains valid until the next call.
   StatusOr<const yaml_event_t*> Next() {
     yaml_event_delete(&event_);
     if (ok_) ok_ = yaml_parser_parse(&parser_, &event_) != 0;
@@ -53,7 +53,7 @@ class EventReader {
   }
 
  private:
-  // With the line that Go's package names, which counts from 0 in errors of the parser.
+  // Reports the same line as Go's package, which counts from 0 in parser errors.
   Status Problem() const {
     const std::string what =
         parser_.problem == nullptr ? "unknown problem parsing YAML content" : parser_.problem;
@@ -94,21 +94,21 @@ class JsonBuilder {
       case YAML_MAPPING_END_EVENT:
         return Close();
       default:
-        return absl::OkStatus();  // the document's own
+        return absl::OkStatus();  // Stream and document events.
     }
   }
 
  private:
   struct Node {
     Json json;
-    size_t nodes = 1;  // with all below it
+    size_t nodes = 1;  // This node and all its descendants.
     size_t depth = 1;
   };
   struct OpenNode {
     Node node;
-    std::string anchor;              // empty: none
-    std::optional<std::string> key;  // of the value to come
-    bool merges = false;             // that value's keys are the map's own
+    std::string anchor;              // Empty if the node has no anchor.
+    std::optional<std::string> key;  // The key whose value comes next.
+    bool merges = false;             // True if that key is `<<`.
   };
 
   bool AwaitsKey() const {
@@ -163,7 +163,7 @@ class JsonBuilder {
 
   Status Add(Node node, const std::string& anchor) {
     if (!anchor.empty()) {
-      // A copy, too: anchors may stand within one another.
+      // Storing an anchor counts as a copy too, because anchors can be nested.
       RETURN_IF_ERROR(CountCopy(node));
       anchored_[anchor] = node;
     }
@@ -203,7 +203,7 @@ class JsonBuilder {
     if (!value.is_array() || !std::all_of(value.begin(), value.end(), is_map)) {
       return Error("map merge requires map or sequence of maps as the value");
     }
-    // Of several the first counts.
+    // Merge in reverse, so that the first mapping takes precedence.
     for (auto it = value.rbegin(); it != value.rend(); ++it) map->update(*it);
     return absl::OkStatus();
   }

@@ -1,10 +1,11 @@
 #pragma once
-// YAML as the JSON that etcd's reader of configuration files makes of it (sigs.k8s.io/yaml on
-// go.yaml.in/yaml/v2). So what looks like another type is one: by the rules of YAML 1.1 a plain
-// `yes` is true, `010` is 8, `1e3` is 1000 and `~` is null; in quotes they are texts.
+// Parses YAML into the JSON that etcd's configuration reader produces (sigs.k8s.io/yaml on
+// go.yaml.in/yaml/v2). Unquoted scalars are typed by the rules of YAML 1.1: `yes` is true, `010` is
+// 8, `1e3` is 1000 and `~` is null. Quoted scalars are strings.
 //
-// Of a key that comes twice the last counts; `<<` takes in the keys of other maps where it stands.
-// Bounded: by the text, by 500 levels, and by what aliases may add to that.
+// If a key occurs twice, the last value wins. `<<` merges the keys of other mappings at its
+// position. Memory use is bounded by the size of the input, a nesting limit of 500 levels, and a
+// limit on alias expansion.
 
 #include <string_view>
 
@@ -15,14 +16,14 @@
 namespace kvorum::server::flags {
 
 struct Yaml {
-  nlohmann::json json;  // null if there is nothing but comments
+  nlohmann::json json;  // Null if the text has only comments.
   // The same tree with each number and boolean as the string that the file has ("0123", "yes").
   nlohmann::json as_written;
-  bool more = false;  // something follows the first document, which alone was read
+  bool more = false;  // True if more input follows the first document. That input is ignored.
 };
 
-// InvalidArgument with what etcd says: "yaml: line 3: mapping values are not allowed in this
-// context". In some errors etcd's line is the one above.
+// Returns InvalidArgument with etcd's message, such as "yaml: line 3: mapping values are not
+// allowed in this context". As in etcd, some errors name the line before the faulty one.
 StatusOr<Yaml> ParseYaml(std::string_view text);
 
 }  // namespace kvorum::server::flags

@@ -18,7 +18,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr std::string_view kStandardTag = "tag:yaml.org,2002:";
-// Where Go's JSON package begins to write exponents.
+// Go's JSON package uses an exponent outside of this range.
 constexpr double kLeastWithExponent = 1e21;
 constexpr double kLeastWithoutExponent = 1e-6;
 
@@ -42,7 +42,7 @@ std::optional<Json> YamlConstant(std::string_view text) {
 
 std::optional<Json> YamlFloat(const std::string& text) {
   double value = 0;
-  // No names and no hexadecimal digits, which the function below would take as well.
+  // Reject "inf", "nan" and hexadecimal numbers, which SimpleAtod would accept.
   if (text.find_first_not_of("0123456789+-.eE") != std::string::npos) return std::nullopt;
   if (!absl::SimpleAtod(text, &value) || !std::isfinite(value)) return std::nullopt;
   return value;
@@ -74,7 +74,7 @@ std::string GoJsonNumber(double value) {
   char digits[64];
   const auto format = plain ? std::chars_format::fixed : std::chars_format::scientific;
   std::string text(digits, std::to_chars(digits, digits + sizeof(digits), value, format).ptr);
-  // "1e-07" is "1e-7" there.
+  // Go prints "1e-07" as "1e-7".
   if (const size_t zero = text.find("e-0"); zero != std::string::npos) text.erase(zero + 2, 1);
   return text;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The value that a scalar of YAML stands for. Follows go.yaml.in/yaml/v2 resolve.go.
+// Resolves a YAML scalar to a typed value. Follows go.yaml.in/yaml/v2 resolve.go.
 
 #include <string_view>
 
@@ -9,9 +9,10 @@
 
 namespace kvorum::server::flags {
 
-// `tag`: "?" for a plain scalar without one, "!" for one in quotes, else in full
-// ("tag:yaml.org,2002:int"). A number that Go's JSON prints without point and exponent is an
-// integer. InvalidArgument if the text does not fit the tag, or JSON has no such number.
+// `tag` is "?" for an untagged plain scalar, "!" for a quoted one, or else the full tag
+// ("tag:yaml.org,2002:int"). A number that Go's JSON prints without a decimal point or an exponent
+// becomes an integer. Returns InvalidArgument if the text does not match the tag, or if JSON cannot
+// represent the number.
 StatusOr<nlohmann::json> ResolveScalar(std::string_view text, std::string_view tag);
 
 }  // namespace kvorum::server::flags
