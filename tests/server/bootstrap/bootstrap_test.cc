@@ -55,7 +55,7 @@ TEST_F(BootstrapTest, ContradictingSettingsAreRefused) {
                                "missing from --initial-advertise-peer-urls=http://10.0.0.9:2380"));
 }
 
-// The log that a member begins with holds the URLs of all, and is not written a second time.
+// The initial WAL holds the URLs of all members, and is never rewritten.
 TEST_F(BootstrapTest, AUrlOfAnotherMemberThatIsNoneIsRefused) {
   config().initial_cluster = "default=http://localhost:2380,b=h2:2380";
   EXPECT_EQ(ErrorText(),
@@ -123,7 +123,8 @@ TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) 
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
   member_.Stop();
-  const uint64_t tail_bytes = wal::kSegmentBytes;  // reserved behind the log, which needs little
+  // Preallocated for the WAL, which uses little of it.
+  const uint64_t tail_bytes = wal::kSegmentBytes;
   const uint64_t used = member_.env.UsedBytes() - tail_bytes;
   for (const uint64_t free : {0, 1000, 10'000, 100'000, 1'000'000}) {
     member_.env.SetDiskBytes(used + free);
@@ -136,7 +137,7 @@ TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) 
                                           "needed\\)\\. Free disk space.*"));
     }
   }
-  // With room for the store alone beside the log's, the log keeps its own.
+  // If there is enough disk space for the backend, the WAL keeps its preallocated space.
   member_.env.SetDiskBytes(used + tail_bytes + 1'500'000);
   {
     const auto recovered = Boot();
@@ -191,7 +192,7 @@ TEST_F(BootstrapTest, ALogThatLacksWhatTheStoreHasAppliedIsRefused) {
   EXPECT_THAT(ErrorText(), ::testing::HasSubstr("has lost its last segment, or is an older copy"));
 }
 
-// The log writes its commit index down later than the store what it has applied.
+// The commit index in the WAL can lag behind the backend's applied index.
 TEST_F(BootstrapTest, WhatTheStoreHasAppliedIsCommitted) {
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
@@ -212,7 +213,7 @@ TEST_F(BootstrapTest, WhatTheStoreHasAppliedIsCommitted) {
 
 class ReleasedLogTest : public BootstrapTest {
  protected:
-  // Works until a snapshot of its own is recorded.
+  // Writes until the member has recorded a snapshot.
   void SetUp() override {
     config().snapshot_count = 10;
     member_.OpenAndWaitReady();
@@ -288,7 +289,7 @@ TEST_F(ReleasedLogTest, StoreThatLagsBehindTheLogIsRefused) {
   EXPECT_THAT(ErrorText(), ::testing::HasSubstr("begins only after entry"));
 }
 
-// A comparison of members covers this row, also where there are no users yet.
+// Hash comparisons between members cover this record, even if there are no users yet.
 TEST_F(ReleasedLogTest, NewStoreIsAtTheFirstRevisionOfUsers) {
   member_.Stop();
   const mvcc::StoreDirOptions options{

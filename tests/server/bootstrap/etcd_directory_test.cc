@@ -35,7 +35,7 @@ LogEntry PutEntry(uint64_t index, const std::string& key, const std::string& val
   return {.term = Term(2), .index = Index(index), .data = SharedBytes(request.SerializeAsString())};
 }
 
-// As an etcd that was killed leaves it: the log goes on to entry 4, the database has applied 3.
+// Simulates a killed etcd: the WAL ends at entry 4, and the bbolt file has applied entry 3.
 class EtcdDirectoryTest : public ::testing::Test {
  protected:
   static Buckets Database(const std::string& version = "3.7.0") {
@@ -84,7 +84,7 @@ class EtcdDirectoryTest : public ::testing::Test {
     EXPECT_FALSE(member.env.Exists(kLeftDatabase));
     EXPECT_FALSE(member.env.Exists(std::string(kKept) + ".tmp"));
   }
-  // Everything below the directory, by path.
+  // Returns the contents of all files under the directory, by path.
   static std::map<std::string, std::string> Files(Env& env, const std::string& dir) {
     std::map<std::string, std::string> files;
     const std::vector<std::string> names = env.List(dir).value();
@@ -150,7 +150,7 @@ TEST_F(EtcdDirectoryTest, AnInterruptedStartIsBegunAnewOrFinished) {
   }
 }
 
-// It notes its release and the term some seconds after its start.
+// etcd records its storage version and the term only a few seconds after it starts.
 TEST_F(EtcdDirectoryTest, AYoungDatabaseWillDo) {
   Buckets database = Database("");
   database["meta"].erase("term");

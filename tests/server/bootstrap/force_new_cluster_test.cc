@@ -1,4 +1,4 @@
-// --force-new-cluster: one member of three goes on alone, with its data.
+// Tests --force-new-cluster, with which one of three members continues alone with its data.
 
 #include "server/bootstrap/force_new_cluster.h"
 
@@ -17,7 +17,7 @@ using testing::StartsWith;
 
 class ForceNewClusterTest : public ::testing::Test {
  protected:
-  // Three members with some data, of which all but the one returned are lost for good.
+  // Starts three members with some data, and permanently loses all but the one returned.
   size_t LoseTwo(bool keep_leader = false) {
     cluster_.OpenAndWaitReady();
     for (int i = 0; i < 30; ++i) Put(cluster_.leader(), "k" + std::to_string(i), "v");
@@ -54,7 +54,7 @@ class ForceNewClusterTest : public ::testing::Test {
     EXPECT_EQ(members[0].peer_urls, std::vector<std::string>{ClusterHarness::UrlOf(i)});
     EXPECT_FALSE(members[0].is_learner);
   }
-  // A log of this member, of which one entry is known to be committed.
+  // Writes a WAL for this member in which only the first entry is known to be committed.
   void WriteLog(Env& env, const std::vector<LogEntry>& entries) {
     const auto wal =
         wal::Wal::Create(env, "/data/member/wal", {.node = id_, .cluster = cluster_id_});
@@ -62,7 +62,7 @@ class ForceNewClusterTest : public ::testing::Test {
     ASSERT_OK((*wal)->Append({.term = entries.back().term, .commit = Index(1)}, entries));
     ASSERT_OK((*wal)->Close());
   }
-  // One more member, added by the one that is alone.
+  // Adds a member to the single-member cluster.
   size_t AddTo(size_t i) {
     MemberChange change;
     change.kind = MemberChange::Kind::kAdd;
@@ -93,7 +93,7 @@ TEST_F(ForceNewClusterTest, AFollowerGoesOnAloneWithItsData) {
   EXPECT_EQ(cluster_.Get(i, "after"), "1");
 }
 
-// As where the flag was left in a unit.
+// Simulates a flag that was left in a systemd unit.
 TEST_F(ForceNewClusterTest, EachStartWithItNamesTheMembersItRemoves) {
   const size_t i = LoseTwo();
   const auto warning = [&] {
@@ -170,7 +170,7 @@ TEST_F(ForceNewClusterTest, OthersJoinAgain) {
   Put(cluster_.leader(), "without the first", "1");
 }
 
-// Nobody is left to say whether the lost members had it, so it may have been acknowledged.
+// The lost members may have had the entry, so it may have been acknowledged.
 TEST_F(ForceNewClusterTest, WhatIsNotKnownToBeCommittedCounts) {
   cluster_.OpenAndWaitReady();
   const size_t i = cluster_.leader();
@@ -217,7 +217,7 @@ TEST_F(ForceNewClusterTest, AnUncommittedRemovalOfItselfDoesNotCount) {
   EXPECT_EQ(cluster_.Get(i, "a"), "1");
 }
 
-// A unit file that keeps the flag: what is acknowledged by the member alone outlives power cuts.
+// If a unit file keeps the flag, writes that the single member acknowledged survive power failures.
 TEST_F(ForceNewClusterTest, AMemberThatIsAloneLosesNothingByAFlagLeftOn) {
   const size_t i = LoseTwo();
   OpenAndLead(i, /*force=*/true);
@@ -238,7 +238,7 @@ TEST_F(ForceNewClusterTest, ANewMemberStartsAsWithoutIt) {
 
 class ForcedLearnerTest : public ForceNewClusterTest {
  protected:
-  // A learner, and a voter that is lost; both know of each other.
+  // Sets up a learner and a voter that will be lost. Each knows of the other.
   ForcedLearnerTest() {
     cluster_.nodes.resize(1);
     cluster_.nodes[0]->config.initial_cluster =
@@ -271,7 +271,7 @@ TEST_F(ForcedLearnerTest, BecomesTheVoter) {
   EXPECT_EQ(cluster_.Get(1, "a"), "1");
 }
 
-// It was told that it is added, joined, and the others were lost before it heard anything.
+// The member was added and has joined, but the others were lost before it received any entry.
 TEST_F(ForcedLearnerTest, AMemberThatNeverHeardOfTheLogIsAloneAndEmpty) {
   cluster_.OpenAndWaitReady();
   cluster_id_ = cluster_.at(0).cluster_id();
@@ -295,7 +295,7 @@ TEST_F(ForceNewClusterTest, ARemovedMemberIsRefused) {
               HasSubstr("the member has been permanently removed from the cluster"));
 }
 
-// Its log was put back from a copy that is older than the store. The right one makes up for it.
+// The WAL was restored from a copy that is older than the backend. The correct WAL repairs that.
 TEST_F(ForceNewClusterTest, ALogThatEndsBeforeTheStoreIsRefusedAndLeftAlone) {
   const size_t i = LoseTwo();
   OpenAndLead(i, /*force=*/true);
@@ -332,8 +332,8 @@ TEST_F(ForceNewClusterTest, ALogWithOtherEntriesThanTheStoreHasIsRefused) {
               HasSubstr("has applied: the WAL is damaged"));
 }
 
-// Wherever the power goes, the directory starts again: as it was, or alone; and forced once more it
-// is alone.
+// After a power failure at any point, the member starts in either the old cluster or the new one.
+// Another start with the flag always leaves it alone.
 TEST(ForceNewClusterCrashTest, PowerCutsLeaveADirectoryThatStarts) {
   struct PowerCut {};
   bool whole = false;

@@ -8,7 +8,8 @@
 namespace kvorum::server {
 namespace {
 
-// Whatever a power cut has left: a start needs the initial cluster or it does not.
+// After a power failure at any point, HasMember must tell whether a start needs the initial
+// cluster.
 TEST(HasMemberTest, IsTrueWhenAStartNeedsNoInitialCluster) {
   int with = 0, without = 0, completed = 0;
   for (int64_t calls = 1; completed < 3; ++calls) {

@@ -23,7 +23,7 @@ using mvcc::boltfile::Buckets;
 using ::testing::HasSubstr;
 
 constexpr char kDatabase[] = "/data/member/snap/db";
-constexpr char kUser[] = "\x0a\x04user";  // an authpb.User
+constexpr char kUser[] = "\x0a\x04user";  // An authpb.User.
 
 std::string BigEndian(uint64_t number) {
   std::string bytes;
@@ -31,7 +31,7 @@ std::string BigEndian(uint64_t number) {
   return bytes;
 }
 
-// Of a former cluster: a leased key, a user, and members who are not to come back.
+// Returns a former cluster's data: a leased key, a user, and members that must not be restored.
 Buckets FormerDatabase() {
   mvcc::KeyValueView kv{.key = "a",
                         .create_revision = Revision(7),
@@ -72,7 +72,7 @@ class RestoredDirectoryTest : public ::testing::Test {
   StatusOr<Recovered> Boot(MemberHarness& member) {
     return Bootstrap(member.config, member.env, member.clock);
   }
-  // The database, as another tool would have left it there.
+  // Writes the bbolt file as another tool would have left it.
   void PutDatabase(const Buckets& buckets) {
     ASSERT_OK(member_.env.WriteFile(kDatabase, *mvcc::boltfile::WriteImage(buckets)));
     member_.env.SyncEverything();
@@ -114,7 +114,7 @@ TEST_F(RestoredDirectoryTest, TheMembershipIsTheLogs) {
   EXPECT_EQ(*recovered->backend->Get(mvcc::Bucket::kAuthUsers, "user"), kUser);
 }
 
-// Debian's etcdctl leaves the former members' rows, and no term.
+// Debian's etcdctl keeps the former members' records and writes no term.
 TEST_F(RestoredDirectoryTest, ADatabaseAsRelease34LeavesItWillDo) {
   Restore(member_, FormerDatabase());
   Buckets database = FormerDatabase();
@@ -124,7 +124,7 @@ TEST_F(RestoredDirectoryTest, ADatabaseAsRelease34LeavesItWillDo) {
   auto recovered = Boot(member_);
   ASSERT_OK(recovered);
   ExpectNewMembershipAlone(*recovered);
-  recovered = absl::CancelledError();  // closes it
+  recovered = absl::CancelledError();  // Closes the member's files.
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Value("a"), "1");
 }
@@ -148,7 +148,7 @@ TEST_F(RestoredDirectoryTest, AnInterruptedFirstStartIsBegunAnew) {
 
 TEST_F(RestoredDirectoryTest, AFirstStartWithoutRoomSaysWhatItNeedsAndLosesNothing) {
   Restore(member_, FormerDatabase());
-  // The log leaves to the store what it has reserved: all of its file but a few records.
+  // The WAL gives its preallocated space, which is nearly its whole file, to the backend.
   const auto log = member_.env.Stat("/data/member/wal/0000000000000000-0000000000000000.wal");
   ASSERT_OK(log);
   member_.env.SetDiskBytes(member_.env.UsedBytes() - log->size + 10'000);
@@ -208,7 +208,7 @@ TEST_F(RestoredDirectoryTest, ARestoreThatWasCutShortIsNotStartedOn) {
   Restore(member_, FormerDatabase());
   ASSERT_OK(member_.env.RemoveAll("/data/member/wal"));
   EXPECT_THAT(std::string(Boot(member_).status().message()), HasSubstr("no WAL segment"));
-  // etcdutl makes the log before it is filled.
+  // etcdutl creates the WAL before it writes the entries.
   ASSERT_OK(wal::Wal::Create(
       member_.env, "/data/member/wal",
       {.node = MemberId(0x8e9e05c52164694d), .cluster = ClusterId(0xcdf818194e3a8c32)}));

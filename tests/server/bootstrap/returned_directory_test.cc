@@ -11,7 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-// Members that are stopped with --snap-db-on-stop, and what may happen until they start again.
+// Tests changes to the directory between a stop with --snap-db-on-stop and the next start.
 class ReturnedDirectoryTest : public ::testing::Test {
  protected:
   using Buckets = mvcc::boltfile::Buckets;
@@ -35,7 +35,7 @@ class ReturnedDirectoryTest : public ::testing::Test {
     ASSERT_OK(member.env.WriteFile(kFile, *mvcc::boltfile::WriteImage(rows)));
     member.env.SyncEverything();
   }
-  // As somebody does who opens the file with bbolt: the last row of the history gets this value.
+  // Simulates an edit with bbolt, which sets the latest key revision to this value.
   static void Edit(MemberHarness& member, const std::string& value) {
     Buckets rows = Rows(member);
     std::string& row = rows["key"].rbegin()->second;
@@ -59,7 +59,7 @@ class ReturnedDirectoryTest : public ::testing::Test {
     EXPECT_FALSE(member.env.Exists(kFile));
     EXPECT_FALSE(member.env.Exists(kNumber));
   }
-  // Both the database's index and the store's are named, and what to do.
+  // Expects an error with the indexes of the bbolt file and the backend, and with the next step.
   void ExpectRefused(uint64_t database, uint64_t store, const std::string& reason) {
     const std::string before = *member_.env.ReadFile(kFile);
     const Status refused = member_.Open();
@@ -106,7 +106,7 @@ TEST_F(ReturnedDirectoryTest, AChangedDatabaseTakesThePlaceOfTheStore) {
   EXPECT_EQ(member_.Value("b"), "2");
 }
 
-// As an etcd that has served and was killed: the log goes on behind the database.
+// Simulates an etcd that ran and was killed, so the WAL is ahead of the bbolt file.
 TEST_F(ReturnedDirectoryTest, TheLogIsAppliedToADatabaseThatIsBehind) {
   Serve(member_, "1");
   const Buckets older = Rows(member_);
@@ -186,7 +186,7 @@ TEST_F(ReturnedDirectoryTest, AStoreWithoutItsNameFileSurvivesADamagedDatabase) 
   EXPECT_TRUE(member_.env.Exists("/data/member/store-0/CURRENT"));
 }
 
-// It ends at once, as the log does not begin at the beginning.
+// That etcd exits immediately, because the WAL does not begin at the first entry.
 TEST_F(ReturnedDirectoryTest, AnEtcdThatHasWrittenNothingLeavesNoTrace) {
   Serve(member_, "1");
   for (const std::string& begun : {std::string(), *mvcc::boltfile::WriteImage({}),
@@ -198,7 +198,7 @@ TEST_F(ReturnedDirectoryTest, AnEtcdThatHasWrittenNothingLeavesNoTrace) {
   }
 }
 
-// Whoever writes the file while the member serves, and however far it gets: the store counts.
+// However far a running member gets in writing the file, the backend remains authoritative.
 TEST_F(ReturnedDirectoryTest, AKillWhileTheDatabaseIsWrittenChangesNothing) {
   int whole = 0;
   for (int64_t calls = 1; whole < 2; ++calls) {
@@ -207,7 +207,7 @@ TEST_F(ReturnedDirectoryTest, AKillWhileTheDatabaseIsWrittenChangesNothing) {
     ASSERT_EQ(member.Put("a", "1"), Error::kOk);
     const DataPaths paths = DataPaths::Of(member.config);
     std::shared_ptr<mvcc::Store> store = member.server->state().store().Get();
-    ASSERT_OK(WriteEtcdDatabase(member.env, paths, *store));  // which another takes the place of
+    ASSERT_OK(WriteEtcdDatabase(member.env, paths, *store));  // This file is replaced below.
     ASSERT_EQ(member.Put("a", "2"), Error::kOk);
     member.env.FailFromNthCall(FaultEnv::Op::kAny, calls, absl::InternalError("power cut"));
     if (WriteEtcdDatabase(member.env, paths, *store).ok()) ++whole;
