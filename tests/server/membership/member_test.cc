@@ -8,7 +8,7 @@
 namespace kvorum::server {
 namespace {
 
-// Known from members that etcd made.
+// The expected IDs come from members that etcd created.
 TEST(MemberIdTest, KnownIds) {
   EXPECT_EQ(HexId(ComputeMemberId({"http://localhost:2380"}, "etcd-cluster")), "8e9e05c52164694d");
   EXPECT_EQ(HexId(ComputeMemberId({"http://127.0.0.1:32380"}, "tokA")), "1db8d0a63835fc76");

@@ -63,7 +63,7 @@ TEST_F(MembershipTest, AddRemoveUpdatePromoteRules) {
   EXPECT_EQ(Remove(9), Error::kMemberNotFound);
   EXPECT_EQ(Remove(2), Error::kOk);
   EXPECT_EQ(Remove(2), Error::kMemberNotFound);
-  EXPECT_EQ(Add(2, "http://b"), Error::kMemberNotFound);  // an id never comes back
+  EXPECT_EQ(Add(2, "http://b"), Error::kMemberNotFound);  // A removed ID cannot be reused.
   EXPECT_TRUE(members_.IsRemoved(MemberId(2)));
 }
 
@@ -100,7 +100,7 @@ TEST_F(MembershipTest, RowsAreReadBack) {
   EXPECT_EQ(*version, "3.7.0");
 }
 
-// The row is Go's JSON.
+// The record is in Go's JSON format.
 TEST_F(MembershipTest, DowngradeIsReadBack) {
   const auto row = [this] { return *backend_->batch().Get(mvcc::Bucket::kCluster, "downgrade"); };
   const auto read_back = [this](const Membership& members) {
@@ -123,7 +123,7 @@ TEST_F(MembershipTest, DowngradeIsReadBack) {
   EXPECT_FALSE(read_back(members_).enabled);
 }
 
-// The schema of 3.5 does not say which it is.
+// The 3.5 schema has no storage version.
 TEST_F(MembershipTest, StorageVersionGoesBackWithTheClusters) {
   members_.ApplyClusterVersion("3.6.0", backend_->batch());
   EXPECT_EQ(members_.storage_version(), "3.6.0");

@@ -9,14 +9,14 @@ namespace {
 
 constexpr MemberId kLocal(1);
 
-// Voters 1, 2, .. of which the first is this member; all have started and are connected but for
-// those named.
+// A cluster of voters 1, 2, ..., where 1 is the local member. All have started and are connected,
+// except for those listed.
 struct Case {
   uint64_t voters = 3;
   std::set<uint64_t> not_started = {};
-  std::set<uint64_t> down = {};       // and so not connected
-  std::set<uint64_t> too_young = {};  // reachable, but not for long enough
-  uint64_t learners = 0;              // behind the voters
+  std::set<uint64_t> down = {};       // Unreachable, and therefore not connected.
+  std::set<uint64_t> too_young = {};  // Reachable, but not for long enough.
+  uint64_t learners = 0;              // Their IDs follow those of the voters.
 
   ReconfigView View() const {
     ReconfigView view;
