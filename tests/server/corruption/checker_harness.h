@@ -1,6 +1,6 @@
 #pragma once
-// For tests of the checks that compare members: rounds on a clock that stands still, with other
-// members that are a table.
+// A harness for the corruption checkers, with a manual clock and fake peers that respond from a
+// table.
 
 #include <gtest/gtest.h>
 
@@ -29,7 +29,7 @@ class FakePeers final : public PeerHashes {
     }
   }
 
-  std::map<int64_t, std::vector<PeerHash>> answers;  // by revision
+  std::map<int64_t, std::vector<PeerHash>> answers;  // By revision.
   std::vector<int64_t> asked;
   bool hold = false;
   OnAnswers held;
@@ -47,7 +47,7 @@ class CheckerTest : public ::testing::Test {
     while (stage_.Step(Wait::kNo)) {
     }
   }
-  // The log lines written in that time.
+  // Advances the clock and returns the log lines written meanwhile.
   std::string Round(Duration time = kInterval) {
     testing::internal::CaptureStderr();
     clock_.Advance(time);
@@ -59,7 +59,7 @@ class CheckerTest : public ::testing::Test {
   JobStage stage_{clock_};
   bool leads_ = true;
   FakePeers peers_;
-  std::vector<uint64_t> alarms_;  // raised, for these members
+  std::vector<uint64_t> alarms_;  // The members for which alarms were raised.
 };
 
 }  // namespace kvorum::server

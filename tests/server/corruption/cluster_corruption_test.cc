@@ -1,4 +1,4 @@
-// Members of a cluster, one of which has a row that differs: found while they run, and at a start.
+// Tests that a member with one corrupt record is detected, both at run time and at startup.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -23,7 +23,7 @@ class ClusterCorruptionTest : public ::testing::Test {
   void Put(const std::string& key, const std::string& value) {
     ASSERT_EQ(cluster_.Put(cluster_.leader(), key, value), Error::kOk);
   }
-  // Another value in one row of the history. Nobody is told.
+  // Silently changes the value of one key revision.
   void Damage(size_t i) {
     cluster_.StepFor(std::chrono::milliseconds(300));
     mvcc::Backend& backend = cluster_.at(i).state().store()->backend();
@@ -45,7 +45,7 @@ class ClusterCorruptionTest : public ::testing::Test {
     }
     return members;
   }
-  // The log lines that the follower writes when it starts again.
+  // Restarts the follower and returns the log lines of its start.
   std::string Restart(Status* status) {
     cluster_.Stop(follower_);
     testing::internal::CaptureStderr();
@@ -79,7 +79,7 @@ TEST_F(ClusterCorruptionTest, AFollowerIsFoundAndTheClusterRefusesWrites) {
   EXPECT_EQ(cluster_.Get(cluster_.leader(), "k1"), "v");
 }
 
-// The leader cannot tell who is wrong, and suspects the others.
+// The leader cannot tell which member is corrupt, and blames a peer.
 TEST_F(ClusterCorruptionTest, ADamagedLeaderRaisesTheAlarmForAnother) {
   Start(CheckOften);
   Damage(cluster_.leader());

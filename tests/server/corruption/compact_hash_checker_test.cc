@@ -1,4 +1,4 @@
-// Rounds of the check on a clock that stands still, with other members that are a table.
+// Runs the check with a manual clock and fake peers that respond from a table.
 
 #include "server/corruption/compact_hash_checker.h"
 
@@ -32,7 +32,7 @@ class CompactHashCheckerTest : public CheckerTest {
         .raise_corrupt = [this](MemberId id) { alarms_.push_back(id.value()); }});
     Run(*checker_);
   }
-  // All of members 2, 3, ... say that about revision 20, compacted at 10 before.
+  // Sets the hashes that members 2, 3, ... report for revision 20, with compact revision 10.
   void Answer(const std::vector<std::optional<uint32_t>>& hashes) {
     auto& answers = peers_.answers[20];
     for (size_t i = 0; i < hashes.size(); ++i) {

@@ -1,4 +1,4 @@
-// Rounds of the check on a clock that stands still, with other members that are a table.
+// Runs the check with a manual clock and fake peers that respond from a table.
 
 #include "server/corruption/periodic_checker.h"
 
@@ -35,16 +35,16 @@ class PeriodicCheckerTest : public CheckerTest {
         .raise_corrupt = [this](MemberId id) { alarms_.push_back(id.value()); }});
     Run(*checker_);
   }
-  // Answer of a member with this hash at revision 20, which is its last one or not.
+  // Sets a peer's hash at revision 20, and its current revision.
   void Answer(uint64_t id, const CompactionHash& hash, int64_t current) {
     peers_.answers[20].push_back({.id = MemberId(id), .hash = hash, .current = Revision(current)});
   }
-  // The leader's hash of revision 20, before and after the others are asked.
+  // Sets the leader's hashes at revision 20, before and after it queries its peers.
   void Own(const CompactionHash& first, const CompactionHash& second) {
     own_ = {{.hash = first}, {.hash = second}};
   }
 
-  std::vector<PeriodicChecker::OwnHash> own_ = {{.hash = HashOf(7, 20)}};  // the last one stays
+  std::vector<PeriodicChecker::OwnHash> own_ = {{.hash = HashOf(7, 20)}};  // The last one repeats.
   Error catch_up_ = Error::kOk;
   std::unique_ptr<PeriodicChecker> checker_;
 };
