@@ -20,7 +20,7 @@ void DropCapabilities() {
   if (syscall(SYS_capset, &header, none) != 0) std::abort();
 }
 
-// Of /proc/self/status; "" if it is not there.
+// Returns a field of /proc/self/status, or "" if it is missing.
 std::string OfThisProcess(const std::string& name) {
   std::ifstream status("/proc/self/status");
   for (std::string line; std::getline(status, line);) {
@@ -38,7 +38,7 @@ bool MayLockAnything() {
   return limit.rlim_max == RLIM_INFINITY || (capabilities >> CAP_IPC_LOCK & 1) != 0;
 }
 
-// Each is a process of its own, with which locks and limits end.
+// Each of these runs in its own process, so that memory locks and limits do not affect other tests.
 [[noreturn]] void LockUnderALimit() {
   const rlimit limit = {.rlim_cur = 1 << 20, .rlim_max = 1 << 20};
   setrlimit(RLIMIT_MEMLOCK, &limit);
