@@ -1,4 +1,4 @@
-// Calls to a discovery service that has several endpoints and wants to know its users.
+// Tests RPCs to a discovery service that has several endpoints and requires authentication.
 
 #include "server/discovery/grpc_registry.h"
 
@@ -24,7 +24,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// One key at a time is enough for it.
+// A fake discovery service that handles only one key at a time.
 class FakeService : public etcdserverpb::KV::Service,
                     public etcdserverpb::Auth::Service,
                     public etcdserverpb::Watch::Service {
@@ -43,7 +43,7 @@ class FakeService : public etcdserverpb::KV::Service,
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port_); }
 
   std::atomic<int> calls = 0;
-  std::string token;  // that calls must carry; empty: none
+  std::string token;  // The token that RPCs must carry. Empty if none is required.
   std::string password = "secret";
 
  private:
@@ -88,7 +88,7 @@ class FakeService : public etcdserverpb::KV::Service,
     response->set_token(token);
     return grpc::Status::OK;
   }
-  // Sends a row for each revision from the one that was asked for on.
+  // Sends one event per revision, starting at the requested revision.
   grpc::Status Watch(grpc::ServerContext*,
                      grpc::ServerReaderWriter<etcdserverpb::WatchResponse,
                                               etcdserverpb::WatchRequest>* stream) override {
@@ -112,7 +112,7 @@ class FakeService : public etcdserverpb::KV::Service,
   std::unique_ptr<grpc::Server> server_;
 };
 
-// A port that refuses connections for as long as this is there.
+// A port that refuses connections for the lifetime of this object.
 class ClosedPort {
  public:
   ClosedPort() : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
@@ -134,7 +134,7 @@ class ClosedPort {
 };
 
 ServiceOptions Asking(std::vector<std::string> endpoints) {
-  // Long: a busy machine is no fault.
+  // The timeouts are long so that a busy host does not fail the test.
   return {.endpoints = std::move(endpoints),
           .dial_timeout = std::chrono::seconds(30),
           .request_timeout = std::chrono::seconds(30)};

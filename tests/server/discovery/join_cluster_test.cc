@@ -26,7 +26,7 @@ std::string PeersOf(int id) {
   return name + "=http://" + name + ":2380";
 }
 
-// A service in memory. Other members enter themselves when somebody waits for them.
+// An in-memory discovery service. Other members register while a caller waits for them.
 class FakeRegistry : public Registry {
  public:
   void Enter(const std::string& key, const std::string& value) {
@@ -72,8 +72,8 @@ class FakeRegistry : public Registry {
     }
   }
 
-  std::deque<int> later;        // come during a Watch, which then breaks off
-  std::deque<Status> failures;  // of the next calls
+  std::deque<int> later;        // These register during a Watch, which then fails.
+  std::deque<Status> failures;  // The results of the next calls.
 
  private:
   Status NextFailure() {
@@ -84,7 +84,7 @@ class FakeRegistry : public Registry {
   }
 
   std::map<std::string, RegistryRow> rows_;
-  std::vector<RegistryRow> history_;  // by revision, from 1 on
+  std::vector<RegistryRow> history_;  // By revision, starting at 1.
   int64_t revision_ = 0;
 };
 
@@ -101,7 +101,7 @@ class JoinClusterTest : public ::testing::Test {
   std::string Refusal(int id) { return std::string(Join(id).status().message()); }
 
   FakeRegistry registry_;
-  std::vector<int64_t> pauses_;  // in seconds
+  std::vector<int64_t> pauses_;  // In seconds.
   std::function<void()> on_pause_;
 };
 
@@ -134,7 +134,7 @@ TEST_F(JoinClusterTest, AFullClusterIsLeftAlone) {
   EXPECT_FALSE(registry_.Has(MemberKey(3)));
 }
 
-// Both saw the last free place.
+// Both members saw the last free slot.
 TEST_F(JoinClusterTest, OfTwoForOnePlaceTheLaterIsRefused) {
   registry_.Enter(kSizeKey, "1");
   registry_.failures = {absl::OkStatus(), absl::OkStatus(), absl::UnavailableError("busy")};

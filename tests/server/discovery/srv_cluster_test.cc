@@ -111,7 +111,7 @@ TEST_F(SrvClusterTest, AMemberThatIsNotAmongThemIsRefused) {
             "peer https://10.0.0.1:2480");
 }
 
-// An attacker can have a certificate, too.
+// An attacker can obtain a valid certificate for another domain.
 TEST_F(SrvClusterTest, WithTheSystemsAuthoritiesHostsAreBelowTheDomain) {
   DomainQuestion question = {.domain = "example.com",
                              .name = "me",
