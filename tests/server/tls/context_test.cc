@@ -1,4 +1,4 @@
-// Files of a context: what cannot be used, and what happens when they change under use.
+// Tests a Context with unusable files, and with files that change while it is in use.
 
 #include "server/tls/context.h"
 
@@ -18,10 +18,10 @@ using testing::StartsWith;
 
 class ContextTest : public TlsTest {
  protected:
-  // The error of a start with these options.
+  // Returns the error of creating a Context with the server's options.
   std::string StartError() { return std::string(Context::New(server_options_).status().message()); }
 
-  // In place of the file, by a rename, as tools for certificates do it.
+  // Replaces the file by a rename, as certificate management tools do.
   void Replace(const std::string& path, const std::string& bytes) {
     ASSERT_OK(PosixEnv().WriteFile(path + ".new", bytes));
     ASSERT_OK(PosixEnv().Rename(path + ".new", path));

@@ -98,7 +98,7 @@ bool TlsTest::StepClient() {
 }
 
 void TlsTest::Run() {
-  // Four flights at most; what does not get anywhere in many rounds never will.
+  // A handshake has at most four flights, so one that needs this many rounds is stuck.
   for (int round = 0; round < 32; ++round) {
     StepClient();
     StepServer();

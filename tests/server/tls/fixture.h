@@ -1,5 +1,5 @@
 #pragma once
-// Two sessions over a socket pair, stepped on the test's own thread, and the files they use.
+// A fixture with two sessions over a socket pair, which the test's thread drives, and their files.
 
 #include <gtest/gtest.h>
 
@@ -32,34 +32,34 @@ class SocketPair {
   int fds_[2] = {-1, -1};
 };
 
-// Settings and files of both sides. The server has a certificate for localhost and 127.0.0.1, the
-// client trusts its authority; the client has a certificate of its own in `client_pair`, not used
-// unless a test says so.
+// Holds the options and files of both sides. The server has a certificate for localhost and
+// 127.0.0.1, and the client trusts its CA. The client's certificate, `client_pair`, is used only if
+// a test configures it.
 class TlsTest : public testing::Test {
  protected:
   TlsTest();
 
-  // Writes a file of the test's directory, and returns its path.
+  // Writes a file in the test's directory and returns its path.
   std::string Write(std::string_view name, const std::string& bytes);
   void UseForServer(const CertificatePair& pair);
   void UseForClient(const CertificatePair& pair);
 
-  // New contexts, sockets and sessions from the options.
+  // Creates new contexts, sockets and sessions from the options.
   void Connect(const std::string& server_name = "127.0.0.1");
-  // New sockets and sessions of the contexts there are.
+  // Creates new sockets and sessions from the existing contexts.
   void Reconnect(const std::string& server_name = "127.0.0.1");
-  // Steps both until neither gets further. A side that fails closes its socket; a client whose
-  // handshake is over reads, as a refusal may come after it.
+  // Steps both sides until neither makes progress. A side that fails closes its socket. The client
+  // reads after its handshake, because a rejection may arrive only then.
   void Run();
-  // All of it, and what went wrong: empty if nothing did.
+  // Calls Connect and Run.
   void ConnectAndRun(const std::string& server_name = "127.0.0.1");
 
-  // "" where a side has finished its handshake and met no error since.
+  // These return "" if that side has not failed.
   std::string ServerError() const { return server_failed_ ? server_->error() : ""; }
   std::string ClientError() const { return client_failed_ ? client_->error() : ""; }
   bool Connected() const { return server_done_ && client_done_ && !client_failed_; }
 
-  // Moves `bytes` through the pair, and expects them at the other end.
+  // Sends `bytes` through the connection and expects them at the other end.
   void ExpectTransfer(Session* from, Session* to, const std::string& bytes);
 
   const TempDir dir_;

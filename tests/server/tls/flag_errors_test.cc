@@ -12,7 +12,7 @@ namespace {
 
 class FlagErrorsTest : public TlsTest {
  protected:
-  // Of a start with the server's options.
+  // Returns the startup error for the server's options.
   std::string Error(std::string_view prefix = "") {
     const Status status = Context::New(server_options_).status();
     return std::string(WithFlags(status, server_options_, prefix).message());

@@ -1,5 +1,5 @@
-// Whatever bytes come, at whatever point of a handshake or after it, the outcome is an error or a
-// wait: no crash, no loop, and a text for the log.
+// Arbitrary bytes at any point during or after a handshake must result in a wait or in an error
+// with a message for the log, and never in a crash or an endless loop.
 
 #include <gmock/gmock.h>
 #include <sys/socket.h>
@@ -14,13 +14,13 @@
 namespace kvorum::server::tls {
 namespace {
 
-// How a relay spoils what passes it.
+// The ways in which the relay corrupts the data.
 enum class Harm { kFlip, kCut, kInsert, kRepeat, kTruncate, kGarbage };
 constexpr int kHarms = 6;
 
 class GarbageTest : public TlsTest {
  protected:
-  // A client and a server whose bytes pass through the test.
+  // Connects a client and a server through a relay in the test.
   void ConnectApart() {
     if (server_context_ == nullptr) Connect();
     to_server_ = std::make_unique<SocketPair>();
@@ -29,7 +29,7 @@ class GarbageTest : public TlsTest {
     client_ = *Session::NewClient(client_context_.get(), to_client_->client(), "localhost");
   }
 
-  // Everything that waits at `fd`; empty: nothing does.
+  // Returns all bytes that can be read from `fd` without blocking.
   static std::string Take(int fd) {
     std::string bytes(65536, '\0');
     const ssize_t n = recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
@@ -72,7 +72,7 @@ class GarbageTest : public TlsTest {
     return noise;
   }
 
-  // Handshakes, then says something and reads. Returns whether the side has failed.
+  // Advances the handshake, and then writes and reads. Returns true if the session has failed.
   static bool Step(Session* session, bool* open) {
     if (!*open) {
       const Progress progress = session->Handshake();
@@ -88,7 +88,7 @@ class GarbageTest : public TlsTest {
     return session->Read(bytes, sizeof(bytes), &n) == Progress::kFailed;
   }
 
-  // One connection, in whose `harmed`-th transfer the bytes are spoiled.
+  // Runs one connection and corrupts its `harmed`-th transfer.
   void RunOne(int harmed) {
     ConnectApart();
     bool server_open = false;
@@ -121,7 +121,7 @@ TEST_P(SpoiledTest, HandshakesEndInAnErrorOrNot) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   UseForClient(ca_.Issue({.common_name = "alice"}));
   client_options_.max_version = GetParam();
-  // KVORUM_TLS_SEED replays one.
+  // Set KVORUM_TLS_SEED to replay one seed.
   const char* const wanted = std::getenv("KVORUM_TLS_SEED");
   const uint64_t base = wanted != nullptr ? std::stoull(wanted) : std::random_device()();
   for (uint64_t i = 0; i < (wanted != nullptr ? 1 : 200); ++i) {
@@ -143,7 +143,7 @@ TEST_F(GarbageTest, NoiseInsteadOfAHello) {
     Reconnect();
     client_.reset();
     std::string noise = Noise(1 + random_() % 2000);
-    if (i % 2 == 0) noise[0] = 22;  // a handshake, as far as one can see
+    if (i % 2 == 0) noise[0] = 22;  // The record type of a handshake.
     if (i % 4 == 0 && noise.size() > 5) noise.replace(1, 4, std::string("\x03\x01\x00\x40", 4));
     Give(sockets_->client(), noise);
     sockets_->CloseClient();
@@ -175,7 +175,7 @@ TEST_F(GarbageTest, AHelloByteByByte) {
 TEST_F(GarbageTest, AHelloOfManyRecordsHasABound) {
   Connect();
   client_.reset();
-  // A hello of 16 MiB, announced as such.
+  // A ClientHello that declares a length of 16 MiB.
   std::string bytes("\x16\x03\x01\x40\x00\x01\xff\xff\xff", 9);
   bytes += Noise(16384 - 4);
   for (int i = 0; i < 20; ++i) bytes += std::string("\x16\x03\x01\x40\x00", 5) + Noise(16384);

@@ -1,4 +1,4 @@
-// PEM files as people have them.
+// Tests the variations of PEM files that occur in practice.
 
 #include "server/tls/pem.h"
 
@@ -20,7 +20,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-// "TYPE:bytes" of each block.
+// Returns "TYPE:bytes" for each block.
 std::vector<std::string> Blocks(std::string_view text) {
   std::vector<std::string> blocks;
   for (const PemBlock& block : ParsePem(text).whole) blocks.push_back(block.type + ":" + block.der);
@@ -64,19 +64,19 @@ TEST(PemBlocksTest, HeadersAreNoData) {
 
 TEST(PemBlocksTest, ABrokenBlockHidesNoOther) {
   for (const std::string broken :
-       {"-----BEGIN A-----\nb2*l\n-----END A-----\n",             // no base64
-        "-----BEGIN A-----\nb25\n-----END A-----\n",              // cut short
-        "-----BEGIN A-----\nb==l\n-----END A-----\n",             // padding inside
-        "-----BEGIN A-----\nb25lb===\n-----END A-----\n",         // too much of it
+       {"-----BEGIN A-----\nb2*l\n-----END A-----\n",             // Not base64.
+        "-----BEGIN A-----\nb25\n-----END A-----\n",              // Truncated.
+        "-----BEGIN A-----\nb==l\n-----END A-----\n",             // Padding inside.
+        "-----BEGIN A-----\nb25lb===\n-----END A-----\n",         // Too much padding.
         "-----BEGIN A-----\nb25l----\n-----END A-----\n",         //
-        "-----BEGIN A-----\nb25l\n-----END B-----\n",             // another end
+        "-----BEGIN A-----\nb25l\n-----END B-----\n",             // Mismatched END.
         "-----BEGIN A-----\nb25l\n-----END A----\n",              //
         "-----BEGIN A\nb25l\n-----END A\n",                       //
-        "-----BEGIN A-----\nb25l\n",                              // none
-        "b25l\n-----END A-----\n",                                // no beginning
-        "-----BEGIN A-----\nb25l\n-----END A-----x\n",            // more on the line
-        "-----BEGIN A-----\nb25l\n -----END A-----\n",            // not at its beginning
-        "-----BEGIN A-----\nb25l\n-----BEGIN A-----\nb25l\n"}) {  // twice none
+        "-----BEGIN A-----\nb25l\n",                              // No END.
+        "b25l\n-----END A-----\n",                                // No BEGIN.
+        "-----BEGIN A-----\nb25l\n-----END A-----x\n",            // Text after END.
+        "-----BEGIN A-----\nb25l\n -----END A-----\n",            // Indented END.
+        "-----BEGIN A-----\nb25l\n-----BEGIN A-----\nb25l\n"}) {  // Two without END.
     const PemBlocks found = ParsePem(kOne + broken + kTwo);
     ASSERT_EQ(found.whole.size(), 2u) << broken;
     EXPECT_EQ(found.whole[1].der, "two,") << broken;
@@ -105,7 +105,7 @@ TEST_F(PemFilesTest, AuthoritiesBehindABrokenBlockAreTrusted) {
   EXPECT_EQ(all.size(), 1u);
 }
 
-// Output of `openssl x509 -trustout` has more in it than a certificate; etcd says so, too.
+// The output of `openssl x509 -trustout` holds more than a certificate. etcd rejects it too.
 TEST_F(PemFilesTest, ATrustedCertificateOfOpenSslIsRefused) {
   const std::string text =
       "-----BEGIN TRUSTED CERTIFICATE-----\nMAA=\n"

@@ -1,4 +1,4 @@
-// The pure pieces: names, suites, words, what is picked of a hello, and where records end.
+// Tests the pure helpers: names, cipher suites, messages, negotiation and record boundaries.
 
 #include <gmock/gmock.h>
 
@@ -34,7 +34,7 @@ TEST(NamesTest, HostsMatchAsInGo) {
   EXPECT_FALSE(good("xy.c.com"));
   EXPECT_FALSE(good("anything"));
   EXPECT_FALSE(good("cn.example.com"));
-  EXPECT_TRUE(good("-d"));  // what is no name of DNS matches as it is
+  EXPECT_TRUE(good("-d"));  // An invalid DNS name is matched literally.
   EXPECT_FALSE(good(""));
   EXPECT_TRUE(good("10.0.0.1"));
   EXPECT_TRUE(good("[::1]"));

@@ -1,4 +1,4 @@
-// Refused handshakes, the log's words, and the alert that the other side hears: all as with Go.
+// Tests that a rejected handshake has the same log message and sends the same alert as with Go.
 
 #include <gmock/gmock.h>
 #include <openssl/ssl.h>
@@ -17,7 +17,7 @@ using testing::StartsWith;
 
 class RefusalTest : public TlsTest {
  protected:
-  // Clients must show a certificate of the test's authority.
+  // Requires a client certificate signed by the test's CA.
   void DemandCertificates() { server_options_.trusted_ca_file = dir_ / "ca.pem"; }
 
   void ExpectRefusal(const std::string& by_server, const std::string& at_client) {

@@ -1,4 +1,4 @@
-// Two sessions that go together: names, ALPN, bytes both ways, ends.
+// Tests connected sessions: names, ALPN, data in both directions, and closing.
 
 #include "server/tls/session.h"
 
@@ -46,7 +46,7 @@ TEST_F(SessionTest, NothingIsResumed) {
     Reconnect();
     Run();
     ASSERT_TRUE(Connected());
-    EXPECT_EQ(client_->peer().common_name, "server");  // which a resumed one would not show
+    EXPECT_EQ(client_->peer().common_name, "server");  // A resumed session would lack this.
   }
 }
 
@@ -110,7 +110,7 @@ TEST_F(SessionTest, NamesOfTheRefusedAreKnown) {
 TEST_F(SessionTest, APartOfARecordIsNotPending) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
-  // From one session's socket to the other's by hand, without the last byte.
+  // Relay a record by hand, without its last byte.
   SocketPair other;
   size_t n = 0;
   ASSERT_EQ(server_->Write("hello", 5, &n), Progress::kDone);
@@ -136,7 +136,7 @@ TEST_F(SessionTest, AnEndInOrder) {
   EXPECT_EQ(client_->Read(&byte, 1, &n), Progress::kDone);
   EXPECT_EQ(client_->Read(&byte, 1, &n), Progress::kEnd);
   EXPECT_EQ(client_->Read(&byte, 1, &n), Progress::kEnd);
-  // The other direction goes on.
+  // The other direction stays open.
   ASSERT_EQ(client_->Write("y", 1, &n), Progress::kDone);
   EXPECT_EQ(server_->Read(&byte, 1, &n), Progress::kDone);
 }
@@ -163,7 +163,7 @@ TEST_F(SessionTest, NothingIsWrittenAfterTheOwnEnd) {
 TEST_F(SessionTest, ARefusalIsReadThoughTheWriteBeforeItFailed) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   Connect();
-  // The client's part is over before the server has looked at its missing certificate.
+  // The client finishes its handshake before the server notices the missing certificate.
   while (client_->Handshake() != Progress::kDone) server_->Handshake();
   ASSERT_EQ(server_->Handshake(), Progress::kFailed);
   sockets_->CloseServer();
@@ -178,7 +178,7 @@ TEST_F(SessionTest, AnEndWithoutAWord) {
   size_t n = 0;
   char byte;
   EXPECT_EQ(client_->Read(&byte, 1, &n), Progress::kEnd);
-  // Without SIGPIPE, which would end the test.
+  // The write must not raise SIGPIPE, which would kill the test.
   EXPECT_EQ(client_->Write("x", 1, &n), Progress::kFailed);
   EXPECT_THAT(client_->error(), testing::HasSubstr(": write: broken pipe"));
   EXPECT_EQ(client_->Write("x", 1, &n), Progress::kFailed);

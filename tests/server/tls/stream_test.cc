@@ -1,4 +1,4 @@
-// Streams under Asio and Beast, plain and with TLS.
+// Tests Stream with Asio and Beast, with and without TLS.
 
 #include "server/tls/stream.h"
 
@@ -30,7 +30,7 @@ std::string Pattern(size_t size) {
 
 class StreamTest : public TlsTest {
  protected:
-  // Takes the sockets and sessions over into streams; plain without sessions.
+  // Wraps the sockets in streams, which also get the sessions if `with_tls` is set.
   void MakeStreams(bool with_tls) {
     Connect();
     for (auto* const stream : {&a_, &b_}) {
@@ -58,7 +58,7 @@ class StreamTest : public TlsTest {
     io_.run();
   }
 
-  // Each sends to the other at once.
+  // Both sides send at the same time.
   void ExpectExchange(size_t bytes) {
     const std::string from_a = Pattern(bytes);
     const std::string from_b = Pattern(bytes + 1);

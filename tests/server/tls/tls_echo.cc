@@ -100,7 +100,7 @@ int Connected(const Arguments& a) {
   return fd;
 }
 
-// Calls `step` until it wants nothing more of the socket.
+// Repeats `step` until it no longer waits for the socket.
 template <typename Step>
 Progress Drive(int fd, const Step& step) {
   for (;;) {
