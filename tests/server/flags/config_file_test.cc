@@ -1,4 +1,4 @@
-// --config-file.
+// Tests --config-file.
 
 #include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
@@ -43,7 +43,7 @@ class ConfigFileTest : public ::testing::Test {
     return ParseFlags(args, environment);
   }
 
-  // The error of "failed to verify flags"; empty if there is none.
+  // Returns the error logged with "failed to verify flags", or "" if there is none.
   static std::string ErrorOf(const Outcome& outcome) {
     for (const LogLine& line : outcome.lines) {
       if (line.message == "failed to verify flags") {
@@ -103,7 +103,7 @@ TEST_F(ConfigFileTest, TheSampleStartsAServer) {
               Contains("the configuration file has unknown keys, which are ignored"));
 }
 
-// As Windows, spreadsheets and old editors save it.
+// Covers the encodings and line endings of Windows, spreadsheets and old editors.
 TEST_F(ConfigFileTest, TheSampleMayBeWrittenInOtherWays) {
   const std::string sample = Sample();
   std::string utf16 = "\xff\xfe";

@@ -20,7 +20,7 @@ Outcome StartWith(std::vector<std::string> args, const std::vector<std::string>&
   return outcome;
 }
 
-// All there is in the log of a start.
+// Returns everything that the start logs.
 std::string Logged(const Outcome& outcome) {
   std::string text;
   for (const auto* lines : {&outcome.early_lines, &outcome.lines}) {

@@ -1,7 +1,8 @@
 #pragma once
-// Settings and etcd's word on each, from config_keys.txt and flag_values.txt: a setting a line, and
-// behind two blanks the error of the one before it. tests/compat asks an etcd for the same.
-// A deliberate difference follows on a line of its own: "> accepted", or "> " and kvorum's error.
+// Reads settings and etcd's expected result for each from config_keys.txt and flag_values.txt. Each
+// line holds a setting or, if indented by two spaces, the error for the preceding setting.
+// tests/compat checks the same files against etcd. A deliberate difference follows on its own line,
+// as "> accepted", or as "> " and kvorum's error.
 
 #include <gtest/gtest.h>
 
@@ -13,7 +14,7 @@ namespace kvorum::server::flags {
 
 struct Expectation {
   std::string setting;
-  std::string error;  // empty: it is taken
+  std::string error;  // Empty if the setting is accepted.
 };
 
 inline std::vector<Expectation> ReadExpectations(const std::string& name) {
@@ -33,7 +34,7 @@ inline std::vector<Expectation> ReadExpectations(const std::string& name) {
   return all;
 }
 
-// Its error comes behind every other complaint: what stands beside these two was taken.
+// This error is checked last, so getting it shows that all other settings were accepted.
 constexpr char kNeverStartsError[] =
     "cipher suites cannot be configured when only TLS1.3 is enabled";
 

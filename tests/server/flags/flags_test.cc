@@ -1,5 +1,5 @@
-// Command line and environment to Config, refusals and exit codes. The expected texts were taken
-// from an etcd 3.7 binary.
+// Tests the conversion of flags and variables to a Config, and the errors and exit codes. The
+// expected messages were taken from an etcd 3.7 binary.
 
 #include "server/flags/flags.h"
 
@@ -42,7 +42,7 @@ Config Accept(const std::vector<std::string>& args,
   return {};
 }
 
-// The error of "failed to verify flags", with exit 1.
+// Expects exit code 1, and returns the error logged with "failed to verify flags".
 std::string Refusal(const std::vector<std::string>& args,
                     const std::vector<std::string>& environment = {}) {
   const Outcome outcome = Start(args, environment);
@@ -56,7 +56,7 @@ std::string Refusal(const std::vector<std::string>& args,
   return "no such line; stderr: " + outcome.err;
 }
 
-// The first line of stderr, with exit 2.
+// Expects exit code 2, and returns the first line of stderr.
 std::string SyntaxError(const std::vector<std::string>& args) {
   const Outcome outcome = Start(args);
   EXPECT_EQ(outcome.exit_code, 2);
@@ -89,7 +89,7 @@ TEST(FlagsTest, EachValueIsTakenOrRefusedAsByEtcd) {
     const bool is_bool = FindFlag(name).kind == Kind::kBool;
     EXPECT_EQ(SyntaxError(args), StrCat(is_bool ? "invalid boolean " : "invalid ", value,
                                         is_bool ? "-" : "flag -", name, ":", error.substr(3)));
-    if (equals + 1 == setting.size()) continue;  // an empty variable is none
+    if (equals + 1 == setting.size()) continue;  // An empty variable counts as unset.
     const std::string variable = EnvironmentName(name);
     EXPECT_EQ(Refusal({}, {variable + setting.substr(equals)}),
               StrCat("invalid ", value, variable, ":", error.substr(3)));
@@ -185,7 +185,7 @@ TEST(FlagsTest, HugeDefragThresholdIsNeverReached) {
   EXPECT_GT(config.bootstrap_defrag_threshold_bytes, uint64_t{1} << 62);
 }
 
-// Some write the longest duration of Go for "never". Added to the present, it must not be the past.
+// Some users write Go's maximum duration for "never". Adding it to the time must not overflow.
 TEST(FlagsTest, NoDurationLeadsOutOfTime) {
   const std::string never = "2562047h47m16.854775807s";
   const Config config =
@@ -433,7 +433,7 @@ TEST(FlagsTest, AutoCompactionReachesTheConfigAsItIs) {
   EXPECT_EQ(config.auto_compaction_retention, "xx") << "a later step refuses it, as in etcd";
 }
 
-// Of a gate that is set nothing but its own name changes it, in whatever flag that comes.
+// Once a gate is set, only a later setting of its own name changes it, in any flag.
 TEST(FlagsTest, AllOfAStageSetsWhatIsNotSetYet) {
   const auto merge = [](std::vector<std::string> texts) {
     std::string value;
@@ -747,7 +747,7 @@ TEST(FlagsTest, HttpAndMetricsSettings) {
 TEST(FlagsTest, EveryFlagIsAcceptedAtItsDefault) {
   for (const FlagDefinition& flag : AllFlags()) {
     if (flag.name == "version") continue;
-    // To be given at all has a meaning for these.
+    // Setting these flags has an effect even with the default value.
     if (flag.name == "listen-client-urls" || flag.name == "discovery-endpoints") continue;
     const Outcome outcome =
         Start({"--" + std::string(flag.name) + "=" + std::string(flag.initial)});

@@ -1,5 +1,5 @@
-// The flags of logging: what they make of the logger, and what they refuse. The expected texts are
-// those of an etcd 3.7.
+// Tests the logger setup that the logging flags produce, and their errors. The expected messages
+// are those of etcd 3.7.
 
 #include "server/flags/log_flags.h"
 
@@ -26,7 +26,7 @@ log::Setup SetupOf(std::vector<std::string> args) {
   return outcome.log.value_or(log::Setup());
 }
 
-// The error of "failed to verify flags"; empty if they are accepted.
+// Returns the error logged with "failed to verify flags", or "" if the flags are accepted.
 std::string LogRefusal(std::vector<std::string> args) {
   args.insert(args.begin(), "kvorum");
   const Outcome outcome = ParseFlags(args, {});

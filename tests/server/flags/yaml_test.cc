@@ -110,7 +110,7 @@ TEST(YamlTest, ErrorsSayWhereAndWhat) {
   for (const auto& [yaml, error] : cases) EXPECT_EQ(ToJson(yaml), error) << yaml;
 }
 
-// Each once kept a YAML parser busy for good.
+// Each of these inputs once made a YAML parser loop forever.
 TEST(YamlTest, UnfinishedTextsEnd) {
   for (const char* text :
        {"{:", "[:", "{# ke\ny{:", "[", "{", "- [a, {b", "a: \"", "? ", "&", "!"}) {
