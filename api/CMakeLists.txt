@@ -1,10 +1,10 @@
-# The network front. Beast and Asio are in listener/, http/ and front_end.cc only, nghttp2 in http/
-# and grpc/transport/ only. gRPC's library gives its status, and the client that tracing needs.
+# The network front end. Only listener/, http/ and front_end.cc use Beast and Asio, and only http/
+# and grpc/transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
 kvorum_library(kvorum_api
   SOURCES
     errors.cc
     front_end.cc
-    # The small folders first: they make one batch.
+    # The small folders come first, so that they are compiled as one batch.
     grpc/transport/grpc_connection.cc
     grpc/transport/grpc_head.cc
     grpc/transport/grpc_session.cc
@@ -102,7 +102,7 @@ kvorum_library(kvorum_api
     PkgConfig::NGHTTP2
     Threads::Threads)
 
-# The library's object files, of which cpu_profile.cc takes the place of one. They need no other
+# cpu_profile.cc replaces one object file of the static profiler library. The others need no further
 # library at run time.
 if(KVORUM_SANITIZE)
   target_sources(kvorum_api PRIVATE http/cpu_profile_missing.cc)

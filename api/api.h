@@ -1,40 +1,41 @@
 #pragma once
-// api: the network front of one member. It turns bytes of clients into calls of server::Server and
-// its answers into etcd's bytes; it keeps no state of the store.
+// api is the network front end of one member. It turns client bytes into calls of server::Server,
+// and the results into etcd's wire format. It keeps no store state.
 //
-// A connection meets the folder in this order: listener/port_mux accepts it and finds out what it
-// speaks, with TLS by a handshake (server/http/tls_greeter); HTTP/2 goes to grpc/transport/, and
-// HTTP requests of either version to http/. In grpc/, service.h surrounds every handler with
-// interceptors.h; validate.h checks requests; errors.h is the one table of what clients are told;
-// queue.h and task.h say how handlers wait.
+// listener/port_mux accepts a connection and detects its protocol, after a handshake for TLS
+// (server/http/tls_greeter). HTTP/2 connections go to grpc/transport/, and HTTP requests of either
+// version to http/. In grpc/, service.h wraps every handler with interceptors.h, and queue.h and
+// task.h define how handlers wait. validate.h checks requests, and errors.h maps errors to what
+// clients receive.
 //
-// Duties of main, in this order:
-//   1. FrontEnd::Listen binds every client URL: a port in use is known before data is opened. The
-//      kernel completes connections from here on; nobody answers them.
-//   2. ServeMetrics(server) once the server runs: the metrics port answers, ready or not.
-//   3. Start(server) once server->WaitReady() has returned true. Calls are served.
-//   4. Shutdown(grace): no new connections, two GOAWAYs with a PING between them, open watch and
-//      keepalive streams end with "etcdserver: server stopped", running calls may finish for
-//      `grace`, then are cancelled.
-//   5. server->Stop(): what calls still wait for completes with kStopped.
-//   6. Join() (or the destructor) waits for the last call, which now cannot wait for anything, and
-//      for responses to be delivered, until `grace` has expired but at least for one second. It
-//      then stops the threads. The server object must live until here.
+// main must call these in order:
+//   1. FrontEnd::Listen binds every client URL, so that a port conflict is found before the data is
+//      opened. From then on the kernel accepts connections, but they are not served yet.
+//   2. ServeMetrics(server), once the server runs. The metrics port responds whether or not the
+//      member is ready.
+//   3. Start(server), once server->WaitReady() has returned true. RPCs are served.
+//   4. Shutdown(grace) stops accepting and sends two GOAWAYs with a PING between them. Open watch
+//      and keepalive streams end with "etcdserver: server stopped". Running RPCs have `grace` to
+//      finish and are then cancelled.
+//   5. server->Stop() completes all remaining waits with kStopped.
+//   6. Join(), or the destructor, waits for the last RPC, which can no longer block, and for the
+//      responses to be delivered, until `grace` has expired but for at least one second. It then
+//      stops the threads. The server object must live until this point.
 //
 // Invariants:
-//   1. Every call that has begun is answered exactly once or its client is gone, and no queue ends
-//      before its calls: queues count their users.
-//   2. Nothing here blocks a polling thread: waiting is a suspended coroutine, disk reads happen on
-//      the server's read pool.
-//   3. Memory held for a client is bounded: its calls, their heads and messages by
-//      grpc/transport/grpc_session.h, a watch stream by watch_queue.h, lists by response_budget.h,
-//      snapshots by backup_stream.h and kMaxSnapshots, a connection that says nothing by
-//      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, HTTP/2 requests by
+//   1. Every started RPC gets exactly one final status, unless its client is gone. An event loop
+//      counts its users and does not stop before its RPCs.
+//   2. Nothing blocks an event loop. Waiting suspends a coroutine, and disk reads run on the
+//      server's read pool.
+//   3. The memory held for a client is bounded. RPCs, headers and messages are bounded by
+//      grpc/transport/grpc_session.h, watch streams by watch_queue.h, range reads by
+//      response_budget.h, snapshots by backup_stream.h and kMaxSnapshots, silent connections by
+//      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, and HTTP/2 requests by
 //      http/http2_requests.h.
 //
-// Threads: one reads the sockets of HTTP/2 clients and runs unary calls, one runs streams, one
-// listener, handshakes and HTTP, one the calls of the JSON gateway; a call's coroutine may also run
-// where the server finished what it waited for (grpc/queue.h).
+// Threads: one reads the HTTP/2 sockets and runs unary RPCs, one runs streams, one runs the
+// listener, handshakes and HTTP, and one runs the JSON gateway. An RPC's coroutine may also resume
+// on the server thread that completed its wait (grpc/queue.h).
 //
 // Follows etcd server/embed/serve.go, server/etcdserver/api/v3rpc.
 
@@ -51,42 +52,43 @@
 namespace kvorum::api {
 
 struct FrontEndOptions {
-  // "http://host:port" (port 0: any) or "unix://path", or with TLS https and unixs. At least one.
-  // The same address with and without TLS is one listener for both.
+  // At least one of "http://host:port" (port 0 picks a free one), "unix://path", or their TLS
+  // variants https and unixs. An address given both with and without TLS gets one listener.
   std::vector<std::string> client_urls;
-  // Where only /metrics and the health checks are served; may be empty.
+  // URLs that serve only /metrics and the health checks. May be empty.
   std::vector<std::string> metrics_urls;
-  // Of HTTP on the client port; empty: all (access_policy.h).
+  // Allowed origins and hosts for HTTP on the client port. Empty allows all (access_policy.h).
   std::vector<std::string> cors_origins;
   std::vector<std::string> host_whitelist;
-  // Where HTTP is served instead, if not empty: client_urls then take gRPC alone.
+  // If not empty, HTTP is served only here, and client_urls serve only gRPC.
   std::vector<std::string> client_http_urls;
-  // Of all https and unixs URLs. On metrics_urls names in certificates are compared with addresses.
+  // For all https and unixs URLs. On metrics_urls, a client certificate's SANs must match its
+  // address.
   server::tls::Options tls;
-  bool reuse_port = false;  // other processes may listen there, too
-  // Clients may ping this often (etcd --grpc-keepalive-min-time), and are pinged after this idle
-  // time.
+  bool reuse_port = false;  // Sets SO_REUSEPORT.
+  // The minimum interval between client pings (etcd --grpc-keepalive-min-time), the idle time after
+  // which the server pings, and the timeout of that ping.
   Duration keepalive_min_time = std::chrono::seconds(5);
   Duration keepalive_interval = std::chrono::hours(2);
   Duration keepalive_timeout = std::chrono::seconds(20);
-  // Streams one connection may have open; 0: no limit.
+  // Maximum number of open streams per connection. 0 means unlimited.
   uint32_t max_concurrent_streams = 0;
   // Serve the JSON gateway (etcd --enable-grpc-gateway).
   bool json_gateway = true;
   // Serve CPU profiles (etcd --enable-pprof).
   bool profiles = false;
-  // Memory for the bodies of all its callers while they arrive, and for its answers until they are
+  // Memory for the gateway's request bodies while they arrive, and its responses until they are
   // read.
   size_t gateway_memory_bytes = 256 << 20;
-  // Memory for all calls of gRPC's clients, beyond which new ones are refused. A quarter of it is
-  // for messages that have not arrived whole.
+  // Memory for all gRPC calls, beyond which new ones are rejected. A quarter of it is for partially
+  // received messages.
   size_t grpc_memory_bytes = 512 << 20;
   // Memory for range reads until their responses are sent. Short reads have half as much in
   // addition. Further reads wait (grpc/admission.h).
   size_t list_memory_bytes = 512 << 20;
   // A client that holds scarce memory and makes no progress for this long is disconnected.
   Duration stall_timeout = std::chrono::seconds(5);
-  // Of the process; outlives Join.
+  // The process's memory limit. Must outlive Join.
   MemoryLimit* memory = &NoMemoryLimit();
 };
 
@@ -96,11 +98,12 @@ class FrontEnd {
   static StatusOr<std::unique_ptr<FrontEnd>> Listen(const FrontEndOptions& options);
   virtual ~FrontEnd() = default;
 
-  // Where it listens, "127.0.0.1:2379" or a socket's path, in the order of the URLs, the same
-  // address once.
+  // Return the bound addresses, such as "127.0.0.1:2379" or a socket path, in the order of the URLs
+  // and without duplicates.
   virtual std::vector<std::string> addresses() const = 0;
   virtual std::vector<std::string> metrics_addresses() const = 0;
-  // At most once, before Start or instead of it. `server` must outlive Join.
+  // Starts serving the metrics URLs. Call it at most once, before Start or without it. `server`
+  // must outlive Join.
   virtual void ServeMetrics(server::Server* server) = 0;
   // `server` must outlive Join.
   virtual Status Start(server::Server* server) = 0;

@@ -5,7 +5,7 @@
 namespace kvorum::api {
 namespace {
 
-// As Go names them, by their number.
+// Go's names, indexed by code.
 constexpr const char* kCodeNames[] = {
     "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
     "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",

@@ -1,9 +1,9 @@
 #pragma once
-// The one table that turns a server::Error into what a client sees: a gRPC code and etcd's exact
+// The only mapping from a server::Error to what a client receives: a gRPC code and etcd's exact
 // text.
 //
-// Clients match on the text, so it is never composed, prefixed or translated elsewhere. Two errors
-// travel as Unknown although etcd's client library files them under another code: the original
+// Clients match on the text, so no other code may compose, prefix or translate it. Two errors are
+// sent as Unknown although etcd's client library assigns them another code, because the etcd server
 // sends them without a status. Follows etcd api/v3rpc/rpctypes/error.go and
 // server/etcdserver/api/v3rpc/util.go.
 
@@ -16,19 +16,19 @@
 
 namespace kvorum::api {
 
-// Code and text of `error`; the text lives for ever.
+// The gRPC code and text of an error. The text has static storage duration.
 struct ErrorEntry {
   grpc::StatusCode code;
   std::string_view text;
 };
 ErrorEntry DescribeError(server::Error error);
 
-// "InvalidArgument", as Go prints a code.
+// Returns Go's name for `code`, such as "InvalidArgument".
 const char* NameOf(grpc::StatusCode code);
-// "rpc error: code = .. desc = ..": a status as Go's clients and servers write it down.
+// Formats `status` as Go does: "rpc error: code = .. desc = ..".
 std::string GoErrorText(const grpc::Status& status);
 
-// The status that ends a call that failed with `error`; OK for kOk.
+// Returns the final status of an RPC that failed with `error`, or OK for kOk.
 grpc::Status ToStatus(server::Error error);
 
 }  // namespace kvorum::api

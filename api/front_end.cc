@@ -41,7 +41,7 @@ namespace {
 constexpr Duration kLastAnswers = std::chrono::seconds(1);
 constexpr size_t kLookupThreads = 2;
 
-// The thread of listener and HTTP, and what runs on it.
+// Owns the thread that runs the listeners and HTTP, and the components on it.
 class FrontEndImpl final : public FrontEnd {
  public:
   explicit FrontEndImpl(const FrontEndOptions& options)
@@ -127,7 +127,7 @@ class FrontEndImpl final : public FrontEnd {
     });
     if (grpc_ == nullptr) return;
     grpc_->Drain(grace);
-    // Calls of the gateway come to an end before gRPC does, which would cut them.
+    // The gateway's calls must finish first, because shutting down gRPC would abort them.
     if (gateway_ != nullptr) gateway_->Shutdown(RemainingGrace());
     grpc_->Shutdown(RemainingGrace());
   }
@@ -215,7 +215,7 @@ class FrontEndImpl final : public FrontEnd {
     const int fd = stream.socket().release(error);
     if (!error) grpc_->Serve(fd, std::move(session), "", std::move(requests));
   }
-  // The routes that both ports have.
+  // Adds the routes that the client and metrics ports share.
   void AddChecks(HttpRouter* router, server::Server* server) {
     AddHealth(router, server, &executor_);
     AddProbes(router, server, &executor_);
@@ -240,7 +240,7 @@ class FrontEndImpl final : public FrontEnd {
   std::vector<Endpoint> endpoints_;
   asio::io_context io_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
-  std::shared_ptr<server::tls::Context> tls_;  // of clients; null: no URL asks for it
+  std::shared_ptr<server::tls::Context> tls_;  // For the client port. Null if no URL uses TLS.
   WorkerPool lookups_;
   PortMux mux_;
   PortMux metrics_mux_;
@@ -250,7 +250,7 @@ class FrontEndImpl final : public FrontEnd {
   http::Server http_{[this](auto exchange) { router_.Handle(std::move(exchange)); }};
   http::Server metrics_http_{
       [this](auto exchange) { metrics_router_.Handle(std::move(exchange)); }};
-  std::unique_ptr<Tracer> tracer_;  // null: no call is traced
+  std::unique_ptr<Tracer> tracer_;  // Null if tracing is disabled.
   std::unique_ptr<GrpcFront> grpc_;
   std::unique_ptr<Gateway> gateway_;
   std::unique_ptr<Profiles> profiles_;  // null without the option

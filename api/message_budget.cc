@@ -6,7 +6,7 @@
 namespace kvorum::api {
 namespace {
 
-// Taken from the budget of all at a time.
+// Minimum amount reserved from the shared budget at a time.
 constexpr size_t kShareBytes = 1 << 20;
 
 }  // namespace

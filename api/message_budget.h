@@ -1,8 +1,8 @@
 #pragma once
-// MessageBudget: what clients' messages hold of the memory together, from their first bytes until
-// their calls are answered. Thread-safe.
+// MessageBudget accounts for the memory of all client messages, from their first byte until their
+// RPC is answered. Thread-safe.
 //
-// Only large ones count, so that the many small ones do not meet here.
+// Only large messages are counted, so that the many small ones do not contend on the counter.
 
 #include <atomic>
 #include <cstddef>
@@ -11,10 +11,10 @@ namespace kvorum::api {
 
 class MessageBudget {
  public:
-  // There is room for `bytes` of messages that have not arrived whole, if those that have leave it.
+  // `bytes` limits the partially received messages, less what complete messages currently use.
   explicit MessageBudget(size_t bytes) : bytes_(bytes) {}
 
-  // False, and nothing is taken: there is no room.
+  // Reserves `bytes`. Returns false, and reserves nothing, if that would exceed the budget.
   bool Take(size_t bytes) {
     if (taken_.fetch_add(bytes, std::memory_order_relaxed) + bytes <= bytes_) return true;
     GiveBack(bytes);
@@ -27,13 +27,14 @@ class MessageBudget {
     const size_t reserve = held / kHeldPerFreeByte;
     return (reserve < bytes || taken() + bytes + reserve <= bytes_) && Take(bytes);
   }
-  // Whether or not there is room.
+  // Charges `bytes` even if that exceeds the budget.
   void Add(size_t bytes) { taken_.fetch_add(bytes, std::memory_order_relaxed); }
   void GiveBack(size_t bytes) { taken_.fetch_sub(bytes, std::memory_order_relaxed); }
   size_t taken() const { return taken_.load(std::memory_order_relaxed); }
   // Returns true if more than three quarters are taken.
   bool scarce() const { return taken() > bytes_ - bytes_ / 4; }
-  // Twice as much as there was room for is taken: nobody should send another large one.
+  // Returns true if more than twice the budget is in use. No further large message should be
+  // accepted.
   bool exhausted() const { return taken() > 2 * bytes_; }
 
  private:
@@ -41,7 +42,7 @@ class MessageBudget {
   std::atomic<size_t> taken_{0};
 };
 
-// Counts a message that has arrived whole, as long as this exists.
+// Charges a fully received message to the budget for the lifetime of this object.
 class WholeMessage {
  public:
   WholeMessage(MessageBudget* budget, size_t bytes)
@@ -61,18 +62,18 @@ class WholeMessage {
   const size_t bytes_;
 };
 
-// One connection's messages that have not arrived whole, or that no handler has taken.
-// Its first bytes need no budget. One thread at a time.
+// Accounts for one connection's messages that are incomplete or not yet consumed by a handler. The
+// first `own_bytes` are not charged to the shared budget. Not thread-safe.
 class ConnectionMessages {
  public:
-  // `budget` outlives this.
+  // `budget` must outlive this object.
   ConnectionMessages(MessageBudget* budget, size_t own_bytes)
       : budget_(*budget), own_bytes_(own_bytes) {}
   ~ConnectionMessages() { budget_.GiveBack(taken_); }
   ConnectionMessages(const ConnectionMessages&) = delete;
   ConnectionMessages& operator=(const ConnectionMessages&) = delete;
 
-  // False, and nothing is held: there is no room.
+  // Reserves `bytes`. Returns false, and reserves nothing, if the budget is exhausted.
   bool Hold(size_t bytes);
   void LetGo(size_t bytes);
   size_t held() const { return held_; }
@@ -81,7 +82,7 @@ class ConnectionMessages {
   MessageBudget& budget_;
   const size_t own_bytes_;
   size_t held_ = 0;
-  size_t taken_ = 0;  // of it, from the budget
+  size_t taken_ = 0;  // Bytes reserved from `budget_`.
 };
 
 }  // namespace kvorum::api

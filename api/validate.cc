@@ -73,9 +73,8 @@ Error CheckTxnShape(const etcdserverpb::TxnRequest& request, int64_t max_ops) {
 
 using Keys = std::set<std::string_view>;
 
-// Adds `more` to `keys` by moving the smaller set into the larger. The changes of a txn are added
-// to those of the one around it, so else each level of nesting would move all that is below it.
-// False if a key was in both.
+// Merges `more` into `keys`, and returns false if a key was in both. It moves the smaller set into
+// the larger, because otherwise each nesting level would move all keys below it.
 bool Join(Keys* keys, Keys* more) {
   if (keys->size() < more->size()) keys->swap(*more);
   keys->merge(*more);
@@ -127,9 +126,9 @@ struct ChangedKeys {
   KeyIntervals deletes;
 };
 
-// The end of an interval is read as the bytes it is, as the original does: range_end "\0", by which
-// everything from `key` on is deleted, ends below any key, and like every empty interval forbids no
-// put at all. KeepsDeletedKey finds the puts that then cannot be applied.
+// As in etcd, the range end is compared as plain bytes. A range_end of "\0", which deletes all keys
+// from `key` on, therefore gives an empty interval that conflicts with no put. KeepsDeletedKey
+// finds the puts that then cannot be applied.
 void CollectDeletes(const RepeatedPtrField<RequestOp>& ops, ChangedKeys* changed) {
   for (const RequestOp& op : ops) {
     if (!op.has_request_delete_range()) continue;

@@ -1,8 +1,8 @@
 #pragma once
-// Checks of a request that need the request alone, made before it meets the store or the log. Pure
-// functions; kOk means well-formed. Texts are api/errors'.
+// Stateless validation of requests, before they reach the store or Raft. The functions are pure,
+// and kOk means that the request is well-formed. The error texts are in api/errors.cc.
 //
-// Follows etcd server/etcdserver/api/v3rpc/key.go (checkRangeRequest and its neighbours).
+// Follows etcd server/etcdserver/api/v3rpc/key.go (checkRangeRequest and related functions).
 
 #include <cstdint>
 
@@ -11,26 +11,29 @@
 
 namespace kvorum::api {
 
-// kEmptyKey, or kInvalidSortOption for enum numbers that have no name.
+// Fails with kEmptyKey, or with kInvalidSortOption for an unknown enum value.
 server::Error CheckRange(const etcdserverpb::RangeRequest& request);
 
-// kEmptyKey; kValueProvided or kLeaseProvided for a field that is given and to be ignored.
+// Fails with kEmptyKey, or with kValueProvided or kLeaseProvided if a field is both set and
+// ignored.
 server::Error CheckPut(const etcdserverpb::PutRequest& request);
 
-// kEmptyKey.
+// Fails with kEmptyKey.
 server::Error CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request);
 
-// First failure of, in this order: number of operations (kTooManyOps; a level's longest list is
-// taken off the budget of the txns nested in it, so depth costs and siblings do not add up), keys
-// of the compares, operations depth first by their own rules (one without a kind is kKeyNotFound),
-// then keys that both lists, each for itself, would change twice (kDuplicateKey).
+// Returns the first failure of these checks:
+//   1. The number of operations (kTooManyOps). Each level's longest list is subtracted from the
+//      budget of its nested txns, so nesting counts but siblings do not add up.
+//   2. The keys of the compares.
+//   3. Each operation, depth first, by its own rules. An empty operation is kKeyNotFound.
+//   4. Keys that either branch would modify twice (kDuplicateKey).
 server::Error CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 
-// True if no operation of either list can change anything. A nested txn counts as a change,
-// whatever it holds: only its parent's path is known before it runs.
+// Returns true if both branches contain only ranges. A nested txn counts as a write, whatever it
+// contains, because its branch is not known before it runs.
 bool IsReadOnly(const etcdserverpb::TxnRequest& request);
 
-// True if every range of either list may be answered without a read index; also without any.
+// Returns true if every range in both branches is serializable, including when there are none.
 bool IsSerializable(const etcdserverpb::TxnRequest& request);
 
 }  // namespace kvorum::api
