@@ -20,7 +20,7 @@ using server::Error;
 
 namespace {
 
-// A hash that no password has.
+// Returns a valid bcrypt hash that matches no password.
 std::string HashOfNobody(int cost) {
   return StrCat("$2a$", cost < 10 ? "0" : "", cost, "$", std::string(53, '.'));
 }
@@ -61,7 +61,7 @@ AuthService::AuthService(const ServiceContext& context)
   Add(UnaryMethod{.name = "AuthStatus",
                   .handle = Handler(&AuthService::AuthStatus),
                   .audience = Audience::kAnybody});
-  // These look for themselves who asks, once they know what others have applied.
+  // These handlers authorize the caller themselves, after their read index.
   Add(UnaryMethod{
       .name = "UserGet", .handle = Handler(&AuthService::UserGet), .audience = Audience::kAnybody});
   Add(UnaryMethod{.name = "UserList",
@@ -94,7 +94,7 @@ AuthService::AuthService(const ServiceContext& context)
 
 // ---- Logins -------------------------------------------------------------------------------------
 
-// Users may change while the password is looked at: then it is looked at again.
+// Verifies the password again if the auth revision changed during the check.
 Task<Reply> AuthService::Authenticate(UnaryCall& call) {
   etcdserverpb::AuthenticateRequest request;
   const grpc::Status parsed = call.Parse(&request);
@@ -164,7 +164,7 @@ Task<Error> AuthService::CheckPassword(UnaryCall& call,
   co_return error;
 }
 
-// A signed token is made here; the other kind by every member, when it applies the login.
+// A JWT is signed here. A simple token is created by every member when it applies the login.
 Task<Reply> AuthService::GiveToken(UnaryCall& call, const AuthInfo& user) {
   server::TokenProvider& tokens = server().auth().tokens();
   if (tokens.is_replicated()) {
@@ -254,7 +254,7 @@ Task<Reply> AuthService::UserAdd(UnaryCall& call) {
   co_return co_await Log<etcdserverpb::AuthUserAddResponse>(call, std::move(request));
 }
 
-// An empty password stays none: nobody can log in with it.
+// An empty password is not hashed, so nobody can log in with it.
 Task<Reply> AuthService::UserChangePassword(UnaryCall& call) {
   auto request = std::make_unique<InternalRaftRequest>();
   auto& user = *request->mutable_auth_user_change_password();
@@ -288,7 +288,7 @@ Task<Reply> AuthService::RoleRevokePermission(UnaryCall& call) {
   co_return co_await Log<etcdserverpb::AuthRoleRevokePermissionResponse>(call, std::move(request));
 }
 
-// ---- Questions ----------------------------------------------------------------------------------
+// ---- Queries ------------------------------------------------------------------------------------
 
 Task<grpc::Status> AuthService::Begin(UnaryCall& call, google::protobuf::MessageLite* request,
                                       AuthInfo* user) {
@@ -322,7 +322,7 @@ Task<Reply> AuthService::UserList(UnaryCall& call) {
   co_return response;
 }
 
-// Users may ask for themselves.
+// A user without the root role may query only itself.
 Task<Reply> AuthService::UserGet(UnaryCall& call) {
   etcdserverpb::AuthUserGetRequest request;
   AuthInfo user;
@@ -349,8 +349,8 @@ Task<Reply> AuthService::RoleList(UnaryCall& call) {
   co_return response;
 }
 
-// Users may ask for their own roles. The role root has no permissions of its own: it is said to
-// have them all.
+// A user may query its own roles. The root role stores no permissions and is reported as having
+// all.
 Task<Reply> AuthService::RoleGet(UnaryCall& call) {
   etcdserverpb::AuthRoleGetRequest request;
   AuthInfo user;

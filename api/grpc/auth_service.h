@@ -1,16 +1,19 @@
 #pragma once
-// etcdserverpb.Auth: logins, users, roles and what they permit, and whether that counts.
+// AuthService implements etcdserverpb.Auth: logins, users, roles, permissions, and enabling or
+// disabling authentication.
 //
-// Changes are entries of the log, and questions are answered from what is applied here, both as the
-// call's user. A password is hashed, or compared with its hash, on threads of its own: it takes
-// some 50 ms, by design. Only the hash goes into the log, and a login's entry has neither.
+// Changes are proposed to Raft and queries read the locally applied state, both as the RPC's user.
+// Passwords are hashed and verified on dedicated threads, because bcrypt deliberately takes about
+// 50 ms. Only the hash goes into the Raft log, and a login entry contains neither password nor
+// hash.
 //
-// Differs: an unknown user takes as long as a wrong password, and failed logins of one user from
-// one host are slowed down. Throttled logins share one thread, so that other logins do not wait
-// behind them. A login whose client has gone is dropped before its password is hashed.
+// Unlike in etcd, an unknown user takes as long as a wrong password, and repeated failed logins of
+// one user from one host are throttled. Throttled logins share one thread, so that other logins do
+// not wait behind them. A login whose client has disconnected is dropped before its password is
+// hashed.
 //
 // Follows etcd server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go (Authenticate,
-// UserAdd and what follows it).
+// UserAdd and the functions after it).
 
 #include <atomic>
 #include <optional>
@@ -40,24 +43,24 @@ class AuthService final : public Service {
   Task<Reply> RoleGrantPermission(UnaryCall& call);
   Task<Reply> RoleRevokePermission(UnaryCall& call);
 
-  // A change whose request goes into the log as it is, in the field that `field` gives.
+  // Registers a change whose request is proposed unmodified, in the field that `field` selects.
   template <typename Response, typename Request>
   void AddChange(const char* name, Request* (etcdserverpb::InternalRaftRequest::*field)());
   template <typename Response, typename Request>
   Task<Reply> Change(UnaryCall& call, Request* (etcdserverpb::InternalRaftRequest::*field)());
-  // Logs the change for the call's user, and answers when it is applied here.
+  // Proposes the change as the RPC's user, and responds when this member has applied it.
   template <typename Response>
   Task<Reply> Log(UnaryCall& call, RaftRequest request);
 
-  // Decodes a question and waits until what is applied here is news; then whose it is.
+  // Parses a query, waits for a read index, and then identifies the caller.
   Task<grpc::Status> Begin(UnaryCall& call, google::protobuf::MessageLite* request,
                            server::AuthInfo* user);
   template <typename Response>
   Response NewResponse() const;
 
-  // Replaces a password by its hash, in base 64.
+  // Clears `*password` and stores its base64-encoded hash in `*hash`.
   Task<grpc::Status> HidePassword(std::string* password, std::string* hash);
-  // Sets `user->revision` to that of the users by whom the password was right.
+  // Verifies the password, and sets `user->revision` to the auth revision at which it was checked.
   Task<server::Error> CheckPassword(UnaryCall& call,
                                     const etcdserverpb::AuthenticateRequest& request,
                                     server::AuthInfo* user);

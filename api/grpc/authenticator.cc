@@ -16,7 +16,7 @@ std::optional<std::string_view> TokenOf(const CallContext& context) {
   return std::nullopt;
 }
 
-// Of the gateway's clients it has itself said so; others could write anything into that metadata.
+// Trusts kForwardedFor only from the built-in gateway, because other clients could forge it.
 std::string Authenticator::HostOf(const CallContext& context) const {
   if (context.client->is_gateway) return std::string(context.Find(kForwardedFor).value_or(""));
   const auto parts = server::flags::SplitHostPort(context.client->remote_address);
@@ -40,7 +40,7 @@ AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
   return user;
 }
 
-// A token that another member has just given may be in the part of the log that is yet to come.
+// A token that another member just issued may come from an entry that is not applied here yet.
 Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   if (!enabled()) co_return Error::kOk;
   const std::optional<std::string_view> token = TokenOf(call.context);

@@ -1,14 +1,15 @@
 #pragma once
-// Authenticator: which user a call comes from, and whether that user may make it.
+// Authenticator identifies the user of an RPC and checks that user's permissions.
 //
-// While authentication is on, a call says who makes it by the token of a login, in the metadata
-// `token` or `authorization`. Where client certificates are required, one without a token is its
-// certificate's CommonName; not so the gateway's calls, which come with nobody's certificate.
+// While authentication is enabled, an RPC carries a login token in the metadata `token` or
+// `authorization`. If client certificates are required, an RPC without a token runs as the
+// certificate's CommonName. That does not apply to gateway requests, which carry no certificate.
 //
-// Reads ask after their wait for the log, since users may have changed by then, and again when they
-// are done (IsStale). Writes carry their user into the log, where it is judged (Sign).
+// A read is authorized after its read index, because permissions may have changed by then, and is
+// checked again when it finishes (IsStale). A write carries its user in the Raft entry (Sign) and
+// is authorized when it is applied.
 //
-// Threads: any. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
+// Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
 
 #include <optional>
@@ -25,61 +26,65 @@
 
 namespace kvorum::api {
 
-// Whom a method serves while authentication is on, as far as that is known without its request.
+// The role that a method requires while authentication is enabled, checked before its request is
+// parsed.
 enum class Audience {
-  kAnybody,  // or those of the handler's choice
-  kUsers,    // who say who they are
+  kAnybody,  // No requirement, or the handler checks for itself.
+  kUsers,    // Any authenticated user.
   kRoot,
 };
 
-// In the metadata of the gateway's calls: the host of the client whose call it is.
+// The metadata key under which the gateway passes its client's host.
 inline constexpr char kForwardedFor[] = "x-forwarded-for";
 
-// Where a call's token is, the first that is there: etcd's clients send the one, HTTP's the other.
+// Metadata keys for the token, in order of precedence. etcd clients send the first, HTTP clients
+// the second.
 inline constexpr std::string_view kTokenKeys[] = {"token", "authorization"};
 
-// The token that came with a call, as it was sent; nothing if there was none.
+// Returns the RPC's token as it was sent, or nullopt if there is none.
 std::optional<std::string_view> TokenOf(const CallContext& context);
 
 class Authenticator {
  public:
-  // `server` outlives this. `by_certificate`: clients show one, and it may say who they are.
+  // `server` must outlive this object. If `by_certificate` is set, a client certificate can
+  // identify the user.
   Authenticator(server::Server* server, bool by_certificate)
       : server_(*server), by_certificate_(by_certificate) {}
 
   bool enabled() const { return auth().enabled(); }
 
-  // Sets `*user`, which stays nobody if the call names none or authentication is off.
-  // kInvalidAuthToken: the token is nobody's. `Call` is a UnaryCall or a StreamCall; the latter
-  // goes on on its own thread.
+  // Sets `*user`, which stays empty if the RPC names no user or authentication is disabled. Returns
+  // kInvalidAuthToken for an invalid token. `Call` is a UnaryCall or a StreamCall, and a StreamCall
+  // resumes on its own thread.
   template <typename Call>
   Task<server::Error> Identify(Call& call, server::AuthInfo* user) {
     return Identify({call.context, call.queue(), call.deadline()}, user);
   }
-  // Without waiting for the log, and nobody if the token is unknown here.
+  // Like Identify, without waiting for Raft. Returns an empty user if the token is unknown here.
   server::AuthInfo IdentifyNow(const CallContext& context) const;
-  // Identify, and then kUserEmpty, kPermissionDenied .. if it is not for this user.
+  // Calls Identify, then fails with an error such as kUserEmpty or kPermissionDenied if the user
+  // does not belong to `audience`.
   template <typename Call>
   Task<server::Error> Admit(Call& call, Audience audience) {
     return Admit({call.context, call.queue(), call.deadline()}, audience);
   }
-  // Whether the call's user may read these keys (KeyRanges).
+  // Identifies the user and checks read permission for the range, which is given as in KeyRanges.
   template <typename Call>
   Task<server::Error> AdmitRead(Call& call, std::string_view key, std::string_view end,
                                 server::AuthInfo* user) {
     return AdmitRead({call.context, call.queue(), call.deadline()}, key, end, user);
   }
-  // Notes in a write whose it is.
+  // Identifies the user and records it in the header of `request`.
   template <typename Call>
   Task<server::Error> Sign(Call& call, etcdserverpb::InternalRaftRequest* request) {
     return Sign({call.context, call.queue(), call.deadline()}, request);
   }
 
-  // The host that a call comes from, whichever way; the same for all on Unix sockets.
+  // Returns the client's host, also for gateway requests. All Unix socket clients share one value.
   std::string HostOf(const CallContext& context) const;
 
-  // Whether users or roles have changed since `user` was identified: its permissions then say
-  // nothing about what was read.
+  // Returns true if users or roles have changed since `user` was identified, which invalidates the
+  // permission check of a read.
   bool IsStale(const server::AuthInfo& user) const {
     return user.revision != 0 && user.revision != auth().revision();
   }
@@ -98,7 +103,7 @@ class Authenticator {
   Task<server::Error> Sign(Source call, etcdserverpb::InternalRaftRequest* request);
 
   const server::AuthStore& auth() const { return server_.auth(); }
-  // By certificate; nobody without one that counts.
+  // Returns the user named by a verified client certificate, or an empty user.
   server::AuthInfo CertifiedUser(const CallContext& context) const;
 
   server::Server& server_;

@@ -45,14 +45,15 @@ int64_t CountRecords(const server::ApplyResponse& response) {
   return deleted == nullptr ? 0 : deleted->prev_kvs_size();
 }
 
-// Resumes the awaiting coroutine on a pool: `run` is to pass it work, and says false if it is full.
+// Resumes the awaiting coroutine on a pool. `run` submits work, and returns false if the pool is
+// full.
 template <typename Run>
 class PoolSwitch {
  public:
   explicit PoolSwitch(Run run) : run_(run) {}
   bool await_ready() const noexcept { return false; }
-  // The frame may be gone once the pool has the work, so the verdict is written only when it has
-  // not.
+  // The coroutine frame may be destroyed once the pool has the work, so `entered_` is written only
+  // on failure.
   bool await_suspend(std::coroutine_handle<> self) {
     if (run_([self] { self.resume(); })) return true;
     entered_ = false;
@@ -97,7 +98,7 @@ Task<Error> WaitLinearizable(server::Server& server, CallQueue& queue, TimePoint
 Task<Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)> start,
                            std::function<bool(server::Waiter*)> abandon) {
   WaitFor<server::Waiter> wait(call.queue());
-  // The coroutine is not resumed before the function it waits with has returned.
+  // The coroutine is not resumed before this lambda has returned.
   co_await wait.Until([&] {
     start(&wait);
     call.client->OnGone([&] { return abandon(&wait); },

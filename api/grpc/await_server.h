@@ -1,5 +1,5 @@
 #pragma once
-// The ways in which a handler waits for the server, as coroutines.
+// Coroutine wrappers for the server's asynchronous operations.
 
 #include <functional>
 #include <memory>
@@ -13,34 +13,34 @@ namespace kvorum::api {
 
 using RaftRequest = std::unique_ptr<etcdserverpb::InternalRaftRequest>;
 
-// Proposes and waits until applied here. The answer, with its header filled, or the error; goes on
-// on any thread.
+// Proposes `request` and waits until this member has applied it. Returns the response with its
+// header filled in, or the error. May resume on any thread.
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request);
 
-// Refuses a malformed request, with `malformed` or what takes precedence (Server::Refuse).
+// Rejects a malformed request with `malformed`, or with an error that takes precedence
+// (Server::Refuse).
 Task<Reply> Refuse(server::Server& server, UnaryCall& call, RaftRequest request,
                    server::Error malformed);
 
-// Waits until a read is linearizable; goes on where `queue` resumes.
+// Waits for a read index, after which a read is linearizable. Resumes through `queue`.
 Task<server::Error> WaitLinearizable(server::Server& server, CallQueue& queue, TimePoint deadline);
 
-// Waits for what `start` begins with a waiter, and as long as the client does: when it goes away
-// or its deadline passes, `abandon` is to take the waiter back, and the answer is kContextCanceled
-// or kDeadlineExceeded.
+// Waits for the operation that `start` begins with a waiter. If the client cancels or its deadline
+// passes, calls `abandon` to withdraw the waiter and returns kContextCanceled or kDeadlineExceeded.
 Task<server::Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)> start,
                                    std::function<bool(server::Waiter*)> abandon);
 
-// Goes on on the polling thread. False: cut short.
+// Sleeps and resumes on the event loop's thread. Returns false if the sleep was cut short.
 Task<bool> Sleep(CallQueue& queue, Duration duration);
 
-// Goes on on a read pool thread; kTooManyRequests, on the same thread, when the pool is full.
+// Resumes on a read pool thread. If the pool is full, returns kTooManyRequests on the same thread.
 Task<server::Error> EnterReadPool(server::Server& server);
-// The same with the threads for short work: see Server::RunOnShortReadPool.
+// The same for the short-read pool; see Server::RunOnShortReadPool.
 Task<server::Error> EnterShortReadPool(server::Server& server);
-// The same with the threads that yield to all others: see Server::RunYielding.
+// The same for the low-priority pool; see Server::RunYielding.
 Task<server::Error> EnterYieldingPool(server::Server& server);
-// The same with a pool of the caller's own.
+// The same for the given pool.
 Task<server::Error> EnterPool(WorkerPool& pool);
 
 }  // namespace kvorum::api

@@ -30,7 +30,7 @@ Status CheckNamesFit(const server::AuthStore& auth) {
 }  // namespace
 
 Duration SnapshotPatience(uint64_t bytes) {
-  constexpr double kBytesPerSecond = 100 << 20;  // what a network of 1 Gbit/s can carry
+  constexpr double kBytesPerSecond = 100 << 20;  // Throughput of a 1 Gbit/s link.
   constexpr Duration kLeast = std::chrono::seconds(30);
   const std::chrono::duration<double> transfer(static_cast<double>(bytes) / kBytesPerSecond);
   return std::max(kLeast, std::chrono::duration_cast<Duration>(transfer));
@@ -49,7 +49,7 @@ Task<grpc::Status> BackupStream::Run() {
   co_return ToStatus(error);
 }
 
-// Pins the rows, under the store's lock.
+// Runs on the read pool, because pinning the records takes the store's lock.
 Task<Error> BackupStream::OpenFile() {
   const Error entered = co_await EnterReadPool(server_);
   if (entered != Error::kOk) co_return entered;
@@ -58,7 +58,8 @@ Task<Error> BackupStream::OpenFile() {
   co_return Error::kOk;
 }
 
-// Comes back to the polling thread, with kTooManyRequests when the pool is full.
+// Runs `work` on the low-priority pool and returns to the event loop. Fails with kTooManyRequests
+// if the pool is full.
 Task<Error> BackupStream::OnYieldingPool(std::function<Error()> work) {
   const Error entered = co_await EnterYieldingPool(server_);
   if (entered != Error::kOk) co_return entered;
@@ -67,7 +68,7 @@ Task<Error> BackupStream::OnYieldingPool(std::function<Error()> work) {
   co_return error;
 }
 
-// The file's size is known once every row was looked at.
+// The file's size is known only after all records have been scanned.
 Task<Error> BackupStream::PlanFile() {
   bool planned = false;
   const std::function<Error()> plan = [&] { return file_->Plan(&planned); };
@@ -104,7 +105,7 @@ Task<Error> BackupStream::SendFile() {
   co_return error;
 }
 
-// While the client takes a batch, the next is made.
+// Generates the next batch while the client receives the current one.
 Task<Error> BackupStream::SendBatches() {
   StartBatch();
   for (;;) {
@@ -122,21 +123,21 @@ Task<Error> BackupStream::SendBatches() {
   }
 }
 
-// REQUIRES: none is being made. To be followed by a wait for batch_ready_ before anything else
-// happens to this object.
+// REQUIRES: no batch is being generated. The caller must await batch_ready_ before it uses or
+// destroys this object.
 Detached BackupStream::StartBatch() {
   const CallQueue::Hold hold(&queue_);
   batch_ready_.emplace();
   const std::function<Error()> fill = [this] { return FillBatch(); };
   batch_.error = co_await OnYieldingPool(fill);
-  batch_ready_->Set();  // may end *this
+  batch_ready_->Set();  // May destroy *this.
 }
 
 Error BackupStream::FillBatch() {
   const auto bytes = std::make_shared<std::string>();
   const Error error = file_->Read(kSnapshotBatchBytes, bytes.get());
   if (error != Error::kOk) return error;
-  // The export promises the bytes that it has announced.
+  // The export must yield exactly the size that it announced.
   if (bytes->empty() || bytes->size() > total_bytes_ - read_bytes_) return Error::kInternal;
   sum_.Update(*bytes);
   for (size_t at = 0; at < bytes->size(); at += kSnapshotPieceBytes) {
@@ -153,7 +154,7 @@ ByteBuffer BackupStream::Message(Slice blob) const {
                                 file_->storage_version());
 }
 
-// A client that reads slowly keeps the state of then on the disk.
+// Warns because a slow client pins the old state on disk.
 Detached BackupStream::WarnWhileSlow() {
   const CallQueue::Hold hold(&queue_);
   const Duration patience = SnapshotPatience(total_bytes_);
@@ -163,14 +164,14 @@ Detached BackupStream::WarnWhileSlow() {
     LOG_WARN("snapshotting taking too long to transfer", {"taking", SystemClock().Now() - began_},
              {"bytes", total_bytes_}, {"size", HumanBytes(total_bytes_)});
   }
-  warner_over_.Set();  // may end *this
+  warner_over_.Set();  // May destroy *this.
 }
 
-// To let go of the rows may mean to remove files, under locks of the database's.
+// Runs on the read pool, because unpinning the records may delete files under RocksDB's locks.
 Task<bool> BackupStream::CloseFile() {
   if (file_ == nullptr) co_return true;
   const Error entered = co_await EnterReadPool(server_);
-  file_.reset();  // here, if the pool is full
+  file_.reset();  // Runs on this thread if the pool is full.
   if (entered == Error::kOk) co_await queue_.Switch();
   co_return entered == Error::kOk;
 }

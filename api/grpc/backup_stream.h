@@ -1,11 +1,11 @@
 #pragma once
-// BackupStream: one call of Maintenance.Snapshot, which streams this member's state as etcd's
-// database file and, as the last message, the file's SHA-256.
+// BackupStream serves one Maintenance.Snapshot RPC. It streams this member's state as a bbolt file,
+// followed by the file's SHA-256 as the last message.
 //
-// The file is made a batch of messages ahead of what the client takes: two batches are held at
-// most, and the network's flow control paces the reading. All that needs the disk runs on the read
-// pool, the rest on the polling thread of the stream's queue. Whoever goes away, or whose deadline
-// passes, is noticed between two steps of the planning and at each message.
+// The file is generated one batch of messages ahead of the client. At most two batches are in
+// memory, and HTTP/2 flow control provides the backpressure. Disk work runs on pool threads, and
+// the rest on the stream's event loop. A disconnect or an expired deadline is noticed between
+// planning steps and at each message.
 //
 // Follows etcd server/etcdserver/api/v3rpc/maintenance.go (Snapshot).
 
@@ -21,27 +21,27 @@
 
 namespace kvorum::api {
 
-inline constexpr size_t kSnapshotPieceBytes = 32 << 10;  // of one message
+inline constexpr size_t kSnapshotPieceBytes = 32 << 10;  // Payload of one message.
 inline constexpr size_t kSnapshotBatchBytes = 16 * kSnapshotPieceBytes;
 
-// How long a file of this size may take before the log says so, and between two such lines.
+// Returns the interval between "taking too long" warnings for a transfer of `bytes`.
 Duration SnapshotPatience(uint64_t bytes);
 
 class BackupStream {
  public:
-  // Both must outlive this.
+  // Both arguments must outlive this object.
   BackupStream(server::Server* server, StreamCall* call)
       : server_(*server), call_(*call), queue_(call->queue()) {}
   BackupStream(const BackupStream&) = delete;
 
-  // Returns the status that ends the stream. Once.
+  // Sends the snapshot and returns the stream's final status. Call it only once.
   Task<grpc::Status> Run();
 
  private:
   struct Batch {
     server::Error error = server::Error::kOk;
     std::vector<ByteBuffer> messages;
-    bool last = false;  // the file ends with it
+    bool last = false;  // True for the file's final batch.
   };
 
   Task<server::Error> OnYieldingPool(std::function<server::Error()> work);
@@ -60,9 +60,9 @@ class BackupStream {
   CallQueue& queue_;
   std::unique_ptr<server::DatabaseExport> file_;
   uint64_t total_bytes_ = 0;
-  TimePoint began_;  // of the transfer
+  TimePoint began_;  // Start of the transfer.
 
-  // Of the batch that is being made: the pool's until batch_ready_ is set.
+  // State of the batch being generated. The pool thread owns it until batch_ready_ is set.
   uint64_t read_bytes_ = 0;
   Sha256 sum_;
   Batch batch_;

@@ -1,8 +1,9 @@
 #pragma once
-// ByteBuffer: the encoded bytes of one message, in one slice or in several.
+// ByteBuffer holds the encoded bytes of one message as a sequence of slices.
 //
-// Slices leave a buffer one by one, so a long list lets go of each part as soon as it has been
-// sent. Neither slices nor buffers are copied; what several of them show has an owner.
+// Slices are sent and released one by one, so a large response frees its memory as it is sent.
+// Slices and buffers are move-only. Bytes that several slices refer to are kept alive by a shared
+// owner.
 
 #include <absl/container/inlined_vector.h>
 #include <google/protobuf/io/zero_copy_stream.h>
@@ -18,24 +19,24 @@ namespace kvorum::api {
 
 class Slice {
  public:
-  // From here on one is cheaper to refer to than to copy.
+  // From this size on, sharing a slice is cheaper than copying it.
   static constexpr size_t kLargeBytes = 4 << 10;
 
   Slice() = default;
   explicit Slice(std::string bytes) : own_(std::move(bytes)) {}
-  // Shows `bytes`, which live as long as `owner` does. REQUIRES: there is an owner.
+  // Refers to `bytes`, which `owner` keeps alive. REQUIRES: `owner` is not null.
   Slice(std::string_view bytes, std::shared_ptr<const void> owner)
       : owner_(std::move(owner)), shown_(bytes) {}
   Slice(Slice&&) noexcept = default;
   Slice& operator=(Slice&&) noexcept = default;
 
-  // With an owner if it is large, for Part.
+  // Returns this slice, converted to shared ownership if it is large, so that Part can be used.
   Slice Shared() && {
     if (owner_ != nullptr || own_.size() < kLargeBytes) return std::move(*this);
     const auto kept = std::make_shared<const std::string>(std::move(own_));
     return Slice(*kept, kept);
   }
-  // Shows a part of it. REQUIRES: it has an owner.
+  // Returns a sub-slice without copying. REQUIRES: the slice has a shared owner.
   Slice Part(size_t at, size_t size) const { return Slice(shown_.substr(at, size), owner_); }
   std::string_view view() const { return owner_ == nullptr ? std::string_view(own_) : shown_; }
   size_t size() const { return view().size(); }
@@ -78,12 +79,12 @@ class ByteBuffer {
   bool compressed() const { return compressed_; }
   void MarkCompressed() { compressed_ = true; }
   std::span<const Slice> slices() const { return {slices_.data(), slices_.size()}; }
-  // All of them; nothing is left.
+  // Moves all slices out and leaves the buffer empty.
   absl::InlinedVector<Slice, 1> TakeSlices() {
     size_ = 0;
     return std::exchange(slices_, {});
   }
-  // In one piece, copied.
+  // Returns a contiguous copy.
   std::string ToString() const;
 
  private:
@@ -92,7 +93,7 @@ class ByteBuffer {
   bool compressed_ = false;
 };
 
-// Reads a buffer, which must outlive it, as protobuf reads streams.
+// Adapts a ByteBuffer to protobuf's input stream. The buffer must outlive the reader.
 class ByteBufferReader final : public google::protobuf::io::ZeroCopyInputStream {
  public:
   explicit ByteBufferReader(const ByteBuffer* buffer) : slices_(buffer->slices()) {}
@@ -104,8 +105,8 @@ class ByteBufferReader final : public google::protobuf::io::ZeroCopyInputStream 
 
  private:
   const std::span<const Slice> slices_;
-  size_t next_ = 0;    // slice
-  size_t unread_ = 0;  // bytes at the end of the one before
+  size_t next_ = 0;    // Index of the next slice.
+  size_t unread_ = 0;  // Unread bytes at the end of the previous slice.
   int64_t read_ = 0;
 };
 

@@ -15,7 +15,7 @@ StreamCall::StreamCall(CallQueue* queue, std::shared_ptr<ServerStream> stream,
   stream_->NotifyWhenOver(&done_);
 }
 
-// A failed one counts, too, as etcd's does: the last read of a stream always fails.
+// Failed reads are counted too, as in etcd. The last read of a stream always fails.
 void StreamCall::OnRead(bool ok, ByteBuffer* bytes) {
   if (ok) Expand(context.encoding, max_request_bytes_, &received_);
   if (counts != nullptr) counts->OnReceived(ok ? received_.bytes.size() : 0);
@@ -68,7 +68,7 @@ Detached StreamCall::StopAtDeadline() {
     if (!passed) passed = co_await Ring(&deadline_, queue_, deadline());
     if (passed) Stop(server::Error::kDeadlineExceeded);
   }
-  deadline_over_.Set();  // may end *this
+  deadline_over_.Set();  // May destroy *this.
 }
 
 Task<bool> StreamCall::End(grpc::Status status) {

@@ -1,12 +1,12 @@
 #pragma once
-// One call as its handler sees it: the request's bytes, and for a stream the operations to await.
+// A handler's view of one RPC: the request bytes and, for a stream, the operations to await.
 //
-// A UnaryCall belongs to one coroutine, which may move between threads at each co_await. A
-// StreamCall and everything that touches it stays on the thread of its queue, so its state needs no
-// lock.
+// A UnaryCall belongs to one coroutine, which may change threads at each co_await. A StreamCall is
+// used only on the thread of its event loop, so its state needs no lock.
 //
-// Nothing ends a unary call at its deadline but the handler, which passes it to what it waits for;
-// those that may wait for minutes are told by ClientWatch. A StreamCall ends itself.
+// A unary handler enforces its own deadline by passing it to the operations that it awaits.
+// Handlers that may wait for minutes are notified by ClientWatch. A StreamCall stops itself at its
+// deadline.
 
 #include <coroutine>
 #include <cstdint>
@@ -31,10 +31,10 @@ namespace kvorum::api {
 
 class ResponseCompressor;
 
-// The outcome of a unary handler: bytes, or a status that is not OK.
+// The result of a unary handler: a serialized response or an error status.
 class Reply {
  public:
-  Reply() = default;                                         // OK, and nothing yet
+  Reply() = default;                                         // OK, with an empty response.
   Reply(grpc::Status status) : status(std::move(status)) {}  // NOLINT
   Reply(server::Error error) : status(ToStatus(error)) {}    // NOLINT
   // These fail with ResourceExhausted if the response is too large to send.
@@ -46,9 +46,9 @@ class Reply {
   grpc::Status status;
   ByteBuffer bytes;
   bool charged = false;  // `bytes` are charged to a ResponseBudget
-  // Of Range, for the log, which need not go through a long list then.
-  int64_t rows = 0;   // in `bytes`
-  int64_t count = 0;  // in the store
+  // Set by Range for the server log, so that logging need not parse a large response.
+  int64_t rows = 0;   // Number of records in `bytes`.
+  int64_t count = 0;  // Number of matching keys in the store.
 };
 
 class UnaryCall {
@@ -57,7 +57,7 @@ class UnaryCall {
       : context(*context), request(std::move(request.bytes)), queue_(queue) {}
   UnaryCall(const UnaryCall&) = delete;
 
-  // Not OK: the status to end the call with.
+  // Parses the request. On failure, returns the status with which to finish the RPC.
   grpc::Status Parse(google::protobuf::MessageLite* message) const {
     return Decode(request, message);
   }
@@ -65,72 +65,74 @@ class UnaryCall {
   CallQueue& queue() { return *queue_; }
 
   const CallContext& context;
-  const ServerStream* stream = nullptr;  // null if the member itself makes the call
+  const ServerStream* stream = nullptr;  // Null for an internal call.
   ByteBuffer request;
-  std::unique_ptr<PutSummary> put;    // of a large one, which lets go of `request`
-  std::optional<ClientWatch> client;  // of methods that may wait long
+  std::unique_ptr<PutSummary> put;    // Set for a large put, which releases `request` early.
+  std::optional<ClientWatch> client;  // Set for methods that may wait long.
   std::unique_ptr<CallTrace> trace;   // null: not sampled
 
  private:
   CallQueue* const queue_;
 };
 
-// A stream in both directions. At most one Read and one Write at a time. After Stop (this member
-// ends the stream) both are refused at once, and the handler should come to its end.
+// A bidirectional stream. At most one Read and one Write may be pending. After Stop, both fail
+// immediately and the handler should return.
 class StreamCall {
  public:
   StreamCall(CallQueue* queue, std::shared_ptr<ServerStream> stream, size_t max_request_bytes);
   StreamCall(const StreamCall&) = delete;
 
-  // False: no further request; the client has closed its side or is gone.
+  // Reads the next request. Yields false if the client has half-closed the stream or disconnected.
   auto Read(ByteBuffer* bytes) { return ReadOperation(this, bytes); }
-  // Takes what `message` holds, and completes when the client's flow control has taken it.
-  // `more_follows`: it need not leave at once. False: the stream is dead. A message that is too
-  // large to send stops the stream with ResourceExhausted.
+  // Moves from `*message` and completes when flow control has accepted it. With `more_follows`, the
+  // write may be buffered. Yields false if the stream is closed. A message that is too large to
+  // send stops the stream with ResourceExhausted.
   auto Write(ByteBuffer* message, bool more_follows = false) {
     return WriteOperation(this, message, more_follows);
   }
-  // Of the last Read.
+  // Parses the bytes from the last Read.
   grpc::Status Parse(const ByteBuffer& bytes, google::protobuf::MessageLite* message) const {
     return received_.refusal.ok() ? Decode(bytes, message, kNoStreamMessage) : received_.refusal;
   }
 
-  // Ends the stream with `error`; nothing happens if it is ending already. The pending Read fails.
+  // Finishes the stream with `error` and fails the pending Read. Does nothing if it is already
+  // finishing.
   void Stop(server::Error error);
   void Stop(grpc::Status status);
   bool stopped() const { return stopped_; }
   // Returns whether a Read found that the client had closed its side without sending any message.
   bool closed_without_request() const { return closed_without_request_; }
-  // For the service, once the call has been received: Stop at the client's deadline. To be followed
-  // by End.
+  // Calls Stop at the client's deadline. Service calls this when the RPC starts, and must later
+  // call End.
   Detached StopAtDeadline();
 
-  // Whether nothing sent would arrive any more: stopped, or the client is gone.
+  // Returns true if the stream is stopped or the client is gone, so that writes are pointless.
   bool over() const { return stopped_ || done_.signal.is_set(); }
-  // co_await Done(): the client is gone, or has been given the status.
+  // Completes when the client is gone or the final status has been sent.
   Signal::Awaiter Done() { return done_.signal.Wait(); }
   TimePoint deadline() const { return context.deadline; }
   CallQueue& queue() { return *queue_; }
-  // For WaitFor: the stream goes on on its own thread.
+  // Returns the executor for WaitFor, which resumes the stream on its own thread.
   Executor& executor() { return queue_->poster(); }
 
-  // `work` runs when the stream is over (see Done), before who awaits that goes on.
+  // Runs `work` when the stream is over, before a coroutine that awaits Done resumes.
   void OnDone(std::function<void()> work) { done_.work = std::move(work); }
 
-  // For the service: the end of the stream, whatever the handler said if Stop was first.
+  // Called by Service to finish the stream with `status`. The status of an earlier Stop wins.
   Task<bool> End(grpc::Status status);
-  // After End(status): how the stream ended, which may be that the client had left.
+  // Returns the final status code after End(status), which is CANCELLED if the client had left.
   grpc::StatusCode Outcome(const grpc::Status& status) const {
     const grpc::Status& told = FinalStatus(status);
     return told.ok() && stream_->cancelled() ? grpc::StatusCode::CANCELLED : told.error_code();
   }
 
   const CallContext& context;
-  // Called when users or roles have changed, as a wait may have lost its permission; may be null.
+  // Called when users or roles change, because a waiting RPC may have lost its permission. May be
+  // null.
   std::function<void()> on_users_changed;
   bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;
-  const MethodMetrics* counts = nullptr;     // of messages, from when it is set
+  const MethodMetrics* counts = nullptr;     // Counts messages once it is set.
   std::unique_ptr<CallTrace> trace;          // null: not sampled
   ResponseCompressor* compressor = nullptr;  // null: responses are not compressed
 
@@ -152,7 +154,7 @@ class StreamCall {
     Signal signal;
   };
 
-  // The common part of reading and writing. `Derived` has Start and OnEnd.
+  // The awaitable base of reads and writes. `Derived` implements Start and OnEnd.
   template <typename Derived>
   class StreamOperation : public Tag {
    public:
@@ -160,7 +162,7 @@ class StreamCall {
     StreamOperation(const StreamOperation&) = delete;
 
     bool await_ready() const noexcept { return call_.stopped_; }
-    // Completed on this thread, so not before it has returned.
+    // The operation completes on this thread, so it cannot complete before this function returns.
     bool await_suspend(std::coroutine_handle<> self) {
       self_ = self;
       const Progress progress = static_cast<Derived*>(this)->Start();
@@ -203,7 +205,7 @@ class StreamCall {
           size_(message->size()),
           more_follows_(more_follows) {}
     Progress Start() { return call_.StartWrite(std::move(*message_), more_follows_, this); }
-    // A failed one counts, too, as etcd's does.
+    // Failed writes are counted too, as in etcd.
     void OnEnd(bool ok) const {
       if (call_.counts != nullptr) call_.counts->OnSent(ok ? size_ : 0);
     }
@@ -217,7 +219,7 @@ class StreamCall {
   CallQueue* const queue_;
   const std::shared_ptr<ServerStream> stream_;
   const size_t max_request_bytes_;
-  ReceivedMessage received_;  // last
+  ReceivedMessage received_;  // The last message read.
   DoneTag done_;
   Alarm deadline_;
   Signal deadline_over_;

@@ -1,5 +1,6 @@
 #pragma once
-// CallContext: a call before its first message, that is its metadata and deadline, and whose it is.
+// CallContext holds what is known of an RPC before its first message: metadata, deadline and
+// client.
 
 #include <absl/container/inlined_vector.h>
 
@@ -15,26 +16,26 @@
 
 namespace kvorum::api {
 
-// The other end of a connection.
+// Describes the client side of a connection.
 struct ClientIdentity {
-  std::string remote_address;             // "127.0.0.1:1234", "@" of a Unix socket; as in Go
+  std::string remote_address;  // As Go prints it: "127.0.0.1:1234", or "@" for a Unix socket.
   server::tls::PeerIdentity certificate;  // empty without TLS
-  bool is_gateway = false;                // it speaks for a client of its own
-  // Of this member, as the client has connected to it. Empty on a Unix socket.
+  bool is_gateway = false;                // True if the JSON gateway makes the call for its client.
+  // The local address that the client connected to. Empty on a Unix socket.
   std::string server_ip;
   uint16_t server_port = 0;
 };
 
 class CallContext {
  public:
-  // For headers of HTTP/2 that are no metadata but asked for like these.
+  // An HTTP/2 pseudo-header that is looked up like metadata.
   static constexpr std::string_view kAuthority = ":authority";
 
   void Add(std::string_view key, std::string_view value) {
     fields_.push_back({.key_bytes = key.size(), .value_bytes = value.size()});
     text_.append(key).append(value);
   }
-  // The first of them counts, as everywhere in the original.
+  // Returns the first value of `key`, as etcd does, or nullopt if there is none.
   std::optional<std::string_view> Find(std::string_view key) const {
     std::string_view rest = text_;
     for (const Field& field : fields_) {
@@ -55,7 +56,7 @@ class CallContext {
   }
 
   TimePoint deadline = TimePoint::max();
-  std::string encoding;  // of compressed messages: "gzip"
+  std::string encoding;  // The grpc-encoding of compressed messages, such as "gzip".
   std::shared_ptr<const ClientIdentity> client;
 
  private:
@@ -64,7 +65,7 @@ class CallContext {
     size_t value_bytes;
   };
 
-  std::string text_;  // all keys and values, one after the other
+  std::string text_;  // All keys and values, concatenated.
   absl::InlinedVector<Field, 8> fields_;
 };
 

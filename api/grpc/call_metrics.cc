@@ -126,7 +126,7 @@ struct ClientVersion {
   metrics::Counter& calls;
 };
 
-// The counter of each version, of which nearly all calls have the same one.
+// One counter per client version. The last one is cached, because nearly all RPCs use the same.
 class ClientVersions {
  public:
   explicit ClientVersions(const char* type) : type_(type) {}

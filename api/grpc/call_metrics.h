@@ -1,10 +1,10 @@
 #pragma once
-// Metrics of gRPC calls: by method as go-grpc-prometheus names it, the bytes of messages, and the
-// versions that clients give of themselves.
+// gRPC metrics: per-method counters with go-grpc-prometheus's names, message bytes, and the API
+// versions that clients report.
 //
-// All methods that the published services have are there from the start, at zero, also those this
-// build answers Unimplemented. Thread-safe; counting takes no lock and no look-up by name, except
-// for a client version that was not the last one seen.
+// Every method of the published services is registered at zero on startup, including those that
+// return Unimplemented. Thread-safe. Counting needs no lock and no lookup by name, unless the
+// client version differs from the previous one.
 //
 // Follows grpc-ecosystem/go-grpc-middleware providers/prometheus, etcd
 // server/etcdserver/api/v3rpc/{metrics,codec,interceptor}.go.
@@ -24,16 +24,16 @@ namespace kvorum::api {
 
 class MethodMetrics {
  public:
-  // `service` in full: "etcdserverpb.KV". Makes what is not there yet.
+  // Finds or creates the method's series. `service` is a full name, such as "etcdserverpb.KV".
   MethodMetrics(std::string_view service, std::string_view method);
 
-  // A call has started. The time is the epoch, unless durations are wanted.
+  // Counts a started RPC. Returns the current time, or the epoch if latency histograms are off.
   TimePoint Begin() const;
-  // A message went one way or the other, or failed to: then with 0 bytes. Errors of unary calls
-  // count as messages, as in etcd.
+  // Count a message. A failed one counts with 0 bytes. As in etcd, the error of a unary RPC counts
+  // as a message.
   void OnReceived(size_t message_bytes) const;
   void OnSent(size_t message_bytes) const;
-  // `began`: what Begin returned.
+  // Counts a finished RPC. `began` is the result of Begin.
   void OnHandled(grpc::StatusCode code, TimePoint began) const;
 
  private:
@@ -46,18 +46,18 @@ class MethodMetrics {
   metrics::Histogram* seconds_;  // null without extensive metrics
 };
 
-// Registers all methods. `extensive`: with durations. Before the first MethodMetrics.
+// Registers all methods, with latency histograms if `extensive`. Call it before creating a
+// MethodMetrics.
 void AddCallMetrics(bool extensive);
 
 enum class CallKind { kUnary, kStream };
-// Counts a call under the version in its metadata. Of the versions that clients make up only so
-// many (kClientVersionsMax), and only short ones (kClientVersionBytes), are told apart; the rest is
-// "other".
+// Counts an RPC under the client version in its metadata. To bound label cardinality, versions
+// beyond kClientVersionsMax or longer than kClientVersionBytes count as "other".
 void CountClientRequest(CallKind kind, const CallContext& context);
 
-// A client's message that ends its stream because it cannot be understood: counted and logged.
-// `api`: "watch" or "lease-keepalive". Failures to send are not: here they all mean that the
-// connection or the stream is gone, of which etcd makes no failure either.
+// Counts and logs a malformed client message that ends its stream. `api` is "watch" or
+// "lease-keepalive". Send failures are not counted, because they always mean that the connection or
+// stream is gone, which etcd does not count either.
 void OnReceiveFailure(std::string_view api, const grpc::Status& status);
 
 inline constexpr size_t kClientVersionsMax = 100;

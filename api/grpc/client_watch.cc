@@ -19,7 +19,7 @@ Detached ClientWatch::WatchDeadline(CallQueue* queue, TimePoint deadline) {
     const bool passed = co_await Ring(&deadline_, queue, deadline);
     if (passed) Leave(server::Error::kDeadlineExceeded);
   }
-  deadline_over_.Set();  // may end *this
+  deadline_over_.Set();  // May destroy *this.
 }
 
 Task<bool> ClientWatch::End() {
@@ -31,10 +31,10 @@ Task<bool> ClientWatch::End() {
 
 void ClientWatch::Complete(bool /*ok*/) {
   Leave(server::Error::kContextCanceled);
-  over_.Set();  // may end *this
+  over_.Set();  // May destroy *this.
 }
 
-// A handler that goes on meanwhile waits in Clear() until it is known who resumes it.
+// A handler that resumes concurrently blocks in Clear() until `leave` has decided who resumes it.
 void ClientWatch::Leave(server::Error reason) {
   Resume resume;
   {

@@ -1,5 +1,5 @@
 #pragma once
-// ClientWatch, for unary calls that may wait for minutes, and Signal.
+// ClientWatch, which detects the cancellation of long unary RPCs, and Signal.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -14,7 +14,7 @@
 
 namespace kvorum::api {
 
-// Set once, awaited by one coroutine; for one thread.
+// A one-shot event that one coroutine can await. Not thread-safe.
 class Signal {
  public:
   class Awaiter {
@@ -30,7 +30,7 @@ class Signal {
 
   Signal() = default;
   Signal(const Signal&) = delete;
-  // Resumes who waits; the signal may be gone afterwards.
+  // Resumes the waiter, which may destroy this signal.
   void Set() {
     set_ = true;
     if (waiter_) std::exchange(waiter_, nullptr).resume();
@@ -43,16 +43,17 @@ class Signal {
   std::coroutine_handle<> waiter_;
 };
 
-// Notices that the client of a unary call has gone or its deadline has passed, for a handler that
-// may wait for minutes. Thread-safe, but for WatchDeadline and End.
+// Detects that the client of a unary RPC has cancelled or that its deadline has passed, for
+// handlers that may wait for minutes. Thread-safe, except for WatchDeadline and End.
 class ClientWatch final : public Tag {
  public:
   using Resume = std::function<void(server::Error)>;
 
-  // `leave` says whether it has taken the handler out of its wait; if so `resume` is called with
-  // the reason, which may end the call. At once if the client is gone already.
+  // Registers cancellation callbacks, which run immediately if the client is already gone. `leave`
+  // tries to withdraw the handler from its wait. If it returns true, `resume` is called with the
+  // reason and may finish the RPC.
   void OnGone(std::function<bool()> leave, Resume resume);
-  // Not called any more, and not running.
+  // Unregisters the callbacks. Afterwards `leave` is not running and will not be called.
   void Clear() { OnGone(nullptr, nullptr); }
   // Returns why the client is gone, or kOk if it is still waiting.
   server::Error reason() {
@@ -60,7 +61,8 @@ class ClientWatch final : public Tag {
     return reason_;
   }
 
-  // On the queue's thread: when the call has been received, and before its end.
+  // Call WatchDeadline when the RPC starts and End before it finishes, both on the event loop's
+  // thread.
   Detached WatchDeadline(CallQueue* queue, TimePoint deadline);
   Task<bool> End();
 

@@ -14,8 +14,8 @@ ClusterService::ClusterService(const ServiceContext& context)
     : Service(context, "etcdserverpb.Cluster") {
   Add(UnaryMethod{.name = "MemberList",
                   .handle = Handler(&ClusterService::MemberList),
-                  .audience = Audience::kAnybody});  // asked after its wait
-  // The others are root's.
+                  .audience = Audience::kAnybody});  // Checked after the read index.
+  // The other methods require the root role.
   Add(UnaryMethod{.name = "MemberAdd", .handle = Handler(&ClusterService::MemberAdd)});
   Add(UnaryMethod{.name = "MemberRemove", .handle = Handler(&ClusterService::MemberRemove)});
   Add(UnaryMethod{.name = "MemberUpdate", .handle = Handler(&ClusterService::MemberUpdate)});

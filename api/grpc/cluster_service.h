@@ -15,7 +15,7 @@ class ClusterService final : public Service {
   Task<Reply> MemberRemove(UnaryCall& call);
   Task<Reply> MemberUpdate(UnaryCall& call);
   Task<Reply> MemberPromote(UnaryCall& call);
-  // The members after the change, in all of these answers alike.
+  // Applies `change` and responds with the resulting member list.
   template <typename Response>
   Task<Reply> Change(UnaryCall& call, const server::MemberChange& change);
   template <typename Response>

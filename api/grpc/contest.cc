@@ -88,7 +88,7 @@ Contest::Contest(StreamCall* call, ContestState* state, std::string_view name)
       prefix_(std::string(name) + "/"),
       prefix_end_(std::string(name) + "0") {}  // '0' follows '/'.
 
-// As Go prints the signed number.
+// Formats the lease ID as signed hexadecimal, as Go does.
 std::string Contest::KeyOf(int64_t lease) const {
   const uint64_t size = lease < 0 ? -static_cast<uint64_t>(lease) : static_cast<uint64_t>(lease);
   return absl::StrCat(prefix_, lease < 0 ? "-" : "", absl::Hex(size));

@@ -16,7 +16,7 @@
 
 namespace kvorum::api {
 
-// Holds one T per name for as long as somebody refers to it. Must outlive the returned pointers.
+// Holds one T per name for as long as it is referenced. Must outlive the returned pointers.
 template <typename T>
 class SharedByName {
  public:

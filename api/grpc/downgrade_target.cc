@@ -13,7 +13,7 @@
 namespace kvorum::api {
 namespace {
 
-// Cuts `text` off where the first `mark` is, and returns what was behind that.
+// Truncates `*text` at the first `mark`, and returns the part after the mark.
 std::string_view CutOff(std::string_view* text, char mark) {
   const size_t at = text->find(mark);
   if (at == std::string_view::npos) return {};
@@ -37,7 +37,7 @@ std::optional<DowngradeTarget> ParseSemanticVersion(std::string_view text) {
     return std::nullopt;
   }
   for (size_t i = 0; i < parts.size(); ++i) {
-    // No sign and no space, which SimpleAtoi would take.
+    // Rejects signs and spaces, which SimpleAtoi would accept.
     const bool digits = std::all_of(parts[i].begin(), parts[i].end(), absl::ascii_isdigit);
     if (!digits || !absl::SimpleAtoi(parts[i], &numbers[i])) return std::nullopt;
   }

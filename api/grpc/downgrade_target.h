@@ -1,5 +1,5 @@
 #pragma once
-// The release that a client wants a cluster to go down to, and whether it can.
+// Parsing and validation of the target version of a cluster downgrade.
 //
 // Follows etcd server/etcdserver/cluster_util.go (convertToClusterVersion) and version/version.go
 // (DowngradeValidate).
@@ -18,15 +18,15 @@ struct DowngradeTarget {
   int64_t minor = 0;
 
   friend bool operator==(const DowngradeTarget&, const DowngradeTarget&) = default;
-  // As the log has it: "3.6.0".
+  // Returns the form used in Raft entries, such as "3.6.0".
   std::string cluster_version() const;
 };
 
-// Takes "3.6", and semantic versions such as "3.6.17" or "3.6.0-rc.1"; nothing for another text.
+// Accepts "3.6" and semantic versions such as "3.6.17" or "3.6.0-rc.1". Otherwise returns nullopt.
 std::optional<DowngradeTarget> ParseDowngradeTarget(std::string_view text);
 
-// InvalidArgument if `target` is not the minor release before the cluster's version;
-// FailedPrecondition if a downgrade is under way.
+// Returns InvalidArgument unless `target` is one minor version below the cluster version, and
+// FailedPrecondition if a downgrade is in progress.
 grpc::Status CheckDowngrade(const DowngradeTarget& target, std::string_view cluster_version,
                             bool under_way);
 

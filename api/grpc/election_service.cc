@@ -133,7 +133,7 @@ ElectionService::ElectionService(ContestState* state)
     Add(StreamMethod{.name = name,
                      .handle = Handler(method),
                      .kind = kind,
-                     .audience = Audience::kAnybody});  // what they need depends on the name
+                     .audience = Audience::kAnybody});  // Permissions depend on the name.
   };
   add("Campaign", &ElectionService::Campaign, CallKind::kUnary);
   add("Proclaim", &ElectionService::Proclaim, CallKind::kUnary);

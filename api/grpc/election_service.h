@@ -1,7 +1,7 @@
 #pragma once
-// v3electionpb.Election: the contender whose key is the first below the election's name leads, and
-// the key's value is what it proclaims (contest.h). Follows etcd
-// server/etcdserver/api/v3election/election.go.
+// ElectionService implements v3electionpb.Election. The contender with the oldest key under the
+// election's name is the leader, and that key's value is the proclaimed value (contest.h). Follows
+// etcd server/etcdserver/api/v3election/election.go.
 
 #include "api/grpc/contest_state.h"
 #include "api/grpc/service.h"

@@ -27,17 +27,17 @@
 namespace kvorum::api {
 namespace {
 
-// Waiters of one finished batch that are resumed by who finished it (queue.h).
+// Batches of up to this many waiters are resumed inline by the completing thread (queue.h).
 constexpr size_t kDirectResumes = 2;
-// An event of a watch costs much less than a call.
+// Higher than for unary RPCs, because a watch event is much cheaper.
 constexpr int kStreamsBetweenFlushes = 128;
-// Between GOAWAY and the end of the open streams, so that clients have heard of the first by then.
+// Delay between GOAWAY and closing the open streams, so that clients see GOAWAY first.
 constexpr Duration kGoAwayLead = std::chrono::milliseconds(50);
 // Clients have this fraction of the grace period to acknowledge the first GOAWAY: 0.44 s of the
 // default 7 s. That covers a long round trip, and an idle client does not delay the exit by more.
 constexpr int kGraceToPingTimeout = 16;
 constexpr Duration kMaxDrainPingTimeout = std::chrono::seconds(5);  // grpc-go's timeout
-// Of the memory for connections, the part that is for messages which have not arrived whole.
+// One part in this many of the connection memory is for partially received messages.
 constexpr size_t kMessagesPart = 4;
 
 class GrpcFrontImpl final : public GrpcFront {
@@ -139,8 +139,8 @@ class GrpcFrontImpl final : public GrpcFront {
     in_flight_calls_arrived.Wait();
   }
 
-  // GOAWAY comes before the streams end: a client that opens its watch again must not do so on the
-  // connection that is going.
+  // Sends GOAWAY before closing streams, so that a client does not reopen its watch on the closing
+  // connection.
   void Shutdown(Duration grace) override {
     if (std::exchange(shut_down_, true)) return;
     evictor_.Stop();
@@ -274,7 +274,7 @@ class GrpcFrontImpl final : public GrpcFront {
   bool shut_down_ = false;
   bool joined_ = false;
 
-  // Of the thread of calls_.
+  // Used only on the thread of calls_.
   std::unordered_map<GrpcConnection*, std::shared_ptr<GrpcConnection>> connections_;
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool closed_ = false;

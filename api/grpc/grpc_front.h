@@ -1,8 +1,8 @@
 #pragma once
-// The gRPC half of the front end: its settings, its queues, its connections and services.
+// GrpcFront is the gRPC part of the front end. It owns the event loops, connections and services.
 //
-// It listens on nothing itself: the port brings connections. It stops in three steps: Drain,
-// Shutdown and Join.
+// It does not listen itself; the listener passes it connections. To stop it, call Drain, Shutdown
+// and Join in that order.
 
 #include <memory>
 #include <string>
@@ -15,22 +15,22 @@
 
 namespace kvorum::api {
 
-// Room a message has above the largest request (etcd: grpcOverheadBytes).
+// A message may exceed the maximum request size by this much (etcd: grpcOverheadBytes).
 inline constexpr size_t kGrpcOverheadBytes = 512 << 10;
 
 class Tracer;
 
 class GrpcFront : public LocalCaller {
  public:
-  // `server` and `tracer`, which may be null, outlive it.
+  // `server` and `tracer` must outlive the result. `tracer` may be null.
   static std::unique_ptr<GrpcFront> Start(const FrontEndOptions& options, server::Server* server,
                                           Tracer* tracer);
 
-  // Takes over a connection that has begun to speak HTTP/2, with the bytes already read from it.
-  // `tls` is null without TLS, and `http` on a port that serves only gRPC. Any thread.
+  // Takes ownership of an HTTP/2 connection. `read` holds the bytes already read from it. `tls` is
+  // null for plaintext, and `http` is null on a port that serves only gRPC. Thread-safe.
   virtual void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string read,
                      std::shared_ptr<HttpStreams> http) = 0;
-  // One message of a client, at most.
+  // Returns the maximum size of one client message.
   virtual size_t max_request_bytes() const = 0;
   // Sends GOAWAY to all clients and waits briefly for the calls that were already in flight.
   virtual void Drain(Duration grace) = 0;

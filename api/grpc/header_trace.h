@@ -1,7 +1,7 @@
 #pragma once
-// GODEBUG=http2debug=2, which etcd's users set to see what their clients send: the headers of every
-// call go to stderr, a line each, in the words of Go's HTTP/2 library. etcd's own tests look for
-// ":authority" there. Of the headers that belong to HTTP and gRPC only that one is shown.
+// Support for GODEBUG=http2debug=2, which etcd users set to see what their clients send. The
+// headers of every RPC are written to stderr, one per line, in the format of Go's HTTP/2 library.
+// Of the reserved HTTP and gRPC headers only ":authority" is shown, which etcd's tests search for.
 
 #include <string>
 
@@ -10,13 +10,13 @@
 
 namespace kvorum::api {
 
-// `godebug`: the variable's value, nullptr if it is not set.
+// `godebug` is the value of GODEBUG, or nullptr if it is unset.
 bool WantsHeaderTrace(const char* godebug);
 
-// The lines of one call.
+// Returns the trace lines for one RPC.
 std::string HeaderTrace(WallTime now, const CallContext& context);
 
-// Writes them.
+// Writes the trace lines to stderr.
 void TraceHeaders(const CallContext& context);
 
 }  // namespace kvorum::api

@@ -9,8 +9,7 @@ namespace kvorum::api {
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
 
-// One Watch stream's wait for a change of the status or its own end. Of the streams' polling
-// thread.
+// Lets one Watch stream wait for a status change or its own end. Used on the streams' event loop.
 class HealthService::Watcher {
  public:
   class Awaiter {
@@ -31,7 +30,7 @@ class HealthService::Watcher {
   ~Watcher() { all_.erase(this); }
 
   Awaiter Changed() { return Awaiter(this); }
-  // Resumes nobody at once.
+  // Posts the waiter to the event loop instead of resuming it inline.
   void Wake() {
     woken_ = true;
     if (!waiting_) return;
@@ -97,8 +96,7 @@ Task<Reply> HealthService::List(UnaryCall& call) {
   co_return response;
 }
 
-// The status, and again whenever it has changed; only the last of several changes that the client
-// did not take in time.
+// Sends the status, and then each change. Changes are coalesced for a slow client.
 Task<grpc::Status> HealthService::Watch(StreamCall& call) {
   ByteBuffer bytes;
   const bool received = co_await call.Read(&bytes);

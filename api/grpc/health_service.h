@@ -1,7 +1,8 @@
 #pragma once
-// grpc.health.v1.Health: the server as a whole (service ""), which serves from its first answer on,
-// but not while it defragments if the feature gate StopGRPCServiceOnDefrag says so. Other names are
-// unknown. Follows etcd server/etcdserver/api/v3rpc/health.go and grpc-go's health/server.go.
+// HealthService implements grpc.health.v1.Health for the server as a whole (service ""); other
+// service names are unknown. It reports SERVING, except during defragmentation if the feature gate
+// StopGRPCServiceOnDefrag is set. Follows etcd server/etcdserver/api/v3rpc/health.go and grpc-go's
+// health/server.go.
 
 #include <unordered_set>
 
@@ -16,7 +17,7 @@ class HealthService final : public Service {
 
   explicit HealthService(const ServiceContext& context);
 
-  // Tells every open Watch, if it is a change. Any thread.
+  // Sets the status, and notifies all open Watch streams if it changed. Thread-safe.
   void SetServing(bool serving);
 
  private:
@@ -30,7 +31,7 @@ class HealthService final : public Service {
 
   CallQueue* const streams_;
   std::atomic<bool> serving_{true};
-  std::unordered_set<Watcher*> watchers_;  // of the streams' polling thread
+  std::unordered_set<Watcher*> watchers_;  // Used only on the streams' event loop.
 };
 
 }  // namespace kvorum::api

@@ -14,24 +14,24 @@
 namespace kvorum::api {
 namespace {
 
-constexpr int kWindowBits = 15 + 32;  // 32: of either head
+constexpr int kWindowBits = 15 + 32;  // Adding 32 detects a gzip or zlib header.
 constexpr size_t kGzipHeadBytes = 10;
 constexpr size_t kZlibHeadBytes = 2;
-constexpr size_t kFirstBytes = 4 << 10;  // room for what is expanded, at first
+constexpr size_t kFirstBytes = 4 << 10;  // Initial size of the output buffer.
 
 class Inflation {
  public:
   explicit Inflation(std::string_view data) {
     stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(data.data()));
-    stream_.avail_in = static_cast<uInt>(data.size());  // a message has 32 bits for its length
+    stream_.avail_in = static_cast<uInt>(data.size());  // A message length fits in 32 bits.
     CHECK_EQ(inflateInit2(&stream_, kWindowBits), Z_OK);
     inflateGetHeader(&stream_, &head_);
   }
   ~Inflation() { inflateEnd(&stream_); }
   Inflation(const Inflation&) = delete;
 
-  // Fills *out behind its first *size bytes, which grow by what there is. Z_STREAM_END: that was
-  // all; Z_OK: it may not be; otherwise something is wrong.
+  // Inflates into `*out` after its first `*size` bytes, and advances `*size`. Returns Z_STREAM_END
+  // at the end, Z_OK if more may follow, and any other value on error.
   int Run(std::string* out, size_t* size) {
     constexpr size_t kMost = std::numeric_limits<uInt>::max();
     const auto room = static_cast<uInt>(std::min(out->size() - *size, kMost));
@@ -55,7 +55,7 @@ class Inflation {
     return head_.done == 1 || (head_.done == -1 && stream_.total_in > kZlibHeadBytes);
   }
 
-  // The error of Go's packages for such data.
+  // Returns the error text that Go's compress packages give for such data.
   std::string Reason(int result) const {
     if (result == Z_BUF_ERROR) return stream_.total_in == 0 ? "EOF" : "unexpected EOF";
     const std::string_view message = stream_.msg == nullptr ? "" : stream_.msg;

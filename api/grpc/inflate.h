@@ -1,8 +1,8 @@
 #pragma once
-// Messages that clients have compressed: expanded no further than a message may be.
+// Decompression of client messages, bounded by the maximum message size.
 //
-// Follows grpc-go rpc_util.go (recvAndDecompress), with its texts. It knows gzip alone; "deflate"
-// is taken here, too, since gRPC's other libraries offer both.
+// Follows grpc-go rpc_util.go (recvAndDecompress) and uses its error texts. grpc-go supports only
+// gzip; "deflate" is also accepted here, because other gRPC libraries offer both.
 
 #include <grpcpp/support/status.h>
 
@@ -14,13 +14,12 @@
 
 namespace kvorum::api {
 
-// Puts what a compressed message holds in its place, or a refusal. ResourceExhausted: it is or
-// holds more than `max_bytes`; Unimplemented: compressed in another way; Internal: not data of its
-// kind.
+// Decompresses `*message` in place if it is compressed. On failure, sets its `refusal` to
+// ResourceExhausted if it exceeds `max_bytes` before or after decompression, Unimplemented for an
+// unknown encoding, or Internal for corrupt data.
 void Expand(std::string_view encoding, size_t max_bytes, ReceivedMessage* message);
 
-// The same for the bytes themselves, with the head of gzip or of zlib. *out never gets larger than
-// `max_bytes` and one.
+// Decompresses gzip or zlib data. `*out` never grows beyond `max_bytes` + 1.
 grpc::Status Inflate(std::string_view data, size_t max_bytes, std::string* out);
 
 }  // namespace kvorum::api

@@ -21,7 +21,7 @@ Error Interceptors::Check(const CallContext& context, CallKind kind, OnLearner o
   if (on_learner == OnLearner::kRefused && server_->is_learner()) {
     return Error::kNotSupportedForLearner;
   }
-  // The original counts its clients under this text, which therefore has to be one.
+  // etcd uses this value as a metric label, which must be valid UTF-8.
   if (!IsUtf8(context.Find("client-api-version").value_or(""))) {
     return Error::kInvalidClientApiVersion;
   }

@@ -1,9 +1,10 @@
 #pragma once
-// The checks that every call passes before its handler, and the header that every answer gets.
+// The checks that every RPC passes before its handler, and the header of every response.
 //
-// In etcd's order: capability of the cluster's version, learner rule, client version, leader rule
-// (metadata "hasleader: true"). Whose call it is, is not asked here (authenticator.h). Follows etcd
-// server/etcdserver/api/v3rpc/interceptor.go, header.go. Thread-safe.
+// The checks run in etcd's order: cluster version capability, learner restriction, client API
+// version, and leader requirement (metadata "hasleader: true"). Authentication is separate
+// (authenticator.h). Thread-safe. Follows etcd server/etcdserver/api/v3rpc/interceptor.go,
+// header.go.
 
 #include <atomic>
 
@@ -18,7 +19,7 @@ namespace kvorum::api {
 enum class OnLearner {
   kRefused,
   kServed,
-  kHandlerDecides,  // Range: served if it is serializable
+  kHandlerDecides,  // For Range, which a learner serves only if it is serializable.
 };
 
 class Interceptors {
@@ -26,12 +27,13 @@ class Interceptors {
   // `server` must outlive this.
   explicit Interceptors(server::Server* server);
 
-  // kOk lets the call through. Counts it, unless it is refused before its metadata matters.
+  // Returns kOk if the RPC may proceed. Also counts it by client version, unless an earlier check
+  // fails.
   server::Error Check(const CallContext& context, CallKind kind, OnLearner on_learner);
 
-  // Cluster, member, applied term; the store's revision if the handler has set none.
+  // Sets the cluster ID, member ID and applied term, and the store's revision unless one is set.
   void FillHeader(etcdserverpb::ResponseHeader* header) const;
-  // For answers that carry no revision: cluster calls, watches cancelled by compaction.
+  // For responses without a revision: Cluster RPCs and watches cancelled by compaction.
   void FillHeaderWithoutRevision(etcdserverpb::ResponseHeader* header) const;
 
  private:
@@ -39,11 +41,11 @@ class Interceptors {
 
   server::Server* const server_;
   const bool traces_headers_;
-  // Once the cluster has agreed on a version it always has one.
+  // Cached, because the cluster version is never unset once it is decided.
   std::atomic<bool> capable_{false};
 };
 
-// Whether the caller wants to be refused, or cut off, while there is no leader.
+// Returns true if the client requests that the RPC fail while there is no leader.
 bool RequiresLeader(const CallContext& context);
 
 }  // namespace kvorum::api

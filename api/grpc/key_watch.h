@@ -1,7 +1,7 @@
 #pragma once
-// KeyWatch: a watch whose events the handler of a call uses itself. It ends with the call.
+// KeyWatch is an internal watch whose events an RPC handler consumes itself. It ends with the RPC.
 //
-// Threads: the polling thread of the streams' queue.
+// Threads: the streams' event loop.
 
 #include <memory>
 
@@ -24,14 +24,14 @@ class KeyWatch {
   // Starts watching another key or range.
   void Add(mvcc::WatchCreate create);
 
-  // The next response with events. kContextCanceled: the call is over; kCompacted: what the watch
-  // has yet to see is gone.
+  // Waits for the next response with events. Returns kContextCanceled if the RPC is over, and
+  // kCompacted if revisions that the watch still needs were compacted.
   Task<server::Error> Next(mvcc::WatchResponse* response);
 
  private:
   StreamCall& call_;
   WatchQueue queue_;
-  std::unique_ptr<mvcc::WatchStream> stream_;  // gone before its sink, queue_
+  std::unique_ptr<mvcc::WatchStream> stream_;  // Destroyed before its sink, queue_.
 };
 
 }  // namespace kvorum::api

@@ -14,12 +14,12 @@ using server::Error;
 
 namespace {
 
-// A txn of this size may take longer to decode than many others take in all: of 2 MiB, it can have
-// a million operations before anybody counts them. The other requests hold no messages.
+// Larger requests are decoded off the event loop. The limit is lower for a txn, because 2 MiB can
+// hold a million operations before they are counted. The other requests have no nested messages.
 constexpr size_t kLongTxnBytes = 64 << 10;
 constexpr size_t kLongFlatRequestBytes = 128 << 10;
-// Such a value is not kept twice while its put waits for the log. The entry then finds the
-// request's memory free, and still in the processor's cache.
+// A put with a value this large releases its request bytes while it waits for Raft. The entry can
+// then reuse that memory while it is still in the CPU cache.
 constexpr size_t kLargeValueBytes = 32 << 10;
 // Writes of at least this size wait for their share of the raft loop's queue.
 constexpr size_t kLargeWriteBytes = 16 << 10;
@@ -51,7 +51,7 @@ Reply Charged(Reply reply, Admission& admission) {
 KvService::KvService(const ServiceContext& context)
     : Service(context, "etcdserverpb.KV"),
       ranges_(context.server, context.interceptors, context.responses) {
-  // Their permissions depend on the keys.
+  // These handlers check permissions themselves, by key.
   Add(UnaryMethod{.name = "Range",
                   .handle = Handler(&KvService::Range),
                   .on_learner = OnLearner::kHandlerDecides,
@@ -221,7 +221,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
     if (error != Error::kOk) co_return error;
   }
   const OpenSpan read(call.trace.get(), "read", span.id());
-  // Unlike Range's, which counts the wait.
+  // Unlike in Range, the latency excludes the read index wait.
   server::RequestMeter meter(server::Operation::kReadonlyTxn);
   etcdserverpb::TxnResponse response;
   std::optional<Error> error = server().ReadOnlyTxnInMemory(request, &response);
@@ -247,8 +247,8 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   co_return Charged(response, admission);
 }
 
-// With physical = true the answer, also an error about the revision, waits until the store has let
-// go of what every compaction so far took.
+// With physical = true, the response waits until all compactions so far are physically complete.
+// That also applies to an error about the revision.
 Task<Reply> KvService::Compact(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_compaction());

@@ -28,7 +28,7 @@ class KvService final : public Service {
   Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
   Task<Reply> ProposeLarge(UnaryCall& call, RaftRequest request);
   Task<Reply> ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request);
-  // Of a read so far, and how long it may take without a word.
+  // Returns the elapsed time of a read and the threshold for the slow-read warning.
   ReadTime TimeOf(const server::RequestMeter& meter);
 
   RangeCalls ranges_;

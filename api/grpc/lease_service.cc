@@ -43,14 +43,14 @@ LeaseService::LeaseService(const ServiceContext& context) : Service(context, "et
   Add(UnaryMethod{.name = "LeaseLeases",
                   .handle = Handler(&LeaseService::Leases),
                   .audience = Audience::kUsers});
-  // Whose each renewal is, is asked anew.
+  // Each renewal is authorized separately.
   Add(StreamMethod{.name = "LeaseKeepAlive",
                    .handle = Handler(&LeaseService::KeepAlive),
                    .is_short = true,
                    .audience = Audience::kAnybody});
 }
 
-// A check of many keys holds only if users and roles stayed as they were meanwhile.
+// A check of many keys is valid only if the auth revision did not change during it.
 template <typename Call, typename Check>
 Task<Error> LeaseService::Admit(Call& call, const Check& check) {
   const server::AuthStore& auth = server().auth();
@@ -134,7 +134,7 @@ Task<Reply> LeaseService::Leases(UnaryCall& call) {
   etcdserverpb::LeaseLeasesRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  const Error entered = co_await EnterReadPool(server());  // there may be a million to sort
+  const Error entered = co_await EnterReadPool(server());  // May sort a million leases.
   if (entered != Error::kOk) co_return entered;
   const std::vector<LeaseId> leases = server().Leases();
   if (authenticator().enabled()) {
@@ -147,8 +147,8 @@ Task<Reply> LeaseService::Leases(UnaryCall& call) {
   co_return response;
 }
 
-// One answer a request, in order. The header is filled before the renewal, so its revision is not
-// newer than what the renewal saw.
+// Sends one response per request, in order. The header is filled before the renewal, so that its
+// revision is not newer than the state that the renewal saw.
 Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
   ByteBuffer bytes;
   for (;;) {

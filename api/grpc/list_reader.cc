@@ -58,8 +58,8 @@ std::optional<mvcc::RangeSize> ListReader::Measure(int64_t max_rows, int64_t max
                               max_keys);
 }
 
-// The count of a list that is cut by its limit comes with the first piece, where it is cheapest; of
-// one that is read to its end it is known then.
+// With a limit, the count is computed with the first chunk, where it is cheapest. Without one, it
+// is the number of records read.
 Error ListReader::Read(int64_t max_rows, server::RangeResult* piece) {
   if (form_ == Form::kWhole) return server_.Range(request_, piece);
   const TimePoint begin = SystemClock().Now();

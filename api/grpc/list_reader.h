@@ -1,11 +1,12 @@
 #pragma once
-// ListReader: one Range, read in pieces that together show the store as it was at the first.
+// ListReader reads one Range in chunks that all reflect the revision of the first chunk.
 //
-// In pieces: a request for rows in key order without revision filters, which is what long lists
-// are. Any other is read whole, as one piece. Two things may happen between two pieces: puts, which
-// the list does not see, for it stays at the first piece's revision; and a compaction above that
-// revision, after which Next says kCompacted. Holds nothing of the store between pieces. Blocks in
-// Next: for the read pool. One thread at a time.
+// Only requests in key order without revision filters are chunked, which covers typical large range
+// reads. Any other request is read as a single chunk. Later puts are invisible, because the
+// revision is fixed. If that revision is compacted between chunks, Next returns kCompacted. The
+// reader pins nothing in the store between chunks.
+//
+// Next blocks, so call it on the read pool. Not thread-safe.
 
 #include <cstdint>
 #include <optional>
@@ -16,24 +17,27 @@
 
 namespace kvorum::api {
 
-// Rows ascending by key, nothing dropped or reordered after the store's limit.
+// Returns true if the request returns records in ascending key order, without filters or
+// count_only.
 bool IsPlainList(const etcdserverpb::RangeRequest& request);
 
 class ListReader {
  public:
   enum class Form {
     kWhole,
-    kPieces,  // one range to the metrics
-    kStream,  // in pieces, too, each of which is a range to the metrics, as etcd's messages are
+    kPieces,  // Chunked, and counted as one range in the metrics.
+    kStream,  // Chunked, and each chunk counts as a range, like etcd's stream messages.
   };
 
-  // A valid request, which is not count_only in pieces. `server` must outlive this.
+  // `request` must be valid, and must not be count_only if it is chunked. `server` must outlive
+  // this object.
   ListReader(server::Server* server, etcdserverpb::RangeRequest request, Form form);
   ListReader(const ListReader&) = delete;
   ~ListReader();
 
-  // At most `max_rows` rows (in pieces), 1 or more. piece->more: there are rows behind them, be it
-  // beyond the request's limit. REQUIRES: !done().
+  // Reads the next chunk, of at most `max_rows` (at least 1) records if the read is chunked.
+  // `piece->more` is set if further records exist, even beyond the request's limit. REQUIRES:
+  // !done().
   server::Error Next(int64_t max_rows, server::RangeResult* piece);
 
   // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
@@ -41,11 +45,11 @@ class ListReader {
   std::optional<mvcc::RangeSize> Measure(int64_t max_rows, int64_t max_keys) const;
 
   Form form() const { return form_; }
-  // Nothing is left, or the request's limit is reached.
+  // Returns true if the range is exhausted or the request's limit is reached.
   bool done() const { return done_; }
-  // Of all pieces so far.
+  // Returns the number of records read so far.
   int64_t rows() const { return rows_; }
-  // Once done: what Range says about the list as a whole. Of the header only the revision.
+  // Returns `more`, `count` and the header's revision for the whole range. REQUIRES: done().
   etcdserverpb::RangeResponse Summary() const;
 
  private:
@@ -55,7 +59,7 @@ class ListReader {
   bool limited() const { return limit_ > 0; }
 
   server::Server& server_;
-  etcdserverpb::RangeRequest request_;  // of the next piece
+  etcdserverpb::RangeRequest request_;  // The request for the next chunk.
   const Form form_;
   const int64_t limit_;
   bool started_ = false;
@@ -64,7 +68,7 @@ class ListReader {
   int64_t count_ = 0;
   bool more_ = false;
   Revision revision_;
-  std::optional<Duration> reading_;  // of all pieces; not set before the first
+  std::optional<Duration> reading_;  // Total read time; unset before the first chunk.
 };
 
 }  // namespace kvorum::api

@@ -1,7 +1,7 @@
 #pragma once
-// v3lockpb.Lock: Lock answers when the caller's key is the first below the lock's name (contest.h),
-// Unlock deletes it. A caller that goes away while it waits leaves the line. Follows etcd
-// server/etcdserver/api/v3lock/lock.go.
+// LockService implements v3lockpb.Lock. Lock responds when the caller's key is the oldest under the
+// lock's name (contest.h), and Unlock deletes the key. A caller that disconnects while waiting
+// leaves the queue. Follows etcd server/etcdserver/api/v3lock/lock.go.
 
 #include "api/grpc/contest_state.h"
 #include "api/grpc/service.h"

@@ -23,7 +23,7 @@ MaintenanceService::MaintenanceService(const ServiceContext& context,
                   .handle = Handler(&MaintenanceService::Status),
                   .on_learner = OnLearner::kServed,
                   .audience = Audience::kUsers});
-  // The others are root's.
+  // The other methods require the root role.
   Add(UnaryMethod{"HashKV", Handler(&MaintenanceService::HashKv)});
   Add(UnaryMethod{"Hash", Handler(&MaintenanceService::Hash)});
   Add(UnaryMethod{.name = "Defragment",
@@ -39,9 +39,9 @@ MaintenanceService::MaintenanceService(const ServiceContext& context,
                    .is_finite = true});
 }
 
-// Every action goes through the log, also GET. An action without a name would be applied as nothing
-// and an alarm without one would stay, for nobody to look at: they are refused here. A newer member
-// may know such a number, so it can be listed and disarmed all the same.
+// Every action goes through Raft, including GET. Unknown actions are rejected because they would
+// have no effect, and unknown alarm types because they would persist unnoticed. A newer member may
+// know such a type, so it can still be listed and disarmed.
 Task<Reply> MaintenanceService::Alarm(UnaryCall& call) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_alarm());
@@ -60,7 +60,7 @@ Task<Reply> MaintenanceService::Alarm(UnaryCall& call) {
   co_return co_await Propose(call, std::move(request));
 }
 
-// Answers from this member's own state, without asking anybody.
+// Responds from local state, without contacting other members.
 Task<Reply> MaintenanceService::Status(UnaryCall& call) {
   etcdserverpb::StatusRequest request;
   const grpc::Status parsed = call.Parse(&request);
@@ -84,7 +84,7 @@ Task<Reply> MaintenanceService::Status(UnaryCall& call) {
   co_return response;
 }
 
-// Reads every row up to the revision: always on the read pool.
+// Reads every record up to the revision, so it always runs on the read pool.
 Task<Reply> MaintenanceService::HashKv(UnaryCall& call) {
   etcdserverpb::HashKVRequest request;
   const grpc::Status parsed = call.Parse(&request);
@@ -98,7 +98,7 @@ Task<Reply> MaintenanceService::HashKv(UnaryCall& call) {
   co_return response;
 }
 
-// Of the whole store, row by row.
+// Hashes every record of the store.
 Task<Reply> MaintenanceService::Hash(UnaryCall& /*call*/) {
   const Error entered = co_await EnterReadPool(server());
   if (entered != Error::kOk) co_return entered;
@@ -109,7 +109,7 @@ Task<Reply> MaintenanceService::Hash(UnaryCall& /*call*/) {
   co_return response;
 }
 
-// Answers without a header are this one's, MoveLeader's, and a few of those not served yet.
+// Like MoveLeader's, this response has no header.
 Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
   DefragmentStarted();
   const Error error = co_await WaitDefragmented(call);
@@ -118,7 +118,7 @@ Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
   co_return etcdserverpb::DefragmentResponse();
 }
 
-// A client that goes away leaves the rewrite to itself.
+// The defragmentation continues if the client cancels.
 Task<Error> MaintenanceService::WaitDefragmented(UnaryCall& call) {
   const auto start = [this](server::Waiter* waiter) { server().Defragment(waiter); };
   const auto abandon = [this](server::Waiter* waiter) {
@@ -127,7 +127,7 @@ Task<Error> MaintenanceService::WaitDefragmented(UnaryCall& call) {
   co_return co_await WaitWithClient(call, start, abandon);
 }
 
-// A client that goes away leaves the transfer to itself, too.
+// The transfer continues if the client cancels.
 Task<Reply> MaintenanceService::MoveLeader(UnaryCall& call) {
   etcdserverpb::MoveLeaderRequest request;
   const grpc::Status parsed = call.Parse(&request);
@@ -172,7 +172,7 @@ Task<Reply> MaintenanceService::Downgrade(UnaryCall& call) {
   co_return response;
 }
 
-// To validate one is all but the last step of it.
+// Handles both VALIDATE and ENABLE. VALIDATE stops before the proposal.
 Task<grpc::Status> MaintenanceService::BeginDowngrade(
     UnaryCall& call, const etcdserverpb::DowngradeRequest& request) {
   const std::optional<DowngradeTarget> target = ParseDowngradeTarget(request.version());
@@ -180,7 +180,7 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
     co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                            "etcdserver: wrong downgrade target version format");
   }
-  // Another member may have announced one just now.
+  // Another member may have just enabled a downgrade.
   const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
   if (current != Error::kOk) co_return ToStatus(current);
   const grpc::Status checked = CheckDowngrade(*target, server().cluster_version(),
@@ -193,8 +193,8 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
   co_return ToStatus(announced);
 }
 
-// Without one there is nothing to do, and that is no error. Etcd answers like this also when it
-// could not reach the others; here the client is told.
+// Succeeds without effect if no downgrade is in progress. etcd also reports success if it cannot
+// reach a quorum, whereas kvorum returns the error.
 Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
   if (current != Error::kOk || server().status().downgrade_target.empty()) co_return current;
@@ -202,7 +202,7 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   co_return co_await ProposeDowngrade(call, none);
 }
 
-// An empty target ends the one that is under way.
+// An empty target cancels the downgrade in progress.
 Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::string& target) {
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
@@ -212,7 +212,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   co_return wait.error;
 }
 
-// All streams are on one polling thread, and so is the count.
+// All streams run on one event loop, so `snapshots_` needs no lock.
 Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
   ByteBuffer bytes;
   const bool received = co_await call.Read(&bytes);

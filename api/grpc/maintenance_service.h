@@ -10,14 +10,13 @@
 
 namespace kvorum::api {
 
-// Transfers of the database at once, each of which holds disk space and about a MiB of memory; more
-// are told "too many requests".
+// Maximum number of concurrent Snapshot RPCs. Each pins disk space and about 1 MiB of memory.
+// Further ones fail with "too many requests".
 inline constexpr int kMaxSnapshots = 32;
 
 class MaintenanceService final : public Service {
  public:
-  // Says by `set_serving` that this member does not serve while it defragments, if its feature gate
-  // wants that.
+  // With the StopGRPCServiceOnDefrag gate, calls `set_serving(false)` during defragmentation.
   MaintenanceService(const ServiceContext& context, std::function<void(bool)> set_serving);
 
  private:
@@ -38,8 +37,8 @@ class MaintenanceService final : public Service {
   void DefragmentEnded();
 
   const std::function<void(bool)> set_serving_;
-  std::atomic<int> defragmenting_{0};  // calls
-  int snapshots_ = 0;                  // under way; the polling thread's
+  std::atomic<int> defragmenting_{0};  // Number of running Defragment RPCs.
+  int snapshots_ = 0;  // Number of running Snapshot RPCs. Used on the streams' event loop.
 };
 
 }  // namespace kvorum::api

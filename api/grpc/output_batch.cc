@@ -9,7 +9,7 @@ namespace kvorum::api {
 namespace {
 
 struct OutputBatch final : WakeupBatch::Target {
-  // More may be added meanwhile.
+  // Uses an index, because Flush may add more outputs.
   void WakeIfFilled(Help /*help*/) override {
     for (size_t i = 0; i < outputs.size(); ++i) std::exchange(outputs[i], nullptr)->Flush();
     outputs.clear();

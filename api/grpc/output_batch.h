@@ -1,8 +1,8 @@
 #pragma once
-// Sockets that have something to be written, written to once a burst.
+// Coalesces socket writes, so that each socket is written once per burst of responses.
 //
-// To write costs more than to make most answers. On a thread that has a WakeupBatch, writes are the
-// last thing that its flush does; what other threads have to say is written at once.
+// A write system call costs more than building most responses. On a thread with a WakeupBatch, the
+// writes are the last step of the batch's flush. Other threads write immediately.
 
 #include <memory>
 
@@ -11,11 +11,12 @@ namespace kvorum::api {
 class Output {
  public:
   virtual ~Output() = default;
-  // Writes what there is. Thread-safe.
+  // Writes the pending output. Thread-safe.
   virtual void Flush() = 0;
 };
 
-// Whether this thread has a batch; if so, `output` is flushed with it. To be added once until then.
+// Schedules `output` to be flushed with this thread's batch. Returns false if the thread has no
+// batch. Add each output at most once per flush.
 bool AddToOutputBatch(const std::shared_ptr<Output>& output);
 
 }  // namespace kvorum::api

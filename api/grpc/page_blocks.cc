@@ -27,7 +27,7 @@ char* PageBlocks::Take() {
       return block;
     }
   }
-  // All of it will be written: the kernel gives it at once, for less than a fault a page.
+  // The whole block will be written, and MAP_POPULATE is cheaper than one fault per page.
   void* const pages = mmap(nullptr, kBlockBytes, PROT_READ | PROT_WRITE,
                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
   CHECK(pages != MAP_FAILED) << "out of memory for an answer";

@@ -1,6 +1,7 @@
 #pragma once
-// PageBlocks: memory of one size for long lists, in pages of its own. The allocator would keep what
-// a large list took; here a few blocks are kept, and the rest goes back to the machine at once.
+// PageBlocks is a pool of fixed-size mmap blocks for large responses. malloc would retain the
+// memory of a large range read, whereas this pool keeps a few blocks and unmaps the rest
+// immediately.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -14,15 +15,15 @@ namespace kvorum::api {
 class PageBlocks {
  public:
   static constexpr size_t kBlockBytes = 256 << 10;
-  // As much as two pages of an API server: fresh pages cost a fault each, which was a sixth of the
-  // CPU time of a list of 2 MiB.
+  // Enough for two pages of a Kubernetes API server's list. Page faults on fresh memory were a
+  // sixth of the CPU time of a 2 MiB range read.
   static constexpr size_t kKept = 16;
 
   PageBlocks() = default;
-  ~PageBlocks();  // REQUIRES: all that was taken is back
+  ~PageBlocks();  // REQUIRES: all blocks have been returned.
   PageBlocks(const PageBlocks&) = delete;
 
-  // kBlockBytes, with anything in them. Out of memory ends the process.
+  // Returns kBlockBytes of uninitialized memory. Aborts if memory is exhausted.
   char* Take();
   void Give(char* block);
 

@@ -20,7 +20,7 @@ void Control(int epoll, int operation, int fd, uint32_t events) {
   CHECK(epoll_ctl(epoll, operation, fd, &event) == 0) << strerror(errno);
 }
 
-// They stay in the set.
+// Checks for events without consuming them.
 bool HasEvents(int epoll) {
   pollfd set = {.fd = epoll, .events = POLLIN, .revents = 0};
   return poll(&set, 1, /*timeout=*/0) != 0;
@@ -33,7 +33,7 @@ PollTurn::PollTurn(int polled)
       timer_(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)),
       standby_(epoll_create1(EPOLL_CLOEXEC)) {
   CHECK(timer_ >= 0 && standby_ >= 0) << strerror(errno);
-  // Each time that it is set and runs out is an edge, so it is never read.
+  // Each expiry is a new edge, so the timer never needs to be read.
   Control(standby_, EPOLL_CTL_ADD, timer_, EPOLLIN | EPOLLET);
   Control(standby_, EPOLL_CTL_ADD, polled_, 0);
 }
@@ -56,7 +56,7 @@ bool PollTurn::Take() {
   }
   if (ended_) return false;
   taken_ = true;
-  WakeOtherOn(0);  // The timer is left to run: it wakes that thread in vain once at most.
+  WakeOtherOn(0);  // The timer keeps running, which causes at most one spurious wakeup.
   return true;
 }
 
@@ -78,7 +78,7 @@ void PollTurn::End() {
 void PollTurn::WakeOtherOn(uint32_t events) { Control(standby_, EPOLL_CTL_MOD, polled_, events); }
 
 void PollTurn::WakeOtherAfter(Duration delay) {
-  constexpr Duration kLeast = std::chrono::nanoseconds(1);  // none would stop the timer
+  constexpr Duration kLeast = std::chrono::nanoseconds(1);  // Zero would disarm the timer.
   const itimerspec once = {.it_interval = {},
                            .it_value = absl::ToTimespec(absl::FromChrono(std::max(delay, kLeast)))};
   CHECK(timerfd_settime(timer_, 0, &once, nullptr) == 0) << strerror(errno);

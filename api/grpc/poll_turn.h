@@ -1,11 +1,11 @@
 #pragma once
-// PollTurn: which of two threads polls an epoll set (the pattern known as Leader/Followers).
+// PollTurn decides which of two threads polls an epoll set (the Leader/Followers pattern).
 //
-// The thread that has the turn may leave it, to do something that blocks. The other thread sleeps
-// on, and takes the turn only if the set has events meanwhile, or a time has come. Mostly the first
-// is back before that, and no thread has been woken at all.
+// The thread that has the turn may leave it to do blocking work. The other thread keeps sleeping,
+// and takes the turn only if the set has events or a timeout expires. Usually the first thread
+// returns before that, and no thread is woken.
 //
-// All that a thread does in its turn happens before the next turn. Thread-safe.
+// Everything that a thread does in its turn happens before the next turn. Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -25,12 +25,12 @@ class PollTurn {
   PollTurn(const PollTurn&) = delete;
   PollTurn& operator=(const PollTurn&) = delete;
 
-  // Blocks until this thread has the turn. False: End was called.
+  // Blocks until this thread has the turn. Returns false after End.
   [[nodiscard]] bool Take();
-  // The other thread takes over at the next event, or after `patience`. False, and the caller keeps
-  // the turn, if that thread is not there or would be needed at once.
+  // Gives up the turn. The other thread takes over at the next event or after `patience`. Returns
+  // false, and keeps the turn, if that thread is not waiting or events are already pending.
   [[nodiscard]] bool Leave(std::optional<Duration> patience);
-  // Nobody gets the turn again.
+  // Makes all current and future calls of Take return false.
   void End();
 
  private:
@@ -39,7 +39,7 @@ class PollTurn {
 
   const int polled_;
   const int timer_;
-  const int standby_;  // an epoll set of these two, in which the other thread sleeps
+  const int standby_;  // An epoll set of `polled_` and `timer_`, on which the other thread sleeps.
 
   absl::Mutex mutex_;
   bool taken_ ABSL_GUARDED_BY(mutex_) = false;

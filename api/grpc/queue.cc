@@ -18,14 +18,14 @@ namespace {
 
 constexpr int kEventsARound = 256;
 constexpr int kForever = -1;
-// An alarm may ring so much later while a thread is away. A nearer time would be the processor's
-// next, and setting that is dear in a virtual machine.
+// A timer may fire this much late while a thread runs a stage inline. An earlier timeout would
+// reprogram the CPU's timer, which is expensive in a virtual machine.
 constexpr int kLeastMillisecondsAway = 10;
-constexpr size_t kWorthAWakeup = 256;  // coroutines
+constexpr size_t kWorthAWakeup = 256;  // Number of ready coroutines.
 
 void WriteEvent(int fd) { CHECK(eventfd_write(fd, 1) == 0) << strerror(errno); }
 
-// Rounded up: an alarm must not ring early, nor the thread turn until it is time.
+// Rounds up, so that a timer does not fire early and the thread does not spin.
 int MillisecondsUntil(TimePoint time) {
   constexpr Duration kMost = std::chrono::hours(1);
   const Duration left = std::clamp(time - SystemClock().Now(), Duration::zero(), kMost);
@@ -39,7 +39,7 @@ CallQueue::CallQueue(Options options)
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   CHECK(epoll_ >= 0 && wake_ >= 0) << strerror(errno);
-  // Each write is an edge, so the counter is never read; it has 64 bits.
+  // Each write is a new edge, so the 64-bit counter never needs to be read.
   epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0) << strerror(errno);
   if (options_.second_thread) turn_.emplace(epoll_);
@@ -126,7 +126,7 @@ bool CallQueue::LeaveFor(WakeupBatch::Target* target, int patience) {
   return false;
 }
 
-// `asleep_` is set before the last flush: what that makes ready here is not waited for.
+// `asleep_` is set before the last flush, so work that the flush posts here wakes the loop.
 std::optional<int> CallQueue::Take(std::vector<Ready>* batch) {
   absl::MutexLock lock(&mutex_);
   asleep_ = false;
@@ -142,7 +142,7 @@ std::optional<int> CallQueue::Take(std::vector<Ready>* batch) {
   return alarms_.empty() ? kForever : MillisecondsUntil(alarms_.begin()->first);
 }
 
-// Or what the sockets' events post here would have this thread wake itself.
+// Avoids a needless eventfd write when socket handlers post work.
 void CallQueue::MarkAwake() {
   absl::MutexLock lock(&mutex_);
   asleep_ = false;
@@ -211,7 +211,7 @@ void CallQueue::PostInBatch(std::coroutine_handle<> handle) {
   if (!in_batch_ || ready_.size() >= kWorthAWakeup) WakeIfAsleep();
 }
 
-// Wakes without the lock, which the thread would run into at once.
+// Writes the eventfd outside the lock, which the woken thread would immediately contend for.
 void CallQueue::WakeIfFilled(Help help) {
   absl::ReleasableMutexLock lock(&mutex_);
   in_batch_ = false;
@@ -222,7 +222,7 @@ void CallQueue::WakeIfFilled(Help help) {
   Release();
 }
 
-// Only coroutines of PostInBatch are ready: anything else has woken the thread.
+// Only coroutines from PostInBatch can be ready, because any other work has woken the thread.
 void CallQueue::StandIn() {
   const std::vector<Ready> batch = std::exchange(ready_, {});
   standing_in_ = true;
@@ -257,7 +257,7 @@ void Alarm::Set(CallQueue* queue, TimePoint time, Tag* tag) {
   CHECK(tag_ == nullptr) << "an alarm rings for one at a time";
   time_ = time;
   tag_ = tag;
-  // In two steps: the operands of one == may be evaluated in either order.
+  // Uses two statements, because the operands of == may be evaluated in either order.
   const auto place = queue->alarms_.emplace(time, this).first;
   if (place == queue->alarms_.begin()) queue->WakeIfAsleep();
 }

@@ -1,35 +1,33 @@
 #pragma once
-// CallQueue: one thread, the sockets it reads, the alarms it rings, and the coroutines that go on
-// there.
+// CallQueue is an epoll event loop for sockets, timers (Alarm) and coroutines.
 //
-// Whatever a coroutine waits for ends as a Tag, completed on the queue's thread, or as a handle to
-// resume. Calls that wait for the server (server/waiter.h) go on by one of two ways. Up to
-// Options::direct_resumes waiters of a finished batch are resumed on the thread that finished it:
-// one put then needs no second wake-up. Larger batches are queued, and the thread is woken once for
-// all of them: the finishing thread does not pay for serialising and sending. A queue with
-// direct_resumes == 0 runs its coroutines on its own thread only, so those need no locks.
+// An awaited operation finishes either by completing a Tag on the loop's thread or by resuming a
+// coroutine handle. RPCs that wait for the server (server/waiter.h) resume in one of two ways. A
+// batch of up to Options::direct_resumes waiters is resumed inline on the thread that completed it,
+// which saves a single put a second wakeup. A larger batch is queued with one wakeup, so that the
+// completing thread does not pay for serializing and sending. With direct_resumes == 0, coroutines
+// run only on the loop's thread and need no locks.
 //
-// A queue without sockets may have a stand-in (Options::stand_in): while its thread sleeps, the
-// coroutines of PostInBatch go on where their WakeupBatch is flushed. Its thread does nothing
-// meanwhile, so they still need no locks, and "the queue's thread" below means either.
+// A loop without sockets may allow inline execution (Options::stand_in). While its thread sleeps,
+// coroutines from PostInBatch run on the thread that flushes their WakeupBatch. The loop's own
+// thread is held back meanwhile, so they still need no locks. "The loop's thread" below means
+// either one.
 //
-// A queue may have a second thread (Options::second_thread). Then the one that is about to sleep
-// stands in for a stage that may block, and the other takes the queue over if anything happens
-// meanwhile (poll_turn.h). "The queue's thread" is the one that has the turn.
+// A loop may have a second thread (Options::second_thread). A thread that is about to sleep then
+// runs a stage that may block inline, and the other thread takes over the loop if an event arrives
+// meanwhile (poll_turn.h). "The loop's thread" is the one that has the turn.
 //
-// Consequences for other threads leave in bursts: the stages that it hands work to are woken
-// (base/wakeup_batch.h), and answers are written to their sockets (output_batch.h), when it has
-// nothing else to do or after so many completions. With a thousand clients a wake-up for
-// each of their puts took a tenth of the server's CPU time.
+// Outgoing work is batched. The loop wakes other stages (base/wakeup_batch.h) and writes responses
+// (output_batch.h) when it becomes idle, or after Options::completions_between_flushes completions.
+// With a thousand clients, one wakeup per put took a tenth of the server's CPU time.
 //
-// Sockets are watched for changes of their state only (edge-triggered), so that nothing has to be
-// said to the kernel while they are read and written.
+// Sockets are edge-triggered, so reading and writing them needs no epoll_ctl calls.
 //
-// Life: Start(), then coroutines. Each has a Hold from before its first operation until its end.
-// Finish() waits until all of them, all sockets and all alarms are gone.
+// Lifecycle: call Start() before running coroutines. Each coroutine keeps a Hold from before its
+// first operation until it ends. Finish() waits until all holds, sockets and timers are gone.
 //
-// Threads: all methods are thread-safe, except Start and Finish, which belong to the owner, and
-// Watch and Unwatch, which belong to the queue's thread.
+// Threads: all methods are thread-safe, except that only the owner calls Start and Finish, and only
+// the loop's thread calls Watch and Unwatch.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/btree_set.h>
@@ -54,22 +52,25 @@
 
 namespace kvorum::api {
 
-// Something that completes once.
+// The completion callback of an asynchronous operation.
 class Tag {
  public:
-  // On the queue's thread. `ok`: as the operation says.
+  // Called once, on the loop's thread. The operation defines the meaning of `ok`.
   virtual void Complete(bool ok) = 0;
 
  protected:
   ~Tag() = default;
 };
 
-// The outcome of an operation that was given a tag to complete. kPending: the tag will tell.
+// The immediate result of starting an operation. With kPending, its tag is completed later.
 enum class Progress { kPending, kDone, kFailed };
 
-// co_await Operation([&](Tag* tag) { return stream.Read(&message, tag); }) says whether it
-// succeeded. For operations that complete on the thread they are begun on. The function object may
-// capture by reference only.
+// Makes a tag-based operation awaitable, and yields whether it succeeded:
+//
+//   co_await Operation([&](Tag* tag) { return stream.Read(&message, tag); })
+//
+// The operation must complete on the thread that started it. The lambda may capture only by
+// reference.
 template <typename Start>
 class Operation final : public Tag {
  public:
@@ -96,12 +97,12 @@ class Operation final : public Tag {
   bool ok_ = false;
 };
 
-// A socket whose state has changed.
+// The handler of a socket's I/O events.
 class Watched {
  public:
   virtual ~Watched() = default;
-  // On the queue's thread; `events` as epoll has them. Read until there is nothing, for this is not
-  // said twice.
+  // Called on the loop's thread with the epoll event mask. Events are edge-triggered, so the
+  // handler must read until the socket would block.
   virtual void OnEvents(uint32_t events) = 0;
 };
 
@@ -112,7 +113,7 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   struct Options {
     std::string thread_name;
     size_t direct_resumes = 0;
-    // So that work handed on waits for 0.2 ms at most while the thread is never idle.
+    // Bounds the delay of batched work to about 0.2 ms while the loop is never idle.
     int completions_between_flushes = 16;
     bool stand_in = false;
     bool second_thread = false;
@@ -132,28 +133,28 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   ~CallQueue() override;
 
   void Start();
-  // Blocks until every Hold is gone, but no longer than `patience`. True: they are.
+  // Blocks for up to `patience` until every Hold is released. Returns false on timeout.
   bool AwaitIdle(Duration patience);
-  // Blocks until nothing is left, then stops the thread.
+  // Blocks until no hold, socket or timer is left, and then stops the threads.
   void Finish();
 
-  // `watched` hears of the socket's changes, beginning with its state of now, until Unwatch. It
-  // lives on until the events at hand have been told. False, with errno: the kernel has no room for
-  // one more (fs.epoll.max_user_watches).
+  // Delivers the events of `fd` to `watched`, starting with its current state, until Unwatch.
+  // `watched` is kept alive until the current round of events is dispatched. Returns false and sets
+  // errno if the kernel's limit (fs.epoll.max_user_watches) is reached.
   bool Watch(int fd, std::shared_ptr<Watched> watched);
   void Unwatch(int fd);
 
-  // Executor: resumes here at once, or on the queue's thread.
+  // Implements Executor. Resumes a small batch inline, and a larger one on the loop's thread.
   void Resume(std::span<const std::coroutine_handle<>> batch) override;
-  // Always on the queue's thread, and never from within.
+  // These always run the work on the loop's thread, never inline.
   void Post(std::span<const std::coroutine_handle<>> batch);
   void Post(Tag* tag, bool ok);
-  // The same for one of many: the caller's WakeupBatch wakes the thread, unless a lot is ready
-  // before. Not for the thread of a queue.
+  // Like Post, but leaves the wakeup to the caller's WakeupBatch, unless many coroutines become
+  // ready first. Must not be called on an event loop's thread.
   void PostInBatch(std::coroutine_handle<> handle);
-  // Resumes always on the queue's thread, for coroutines whose state has no lock.
+  // Returns an executor that always resumes on the loop's thread, for coroutines without locks.
   Executor& poster() { return poster_; }
-  // co_await queue.Switch() goes on on the queue's thread.
+  // co_await queue.Switch() resumes on the loop's thread.
   auto Switch() { return SwitchAwaiter(this); }
 
  private:
@@ -185,16 +186,18 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   };
 
   void Run();
-  // Until there is a target to stand in for, for which it has left the turn. Null: time to end.
+  // Runs the loop until this thread has left its turn to run a target inline, and returns that
+  // target. Returns null when the loop is finished.
   WakeupBatch::Target* Poll();
-  // False, with the target's own thread woken: this one is needed here.
+  // Leaves the turn to run `target` inline. If that is not possible, wakes the target's own thread
+  // and returns false.
   bool LeaveFor(WakeupBatch::Target* target, int patience);
-  // Moves what is ready to `batch`. How long to wait for events then, in milliseconds; nothing: it
-  // is time to end.
+  // Moves the ready work to `batch`. Returns the epoll timeout in milliseconds, or nullopt when the
+  // loop is finished.
   std::optional<int> Take(std::vector<Ready>* batch);
   void MarkAwake();
   void RingAlarms() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Counts one completion, and lets out what waits if that is enough of them.
+  // Counts one completion, and flushes `wakeups` after every completions_between_flushes.
   void Count(WakeupBatch& wakeups);
   void WakeIfFilled(Help help) override;
   void StandIn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -206,47 +209,48 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   Poster poster_{this};
   const int epoll_;
   const int wake_;                // an eventfd
-  std::optional<PollTurn> turn_;  // with a second thread
+  std::optional<PollTurn> turn_;  // Set only with a second thread.
   std::vector<std::thread> threads_;
 
-  // The queue's thread's.
-  int since_flush_ = 0;  // completions handled
+  // Used only on the loop's thread.
+  int since_flush_ = 0;  // Completions since the last flush.
   absl::flat_hash_map<int, std::shared_ptr<Watched>> watched_;
-  std::vector<std::shared_ptr<Watched>> unwatched_;  // in this round of events
+  std::vector<std::shared_ptr<Watched>> unwatched_;  // Kept alive until this round of events ends.
 
   absl::Mutex mutex_;
   CondVar idle_;  // signalled when holds_ drops to zero
   int64_t holds_ ABSL_GUARDED_BY(mutex_) = 0;
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool asleep_ ABSL_GUARDED_BY(mutex_) = false;    // or about to be
-  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // of wake-ups, which counts as a hold
+  bool asleep_ ABSL_GUARDED_BY(mutex_) = false;  // Sleeping or about to sleep.
+  // Registered with a WakeupBatch, which counts as a hold.
+  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;
   bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Ready> ready_ ABSL_GUARDED_BY(mutex_);
   absl::btree_set<std::pair<TimePoint, Alarm*>> alarms_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Completes a tag at a time, or earlier if it is cancelled. Thread-safe; may be set again once it
-// has rung.
+// A one-shot timer that completes a tag. Thread-safe. It may be set again after it has fired.
 class Alarm {
  public:
   Alarm() = default;
   Alarm(const Alarm&) = delete;
 
-  // True for the tag: it was time; false: Cancel came first.
+  // Completes `tag` with true at `time`, or with false if Cancel is called first.
   void Set(CallQueue* queue, TimePoint time, Tag* tag);
-  // Nothing happens if it is not set.
+  // Does nothing if the timer is not set.
   void Cancel();
 
  private:
   friend class CallQueue;
 
-  // Written before the first Set returns, the rest under the queue's lock.
+  // `queue_` is written before the first Set returns. The other fields are guarded by the loop's
+  // lock.
   CallQueue* queue_ = nullptr;
   TimePoint time_;
-  Tag* tag_ = nullptr;  // while it is set
+  Tag* tag_ = nullptr;  // Non-null while the timer is set.
 };
 
-// co_await Ring(&alarm, &queue, time): what Alarm::Set says of its tag.
+// Awaits a timer. co_await Ring(&alarm, &queue, time) yields true at `time`, or false if cancelled.
 class Ring final : public Tag {
  public:
   Ring(Alarm* alarm, CallQueue* queue, TimePoint time)
@@ -254,7 +258,7 @@ class Ring final : public Tag {
   Ring(const Ring&) = delete;
 
   bool await_ready() const noexcept { return false; }
-  // Once set, it may have rung and the frame be gone: nothing is touched after.
+  // After Set, the timer may already have fired and destroyed the frame, so nothing may follow it.
   void await_suspend(std::coroutine_handle<> self) {
     self_ = self;
     alarm_->Set(queue_, time_, this);

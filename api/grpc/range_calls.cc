@@ -16,24 +16,24 @@ using server::Error;
 
 namespace {
 
-// Of a unary list: a piece is small beside the whole, and large enough to read rows that lie in
-// another order than their keys at the price of a scan.
+// Chunk size of a unary range read. It is small relative to a large response, yet large enough to
+// read records that are not stored in key order at the cost of a scan.
 constexpr size_t kPieceBytes = 16 << 20;
-// Rows that lie together need no large piece, and a small one stays in the processor's cache.
+// Contiguous records do not need a large chunk, and a small one stays in the CPU cache.
 constexpr size_t kOrderedPieceBytes = 1 << 20;
 constexpr int64_t kFirstPieceRows = 256;
 constexpr int64_t kMaxPieceRows = 32 << 10;
 constexpr int64_t kPieceGrowth = 4;
-// Of a stream's first message.
+// Record limit of a stream's first message.
 constexpr int64_t kFirstChunkRows = 10;
 
 grpc::Status Unimplemented(const char* text) {
   return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, text);
 }
 
-// Whether nearly all of them were written right behind the one before.
+// Returns true if nearly all records have consecutive revisions, and so are adjacent on disk.
 bool LieTogether(const std::vector<mvcc::Row>& rows) {
-  constexpr size_t kRunRows = 32;  // about a block of the store
+  constexpr size_t kRunRows = 32;  // About one SST block.
   size_t jumps = 0;
   for (size_t i = 1; i < rows.size(); ++i) {
     const int64_t step = rows[i].revision.main - rows[i - 1].revision.main;
@@ -82,7 +82,7 @@ void RangeCalls::FillHeader(RangeResponse* response) const {
   interceptors_.FillHeaderWithoutRevision(response->mutable_header());
 }
 
-// Only the last piece of a stream says more than its rows.
+// Returns the fields other than the records, which only the last chunk carries.
 RangeResponse RangeCalls::RestOf(const ListReader& list) const {
   RangeResponse rest;
   if (!list.done()) return rest;
@@ -129,7 +129,8 @@ Task<Reply> RangeCalls::Range(UnaryCall& call, const RangeRequest& request) {
   const bool plain = IsPlainList(request);
   const auto form = plain ? ListReader::Form::kPieces : ListReader::Form::kWhole;
   Reply reply = co_await RangeOnPool(call, request, form);
-  // Nobody can ask too late for the current revision: a compaction overtook the pieces.
+  // A compaction overtook the chunked read. A read of the current revision must not fail that way,
+  // so it is repeated in one chunk.
   const bool overtaken = plain && request.revision() <= 0 &&
                          reply.status.error_code() == grpc::StatusCode::OUT_OF_RANGE;
   if (!overtaken) co_return reply;
@@ -182,8 +183,8 @@ Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request
   co_return reply;
 }
 
-// Makes the messages of a stream, one ahead of the one that is being sent: while the client takes
-// that, the next is read. On the polling thread, but for the reading.
+// Produces a stream's messages, reading one ahead of the message being sent. It runs on the event
+// loop, except for the reads.
 class RangeCalls::ChunkReader {
  public:
   ChunkReader(RangeCalls* calls, StreamCall* call, RangeRequest request)
@@ -194,25 +195,25 @@ class RangeCalls::ChunkReader {
         target_bytes_(calls->server_.config().max_request_bytes) {}
   ChunkReader(const ChunkReader&) = delete;
 
-  // Begins the next message. REQUIRES: !done(). To be followed by Ready() before anything else, and
-  // before the end of this object.
+  // Starts reading the next message. REQUIRES: !done(). The caller must await Ready() before it
+  // uses or destroys this object.
   Detached Start() {
     const CallQueue::Hold hold(&queue_);
     ready_.emplace();
     status_ = co_await AdmitAndRead();
     co_await queue_.Switch();
-    ready_->Set();  // may end *this
+    ready_->Set();  // May destroy *this.
   }
   Signal::Awaiter Ready() { return ready_->Wait(); }
 
-  // Of the message that is ready.
+  // These refer to the message that is ready.
   const grpc::Status& status() const { return status_; }
   ByteBuffer Take() { return std::move(chunk_); }
   bool done() const { return list_.done(); }
 
  private:
-  // A target without an order means ascending, which takes the whole list: it is one message. The
-  // reference sorts each of its messages for itself, and then sends rows twice.
+  // A sort target without an order means ascending, which needs the whole range and so a single
+  // message. etcd sorts each message separately and then sends some records twice.
   static ListReader::Form FormOf(const RangeRequest& request) {
     return IsPlainList(request) ? ListReader::Form::kStream : ListReader::Form::kWhole;
   }

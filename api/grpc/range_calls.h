@@ -1,10 +1,10 @@
 #pragma once
-// Range and RangeStream: the ways a list takes from the store to the client.
+// RangeCalls executes Range and RangeStream and encodes their responses.
 //
-// A short one that memory answers is encoded on the spot. A long one goes to the read pool and is
-// read in pieces (list_reader.h), each of which is turned into bytes of the answer before the next
-// is read. Range then sends them as one message. RangeStream sends each piece for itself and reads
-// the next while the client takes it: two are held at most.
+// A small cached result is encoded inline. A large one is read in chunks on the read pool
+// (list_reader.h), and each chunk is encoded before the next is read. Range sends all chunks as one
+// message. RangeStream sends each chunk as a message and reads the next one meanwhile, so it holds
+// at most two.
 //
 // Follows etcd server/etcdserver/v3_server.go (Range, RangeStream).
 
@@ -20,23 +20,23 @@
 
 namespace kvorum::api {
 
-// Refuses requests that such a stream cannot serve: Unimplemented, in the original's words.
+// Returns Unimplemented, with etcd's text, for options that RangeStream does not support.
 grpc::Status CheckRangeStream(const etcdserverpb::RangeRequest& request);
 
-// How many rows the next message of a RangeStream may have, after one of `rows` and `bytes`. Counts
-// double until a message has about `target_bytes`.
+// Returns the record limit of the next RangeStream message, given the previous limit `rows` and
+// size `bytes`. The limit doubles or halves until a message has about `target_bytes`.
 int64_t NextChunkRows(int64_t rows, size_t bytes, size_t target_bytes);
 
 class RangeCalls {
  public:
-  // All must outlive this.
+  // All arguments must outlive this object.
   RangeCalls(server::Server* server, const Interceptors* interceptors, AdmissionBudgets* budgets)
       : server_(*server), interceptors_(*interceptors), budgets_(*budgets) {}
 
   // Both require a valid request whose read index has been waited for. Both wait for memory as
   // admission.h describes.
   Task<Reply> Range(UnaryCall& call, const etcdserverpb::RangeRequest& request);
-  // A negative limit is none, and sort_target is of no meaning without an order.
+  // A negative limit means unlimited, and sort_target has no effect without a sort order.
   Task<grpc::Status> RangeStream(StreamCall& call, etcdserverpb::RangeRequest request);
 
  private:

@@ -14,8 +14,8 @@ namespace {
 using google::protobuf::internal::WireFormatLite;
 using server::RequestText;
 
-// The last value of a varint field of the message in `bytes`, 0 without one. The answer of a Txn
-// may be large, so it is not decoded.
+// Returns the last value of a varint field in `bytes`, or 0 if it is absent. Avoids decoding a Txn
+// response, which may be large.
 int64_t VarintField(const ByteBuffer& bytes, int field) {
   ByteBufferReader reader(&bytes);
   google::protobuf::io::CodedInputStream input(&reader);

@@ -1,6 +1,6 @@
 #pragma once
-// The log line "request stats" about a unary call: a warning for one that lasted longer than
-// --warning-unary-request-duration, at level debug a line for every call. Follows etcd
+// The "request stats" log line of a unary RPC. It is a warning for an RPC that took longer than
+// --warning-unary-request-duration, and at debug level it is written for every RPC. Follows etcd
 // server/etcdserver/api/v3rpc/interceptor.go logUnaryRequestStats.
 
 #include <cstdint>
@@ -13,27 +13,27 @@
 
 namespace kvorum::api {
 
-// Enough for the line about a put that lets go of its request before it has its answer.
+// The data needed to log a put that releases its request before it completes.
 struct PutSummary {
   size_t request_size = 0;
   std::string request_content;
 };
 PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_size);
 
-// One call that has its answer. `response` is empty if that is an error.
+// A finished RPC. `response` is empty if it failed.
 struct CallStats {
   std::string_view method;  // "/etcdserverpb.KV/Put"
   std::string_view remote;  // the client's address, as Go prints it
   WallTime started;
   Duration spent{};
   const ByteBuffer* request = nullptr;
-  const PutSummary* put = nullptr;  // if there is one, it stands for `request`
+  const PutSummary* put = nullptr;  // If set, used instead of `request`.
   const ByteBuffer* response = nullptr;
-  int64_t range_count = 0;  // that `response` has, of Range
+  int64_t range_count = 0;  // The count in a Range response.
 };
 
-// The line's part about the two messages: -1 and no text for methods other than Range, Put,
-// DeleteRange and Txn.
+// The log fields that describe the request and response. For methods other than Range, Put,
+// DeleteRange and Txn, the numbers are -1 and the text is empty.
 struct MessageStats {
   int64_t request_count = -1;
   int64_t request_size = -1;
@@ -43,9 +43,9 @@ struct MessageStats {
 };
 MessageStats StatsOf(const CallStats& call);
 
-// Whether a call that lasted this long gets a line.
+// Returns true if an RPC that took `spent` should be logged.
 bool WantsCallStats(Duration spent, Duration limit);
-// Writes it.
+// Writes the log line.
 void LogCallStats(const CallStats& call);
 
 }  // namespace kvorum::api

@@ -13,7 +13,7 @@
 namespace kvorum::api {
 namespace {
 
-// Where a block of pages is worth while.
+// Slices of at least this size are allocated from PageBlocks.
 constexpr size_t kBlockFromBytes = 128 << 10;
 constexpr int64_t kSharesPerBudget = 4;
 

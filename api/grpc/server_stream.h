@@ -1,9 +1,9 @@
 #pragma once
-// ServerStream: the server's end of one call, whatever carries it (transport/).
+// ServerStream is the server side of one RPC, independent of its transport (transport/).
 //
-// Messages come in and go out in their order. At most one Read and one Write wait at a time; a tag
-// completes on the thread of the queue that the stream was bound to, and never before the method
-// that took it has returned. Thread-safe.
+// Messages are received and sent in order. At most one Read and one Write may be pending. A tag
+// completes on the event loop that the stream is bound to, and never before the method that
+// received it has returned. Thread-safe.
 
 #include <grpcpp/support/status.h>
 
@@ -13,11 +13,12 @@
 
 namespace kvorum::api {
 
-// One message of a client.
+// One message received from a client.
 struct ReceivedMessage {
   ByteBuffer bytes;
   bool compressed = false;
-  grpc::Status refusal;  // not OK: it was not let in, and this is to end the call
+  // If not OK, the message was rejected and the RPC must end with this status.
+  grpc::Status refusal;
 };
 
 class ServerStream {
@@ -25,21 +26,22 @@ class ServerStream {
   virtual ~ServerStream() = default;
 
   const CallContext& context() const { return context_; }
-  // Where tags complete; before any other use.
+  // Sets the event loop on which tags complete. Must precede any method that takes a tag.
   void Bind(CallQueue* queue) { queue_ = queue; }
 
-  // The next message. kFailed: there is none, the client has closed its side or is gone. kPending:
-  // the tag will say which.
+  // Reads the next message. Returns kFailed if the client has half-closed the stream or is gone,
+  // and kPending if `tag` will report the result.
   virtual Progress Read(ReceivedMessage* message, Tag* tag) = 0;
-  // kPending: the client's flow control has not taken it yet. `more_follows`: it need not leave at
-  // once. kFailed: nothing arrives any more.
+  // Sends a message. Returns kPending until flow control accepts it, and kFailed if the stream is
+  // closed. With `more_follows`, the write may be buffered.
   virtual Progress Write(ByteBuffer message, bool more_follows, Tag* tag) = 0;
-  // Ends the call, behind what has been written; once. Answer: with its only message.
+  // Call exactly one of these to finish the RPC after the messages already written. Answer sends
+  // the only response and an OK status.
   virtual void Finish(const grpc::Status& status) = 0;
   virtual void Answer(ByteBuffer message) = 0;
-  // `tag` completes when the call is over: the client has been sent its status, or is gone.
+  // Completes `tag` when the status has been sent or the client is gone.
   virtual void NotifyWhenOver(Tag* tag) = 0;
-  // Whether the call was over before it had a status.
+  // Returns true if the RPC ended before the server set a status.
   virtual bool cancelled() const = 0;
 
  protected:

@@ -87,13 +87,13 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
   co_await call.client->End();
 }
 
-// Calls that the interceptors refuse are not counted as calls of the method, as in etcd; nor is a
-// message that was not let in, which they never see: `received` says why.
+// As in etcd, the method's metrics do not count RPCs that the interceptors reject, or whose message
+// was rejected earlier with the status `received`.
 Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& received) {
   if (!received.ok()) co_return received;
   const UnaryMethod& served = unary_[method];
   if (call.request.size() > served.long_request_bytes) {
-    co_await EnterShortReadPool(server());  // without room there it is decoded here
+    co_await EnterShortReadPool(server());  // If the pool is full, the request is decoded here.
   }
   if (call.deadline() != TimePoint::max() && SystemClock().Now() >= call.deadline()) {
     co_return server::Error::kDeadlineExceeded;
@@ -114,7 +114,7 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   co_return reply;
 }
 
-// No coroutine of its own stands between a put and the log while authentication is off.
+// This is not a coroutine, which saves a frame per write while authentication is disabled.
 Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request) {
   if (authenticator().enabled()) return ProposeSigned(call, std::move(request));
   return api::Propose(server(), interceptors(), call, std::move(request));

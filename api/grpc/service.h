@@ -1,12 +1,14 @@
 #pragma once
-// A gRPC service as a table from method name to handler, and what surrounds every handler.
+// Service is the base of the gRPC services: a table from method names to handlers, and the code
+// that runs around every handler.
 //
-// Requests and answers are bytes, decoded and encoded by the handlers, so that a put is decoded
-// straight into its log entry and a list is spliced together undecoded. No generated service class
-// is needed.
+// Handlers receive and return serialized bytes, so that a put is decoded directly into its Raft
+// request and a range response is spliced together without decoding. No generated service class is
+// needed.
 //
-// Around a unary handler: interceptors, audience, handler, answer. Around a stream handler the same
-// on its queue, with the stream in the queue's StreamRegistry meanwhile.
+// A unary RPC passes the interceptors, the role check (Audience) and the handler, and then its
+// response is sent. A stream does the same on its event loop, and is listed in that loop's
+// StreamRegistry meanwhile.
 
 #include <functional>
 #include <memory>
@@ -29,66 +31,68 @@ class MessageBudget;
 class Tracer;
 struct AdmissionBudgets;
 
-// Parts that all services share. Everything pointed to outlives them.
+// Dependencies that all services share. All pointers must outlive the services.
 struct ServiceContext {
   server::Server* server = nullptr;
   Interceptors* interceptors = nullptr;
   Authenticator* authenticator = nullptr;
-  CallQueue* calls = nullptr;                // unary methods, and streams that are as short
-  CallQueue* streams = nullptr;              // all others: a thread of their own
-  StreamRegistry* registry = nullptr;        // of the streams on `streams`
-  StreamRegistry* short_registry = nullptr;  // of those on `calls`
-  AdmissionBudgets* responses = nullptr;     // of responses
-  MessageBudget* messages = nullptr;         // of requests
-  MemoryLimit* memory = nullptr;             // of the process
+  CallQueue* calls = nullptr;                // Event loop for unary methods and short streams.
+  CallQueue* streams = nullptr;              // Event loop for all other streams.
+  StreamRegistry* registry = nullptr;        // The streams on `streams`.
+  StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
+  AdmissionBudgets* responses = nullptr;     // Memory budgets for responses.
+  MessageBudget* messages = nullptr;         // Memory budget for requests.
+  MemoryLimit* memory = nullptr;             // Memory limit of the process.
   ResponseCompressor* compressor = nullptr;
-  Tracer* tracer = nullptr;  // null: no call is traced
-  // One message of a client, at most (etcd: max-request-bytes and half a MiB on top).
+  Tracer* tracer = nullptr;  // Null if tracing is disabled.
+  // Maximum size of a client message. As in etcd, it is --max-request-bytes plus 512 KiB.
   size_t max_request_bytes = 0;
 };
 
 struct UnaryMethod {
-  std::string name;  // without the service's
+  std::string name;  // Without the service name.
   std::function<Task<Reply>(UnaryCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
-  size_t long_request_bytes = SIZE_MAX;  // longer ones are decoded on a pool thread
-  bool may_wait_long = false;            // has a UnaryCall::client
-  // Asked before the handler. A method that does not say whom it serves is root's.
+  size_t long_request_bytes = SIZE_MAX;  // Larger requests are decoded on a pool thread.
+  bool may_wait_long = false;            // If set, the handler gets a UnaryCall::client.
+  // Checked before the handler runs. The default requires the root role.
   Audience audience = Audience::kRoot;
 };
 
 struct StreamMethod {
   std::string name;
-  // Returns what the stream ends with.
+  // Returns the stream's final status.
   std::function<Task<grpc::Status>(StreamCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
-  // Clients open one for a single request, and none is sent more than it asks for: it is served
-  // like a unary call. Each change of thread would cost more than the rest of it.
+  // Set if clients often open the stream for a single request and get only one response per
+  // request. It is then served on the unary event loop, because a thread switch would cost more
+  // than the request.
   bool is_short = false;
-  // To the client: a call that may wait for long can be served as a stream of one message.
+  // How the client sees the method. A unary RPC that may wait long can be served as a one-message
+  // stream.
   CallKind kind = CallKind::kStream;
-  Audience audience = Audience::kRoot;  // as a unary method's
+  Audience audience = Audience::kRoot;  // As in UnaryMethod.
   // The stream carries one response in chunks. Like a unary call, it may finish during a shutdown.
   bool is_finite = false;
 };
 
 class Service {
  public:
-  // `full_name` as in the proto file: "etcdserverpb.KV".
+  // `full_name` is the name in the proto file, such as "etcdserverpb.KV".
   Service(const ServiceContext& context, std::string full_name);
   virtual ~Service() = default;
 
   void AddTo(Routes* routes);
 
-  // A call of the method that the route has named. On the thread of `calls`.
+  // Serve one RPC of the method with the index from its Route. Called on the `calls` event loop.
   Detached ServeUnary(size_t method, std::shared_ptr<ServerStream> stream, ReceivedMessage request);
   Detached ServeStream(size_t method, std::shared_ptr<ServerStream> stream);
 
  protected:
-  // In the constructor of the derived class.
+  // Register a method. Called by the derived class's constructor.
   void Add(UnaryMethod method);
   void Add(StreamMethod method);
-  // One of its methods as a handler.
+  // Binds a member function of the derived class as a handler.
   template <typename Derived, typename Result, typename Call>
   std::function<Task<Result>(Call&)> Handler(Task<Result> (Derived::*method)(Call&)) {
     return
@@ -102,7 +106,7 @@ class Service {
   MemoryLimit& memory() const { return *context_.memory; }
   size_t max_request_bytes() const { return context_.max_request_bytes; }
 
-  // Proposes for the user of the call; see api::Propose.
+  // Proposes `request` as the RPC's user; see api::Propose.
   Task<Reply> Propose(UnaryCall& call, RaftRequest request);
 
  private:
@@ -116,8 +120,8 @@ class Service {
   std::vector<UnaryMethod> unary_;
   std::vector<StreamMethod> streams_;
   std::vector<MethodMetrics> unary_metrics_;
-  // Null before the first call: etcd has those of locks and elections only from then on. Each
-  // belongs to the thread that serves its method.
+  // Each element is null until the method's first RPC, because etcd exports the lock and election
+  // series only from then on. Each is used only by the thread that serves its method.
   std::vector<std::unique_ptr<MethodMetrics>> stream_metrics_;
 };
 

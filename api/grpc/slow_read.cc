@@ -20,7 +20,7 @@ std::string RowsOf(const etcdserverpb::TxnResponse& response) {
   return text;
 }
 
-// The store's own errors have no more than its name in etcd's log.
+// etcd logs store errors without the "etcdserver: " prefix.
 std::string LogText(const grpc::Status& status) {
   constexpr std::string_view kServer = "etcdserver: ";
   constexpr std::string_view kStore = "mvcc: ";

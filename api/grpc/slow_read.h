@@ -1,7 +1,8 @@
 #pragma once
-// The log line about a Range or a read-only Txn that took longer than --warning-apply-duration, of
-// what its answer is before the header is complete. Follows etcd server/etcdserver/txn/util.go
-// WarnOfExpensiveReadOnlyRangeRequest and WarnOfExpensiveReadOnlyTxnRequest.
+// Logs a Range or read-only Txn that took longer than --warning-apply-duration. As in etcd, the
+// logged size is that of the response before its header is completed. Follows etcd
+// server/etcdserver/txn/util.go WarnOfExpensiveReadOnlyRangeRequest and
+// WarnOfExpensiveReadOnlyTxnRequest.
 
 #include "api/grpc/call.h"
 #include "api/grpc/interceptors.h"
@@ -16,10 +17,11 @@ struct ReadTime {
   Duration limit{};
 };
 
-// Both do nothing for a read within the limit. `interceptors` have filled the reply's header.
+// Both functions do nothing for a read within the limit. `interceptors` must have filled in the
+// header of `reply`.
 void WarnIfSlowRange(const etcdserverpb::RangeRequest& request, const Reply& reply,
                      const Interceptors& interceptors, const ReadTime& time);
-// `response`: with no more in its header than the revision; of no meaning with an error.
+// The header of `response` must contain only the revision. `response` is ignored on error.
 void WarnIfSlowTxn(const etcdserverpb::TxnRequest& request, server::Error error,
                    const etcdserverpb::TxnResponse& response, const ReadTime& time);
 

@@ -47,9 +47,9 @@ uint8_t* WriteField(uint32_t tag, std::string_view bytes, uint8_t* out) {
   return std::copy(bytes.begin(), bytes.end(), out);
 }
 
-// Into the second cache only, which waits for more lines at once than the first. Beyond a page the
-// processor goes on by itself.
-// Always inline: g++ finds that such a function has no effect, and drops its calls.
+// Prefetches into the L2 cache only, which allows more outstanding misses than L1. Beyond one page,
+// the hardware prefetcher takes over. The function must be inlined, because g++ otherwise considers
+// it free of side effects and removes the calls.
 [[gnu::always_inline]] inline void Prefetch(std::string_view bytes) {
   constexpr size_t kLineBytes = 64;
   for (size_t at = 0; at < std::min(bytes.size(), 64 * kLineBytes); at += kLineBytes) {
@@ -100,7 +100,7 @@ etcdserverpb::WatchResponse WatchHead(const etcdserverpb::ResponseHeader& header
 
 }  // namespace
 
-// The fields of a RangeResponse before and behind its rows.
+// The fields of a RangeResponse before and after its records.
 class RangeEnds {
  public:
   explicit RangeEnds(const etcdserverpb::RangeResponse& rest)
@@ -145,7 +145,7 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
   return ByteBuffer(std::move(bytes));
 }
 
-// Fills slices with a known number of bytes, wherever their borders fall.
+// Writes a known number of bytes across slice boundaries.
 class RangeEncoder::Writer {
  public:
   Writer(RangeEncoder* encoder, size_t bytes) : encoder_(*encoder), left_(bytes) {}
@@ -153,7 +153,7 @@ class RangeEncoder::Writer {
 
   void WriteField(std::string_view bytes) {
     WriteHead(bytes.size());
-    // A slice's memory has left the cache since its last use, as the rows have.
+    // The destination is as unlikely to be in the CPU cache as the records are.
     if (room_ > kAheadBytes + bytes.size()) Prefetch({out_ + kAheadBytes, bytes.size()});
     Write(bytes);
   }
@@ -183,14 +183,14 @@ class RangeEncoder::Writer {
   }
 
   RangeEncoder& encoder_;
-  size_t left_;  // beyond the current slice
+  size_t left_;  // Bytes to write after the current slice.
   char* out_ = nullptr;
-  size_t room_ = 0;  // in the current slice
+  size_t room_ = 0;  // Free bytes in the current slice.
 };
 
 void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
   for (size_t first = 0; first < rows.size();) {
-    // A run of rows to copy, and the head of the one to share behind them.
+    // Handles a run of records to copy, plus the field header of the shared record after them.
     size_t bytes = 0;
     size_t last = first;
     for (; last < rows.size() && !IsShared(rows[last]); ++last) bytes += FieldBytes(rows[last]);

@@ -1,8 +1,8 @@
 #pragma once
-// Answers put together from encoded pieces: a list's rows and a watch's events are KeyValues
-// already in their canonical bytes, copied once into the answer and never decoded.
+// Builds responses by splicing together encoded data. Range records and watch events are already
+// canonical serialized KeyValues, so they are copied once into the response and never decoded.
 //
-// The bytes equal what protobuf would have written for the same message.
+// The result is byte-identical to protobuf's serialization of the same message.
 
 #include <cstddef>
 #include <span>
@@ -15,10 +15,10 @@
 
 namespace kvorum::api {
 
-// Bytes that the rows of a RangeResponse take in it.
+// Returns the encoded size of `rows` in a RangeResponse.
 size_t RowBytes(std::span<const mvcc::Row> rows);
 
-// etcdserverpb.RangeResponse, in one slice. `rest`: the message without its rows.
+// Encodes an etcdserverpb.RangeResponse into one slice. `rest` holds all fields except the records.
 ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
                                std::span<const mvcc::Row> rows);
 
@@ -27,20 +27,20 @@ class RangeEnds;
 // RangeEncoder refers to rows of at least this size instead of copying them.
 inline constexpr size_t kSharedRowBytes = 16 << 10;
 
-// A RangeResponse of any size that grows row by row, in slices of bounded size that are freed one
-// by one as they are sent. At no time are rows held twice: they are taken one by one, and large
-// ones are shown where they are. One thread at a time.
+// Encodes a RangeResponse of any size incrementally, into bounded slices that are freed as they are
+// sent. Records are never held twice: each is released once it is copied, and large ones are shared
+// instead of copied. Not thread-safe.
 class RangeEncoder {
  public:
   // `reservation` must be granted, and must outlive this.
   explicit RangeEncoder(ResponseBudget::Reservation* reservation) : reservation_(*reservation) {}
 
   void Add(std::vector<mvcc::Row> rows);
-  // Of the rows so far.
+  // Returns the encoded size of the records added so far.
   size_t row_bytes() const { return row_bytes_; }
 
-  // The whole, with the fields of `rest` around the rows; as the message itself, or inside a
-  // RangeStreamResponse. Ends the encoder's use.
+  // Return the complete message, with the fields of `rest` around the records, either as a
+  // RangeResponse or wrapped in a RangeStreamResponse. The encoder cannot be used afterwards.
   ByteBuffer RangeResponse(const etcdserverpb::RangeResponse& rest);
   ByteBuffer RangeStreamResponse(const etcdserverpb::RangeResponse& rest);
 
@@ -54,14 +54,14 @@ class RangeEncoder {
   size_t row_bytes_ = 0;
 };
 
-// etcdserverpb.WatchResponse, in one message; or, if the watch allows fragments and the whole is
-// not smaller than `fragment_bytes`, in several, each below that unless a single event is larger.
-// All but the last then say fragment = true. A message of 2 GiB or more is ByteBuffer::Oversized.
+// Encodes an etcdserverpb.WatchResponse. If the watch allows fragments and the message reaches
+// `fragment_bytes`, splits it into messages below that size, unless a single event is larger. All
+// but the last then have fragment = true. A message of 2 GiB or more is ByteBuffer::Oversized.
 std::vector<ByteBuffer> EncodeWatchResponse(const etcdserverpb::ResponseHeader& header,
                                             const mvcc::WatchResponse& response,
                                             size_t fragment_bytes);
 
-// `blob`, which is not empty, is not copied.
+// Encodes a SnapshotResponse without copying `blob`, which must not be empty.
 ByteBuffer EncodeSnapshotResponse(uint64_t remaining_bytes, Slice blob, const std::string& version);
 
 }  // namespace kvorum::api

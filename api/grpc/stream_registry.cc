@@ -23,7 +23,7 @@ Detached StreamRegistry::StopAll(Error error, Finite finite) {
   co_await queue_->Switch();
   stopped_ = error;
   finite_ = finite;
-  // Stop starts operations and resumes nobody, so the list does not change under the loop.
+  // Stop resumes no coroutine inline, so the list does not change during the loop.
   for (Entry& entry : streams_) StopIfRequired(entry.call());
   monitor_alarm_.Cancel();
 }
@@ -51,7 +51,7 @@ void StreamRegistry::StopLeaderless() {
 
 void StreamRegistry::TellOfUsers() {
   const server::AuthStore& auth = server_->auth();
-  // Enabling it counts no revision up, but whoever was let in before is affected.
+  // Enabling authentication does not increment the revision, but affects the open streams.
   const uint64_t now = auth.enabled() ? auth.revision() : 0;
   if (std::exchange(users_seen_, now) == now || now == 0) return;
   for (Entry& entry : streams_) {

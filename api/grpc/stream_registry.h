@@ -1,11 +1,11 @@
 #pragma once
-// The open streams of one queue, so that the member can end them: all when it stops, those of
-// callers that want a leader ("hasleader") when there has been none for three election timeouts.
-// Within kTickMax it also tells them that users or roles have changed.
+// StreamRegistry tracks the open streams of one event loop, so that the member can close them. It
+// closes all of them at shutdown, and those that require a leader ("hasleader") after three
+// election timeouts without one. It also notifies streams of auth changes within kTickMax.
 //
-// The list belongs to the polling thread of the queue; StopAll and StartMonitor may
-// be called on any thread and switch to it. Follows the stream side of etcd
-// server/etcdserver/api/v3rpc/interceptor.go (monitorLeader).
+// The list belongs to the event loop's thread. StopAll and StartMonitor may be called on any thread
+// and switch to it. Follows the stream side of etcd server/etcdserver/api/v3rpc/interceptor.go
+// (monitorLeader).
 
 #include <boost/intrusive/list.hpp>
 
@@ -17,14 +17,14 @@
 
 namespace kvorum::api {
 
-// Election timeouts without a leader before streams are cut.
+// Number of election timeouts without a leader before streams are closed.
 inline constexpr int kLeaderlessTimeouts = 3;
-// Between two looks at leader and users.
+// Maximum interval between checks of the leader and the auth revision.
 inline constexpr Duration kTickMax = std::chrono::milliseconds(500);
 
 class StreamRegistry {
  public:
-  // An open stream, for as long as this object lives.
+  // Registers a stream for the lifetime of this object.
   class Entry : public boost::intrusive::list_base_hook<
                     boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
    public:
@@ -36,12 +36,12 @@ class StreamRegistry {
     StreamCall* call_;
   };
 
-  // Both outlive this object.
+  // Both arguments must outlive this object.
   StreamRegistry(CallQueue* queue, server::Server* server) : queue_(queue), server_(server) {}
 
   enum class Finite { kContinue, kStop };
-  // Ends every stream, and every later one at once, with `error`. Ends the monitor. `finite` says
-  // whether that includes the streams that end by themselves (StreamCall::is_finite).
+  // Stops all current and future streams with `error`, and stops the monitor. `finite` selects
+  // whether that includes streams that finish by themselves (StreamCall::is_finite).
   Detached StopAll(server::Error error, Finite finite = Finite::kStop);
 
   Detached StartMonitor(Duration election_timeout);
@@ -56,7 +56,7 @@ class StreamRegistry {
   boost::intrusive::list<Entry, boost::intrusive::constant_time_size<false>> streams_;
   server::Error stopped_ = server::Error::kOk;
   Finite finite_ = Finite::kContinue;
-  uint64_t users_seen_ = 0;  // revision of users and roles that the streams know of
+  uint64_t users_seen_ = 0;  // The auth revision that the streams were last told of.
   Alarm monitor_alarm_;
 };
 

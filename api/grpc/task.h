@@ -1,19 +1,20 @@
 #pragma once
 // The two coroutine types of the front end.
 //
-//   Task<T>   lazy: runs when awaited, on the awaiter's thread, and hands it a T. Owned by the
-//             value.
-//   Detached  eager: runs until its first suspension when called and destroys itself at its end.
-//             The caller makes sure that what it refers to outlives it (CallQueue counts them).
+//   Task<T>   Lazy. It runs when awaited, on the awaiter's thread, and yields a T. The Task object
+//             owns the coroutine frame.
+//   Detached  Eager. It runs up to its first suspension when called, and destroys itself when it
+//             ends. Whatever it refers to must outlive it (see CallQueue::Hold).
 //
-// House rules, because g++ 12.2 miscompiles the alternatives; tests/tidy checks them:
-//   1. No co_await inside a condition: `const bool ok = co_await ...; if (ok)`.
-//   2. No temporary of an aggregate type, and no lambda that captures by value, inside the full
-//      expression of a co_await. Name it first; classes with a declared constructor are fine.
-//   3. No co_await of a call that returns a reference: the awaiter is copied into the frame.
-//      Awaiters are small classes, returned by value, that point to what they wait for.
-//   4. A coroutine is never itself a lambda with captures: they die before it does.
-// Exceptions do not leave a coroutine: they end the process.
+// Follow these rules, because g++ 12.2 miscompiles the alternatives. tests/tidy checks them.
+//   1. Do not use co_await inside a condition. Write `const bool ok = co_await ...; if (ok)`.
+//   2. Do not put a temporary of an aggregate type, or a lambda that captures by value, in the full
+//      expression of a co_await. Name it first. Classes with a declared constructor are fine.
+//   3. Do not co_await a call that returns a reference, because the awaiter is copied into the
+//      frame. Awaiters are small classes, returned by value, that point to what they wait for.
+//   4. Do not make a lambda with captures a coroutine, because the captures are destroyed first.
+//
+// An exception that escapes a coroutine terminates the process.
 
 #include <coroutine>
 #include <exception>

@@ -1,5 +1,5 @@
 #pragma once
-// The status of calls whose method no service has.
+// The status for RPCs of unknown methods.
 
 #include <grpcpp/support/status.h>
 
@@ -7,8 +7,8 @@
 
 namespace kvorum::api {
 
-// Unimplemented, in grpc-go's words for a service or a method that does not exist. `method` as on
-// the wire: "/etcdserverpb.KV/Foo".
+// Returns Unimplemented, with grpc-go's text for an unknown service or method. `method` is the
+// request path, such as "/etcdserverpb.KV/Foo".
 grpc::Status UnservedMethod(std::string_view method);
 
 }  // namespace kvorum::api

@@ -1,12 +1,12 @@
 #pragma once
-// co_await for the server's waiters (server/waiter.h):
+// Makes the server's waiters (server/waiter.h) awaitable:
 //
 //   WaitFor<server::ProposalWaiter> wait(executor);
 //   co_await wait.Until([&] { server.Propose(std::move(request), deadline, &wait); });
 //   if (wait.error != server::Error::kOk) ...
 //
-// The server may resume the waiter on any thread, also before Propose has returned; in that case
-// the coroutine is not suspended at all. Otherwise the executor decides where it goes on.
+// The server may resume the waiter on any thread. If it does so before Propose has returned, the
+// coroutine does not suspend at all. Otherwise the executor selects the thread on which it resumes.
 
 #include <atomic>
 #include <coroutine>
@@ -26,7 +26,7 @@ class WaitFor final : public W {
  public:
   explicit WaitFor(Executor& executor);
 
-  // `start` hands this waiter to the server. It may capture by reference only.
+  // `start` passes this waiter to the server. It may capture only by reference.
   template <typename Start>
   auto Until(Start start) {
     return Awaiter<Start>(this, start);
@@ -42,7 +42,7 @@ class WaitFor final : public W {
    public:
     Awaiter(WaitFor* wait, Start start) : wait_(wait), start_(start) {}
     bool await_ready() const noexcept { return false; }
-    // Nobody resumes the coroutine, and so ends this frame, before the state says suspended.
+    // The coroutine cannot be resumed, and its frame destroyed, before the state is kSuspended.
     bool await_suspend(std::coroutine_handle<> self) {
       wait_->handle_ = self;
       start_();
@@ -71,7 +71,7 @@ class WaiterResumer final : public server::Resumer {
   Executor* executor_;
 };
 
-// Decides on which thread suspended coroutines go on.
+// Selects the thread on which suspended coroutines resume.
 class Executor {
  public:
   virtual ~Executor() = default;
@@ -95,7 +95,7 @@ WaitFor<W>::WaitFor(Executor& executor) : W(executor.resumer<W>()) {}
 template <typename W>
 void WaiterResumer<W>::Resume(std::span<server::Waiter* const> batch) {
   using State = typename WaitFor<W>::State;
-  constexpr size_t kChunk = 64;  // on the stack; larger batches go in several pieces
+  constexpr size_t kChunk = 64;  // Size of the stack buffer. Larger batches are split.
   std::coroutine_handle<> suspended[kChunk];
   size_t count = 0;
   for (size_t i = 0; i < batch.size(); ++i) {

@@ -1,15 +1,14 @@
 #pragma once
-// Responses that a client's watch stream has yet to be sent: filled by the watch stage, emptied by
-// the stream's writer, and the bound on both events and answers.
+// WatchQueue is the bounded send queue of one watch stream. The watch stage fills it with events
+// and with responses to control requests ("answers"), and the stream's writer drains it.
 //
-// Full means kWatchQueueResponses responses or kWatchQueueBytes bytes, or one response while the
-// process has reached its memory limit: events are refused until half of it is written, and the
-// stage keeps the watches concerned as slow ones. Answers to requests are never refused; instead
-// the reader awaits AnswersBelowLimit, so that a client that sends requests and reads nothing is
-// read no further.
+// The queue is full at kWatchQueueResponses responses or kWatchQueueBytes bytes, or at one response
+// while the process is at its memory limit. It then rejects events until it is half empty, and the
+// stage treats the affected watches as slow watchers. Answers are never rejected. Instead the
+// reader awaits AnswersBelowLimit, which applies backpressure to a client that sends requests
+// without reading.
 //
-// TrySend and Answer come on the stage's thread; all else on the polling thread of the streams'
-// queue.
+// Threads: TrySend and Answer run on the watch stage, and the rest on the streams' event loop.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -26,14 +25,14 @@ namespace kvorum::api {
 
 inline constexpr int64_t kWatchQueueResponses = 128;
 inline constexpr int64_t kWatchQueueBytes = 8 << 20;
-// Requests of one stream that are not answered, or whose answer is not written.
+// Maximum number of requests per stream whose response has not been written yet.
 inline constexpr int64_t kWatchAnswersPending = 16;
 
 class WatchQueue final : public mvcc::WatchSink {
   class Awaiter;
 
  public:
-  // Both outlive it.
+  // Both arguments must outlive this object.
   explicit WatchQueue(CallQueue* queue, MemoryLimit* memory = &NoMemoryLimit())
       : call_queue_(queue), memory_(*memory) {}
 
@@ -42,18 +41,19 @@ class WatchQueue final : public mvcc::WatchSink {
   bool TrySend(mvcc::WatchResponse&& response) override;
   void Answer(std::optional<mvcc::WatchResponse> response) override;
 
-  // Before each request handed to the stage.
+  // Call this before passing each request to the watch stage.
   void ExpectAnswer();
-  // The next response to write; *more: another one is there. False: none, or closed.
+  // Dequeues the next response, and sets `*more` if another is queued. Returns false if the queue
+  // is empty or closed.
   bool Pop(mvcc::WatchResponse* response, bool* more);
-  // True once after TrySend was refused, when there is room again.
+  // Returns true once after a rejected TrySend, when the queue has drained to half.
   bool TakeRoomWanted();
-  // Nobody waits here any longer, nothing more is popped.
+  // Wakes the reader and the writer. Pop returns false from now on.
   void Close();
 
-  // co_await Filled(): something to pop, or closed. For the writer.
+  // Completes when a response is queued or the queue is closed. For the writer.
   Awaiter Filled();
-  // co_await AnswersBelowLimit(): another request may be read, or closed. For the reader.
+  // Completes when another request may be read or the queue is closed. For the reader.
   Awaiter AnswersBelowLimit();
 
  private:

@@ -49,7 +49,7 @@ metrics::Histogram& event_seconds =
                "The average duration in seconds of running through the send loop watch stream "
                "response, per event.");
 
-// How long it took to send `response`.
+// Records the time that sending `response` took.
 void CountSent(const mvcc::WatchResponse& response, Duration took) {
   if (response.created || response.canceled) return control_seconds.Observe(took);
   response_seconds.Observe(took);
@@ -67,7 +67,7 @@ bool IsAuthRejection(const mvcc::WatchResponse& response) {
          });
 }
 
-// One client's stream, from its first request to its last answer.
+// Serves one client's watch stream.
 class WatchSession {
  public:
   WatchSession(StreamCall* call, server::Server* server, const Interceptors* interceptors,
@@ -82,7 +82,7 @@ class WatchSession {
         queue_(&call->queue(), memory),
         stream_(server->watchable_store().NewStream(&queue_)) {}
 
-  // Closing the queue wakes a reader that waits for answers of a stage that has stopped.
+  // Closing the queue wakes a reader that is waiting for responses from a stopped stage.
   Task<grpc::Status> Run() {
     call_.OnDone([this] { queue_.Close(); });
     call_.on_users_changed = [this] { EndForbidden(); };
@@ -97,7 +97,7 @@ class WatchSession {
   }
 
  private:
-  // Until the client has nothing more to say (OK) or says something that is no request.
+  // Reads requests until the client half-closes the stream (OK) or sends a malformed message.
   Task<grpc::Status> ReadLoop() {
     ByteBuffer bytes;
     for (;;) {
@@ -126,7 +126,7 @@ class WatchSession {
     }
   }
 
-  // Gives a watch that the user may not have the text to refuse it with.
+  // Checks the user's read permission. If it is denied, sets `create->refusal` and returns false.
   Task<bool> Admit(mvcc::WatchCreate* create) {
     const std::string_view first_key("\0", 1);
     const std::string_view key = create->key.empty() ? first_key : create->key;
@@ -136,8 +136,8 @@ class WatchSession {
     co_return error == Error::kOk;
   }
 
-  // Users or roles have changed: ends the watches that the user may not have any more. The stage
-  // may see yet another change, after which it will be asked again.
+  // Cancels the watches that the user has lost permission for. If another auth change intervenes,
+  // this function is called again for it.
   void EndForbidden() {
     if (user_.revision == 0) user_ = authenticator_.IdentifyNow(call_.context);
     stream_->CancelIf(
@@ -157,9 +157,9 @@ class WatchSession {
         queue_.ExpectAnswer();
         stream_->RequestProgress();
         break;
-      case WatchRequest::kCreateRequest:  // above
+      case WatchRequest::kCreateRequest:  // Handled in ReadLoop.
       case WatchRequest::REQUEST_UNION_NOT_SET:
-        break;  // of a newer client, perhaps: not a reason to end its watches
+        break;  // Possibly from a newer client, which should keep its watches.
     }
   }
 
@@ -182,10 +182,10 @@ class WatchSession {
       if (queue_.TakeRoomWanted()) stream_->OnRoom();
     }
     queue_.Close();
-    writer_done_.Set();  // may end *this
+    writer_done_.Set();  // May destroy *this.
   }
 
-  // A response, in pieces if need be. A compaction's cancel has no revision in its header.
+  // Sends a response, fragmented if needed. A cancellation by compaction has no header revision.
   Task<bool> Write(const mvcc::WatchResponse& response, bool more) {
     etcdserverpb::ResponseHeader header;
     interceptors_.FillHeaderWithoutRevision(&header);
@@ -203,7 +203,7 @@ class WatchSession {
   const server::AuthStore& auth_;
   const Interceptors& interceptors_;
   Authenticator& authenticator_;
-  server::AuthInfo user_;  // of the last watch that was created
+  server::AuthInfo user_;  // The user of the last watch that was created.
   // True if the stream was used while authentication was disabled, when its client could not get a
   // token. Metadata is fixed per stream, so a rejection closes such a stream with Unavailable:
   // clients then log in and resume their watches, whereas they treat a cancellation as final.
@@ -212,7 +212,7 @@ class WatchSession {
   WatchSpans spans_;
   WatchQueue queue_;
   Signal writer_done_;
-  std::unique_ptr<mvcc::WatchStream> stream_;  // gone before its sink, queue_
+  std::unique_ptr<mvcc::WatchStream> stream_;  // Destroyed before its sink, queue_.
 };
 
 }  // namespace
@@ -220,7 +220,7 @@ class WatchSession {
 WatchService::WatchService(const ServiceContext& context) : Service(context, "etcdserverpb.Watch") {
   Add(StreamMethod{.name = "Watch",
                    .handle = Handler(&WatchService::Watch),
-                   .audience = Audience::kAnybody});  // each watch is asked for its permission
+                   .audience = Audience::kAnybody});  // Each watch is authorized separately.
 }
 
 Task<grpc::Status> WatchService::Watch(StreamCall& call) {

@@ -1,10 +1,10 @@
 #pragma once
-// etcdserverpb.Watch: one stream, any number of watches. A reader hands the client's requests to
-// the watch stage, a writer sends what the stage answers (watch_queue.h); the stage keeps their
-// order. While authentication is on, a watch needs the permission to read its range, and ends when
-// that is taken away, unlike etcd's.
+// WatchService implements etcdserverpb.Watch, where one stream carries any number of watches. A
+// reader passes the client's requests to the watch stage, and a writer sends the stage's responses
+// in order (watch_queue.h). While authentication is enabled, a watch requires read permission for
+// its range. Unlike in etcd, it is cancelled when that permission is revoked.
 //
-// A client that closes its side keeps its watches until it goes away. Follows etcd
+// A client that half-closes the stream keeps its watches until it disconnects. Follows etcd
 // server/etcdserver/api/v3rpc/watch.go.
 
 #include "api/grpc/service.h"

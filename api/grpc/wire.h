@@ -1,5 +1,5 @@
 #pragma once
-// Between protobuf messages and their bytes.
+// Conversion between protobuf messages and their serialized bytes.
 
 #include <google/protobuf/message_lite.h>
 #include <grpcpp/support/status.h>
@@ -11,13 +11,13 @@
 
 namespace kvorum::api {
 
-// How the text begins for bytes that are no message: the request of a unary call, one of a stream.
+// Prefixes of the error text for an unparsable unary request and stream message.
 inline constexpr std::string_view kNoRequest = "grpc: error unmarshalling request";
 inline constexpr std::string_view kNoStreamMessage =
     "grpc: failed to unmarshal the received message";
 
-// Internal, with a text that begins with `failure`, for bytes that are not a message of this type;
-// in the words of the original's gRPC library.
+// Parses `bytes` into `*message`. On failure, returns Internal with grpc-go's text, prefixed by
+// `failure`.
 grpc::Status Decode(const ByteBuffer& bytes, google::protobuf::MessageLite* message,
                     std::string_view failure = kNoRequest);
 
@@ -28,7 +28,7 @@ ByteBuffer Encode(const google::protobuf::MessageLite& message);
 // passes this check, in Reply or in StreamCall::Write.
 grpc::Status CheckSendSize(size_t size);
 
-// ResourceExhausted, for a message that announced itself as larger than `max_bytes`.
+// Returns ResourceExhausted for a message whose declared size exceeds `max_bytes`.
 grpc::Status TooLarge(size_t size, size_t max_bytes);
 
 // Returns grpc-go's status for a unary or server-streaming RPC that has no request message.
