@@ -24,9 +24,9 @@ using TlsProgress = server::tls::Progress;
 namespace {
 
 constexpr size_t kReadBytes = 64 << 10;
-// Read from one client before others have their turn.
+// Maximum bytes read from one client before other connections are served.
 constexpr size_t kTurnBytes = 512 << 10;
-// Framed ahead of what the socket takes. A message beyond it waits, and with it its sender.
+// Maximum bytes framed ahead of the socket. Beyond it, a message and its sender wait.
 constexpr size_t kAheadBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
 constexpr size_t kMostParts = 64;
@@ -109,13 +109,13 @@ class GrpcConnection::Call final : public ServerStream, public GrpcStream {
   const std::shared_ptr<GrpcConnection> connection_;
   const Route* route_ = nullptr;
   bool begun_ = false;
-  std::list<ReceivedMessage> received_;  // that nobody has asked for yet
+  std::list<ReceivedMessage> received_;  // Messages that the handler has not read yet.
   ReceivedMessage* read_into_ = nullptr;
   Tag* reader_ = nullptr;
   Tag* writer_ = nullptr;
   Tag* on_over_ = nullptr;
   bool half_closed_ = false;
-  bool ended_ = false;  // by the service
+  bool ended_ = false;  // The service has set a status.
   bool over_ = false;
 };
 
@@ -128,7 +128,7 @@ std::shared_ptr<GrpcStream> GrpcConnection::NewStream() {
 void GrpcConnection::OnCall(GrpcStream* stream, std::string_view path) {
   Call& call = static_cast<Call&>(*stream);
   call.route_ = settings_.routes->Find(path);
-  if (call.route_ != nullptr && !call.route_->is_stream) return;  // its request is to come
+  if (call.route_ != nullptr && !call.route_->is_stream) return;  // Waits for the request.
   call.begun_ = true;
   Begun begun;
   begun.stream = std::static_pointer_cast<Call>(call.self());
@@ -137,7 +137,7 @@ void GrpcConnection::OnCall(GrpcStream* stream, std::string_view path) {
   begun_.push_back(std::move(begun));
 }
 
-// Of a unary call whatever follows its request is left alone.
+// Messages after a unary RPC's first are ignored.
 void GrpcConnection::OnMessage(GrpcStream* stream, ReceivedMessage message) {
   Call& call = static_cast<Call&>(*stream);
   if (call.route_ == nullptr) return;
@@ -194,7 +194,7 @@ void GrpcConnection::OnOver(GrpcStream* stream) {
   }
 }
 
-// ---- The socket, in -----------------------------------------------------------------------------
+// ---- Socket input -------------------------------------------------------------------------------
 
 GrpcConnection::GrpcConnection(const Settings* settings, int fd,
                                std::unique_ptr<server::tls::Session> tls,
@@ -239,8 +239,8 @@ void GrpcConnection::OnEvents(uint32_t events) {
   if (blocked) Flush();
 }
 
-// A read that does not fill the buffer has emptied the socket, and what comes later is told anew;
-// but an end that is there already is not.
+// A short read has drained the socket, and later input raises a new event. An EOF that is already
+// pending does not, so `to_the_end` keeps reading.
 void GrpcConnection::Receive(bool to_the_end) {
   static thread_local std::array<char, kReadBytes> buffer;
   for (size_t received = 0; received < kTurnBytes && !closed_;) {
@@ -266,7 +266,7 @@ void GrpcConnection::Receive(bool to_the_end) {
   }
   if (closed_) return;
   absl::MutexLock lock(&mutex_);
-  PostTurn();  // there may be more, of which the kernel will not tell again
+  PostTurn();  // More input may be pending, which raises no new event.
 }
 
 GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n) {
@@ -318,7 +318,7 @@ void GrpcConnection::Take(std::string_view bytes) {
   for (Begun& call : begun) settings_.begin(std::move(call));
 }
 
-// ---- The socket, out ----------------------------------------------------------------------------
+// ---- Socket output ------------------------------------------------------------------------------
 
 void GrpcConnection::SendSoon() {
   if (in_batch_) return;
@@ -420,13 +420,13 @@ void GrpcConnection::CountWritten(size_t bytes) {
   if (bytes >= kRecordBytes) last_bulk_write_ = SystemClock().Now();
 }
 
-// The queue's thread hears of it by the socket, and closes.
+// The shutdown raises a socket event, on which the event loop closes the connection.
 void GrpcConnection::Break() {
   broken_ = true;
   shutdown(fd_, SHUT_RDWR);
 }
 
-// ---- Its end ------------------------------------------------------------------------------------
+// ---- Closing ------------------------------------------------------------------------------------
 
 void GrpcConnection::Drain(Duration ping_timeout) {
   if (closed_ || linger_ || drain_ping_timeout_) return;
@@ -552,7 +552,7 @@ void GrpcConnection::Turn::Complete(bool /*ok*/) {
   std::shared_ptr<GrpcConnection> self;
   bool said_all = false;
   {
-    // This object is guarded, too.
+    // The connection's lock also guards this object.
     GrpcConnection& of = *connection;
     absl::MutexLock lock(&of.mutex_);
     self = std::exchange(connection, nullptr);
@@ -563,7 +563,7 @@ void GrpcConnection::Turn::Complete(bool /*ok*/) {
   self->OnEvents(EPOLLRDHUP);
 }
 
-// Rings once, unless it is cancelled, and lives until then.
+// A one-shot timer that deletes itself when it fires or is cancelled.
 class GrpcConnection::Timer final : public Tag {
  public:
   Timer(std::shared_ptr<GrpcConnection> connection, Duration duration)

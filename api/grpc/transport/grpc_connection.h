@@ -1,22 +1,22 @@
 #pragma once
-// GrpcConnection: the socket of one client that speaks gRPC, with TLS or without, and its calls.
+// GrpcConnection owns the socket of one gRPC client, with or without TLS, and its RPCs.
 //
-// The queue's thread reads. Whoever has an answer hands it over on its own thread, and the bytes
-// leave with that thread's burst (output_batch.h), or at once. So all that is shared, the session
-// above all, has one lock, which is never held while a handler runs.
+// The event loop's thread reads the socket. Any thread may submit a response, which is written with
+// that thread's output batch (output_batch.h) or immediately. One lock therefore guards all shared
+// state, above all the session. It is never held while a handler runs.
 //
-// A client that says nothing within kGreetingTimeout is closed. One that falls silent for the
-// keepalive interval, or up to twice that, is sent a ping, and closed if it does not answer.
+// A client that does not send its connection preface within kGreetingTimeout is closed. A client
+// that is silent for one to two keepalive intervals is pinged, and closed if it does not respond.
 //
 // A connection starts closing when its session is over, after a protocol error, or when the client
 // half-closes it. Unfinished calls are cancelled, and the remaining output is flushed. The socket
 // is closed only when that cannot discard a response (server/http/linger.h).
 //
-// Go's clients send a ping behind each answer, to measure the way. One that comes with a call is
-// answered with whatever is sent next, within kPingDelay: a write of its own costs as much as the
-// call's.
+// grpc-go clients send a ping after each response to estimate the bandwidth-delay product. The ACK
+// of a ping that arrives with a call is piggybacked on the next write, within kPingDelay, because a
+// separate write would cost as much as the response.
 //
-// Threads: Start, OnEvents, Drain and Close on the queue's; the rest on any.
+// Threads: Start, OnEvents, Drain and Close run on the event loop, and the rest on any thread.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/functional/function_ref.h>
@@ -48,30 +48,31 @@ class GrpcConnection final : public Watched,
   static constexpr Duration kLingering = std::chrono::seconds(1);
   static constexpr Duration kPingDelay = std::chrono::milliseconds(10);
 
-  // A call that has begun: a stream with its head alone, any other with its request.
+  // A new RPC. A stream starts with only its headers, and a unary RPC with its request.
   struct Begun {
     std::shared_ptr<ServerStream> stream;
-    const Route* route = nullptr;  // null: nobody serves `path`
+    const Route* route = nullptr;  // Null if `path` is unknown.
     std::string path;
     ReceivedMessage request;
   };
-  // Shared by all connections, and outlives them.
+  // Shared by all connections, and must outlive them.
   struct Settings {
     CallQueue* queue = nullptr;
     const Routes* routes = nullptr;
     GrpcSession::Options session;
     Duration keepalive_interval{};
     Duration keepalive_timeout{};
-    std::function<void(Begun)> begin;             // on the queue's thread
-    std::function<void(GrpcConnection*)> on_end;  // likewise; the last word of a connection
+    std::function<void(Begun)> begin;  // Called on the event loop for each new RPC.
+    // Called on the event loop when the connection has closed.
+    std::function<void(GrpcConnection*)> on_end;
   };
 
-  // Takes over the socket, which is non-blocking. `tls` and `http` may be null.
+  // Takes ownership of `fd`, which must be non-blocking. `tls` and `http` may be null.
   GrpcConnection(const Settings* settings, int fd, std::unique_ptr<server::tls::Session> tls,
                  std::shared_ptr<const ClientIdentity> client, std::shared_ptr<HttpStreams> http);
   ~GrpcConnection() override;
 
-  // `read`: what was read from it already.
+  // Starts serving. `read` holds the bytes already read from the socket.
   void Start(std::string_view read);
   void OnEvents(uint32_t events) override;
   void Flush() override;
@@ -87,7 +88,7 @@ class GrpcConnection final : public Watched,
   bool accepts_calls();
   // Returns whether the client may still start a call, or has one that may need the server.
   bool needs_server();
-  // Calls that have ended, but for a client that does not read, are over.
+  // Resets the finished RPCs whose responses the client is not reading.
   void CutOffSlowReaders();
   void Close();
 
@@ -95,21 +96,21 @@ class GrpcConnection final : public Watched,
   class Call;
   enum class Reading { kNothing, kSome, kEnd };
   class Timer;
-  // Keeps the connection until it has completed.
+  // A posted task that keeps the connection alive until it has run.
   class Turn final : public Tag {
    public:
     void Complete(bool ok) override;
     std::shared_ptr<GrpcConnection> connection;
   };
-  // Answers a ping that nothing has taken along; likewise.
+  // Sends a ping ACK that no other write has carried. It also keeps the connection alive.
   class PingTimer final : public Tag {
    public:
     void Complete(bool ok) override;
     Alarm alarm;
-    std::shared_ptr<GrpcConnection> connection;  // while it is set
+    std::shared_ptr<GrpcConnection> connection;  // Non-null while the timer is set.
   };
 
-  // Called by the session, and so by whoever holds the lock.
+  // Called by the session, and therefore with the lock held.
   std::shared_ptr<GrpcStream> NewStream() override;
   void OnCall(GrpcStream* stream, std::string_view path) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -119,10 +120,10 @@ class GrpcConnection final : public Watched,
   void OnWritten(GrpcStream* stream) override;
   void OnOver(GrpcStream* stream) override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  // On the queue's thread.
+  // These run on the event loop.
   void Receive(bool to_the_end);
   Reading Read(char* bytes, size_t size, size_t* n);
-  // Begins the calls that have come with `bytes`.
+  // Feeds `bytes` to the session and starts the RPCs that they complete.
   void Take(std::string_view bytes);
   void OnEndOfInput();
   void StartLinger();
@@ -136,12 +137,12 @@ class GrpcConnection final : public Watched,
   void SetPingTimer();
 
   void BeginUnary(Call* call, ReceivedMessage request) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Has the queue's thread come back to this connection.
+  // Schedules this connection to run again on the event loop.
   void PostTurn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The session's frames leave with the thread's burst.
+  // Sends the session's frames with this thread's output batch, or immediately if it has none.
   void SendSoon() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Send() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // False: the socket takes no more for now.
+  // Return false if the socket would block or has failed.
   bool WritePlain() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool WriteTls() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void CountWritten(size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -152,7 +153,7 @@ class GrpcConnection final : public Watched,
   // Returns whether output is backed up but has advanced since the previous call. The client is
   // then alive, and a PING is delayed by that output.
   bool IsReadingBacklog() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Tells the client that nothing follows.
+  // Shuts down the sending side.
   void SayEnd() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Settings& settings_;
@@ -160,15 +161,15 @@ class GrpcConnection final : public Watched,
   const std::shared_ptr<const ClientIdentity> client_;
   const std::shared_ptr<HttpStreams> http_;
 
-  // The queue's thread's.
+  // Used only on the event loop.
   bool closed_ = false;
   bool stopped_reading_ = false;  // after the end of the input, or a flood while closing
   std::optional<server::http::Linger> linger_;  // set while the connection is closing
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool idle_at_drain_ = false;
   TimePoint end_of_greeting_;
-  bool heard_ = false;      // something, since the timer was set
-  bool asked_ = false;      // by a ping, whether the client is still there
+  bool heard_ = false;      // Input has arrived since the timer was set.
+  bool asked_ = false;      // A keepalive ping is outstanding.
   Timer* timer_ = nullptr;  // owns itself
   PingTimer ping_timer_;
 
@@ -176,11 +177,11 @@ class GrpcConnection final : public Watched,
   const std::unique_ptr<server::tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);
   GrpcSession session_ ABSL_GUARDED_BY(mutex_);
   OutputBuffer out_ ABSL_GUARDED_BY(mutex_);
-  std::string record_ ABSL_GUARDED_BY(mutex_);   // of TLS, to be offered as it is until it has left
-  bool broken_ ABSL_GUARDED_BY(mutex_) = false;  // nothing can be sent any more
-  bool said_all_ ABSL_GUARDED_BY(mutex_) = false;  // and the client has been told
-  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // of some thread
-  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;   // by a socket that is full
+  std::string record_ ABSL_GUARDED_BY(mutex_);     // TLS plaintext that must be retried unchanged.
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // Nothing can be sent any more.
+  bool said_all_ ABSL_GUARDED_BY(mutex_) = false;  // The sending side is shut down.
+  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // Registered in an output batch.
+  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;   // The socket's buffer is full.
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;   // see StartClosing
   int64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t delivered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last IsReadingBacklog

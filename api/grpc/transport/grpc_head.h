@@ -1,5 +1,5 @@
 #pragma once
-// The text forms of what gRPC puts into the heads of HTTP/2. Pure functions.
+// Parsing and formatting of gRPC's HTTP/2 headers. The functions are pure.
 
 #include <cstdint>
 #include <optional>
@@ -11,21 +11,21 @@
 
 namespace kvorum::api {
 
-// "application/grpc", also with a suffix such as "+proto".
+// Returns true for "application/grpc", optionally with a suffix such as "+proto".
 bool IsGrpcContentType(std::string_view type);
 
-// Of a timeout: H, M, S, m, u or n.
+// Returns the duration of a timeout unit (H, M, S, m, u or n), or nullopt for any other character.
 std::optional<Duration> GrpcTimeoutUnit(char unit);
 
-// "100m", up to eight digits and a unit of H M S m u n. Nothing, and the reason in Go's words, for
-// another text.
+// Parses a timeout such as "100m": up to eight digits and a unit. For invalid input, returns
+// nullopt and sets `*error` to grpc-go's text.
 std::optional<Duration> ParseGrpcTimeout(std::string_view text, std::string* error);
 
-// A status's text as its header has it: what is no plain ASCII, and '%', as "%E4".
+// Percent-encodes '%' and all bytes outside printable ASCII, for the grpc-message header.
 std::string EncodeGrpcMessage(std::string_view text);
 
-// Whether the value of a header whose name ends in "-bin" is what it should be.
-// Several values may be joined by commas.
+// Returns true if the value of a "-bin" header is valid base64. Several values may be joined by
+// commas.
 bool IsBase64(std::string_view text);
 
 // Returns whether responses are compressed with gzip: the request uses gzip, and the client's

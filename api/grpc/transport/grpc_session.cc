@@ -26,9 +26,9 @@ namespace {
 
 constexpr size_t kFieldOverheadBytes = 32;  // as RFC 9113 counts them
 constexpr size_t kSettingsInFrame = 32;
-constexpr size_t kContinuations = kMostHeadBytes >> 14;  // of the usual size of a frame
-constexpr size_t kAnswersWaiting = 1000;                 // to pings and settings
-// Of all streams together: what each may send ahead is bounded by its own window.
+constexpr size_t kContinuations = kMostHeadBytes >> 14;  // Frames of the default size.
+constexpr size_t kAnswersWaiting = 1000;                 // Queued ACKs of pings and settings.
+// The window for all streams together. Each stream is also bounded by its own window.
 constexpr int32_t kConnectionWindowBytes = 1 << 30;
 constexpr size_t kFirstStreamWindowBytes = NGHTTP2_INITIAL_WINDOW_SIZE;
 constexpr size_t kMaxStreamWindowBytes = 16 << 20;  // as in grpc-go
@@ -36,7 +36,7 @@ constexpr size_t kMaxStreamWindowBytes = 16 << 20;  // as in grpc-go
 constexpr size_t kSmallMessageBytes = 16 << 10;
 // Limit on RST_STREAM frames for rejected streams that wait for the client to read.
 constexpr size_t kMaxQueuedRejections = 10000;
-// Streams of one connection that we may have to reset since the client breaks the rules.
+// Maximum number of streams per connection that are reset for protocol violations.
 constexpr int kFaults = 100;
 // The least that a stream is charged to the budget of calls. It covers headers up to this size.
 constexpr size_t kStreamCostBytes = 4 << 10;
@@ -49,7 +49,7 @@ constexpr int kBadRequest = 400;
 constexpr int kMethodNotAllowed = 405;
 constexpr int kUnsupportedMediaType = 415;
 
-// A header whose name lives for ever; likewise its value, unless `copied`.
+// `name` must have static storage duration, and so must `value` unless `copied` is set.
 nghttp2_nv Field(std::string_view name, std::string_view value, bool copied = false) {
   nghttp2_nv field = {};
   field.name = reinterpret_cast<uint8_t*>(const_cast<char*>(name.data()));
@@ -126,7 +126,7 @@ nghttp2_option* NewOptions() {
 
 }  // namespace
 
-// nghttp2's callbacks; 0 is "go on" everywhere. A stream without our data is one that is over.
+// nghttp2's callbacks, which return 0 to continue. A stream without user data is closed.
 struct GrpcSession::Callbacks {
   static GrpcSession& Self(void* self) { return *static_cast<GrpcSession*>(self); }
 
@@ -212,7 +212,7 @@ struct GrpcSession::Callbacks {
     PingAfterShutdownNotice(frame, nghttp2);
     return 0;
   }
-  // Says how much the next frame of data has; WriteData puts it where it belongs.
+  // Returns the size of the next DATA frame. WriteData then appends its payload.
   static ssize_t SizeData(nghttp2_session* nghttp2, int32_t id, uint8_t*, size_t most,
                           uint32_t* flags, nghttp2_data_source*, void* self) {
     GrpcStream* const found = StreamOf(nghttp2, id);
@@ -294,7 +294,7 @@ bool GrpcSession::Receive(std::string_view bytes) {
   return n >= 0 && end_reason_.empty() && nghttp2_session_want_read(session_) != 0;
 }
 
-// False: the connection is to end.
+// Returns false if the connection must be closed.
 bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::string_view value) {
   const size_t size = name.size() + value.size() + kFieldOverheadBytes;
   head_.bytes += size;
@@ -392,7 +392,7 @@ void GrpcSession::RejectStream(int32_t id, uint32_t code) {
   }
 }
 
-// Nobody else hears of this stream.
+// Responds with an error without raising any event for the stream.
 void GrpcSession::RefuseHead(GrpcStream* stream, int http_status, const grpc::Status& status) {
   stream->ignores_rest_ = true;
   const std::string number = std::to_string(http_status);
@@ -568,7 +568,7 @@ void GrpcSession::SubmitTrailers(GrpcStream* stream) {
   }
 }
 
-// Large ones are charged where they are made.
+// Large responses are charged to the response budget where they are created.
 void GrpcSession::ChargeAnswer(GrpcStream* stream) {
   if (stream->outgoing_bytes_ > size_t{kUnchargedBytes}) return;
   stream->unread_ = stream->outgoing_bytes_;
@@ -603,7 +603,7 @@ void GrpcSession::TakeOutgoing(GrpcStream* stream, size_t bytes) {
     stream->begin_ += n;
     bytes -= n;
     if (stream->begin_ < slice.size()) continue;
-    slice = Slice();  // what it had is let go of when it has been sent
+    slice = Slice();  // Releases the slice's memory once it has been sent.
     ++stream->next_;
     stream->begin_ = 0;
   }
@@ -666,8 +666,8 @@ void GrpcSession::AnswerPing() {
   owed_ping_.reset();
 }
 
-// A client may ping once in keepalive_min_time while it has a call, and hardly ever without one.
-// Answers sent meanwhile excuse it: some clients measure the way by a ping for each.
+// A client may ping once per keepalive_min_time while it has an RPC, and only rarely without one. A
+// response in between resets the count, because some clients ping after each response.
 void GrpcSession::CountPing() {
   const TimePoint now = SystemClock().Now();
   const TimePoint last = std::exchange(last_ping_, now);

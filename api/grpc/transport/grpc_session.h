@@ -1,15 +1,15 @@
 #pragma once
-// GrpcSession: gRPC over one HTTP/2 connection, server's side, without a socket. Bytes go in, calls
-// and their messages come out; messages and statuses go in, bytes come out. The only user of
-// nghttp2 in this folder.
+// GrpcSession is the server side of gRPC over one HTTP/2 connection, without the socket. It turns
+// input bytes into calls and messages, and responses and statuses into output bytes. It is the only
+// user of nghttp2 in this folder.
 //
-// One client can hold no more than this, and beyond it hears why:
-//   a head        kMostHeadBytes, kMostHeadFields: the connection ends
-//   a message     max_message_bytes: its call ends, as soon as the message has announced itself
-//   all messages that have not arrived whole, and all calls: the budgets of all connections
-//   pings         as often as keepalive_min_time allows: GOAWAY
-//   calls and small responses that it does not read: its share of the budget of calls
-//   streams       max_concurrent_streams: further streams are refused
+// These limits apply to each client, which is told why it exceeded one:
+//   - Headers: kMostHeadBytes and kMostHeadFields. The connection is closed.
+//   - One message: max_message_bytes. The RPC fails as soon as the length prefix arrives.
+//   - All incomplete messages and all calls: the budgets shared by all connections.
+//   - Pings: the rate that keepalive_min_time allows. The client gets a GOAWAY.
+//   - Calls and small responses that the client does not read: its share of the budget of calls.
+//   - Streams: max_concurrent_streams. Further streams are refused.
 //
 // Flow control: a stream is decoded one message ahead of its handler. Decoded bytes are returned to
 // the stream's window at once, so a message of any size arrives. Later bytes stay undecoded in a
@@ -49,11 +49,11 @@ struct nghttp2_session;
 
 namespace kvorum::api {
 
-// Of one call, as decoded.
+// Limits of one RPC's headers, after HPACK decoding.
 inline constexpr size_t kMostHeadBytes = 256 << 10;
 inline constexpr size_t kMostHeadFields = 1000;
 
-// A call as its session knows it. The owner adds what it needs by inheritance.
+// The session's state of one RPC. The owner derives from it to add its own.
 class GrpcStream : public boost::intrusive::list_base_hook<> {
  public:
   // `head` is filled before the first event.
@@ -61,26 +61,26 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   virtual ~GrpcStream();
   GrpcStream(const GrpcStream&) = delete;
 
-  // REQUIRES: it is not over.
+  // REQUIRES: the stream is not closed.
   const std::shared_ptr<GrpcStream>& self() const { return self_; }
 
  private:
   friend class GrpcSession;
 
   CallContext& head_;
-  int32_t id_ = 0;                    // 0: it is over
-  std::shared_ptr<GrpcStream> self_;  // until then
+  int32_t id_ = 0;                    // 0 once the stream is closed.
+  std::shared_ptr<GrpcStream> self_;  // Keeps the stream alive until it is closed.
   MessageBudget* calls_ = nullptr;    // charged with cost_
   size_t cost_ = 0;
   size_t header_charge_ = 0;  // the part of cost_ that is for large headers
-  bool began_ = false;        // OnCall has told of it
+  bool began_ = false;        // OnCall has been raised.
   bool is_http_ = false;      // its events go to HttpStreams
 
-  // Of the message that is arriving.
-  std::array<uint8_t, 5> prefix_;  // whether it is compressed, and its length
+  // State of the message being received.
+  std::array<uint8_t, 5> prefix_;  // The compressed flag and the length.
   uint8_t prefix_bytes_ = 0;
-  bool ignores_rest_ = false;  // of what the client sends
-  size_t held_ = 0;            // of the connection's budget
+  bool ignores_rest_ = false;  // Further client data is discarded.
+  size_t held_ = 0;            // Bytes charged to the connection's budget.
   std::string message_;
   size_t message_left_ = 0;
 
@@ -88,16 +88,16 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   absl::Cord backlog_;               // Bytes received while paused.
   bool half_close_pending_ = false;  // END_STREAM follows the backlog.
 
-  // To be sent.
+  // State of the output.
   absl::InlinedVector<Slice, 4> outgoing_;
-  size_t next_ = 0;   // of these
-  size_t begin_ = 0;  // in that one
+  size_t next_ = 0;   // Index in outgoing_.
+  size_t begin_ = 0;  // Offset in that slice.
   size_t outgoing_bytes_ = 0;
   bool head_sent_ = false;
-  bool deferred_ = false;  // nghttp2 waits to be told that there is more
+  bool deferred_ = false;  // nghttp2 waits for nghttp2_session_resume_data.
   bool has_status_ = false;
   grpc::Status status_;
-  size_t unread_ = 0;     // of an answer that waits to be read
+  size_t unread_ = 0;     // Charged bytes of a response that the client has not read.
   bool sampled_ = false;  // SampleTransfers has seen it waiting, and nothing was framed since.
 };
 
@@ -106,15 +106,15 @@ class GrpcEvents {
   virtual ~GrpcEvents() = default;
 
   virtual std::shared_ptr<GrpcStream> NewStream() = 0;
-  // Its head is there. `path`: "/etcdserverpb.KV/Put".
+  // The request headers are complete. `path` is of the form "/etcdserverpb.KV/Put".
   virtual void OnCall(GrpcStream* stream, std::string_view path) = 0;
   // The stream's next message is not delivered before ResumeReading, but a refusal may be.
   virtual void OnMessage(GrpcStream* stream, ReceivedMessage message) = 0;
-  // The client has said all it wants to say.
+  // The client has half-closed the stream.
   virtual void OnHalfClosed(GrpcStream* stream) = 0;
   // All messages have been framed.
   virtual void OnWritten(GrpcStream* stream) = 0;
-  // The last event: the status has been framed, or the client has gone before.
+  // The last event: the status has been framed, or the client has gone.
   virtual void OnOver(GrpcStream* stream) = 0;
 };
 
@@ -124,7 +124,7 @@ class GrpcSession {
     size_t max_message_bytes = 0;
     uint32_t max_concurrent_streams = 0;  // 0: no limit
     Duration keepalive_min_time{};
-    MessageBudget* messages = nullptr;  // all outlive the session
+    MessageBudget* messages = nullptr;  // The pointers must outlive the session.
     MessageBudget* calls = nullptr;
     MemoryLimit* memory = &NoMemoryLimit();
   };
@@ -132,48 +132,49 @@ class GrpcSession {
   // The arguments outlive the session. `http` is null on a port that serves only gRPC. Otherwise it
   // receives the HTTP requests, and pings are not counted, as in etcd.
   GrpcSession(const Options* options, GrpcEvents* events, HttpStreams* http = nullptr);
-  // REQUIRES: EndAll, or no open stream.
+  // REQUIRES: no stream is open, for example after EndAll.
   ~GrpcSession();
   GrpcSession(const GrpcSession&) = delete;
   GrpcSession& operator=(const GrpcSession&) = delete;
 
-  // False: nothing more is to be read, and the connection closed after what Frame still gives.
+  // Processes input. Returns false if the caller must stop reading, and close the connection after
+  // sending what Frame still yields.
   bool Receive(std::string_view bytes);
-  // Appends what is to be sent, until `out` has about `most` bytes.
+  // Appends pending frames to `out` until it holds about `most` bytes.
   void Frame(size_t most, OutputBuffer* out);
   // Whether Frame would give something.
   bool wants_to_send() const;
-  // Everything is said: close.
+  // Returns true if the session is finished and the connection can be closed.
   bool over() const;
-  // Whether the client has introduced itself.
+  // Returns true once the client's connection preface has arrived.
   bool greeted() const { return greeted_; }
-  // Why the connection ends before its time; or empty.
+  // Returns why the server is aborting the connection, or "" if it is not.
   std::string_view end_reason() const { return end_reason_; }
   size_t open_streams() const { return open_streams_; }
   // Leaves the socket's fields at 0. Takes time proportional to the number of streams.
   TransferSample SampleTransfers();
 
-  // Both for a stream that is not over.
+  // REQUIRES for both: the stream is not closed.
   void SendMessage(GrpcStream* stream, ByteBuffer message);
   void SendStatus(GrpcStream* stream, const grpc::Status& status);
-  // Whether all its messages have been framed.
+  // Returns true if all messages of `stream` have been framed.
   static bool IsWritten(const GrpcStream& stream) { return stream.outgoing_bytes_ == 0; }
 
-  // A message that no handler wants yet counts as held; false: there is no room for it.
+  // Charges a message that no handler has read yet. Returns false if the budget is exhausted.
   bool Hold(size_t bytes) { return messages_.Hold(bytes); }
   void LetGo(size_t bytes) { messages_.LetGo(bytes); }
   // Decodes the stream's next message, because the handler has taken the previous one.
   void ResumeReading(GrpcStream* stream);
 
-  // The client's last ping waits for this, or for its next one; it is then framed like the rest.
+  // Submits the ACK of the client's last ping, which is otherwise held until its next ping.
   void AnswerPing();
   bool owes_ping() const { return owed_ping_.has_value(); }
-  // Asks for an answer, so that a dead connection shows.
+  // Sends a keepalive ping to detect a dead connection.
   void SendPing();
   // Sends a GOAWAY that still admits every stream, and then a PING. Its acknowledgement shows that
   // no further call is in flight, and triggers GoAway.
   void AnnounceShutdown();
-  // No call after those that are there.
+  // Sends the final GOAWAY, which refuses all streams after the current ones.
   void GoAway();
   // Returns false after GoAway.
   bool accepts_calls() const;
@@ -182,16 +183,16 @@ class GrpcSession {
   // Reports the calls without a status as over, for a connection that is closing. Their streams are
   // not reset, so the client sees the connection's error. REQUIRES: Receive is not called again.
   void AbandonUnfinishedCalls();
-  // Ends the streams whose status waits for the client to read what comes before it.
+  // Resets the streams whose status is queued behind data that the client is not reading.
   void CutOffSlowReaders();
-  // The connection is gone: each stream is over.
+  // Closes all streams after the connection is gone.
   void EndAll();
 
  private:
   struct Callbacks;
   friend struct Callbacks;
 
-  // The head that is being received.
+  // The request headers being received.
   struct Head {
     std::string path;
     std::string content_type;
@@ -201,7 +202,7 @@ class GrpcSession {
     HeaderValidator validator;
     size_t bytes = 0;
     size_t fields = 0;
-    grpc::Status error;  // not OK: it is malformed
+    grpc::Status error;  // Not OK if the headers are malformed.
   };
 
   bool AddField(GrpcStream* stream, std::string_view name, std::string_view value);
@@ -233,7 +234,7 @@ class GrpcSession {
   HttpStreams* const http_;
   nghttp2_session* session_ = nullptr;
   ConnectionMessages messages_;
-  OutputBuffer* out_ = nullptr;  // of the Frame that is running
+  OutputBuffer* out_ = nullptr;  // Set while Frame is running.
   Head head_;
   std::string_view end_reason_;
   boost::intrusive::list<GrpcStream> streams_;

@@ -24,7 +24,7 @@ inline bool EndsStream(const nghttp2_frame* frame) {
   return can && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
 }
 
-// Whether this frame resets a stream for what the client did there.
+// Returns true if `frame` resets a stream for a protocol violation by the client.
 inline bool TellsOfFault(const nghttp2_frame* frame) {
   if (frame->hd.type != NGHTTP2_RST_STREAM) return false;
   const uint32_t code = frame->rst_stream.error_code;
@@ -32,7 +32,7 @@ inline bool TellsOfFault(const nghttp2_frame* frame) {
          code == NGHTTP2_STREAM_CLOSED;
 }
 
-// After the end of an answer nobody reads what the client still sends. `sent`: the last frame.
+// If `sent` finishes a response while the request is still open, resets the stream with NO_ERROR.
 inline void StopReadingAfter(const nghttp2_frame* sent, nghttp2_session* session) {
   const int32_t id = sent->hd.stream_id;
   if (EndsStream(sent) && nghttp2_session_get_stream_remote_close(session, id) == 0) {
@@ -42,9 +42,9 @@ inline void StopReadingAfter(const nghttp2_frame* sent, nghttp2_session* session
 
 inline constexpr int32_t kAnyStream = std::numeric_limits<int32_t>::max();
 
-// Says that no stream after those that are there will be looked at: the client sends its requests
-// again on another connection. So none of them may begin, though the frame may have yet to be sent.
-// `last`: the last stream that may; at first kAnyStream.
+// Submits a GOAWAY that refuses all later streams, which the client retries on another connection.
+// No such stream may start, even before the frame is sent. `*last` is the last allowed stream ID,
+// initially kAnyStream.
 inline void SayGoodbye(nghttp2_session* session, int32_t* last, uint32_t code = NGHTTP2_NO_ERROR,
                        std::string_view reason = {}) {
   *last = std::min(*last, nghttp2_session_get_last_proc_stream_id(session));
@@ -68,7 +68,8 @@ inline bool AcknowledgesShutdownPing(const nghttp2_frame* frame) {
          ViewOf(frame->ping.opaque_data, sizeof(frame->ping.opaque_data)) == kShutdownPing;
 }
 
-// nghttp2's callback for a frame that is not sent: a head may be too large for the client.
+// nghttp2's callback for an unsent frame. Resets a stream whose headers were too large for the
+// client.
 inline int ResetUnsentHead(nghttp2_session* session, const nghttp2_frame* frame, int, void*) {
   if (frame->hd.type != NGHTTP2_HEADERS) return 0;
   // The client has reset the stream, and RFC 9113, 5.4.2 forbids a reset in response.

@@ -145,7 +145,7 @@ bool LocalCall::cancelled() const {
   return cancelled_;
 }
 
-// A message that the service has written before stays to be received, unless nobody wants it.
+// A response that is already written can still be received, unless the RPC was cancelled.
 void LocalCall::End(const grpc::Status& status) {
   status_ = status;
   if (cancelled_) answer_.message.reset();

@@ -1,8 +1,8 @@
 #pragma once
-// LocalCall: a call that this process makes of itself, for the JSON gateway, without a socket. Both
-// ends are here: the service has a ServerStream, its caller what is below.
+// LocalCall is an in-process RPC without a socket, used by the JSON gateway. It implements both
+// ends: the service sees a ServerStream, and the caller uses the methods below.
 //
-// Each side holds one message that the other has not taken. Thread-safe.
+// Each direction buffers at most one message. Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -18,23 +18,23 @@ namespace kvorum::api {
 
 class LocalCall final : public ServerStream {
  public:
-  // Tags of the caller complete on `caller`. Calls from one `remote_host` share their budgets.
+  // The caller's tags complete on `caller`. Calls from one `remote_host` share their budgets.
   explicit LocalCall(CallQueue* caller, std::string_view remote_host = "");
 
-  // ---- For the caller. One of each at a time.
-  // Before the call begins.
+  // ---- For the caller. At most one Send and one Receive may be pending.
+  // These two must be called before the RPC starts.
   CallContext* mutable_context() { return &context_; }
   void SetOnlyRequest(ByteBuffer message);
-  // kPending: until the service has taken it. kFailed: it takes nothing any more.
+  // Returns kPending until the service has read the message, and kFailed if the RPC is over.
   Progress Send(ByteBuffer message, Tag* tag);
   void HalfClose();
-  // kFailed: there is no further one; status() says why.
+  // Returns kFailed if there are no more messages. status() then gives the reason.
   Progress Receive(ByteBuffer* message, Tag* tag);
   grpc::Status status() const;
-  // The caller does not want to know any more.
+  // Cancels the RPC and discards any unread response.
   void Cancel();
 
-  // The request that SetOnlyRequest was given, for a service that does not read.
+  // Returns the request from SetOnlyRequest, for a unary handler.
   ByteBuffer TakeOnlyRequest();
 
   // ---- For the service.
@@ -46,7 +46,7 @@ class LocalCall final : public ServerStream {
   bool cancelled() const override;
 
  private:
-  // One direction: a message on its way, who waits for one, and who for its being taken.
+  // One direction of the RPC: the buffered message, and the waiting receiver and sender.
   struct Way {
     std::optional<ByteBuffer> message;
     Tag* receiver = nullptr;
@@ -64,14 +64,14 @@ class LocalCall final : public ServerStream {
   Tag* on_over_ ABSL_GUARDED_BY(mutex_) = nullptr;
   bool half_closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
-  std::optional<grpc::Status> status_ ABSL_GUARDED_BY(mutex_);  // once it is over
+  std::optional<grpc::Status> status_ ABSL_GUARDED_BY(mutex_);  // Set once the RPC is over.
 };
 
-// Begins calls of this process's own services.
+// Starts in-process RPCs on this server's services.
 class LocalCaller {
  public:
   virtual ~LocalCaller() = default;
-  // `path`: "/etcdserverpb.KV/Put". Any thread.
+  // `path` is of the form "/etcdserverpb.KV/Put". Thread-safe.
   virtual void Begin(std::shared_ptr<LocalCall> call, std::string path) = 0;
   // Returns true if the responses of `client` hold memory that a request waits for. Any thread.
   virtual bool HoldsAwaitedMemory(const ClientIdentity* client) const = 0;

@@ -6,7 +6,7 @@
 namespace kvorum::api {
 namespace {
 
-constexpr size_t kFirstBytes = 512;  // room for an answer or two
+constexpr size_t kFirstBytes = 512;  // Enough for one or two small responses.
 
 }  // namespace
 
