@@ -1,10 +1,9 @@
 #pragma once
-// Access to the HTTP side of the client port, and the headers that tell browsers about it.
+// AccessPolicy enforces the host whitelist for HTTP on the client port, and produces CORS headers.
 //
-// A request without TLS that names a host which is not expected is refused, because a page of an
-// attacker may have had its own name resolved to this address ("DNS rebinding"); with TLS that
-// name's certificate would be missing. Answers tell browsers which pages may read them (CORS).
-// Follows etcd server/embed/serve.go (accessController) and
+// A plaintext request with an unlisted Host header is rejected, because an attacker's page may have
+// pointed its own name at this address (DNS rebinding). TLS requests are exempt, because the
+// certificate would not match that name. Follows etcd server/embed/serve.go (accessController) and
 // server/etcdserver/server_access_control.go.
 
 #include <set>
@@ -17,16 +16,17 @@ namespace kvorum::api {
 
 class AccessPolicy {
  public:
-  // Of flags --cors and --host-whitelist; "*" among them, or none at all, means all.
+  // The values of --cors and --host-whitelist. A list that is empty or contains "*" allows
+  // everything.
   AccessPolicy(const std::vector<std::string>& origins, const std::vector<std::string>& hosts);
 
-  // Empty, or what status 421 (Misdirected Request) says.
+  // Returns the body of the 421 (Misdirected Request) response, or "" if the request is allowed.
   std::string RefusalOf(const http::Request& request) const;
-  // Headers for every answer to `request`.
+  // Returns the CORS headers for any response to `request`.
   http::Headers CorsHeaders(const http::Request& request) const;
 
  private:
-  // Empty: all.
+  // An empty set allows everything.
   std::set<std::string> origins_;
   std::set<std::string> hosts_;
 };

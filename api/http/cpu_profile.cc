@@ -16,7 +16,8 @@
 
 namespace {
 
-// Where the thread stood when the signal came. 0: unknown, and only that function is noted.
+// Returns the interrupted program counter. It is 0 on other architectures, where the profile has
+// only the innermost function.
 uintptr_t InterruptedAt(const void* context) {
   [[maybe_unused]] const mcontext_t& state = static_cast<const ucontext_t*>(context)->uc_mcontext;
 #if defined(__x86_64__)
@@ -31,7 +32,7 @@ uintptr_t InterruptedAt(const void* context) {
 struct StackWalk {
   void** stack;
   int size;
-  uintptr_t begin;  // what comes before it is the signal handler's
+  uintptr_t begin;  // Frames before this address belong to the signal handler.
   int depth = 0;
 };
 
@@ -48,9 +49,8 @@ _Unwind_Reason_Code VisitFrame(_Unwind_Context* frame, void* argument) {
 
 }  // namespace
 
-// The profiler's signal handler asks for a stack by this name; the linker takes this function in
-// place of the library's. The unwinder of exceptions needs no lock, thanks to glibc's
-// _dl_find_object, nor memory.
+// Overrides the function of the same name that libprofiler's signal handler calls. The C++
+// exception unwinder allocates no memory and, thanks to glibc's _dl_find_object, takes no lock.
 int GetStackTraceWithContext(void** stack, int size, int /*skipped*/, const void* context) {
   StackWalk walk{.stack = stack, .size = size, .begin = InterruptedAt(context)};
   _Unwind_Backtrace(VisitFrame, &walk);
@@ -60,7 +60,7 @@ int GetStackTraceWithContext(void** stack, int size, int /*skipped*/, const void
 namespace kvorum::api {
 namespace {
 
-// At a first use, unwinder and dynamic linker do things that a signal handler must not.
+// Warms up the unwinder and the dynamic linker, whose first use is not async-signal-safe.
 void UseUnwinder() {
   void* stack = nullptr;
   StackWalk walk{.stack = &stack, .size = 1, .begin = 0};

@@ -1,17 +1,17 @@
 #pragma once
-// CpuProfile: which functions the processor is busy with, from one call to another, in all threads
-// of the process. libprofiler notes the stack of whatever runs a hundred times in each second of
-// CPU time; the result ends in the addresses of the loaded files (pprof_file.h finds the names).
+// CpuProfile records a CPU profile of all threads between Begin and End. libprofiler samples the
+// running stack 100 times per second of CPU time. Its output ends with the process's memory map,
+// and pprof_file.h resolves the symbols.
 //
-// Two ways in which the library could stand still or end the process are closed here. Its own way
-// through a stack takes a lock of the dynamic linker in a signal handler: it is given another one.
-// A disk without room ends it: its file is in memory.
+// Two hazards of the library are avoided here. Its unwinder takes a dynamic linker lock in a signal
+// handler and could deadlock, so it is replaced. It aborts on a full disk, so its output file is in
+// memory.
 //
-// Begin, End and the destructor are for one thread that does little else. The library frees memory
-// while it holds a lock that its signal handlers wait for, and these may have come in the middle of
-// the allocator. A thread whose cache has room needs no lock of the allocator for that.
+// Call Begin, End and the destructor on one thread that does little else. The library frees memory
+// while it holds a lock that its signal handlers wait for, and those may have interrupted the
+// allocator. A thread whose allocator cache is not full frees memory without an allocator lock.
 //
-// A build with a sanitizer has no profiles: that delays signals (cpu_profile_missing.cc).
+// Sanitizer builds have no profiling, because sanitizers delay signals (cpu_profile_missing.cc).
 
 #include <cstdint>
 #include <memory>
@@ -24,17 +24,17 @@ namespace kvorum::api {
 class CpuProfile {
  public:
   static bool Available();
-  // Whether one is being made.
+  // Returns true if a profile is being recorded.
   static bool Running();
-  // Unavailable "cpu profiling already in use" while there is another one.
+  // Starts profiling. Returns Unavailable ("cpu profiling already in use") if a profile is running.
   static StatusOr<std::unique_ptr<CpuProfile>> Begin();
   ~CpuProfile();
   CpuProfile(const CpuProfile&) = delete;
   CpuProfile& operator=(const CpuProfile&) = delete;
 
-  // Memory that it takes so far.
+  // Returns the size of the data recorded so far.
   uint64_t size_bytes() const;
-  // Nothing more is noted. Returns what was, in the library's format.
+  // Stops profiling and returns the data in libprofiler's format.
   StatusOr<std::string> End();
 
  private:

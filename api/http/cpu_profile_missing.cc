@@ -1,4 +1,4 @@
-// In place of cpu_profile.cc in a build with a sanitizer.
+// Replaces cpu_profile.cc in sanitizer builds.
 
 #include "api/http/cpu_profile.h"
 

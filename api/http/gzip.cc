@@ -17,7 +17,7 @@ constexpr int kGzipWindowBits = 15 + 16;  // 16: gzip's header instead of zlib's
 constexpr int kMemoryLevel = 8;           // zlib's default
 constexpr double kNotListed = -1;
 
-// The weight that the header gives to `coding`, by its name or by "*".
+// Returns the q-value that the header gives to `coding`, by name or through "*".
 double WeightOf(absl::string_view coding, absl::string_view accept_encoding) {
   double weight = kNotListed;
   for (const absl::string_view element : absl::StrSplit(accept_encoding, ',')) {

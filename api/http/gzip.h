@@ -1,5 +1,5 @@
 #pragma once
-// Compressed answers for clients that ask for them. Pure functions.
+// gzip compression of HTTP responses. The functions are pure.
 
 #include <string>
 #include <string_view>

@@ -39,13 +39,13 @@ http::Reply Unhealthy(const std::string& reason) {
   return http::TextReply(503, body);
 }
 
-// As protobuf's Go package prints the message on one line.
+// Formats `alarm` in Go protobuf's one-line text format.
 std::string TextOf(const etcdserverpb::AlarmMember& alarm) {
   return "memberID:" + std::to_string(alarm.memberid()) +
          " alarm:" + etcdserverpb::AlarmType_Name(alarm.alarm());
 }
 
-// The first alarm that the query does not overlook; empty if there is none.
+// Returns the reason for the first alarm that is not excluded, or "" if there is none.
 std::string AlarmReason(const std::vector<etcdserverpb::AlarmMember>& alarms,
                         const std::vector<std::string>& excluded) {
   for (const etcdserverpb::AlarmMember& alarm : alarms) {
@@ -62,7 +62,7 @@ std::string AlarmReason(const std::vector<etcdserverpb::AlarmMember>& alarms,
   return "";
 }
 
-// Without alarm and, where it matters, with a leader: the read decides.
+// Performs the read check, after the alarm and leader checks have passed.
 Detached AnswerByRead(server::Server* server, Executor* executor, ReadKind kind,
                       HttpRouter::Respond respond) {
   const TimePoint deadline = std::chrono::steady_clock::now() + server->config().request_timeout();

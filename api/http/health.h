@@ -1,6 +1,7 @@
 #pragma once
-// GET /health: no alarm, a leader, and a read that works; the last two as the query asks
-// ("serializable=true" asks this member only, "exclude=NOSPACE" overlooks an alarm).
+// GET /health succeeds if there is no alarm, the member has a leader and a read works. The query
+// "serializable=true" skips the leader check and reads locally, and "exclude=NOSPACE" ignores that
+// alarm.
 //
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 
@@ -10,8 +11,7 @@
 
 namespace kvorum::api {
 
-// `server` and `executor`, which decides where a check that waited goes on, must outlive the
-// router.
+// `executor` resumes checks that have waited. It and `server` must outlive the router.
 void AddHealth(HttpRouter* router, server::Server* server, Executor* executor);
 
 }  // namespace kvorum::api

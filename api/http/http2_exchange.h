@@ -35,7 +35,7 @@ class Http2Exchange final : public http::Exchange,
   void Write(std::string bytes, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<http::Exchange> OpenWebSocket(http::Request, const http::Headers&) override {
-    return nullptr;  // RFC 8441 is for those who announce it
+    return nullptr;  // WebSockets over HTTP/2 (RFC 8441) are not advertised.
   }
 
   // The connection's side. AddBody returns false if the connection's budget is exhausted.

@@ -19,7 +19,7 @@ metrics::Counter& AnsweredWith(const char* code) {
                                        {{"code", code}});
 }
 
-// One thread serves HTTP, so the scrape that prints it is the only one under way.
+// One thread serves HTTP, so the current scrape is always the only one in flight.
 void CollectOwn(metrics::Samples* samples) {
   samples->AddGauge("promhttp_metric_handler_requests_in_flight",
                     "Current number of scrapes being served.", 1);
@@ -44,7 +44,7 @@ http::Reply Scrape(const http::Request& request, std::span<const metrics::Collec
 
 void AddMetrics(HttpRouter* router, server::Server* server) {
   metrics::Counter& answered = AnsweredWith("200");
-  AnsweredWith("500");  // never happens; dashboards expect to see it
+  AnsweredWith("500");  // Never incremented, but dashboards expect the series.
   AnsweredWith("503");
   const std::vector<metrics::Collector> collectors = {
       metrics::CollectProcess, CollectOwn,

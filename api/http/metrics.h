@@ -1,6 +1,6 @@
 #pragma once
-// /metrics, for any method: what the process has counted, what the member says of itself and what
-// the kernel knows, as Prometheus' text format, compressed for clients that prefer it.
+// /metrics serves the process's counters, the member's state and the kernel's process statistics in
+// the Prometheus text format, for any HTTP method. It uses gzip if the client prefers that.
 //
 // Follows etcd server/etcdserver/api/etcdhttp/metrics.go, client_golang prometheus/promhttp.
 

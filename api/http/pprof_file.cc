@@ -33,9 +33,9 @@ class PprofMessage {
   std::string bytes_;
 };
 
-// A part of a file that the process executes.
+// An executable memory mapping.
 struct MappedCode {
-  uint64_t id = 0;  // in the profile, from 1
+  uint64_t id = 0;  // ID in the profile, starting at 1.
   uint64_t end = 0;
   std::string file;
 };
@@ -58,7 +58,7 @@ class PprofWriter {
   }
   void AddSample(uint64_t count, uint64_t time_ns, const std::vector<uint64_t>& stack) {
     PprofMessage sample;
-    // A return address may already be of the next statement, or function.
+    // Subtracts 1 from return addresses, which may point into the next statement or function.
     for (size_t i = 0; i < stack.size(); ++i) sample.Add(1, Location(stack[i] - (i == 0 ? 0 : 1)));
     sample.Add(2, count);
     sample.Add(2, time_ns);
@@ -81,7 +81,7 @@ class PprofWriter {
     message.Add(2, String(unit));
     return message;
   }
-  // Of "55d6c1d70000-55d6c2675000 r-xp 00364000 00:00 10059828    /usr/bin/kvorum".
+  // Parses a line like "55d6c1d70000-55d6c2675000 r-xp 00364000 00:00 10059828 /usr/bin/kvorum".
   void AddCode(const std::string& line) {
     std::istringstream fields(line);
     uint64_t begin = 0;
@@ -98,7 +98,7 @@ class PprofWriter {
     mapping.Add(3, code.end);
     mapping.Add(4, offset);
     mapping.Add(5, String(code.file));
-    mapping.Add(7, 1);  // has names of functions
+    mapping.Add(7, 1);  // The field has_functions.
     profile_.Add(3, mapping);
     code_.emplace(begin, std::move(code));
   }
@@ -135,7 +135,7 @@ class PprofWriter {
   }
 
   PprofMessage profile_;
-  std::map<uint64_t, MappedCode> code_;  // by their begin
+  std::map<uint64_t, MappedCode> code_;  // By start address.
   std::map<uint64_t, uint64_t> locations_;
   std::map<std::string, uint64_t> functions_;
   std::map<std::string, uint64_t> strings_;
@@ -147,7 +147,7 @@ struct RecordedStack {
   std::vector<uint64_t> frames;
 };
 
-// Takes the next one off `recorded`; one of no count at the end.
+// Consumes the next stack from `recorded`. A count of 0 marks the end.
 RecordedStack TakeStack(std::string_view* recorded) {
   const auto take = [recorded] {
     uint64_t word = 0;

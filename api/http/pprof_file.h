@@ -1,6 +1,6 @@
 #pragma once
-// The file that `go tool pprof` reads, made of a profile of gperftools (cpu_profile.h) with the
-// names of the functions. Go's own tool finds few names of C++ by itself.
+// Converts a gperftools profile (cpu_profile.h) into the file that `go tool pprof` reads, including
+// function names, because that tool resolves few C++ symbols itself.
 //
 // Follows google/pprof proto/profile.proto, gperftools docs/cpuprofile-fileformat.
 
@@ -11,8 +11,8 @@
 
 namespace kvorum::api {
 
-// Names are looked up in the files of this process: up to a second in all. `recorded` is of this
-// process, too; `begin` and `took` say when.
+// `recorded` must come from this process, because symbols are looked up in its files, which takes
+// up to a second. `begin` and `took` give the period of the profile.
 std::string ToPprofFile(std::string_view recorded, WallTime begin, Duration took);
 
 }  // namespace kvorum::api

@@ -41,7 +41,7 @@ bool IsCorrupt(server::Server& server) {
                      [](const auto& alarm) { return alarm.alarm() == etcdserverpb::CORRUPT; });
 }
 
-// Empty, or what is wrong.
+// Runs one check. Returns the reason for its failure, or "" if it passes.
 Task<std::string> Run(Check check, server::Server& server, Executor& executor) {
   Error error = Error::kOk;
   switch (check) {
@@ -59,7 +59,7 @@ Task<std::string> Run(Check check, server::Server& server, Executor& executor) {
   co_return std::string(DescribeError(error).text);
 }
 
-// A path and the checks it stands for.
+// A path and the checks that it runs.
 struct Probe {
   std::string type;  // "livez"
   std::string path;
@@ -107,7 +107,7 @@ Detached RunAll(Probe probe, bool verbose, server::Server* server, Executor* exe
   respond(http::TextReply(503, details));
 }
 
-// Names that were to be excluded and are none of the checks, quoted.
+// Returns the quoted names in `excluded` that match no check.
 std::string Unknown(const std::vector<std::string>& excluded, const std::vector<Check>& all) {
   std::string unknown;
   for (const std::string& name : excluded) {
@@ -118,7 +118,7 @@ std::string Unknown(const std::vector<std::string>& excluded, const std::vector<
   return unknown;
 }
 
-// Takes out what the query excludes.
+// Removes the checks that the query excludes.
 void Exclude(const std::string& query, std::vector<Check>* checks) {
   const std::vector<std::string> excluded = QueryValues(query, "exclude");
   if (const std::string unknown = Unknown(excluded, *checks); !unknown.empty()) {
@@ -129,7 +129,7 @@ void Exclude(const std::string& query, std::vector<Check>* checks) {
   });
 }
 
-// `probe` without what the query excludes, where it stands for all checks of its type.
+// Registers `probe`. `may_exclude` is set for the root paths, which honor the "exclude" query.
 void Add(HttpRouter* router, const Probe& probe, bool may_exclude, server::Server* server,
          Executor* executor) {
   router->Any(probe.path, [=](const http::Request& request, HttpRouter::Respond respond) {

@@ -1,11 +1,11 @@
 #pragma once
-// GET /livez and /readyz with one path below for each check: should this process be restarted,
-// should it get traffic. "verbose" lists the checks, "exclude=name" leaves one out.
+// The liveness and readiness probes: GET /livez and /readyz, with one subpath per check. The query
+// "verbose" lists the checks, and "exclude=name" skips one.
 //
 //   livez   serializable_read
 //   readyz  data_corruption, serializable_read, linearizable_read, non_learner
 //
-// No check has a deadline of its own: a read waits as long as the server lets it.
+// The checks have no deadline of their own, so only the server's timeouts limit a read.
 //
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 

@@ -18,7 +18,7 @@ constexpr char kFolder[] = "/debug/pprof/";
 constexpr char kCpuProfile[] = "/debug/pprof/profile";
 constexpr int64_t kDefaultSeconds = 30;
 constexpr int64_t kMostSeconds = 24 * 60 * 60;
-// A profile that has grown to this is ended, however much of its time is left.
+// A profile ends early when it reaches this size.
 constexpr uint64_t kMostBytes = 64 << 20;
 constexpr Duration kLookInterval = std::chrono::seconds(1);
 
@@ -86,7 +86,7 @@ void Profiles::Make(std::shared_ptr<http::Exchange> exchange) {
   });
   thread_->Post([end = std::move(end), exchange = std::move(exchange)]() mutable {
     StatusOr<std::string> profile = Record(ProfileTime(exchange->request()), *end);
-    end = nullptr;  // whoever has this answer may ask for the next
+    end = nullptr;  // Lets the client start a new profile as soon as it has the response.
     exchange->Respond(ProfileReply(std::move(profile)));
   });
 }

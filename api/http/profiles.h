@@ -1,12 +1,12 @@
 #pragma once
-// Profiles: /debug/pprof/profile?seconds=N of --enable-pprof, for `go tool pprof`. The answer comes
-// when the time is over or the server stops; a client that leaves ends its profile. One at a time.
+// Profiles serves /debug/pprof/profile?seconds=N for `go tool pprof`, with --enable-pprof. It
+// responds when the time is up or the server stops, and ends the profile if the client disconnects.
+// Only one profile runs at a time, on a dedicated thread.
 //
-// Each is made on a thread that has nothing else to do. The other profiles of etcd are of the
-// Go runtime; their paths say so.
+// etcd's other profiles are specific to the Go runtime, and their paths return 404 with that
+// reason.
 //
-// Threads: the HTTP thread, but for the constructor and the destructor. Follows Go's
-// net/http/pprof.
+// Threads: the HTTP thread, except for the constructor and destructor. Follows Go's net/http/pprof.
 
 #include <memory>
 
@@ -18,21 +18,21 @@
 
 namespace kvorum::api {
 
-// How long a profile is asked for, as Go reads it: 30 s for what is no positive number.
+// Returns the requested duration. As in Go, it is 30 s unless "seconds" is a positive number.
 Duration ProfileTime(const http::Request& request);
 
 class Profiles {
  public:
-  // As http::TaskThread::Start.
+  // Fails as http::TaskThread::Start does.
   static StatusOr<std::unique_ptr<Profiles>> New();
 
-  // Before the router's first Handle. This must outlive its exchanges.
+  // Call this before the router's first Handle. This object must outlive its exchanges.
   void Mount(HttpRouter* router);
-  // The profile being made, if there is one, is answered now.
+  // Ends the running profile, if any, and sends its response.
   void EndEarly();
 
  private:
-  // Ends the wait for a profile. Gone once it is made.
+  // Signals a profile to end early. Destroyed when the profile is complete.
   class End {
    public:
     void Call() { called_.Notify(); }

@@ -8,13 +8,13 @@ namespace {
 using server::Error;
 
 Task<Error> Read(server::Server& server, Executor& executor, ReadKind kind, TimePoint deadline) {
-  // Not by ReadIndexNow, which needs no raft loop: one that stands still is to be found out.
+  // Avoids ReadIndexNow, which bypasses the raft loop and so would not detect a stalled one.
   if (kind == ReadKind::kLinearizable) {
     WaitFor<server::Waiter> wait(executor);
     co_await wait.Until([&] { server.ReadIndex(deadline, &wait); });
     if (wait.error != Error::kOk) co_return wait.error;
   }
-  etcdserverpb::RangeRequest request;  // the empty key: never there, so nothing comes from disk
+  etcdserverpb::RangeRequest request;  // The empty key never exists, so no disk read occurs.
   request.set_limit(1);
   request.set_keys_only(true);
   server::RangeResult result;

@@ -1,6 +1,6 @@
 #pragma once
-// The read by which the HTTP checks find out whether this member works: a range that finds nothing,
-// through the same waiting and the same store as a client's.
+// The read that the HTTP health checks perform: an empty range read that takes the same path as a
+// client's.
 
 #include "api/grpc/task.h"
 #include "api/grpc/waiting.h"
@@ -10,7 +10,7 @@ namespace kvorum::api {
 
 enum class ReadKind { kLinearizable, kSerializable };
 
-// kOk or what a client with that deadline would have been told. Goes on where `executor` says.
+// Returns kOk, or the error that a client with this deadline would get. Resumes through `executor`.
 Task<server::Error> CheckRead(server::Server& server, Executor& executor, ReadKind kind,
                               TimePoint deadline);
 

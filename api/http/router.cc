@@ -27,7 +27,7 @@ std::string QueryUnescape(std::string_view text) {
   return out;
 }
 
-// A path as it may stand in a URL.
+// Percent-encodes a path for use in a URL.
 std::string PercentEncode(std::string_view path) {
   static constexpr std::string_view kPlain = "-_.~$&+,/:;=@";
   static constexpr char kDigits[] = "0123456789ABCDEF";
@@ -43,7 +43,7 @@ std::string PercentEncode(std::string_view path) {
   return out;
 }
 
-// Go's http.Redirect, to a path of this server.
+// Returns a redirect to `path` on this server, like Go's http.Redirect.
 http::Reply Redirect(const http::Request& request, const std::string& path) {
   http::Reply reply;
   reply.status = 307;

@@ -1,8 +1,8 @@
 #pragma once
-// HTTP requests, from method and path to a handler, without a socket: a set of paths and, on the
-// client port, the policy of who may ask (access_policy.h).
+// HttpRouter dispatches HTTP requests to handlers by method and path, independently of the socket.
+// On the client port it also applies the access policy (access_policy.h).
 //
-// Unknown paths and wrong methods get Go's texts. Follows etcd server/embed/serve.go and
+// Unknown paths and wrong methods get Go's error texts. Follows etcd server/embed/serve.go and
 // server/etcdserver/api/etcdhttp.
 
 #include <functional>
@@ -19,35 +19,34 @@
 
 namespace kvorum::api {
 
-// For any method but GET where only that is allowed.
+// Returns the 405 response of a path that allows only GET.
 http::Reply MethodNotAllowed();
 
-// The values of `name` in a query string, percent-decoded, in order.
+// Returns the percent-decoded values of `name` in a query string, in order.
 std::vector<std::string> QueryValues(std::string_view query, std::string_view name);
 
-// The path without "." and "..", and with single slashes, as Go's path.Clean leaves it, but for a
-// slash at its end.
+// Resolves "." and ".." and collapses slashes like Go's path.Clean, but keeps a trailing slash.
 std::string CleanPath(std::string_view path);
 
 class HttpRouter {
  public:
   using Respond = std::function<void(http::Reply)>;
-  // Calls `respond` once, now or later, on the HTTP thread.
+  // A handler calls its Respond once, immediately or later, on the HTTP thread.
   using Handler = std::function<void(const http::Request&, Respond)>;
-  // Answers through the exchange, now or later.
+  // A handler that responds through the exchange, immediately or later.
   using ExchangeHandler = std::function<void(std::shared_ptr<http::Exchange>)>;
 
-  // Without a policy whoever gets to the port may ask, and answers carry no headers of CORS.
+  // Without a policy, all requests are allowed and responses have no CORS headers.
   explicit HttpRouter(std::optional<AccessPolicy> policy = std::nullopt)
       : policy_(std::move(policy)) {}
 
-  // Before the first Handle. Only GET is allowed on `path`.
+  // Registers a GET-only handler. All registration must precede the first Handle.
   void Get(std::string path, Handler handler);
-  // As Get, for a path that answers every method the same.
+  // Registers a handler for all methods.
   void Any(std::string path, Handler handler);
-  // Before the first Handle. All methods and paths below `prefix`, which ends in '/'.
+  // Registers a handler for all methods and all paths under `prefix`, which must end in '/'.
   void Mount(std::string prefix, ExchangeHandler handler);
-  // Paths below `old_prefix` are those below `prefix`; handlers see them as they were sent.
+  // Makes `old_prefix` an alias of `prefix`. Handlers see the path as it was sent.
   void Rename(std::string old_prefix, std::string prefix);
   // Thread-safe once set up.
   void Handle(std::shared_ptr<http::Exchange> exchange) const;
@@ -55,8 +54,8 @@ class HttpRouter {
  private:
   const ExchangeHandler* FindMount(std::string_view path) const;
   std::string Renamed(const std::string& path) const;
-  // Where to ask instead, or the same path: Go sends clients to the clean form of a path, and from
-  // the name of a folder into the folder.
+  // Returns the path to redirect to, or `path` itself. Like Go, the router redirects to the cleaned
+  // path, and adds the missing trailing slash to a mounted prefix.
   std::string Canonical(std::string_view path) const;
 
   const std::optional<AccessPolicy> policy_;

@@ -1,5 +1,5 @@
 #pragma once
-// The requests, replies and exchanges of server/http, which this folder speaks in.
+// Makes the request, response and exchange types of server/http available in this folder.
 
 #include "server/http/exchange.h"
 

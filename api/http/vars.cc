@@ -21,7 +21,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Arguments may be any bytes.
+// Replaces invalid UTF-8, because command-line arguments may contain any bytes.
 std::string Print(const Json& value) {
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
@@ -30,7 +30,8 @@ Json CommandLine() {
   std::ifstream file("/proc/self/cmdline", std::ios::binary);
   const std::string all{std::istreambuf_iterator<char>(file), {}};
   std::vector<std::string> arguments = absl::StrSplit(all, '\0');
-  if (!arguments.empty() && arguments.back().empty()) arguments.pop_back();  // each ends in a zero
+  // Each argument ends in a NUL.
+  if (!arguments.empty() && arguments.back().empty()) arguments.pop_back();
   return server::flags::WithoutPasswords(std::move(arguments));
 }
 
@@ -40,7 +41,7 @@ uint64_t SoftDescriptorLimit() {
   return limit.rlim_cur;
 }
 
-// The process's share of the machine's memory.
+// Reports the resident set size as Sys.
 Json Memory() {
   std::ifstream file("/proc/self/statm");
   uint64_t virtual_pages = 0;

@@ -1,15 +1,15 @@
 #pragma once
-// /debug/vars: what Go's expvar publishes of an etcd, as far as it is true of this process.
+// /debug/vars serves the subset of etcd's Go expvar variables that applies to this process.
 //
-// raft.status has no vote and no progress of the members, memstats only Sys: the rest is about Go's
-// heap and its collector. Follows etcd server/etcdserver/api/etcdhttp/debug.go.
+// raft.status omits the vote and the members' progress. memstats has only Sys, because the rest
+// describes Go's heap and garbage collector. Follows etcd server/etcdserver/api/etcdhttp/debug.go.
 
 #include "api/http/router.h"
 #include "server/server.h"
 
 namespace kvorum::api {
 
-// Blocks for a few reads below /proc when asked. `server` outlives the router.
+// The handler blocks briefly to read files under /proc. `server` must outlive the router.
 void AddVars(HttpRouter* router, server::Server* server);
 
 }  // namespace kvorum::api

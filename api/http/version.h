@@ -1,5 +1,5 @@
 #pragma once
-// GET /version: what this member runs, what the cluster has agreed on, and the form of its data.
+// GET /version reports the server version, the cluster version and the storage version.
 
 #include "api/http/router.h"
 #include "server/server.h"
