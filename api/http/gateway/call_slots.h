@@ -1,5 +1,6 @@
 #pragma once
-// How many calls may run at once; who comes later waits in line. For one thread.
+// CallSlots is a FIFO semaphore for coroutines that limits the number of concurrent calls. Not
+// thread-safe.
 
 #include <coroutine>
 #include <cstdint>
@@ -10,7 +11,7 @@ namespace kvorum::api {
 
 class CallSlots {
  public:
-  // Held while a call runs. False if the slots were closed instead.
+  // Held while a call runs. Converts to false if the semaphore was closed instead.
   class Slot {
    public:
     Slot() = default;
@@ -36,13 +37,13 @@ class CallSlots {
     CallSlots* slots_;
   };
 
-  // 0: no limit.
+  // A `limit` of 0 means unlimited.
   explicit CallSlots(uint32_t limit) : limit_(limit) {}
   CallSlots(const CallSlots&) = delete;
 
-  // co_await Take() is a Slot.
+  // co_await Take() yields a Slot.
   Awaiter Take() { return Awaiter(this); }
-  // Nobody gets a slot any more; who waits is told.
+  // Makes all current and future waiters receive an empty Slot.
   void Close() {
     closed_ = true;
     for (const std::coroutine_handle<> waiter : std::exchange(line_, {})) waiter.resume();
@@ -54,7 +55,7 @@ class CallSlots {
     ++taken_;
     return true;
   }
-  // The next in line inherits the slot.
+  // Passes the slot directly to the next waiter, if there is one.
   void Release() {
     if (line_.empty()) {
       --taken_;

@@ -1,6 +1,5 @@
 #pragma once
-// co_await for an HTTP exchange, from a coroutine that runs on a queue's polling thread and goes on
-// there.
+// Awaitables for an HTTP exchange. The coroutine runs on an event loop and resumes there.
 
 #include <coroutine>
 #include <string>
@@ -11,7 +10,7 @@
 
 namespace kvorum::api {
 
-// The next piece of the body.
+// Reads the next chunk of the request body.
 class BodyRead {
  public:
   BodyRead(http::Exchange* exchange, CallQueue* queue) : exchange_(*exchange), queue_(*queue) {}
@@ -30,7 +29,7 @@ class BodyRead {
   http::BodyPiece piece_;
 };
 
-// False: the client is gone.
+// Writes part of the response. Yields false if the client has disconnected.
 class AnswerWrite {
  public:
   AnswerWrite(http::Exchange* exchange, CallQueue* queue, std::string bytes)

@@ -24,7 +24,7 @@ constexpr char kNameIgnored[] =
     "CommonName of client sending a request against gateway will be ignored and not used as "
     "expected";
 
-// The path by its present name.
+// Maps the /v3beta/ prefix to /v3/.
 std::string PresentPath(const std::string& path) {
   if (!path.starts_with(kOldPrefix)) return path;
   return std::string(kPrefix) + path.substr(kOldPrefix.size());
@@ -120,7 +120,7 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   if (!slot) co_return ErrorReply(ToStatus(server::Error::kStopped));
   const UnaryCount count(this);
 
-  if (call->context().deadline <= SystemClock().Now()) {  // so it is not even begun
+  if (call->context().deadline <= SystemClock().Now()) {  // An expired call is not started.
     co_return ErrorReply(DeadlineExceeded());
   }
   call->SetOnlyRequest(std::move(request));

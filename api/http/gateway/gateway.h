@@ -1,21 +1,25 @@
 #pragma once
-// The JSON gateway: POST /v3/<path> with a request in JSON calls a method of the gRPC services, as
-// routes.h says, and answers in JSON. /v3beta/ is another name of /v3/.
+// The JSON gateway. POST /v3/<path> with a JSON request calls the gRPC method that routes.h maps it
+// to, and responds in JSON. /v3beta/ is an alias of /v3/.
 //
-// A call takes the way of gRPC's, but for the socket (grpc/transport/local_call.h): interceptors,
-// limits, errors and streams are the same as for a gRPC client, and a method is here as soon as it
-// is there. Unary calls answer one object or {"code":...,"message":...}; streams a
-// line {"result":{...}} a message, and {"error":{...}} if they fail.
+// A call takes the same path as a gRPC call, without the socket (grpc/transport/local_call.h).
+// Interceptors, limits, errors and streams are therefore the same, and a new gRPC method is
+// available here automatically. A unary call returns one object or {"code":...,"message":...}. A
+// stream returns one line {"result":{...}} per message, and {"error":{...}} if it fails.
 //
-// Bounds: a request's JSON, twice what its message may have; `max_held_bytes` of bodies still
-// arriving, above which who sends more gets "too many requests"; as many of large responses
-// that clients have not read, above which further ones wait (large_responses.h);
-// `max_concurrent_streams` calls at once, as all of etcd's gateway calls share one connection; a
-// stream reads its next message when the client has taken the last.
+// Limits:
+//   - A request's JSON may be twice the maximum message size.
+//   - Incomplete request bodies may total `max_held_bytes`. Beyond that, a sender gets "too many
+//     requests".
+//   - Large unread responses have the same limit, beyond which further ones wait
+//     (large_responses.h).
+//   - At most `max_concurrent_streams` calls run at once, because etcd's gateway sends all calls
+//     over one connection.
+//   - A stream reads its next message only after the client has accepted the previous one.
 //
-// Threads: an event loop of its own runs all coroutines and converts small messages. Larger
-// messages are converted on other threads (json_workers.h), so that they delay no keepalive.
-// Follows grpc-gateway's runtime and etcd server/embed/serve.go (registerGateway).
+// Threads: a dedicated event loop runs all coroutines and converts small messages. Larger messages
+// are converted on other threads (json_workers.h), so that they delay no keepalive. Follows
+// grpc-gateway's runtime and etcd server/embed/serve.go (registerGateway).
 
 #include <functional>
 #include <memory>
@@ -41,31 +45,31 @@ class Gateway {
  public:
   struct Options {
     uint32_t max_concurrent_streams = 0;  // 0: no limit
-    size_t max_request_bytes = 0;         // of a message, as the services have it
-    size_t max_held_bytes = 0;            // of all bodies that are not complete yet, and answers
+    size_t max_request_bytes = 0;         // The services' limit for one message.
+    size_t max_held_bytes = 0;            // Limit for incomplete bodies, and for unread responses.
     Duration stall_timeout{};             // see FrontEndOptions
-    // Whether a certificate's name says who calls elsewhere: it does not here, so that clients with
-    // one are told. Null: never.
+    // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
+    // CommonName, so it then rejects clients that present one. Null means never.
     std::function<bool()> knows_users_by_name;
   };
 
-  // `services` outlives it.
+  // `services` must outlive this object.
   Gateway(LocalCaller* services, const Options& options);
 
-  // The router must not be used any more when this object goes.
+  // The router must not be used after this object is destroyed.
   void Mount(HttpRouter* router);
   void Start();
-  // Open streams end with "etcdserver: server stopped", and so do new calls; blocks, for at most
-  // `grace`, until unary calls have ended.
+  // Fails open streams and new calls with "etcdserver: server stopped". Blocks for up to `grace`
+  // until the unary calls have finished.
   void Shutdown(Duration grace);
-  // Blocks until every call is over, which takes the help of the services and of the clients'
-  // connections.
+  // Blocks until every call has finished, which requires the services and the clients' connections
+  // to make progress.
   void Join();
 
  private:
   friend class GatewayStream;
-  // A unary call that has begun, for as long as this object lives. One whose body is still coming
-  // has not, and is not waited for at the end: it would be refused when the body has come.
+  // Counts a running unary call for the lifetime of this object. A call whose body is still
+  // arriving is not counted and does not delay shutdown, because it would be rejected anyway.
   class UnaryCount {
    public:
     explicit UnaryCount(Gateway* gateway) : gateway_(*gateway) { ++gateway_.unary_calls_; }
@@ -79,13 +83,13 @@ class Gateway {
     Gateway& gateway_;
   };
 
-  // A call's part of held_bytes_.
+  // One call's share of held_bytes_.
   class Holding {
    public:
     explicit Holding(Gateway* gateway) : gateway_(*gateway) {}
     Holding(const Holding&) = delete;
     ~Holding() { gateway_.held_bytes_ -= bytes_; }
-    // False: together the calls hold too much.
+    // Sets the share to `bytes`. Returns false if the total then exceeds the limit.
     bool Resize(size_t bytes) {
       gateway_.held_bytes_ += bytes - bytes_;
       bytes_ = bytes;
@@ -107,11 +111,12 @@ class Gateway {
   // Thread-safe.
   http::Reply ToReply(const grpc::Status& status, ByteBuffer answer,
                       const google::protobuf::Descriptor* type);
-  // The whole body; its first value is the request, without one it is empty.
+  // Reads the whole body and encodes its first JSON value as the request. An empty body is an empty
+  // request.
   Task<grpc::Status> ReadRequest(http::Exchange& exchange, const GatewayRoute& route,
                                  ByteBuffer* request);
   Task<StatusOr<ByteBuffer>> EncodeRequest(std::string json, const GatewayRoute& route);
-  // The error of a value that the cutter refused.
+  // Returns the status for a JSON value that `cutter` rejected.
   grpc::Status CutterStatus(const JsonCutter& cutter) const;
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
   Detached Stop();
@@ -123,7 +128,7 @@ class Gateway {
   JsonWorkers workers_{&queue_};
   LocalCaller& services_;
 
-  // On the queue's thread.
+  // Used only on the event loop.
   CallSlots slots_;
   bool stopping_ = false;
   int64_t unary_calls_ = 0;
@@ -132,7 +137,7 @@ class Gateway {
   std::unordered_set<LocalCall*> waiters_;  // Lock and Campaign requests without a response.
   LargeResponses large_responses_;
 
-  Notification quiet_;  // stopping, and no unary call left
+  Notification quiet_;  // Notified during shutdown, once no unary call is left.
 };
 
 }  // namespace kvorum::api

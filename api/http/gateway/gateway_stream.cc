@@ -55,7 +55,7 @@ Task<grpc::Status> GatewayStream::Run(std::shared_ptr<GatewayStream> self) {
   co_return stream.call_->status();
 }
 
-// Reads to the end also what is of no use any more: so the client's going away is noticed.
+// Keeps reading the body even when it is no longer needed, in order to detect a disconnect.
 Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
   const CallQueue::Hold hold(&self->queue());
   JsonCutter cutter(self->gateway_.max_value_bytes());
@@ -110,7 +110,7 @@ Task<bool> GatewayStream::CloseRequests() {
   co_return true;
 }
 
-// Until the service ends the stream; a client that is gone makes it end.
+// Forwards responses until the service ends the stream. Cancels the call if the client disconnects.
 Task<bool> GatewayStream::ForwardAnswers() {
   for (bool client_there = true;;) {
     ByteBuffer bytes;

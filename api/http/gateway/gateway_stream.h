@@ -1,10 +1,13 @@
 #pragma once
-// One streaming call of the gateway: values of the body go out as requests, in their order and as
-// they arrive; answers come back as lines, until the service ends the stream.
+// GatewayStream is one streaming call of the gateway. The JSON values of the body are sent as
+// requests, in order and as they arrive. Responses are returned as lines until the service ends the
+// stream.
 //
-// A client that has said all it wants to say leaves a watch open and hears its events; one that
-// closes its connection ends the call. JSON that makes no sense ends the requests, not the stream:
-// etcd's gateway does not tell. On the gateway's thread, except the constructor.
+// A client that finishes its body keeps its watch and receives its events. Closing the connection
+// cancels the call. As in etcd's gateway, invalid JSON silently ends the requests but not the
+// stream.
+//
+// Threads: the gateway's event loop, except for the constructor.
 
 #include <memory>
 #include <string>
@@ -24,7 +27,7 @@ class GatewayStream {
   bool streams_requests() const { return route_.descriptor->client_streaming(); }
 
  private:
-  // In the gateway's set of open streams, for as long as this object lives.
+  // Registers the stream with the gateway for the lifetime of this object.
   class Entry {
    public:
     explicit Entry(GatewayStream* stream) : stream_(stream) {
@@ -37,12 +40,13 @@ class GatewayStream {
     GatewayStream* stream_;
   };
 
-  // Finds the errors that need no call.
+  // Sets the metadata and reads a single request, so that their errors are found before the call.
   Task<grpc::Status> Prepare();
-  // The call, and how it ended.
+  // Runs the call and returns its final status.
   static Task<grpc::Status> Run(std::shared_ptr<GatewayStream> self);
   static Detached SendBody(std::shared_ptr<GatewayStream> self);
-  // False: there are to be no more requests, because of what was read or because the call is over.
+  // Returns false if no more requests should be sent, because the input is invalid or the call is
+  // over.
   Task<bool> SendValues(JsonCutter& cutter, std::string_view bytes, bool at_end);
   Task<bool> SendValue(std::string value);
   Task<bool> CloseRequests();
@@ -56,13 +60,13 @@ class GatewayStream {
   const std::shared_ptr<http::Exchange> exchange_;
   const GatewayRoute& route_;
   const bool is_websocket_;
-  // Shared with the HTTP thread, which cancels.
+  // Shared with the HTTP thread, which cancels it if the client disconnects.
   const std::shared_ptr<LocalCall> call_;
-  ByteBuffer only_request_;  // of a method that takes one
-  grpc::Status failure_;     // ours, which goes before the service's
+  ByteBuffer only_request_;  // For a method without client streaming.
+  grpc::Status failure_;     // A gateway error, which overrides the service's status.
   bool answered_ = false;
   bool evicted_ = false;
-  bool over_ = false;  // the last answer is read: nothing can be sent any more
+  bool over_ = false;  // The last response has been read, so no request can be sent.
 };
 
 }  // namespace kvorum::api

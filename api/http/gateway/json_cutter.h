@@ -1,6 +1,6 @@
 #pragma once
-// Collects a body's JSON values as its pieces arrive: the text of one value at a time, without the
-// space around it, in at most a given number of bytes. For one thread.
+// JsonCutter splits a request body, which arrives in chunks, into JSON values. It buffers one value
+// at a time, without surrounding whitespace and up to a size limit. Not thread-safe.
 
 #include <string>
 #include <string_view>
@@ -16,15 +16,16 @@ class JsonCutter {
 
   explicit JsonCutter(size_t max_value_bytes) : max_value_bytes_(max_value_bytes) {}
 
-  // Takes from the front of `bytes` up to the end of the next value.
+  // Consumes bytes from the front of `*bytes`, up to the end of the next value.
   State Feed(std::string_view* bytes);
-  // After the last byte: kValue if that completed one, kMore if there was nothing but space.
+  // Call this at the end of the input. Returns kValue if that completes a value, kMore if only
+  // whitespace remained, and otherwise kError.
   State End() { return ToState(scanner_.End()); }
-  // Of a value that is not complete yet.
+  // Returns the size of the incomplete value.
   size_t held_bytes() const { return value_.size(); }
-  // After kValue, once.
+  // Returns the completed value. Call it once after each kValue.
   std::string TakeValue() { return std::exchange(value_, ""); }
-  // After kError, which is final. A value over the bound is one, too.
+  // These describe a kError, which is permanent. An oversized value is also a kError.
   bool too_large() const { return too_large_; }
   const std::string& error() const { return scanner_.error(); }
 

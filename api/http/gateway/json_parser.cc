@@ -38,7 +38,7 @@ class FieldWriter {
   FieldWriter(Message* message, const FieldDescriptor* field)
       : message_(message), field_(field), reflection_(*message->GetReflection()) {}
 
-  // False: the token is no value of this field's type.
+  // Returns false if `token` is not a valid value for the field's type.
   bool Write(const JsonToken& token) const {
     switch (field_->cpp_type()) {
       case FieldDescriptor::CPPTYPE_BOOL:
@@ -66,7 +66,7 @@ class FieldWriter {
   }
 
  private:
-  // The number in a number or a string; "x" for anything else.
+  // Returns the number in a number or string token, and an empty view for any other token.
   static std::string_view Number(const JsonToken& token) {
     if (token.kind == Kind::kNumber) return token.raw;
     return token.kind == Kind::kString ? NumberIn(token.text) : std::string_view();
@@ -142,7 +142,7 @@ class Parser {
   Status FailAt(const JsonToken& token, const std::string& what) const {
     return Fail(reader_.Position(token.at) + ": " + what);
   }
-  // False if it was there already.
+  // Adds `what` to `seen`. Returns false if it was already present.
   static bool Mark(const void* what, std::vector<const void*>* seen) {
     if (std::find(seen->begin(), seen->end(), what) != seen->end()) return false;
     seen->push_back(what);
@@ -175,7 +175,7 @@ class Parser {
     return Read(&token);
   }
 
-  // A field's value, or one element of it.
+  // Parses a singular field's value, or one element of a repeated field.
   Status ParseValue(Message* message, const FieldDescriptor* field, int depth) {
     if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
       const Reflection& reflection = *message->GetReflection();
@@ -190,7 +190,7 @@ class Parser {
                              field->json_name() + ": " + std::string(token.raw));
   }
 
-  // A whole value, of which only the strings are looked at.
+  // Skips a whole value, and validates only its strings.
   Status Skip() {
     JsonToken token;
     int open = 0;

@@ -1,13 +1,13 @@
 #pragma once
-// Fills a message from JSON, as strictly as etcd's gateway does and with its error texts.
+// Parses JSON into a message, as strictly as etcd's gateway and with its error texts.
 //
-// Protobuf's own parser takes trailing commas, unquoted keys, duplicates and more that the original
-// refuses, so this one walks the message by reflection. Fields go by their name in the proto file
-// or its lowerCamelCase form; unknown fields and unknown enum names are skipped; null leaves a
-// field unset. Messages nested deeper than kMaxMessageDepth are refused, which bounds the stack.
+// The protobuf library's parser accepts trailing commas, unquoted keys, duplicates and other input
+// that etcd rejects, so this parser uses reflection instead. Fields are matched by their proto name
+// or its lowerCamelCase form. Unknown fields and enum names are skipped, and null leaves a field
+// unset. Nesting beyond kMaxMessageDepth is rejected, which bounds the stack.
 //
-// Follows google.golang.org/protobuf/encoding/protojson (Unmarshal with DiscardUnknown), for the
-// field types of etcd's API: no maps, floats, extensions or well-known types.
+// Follows google.golang.org/protobuf/encoding/protojson (Unmarshal with DiscardUnknown) for the
+// field types of etcd's API, which has no maps, floats, extensions or well-known types.
 
 #include <google/protobuf/message.h>
 
@@ -17,11 +17,11 @@
 
 namespace kvorum::api {
 
-// Answers nest as deep as requests, and Protobuf prints no deeper than 64.
+// Responses nest as deeply as requests, and protobuf prints at most 64 levels.
 inline constexpr int kMaxMessageDepth = 60;
 
-// `value` is one value as JsonCutter gives it. InvalidArgument "proto: ..." when it is no such
-// message, which is then half filled.
+// `value` must be one value from JsonCutter. Returns InvalidArgument ("proto: ...") if it does not
+// match the message type, and leaves `*message` partially filled.
 Status ParseJson(std::string_view value, google::protobuf::Message* message);
 
 }  // namespace kvorum::api

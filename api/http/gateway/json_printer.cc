@@ -8,7 +8,7 @@
 namespace kvorum::api {
 namespace {
 
-// In quotes; what is no UTF-8 becomes the replacement character.
+// Returns `text` as a quoted JSON string. Invalid UTF-8 becomes the replacement character.
 std::string JsonString(std::string_view text) {
   static constexpr std::string_view kNamed = "\"\\\b\f\n\r\t";
   static constexpr std::string_view kNames = "\"\\bfnrt";

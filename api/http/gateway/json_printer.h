@@ -1,6 +1,6 @@
 #pragma once
-// Answers of the gateway as JSON, in the form etcd gives them: field names as in the proto files,
-// fields at their default left out, 64-bit integers and bytes as strings. Pure functions.
+// Prints gateway responses in etcd's JSON form: proto field names, no default values, and 64-bit
+// integers and bytes as strings. The functions are pure.
 
 #include <google/protobuf/message.h>
 
@@ -13,7 +13,7 @@ namespace kvorum::api {
 
 StatusOr<std::string> PrintJson(const google::protobuf::Message& message);
 
-// {"code":5,"message":"..."}: the form of every error.
+// Returns the JSON form of an error, such as {"code":5,"message":"..."}.
 std::string ErrorJson(int code, std::string_view message);
 
 }  // namespace kvorum::api

@@ -14,7 +14,7 @@ using Kind = JsonToken::Kind;
 
 bool IsSurrogate(uint32_t c) { return c >= 0xd800 && c < 0xe000; }
 
-// The four hex digits at `at`; false if there are not as many.
+// Parses the four hex digits at `at`. Returns false if there are fewer.
 bool HexAt(std::string_view text, size_t at, uint32_t* value) {
   if (at + 4 > text.size()) return false;
   const char* const last = text.data() + at + 4;
@@ -24,7 +24,7 @@ bool HexAt(std::string_view text, size_t at, uint32_t* value) {
 
 }  // namespace
 
-// Space, and the commas and colons that the scanner has found where they belong.
+// Skips whitespace, and the commas and colons that the scanner has already validated.
 void JsonReader::SkipFiller() {
   at_ = std::min(value_.find_first_not_of(" \t\r\n,:", at_), value_.size());
 }
@@ -112,8 +112,8 @@ bool JsonReader::ReadEscape(size_t* at, std::string* text) {
   return true;
 }
 
-// A pair of surrogates is one character. The characters in place of a second half are looked at
-// without regard to where the string ends, as the original does.
+// A surrogate pair is one character. As in protojson, the second half is read without regard to
+// where the string ends.
 bool JsonReader::ReadUnicode(size_t* at, std::string* text) {
   uint32_t c = 0;
   HexAt(value_, *at + 2, &c);
@@ -136,7 +136,7 @@ bool JsonReader::ReadUnicode(size_t* at, std::string* text) {
   return true;
 }
 
-// The position is that of the string.
+// Reports the position of the string's start.
 bool JsonReader::Fail(const std::string& what) {
   error_ = "syntax error " + Position(at_) + ": " + what;
   return false;

@@ -1,9 +1,9 @@
 #pragma once
-// Reads the tokens of one JSON value whose form JsonScanner has found good.
+// JsonReader tokenizes one JSON value whose syntax JsonScanner has validated.
 //
-// Only strings can still be wrong inside: bytes that are no UTF-8 and surrogates without their
-// other half. Errors carry line and column, as those of Go's protojson, which this follows
-// (google.golang.org/protobuf/internal/encoding/json). For one thread.
+// Only strings can still be invalid, through bad UTF-8 or unpaired surrogates. Errors include the
+// line and column, like those of Go's protojson, which this follows
+// (google.golang.org/protobuf/internal/encoding/json). Not thread-safe.
 
 #include <cstddef>
 #include <string>
@@ -15,8 +15,8 @@ struct JsonToken {
   enum class Kind { kEnd, kNull, kBool, kNumber, kString, kName, kOpen, kClose, kList, kListEnd };
   Kind kind = Kind::kEnd;
   size_t at = 0;         // offset in the value
-  std::string_view raw;  // as written; of a name without its colon
-  std::string text;      // of strings and names, without escapes
+  std::string_view raw;  // The source text. For a name, without the colon.
+  std::string text;      // The unescaped text of a string or name.
 };
 
 class JsonReader {
@@ -24,11 +24,11 @@ class JsonReader {
   // `value` must outlive the reader and its tokens.
   explicit JsonReader(std::string_view value) : value_(value) { SkipFiller(); }
 
-  // False: a string is malformed, see error().
+  // Reads the next token. Returns false if a string is malformed; see error().
   bool Read(JsonToken* token);
-  // The kind of the next token; kName and kString are not told apart.
+  // Returns the kind of the next token, with kString for both names and strings.
   JsonToken::Kind Peek() const;
-  // "(line 1:2)" of an offset: columns count characters.
+  // Formats an offset like "(line 1:2)". Columns count characters, not bytes.
   std::string Position(size_t at) const;
   const std::string& error() const { return error_; }
 

@@ -36,7 +36,7 @@ JsonScanner::State JsonScanner::Feed(std::string_view bytes, size_t* used) {
   return error_.empty() ? State::kMore : State::kError;
 }
 
-// A number at the top ends only with what follows it.
+// A top-level number is complete only at the next character, so a space is fed in.
 JsonScanner::State JsonScanner::End() {
   if (!error_.empty()) return State::kError;
   if (!begun_) return State::kMore;

@@ -1,11 +1,12 @@
 #pragma once
-// Cuts JSON values off a body that arrives in pieces, one after the other, and checks their syntax.
+// JsonScanner incrementally finds the boundaries of consecutive JSON values and checks their
+// syntax.
 //
-// Only the form is checked: what is a value is RFC 8259's grammar, apart from UTF-8 in strings. The
-// error texts are those of Go's encoding/json, which is what stands between a body and etcd's
-// gateway. Nothing of the text is kept here; nesting costs a byte a level, up to kJsonMaxNesting.
+// It checks the grammar of RFC 8259, except for UTF-8 in strings. The error texts are those of Go's
+// encoding/json, which etcd's gateway uses to split a body. The scanner stores no text. Nesting
+// costs one byte per level, up to kJsonMaxNesting.
 //
-// Follows Go's encoding/json (scanner, Decoder). For one thread.
+// Follows Go's encoding/json (scanner, Decoder). Not thread-safe.
 
 #include <cstddef>
 #include <string>
@@ -24,17 +25,18 @@ class JsonScanner {
     kError,
   };
 
-  // Scans `bytes` until the value is complete; `used` is how many belong to it or to the space
-  // before it. After kValue the next call begins the next value.
+  // Scans `bytes` until a value is complete. Sets `*used` to the number of bytes that belong to the
+  // value or the whitespace before it. After kValue, the next call starts the next value.
   State Feed(std::string_view bytes, size_t* used);
-  // The input has ended: kValue if that completes a value, kMore if there was only space, kError.
+  // Call this at the end of the input. Returns kValue if that completes a value, kMore if only
+  // whitespace remained, and otherwise kError.
   State End();
-  // After kError, which is final.
+  // Valid after kError, which is permanent.
   const std::string& error() const { return error_; }
 
  private:
   enum class Step {
-    kValue,         // a value is due
+    kValue,         // expecting a value
     kValueOrClose,  // after '['
     kKey,           // after ',' in an object
     kKeyOrClose,    // after '{'

@@ -25,7 +25,7 @@ std::string_view TakeDigits(std::string_view* text) {
 struct NumberParts {
   bool negative = false;
   std::string_view whole;     // empty for 0
-  std::string_view fraction;  // without zeros at its end
+  std::string_view fraction;  // without trailing zeros
   std::string_view exponent;  // with its sign
 };
 
@@ -47,7 +47,8 @@ NumberParts Split(std::string_view number) {
   return parts;
 }
 
-// The number in plain digits; nothing if it is no integer, or longer than any that counts.
+// Returns the number as plain digits, or nullopt if it is not an integer or is too long for 64
+// bits.
 std::optional<std::string> PlainDigits(const NumberParts& parts) {
   constexpr int64_t kMaxDigits = 20;  // of the largest uint64
   const auto whole_size = static_cast<int64_t>(parts.whole.size());
@@ -133,7 +134,8 @@ std::optional<std::string> DecodeBase64(std::string_view text, bool url, bool pa
   const bool only_padding =
       std::all_of(text.begin() + at, text.end(), [](char c) { return c == '=' || IsLineEnd(c); });
   const int wanted = padded && pending > 0 ? 4 - pending : 0;
-  *bad = at == text.size() ? at - static_cast<size_t>(pending) : at;  // the group that is cut short
+  // start of the truncated group
+  *bad = at == text.size() ? at - static_cast<size_t>(pending) : at;
   if (pending == 1 || !only_padding || padding != wanted) return std::nullopt;
   if (pending >= 2) decoded += static_cast<char>(bits >> (pending == 2 ? 4 : 10));
   if (pending == 3) decoded += static_cast<char>(bits >> 2);

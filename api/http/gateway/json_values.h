@@ -1,6 +1,6 @@
 #pragma once
-// Scalars as protojson reads them from a number or a string, which is more than Protobuf's C++
-// library takes. Pure functions. Follows google.golang.org/protobuf/encoding/protojson.
+// Parses scalars from JSON numbers and strings as protojson does, which accepts more than the C++
+// protobuf library. The functions are pure. Follows google.golang.org/protobuf/encoding/protojson.
 
 #include <cstdint>
 #include <optional>
@@ -9,19 +9,20 @@
 
 namespace kvorum::api {
 
-// A JSON number that is an integer, however it is written ("1e3", "50.0"), and in range; nothing of
-// anything else or of nothing.
+// Parse a JSON number whose value is an integer in range, in any notation ("1e3", "50.0"). Return
+// nullopt for empty input or any other number.
 std::optional<int64_t> IntegerOf(std::string_view number);
 std::optional<uint64_t> UnsignedOf(std::string_view number);
 
-// The number at the front of a string that holds one; anything may follow it behind a character
-// that cannot belong to a number. Empty if there is none, or space at either end.
+// Returns the number at the start of `text`. Anything may follow it, after a character that cannot
+// be part of a number. Returns an empty view if there is no number, or `text` starts or ends with
+// whitespace.
 std::string_view NumberIn(std::string_view text);
 
-// Base 64, in the standard or the URL alphabet, padded or not; line ends are overlooked, and so
-// are bits left over in the last character. `bad` is the offset of what made no sense.
+// Decodes base64 in the standard or URL alphabet, with or without padding. Ignores line breaks and
+// leftover bits in the last character. On failure, returns nullopt and sets `*bad` to the offset.
 std::optional<std::string> DecodeBase64(std::string_view text, bool url, bool padded, size_t* bad);
-// As a bytes field is written: what kind of base 64 it is shows from the text.
+// Decodes the value of a bytes field, detecting its base64 alphabet and padding.
 std::optional<std::string> BytesOf(std::string_view text);
 
 }  // namespace kvorum::api

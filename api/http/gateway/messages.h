@@ -1,5 +1,6 @@
 #pragma once
-// Between a call's bytes and JSON, by the method's descriptor. Pure functions.
+// Converts between an RPC's serialized messages and JSON, using their descriptors. The functions
+// are pure.
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
@@ -21,14 +22,14 @@ std::unique_ptr<google::protobuf::Message> NewMessage(const google::protobuf::De
 StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json,
                                        const google::protobuf::Descriptor* type);
 
-// Internal if the bytes are no such message, or one that cannot be printed.
+// Returns the response as JSON. Returns Internal if `bytes` cannot be parsed or printed.
 StatusOr<std::string> PrintAnswer(const ByteBuffer& bytes,
                                   const google::protobuf::Descriptor* type);
 
-// Of an answer that is not an error.
+// Returns the headers of a successful response.
 http::Headers AnswerHeaders();
 
-// A request that could not be read, as the caller is told.
+// Converts `status` to a gRPC status with the same code and message.
 grpc::Status ToGrpc(const Status& status);
 
 }  // namespace kvorum::api

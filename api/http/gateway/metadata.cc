@@ -25,7 +25,7 @@ grpc::Status Invalid(std::string text) {
   return grpc::Status(StatusCode::INVALID_ARGUMENT, std::move(text));
 }
 
-// Not those that gRPC could not send as metadata, or takes for its own.
+// Returns false for keys that are invalid in gRPC metadata or are reserved.
 bool IsSendableKey(const std::string& key) {
   static constexpr std::string_view kReserved[] = {"content-type", "user-agent", "te",
                                                    "host",         "connection", kForwardedFor};
@@ -41,7 +41,7 @@ bool IsSendableText(const std::string& value) {
                      [](unsigned char c) { return absl::ascii_isprint(c); });
 }
 
-// A header's name as Go writes it: "Grpc-Metadata-X-Bin".
+// Returns Go's canonical form of a header name, such as "Grpc-Metadata-X-Bin".
 std::string Canonical(std::string name) {
   bool upper = true;
   for (char& c : name) {
@@ -69,7 +69,7 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
   return grpc::Status::OK;
 }
 
-// 0 sets no deadline. A time beyond a year is as good as a year.
+// A timeout of 0 sets no deadline. Timeouts are capped at one year.
 grpc::Status SetTimeout(const std::string& text, CallContext* context) {
   constexpr Duration kLongest = std::chrono::hours(24 * 365);
   const std::optional<Duration> unit =

@@ -1,13 +1,12 @@
 #pragma once
-// Headers of a request that go along with the call it makes:
+// Converts HTTP request headers into the metadata and deadline of the gRPC call:
 //
 //   Authorization       metadata "authorization", the client's token
-//   Grpc-Metadata-<X>   metadata x; with "-Bin" at its end the value is base 64
-//   Grpc-Timeout        the call's deadline: digits and a unit, H M S m u n
+//   Grpc-Metadata-<X>   metadata x; the value is base64 if X ends in "-Bin"
+//   Grpc-Timeout        the call's deadline: digits and a unit (H, M, S, m, u or n)
 //
-// The client's host goes along, too, for the slowing down of logins. The original sends more
-// (grpcgateway-user-agent and so on), which no etcd server reads. Follows grpc-gateway's
-// runtime/context.go.
+// The client's host is also passed, for login throttling. etcd's gateway passes more, such as
+// grpcgateway-user-agent, which no etcd server reads. Follows grpc-gateway's runtime/context.go.
 
 #include <grpcpp/support/status.h>
 
@@ -16,7 +15,7 @@
 
 namespace kvorum::api {
 
-// InvalidArgument for a timeout or a binary value that is none.
+// Returns InvalidArgument for an invalid timeout or binary value.
 grpc::Status AddMetadata(const http::Request& request, CallContext* context);
 
 }  // namespace kvorum::api

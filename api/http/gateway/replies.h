@@ -1,5 +1,6 @@
 #pragma once
-// gRPC's verdicts as HTTP answers. Pure functions. Follows grpc-gateway's runtime/errors.go.
+// Converts gRPC statuses to HTTP responses. The functions are pure. Follows grpc-gateway's
+// runtime/errors.go.
 
 #include <grpcpp/support/status.h>
 
@@ -8,17 +9,17 @@
 namespace kvorum::api {
 
 grpc::Status DeadlineExceeded();
-// Too many bodies are arriving at once.
+// Returns the status for too much memory in incomplete request bodies.
 grpc::Status TooMuchHeld();
 
-// A failed call's status, in the words of etcd's gateway for errors of its own side of the call.
+// Replaces the text of a deadline or cancellation error with the one that etcd's gateway reports.
 grpc::Status InGatewayWords(grpc::Status status);
 
 int HttpStatusOf(grpc::StatusCode code);
 
-// {"code":...,"message":...}
+// Returns an error response with the body {"code":...,"message":...}.
 http::Reply ErrorReply(const grpc::Status& status);
-// One line of a stream: {"error":{...}}
+// Returns the error line of a stream: {"error":{...}}.
 std::string ErrorLine(const grpc::Status& status);
 
 }  // namespace kvorum::api

@@ -1,6 +1,6 @@
 #pragma once
-// The gateway's table: which path calls which method. It is the google.api.http options of the
-// proto files, so a method that has one is served here as soon as gRPC serves it.
+// The gateway's routing table. It is built from the google.api.http options in the proto files, so
+// every gRPC method with such an option is served automatically.
 
 #include <google/protobuf/descriptor.h>
 
@@ -17,7 +17,7 @@ struct GatewayRoute {
 
 using GatewayRoutes = std::map<std::string, GatewayRoute, std::less<>>;
 
-// By path, "/v3/kv/range". All are called by POST, with the request as body.
+// Returns the routes by path, such as "/v3/kv/range". All use POST with the request as the body.
 GatewayRoutes MakeGatewayRoutes();
 
 }  // namespace kvorum::api

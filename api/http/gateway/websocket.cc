@@ -20,7 +20,7 @@ constexpr char kVersion[] = "13";
 constexpr size_t kKeyBytes = 16;
 constexpr char kSubprotocols[] = "sec-websocket-protocol";
 
-// Whether one of the headers of that name lists the token, in any case.
+// Returns true if any header called `name` lists `token`, ignoring case.
 bool Lists(const http::Request& request, absl::string_view name, absl::string_view token) {
   for (const auto& [key, value] : request.headers) {
     if (!absl::EqualsIgnoreCase(key, name)) continue;
@@ -61,7 +61,7 @@ std::optional<std::string> CookieToken(const http::Request& request) {
   return std::nullopt;
 }
 
-// Some browsers put a space behind the comma, some do not.
+// The space after the comma is optional, because browsers differ.
 std::optional<std::string> SubprotocolToken(const http::Request& request) {
   static constexpr std::string_view kBearer = "Bearer,";
   const std::string* const protocols = request.Header(kSubprotocols);

@@ -1,11 +1,11 @@
 #pragma once
-// The gateway's streams for browsers, which cannot go on writing a request while they read its
-// answer: a WebSocket to a method's path is a POST to it, a message of the client a request, and
-// each answer a message.
+// WebSocket access to the gateway's streams, for browsers, which cannot keep writing a request
+// while they read its response. A WebSocket to a method's path acts as a POST to it, where each
+// client message is a request and each response is a message.
 //
-// Of the client's headers only a token gets through, as browsers can set no others: that of the
-// subprotocols "Bearer, TOKEN", or of a cookie "token". A unary method has its answer when the body
-// ends, which here is when the client has gone: as with etcd, only streams are of use.
+// Browsers cannot set arbitrary headers, so only a token is passed on, from the subprotocols
+// "Bearer, TOKEN" or the cookie "token". A unary method responds when the body ends, which here
+// means that the client has disconnected. So, as with etcd, only streaming methods are useful.
 //
 // Follows etcd server/embed/serve.go (createMux) and grpc-websocket-proxy.
 
@@ -15,13 +15,14 @@
 
 namespace kvorum::api {
 
-// Whether the client asks for a WebSocket, be it in the wrong way.
+// Returns true if the client requests a WebSocket upgrade, even with an invalid handshake.
 bool WantsWebSocket(const http::Request& request);
 
-// The request that the messages behind this handshake make of the gateway.
+// Returns the POST request that a WebSocket with this handshake represents.
 http::Request RequestOfWebSocket(const http::Request& handshake);
 
-// The exchange to go on with. Null: the handshake is wrong, and was answered.
+// Performs the upgrade and returns the WebSocket's exchange. If the handshake is invalid, sends an
+// error response and returns null.
 std::shared_ptr<http::Exchange> OpenWebSocket(const std::shared_ptr<http::Exchange>& exchange);
 
 }  // namespace kvorum::api
