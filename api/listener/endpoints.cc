@@ -53,7 +53,7 @@ Status CheckUrls(const std::vector<std::string>& urls, const tls::Options& optio
   return absl::OkStatus();
 }
 
-// Adds `url` to `endpoints`; those of its kind look like `model`.
+// Adds `url` to `endpoints`. A new endpoint is initialized from `model`.
 Status Add(const std::string& url, const Endpoint& model, std::vector<Endpoint>* endpoints) {
   const std::string plain = Unsecured(url);
   auto it = std::find_if(endpoints->begin(), endpoints->end(),

@@ -1,6 +1,6 @@
 #pragma once
-// The addresses of clients and metrics, as the flags give them: which protocols each serves, with
-// TLS or without. Warnings, errors and log lines are those of etcd server/embed/etcd.go.
+// Derives the client and metrics listeners from the flags: their addresses, protocols and TLS
+// settings. Warnings, errors and log lines are those of etcd server/embed/etcd.go.
 
 #include <memory>
 #include <string>
@@ -12,9 +12,9 @@
 
 namespace kvorum::api {
 
-// One address of clients, which several URLs may name.
+// One client address, which several URLs may refer to.
 struct Endpoint {
-  std::string url;  // without the "s" of https or unixs
+  std::string url;  // With the scheme http or unix, even for TLS.
   bool plain = false;
   bool secure = false;
   bool grpc = true;
@@ -23,16 +23,16 @@ struct Endpoint {
 
 bool IsSecure(const std::string& url);
 
-// In the order in which they are first named, those of clients before those of HTTP alone.
+// Returns the endpoints in order of first mention, with client URLs before HTTP-only URLs.
 StatusOr<std::vector<Endpoint>> ClientEndpoints(const FrontEndOptions& options);
 
-// The settings of TLS for metrics: those of clients, and their addresses are checked.
+// Returns the TLS context for metrics URLs: the client settings, plus verification of client SANs.
 StatusOr<std::shared_ptr<server::tls::Context>> MetricsTls(const server::tls::Options& clients);
 
-// etcd reads the names whether or not any port has TLS.
+// Validates the cipher suite names. As in etcd, this applies even if no port uses TLS.
 Status CheckCipherSuites(const server::tls::Options& clients);
 
-// `addresses`: of `endpoints`, once they are bound.
+// Logs that serving has started. `addresses` holds the bound address of each endpoint.
 void LogServing(const std::vector<Endpoint>& endpoints, const std::vector<std::string>& addresses);
 
 }  // namespace kvorum::api

@@ -57,7 +57,8 @@ struct PortMux::State {
   bool stopped = false;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::set<std::shared_ptr<Sniffer>> sniffers;
-  std::map<uint64_t, std::shared_ptr<server::http::TlsGreeter>> greeters;  // handshakes under way
+  // Handshakes in progress.
+  std::map<uint64_t, std::shared_ptr<server::http::TlsGreeter>> greeters;
   uint64_t next_greeter = 0;
 
   void Greet(int fd, const ListenOptions& options);
@@ -86,13 +87,13 @@ void PortMux::State::Route(Stream stream, const ListenOptions& options) {
   }
 }
 
-// One connection without TLS, or before it, until it is known what it speaks. All on the io thread.
+// Reads the first bytes of one connection until its protocol is known. Runs on the I/O thread.
 class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
  public:
   Sniffer(std::shared_ptr<State> state, const ListenOptions& options)
       : state_(std::move(state)), options_(options), socket_(*state_->io), timer_(*state_->io) {}
 
-  // Takes over the socket.
+  // Takes ownership of `fd`.
   void Start(int fd) {
     if (const Status watched = WatchSocket(fd, &socket_); !watched.ok()) {
       LOG_WARN("closed a connection that cannot be watched", {"error", watched});
@@ -118,7 +119,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
                          if (!self->socket_.is_open()) self->Leave();
                        });
   }
-  // False when the connection is to be closed. Bytes stay in order: what is read here goes along.
+  // Returns false if the connection must be closed. The bytes read here are passed to the sink.
   bool ReadSome() {
     char bytes[kPrefaceStart.size()];
     const int fd = socket_.native_handle();
@@ -173,7 +174,7 @@ class PortMux::Listener {
         pause_(*io),
         descriptor_limit_(DescriptorLimit()) {}
 
-  // First; an error is the end of it.
+  // Must be called first. After an error the listener is unusable.
   Status Open() { return WatchSocket(socket_.fd, &descriptor_); }
   const std::string& address() const { return socket_.address; }
   void Start(const std::shared_ptr<State>& state) {
@@ -195,7 +196,7 @@ class PortMux::Listener {
       const int fd = AcceptConnection(socket_);
       if (fd < 0 && (errno == EINTR || errno == ECONNABORTED)) continue;
       if (fd < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) break;
-      // The kernel gives the lowest free number, so it says how many are in use.
+      // The kernel assigns the lowest free descriptor, so its number shows how many are in use.
       if (fd < 0 || fd >= descriptor_limit_) {
         if (fd >= 0) close(fd);
         Pause(state);
@@ -232,7 +233,8 @@ PortMux::PortMux(asio::io_context* io, Duration sniff_timeout) : state_(std::mak
 }
 
 PortMux::~PortMux() {
-  state_->listeners.clear();  // they hold the state's io objects, pending handlers the state
+  // These own the I/O objects, whose pending handlers keep the state alive.
+  state_->listeners.clear();
   state_->sniffers.clear();
   state_->greeters.clear();
 }

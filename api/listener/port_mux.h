@@ -1,17 +1,19 @@
 #pragma once
-// The client port: accepts connections, decides who speaks, and hands them on.
+// PortMux accepts connections on the client port, detects their protocol and dispatches them.
 //
-// Without TLS the first bytes decide: "PRI" begins HTTP/2's preface and no HTTP/1 request, so
-// such a connection is gRPC's, with what was read of it; any other is HTTP's. With TLS a
-// handshake comes first (server/http/tls_greeter.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2
-// connection can then carry both gRPC and HTTP requests (api/http/http2_requests.h). An address may
-// take both kinds, told apart by the first byte. A TLS hello where there is no TLS is closed, and
-// so is a connection that does not send enough to tell within kSniffTimeout.
+// Without TLS, the first bytes decide. "PRI" starts the HTTP/2 preface and no HTTP/1 request, so
+// such a connection goes to gRPC, and any other to HTTP. With TLS, the handshake comes first
+// (server/http/tls_greeter.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2 connection can then
+// carry both gRPC and HTTP requests (api/http/http2_requests.h). One address may serve both TLS and
+// plaintext, distinguished by the first byte. A connection is closed if it sends a TLS hello to a
+// plaintext port, or if its protocol is still unknown after kSniffTimeout.
 //
-// Sockets are non-blocking, with TCP_NODELAY (without it gRPC's answers wait for the client's
-// delayed acknowledgement) and TCP keepalive. Accepting pauses when file descriptors run out,
-// leaving some for files and peers. Threads: Open and Start before, all else on the one
-// thread that runs the io_context.
+// Sockets are non-blocking, with TCP keepalive and TCP_NODELAY; without the latter, gRPC responses
+// would wait for the client's delayed ACK. Accepting pauses before file descriptors run out, which
+// leaves some for files and peers.
+//
+// Threads: Open and Start may be called before the io_context runs. Everything else runs on its
+// thread.
 
 #include <functional>
 #include <memory>
@@ -31,17 +33,17 @@ class io_context;
 namespace kvorum::api {
 
 inline constexpr Duration kSniffTimeout = std::chrono::seconds(10);
-// Descriptors of the process's limit that connections may not take (etcd: the same).
+// Number of file descriptors that client connections may not use. Same as in etcd.
 inline constexpr int kReservedDescriptors = 150;
 
-// The first number of a descriptor that connections may not take.
+// Returns the lowest descriptor number that a client connection may not have.
 int DescriptorLimit();
 
 class PortMux {
  public:
   using Stream = server::tls::Stream;
   struct ListenOptions;
-  // Receivers of connections; `read` is what was read of them already.
+  // Receivers of connections. `read` holds the bytes already read from the connection.
   struct Sinks {
     std::function<void(int fd, std::string read)> grpc;       // non-blocking
     std::function<void(Stream, std::string read)> http;       // HTTP/1.1
@@ -51,23 +53,23 @@ class PortMux {
   explicit PortMux(boost::asio::io_context* io, Duration sniff_timeout = kSniffTimeout);
   ~PortMux();
 
-  // The protocols of one address; a connection that speaks another one is closed.
+  // The protocols served on one address. Connections that use another are closed.
   struct ListenOptions {
     bool grpc = true;
     bool http = true;
     bool plain = true;
-    std::shared_ptr<server::tls::Context> tls;  // null: none
+    std::shared_ptr<server::tls::Context> tls;  // Null if TLS is not served.
     WorkerPool* lookups = nullptr;              // see TlsGreeter
     bool reuse_port = false;
   };
-  // Binds and listens on "http://host:port" or "unix://path", or the same with https and unixs,
-  // which mean no more here; nothing is accepted yet.
+  // Binds and listens on "http://host:port" or "unix://path", without accepting yet. https and
+  // unixs URLs are treated the same, because `options` selects TLS.
   Status Open(const std::string& url, const ListenOptions& options);
   Status Open(const std::string& url) { return Open(url, ListenOptions()); }
   std::vector<std::string> addresses() const;
   void Start(Sinks sinks);
-  // Closes listeners and the connections not yet handed on; on the io thread. No sink is called
-  // after.
+  // Closes the listeners and the connections not yet dispatched. No sink is called afterwards. Must
+  // run on the I/O thread.
   void Stop();
 
  private:
@@ -79,7 +81,7 @@ class PortMux {
 };
 
 enum class Protocol { kUnknown, kGrpc, kHttp, kTls };
-// The protocol that the first bytes of a connection show; kUnknown: more are needed.
+// Returns the protocol that a connection's first bytes indicate, or kUnknown if more are needed.
 Protocol Sniff(std::string_view first_bytes);
 
 }  // namespace kvorum::api

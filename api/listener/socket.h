@@ -1,5 +1,5 @@
 #pragma once
-// Listening sockets from URLs, and accepted ones, by plain system calls: the same for TCP and Unix.
+// Listening and accepting with plain system calls, for both TCP and Unix sockets.
 
 #include <string>
 
@@ -18,11 +18,12 @@ struct ListeningSocket {
 // Listens on an http, https, unix or unixs URL; see server/http/listen.h.
 StatusOr<ListeningSocket> OpenListeningSocket(const std::string& url, bool reuse_port = false);
 
-// The next connection, non-blocking and with the options of port_mux.h; or -1 with errno.
+// Accepts a connection, non-blocking and with the options described in port_mux.h. Returns -1 and
+// sets errno on failure.
 int AcceptConnection(const ListeningSocket& listener);
 
-// Takes over a descriptor of any kind that is only waited for, also in case of an error. The kernel
-// may have no room for one more (fs.epoll.max_user_watches).
+// Assigns `fd` to `descriptor` for readiness waits, and takes ownership of it even on failure.
+// Fails if the kernel's limit (fs.epoll.max_user_watches) is reached.
 Status WatchSocket(int fd, boost::asio::posix::stream_descriptor* descriptor);
 
 }  // namespace kvorum::api
