@@ -14,7 +14,7 @@ uint64_t RandomNumber() {
   return random->Next();
 }
 
-// "NOT_FOUND", as the conventions of OpenTelemetry spell a code.
+// Returns the OpenTelemetry name of `code`, such as "NOT_FOUND".
 std::string_view ConventionalName(grpc::StatusCode code) {
   static constexpr std::string_view kNames[] = {"OK",
                                                 "CANCELLED",
@@ -52,7 +52,7 @@ bool IsServerFault(grpc::StatusCode code) {
   }
 }
 
-// Does not cut a character in two.
+// Truncates `text` without splitting a UTF-8 character.
 std::string Shortened(std::string_view text) {
   size_t end = std::min(text.size(), Span::kMaxTextBytes);
   const auto continues = [text](size_t at) { return (text[at] & 0xC0) == 0x80; };

@@ -1,14 +1,14 @@
 #pragma once
-// CallTrace: the trace of one sampled call. A call that is not sampled has none, so all that is
-// noted for a trace is noted behind a look at one pointer.
+// CallTrace is the trace of one sampled RPC. An unsampled RPC has none, so tracing costs it only
+// null checks.
 //
-//   OpenSpan span(call.trace.get(), "put");      // a step of the call, until its scope ends
-//   if (span) span.Set("key", request.key());    // what costs something to find out
+//   OpenSpan span(call.trace.get(), "put");      // Lasts until the end of the scope.
+//   if (span) span.Set("key", request.key());    // Computed only if the RPC is sampled.
 //
-// The spans of a unary call are handed over together when it ends. A stream may last for days, so
-// each of its spans is handed over when that ends.
+// The spans of a unary RPC are exported together when it ends. A stream may last for days, so each
+// of its spans is exported when that span ends.
 //
-// Threads: one at a time, as the call's.
+// Not thread-safe, like the RPC that owns it.
 
 #include <grpcpp/support/status.h>
 
@@ -19,7 +19,7 @@
 
 namespace kvorum::api {
 
-// Of a trace that begins here; and of a span. Any thread.
+// Return a random ID for a new trace or span. Thread-safe.
 TraceId NewTraceId();
 SpanId NewSpanId();
 
@@ -27,19 +27,20 @@ class CallTrace {
  public:
   struct Options {
     TraceId trace;
-    SpanId parent = 0;           // the client's span; 0: the trace begins here
+    SpanId parent = 0;           // The client's span, or 0 if the trace starts here.
     std::string_view method;     // "etcdserverpb.KV/Put"
-    std::string server_address;  // where the client has connected to; empty: not known
+    std::string server_address;  // The address that the client connected to. Empty if unknown.
     uint16_t server_port = 0;
     bool is_stream = false;
   };
-  // `sink` must outlive this.
+  // `sink` must outlive this object.
   CallTrace(SpanSink* sink, Options options);
   CallTrace(const CallTrace&) = delete;
 
-  // A span that has ended. Without a parent it is the call's child.
+  // Adds a finished span. If it has no parent, it becomes a child of the RPC's span.
   void Add(Span span);
-  // The last word. `answered`: when the handler had come to its end.
+  // Finishes the trace and must be the last call. `answered` is the time at which the handler
+  // returned.
   void End(const grpc::Status& status, TimePoint answered);
 
  private:
@@ -49,17 +50,17 @@ class CallTrace {
   Span call_;
 };
 
-// A step that lasts as long as this object; nothing at all without a trace.
+// A span that lasts for the lifetime of this object. Does nothing without a trace.
 class OpenSpan {
  public:
-  // `trace` may be null; `parent` as CallTrace::Add's.
+  // `trace` may be null. A `parent` of 0 means the RPC's span.
   OpenSpan(CallTrace* trace, std::string_view name, SpanId parent = 0);
   OpenSpan(OpenSpan&&) = default;
   ~OpenSpan();
 
   explicit operator bool() const { return span_ != nullptr; }
   SpanId id() const { return span_ == nullptr ? 0 : span_->id; }
-  // REQUIRES of all: there is a trace.
+  // These set an attribute. REQUIRES: the trace is not null.
   void Set(std::string_view key, std::string_view text);
   void Set(std::string_view key, int64_t number);
   void SetFlag(std::string_view key, bool flag);

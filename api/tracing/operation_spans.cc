@@ -22,7 +22,7 @@ std::string_view OperationKeyOf(const RequestOp& operation) {
   }
 }
 
-// Of the first that has one.
+// Returns the first non-empty text.
 template <typename Messages, typename Function>
 std::string_view FirstText(const Messages& messages, Function text_of) {
   for (const auto& message : messages) {
@@ -46,7 +46,7 @@ std::string_view OperationTypeOf(const RequestOp& operation) {
   }
 }
 
-// Of the first put; -1 without one.
+// Returns the lease of the first put, or -1 if there is no put.
 int64_t FirstLease(const Operations& operations) {
   for (const RequestOp& operation : operations) {
     if (operation.has_request_put()) return operation.request_put().lease();
@@ -165,7 +165,7 @@ WriteSpan::~WriteSpan() {
 
 void WatchSpans::OnCreate(const etcdserverpb::WatchCreateRequest& request) {
   if (trace_ == nullptr) return;
-  constexpr std::string_view kZero("\0", 1);  // the first key; as an end, there is none
+  constexpr std::string_view kZero("\0", 1);  // As a key, the first key. As a range end, unbounded.
   OpenSpan span(trace_, "watch");
   span.Set("key", request.key().empty() ? kZero : request.key());
   span.Set("range_end", request.range_end() == kZero ? "" : request.range_end());

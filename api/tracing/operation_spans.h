@@ -1,6 +1,6 @@
 #pragma once
-// The spans of operations, by etcd's names and with its attributes, and those of the stages of a
-// write. Keys are in them, values are not. All take a trace that may be null.
+// Spans for operations, with etcd's names and attributes, and for the stages of a write. They
+// contain keys but no values. All functions accept a null trace.
 //
 // Follows etcd server/etcdserver/v3_server.go, tracing.go, api/v3rpc/watch.go.
 
@@ -21,29 +21,29 @@ OpenSpan OpenRangeStream(CallTrace* trace, const etcdserverpb::RangeRequest& req
 OpenSpan OpenTxn(CallTrace* trace, const etcdserverpb::TxnRequest& request, bool read_only);
 OpenSpan OpenLeaseRenewal(CallTrace* trace, int64_t lease);
 
-// A write from its proposal to its result.
+// Traces a write from its proposal to its result.
 class WriteSpan {
  public:
-  // Null without a trace.
+  // Returns null if `trace` is null.
   static std::unique_ptr<WriteSpan> Open(CallTrace* trace,
                                          const etcdserverpb::InternalRaftRequest& request);
   WriteSpan(CallTrace* trace, const etcdserverpb::InternalRaftRequest& request);
   ~WriteSpan();
 
-  server::WriteTimes times;  // for the waiter to fill in
+  server::WriteTimes times;  // Filled in through the ProposalWaiter.
 
  private:
   CallTrace* const trace_;
-  const OpenSpan span_;  // nothing for what etcd has no span for
+  const OpenSpan span_;  // Empty for operations that etcd does not trace.
 };
 
-// The watches of one stream, each from its creation to its end. Threads: the stream's.
+// One span per watch of a stream, from its creation to its end. Used on the stream's thread.
 class WatchSpans {
  public:
   explicit WatchSpans(CallTrace* trace) : trace_(trace) {}
 
   void OnCreate(const etcdserverpb::WatchCreateRequest& request);
-  // Answers to creations come in their order.
+  // Responses to create requests arrive in request order.
   void OnResponse(const mvcc::WatchResponse& response);
 
  private:

@@ -10,13 +10,13 @@
 namespace kvorum::api {
 namespace {
 
-constexpr uint32_t kSampledFlags = 0x101;  // sampled; and it is known whether the parent is remote
+constexpr uint32_t kSampledFlags = 0x101;  // Sampled, and the remote-parent flag is valid.
 constexpr uint32_t kRemoteParentFlag = 0x200;
 
 using Attributes = google::protobuf::RepeatedPtrField<otlp::KeyValue>;
 
 void SetAnyValue(const std::string& text, otlp::AnyValue* value) {
-  // A collector refuses a whole batch for one text that is not UTF-8.
+  // A collector rejects a whole batch if one string is not UTF-8.
   if (IsUtf8(text)) {
     value->set_string_value(text);
   } else {

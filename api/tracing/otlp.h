@@ -1,5 +1,5 @@
 #pragma once
-// Spans in the messages of OTLP (proto/otlp.proto).
+// Converts spans to OTLP messages (proto/otlp.proto).
 
 #include <span>
 
@@ -11,7 +11,7 @@ namespace kvorum::api {
 
 namespace otlp = ::opentelemetry::proto::collector::trace::v1;
 
-// `now` and `wall_now`: the same moment on both clocks, since spans have the times of the first.
+// The same instant on the monotonic and the wall clock. Spans record monotonic times.
 struct ClockPair {
   TimePoint now;
   WallTime wall_now;

@@ -5,15 +5,15 @@ namespace {
 
 constexpr uint64_t kInvalidVersion = 0xff;
 constexpr uint64_t kSampledFlag = 1;
-// Of version 0. Others may mean anything, so etcd takes the header for malformed.
+// The flags of version 0. etcd treats a header with other flags as malformed.
 constexpr uint64_t kKnownFlags = 3;
 
-// Reads fixed parts of a text from its front.
+// Reads fixed-width fields from the front of a string.
 class PartReader {
  public:
   explicit PartReader(std::string_view text) : rest_(text) {}
 
-  // Of a number in lower-case hex digits, 16 at most.
+  // Reads a number of up to 16 lower-case hexadecimal digits.
   uint64_t Hex(size_t digits) {
     uint64_t number = 0;
     for (size_t i = 0; i < digits; ++i) {

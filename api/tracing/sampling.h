@@ -1,6 +1,6 @@
 #pragma once
-// Which calls are traced. A client that traces its call says so in the header "traceparent" (W3C
-// Trace Context), and its decision holds. All others are sampled at a rate.
+// Decides which RPCs are traced. If a client sends the header "traceparent" (W3C Trace Context),
+// its decision applies. All other RPCs are sampled at a fixed rate.
 //
 // Follows go.opentelemetry.io/otel propagation/trace_context.go, sdk/trace/sampling.go.
 
@@ -12,17 +12,17 @@
 
 namespace kvorum::api {
 
-// The client's span, which the call is part of.
+// The client's span, which is the parent of the RPC's span.
 struct TraceParent {
   TraceId trace;
   SpanId span = 0;
   bool sampled = false;
 };
 
-// Nothing for a header that is malformed: then it is as if there were none.
+// Returns nullopt for a malformed header, which is then treated as absent.
 std::optional<TraceParent> ParseTraceParent(std::string_view header);
 
-// Decides by the trace's id, so that all who sample at this rate choose the same traces.
+// Samples by trace ID, so that all services with the same rate select the same traces.
 class Sampler {
  public:
   explicit Sampler(uint32_t per_million)

@@ -1,5 +1,5 @@
 #pragma once
-// Spans, of which a trace is made: steps of a call with their beginning and end.
+// A trace consists of spans, each a timed step of an RPC.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace kvorum::api {
 
-// 16 bytes, big-endian. All zero: none.
+// 16 bytes, big-endian. All zeros means no trace.
 struct TraceId {
   uint64_t high = 0;
   uint64_t low = 0;
@@ -23,12 +23,12 @@ struct TraceId {
 using SpanId = uint64_t;  // 0: none
 
 struct Span {
-  // Of a text, no more is kept: keys may be as long as a request.
+  // Longer strings are truncated, because a key may be as long as a request.
   static constexpr size_t kMaxTextBytes = 1024;
 
   using Value = std::variant<std::string, int64_t, bool>;
   struct Attribute {
-    std::string_view key;  // lives for ever
+    std::string_view key;  // Must have static storage duration.
     Value value;
   };
 
@@ -45,18 +45,18 @@ struct Span {
   TimePoint begin;
   TimePoint end;
   std::vector<Attribute> attributes;
-  bool is_call = false;              // a whole call; else a step within one
-  bool has_remote_parent = false;    // the caller's
-  std::optional<std::string> error;  // of a call that failed through this server
+  bool is_call = false;              // True for an RPC's root span, false for a step in it.
+  bool has_remote_parent = false;    // The parent is the client's span.
+  std::optional<std::string> error;  // Set if the RPC failed because of the server.
 };
 
-// Spans of one trace that have ended.
+// Finished spans of one trace.
 struct EndedSpans {
   TraceId trace;
   std::vector<Span> spans;
 };
 
-// Takes them. Thread-safe; must not block.
+// Receives finished spans. Implementations must be thread-safe and must not block.
 class SpanSink {
  public:
   virtual ~SpanSink() = default;

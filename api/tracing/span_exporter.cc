@@ -22,8 +22,8 @@ namespace {
 
 constexpr char kExportMethod[] = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 constexpr size_t kMaxAnswerBytes = 1 << 20;
-constexpr size_t kMaxLogBytes = 1 << 10;  // of a line of gRPC's
-// A collector that is back is found this soon.
+constexpr size_t kMaxLogBytes = 1 << 10;  // Limit for a log line from gRPC.
+// Bounds the time to reconnect to a restarted collector.
 constexpr int kMaxReconnectBackoffMs = 5000;
 constexpr Duration kStopCheckInterval = std::chrono::milliseconds(10);
 
@@ -31,7 +31,7 @@ metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
     "kvorum_trace_spans_dropped_total",
     "Total number of spans of traces that did not reach a collector.");
 
-// gRPC writes plain lines to stderr; ours are JSON. Below an error it is noise.
+// gRPC writes plain text to stderr, but the server log is JSON. Only its errors are of interest.
 void RedirectGrpcLog() {
   gpr_set_log_function([](gpr_log_func_args* line) {
     if (line->severity != GPR_LOG_SEVERITY_ERROR) return;
@@ -131,7 +131,7 @@ std::vector<EndedSpans> SpanExporter::NextBatch() {
   return batch;
 }
 
-// A collector that is about to come back is waited for, except at the end.
+// Waits for the collector to become reachable, except during shutdown.
 Duration SpanExporter::Begin(grpc::ClientContext* context) {
   absl::MutexLock lock(&mutex_);
   Duration patience = options_.timeout;
@@ -153,7 +153,7 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   grpc::GenericStub stub(channel_);
   grpc::ClientContext context;
   const server::RpcTimeout timeout(channel_.get(), &context, Begin(&context));
-  const std::string method = kExportMethod;  // the call refers to it
+  const std::string method = kExportMethod;  // Must outlive the RPC.
   const auto call = stub.PrepareUnaryCall(&context, method, request, &completions_);
   call->StartCall();
   grpc::ByteBuffer response;
@@ -193,7 +193,7 @@ void SpanExporter::Stop() {
   changed_.SignalAll();
   while (!ended_.WaitFor(kStopCheckInterval)) {
     const grpc_connectivity_state state = channel_->GetState(/*try_to_connect=*/false);
-    // A call that has begun before the stop waits for a collector that is not there.
+    // An RPC that started before Stop would keep waiting for an unreachable collector.
     const bool hopeless = state == GRPC_CHANNEL_TRANSIENT_FAILURE;
     absl::MutexLock lock(&mutex_);
     if (running_ != nullptr && (hopeless || SystemClock().Now() >= stop_at)) running_->TryCancel();

@@ -1,13 +1,12 @@
 #pragma once
-// SpanExporter: brings spans to a collector, by OTLP over gRPC in plain text, as etcd does.
+// SpanExporter sends spans to a collector with OTLP over plaintext gRPC, as etcd does.
 //
-// It has one thread, which sends a batch when there is enough for one, or the first span of it has
-// waited for a second. A collector that is absent, slow or silent delays no call and takes no more
-// memory than the queue has: spans that find no room there are dropped, as are those of a batch
-// that the collector has not taken in time. kvorum_trace_spans_dropped_total counts them, and the
-// log tells of them once a minute at most.
+// Its thread sends a batch when it is full, or when its first span has waited one second. An
+// absent, slow or unresponsive collector delays no RPC and costs no memory beyond the queue. Spans
+// are dropped if the queue is full or their batch times out. kvorum_trace_spans_dropped_total
+// counts them, and they are logged at most once per minute.
 //
-// Threads: Take on any, the rest is the owner's.
+// Threads: Take may be called on any thread, and the rest only by the owner.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -35,12 +34,12 @@ class SpanExporter final : public SpanSink {
 
   struct Options {
     server::Tracing settings;
-    // Memory of the spans that wait, and of those that are sent at once.
+    // Maximum memory of the queued spans, and of one batch.
     int64_t queue_bytes = 8 << 20;
     int64_t batch_bytes = 1 << 20;
-    // From the first span of a batch to its sending, at most.
+    // Maximum time that the first span of a batch waits to be sent.
     Duration interval = std::chrono::seconds(1);
-    // For the collector to take a batch; and, when this stops, all that is left.
+    // Timeout for exporting one batch, and for exporting all remaining spans in Stop.
     Duration timeout = std::chrono::seconds(10);
     Duration stop_timeout = std::chrono::seconds(2);
   };
@@ -48,7 +47,7 @@ class SpanExporter final : public SpanSink {
   ~SpanExporter() override { Stop(); }
 
   void Take(EndedSpans spans) override;
-  // Sends what is queued, for as long as the options allow, and drops what comes later. Idempotent.
+  // Sends the queued spans within `stop_timeout`, and drops later ones. Idempotent.
   void Stop();
 
  private:
@@ -58,10 +57,10 @@ class SpanExporter final : public SpanSink {
   };
 
   void Run();
-  // Empty: the end.
+  // Returns an empty batch when the exporter has stopped.
   std::vector<EndedSpans> NextBatch();
   void Send(const std::vector<EndedSpans>& batch);
-  // Of one call, which Stop may cut short meanwhile. Begin() returns the timeout for the RPC.
+  // Register and unregister an export RPC, so that Stop can cancel it. Begin returns its timeout.
   Duration Begin(grpc::ClientContext* context);
   void End();
   void Drop(size_t spans);
@@ -74,13 +73,14 @@ class SpanExporter final : public SpanSink {
   CondVar changed_;
   std::deque<Queued> queue_ ABSL_GUARDED_BY(mutex_);
   int64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  TimePoint send_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();  // what is queued, at the latest
+  // Deadline for sending the queued spans.
+  TimePoint send_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   grpc::ClientContext* running_ ABSL_GUARDED_BY(mutex_) = nullptr;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   TimePoint stop_at_ ABSL_GUARDED_BY(mutex_);
 
-  std::atomic<uint64_t> untold_{0};  // dropped since the last line of the log
-  TimePoint next_line_;              // the thread's
+  std::atomic<uint64_t> untold_{0};  // Spans dropped since the last log line.
+  TimePoint next_line_;              // Used only by the export thread.
   grpc::CompletionQueue completions_;
   Notification ended_;
   std::thread thread_;

@@ -1,10 +1,9 @@
 #pragma once
-// Tracer: decides which calls are traced, begins their traces, and has them sent to the collector
-// of --distributed-tracing-address. There is one if --enable-distributed-tracing is set.
+// Tracer samples RPCs, starts their traces and exports them to the collector at
+// --distributed-tracing-address. It exists only if --enable-distributed-tracing is set.
 //
-// A call has a span of its own, with the name and attributes that etcd's have; below it, one for
-// the operation, as etcd's (operation_spans.h); and below that, one for each stage that this server
-// brings it through.
+// Each RPC has a root span with etcd's name and attributes. Its child is the operation's span, as
+// in etcd (operation_spans.h), which in turn has one child per pipeline stage.
 //
 // Thread-safe. Follows etcd server/embed/config_tracing.go and
 // go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc.
@@ -24,10 +23,11 @@ class Tracer {
  public:
   explicit Tracer(const server::Tracing& settings);
 
-  // The trace of a call that begins; null: it is not sampled. `path`: "/etcdserverpb.KV/Put".
+  // Starts the trace of an RPC, or returns null if it is not sampled. `path` is of the form
+  // "/etcdserverpb.KV/Put".
   std::unique_ptr<CallTrace> Begin(const CallContext& context, std::string_view path,
                                    bool is_stream);
-  // Sends what there is, for a short time at most.
+  // Exports the remaining spans, with a short timeout.
   void Stop() { exporter_.Stop(); }
 
  private:
