@@ -1,4 +1,4 @@
-# Errors, and members as the wire shows them; apart because peer/ needs no more of this folder.
+# Errors and the wire form of members. A separate library, because peer/ needs nothing else here.
 kvorum_library(kvorum_server_member
   SOURCES
     damage.cc
@@ -7,7 +7,7 @@ kvorum_library(kvorum_server_member
     membership/member.cc
   DEPS
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
-# One member: the stages between the api and raft, wal and mvcc. server.h first.
+# One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
 kvorum_library(kvorum_server
   SOURCES
     alarm/alarm_store.cc

@@ -1,6 +1,6 @@
 #pragma once
-// The settings of one member at its start: the outcome of flags, environment and defaults, already
-// validated (server/flags/flags.h does that). Names and defaults are etcd's (etcd
+// The startup configuration of one member, built from flags, environment variables and defaults and
+// already validated by server/flags/flags.h. Names and defaults are etcd's (etcd
 // server/embed/config.go).
 
 #include <algorithm>
@@ -15,52 +15,52 @@ namespace kvorum::server {
 
 inline constexpr int64_t kDefaultQuotaBytes = 2147483648;  // 2 GiB
 
-// Of the raft log, what may pile up where; no flags, but smaller in tests.
+// Size limits of the Raft log. They have no flags; tests lower them.
 struct LogBounds {
-  // Of applied entries kept in memory for followers that lag; what they need beyond, they are sent
-  // from the disk.
+  // Applied entries kept in memory for lagging followers. Older entries are read from the WAL.
   uint64_t memory_bytes = 64 << 20;
-  // Of applied entries kept on disk for them, however few. No more than a database may have by
-  // default: beyond that the snapshot is the shorter way.
+  // Applied entries kept on disk for lagging followers, regardless of their number. The limit
+  // equals the default quota, because beyond it a snapshot is the smaller transfer.
   uint64_t catchup_bytes = uint64_t{2} << 30;
-  // Applied since the last snapshot of our own: then the next is due, however few entries there
-  // are, since a start reads and holds all that is behind it.
+  // A local snapshot is taken after this many bytes are applied, regardless of the number of
+  // entries, because a restart loads all entries after the last snapshot into memory.
   uint64_t snapshot_bytes = 256 << 20;
-  // Payload a leader takes before it is applied: more than the log's queue and a second of any
-  // disk, little to a machine. Own proposals wait beyond that, forwarded ones are dropped. A
-  // follower holds about as much, and takes no more entries before some are applied.
+  // Payload that a leader accepts but has not yet applied. The limit exceeds the WAL queue plus one
+  // second of disk writes, yet is small for a host. Beyond it, local proposals wait and forwarded
+  // ones are dropped. A follower holds about as much, and then accepts no more entries until it has
+  // applied some.
   uint64_t uncommitted_bytes = 256 << 20;
-  // Payload on its way to one follower: so what its stream's queue holds is never dropped for want
-  // of room, even with all that stands around the payload of small entries.
+  // Payload in flight to one follower. The limit keeps the peer stream's queue from overflowing,
+  // even with the per-entry overhead of small entries.
   uint64_t inflight_bytes = 16 << 20;
-  // Of one file of the log, as etcd's; what is not needed goes by whole files.
+  // Size of a WAL segment, as in etcd. The WAL is purged in whole segments.
   uint64_t segment_bytes = 64'000'000;
 };
 
-// One of --feature-gates.
+// One entry of --feature-gates.
 struct Feature {
   std::string name;
   std::string stage;  // "ALPHA" or "BETA"
   bool enabled = false;
 };
 
-// Of --enable-distributed-tracing and the flags --distributed-tracing-*.
+// The values of --enable-distributed-tracing and --distributed-tracing-*.
 struct Tracing {
   bool enabled = false;
-  std::string address = "localhost:4317";  // the collector's
+  std::string address = "localhost:4317";  // Address of the collector.
   std::string service_name = "etcd";
-  std::string instance_id;           // empty: none
-  uint32_t sampled_per_million = 0;  // of the calls whose client has not decided
+  std::string instance_id;           // Omitted if empty.
+  uint32_t sampled_per_million = 0;  // Applies to RPCs whose client made no sampling decision.
 };
 
 struct Config {
   std::string name = "default";
-  std::string data_dir;  // empty: "<name>.etcd"
-  std::string wal_dir;   // of the raft log alone; empty: below data_dir
+  std::string data_dir;  // Empty means "<name>.etcd".
+  std::string wal_dir;   // Dedicated WAL directory. If empty, the WAL is under data_dir.
   std::vector<std::string> listen_peer_urls = {"http://localhost:2380"};
   std::vector<std::string> listen_client_urls = {"http://localhost:2379"};
   std::vector<std::string> listen_metrics_urls;
-  // HTTP for clients, which then is not served on listen_client_urls; empty: there, beside gRPC.
+  // If set, client HTTP is served only here. If empty, it shares listen_client_urls with gRPC.
   std::vector<std::string> listen_client_http_urls;
   bool socket_reuse_port = false;
   std::vector<std::string> initial_advertise_peer_urls = {"http://localhost:2380"};
@@ -68,18 +68,18 @@ struct Config {
   std::string initial_cluster = "default=http://localhost:2380";
   std::string initial_cluster_state = "new";  // or "existing"
   std::string initial_cluster_token = "etcd-cluster";
-  // See server/bootstrap/force_new_cluster.h; without effect on a member without log.
+  // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.
   bool force_new_cluster = false;
-  // For main, which then puts the member on UnsyncedEnv().
+  // If set, main runs the member on UnsyncedEnv().
   bool unsafe_no_fsync = false;
 
   int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota
   uint64_t snapshot_count = 10000;
   uint64_t snapshot_catchup_entries = 5000;
   LogBounds log_bounds;
-  size_t max_snapshots = 5;  // files kept; 0: all
+  size_t max_snapshots = 5;  // Number of files kept; 0 keeps all.
   size_t max_wals = 5;
-  // How long a connection between members may make no progress; at least 5 s.
+  // Timeout for a peer connection that makes no progress. At least 5 s.
   Duration raft_timeout = std::chrono::seconds(5);
   uint32_t max_txn_ops = 128;
   uint32_t max_request_bytes = 1572864;
@@ -88,7 +88,7 @@ struct Config {
   uint32_t election_timeout_ms = 1000;
   bool strict_reconfig_check = true;
   bool pre_vote = true;
-  // Whether a member of several moves its first election nearer once it has found the others.
+  // If set, a starting member fast-forwards its election ticks once it has connected to its peers.
   bool initial_election_tick_advance = true;
   int64_t max_learners = 1;
   uint64_t bootstrap_defrag_threshold_bytes = 0;  // 0: no defragmentation at start
@@ -101,29 +101,30 @@ struct Config {
   std::string auto_compaction_retention = "0";    // not validated yet
 
   std::string auth_token = "simple";                  // for TokenProvider::New
-  Duration auth_token_ttl = std::chrono::minutes(5);  // of a simple token that is not used
+  Duration auth_token_ttl = std::chrono::minutes(5);  // Idle lifetime of a simple token.
   int bcrypt_cost = 10;                               // within the bounds of server/auth/password.h
 
   // See server/jobs/compaction_runner.h.
   size_t compaction_batch_limit = 0;
   Duration compaction_sleep_interval = Duration::zero();
 
-  // Between two comparisons of all members' hashes; 0: none.
+  // Interval between comparisons of all members' hashes. 0 disables them.
   Duration corrupt_check_time = Duration::zero();
-  Duration compact_hash_check_time = std::chrono::minutes(1);  // positive; with its feature
+  // Positive. Used only if compact_hash_check is set.
+  Duration compact_hash_check_time = std::chrono::minutes(1);
 
-  // Between two looks whether a downgrade has reached its end; not positive: none.
+  // Interval between checks for a completed downgrade. Zero or less disables them.
   Duration downgrade_check_time = std::chrono::seconds(5);
 
-  // Of the process (base/memory_limit.h); 0: no limit.
+  // Memory limit of the process (base/memory_limit.h). 0 means unlimited.
   int64_t memory_limit_bytes = 0;
-  // Keeps the process in memory (main/memory_lock.h).
+  // Locks the process's pages in RAM (main/memory_lock.h).
   bool memory_mlock = false;
-  // A stop leaves etcd's database, too (bootstrap/etcd_files.h).
+  // If set, shutdown also writes etcd's bbolt file (bootstrap/etcd_files.h).
   bool snap_db_on_stop = false;
 
-  std::vector<Feature> features;  // all of --feature-gates, to be shown
-  // The same by etcd's names.
+  std::vector<Feature> features;  // All feature gates, for reporting.
+  // The individual feature gates, by etcd's names.
   bool compact_hash_check = false;
   bool fast_lease_keep_alive = true;
   bool initial_corrupt_check = false;
@@ -131,22 +132,24 @@ struct Config {
   bool lease_checkpoint_persist = false;  // only with lease_checkpoint
   bool priority_request = false;
   bool set_member_local_addr = false;
-  std::string member_local_address;  // what that gate found; empty: the system's choice
+  // Source address chosen by set_member_local_addr. If empty, the OS chooses.
+  std::string member_local_address;
   bool stop_grpc_service_on_defrag = false;
 
-  // Of https and unixs URLs: of clients and metrics, and between members.
+  // TLS options for https and unixs URLs: one for the client and metrics ports, one for peers.
   tls::Options client_tls;
   tls::Options peer_tls;
-  // Without certificates above, the member makes them (main/auto_tls.h).
+  // If set and no certificate is configured, the member generates a self-signed one
+  // (main/auto_tls.h).
   bool client_auto_tls = false;
   bool peer_auto_tls = false;
   uint32_t self_signed_cert_validity_years = 1;
 
   std::vector<std::string> cors = {"*"};            // origins; "*": all
   std::vector<std::string> host_whitelist = {"*"};  // empty or "*": all
-  bool extensive_metrics = false;                   // with durations of calls
+  bool extensive_metrics = false;                   // Adds RPC latency histograms.
 
-  // Of client connections, see api/api.h.
+  // Settings of client connections; see api/api.h.
   Duration grpc_keepalive_min_time = std::chrono::seconds(5);
   Duration grpc_keepalive_interval = std::chrono::hours(2);
   Duration grpc_keepalive_timeout = std::chrono::seconds(20);
@@ -158,15 +161,15 @@ struct Config {
   std::vector<std::string> log_outputs = {"default"};
   std::string logger = "zap";
 
-  // The bound of one use of memory, which is `bytes` where there is no limit for all, and else at
-  // most one of so many `parts` of it.
+  // Returns the memory budget of one component: `bytes`, capped at 1/`parts` of the process's
+  // memory limit if there is one.
   template <typename Int>
   Int MemoryFor(Int bytes, int parts) const {
     return memory_limit_bytes == 0 ? bytes
                                    : std::min(bytes, static_cast<Int>(memory_limit_bytes / parts));
   }
   uint64_t election_ticks() const { return election_timeout_ms / heartbeat_interval_ms; }
-  // 5 s plus two election timeouts: how long the server itself waits for a request.
+  // Returns the server-side request timeout: 5 s plus two election timeouts.
   Duration request_timeout() const {
     return std::chrono::seconds(5) + 2 * std::chrono::milliseconds(election_timeout_ms);
   }

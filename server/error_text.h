@@ -1,6 +1,6 @@
 #pragma once
-// Errors as etcd's members write them to their logs and to each other, which is not always what
-// clients are told (api/errors.cc).
+// Error texts that etcd members write to their server logs and send to peers. Clients sometimes
+// receive different texts (api/errors.cc).
 
 #include <string_view>
 
@@ -8,7 +8,8 @@
 
 namespace kvorum::server {
 
-// Of errors that come up there; any other is an "internal error".
+// Returns etcd's text for `error`, or "etcdserver: internal error" if the error is not one that is
+// logged or sent to peers.
 std::string_view TextOf(Error error);
 
 }  // namespace kvorum::server

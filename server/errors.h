@@ -1,13 +1,13 @@
 #pragma once
-// Every failure a client can be told about, by etcd's name (etcd api/v3rpc/rpctypes/error.go). The
-// server and its modules speak in these. Clients get their gRPC code and text from api/errors.cc,
-// logs and other members theirs from error_text.h.
+// All errors that can be reported to a client, by etcd's names (etcd api/v3rpc/rpctypes/error.go).
+// The server and its modules return these values. api/errors.cc maps them to gRPC codes and texts
+// for clients, and error_text.h to texts for the server log and for peers.
 
 namespace kvorum::server {
 
 enum class Error {
   kOk = 0,
-  // Shape of a request.
+  // Request validation.
   kEmptyKey,
   kKeyNotFound,
   kValueProvided,
@@ -47,12 +47,12 @@ enum class Error {
   kInvalidAuthToken,
   kAuthOldRevision,
   kInvalidAuthManagement,
-  kTokenVerifyOnly,  // this member has the key that reads tokens, but not the one that signs them
+  kTokenVerifyOnly,  // This member has the key to verify tokens, but not the key to sign them.
   // Membership.
   kMemberExists,
   kPeerUrlExists,
   kMemberNotEnoughStarted,
-  kMemberOnLoopback,  // a second voter elsewhere could not reach the first one
+  kMemberOnLoopback,  // A second voter on another host could not reach the first.
   kMemberBadUrls,
   kMemberNotFound,
   kMemberNotLearner,
@@ -61,7 +61,7 @@ enum class Error {
   kClusterIdMismatch,
   kNotSupportedForLearner,
   kBadLeaderTransferee,
-  // Flow.
+  // Overload, leadership, timeouts and cancellation.
   kRequestTooLarge,
   kTooManyRequests,
   kNoLeader,
@@ -75,15 +75,15 @@ enum class Error {
   kTimeoutWaitAppliedIndex,
   kTimeoutLeaderTransfer,
   kUnhealthy,
-  kCanceled,          // the client went away while its write was under way
-  kContextCanceled,   // the client went away while waiting for a read
-  kDeadlineExceeded,  // the client's deadline passed
+  kCanceled,          // The client cancelled while its write was in progress.
+  kContextCanceled,   // The client cancelled while waiting for a read.
+  kDeadlineExceeded,  // The client's deadline passed.
   kProposalDropped,
-  // A function that this build refuses: answered Unimplemented, never half done.
+  // This build does not support the operation. It fails with Unimplemented and has no effect.
   kUnimplemented,
-  kDiskFull,    // no room to rewrite a file of the store
-  kRebuilding,  // the store gives way to one that the leader has sent, and cannot be read
-  // A bug or a broken disk seen by one request only.
+  kDiskFull,    // There is not enough disk space to rewrite a store file.
+  kRebuilding,  // The store is unreadable while a snapshot from the leader replaces it.
+  // A bug or disk error that affects only one request.
   kInternal,
 };
 

@@ -19,7 +19,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr size_t kRaftThread = 2;  // in the order of their start
+constexpr size_t kRaftThread = 2;  // Index in threads_.
 
 void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
   const log::Level level = trace_level == raft::TraceLevel::kDebug  ? log::Level::kDebug
@@ -48,7 +48,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   options.tick_interval = std::chrono::milliseconds(config.heartbeat_interval_ms);
   options.election_timeout_ticks = raft.election_timeout_ticks;
   options.catchup_entries = config.snapshot_catchup_entries;
-  // An operator who wants snapshots more often wants the log to be that short, too.
+  // A low --snapshot-count also shortens the in-memory Raft log.
   options.compact_every = std::min(RaftLoop::kCompactEvery, config.snapshot_count);
   options.log_bounds = config.log_bounds;
   return options;
@@ -56,7 +56,7 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
 
 }  // namespace
 
-// ---- Life ---------------------------------------------------------------------------------------
+// ---- Lifecycle ----------------------------------------------------------------------------------
 
 StatusOr<std::unique_ptr<Server>> Server::Open(const Config& config, const Dependencies& deps) {
   return EtcdServer::OpenStepped(config, deps);
@@ -120,7 +120,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                   .bytes_since_last = recovered.log_bytes},
                  state_->store(), state_->membership(),
                  [this](WalStage::LocalSnapshot own) {
-                   // Neither needed by the store nor by a follower.
+                   // Releases only WAL segments that neither the store nor a follower needs.
                    own.release_to = std::min(own.release_to, raft_.first_index());
                    downgrade_files_.Take(std::move(own));
                  }),
@@ -301,14 +301,16 @@ RaftLoop::Output EtcdServer::RaftOutput() {
   return {
       .append =
           [this](WalStage::Append append, Wakeup wakeup) {
-            // Among several members a stand-in made puts under load dearer.
+            // Only a sole voter writes the WAL inline. With several voters, doing so raised the
+            // cost of puts under load.
             const bool sole = raft_.sole_voter_read_point().has_value();
             wal_.Push(std::move(append), sole ? wakeup : Wakeup::kNow);
           },
       .log_congested = [this] { return wal_.congested(); },
       .apply =
           [this](std::vector<LogEntry> entries) {
-            // Other voters would wait for this member's log while its thread applies an entry.
+            // Only a sole voter applies inline. Otherwise the other voters would wait for this
+            // member's Raft log while its thread applies an entry.
             const bool sole = raft_.sole_voter_read_point().has_value();
             apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
           },
@@ -363,7 +365,7 @@ bool EtcdServer::Step() {
 }
 
 void EtcdServer::Start() {
-  StartPeers();  // before the first change of the configuration is applied
+  StartPeers();  // Must precede the first applied configuration change.
   read_pool_.Start();
   const auto start = [this](Stage& stage, const char* name) {
     threads_.push_back(std::make_unique<StageThread>(stage, name));
@@ -378,7 +380,7 @@ void EtcdServer::Start() {
   start(log_reads_, "log-reads");
 }
 
-// The voter that has been reachable for longest; nothing if none is.
+// Returns the voter that has been connected the longest, or nullopt if none is connected.
 std::optional<MemberId> EtcdServer::LongestConnectedVoter() const {
   std::optional<TimePoint> oldest;
   std::optional<MemberId> found;
@@ -409,7 +411,7 @@ void EtcdServer::TransferLeadership() {
   }
   const std::optional<MemberId> target = LongestConnectedVoter();
   Error error = target ? Error::kOk : Error::kUnhealthy;
-  if (target && !threads_.empty()) {  // else nobody would step the stages meanwhile
+  if (target && !threads_.empty()) {  // Without threads, waiting would block the stages.
     absl::Notification done;
     transfers_.Begin(*target, deps_.clock->Now() + config_.request_timeout(),
                      NewOwnWait([&](Error outcome) {
@@ -429,19 +431,19 @@ void EtcdServer::Stop() {
   EndCalls();
   peers_.Stop();
   wal_.StopWaitingForSpace();
-  // In the order of the pipeline, so that each finds all that the one before it has made.
+  // Stops the threads in pipeline order, so that each stage drains its predecessor's output.
   for (size_t i = 0; i < threads_.size(); ++i) {
     threads_[i]->Stop();
     if (i == kRaftThread) raft_.Close();
   }
   threads_.clear();
   read_pool_.Stop();
-  state_->lessor().Demote();  // ends renewals that wait for a revocation
-  // Spares the next start the replay; the log has it all anyway.
+  state_->lessor().Demote();  // Fails renewals that wait for a revocation.
+  // The flush only saves the next start a WAL replay; the data is already durable.
   const Status flushed = state_->store()->backend().Flush();
   if (!flushed.ok()) LOG_WARN("failed to flush the store", {"error", flushed});
   wal_.Close();
-  // Last, as it may take long: a kill on the way costs nothing but the file.
+  // This comes last because it can be slow. A kill during it loses only that file.
   if (config_.snap_db_on_stop) LeaveEtcdDatabase();
 }
 

@@ -1,8 +1,10 @@
 #pragma once
-// EtcdServer: the one implementation of Server. It owns the stages, connects their inputs and
-// outputs, and answers what needs no stage. Read the constructor for the wiring, Step for how a
-// test drives a whole member on one thread, Stop for the order of the end (etcd_server.cc);
-// etcd_server_jobs.cc has what it does by itself, etcd_server_calls.cc what it answers.
+// EtcdServer is the only implementation of Server. It owns the pipeline stages, connects their
+// inputs and outputs, and serves the requests that need no stage.
+//
+// In etcd_server.cc, the constructor shows the wiring, Step shows how a test drives a member on one
+// thread, and Stop shows the shutdown order. etcd_server_jobs.cc contains the background jobs and
+// etcd_server_calls.cc the request handlers.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -47,22 +49,23 @@ namespace kvorum::server {
 
 class EtcdServer final : public Server {
  public:
-  // As Server::Open, for those who step the stages themselves.
+  // Like Server::Open, for callers that step the stages themselves.
   static StatusOr<std::unique_ptr<EtcdServer>> OpenStepped(const Config& config,
                                                            const Dependencies& deps);
-  // Without Stop() this is what a crash leaves behind: nothing is synced or flushed.
+  // If the stages are stepped and Stop() was not called, nothing is synced or flushed, as in a
+  // crash. If Start() was called, the destructor calls Stop().
   ~EtcdServer() override;
 
-  // Instead of Start(): steps every stage once; false if none had anything to do. Time passes on
-  // `deps.clock` only.
+  // Steps every stage once, as an alternative to Start(). Returns false if no stage had work. Time
+  // advances only through `deps.clock`.
   bool Step();
-  // One of them, by number.
+  // StepStage steps a single stage, identified by a number below kStages.
   static constexpr size_t kStages = 7;
   static constexpr size_t kWalStage = 2;
   bool StepStage(size_t stage);
-  // Lets the other members in; part of Start().
+  // Starts serving peers. Start() calls this.
   void StartPeers() { peers_.Start(); }
-  // Whether the member's attributes are applied; WaitReady without waiting.
+  // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.
   bool ready() const { return publisher_.ready(); }
   ReplicatedState& state() { return *state_; }
 
@@ -140,7 +143,7 @@ class EtcdServer final : public Server {
   void CollectMetrics(metrics::Samples* samples) override;
 
  private:
-  // The watch stage in the form of the others.
+  // Adapts WatchableStore to the Stage interface.
   class WatchShell : public Stage {
    public:
     WatchShell(mvcc::WatchableStore& watches, const Clock& clock)
@@ -153,7 +156,7 @@ class EtcdServer final : public Server {
     const Clock& clock_;
   };
 
-  // `fresh`: there was no log before.
+  // Recovers or creates the data directory. Sets `*fresh` if no WAL existed.
   static StatusOr<std::unique_ptr<EtcdServer>> Recover(const Config& config,
                                                        const Dependencies& deps, bool* fresh);
   EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
@@ -166,27 +169,25 @@ class EtcdServer final : public Server {
   void AddJobs();
   void CollectIdentity(metrics::Samples* samples);
   void AddAutoCompaction();
-  // Tells everybody who waits that the server stops.
+  // Fails all pending requests with kStopped.
   void EndCalls();
   void OnTermStarted(Term term);
-  // Puts the store of a snapshot from the leader in the place of the present one; see
-  // StoreExchange.
+  // Replaces the current store with a snapshot from the leader; see StoreExchange.
   Status Install(const raft::Snapshot& snapshot);
-  // This member was removed from the cluster.
+  // Called when this member has been removed from the cluster.
   void OnRemoved();
   std::optional<MemberId> LongestConnectedVoter() const;
-  // Of --snap-db-on-stop.
+  // Writes the bbolt file for --snap-db-on-stop.
   void LeaveEtcdDatabase();
-  // Hands the leadership over, if there is another voter to take it; blocks until it has.
+  // Transfers leadership to another voter, if there is one. Blocks until the transfer finishes.
   void TransferLeadership();
-  // A member of several does not wait a whole election timeout when it starts. `until`: the end of
-  // its start, not set at first.
+  // Fast-forwards election ticks so that a starting member does not wait a full election timeout.
+  // `*until` is the end of the startup window; the first call sets it.
   TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
   TimePoint PurgeFiles(TimePoint now);
   TimePoint FlushStore(TimePoint now);
   void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
-  // A fault of the disk met by one read: the store is not to be trusted any more, or the read
-  // failed.
+  // Handles a failed read of the store. Exits if the store is damaged, else returns kInternal.
   Error OnReadFault(const Status& status);
 
   // Constant after construction.
@@ -194,13 +195,13 @@ class EtcdServer final : public Server {
   const Dependencies deps_;
   const mvcc::StoreIdentity identity_;
 
-  // Synchronise themselves; the stages refer to them.
+  // These are thread-safe and shared by the stages.
   const std::unique_ptr<ReplicatedState> state_;
   RequestIdGenerator request_ids_;
   WaitList wait_list_;
   ReadIndexQueue read_index_;
 
-  // Stages, and what they alone use.
+  // The stages, and objects that only they use.
   WalStage wal_;
   LogReadStage log_reads_;
   RaftLoop raft_;
@@ -211,9 +212,9 @@ class EtcdServer final : public Server {
   JobStage timers_;
   JobStage maintenance_;
 
-  // Calls on top of them, and jobs.
+  // Request handlers and background jobs, which build on the stages.
   DiskRoom room_;
-  Job* flush_job_ = nullptr;  // FlushStore; maintenance has it
+  Job* flush_job_ = nullptr;  // Runs FlushStore. Owned by maintenance_.
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;
@@ -231,7 +232,8 @@ class EtcdServer final : public Server {
   ReadPool read_pool_;
 
   std::atomic<bool> stopped_ = false;
-  std::vector<std::unique_ptr<StageThread>> threads_;  // in the order of Stop; none if stepped
+  // In shutdown order. Empty if the stages are stepped.
+  std::vector<std::unique_ptr<StageThread>> threads_;
 };
 
 }  // namespace kvorum::server

@@ -1,4 +1,4 @@
-// EtcdServer's answers to calls: what goes to a stage, and what needs none.
+// EtcdServer's request handlers, which either forward a request to a stage or serve it directly.
 
 #include <algorithm>
 #include <utility>
@@ -173,7 +173,7 @@ std::vector<etcdserverpb::AlarmMember> EtcdServer::Alarms() {
 
 namespace {
 
-// As Protobuf's text form has it: what is zero is left out.
+// Formats `alarm` like protobuf's text format, which omits a zero member ID.
 std::string DescribeAlarm(const etcdserverpb::AlarmMember& alarm) {
   const std::string member =
       alarm.memberid() == 0 ? "" : StrCat("memberID:", alarm.memberid(), " ");

@@ -1,5 +1,5 @@
-// A member's work of its own accord: the jobs on its timers and in its maintenance, and what
-// follows from a new leader, a received snapshot or its own removal.
+// EtcdServer's background work: timer and maintenance jobs, and the handling of a new leader, a
+// received snapshot and this member's removal.
 
 #include <memory>
 #include <utility>
@@ -17,14 +17,14 @@ namespace kvorum::server {
 namespace {
 
 constexpr Duration kPurgeInterval = std::chrono::seconds(30);
-// So that a restart has little to apply again, however slowly a snapshot's count is reached.
+// Periodic flushes keep the WAL replay short even if snapshots are rare.
 constexpr Duration kFlushInterval = std::chrono::seconds(30);
-// Cached rows that nobody reads stay for up to twice that. The allocator keeps their pages for ten
-// seconds more, and the memory of a list is to be back within thirty.
+// Unread cached records are evicted within twice this interval. The allocator keeps their pages for
+// another 10 s, and the goal is to return the memory of a range read within 30 s.
 constexpr Duration kForgetInterval = std::chrono::seconds(7);
 constexpr Duration kExpireInterval = std::chrono::seconds(1);
 constexpr Duration kRemovedGrace = std::chrono::seconds(1);
-// When a member starts, for how long and how often it looks for the others.
+// How long and how often a starting member checks for connected peers.
 constexpr Duration kAdvanceWindow = std::chrono::seconds(5);
 constexpr Duration kAdvancePoll = std::chrono::milliseconds(50);
 
@@ -47,7 +47,7 @@ void EtcdServer::AddJobs() {
   timers_.Add(delayed_);
   timers_.Add(lease_scheduler_);
   timers_.Add(transfers_);
-  // Otherwise the raft loop does it.
+  // While the raft loop is active, it expires the reads itself.
   timers_.Add([this](TimePoint now) {
     if (!raft_.active(now)) read_index_.Expire(now);
     return now + kExpireInterval;
@@ -70,7 +70,7 @@ void EtcdServer::AddJobs() {
 void EtcdServer::AddAutoCompaction() {
   const auto retention =
       ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
-  CHECK(retention.ok()) << retention.status();  // OpenStepped has looked
+  CHECK(retention.ok()) << retention.status();  // Already validated by OpenStepped.
   auto compactor = AutoCompactor::New(
       *retention, {.revision = [this] { return state_->store()->current_revision(); },
                    .leads = [this] { return raft_.is_leader(); },
@@ -83,14 +83,14 @@ void EtcdServer::AddAutoCompaction() {
   if (compactor != nullptr) timers_.Add(std::move(compactor));
 }
 
-// Only now has a new leader everything its predecessors committed, so only now does it know all
-// leases.
+// A new leader knows all leases only at this point, when it has applied everything that its
+// predecessors committed.
 void EtcdServer::OnTermStarted(Term term) {
   if (!raft_.is_leader() || raft_.term() != term) return;
   state_->lessor().Promote(std::chrono::milliseconds(config_.election_timeout_ms));
-  // The loop may have lost the leadership meanwhile, and its demotion come first.
+  // The raft loop may have lost leadership meanwhile, and its Demote may have run before Promote.
   if (!raft_.is_leader()) state_->lessor().Demote();
-  lease_scheduler_.RunSoon();  // which spreads expiries, if there are many leases
+  lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
   versions_.RunSoon();
 }
 
@@ -118,19 +118,19 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   return installed;
 }
 
-// The others get time to hear that the change was applied here.
+// Exits after a grace period, so that peers can learn that the change was applied here.
 void EtcdServer::OnRemoved() {
   LOG_WARN("server error", {"error", "the member has been permanently removed from the cluster"});
   LOG_WARN("data-dir used by this member must be removed");
   delayed_.After(kRemovedGrace, [this] {
-    if (delayed_.closed()) return;  // it stops already
+    if (delayed_.closed()) return;  // The server is already stopping.
     publisher_.Stop();
     if (deps_.on_end) deps_.on_end();
   });
 }
 
-// Members that start together would otherwise be without a leader for longer than need be; but one
-// alone, or one of two, would only disturb.
+// Shortens the leaderless period of members that start together. A member with fewer than two
+// connected peers does not fast-forward, because its election would only be disruptive.
 TimePoint EtcdServer::AdvanceTicks(TimePoint now, TimePoint* until) {
   if (deps_.peers == nullptr || !config_.initial_election_tick_advance) return TimePoint::max();
   if (*until == TimePoint()) *until = now + kAdvanceWindow;
@@ -162,7 +162,7 @@ TimePoint EtcdServer::PurgeFiles(TimePoint now) {
   };
   report(wal::PurgeSegments(env, paths.wal, config_.max_wals));
   report(wal::snap::PurgeSnapFiles(env, paths.snap, config_.max_snapshots));
-  // Databases that raft had no use for, once the store is ahead of them and durable.
+  // Removes received snapshot files that Raft did not use, once the flushed store covers them.
   const StatusOr<Index> flushed = state_->store()->backend().FlushedIndex();
   if (flushed.ok()) {
     const Status removed = wal::snap::RemoveSnapDbs(

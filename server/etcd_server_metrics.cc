@@ -1,5 +1,5 @@
-// A member's own metrics at each scrape; see Server::CollectMetrics. Names, texts and values are
-// those of etcd's collectors all over server/etcdserver and server/storage/mvcc.
+// Collects a member's metrics at each scrape; see Server::CollectMetrics. Names, help texts and
+// values follow etcd's collectors in server/etcdserver and server/storage/mvcc.
 
 #include <algorithm>
 
@@ -16,14 +16,14 @@ double Number(int64_t value) { return static_cast<double>(value); }
 double Number(Index value) { return static_cast<double>(value.value()); }
 double Number(Revision value) { return static_cast<double>(value.value()); }
 
-// "3.7" of "3.7.0".
+// Returns "3.7" for "3.7.0".
 std::string MajorMinor(const std::string& version) { return version.substr(0, version.rfind('.')); }
 
 void CollectStore(const mvcc::Store& store, metrics::Samples* samples) {
   samples->AddGauge("etcd_mvcc_db_total_size_in_bytes",
                     "Total size of the underlying database physically allocated in bytes.",
                     Number(store.size_bytes()));
-  // The name up to etcd 3.3, which Grafana's dashboard 3070 asks for.
+  // This is the name used up to etcd 3.3, which Grafana dashboard 3070 queries.
   samples->AddGauge("etcd_debugging_mvcc_db_total_size_in_bytes",
                     "As etcd_mvcc_db_total_size_in_bytes.", Number(store.size_bytes()));
   samples->AddGauge("etcd_mvcc_db_total_size_in_use_in_bytes",
@@ -92,7 +92,7 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   const std::shared_ptr<mvcc::Store> store = state_->store().Get();
   CollectStore(*store, samples);
   CollectWatches(state_->watches(), samples);
-  // The one behind is read first, or it might seem to be ahead.
+  // Reads the trailing index first, so that it cannot appear to be ahead.
   const Index applied = apply_.applied();
   samples->AddGauge("kvorum_apply_queue_length", "Committed entries that wait to be applied.",
                     Number(raft_.committed()) - Number(applied));

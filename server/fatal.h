@@ -1,6 +1,7 @@
 #pragma once
-// Fatal(): the end of the process by decision, not by a bug: a write of the log failed, the store
-// is damaged, an entry cannot be applied. Going on would break a promise given to clients or peers.
+// Fatal() exits deliberately on an unrecoverable error that is not a bug, such as a failed WAL
+// write, a damaged store or an entry that cannot be applied. Continuing would break a guarantee to
+// clients or peers.
 //
 //   Fatal("failed to sync the raft log", {{"error", status}});
 
@@ -11,13 +12,14 @@
 
 namespace kvorum::server {
 
-// Writes the line at level fatal and ends the process at once, with exit code 1: nothing more is
-// written or answered, as in a crash, but there is no core to look into either. Any thread.
+// Logs `msg` at level fatal and exits immediately with code 1. As in a crash, no further data is
+// written and no response is sent, but there is no core dump. Thread-safe.
 [[noreturn]] void Fatal(std::string_view msg, log::Fields fields,
                         const log::Location& where = log::Location::Current());
 
-// Takes the place of the process's end in a simulated member; it must not return, so it throws. An
-// empty one restores the end. For tests that run stages on their own thread only.
+// Makes Fatal call `handler` instead of exiting, for a simulated member. The handler must throw
+// rather than return. An empty handler restores the default. Only for tests that step the stages on
+// their own thread.
 void SetFatalHandlerForTest(std::function<void(std::string_view msg)> handler);
 
 }  // namespace kvorum::server

@@ -18,7 +18,7 @@ constexpr std::array<const char*, kOperations> kNames = {
     "Alarm",      "ClusterVersionSet", "ClusterMemberAttrSet",
     "unknown"};
 
-// Histograms of one name by operation and outcome, each made when it is first needed.
+// A histogram family labelled by operation and outcome. Each histogram is created on first use.
 class ByOperation {
  public:
   using Make = metrics::Histogram& (*)(const char* operation, const char* success);
@@ -104,9 +104,9 @@ void CountRange(bool success, Duration took) {
   ranges.Observe(Operation::kRange, success, took);
 }
 
-// Metrics of etcd that nothing here can ever change: of parts that its server links but does not
-// run any more, and of phases that its database file has and ours has not. Dashboards, alerts and
-// etcd's own tests expect to find the names, and zero is the truth.
+// The following etcd metrics are always zero here. They belong to components that etcd links but no
+// longer runs, or to bbolt commit phases that RocksDB lacks. Dashboards, alerts and etcd's tests
+// expect the names to exist.
 
 namespace {
 
@@ -118,7 +118,7 @@ void AddGauge(const char* name, const char* help) { metrics::Default().AddGauge(
 
 void AddCounter(const char* name, const char* help) { metrics::Default().AddCounter(name, help); }
 
-// The store of etcd's second version, and its gRPC proxy.
+// Registers the metrics of etcd's v2 store and gRPC proxy.
 void AddRetired() {
   AddCounter("etcd_debugging_store_expires_total", "Total number of expired keys.");
   AddCounter("etcd_debugging_store_watch_requests_total",
@@ -132,7 +132,7 @@ void AddRetired() {
            "Total number of current watchers coalescing");
 }
 
-// A commit of ours is one write, and that is measured (mvcc/store.cc).
+// A kvorum commit is a single write without phases. mvcc/store.cc measures it.
 void AddPhasesOfCommit() {
   AddSeconds("etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
              "The latency distributions of commit.rebalance called by bboltdb backend.", .001, 14);

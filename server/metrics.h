@@ -42,18 +42,18 @@ inline metrics::Counter& leases_revoked_total = metrics::Default().AddCounter(
     "etcd_debugging_lease_revoked_total", "The total number of revoked leases.");
 inline metrics::Counter& leases_renewed_total = metrics::Default().AddCounter(
     "etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.");
-// From one second to three months.
+// The buckets range from one second to three months.
 inline metrics::Histogram& lease_ttl_seconds = metrics::Default().AddHistogram(
     "etcd_debugging_lease_ttl_total", "Bucketed histogram of lease TTLs.",
     metrics::ExponentialBounds(1, 2, 24));
 inline metrics::Counter& leases_expired_total = metrics::Default().AddCounter(
     "etcd_debugging_server_lease_expired_total", "The total number of expired leases.");
 
-// Registers what etcd has and this build never counts (metrics.cc). Idempotent.
+// Registers the etcd metrics that are always zero in kvorum (see metrics.cc). Idempotent.
 void AddIdleMetrics();
 
-// -- durations by kind ------------------------------------------------------------------------
-// Each appears in the text once it was observed, as etcd's do.
+// -- Latency by operation ---------------------------------------------------------------------
+// As in etcd, a series is exported only after its first observation.
 
 enum class RequestKind;  // server/apply/applier.h
 
@@ -74,9 +74,9 @@ enum class Operation {
 };
 Operation OperationOf(RequestKind kind);
 
-// From the call to the answer.
+// Records the time from receiving a request to responding.
 void ObserveRequest(Operation operation, bool success, Duration took);
-// The same for who has a scope: a failure unless Succeeded was called.
+// Calls ObserveRequest on destruction. The request counts as failed unless Succeeded was called.
 class RequestMeter {
  public:
   explicit RequestMeter(Operation operation) : operation_(operation) {}
@@ -90,7 +90,7 @@ class RequestMeter {
   const TimePoint begin_ = std::chrono::steady_clock::now();
   bool success_ = false;
 };
-// How long a snapshot of the database is held, from its making to the end of its transfer.
+// Records how long a database snapshot is held, from its creation to the end of its transfer.
 class SnapshotMeter {
  public:
   SnapshotMeter() = default;
@@ -100,9 +100,9 @@ class SnapshotMeter {
  private:
   const TimePoint begin_ = std::chrono::steady_clock::now();
 };
-// One entry's turn in the apply stage.
+// Records the time that the apply stage spent on one entry.
 void ObserveApply(Operation operation, bool success, Duration took);
-// A range outside of a txn, and how long its reading took.
+// Counts a range read outside a transaction and records its duration.
 void CountRange(bool success, Duration took);
 
 }  // namespace kvorum::server

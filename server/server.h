@@ -1,31 +1,31 @@
 #pragma once
-// Server: one etcd member without its network front, and the face that `api/` sees.
+// Server is one etcd member without its network front end, and is the interface that `api/` uses.
 //
-// It owns the stages of style: raft loop, WAL stage, apply stage, read index, watch stage, lessor
-// and the read pool, and the files below the data directory. Life:
+// It owns the raft loop, WAL stage, apply stage, read index, watch stage, lessor and read pool, and
+// the files under the data directory. Its lifecycle is:
 //
-//   1. Server::Open(config, deps) creates or recovers the data directory: locks it, reads WAL and
-//      store, refuses what does not belong together. No thread runs yet. An error here is a start
-//      failure ("bootstrap failed"), nothing was served.
-//   2. Start() starts the stages. Entries above the store's flushed index are applied again from
-//      the WAL. The member elects itself or joins its leader, then publishes its attributes through
-//      raft.
-//   3. WaitReady() returns when that publication was applied: only then is "ready to serve client
-//      requests" true and may the front end answer.
-//   4. Stop() is the reverse of start: new calls get kStopped, waiting ones too, stages drain down
-//      the pipeline, the store is flushed, files are closed. Idempotent.
+//   1. Server::Open(config, deps) creates or recovers the data directory. It locks the directory,
+//      reads the WAL and the store, and fails if they are inconsistent. No thread runs yet. An
+//      error here is a startup failure ("bootstrap failed"), and nothing has been served.
+//   2. Start() starts the stages. Entries after the store's flushed index are replayed from the
+//      WAL. The member elects itself or follows a leader, then publishes its attributes through
+//      Raft.
+//   3. WaitReady() returns once those attributes are applied. Only then is the member "ready to
+//      serve client requests", and only then may the front end respond.
+//   4. Stop() reverses Start(). New and pending requests fail with kStopped, the stages drain in
+//      pipeline order, the store is flushed, and the files are closed. It is idempotent.
 //
 // Guarantees to callers:
-//   a. A proposal that completes with kOk is durable on a quorum (here: in the local WAL, synced)
-//      and applied by this member; its effects are visible to every later read here.
-//   b. ReadIndex completes with kOk only if every write acknowledged anywhere before the call is
-//      applied here.
-//   c. Every entry that a member running etcd logs is applied as there. One of a kind that nobody
-//      knows yet ends the process with a line that says so; it is never skipped (it may be what
-//      other members have applied).
-//   d. A failed sync or write of the WAL ends the process; so does a corrupt store.
+//   a. A proposal that completes with kOk is durable on a quorum, synced to the local WAL and
+//      applied by this member. Its effects are visible to every later read on this member.
+//   b. ReadIndex completes with kOk only if this member has applied every write that any member
+//      acknowledged before the call.
+//   c. Every entry that an etcd member proposes is applied as etcd applies it. An entry of an
+//      unknown kind is logged and exits the process. It is never skipped, because other members
+//      may have applied it.
+//   d. A failed WAL write or sync, or a corrupt store, exits the process.
 //
-// Threads: every method is thread-safe after Start(). None blocks, unless it says so.
+// Threads: every method is thread-safe after Start(), and none blocks unless its comment says so.
 // Follows etcd server/etcdserver/server.go, v3_server.go, raft.go.
 
 #include <functional>
@@ -60,20 +60,20 @@ class Membership;
 class Peers;
 class TxnReceipt;
 
-// The surroundings of a server. All must outlive it.
+// The injected dependencies of a server. All must outlive it.
 struct Dependencies {
   Env* env = nullptr;
   Clock* clock = nullptr;
   std::function<std::unique_ptr<Random>()> new_random;
   MemoryLimit* memory = &NoMemoryLimit();
-  // The other members; null: this one stays alone.
+  // The peer transport. If null, the member has no peers.
   Peers* peers = nullptr;
-  // Called once, on any thread, when the member ends by itself: the cluster has removed it.
+  // Called once, on any thread, when the member must exit because the cluster has removed it.
   std::function<void()> on_end;
 };
 
-// A response as the apply stage made it: header.revision is set where the operation defines it, the
-// other header fields are the front end's.
+// A response built by the apply stage. header.revision is set if the operation defines it; the
+// front end fills in the other header fields.
 using ApplyResponse =
     std::variant<std::monostate, etcdserverpb::PutResponse, etcdserverpb::DeleteRangeResponse,
                  etcdserverpb::TxnResponse, etcdserverpb::CompactionResponse,
@@ -82,22 +82,23 @@ using ApplyResponse =
 
 struct ProposalWaiter : Waiter {
   using Waiter::Waiter;
-  ApplyResponse response;   // set when error is kOk
-  uint64_t request_id = 0;  // the wait list's
-  // Set by the caller who wants to know when its write passed each stage; filled in before Resume.
+  ApplyResponse response;   // Set if `error` is kOk.
+  uint64_t request_id = 0;  // Used by the wait list.
+  // Optional. If the caller sets it, it receives the time at which the write passed each stage. It
+  // is filled in before Resume.
   WriteTimes* times = nullptr;
   // Set by a caller that must learn the outcome of its txn even after an error.
   std::weak_ptr<TxnReceipt> receipt;
 };
 
-// The result of a Range: rows are shared with the store's cache, in their canonical KeyValue bytes,
-// and spliced into the reply undecoded.
+// The result of a Range. The records are canonical serialized KeyValues, shared with the store's
+// cache, and are spliced into the response without decoding.
 struct RangeResult {
   std::vector<mvcc::Row> kvs;
   int64_t count = 0;
   bool more = false;
-  Revision revision;  // of the store at the time of the read
-  // keys_only answers carry no stored bytes: re-encoded KeyValues are in kvs as well.
+  Revision revision;  // The store's revision at the time of the read.
+  // For a keys_only request, `kvs` holds re-encoded KeyValues instead of the stored bytes.
 };
 
 struct LeaseRenewWaiter : Waiter {
@@ -116,13 +117,13 @@ struct LeaseTimeToLiveWaiter : Waiter {
   LeaseTimeToLiveResult result;
 };
 
-// A change of the membership that a client asks for.
+// A membership change requested by a client.
 struct MemberChange {
   enum class Kind { kAdd, kAddLearner, kRemove, kUpdate, kPromote };
   Kind kind = Kind::kRemove;
   MemberId id;
-  std::vector<std::string> peer_urls;  // of a member added; the new ones of one updated
-  std::string token;                   // the caller's, for the leader if it has to be asked
+  std::vector<std::string> peer_urls;  // URLs of the added member, or new URLs of the updated one.
+  std::string token;  // The caller's auth token, in case the request is forwarded to the leader.
 };
 
 // Everything Maintenance.Status reports, read without consensus.
@@ -140,21 +141,25 @@ struct ServerStatus {
   std::string downgrade_target;  // "3.6.0"; empty if no downgrade is announced
 };
 
-// This member's state of one moment as etcd's database file, made in pieces and in bounded memory;
-// it needs the disk, so on the read pool only. Writes go on meanwhile. The state that it pins takes
-// space on the disk until it is destroyed, which is before the server is. kInternal: to be given
-// up; a damaged store ends the process. Threads: one at a time, any.
+// Exports a point-in-time view of this member's state as a bbolt file, in chunks and with bounded
+// memory. Writes continue meanwhile. The methods read the disk, so call them only on a read pool
+// thread. The pinned state occupies disk space until this object is destroyed, which must happen
+// before the server is destroyed.
+//
+// After kInternal the caller must abandon the export. A damaged store exits the process. Threads:
+// any thread, but only one at a time.
 class DatabaseExport {
  public:
   virtual ~DatabaseExport() = default;
-  // Sizes some more of the file, which is some milliseconds' work; sets *done when that was the
-  // last. REQUIRES: not done before.
+  // Computes the next part of the file's layout, which takes a few milliseconds. Sets `*done` after
+  // the last part. REQUIRES: planning is not yet done.
   virtual Error Plan(bool* done) = 0;
-  // The rest REQUIRES that the planning is done.
+  // Returns the size of the file. This and the following methods require that planning is done.
   virtual uint64_t bytes() const = 0;
-  // The schema's version: "3.7.0"; empty while the cluster has not agreed on one.
+  // Returns the schema version, such as "3.7.0", or "" if the cluster has not agreed on one yet.
   virtual const std::string& storage_version() const = 0;
-  // The file's next `size` bytes (above 0), fewer at its end, none behind it.
+  // Reads the next `size` bytes of the file; `size` must be positive. Yields fewer bytes at the end
+  // of the file, and none after it.
   virtual Error Read(size_t size, std::string* bytes) = 0;
 };
 
@@ -164,115 +169,124 @@ class Server {
   virtual ~Server() = default;
 
   virtual void Start() = 0;
-  // Blocks until the member's attributes are applied or the server stops (then false).
+  // Blocks until the member's attributes are applied. Returns false if the server stops first.
   virtual bool WaitReady() = 0;
   // Blocks until everything is closed.
   virtual void Stop() = 0;
 
   // -- writes ------------------------------------------------------------------------------------
-  // Puts the request into the log and completes `waiter` when it is applied here. The header's id
-  // is the server's, its user the caller's. Fails with kTooManyRequests, kRequestTooLarge, kNoSpace
-  // (quota gate), kTimeout.., kStopped. `deadline` is the client's; the server's own request
-  // timeout applies too.
+  // Proposes the request to Raft and completes `waiter` when this member has applied it. The server
+  // sets the ID in the request header, and the caller sets the user. Fails with kTooManyRequests,
+  // kRequestTooLarge, kNoSpace (quota check), kTimeout* or kStopped. `deadline` is the client's;
+  // the server's request timeout also applies.
   virtual void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                        TimePoint deadline, ProposalWaiter* waiter) = 0;
-  // For a request that Propose must not see because it is malformed: completes `waiter` with what
-  // its client is told, `malformed`, or, as the quota gate comes first, like Propose with kNoSpace.
+  // Rejects a malformed request that must not be proposed. Completes `waiter` with `malformed`, or
+  // with kNoSpace as Propose would, because the quota check takes precedence.
   virtual void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed,
                       TimePoint deadline, ProposalWaiter* waiter) = 0;
-  // The client is gone. True: `waiter` will not be resumed; its write may still be applied.
+  // Cancels the wait after the client has gone. Returns true if `waiter` will not be resumed. The
+  // write may still be applied.
   virtual bool Abandon(ProposalWaiter* waiter) = 0;
-  // Completes `waiter` when the physical part of every compaction applied so far has ended.
+  // Completes `waiter` when every compaction applied so far has been physically completed.
   virtual void WaitCompacted(Waiter* waiter) = 0;
 
   // -- reads -------------------------------------------------------------------------------------
-  // True if a linearizable read may run right now without waiting: on a sole member, and on a sole
-  // voter that has applied all it committed. Never wrong, may be false at any time.
+  // Returns true if a linearizable read can run immediately, which holds on a single-member cluster
+  // and on a sole voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
   // Completes `waiter` once everything committed before this call is applied here.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;
   virtual bool Abandon(Waiter* read_waiter) = 0;
-  // Reads the local store on the calling thread; linearizable only after ReadIndex. The request has
-  // been validated. kRebuilding, here and below: there is nothing to read for a while.
+  // Reads the local store on the calling thread. The read is linearizable only after ReadIndex. The
+  // request must be validated. This and the following reads return kRebuilding while a snapshot
+  // replaces the store.
   virtual Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) = 0;
-  // Range's answer if that is short and in memory; nothing: run Range on the read pool.
+  // Like Range, if the result is small and cached. Otherwise returns nullopt, and the caller should
+  // run Range on the read pool.
   virtual std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                              RangeResult* result) = 0;
-  // One piece of a long list. Without `with_count` the count stays 0, and the piece costs what it
-  // returns. Unlike the two above it is in no metric: see CountRange in server/metrics.h.
+  // Reads one chunk of a long range. Without `with_count` the count stays 0, and the cost is
+  // proportional to the data returned. Unlike the two methods above, it updates no metric; see
+  // CountRange in server/metrics.h.
   virtual Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
                            RangeResult* result) = 0;
   // Predicts the size of a range read from the index: see mvcc::Store::MeasureRange.
   virtual std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
                                                       const mvcc::RangeOptions& options,
                                                       int64_t max_keys) = 0;
-  // A txn without writes; may touch the disk.
+  // Executes a transaction that has no writes. May read the disk.
   virtual Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
                             etcdserverpb::TxnResponse* response) = 0;
-  // ReadOnlyTxn's answer if that is short and in memory; nothing: run it on the read pool.
+  // Like ReadOnlyTxn, if the result is small and cached. Otherwise returns nullopt, and the caller
+  // should run ReadOnlyTxn on the read pool.
   virtual std::optional<Error> ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
                                                    etcdserverpb::TxnResponse* response) = 0;
   virtual Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) = 0;
-  // Over the whole store, of what is applied. Reads all of it: on the read pool only.
+  // Hashes the entire applied state. It reads the whole store, so call it only on the read pool.
   virtual Error Hash(etcdserverpb::HashResponse* response) = 0;
-  // Runs `work` on a read pool thread; false (nothing done) when its queue is full.
+  // Runs `work` on a read pool thread. Returns false without running it if the queue is full.
   [[nodiscard]] virtual bool RunOnReadPool(std::function<void()> work) = 0;
   // The same on threads that are reserved for short work, such as reading one key from disk.
   [[nodiscard]] virtual bool RunOnShortReadPool(std::function<void()> work) = 0;
-  // The same on threads that yield to all others; `work` may hold no lock that these want.
+  // The same on low-priority threads. `work` must not hold a lock that other threads need.
   [[nodiscard]] virtual bool RunYielding(std::function<void()> work) = 0;
 
   // -- maintenance -------------------------------------------------------------------------------
-  // Of what is applied now. Not null; answers kRebuilding if the store has to go before its end.
+  // Returns an export of the currently applied state, never null. Its methods return kRebuilding if
+  // the store must be removed before the export finishes.
   virtual std::unique_ptr<DatabaseExport> NewDatabaseExport() = 0;
-  // Completes `waiter` when a rewrite of this member's files, begun after this call, has given back
-  // what compaction freed and the sizes are set down. No pause for anybody. Calls during a run
-  // share the next one. kDiskFull when there is no room to rewrite a file.
+  // Rewrites this member's store files to reclaim the space that compaction freed. Completes
+  // `waiter` when a run that began after this call has finished and the reported sizes are updated.
+  // Reads and writes continue meanwhile. Calls made during a run share the next run. Fails with
+  // kDiskFull if there is not enough disk space to rewrite a file.
   virtual void Defragment(Waiter* waiter) = 0;
-  // True: `waiter` will not be resumed; the rewrite goes on.
+  // Returns true if `waiter` will not be resumed. The defragmentation continues.
   virtual bool AbandonDefragment(Waiter* waiter) = 0;
 
-  // Has `target` lead in place of this member and completes `waiter` when it does; at once if that
-  // is this member. Fails with kNotLeader, kBadLeaderTransferee, kTimeoutLeaderTransfer, kStopped.
+  // Transfers leadership to `target` and completes `waiter` once `target` leads, or immediately if
+  // `target` is this member. Fails with kNotLeader, kBadLeaderTransferee, kTimeoutLeaderTransfer or
+  // kStopped.
   virtual void MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) = 0;
-  // True: `waiter` will not be resumed; the transfer goes on.
+  // Returns true if `waiter` will not be resumed. The transfer continues.
   virtual bool AbandonMoveLeader(Waiter* waiter) = 0;
 
   // -- watch, lease, cluster ---------------------------------------------------------------------
   virtual mvcc::WatchableStore& watchable_store() = 0;
-  // A fresh id for LeaseGrant with id 0.
+  // Returns a new ID for a LeaseGrant request whose ID is 0.
   virtual LeaseId NewLeaseId() = 0;
-  // Both are the leader's to answer: elsewhere they are passed on. kNoLeader, kNotPrimaryLessor,
-  // kTimeout.., kStopped. Finding many keys takes time on the calling thread.
+  // The leader serves these two requests; other members forward them. They fail with kNoLeader,
+  // kNotPrimaryLessor, kTimeout* or kStopped. Collecting many keys takes time on the calling
+  // thread.
   virtual void LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) = 0;
   virtual void LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
                                LeaseTimeToLiveWaiter* waiter) = 0;
   virtual std::vector<LeaseId> Leases() = 0;
   virtual std::vector<MemberInfo> Members() = 0;
-  // Puts the change into the log and completes `waiter`, whose response stays empty, when it is
-  // applied here. Fails with kMemberNotFound, kMemberNotEnoughStarted, kMemberOnLoopback,
-  // kUnhealthy, kMemberExists, kTooManyLearners, kMemberNotLearner, kLearnerNotReady,
-  // kPeerUrlExists, kTimeout.., kStopped.
+  // Proposes the change and completes `waiter`, with an empty response, when this member has
+  // applied it. Fails with kMemberNotFound, kMemberNotEnoughStarted, kMemberOnLoopback, kUnhealthy,
+  // kMemberExists, kTooManyLearners, kMemberNotLearner, kLearnerNotReady, kPeerUrlExists, kTimeout*
+  // or kStopped.
   virtual void ChangeMember(const MemberChange& change, TimePoint deadline,
                             ProposalWaiter* waiter) = 0;
   virtual std::vector<etcdserverpb::AlarmMember> Alarms() = 0;
-  // Users and roles. The log checks what the caller of Propose may (its header says who that is);
-  // all other calls are for the front end to check.
+  // Returns the users and roles. Proposals are authorized when they are applied, for the user in
+  // their header. The front end must authorize all other requests.
   virtual const AuthStore& auth() const = 0;
   virtual const Lessor& lessor() const = 0;
 
-  // -- facts -------------------------------------------------------------------------------------
+  // -- status ------------------------------------------------------------------------------------
   virtual ServerStatus status() = 0;
   virtual MemberId member_id() const = 0;
   virtual ClusterId cluster_id() const = 0;
-  virtual Term term() const = 0;          // of the last applied entry; for response headers
-  virtual Revision revision() const = 0;  // the store's current
+  virtual Term term() const = 0;          // Term of the last applied entry, for response headers.
+  virtual Revision revision() const = 0;  // The store's current revision.
   virtual bool has_leader() const = 0;
   virtual bool is_learner() const = 0;
-  // "3.7.0"; empty while the cluster has not agreed on one.
+  // Returns a version such as "3.7.0", or "" if the cluster has not agreed on one yet.
   virtual std::string cluster_version() const = 0;
   virtual const Config& config() const = 0;
-  // A metrics::Collector of what is true of this member now.
+  // Adds this member's current metrics to `samples`. Used as a metrics::Collector.
   virtual void CollectMetrics(metrics::Samples* samples) = 0;
 };
 

@@ -13,7 +13,7 @@ TimePoint StoreExchange::Step(TimePoint now) {
 }
 
 Status StoreExchange::Install(Index index) {
-  // Whatever was sent before is in this one, and takes room.
+  // This snapshot supersedes all earlier ones, which only occupy disk space.
   RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(*parts_.env, parts_.paths.snap,
                                            [index](Index other) { return other < index; }));
   if (parts_.state->store().GetReadable() == nullptr) return BuildAlone(index);
@@ -79,8 +79,9 @@ Status StoreExchange::BuildAlone(Index index) {
   return refusal_;
 }
 
-// Theirs alone: the apply stage may be building another store beside them. The lock is held so that
-// who finds none left finds the room, too.
+// Removes only the directories of replaced stores, because the apply stage may be building a new
+// store beside them. The lock is held throughout, so that an empty list implies that the space is
+// free.
 bool StoreExchange::RemoveFormer() {
   absl::MutexLock lock(&mutex_);
   std::erase_if(former_, [this](const auto& former) {
@@ -88,7 +89,7 @@ bool StoreExchange::RemoveFormer() {
     if (!store.expired()) return false;
     const Status removed = mvcc::RemoveStoreTree(*parts_.env, directory);
     if (removed.ok()) LOG_INFO("removed a former state store", {"path", directory});
-    // The rest of it goes with the next start.
+    // The next start removes any leftovers.
     if (!removed.ok()) LOG_WARN("failed to remove a former store", {"error", removed});
     return true;
   });

@@ -1,15 +1,16 @@
 #pragma once
-// StoreExchange: puts the store of a database that the leader has sent in the place of the one in
-// use. The log counts with it already, so the database is the truth: whatever happens on the way,
-// the next start builds the store from it (server/bootstrap/open_store.h).
+// StoreExchange replaces the current store with one built from a snapshot that the leader sent. The
+// WAL already records the snapshot, so the received bbolt file is authoritative: after a crash at
+// any point, the next start builds the store from it (server/bootstrap/open_store.h).
 //
-// Where the disk has room, the new store is built beside the old one, which is read until then, and
-// by those who are at it until they are done. Else the old one goes first, so that a member never
-// needs more than two copies: it is disowned, the backups that clients are taking of it are ended,
-// other reads finish, watches wait, new reads are told to come again; once nobody holds it, its
-// files are removed and the new one is built. Without room even for that, the member waits for it.
+// If there is enough disk space, the new store is built beside the old one. The old store serves
+// reads until the switch, and reads in progress finish on it. Otherwise the old store is removed
+// first, so that a member never needs more than two copies of the data. In that case the old store
+// is disowned, client backups of it are cancelled, running reads finish, watches wait, and new
+// reads fail with a retryable error. Once it has no references, its files are removed and the new
+// store is built. If space is still insufficient, the member waits for more.
 //
-// Threads: Install on the apply stage, Step on maintenance, the rest on any.
+// Threads: Install runs on the apply stage, Step on the maintenance thread, the rest on any thread.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -33,9 +34,9 @@ namespace kvorum::server {
 
 class StoreExchange final : public Job {
  public:
-  // After a build that ran out of room, the next one begins no sooner, and only with more of it.
+  // A build that ran out of disk space is retried after this interval, if free space has grown.
   static constexpr Duration kRetryInterval = std::chrono::seconds(10);
-  // Between two looks at who still reads a former store.
+  // Interval between checks for remaining readers of a replaced store.
   static constexpr Duration kRemoveInterval = std::chrono::seconds(1);
 
   // All pointers must outlive this.
@@ -44,9 +45,9 @@ class StoreExchange final : public Job {
     const Clock* clock = nullptr;
     DataPaths paths;
     mvcc::StoreIdentity identity;
-    uint64_t reserve_bytes = 0;  // of free space, for the raft log
+    uint64_t reserve_bytes = 0;  // Free space to leave for the WAL.
     ReplicatedState* state = nullptr;
-    // The store is to be let go of by all who keep it without reading.
+    // Tells components that hold an idle reference to the store to release it.
     std::function<void()> let_go;
     // See MemberDatabases.
     std::function<Error(const Status&)> on_read_fault;
@@ -54,22 +55,21 @@ class StoreExchange final : public Job {
   explicit StoreExchange(Parts parts)
       : parts_(std::move(parts)), databases_(parts_.on_read_fault) {}
 
-  // The backups that clients take of the store in use.
+  // Returns the registry of client backups of the current store.
   MemberDatabases& databases() { return databases_; }
 
-  // Unavailable, somebody still reads the old store, and ResourceExhausted: to be called again.
-  // Other errors as of InstallReceivedDatabase and ReplicatedState::Replace: the process must end.
-  // Blocks for as long as these do.
+  // Installs the received snapshot at `index`. The caller must retry after Unavailable (the old
+  // store still has readers) and ResourceExhausted. Other errors come from InstallReceivedDatabase
+  // or ReplicatedState::Replace, and the process must exit. Blocks for as long as those calls do.
   Status Install(Index index);
 
-  // Whether `index` is another snapshot's than that of the last question. Apply stage.
+  // Returns true if `index` differs from that of the previous call. Apply stage only.
   bool IsNew(Index index) { return std::exchange(installing_, index) != index; }
 
   TimePoint Step(TimePoint now) override;
 
  private:
-  // Removes the files of stores that were replaced and that nobody reads any more; false if there
-  // are others.
+  // Removes the files of replaced stores that have no readers. Returns false if any store remains.
   bool RemoveFormer();
   StatusOr<bool> HasRoomForAnother(Index index) const;
   Status NoteFormer();
@@ -80,14 +80,14 @@ class StoreExchange final : public Job {
   const Parts parts_;
   MemberDatabases databases_;
 
-  // The apply stage's.
+  // Used only by the apply stage.
   Index installing_;
-  Status refusal_;                   // of the last build that ran out of room
-  uint64_t refused_with_bytes_ = 0;  // free
+  Status refusal_;                   // Error of the last build that ran out of disk space.
+  uint64_t refused_with_bytes_ = 0;  // Free space before that build.
   TimePoint retry_at_;
 
   absl::Mutex mutex_;
-  // Stores that were replaced and may still be read, and where their files are.
+  // Replaced stores that may still have readers, and their directories.
   std::vector<std::pair<std::weak_ptr<mvcc::Store>, std::string>> former_ ABSL_GUARDED_BY(mutex_);
 };
 

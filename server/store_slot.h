@@ -1,12 +1,14 @@
 #pragma once
-// StoreSlot: the store there is now. A snapshot from the leader puts another one in its place; who
-// still reads the old one keeps it until he is done.
+// StoreSlot holds the current store. A snapshot from the leader replaces the store, and readers of
+// the old one keep it alive until they finish.
 //
-// Where the disk has no room for both, the old one goes first (server/store_exchange.h): then a
-// stand-in has its place, which tells its revision and sizes and has no rows, and nobody reads.
+// If the disk cannot hold both, the old store is removed first (server/store_exchange.h). The slot
+// then holds a placeholder, which reports the revision and sizes but has no records and is not
+// readable.
 //
-// Threads: any; the setters on the apply stage. The store a reader gets stays whole for as long as
-// he holds it, but may be the former one from the next moment on: so one read uses one Get.
+// Threads: any thread may call the getters; only the apply stage calls the setters. A returned
+// store stays valid while it is held but can be superseded at any time, so each read must use a
+// single Get.
 
 #include <atomic>
 #include <memory>
@@ -18,13 +20,13 @@ namespace kvorum::server {
 
 class StoreSlot {
  public:
-  // For figures, and for the stages that write. Never null.
+  // Returns the store for statistics and for the stages that write. Never returns null.
   std::shared_ptr<mvcc::Store> Get() const { return store_.load(std::memory_order_acquire); }
-  // For rows; null while a stand-in is there.
+  // Returns the store for reading records, or null while the slot holds a placeholder.
   std::shared_ptr<mvcc::Store> GetReadable() const {
     return readable_.load(std::memory_order_acquire);
   }
-  // For one call: slot->Range(..).
+  // Shorthand for a single call, as in slot->Range(...).
   std::shared_ptr<mvcc::Store> operator->() const { return Get(); }
 
   void Set(std::shared_ptr<mvcc::Store> store) {

@@ -1,12 +1,12 @@
 #pragma once
-// The versions that clients and other members are told. Apart from config.h, which nearly every
-// file includes, so that a new one compiles in a moment.
+// The versions reported to clients and peers. They are kept out of config.h, which nearly every
+// file includes, so that a version change rebuilds quickly.
 
 namespace kvorum::server {
 
-inline constexpr char kServerVersion[] = "3.7.4";  // the etcd release we answer as
-// The oldest cluster version this server takes part in; also that of a cluster whose members have
-// not all said what they are.
+inline constexpr char kServerVersion[] = "3.7.4";  // The etcd release that kvorum reports.
+// The oldest cluster version that this server can join. It is also the cluster version until all
+// members have reported their versions.
 inline constexpr char kMinClusterVersion[] = "3.0.0";
 
 }  // namespace kvorum::server

@@ -1,11 +1,11 @@
 #pragma once
-// How a call that waits (for its entry to be applied, for a read index, for a pool thread) is
-// woken.
+// The completion mechanism for asynchronous requests, such as those that wait for an entry to be
+// applied, for a read index or for a pool thread.
 //
-// The caller embeds a Waiter in its own frame, hands its address to the server and suspends.
-// Exactly one Resume(waiter) follows, on any thread, unless the server gave the waiter back at once
-// or the caller took it back by an Abandon call that returned true. The server never touches a
-// waiter after handing it to its Resumer.
+// The caller embeds a Waiter in its own frame, passes its address to the server and suspends.
+// Exactly one Resume follows, on any thread, unless the server returned the waiter immediately or
+// an Abandon call for it returned true. The server never accesses a waiter after passing it to its
+// Resumer.
 
 #include <span>
 
@@ -15,11 +15,12 @@ namespace kvorum::server {
 
 class Waiter;
 
-// Knows on which thread its waiters go on. Thread-safe; must outlive the server.
+// Resumes waiters on the thread where they should continue. Must be thread-safe and outlive the
+// server.
 class Resumer {
  public:
   virtual ~Resumer() = default;
-  // All waiters of one finished batch that belong to this resumer. Must not block.
+  // Resumes this resumer's waiters from one completed batch. Must not block.
   virtual void Resume(std::span<Waiter* const> batch) = 0;
 };
 
@@ -40,7 +41,7 @@ class Waiter {
   Resumer* resumer_;
 };
 
-// Ends the wait of one call: most often one that is refused before it began to wait.
+// Resumes a single waiter with `error`. Mostly used for requests that are rejected up front.
 void ResumeOne(Waiter* waiter, Error error);
 
 // Groups `waiters` by their resumer and resumes each group once. Reorders `waiters`.
