@@ -1,5 +1,5 @@
-# How users are known: passwords and tokens; token_provider.h first. Users and roles are part of
-# kvorum_server, since they are kept in the store.
+# Authentication with passwords and tokens. Start reading at token_provider.h. Users and roles are
+# part of kvorum_server, because they are kept in the store.
 kvorum_library(kvorum_server_tokens
   SOURCES
     forwarded_credential.cc

@@ -1,5 +1,5 @@
-// AuthStore's changes. Which of them are refused, and what a row is afterwards, is etcd's to say to
-// the letter: another member has the same row in its snapshots.
+// AuthStore's mutations. The errors and the resulting records must match etcd's exactly, because
+// members exchange these records in snapshots.
 
 #include <absl/strings/escaping.h>
 
@@ -19,8 +19,8 @@ namespace {
 // of Protobuf's limit is left for a password hash, which is bounded by the size of a request.
 constexpr size_t kMaxAuthRecordBytes = kMaxProtobufBytes / 2;
 
-// Releases before 3.5 logged the password itself, and each member made a hash of its own. None is
-// made here, so nobody can log in with it.
+// etcd before 3.5 put the plaintext password in the Raft entry, and each member hashed it. kvorum
+// does not hash it, so such a password cannot be used to log in.
 Error ReadPassword(const std::string& password, const std::string& hash, std::string* out) {
   if (!password.empty() && hash.empty()) {
     LOG_WARN("a password without its hash was logged; it has to be changed before it can be used");
@@ -29,7 +29,7 @@ Error ReadPassword(const std::string& password, const std::string& hash, std::st
   return DecodePasswordHash(hash, out) ? Error::kOk : Error::kNoPasswordUser;
 }
 
-// Without that role; false if it was not there.
+// Removes `role` from `user`. Returns false if the user did not have it.
 bool RemoveRole(const std::string& role, authpb::User* user) {
   auto* const roles = user->mutable_roles();
   const auto kept = std::remove(roles->begin(), roles->end(), role);
@@ -98,8 +98,7 @@ void AuthStore::Disable(mvcc::Batch& batch) {
   LOG_INFO("disabled authentication");
 }
 
-// The password was checked before the login was logged, and the member that did so looks whether
-// the users have changed since.
+// The proposing member verified the password beforehand, and itself checks for auth changes since.
 Error AuthStore::Authenticate(const etcdserverpb::InternalAuthenticateRequest& request, Index index,
                               std::string* token) {
   if (!enabled()) return Error::kAuthNotEnabled;
@@ -117,7 +116,7 @@ Error AuthStore::AddUser(const etcdserverpb::AuthUserAddRequest& request, mvcc::
   if (users_.contains(request.name())) return Error::kUserAlreadyExists;
   authpb::User user;
   user.set_name(request.name());
-  *user.mutable_options() = request.options();  // there even if it says nothing
+  *user.mutable_options() = request.options();  // Present even if empty.
   if (!request.options().no_password()) {
     const Error error =
         ReadPassword(request.password(), request.hashedpassword(), user.mutable_password());
@@ -172,7 +171,7 @@ Error AuthStore::GrantRole(const etcdserverpb::AuthUserGrantRoleRequest& request
   absl::MutexLock lock(&mutex_);
   const auto it = users_.find(request.user());
   if (it == users_.end()) return Error::kUserNotFound;
-  // The role root need not have been made.
+  // The root role can be granted without having been created.
   if (request.role() != kRootName && !roles_.contains(request.role())) return Error::kRoleNotFound;
   authpb::User user = it->second;
   auto* const roles = user.mutable_roles();

@@ -56,7 +56,7 @@ Status AuthStore::Load(mvcc::Backend& backend) {
   if (revision && revision->size() != sizeof(uint64_t)) {
     return absl::DataLossError("the revision of users and roles is no number");
   }
-  // Without the row it is a new store's.
+  // A new store has no revision record.
   const uint64_t loaded_revision = revision ? ReadBigEndian64(*revision) : 1;
   std::map<std::string, authpb::User, std::less<>> users;
   std::map<std::string, authpb::Role, std::less<>> roles;
@@ -111,7 +111,8 @@ Error AuthStore::MayWrite(const AuthInfo& user, std::string_view key, std::strin
   return May(user, &Permitted::writes, key, end);
 }
 
-// Users that change meanwhile make an old revision of it: whoever follows changes asks again then.
+// A concurrent auth change makes this revision stale and the result false. Callers that track auth
+// changes check again after it.
 bool AuthStore::IsReadRevoked(const std::string& username, std::string_view key,
                               std::string_view end) const {
   return MayRead({.username = username, .revision = revision()}, key, end) ==

@@ -1,25 +1,26 @@
 #pragma once
-// AuthStore: users, roles, what they permit, and whether authentication is on; as the applied log
-// says.
+// AuthStore holds the applied RBAC state: users, roles, permissions, and whether authentication is
+// enabled.
 //
-// Kept in memory and in the buckets `auth`, `authUsers` and `authRoles`, row by row as etcd's
-// members keep them. Each change counts the revision up, but for Enable, which changes no
-// permission. A request carries the revision that its user was known at: one of an older revision
-// is refused by every member alike.
+// The state is kept in memory and in the buckets `auth`, `authUsers` and `authRoles`, with the same
+// records as in etcd. Every change increments the auth revision, except Enable, which changes no
+// permission. A request carries the revision at which its user was authenticated, and all members
+// reject a request whose revision is outdated.
 //
-// Writes are let through or refused where their entries are applied, on all members alike
-// (server/apply/auth_applier.h); reads, and calls that are not logged, by the member that is asked
-// (api/grpc/authenticator.h).
+// Writes are authorized on every member when their entries are applied
+// (server/apply/auth_applier.h). Reads and other requests that bypass Raft are authorized by the
+// member that receives them (api/grpc/authenticator.h).
 //
-// A few changes have another result in etcd. Those results must stay as released, so such requests
-// are kept out of the Raft log instead (server/apply/divergence.h).
+// A few changes have a different result in etcd. kvorum's results must stay as released, so such
+// requests are kept out of the Raft log instead (server/apply/divergence.h).
 //
 // A token is revoked when its user is deleted or gets a new password. Simple tokens are dropped. A
 // JWT cannot be dropped, so FindToken rejects it if its revision predates that change. Only the
 // member that receives a request makes this check: applying an entry must not depend on it.
 //
-// Threads: Load before the stages start or, like all changes, on the apply stage; the rest on any.
-// Follows etcd server/auth/store.go, server/storage/schema/auth*.go.
+// Threads: Load runs before the stages start or on the apply stage. All mutations run on the apply
+// stage, and queries on any thread. Follows etcd server/auth/store.go,
+// server/storage/schema/auth*.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -46,13 +47,13 @@
 
 namespace kvorum::server {
 
-// The user and the role that may do everything.
+// The name of the superuser and of its role.
 inline constexpr std::string_view kRootName = "root";
 
 // Returns the user on whose behalf a request was proposed.
 AuthInfo UserOf(const etcdserverpb::RequestHeader& header);
 
-// Decodes the base64 of a logged password hash. Accepts more spellings than etcd does.
+// Decodes the base64 password hash in a Raft entry. Accepts more encodings than etcd does.
 bool DecodePasswordHash(const std::string& text, std::string* hash);
 
 // Returns the index of the permission that a grant updates, or nullopt if the grant adds one. Like
@@ -68,13 +69,13 @@ class AuthStore {
   // password hash is unchanged. Returns DataLoss if a record does not parse.
   Status Load(mvcc::Backend& backend);
 
-  // --- Changes. On an error nothing has changed. ---
+  // --- Mutations. A mutation that fails changes nothing. ---
 
-  // On already: nothing happens. Needs a user root that has the role root.
+  // Requires a user root that has the role root. Does nothing if authentication is already enabled.
   Error Enable(mvcc::Batch& batch);
   void Disable(mvcc::Batch& batch);
 
-  // Passwords come as the base64 of their hash.
+  // Requests carry passwords as base64-encoded hashes.
   Error AddUser(const etcdserverpb::AuthUserAddRequest& request, mvcc::Batch& batch);
   Error DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request, mvcc::Batch& batch);
   Error ChangePassword(const etcdserverpb::AuthUserChangePasswordRequest& request,
@@ -89,33 +90,34 @@ class AuthStore {
   Error RevokePermission(const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                          mvcc::Batch& batch);
 
-  // Gives a user that has shown its password the token that its login's entry stands for.
+  // Issues the token for the login entry at `index`. The password must already be verified.
   Error Authenticate(const etcdserverpb::InternalAuthenticateRequest& request, Index index,
                      std::string* token);
 
-  // --- Questions ---
+  // --- Queries ---
 
   bool enabled() const { return enabled_.load(std::memory_order_acquire); }
   uint64_t revision() const { return revision_.load(std::memory_order_acquire); }
 
   TokenProvider& tokens() const { return *tokens_; }
-  // Whose token it is, as a client sends it, with "Bearer" before it or without. kInvalidAuthToken:
-  // nobody's. Returns kAuthOldRevision for a revoked JWT.
+  // Resolves a client's token, with or without a "Bearer " prefix, to its user. Returns
+  // kInvalidAuthToken for an invalid token and kAuthOldRevision for a revoked JWT.
   Error FindToken(std::string_view token, AuthInfo* user) const;
-  // The entry of the log that has to be applied before this member can know the token.
+  // Returns the index that this member must have applied before it can know the token.
   Index EntryOfToken(std::string_view token) const;
 
-  // Whether `user` may do this; always while authentication is off. Intervals as in KeyRanges.
+  // Return kOk if `user` may read or write the range, or if authentication is disabled. Ranges are
+  // given as in KeyRanges.
   Error MayRead(const AuthInfo& user, std::string_view key, std::string_view end) const;
   Error MayWrite(const AuthInfo& user, std::string_view key, std::string_view end) const;
-  // Whether a user who was let in at some time may not read these keys now.
+  // Returns true if a previously authorized user is now denied read access to the range.
   bool IsReadRevoked(const std::string& username, std::string_view key, std::string_view end) const;
-  // Everything, that is: whatever the revision.
+  // Returns kOk if `user` has the root role or authentication is disabled. Ignores the revision.
   Error MayAdminister(const AuthInfo& user) const;
 
   bool HasRole(std::string_view user, std::string_view role) const;
 
-  // Names, sorted.
+  // These two return the names in sorted order.
   std::vector<std::string> Users() const;
   std::vector<std::string> Roles() const;
   std::optional<authpb::User> FindUser(std::string_view name) const;
@@ -144,7 +146,7 @@ class AuthStore {
 
   void Put(const authpb::User& user, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Put(const authpb::Role& role, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Ends each change.
+  // Increments the auth revision and clears the permission cache. Called last in each mutation.
   void CountChange(mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::unique_ptr<TokenProvider> tokens_;
@@ -157,7 +159,7 @@ class AuthStore {
   // For each user in `users_`, the oldest revision at which this member knows that the user had the
   // current password. It is not persisted, because the records must stay identical to etcd's.
   std::map<std::string, uint64_t, std::less<>> password_revisions_ ABSL_GUARDED_BY(mutex_);
-  // By user; made when first asked for, and anew after each change.
+  // Permission cache by user name. Filled on demand and cleared by every change.
   mutable std::map<std::string, Permitted, std::less<>> permitted_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -24,7 +24,7 @@ Status Malformed(std::string_view what) {
 
 std::string Encode(std::string_view bytes) { return absl::WebSafeBase64Escape(ToAbsl(bytes)); }
 
-// Abseil's decoder also takes padding and blanks.
+// Checks the alphabet first, because Abseil's decoder also accepts padding and whitespace.
 StatusOr<std::string> Decode(std::string_view segment, std::string_view name) {
   std::string bytes;
   if (segment.find_first_not_of(kBase64UrlDigits) == std::string_view::npos &&
@@ -41,7 +41,7 @@ StatusOr<Json> DecodeObject(std::string_view segment, std::string_view name) {
   return Malformed(StrCat("could not JSON decode ", name));
 }
 
-// Null if there is none.
+// Returns JSON null if the member is missing.
 const Json& Member(const Json& object, const char* name) {
   static const Json* const null = new Json();
   const auto it = object.find(name);
@@ -57,7 +57,7 @@ StatusOr<std::optional<WallTime>> Time(const Json& claims, const char* name) {
   }
   const double seconds = std::trunc(value.get<double>());
   if (value.get<double>() == 0) return std::nullopt;
-  // Beyond what the clock can show, a time is as good as never.
+  // Clamps times that are outside the clock's range.
   constexpr double kMost =
       std::chrono::duration_cast<std::chrono::seconds>(Duration::max()).count();
   if (std::abs(seconds) >= kMost) {

@@ -1,14 +1,14 @@
 #pragma once
-// The text of a JSON Web Token (RFC 7515, 7519): header, claims and signature, each in base64url
-// without padding, with dots between. In one of etcd's there is
+// Encoding and parsing of JSON Web Tokens (RFC 7515, 7519). A token is a header, claims and a
+// signature, each in unpadded base64url, separated by dots. An etcd token contains:
 //
 //   {"alg":"RS256","typ":"JWT"} . {"exp":1767225600,"revision":7,"username":"ann"} . signature
 //
-// Tokens of other issuers may have more claims. Reading follows golang-jwt v5: of two equal names
-// the last counts, `exp` and `nbf` may be missing, and 0 is as good as missing. Beyond it, a header
-// with `crit` is refused, as the standard demands of readers that know no extension.
+// Tokens from other issuers may have more claims. Parsing follows golang-jwt v5: the last of
+// duplicate names wins, `exp` and `nbf` are optional, and 0 means absent. Unlike golang-jwt, it
+// rejects a header with `crit`, as the standard requires if no extension is supported.
 //
-// Pure functions.
+// All functions are pure.
 
 #include <cstdint>
 #include <optional>
@@ -22,21 +22,22 @@
 namespace kvorum::server {
 
 struct JwtText {
-  std::string_view signed_part;  // of the token
+  std::string_view signed_part;  // Points into the token.
   std::string signature;
   std::string algorithm;
   AuthInfo user;
   std::optional<WallTime> begin;
-  std::optional<WallTime> end;  // no longer valid at it
+  std::optional<WallTime> end;  // Exclusive.
 };
 
-// Nothing of it is true before the signature is verified. InvalidArgument: no token, or one that
-// names no user or revision.
+// Parses `token` without verifying it, so the result is untrusted until the signature is checked.
+// Returns InvalidArgument if the token is malformed or lacks a user name or revision.
 StatusOr<JwtText> ParseJwt(std::string_view token);
 
-// The part to be signed. Seconds of `end` count. REQUIRES: the user's name is UTF-8.
+// Returns the encoded header and claims, with `end` truncated to seconds. REQUIRES: the user name
+// is valid UTF-8.
 std::string JwtSignedPart(std::string_view algorithm, const AuthInfo& user, WallTime end);
-// The whole token.
+// Returns the complete token.
 std::string JwtWithSignature(std::string_view signed_part, std::string_view signature);
 
 }  // namespace kvorum::server

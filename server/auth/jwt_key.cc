@@ -32,9 +32,9 @@ struct JwtMethod {
 
   std::string_view name;
   Family family;
-  const EVP_MD* (*hash)() = nullptr;  // Ed25519 has its own
+  const EVP_MD* (*hash)() = nullptr;  // Null for Ed25519, which has a built-in hash.
   std::string_view curve = {};        // OpenSSL's name
-  int coordinate_bytes = 0;           // of each half of an ECDSA signature
+  int coordinate_bytes = 0;           // Size of each half of an ECDSA signature.
 };
 
 namespace {
@@ -59,7 +59,7 @@ constexpr JwtMethod kMethods[] = {
 
 // --- Keys ---
 
-constexpr int kRsaBitsMin = 1024;  // as Go's library has it
+constexpr int kRsaBitsMin = 1024;  // Same as in Go's standard library.
 
 std::string_view KeyName(Family family) {
   return family == Family::kEcdsa ? "ECDSA" : family == Family::kEd25519 ? "Ed25519" : "RSA";
@@ -88,7 +88,7 @@ tls::KeyPtr ParsePublic(const std::string& der) {
   return tls::KeyPtr(d2i_PublicKey(EVP_PKEY_RSA, nullptr, &at, size));
 }
 
-// The first key in the file: `openssl ecparam -genkey` puts the curve's name before it.
+// Returns the first block that is a key, because `openssl ecparam -genkey` writes the curve first.
 StatusOr<tls::KeyPtr> FindKey(const JwtMethod& method, std::string_view pem,
                               tls::KeyPtr (*parse)(const std::string&), std::string_view kind) {
   tls::PemBlocks blocks = tls::ParsePem(pem);
@@ -127,7 +127,7 @@ Status CheckSize(const JwtMethod& method, const EVP_PKEY* key) {
 
 // --- Signatures ---
 
-// OpenSSL writes a pair of numbers as DER, the tokens one after the other in a fixed size.
+// OpenSSL encodes the ECDSA pair (r, s) as DER, whereas a JWT concatenates them at a fixed size.
 std::string RawOfDer(std::string_view der, int coordinate_bytes) {
   const unsigned char* at = Bytes(der);
   const EcdsaPtr pair(d2i_ECDSA_SIG(nullptr, &at, static_cast<long>(der.size())));
@@ -144,20 +144,20 @@ std::string DerOfRaw(std::string_view raw, int coordinate_bytes) {
   const EcdsaPtr pair(ECDSA_SIG_new());
   BIGNUM* const r = BN_bin2bn(Bytes(raw), coordinate_bytes, nullptr);
   BIGNUM* const s = BN_bin2bn(Bytes(raw) + coordinate_bytes, coordinate_bytes, nullptr);
-  if (!pair || ECDSA_SIG_set0(pair.get(), r, s) != 1) {  // else the pair owns both
+  if (!pair || ECDSA_SIG_set0(pair.get(), r, s) != 1) {  // On success, `pair` owns r and s.
     BN_free(r);
     BN_free(s);
     return "";
   }
   unsigned char* der = nullptr;
-  const int size = i2d_ECDSA_SIG(pair.get(), &der);  // allocates it
+  const int size = i2d_ECDSA_SIG(pair.get(), &der);  // Allocates `der`.
   const std::string copy(reinterpret_cast<const char*>(der),
                          static_cast<size_t>(std::max(size, 0)));
   OPENSSL_free(der);
   return copy;
 }
 
-// `salt`: how long the random part of PSS is, or may be.
+// `salt` is OpenSSL's PSS salt length setting.
 bool SetPadding(Family family, EVP_PKEY_CTX* options, int salt) {
   return family != Family::kRsaPss ||
          (EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1 &&
@@ -168,7 +168,7 @@ const EVP_MD* HashOf(const JwtMethod& method) {
   return method.hash == nullptr ? nullptr : method.hash();
 }
 
-// These two return nothing if they fail.
+// Mac and SignWith return an empty string on failure.
 std::string Mac(const JwtMethod& method, const std::string& secret, std::string_view text) {
   std::string mac(EVP_MAX_MD_SIZE, '\0');
   unsigned size = 0;
@@ -182,8 +182,8 @@ std::string Mac(const JwtMethod& method, const std::string& secret, std::string_
 
 std::string SignWith(EVP_PKEY* key, const JwtMethod& method, std::string_view text) {
   const MdContextPtr context(EVP_MD_CTX_new());
-  EVP_PKEY_CTX* options = nullptr;  // the context's
-  size_t size = 0;                  // first the most, then what it is
+  EVP_PKEY_CTX* options = nullptr;  // Owned by `context`.
+  size_t size = 0;                  // First the maximum size, then the actual size.
   if (!context || EVP_DigestSignInit(context.get(), &options, HashOf(method), nullptr, key) != 1 ||
       !SetPadding(method.family, options, RSA_PSS_SALTLEN_DIGEST) ||
       EVP_DigestSign(context.get(), nullptr, &size, Bytes(text), text.size()) != 1) {
@@ -201,7 +201,7 @@ bool VerifyWith(EVP_PKEY* key, const JwtMethod& method, std::string_view text,
                 std::string_view signature) {
   const MdContextPtr context(EVP_MD_CTX_new());
   EVP_PKEY_CTX* options = nullptr;
-  // Some issuers take as much salt as there is room for.
+  // Accepts any salt length, because some issuers use the maximum.
   return context &&
          EVP_DigestVerifyInit(context.get(), &options, HashOf(method), nullptr, key) == 1 &&
          SetPadding(method.family, options, RSA_PSS_SALTLEN_AUTO) &&
@@ -240,7 +240,7 @@ StatusOr<std::unique_ptr<JwtKey>> JwtKey::New(const JwtMethod* method, std::stri
     if (!made->key_) made->key_ = std::move(key);
   }
   RETURN_IF_ERROR(CheckSize(*method, made->key_.get()));
-  // An RSA key can be too short for the hash; better now than at each login.
+  // Signs once at startup, so that an RSA key too short for the hash does not fail every login.
   if (made->can_sign_) {
     const StatusOr<std::string> signature = made->Sign("x");
     if (!signature.ok() || !made->Verify("x", *signature)) {

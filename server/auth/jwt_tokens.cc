@@ -13,7 +13,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr Duration kDefaultTtl = std::chrono::minutes(5);
-// Tokens end at a full second: a shorter time might be over at once.
+// Expiry times are truncated to seconds, so a shorter TTL could expire immediately.
 constexpr Duration kTtlMin = std::chrono::seconds(1);
 
 struct JwtOptions {
@@ -70,7 +70,7 @@ StatusOr<std::unique_ptr<TokenProvider>> JwtTokens::New(
 
 Error JwtTokens::Assign(const AuthInfo& user, std::string_view, Index, std::string* token) {
   if (!key_->can_sign()) return Error::kTokenVerifyOnly;
-  if (!IsUtf8(user.username)) return Error::kAuthFailed;  // JSON has no other text
+  if (!IsUtf8(user.username)) return Error::kAuthFailed;  // JSON requires UTF-8.
   const std::string text = JwtSignedPart(key_->algorithm(), user, clock_->WallNow() + ttl_);
   const StatusOr<std::string> signature = key_->Sign(text);
   if (!signature.ok()) {
@@ -98,7 +98,7 @@ std::optional<AuthInfo> JwtTokens::Find(std::string_view token, uint64_t) {
   return std::move(parsed->user);
 }
 
-// The signature last, which costs most.
+// Verifies the signature last, because that is the most expensive check.
 StatusOr<JwtText> JwtTokens::Check(std::string_view token, WallTime now) const {
   ASSIGN_OR_RETURN(JwtText parsed, ParseJwt(token));
   if (parsed.algorithm != key_->algorithm()) {
@@ -131,7 +131,7 @@ std::optional<AuthInfo> JwtTokens::Recall(std::string_view token, WallTime now) 
 void JwtTokens::Remember(std::string_view token, const JwtText& parsed) {
   if (token.size() > kRememberedBytesMax) return;
   absl::MutexLock lock(&mutex_);
-  if (good_.Find(token) != good_.end()) return;  // two calls at once
+  if (good_.Find(token) != good_.end()) return;  // A concurrent call has cached it.
   if (good_.size() >= kRememberedMax) good_.Erase(good_.begin());
   good_.Insert(std::string(token), {.user = parsed.user, .end = parsed.end});
 }

@@ -1,12 +1,12 @@
 #pragma once
-// The signed kind of tokens: JSON Web Tokens with the user's name and the revision of users and
-// roles at the login. Members that have the key agree on them without a word, so nothing is logged,
-// and this class cannot revoke a token. AuthStore rejects outdated tokens by their revision.
+// JwtTokens issues JSON Web Tokens that carry the user name and the auth revision at login. Any
+// member with the key can verify them, so a login needs no Raft entry. This class cannot revoke a
+// token; AuthStore rejects outdated tokens by their revision.
 //
-// Checking a signature costs more than the rest of a call. So tokens that were found good are
-// remembered until they end.
+// Verifying a signature costs more than the rest of a request, so valid tokens are cached until
+// they expire.
 //
-// Threads: any. Follows etcd server/auth/jwt.go and options.go.
+// Thread-safe. Follows etcd server/auth/jwt.go and options.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -30,20 +30,21 @@ namespace kvorum::server {
 
 class JwtTokens : public TokenProvider {
  public:
-  // A longer token is refused unread.
+  // Longer tokens are rejected without being parsed.
   static constexpr size_t kTokenBytesMax = 16 << 10;
-  // At most 32 MB, as longer tokens than 2 KiB are checked each time.
+  // The cache holds at most 32 MB, because tokens over 2 KiB are not cached.
   static constexpr size_t kRememberedMax = 16'384;
   static constexpr size_t kRememberedBytesMax = 2 << 10;
 
-  // Options: sign-method; priv-key and pub-key, names of files; ttl, in Go's notation, 5m unless
-  // given. InvalidArgument with etcd's text; the log then says more. `clock` must outlive this.
+  // The options are sign-method, priv-key and pub-key (file names), and ttl (a Go duration, 5m by
+  // default). For invalid options, returns InvalidArgument with etcd's text and logs the details.
+  // `clock` must outlive the provider.
   static StatusOr<std::unique_ptr<TokenProvider>> New(
       const std::map<std::string, std::string>& options, const Clock* clock);
 
   Error Assign(const AuthInfo& user, std::string_view prefix, Index index,
                std::string* token) override;
-  // With the revision that the token names. The log says why one is refused.
+  // Returns the user with the revision stored in the token. Logs why a token is rejected.
   std::optional<AuthInfo> Find(std::string_view token, uint64_t revision) override;
 
  private:

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::string_view kFromKeyOn("\0", 1);
 
-// Of two ends, where "" is behind all keys.
+// Returns true if `end` >= `other`, where "" is greater than every key.
 bool Reaches(std::string_view end, std::string_view other) {
   return end.empty() || (!other.empty() && end >= other);
 }

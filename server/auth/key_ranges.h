@@ -1,7 +1,7 @@
 #pragma once
-// KeyRanges: keys that are permitted, as the intervals of permissions name them. Intervals that
-// overlap or touch are one, so a request may reach over several of them.
-// Follows etcd server/auth/range_perm_cache.go.
+// KeyRanges is the set of keys that a list of permissions covers. Overlapping and adjacent ranges
+// are merged, so a request may span several permissions. Follows etcd
+// server/auth/range_perm_cache.go.
 
 #include <map>
 #include <string>
@@ -9,17 +9,17 @@
 
 namespace kvorum::server {
 
-// Intervals are given as in requests: without `end` the key alone, with "\0" all keys from it on,
-// else those before `end`.
+// Ranges are given as in requests. An empty `end` means the single key, "\0" means all keys from
+// `key` on, and any other `end` is an exclusive upper bound.
 class KeyRanges {
  public:
   void Add(std::string_view key, std::string_view end);
-  // Whether all of the interval is there.
+  // Returns true if the set contains the entire range.
   bool Cover(std::string_view key, std::string_view end) const;
 
  private:
-  // By their first keys; disjoint, and none begins where another ends. The end is the first key
-  // behind them, "" if there is none.
+  // Maps the first key of each range to its exclusive end, or to "" if it is unbounded. The ranges
+  // are disjoint and not adjacent.
   std::map<std::string, std::string, std::less<>> ends_;
 };
 
@@ -29,7 +29,7 @@ std::string EndOfRange(std::string_view key, std::string_view end);
 // Returns true if the range ends before its key. Such a range is legal in a request, and empty.
 bool IsReversedRange(std::string_view key, std::string_view end);
 
-// Whether a permission may name this interval: one that holds a key.
+// Returns true if the range is valid in a permission, which requires that it is not empty.
 bool IsPermissionRange(std::string_view key, std::string_view end);
 
 }  // namespace kvorum::server

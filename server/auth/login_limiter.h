@@ -31,17 +31,18 @@ class LoginLimiter {
   static constexpr Duration kFirstDelay = std::chrono::milliseconds(100);
   // Leaves time to verify the correct password within etcdctl's dial timeout of 2 s.
   static constexpr Duration kLongestDelay = std::chrono::milliseconds(800);
-  // After the last failure.
+  // A failure is forgotten this long after the last one.
   static constexpr Duration kMemory = std::chrono::minutes(10);
-  // Some 2 MB. Beyond that the pair that failed longest ago is forgotten early.
+  // About 2 MB. The pair whose last failure is oldest is evicted first.
   static constexpr size_t kPairsMax = 10'000;
   // About 2 MB. The oldest wrong password is evicted first.
   static constexpr size_t kWrongPasswordsMax = 10'000;
 
-  // `clock` must outlive this.
+  // `clock` must outlive this object.
   explicit LoginLimiter(const Clock* clock);
 
-  // `address`: without the port, which is new with each connection.
+  // Returns how long a login attempt must wait. `address` excludes the port, which changes with
+  // each connection.
   Duration DelayOf(std::string_view user, std::string_view address);
   bool IsThrottled(std::string_view user, std::string_view address);
   void OnFailure(std::string_view user, std::string_view address);
@@ -64,7 +65,7 @@ class LoginLimiter {
   const std::string salt_;  // For the keys of `wrong_passwords_`.
 
   absl::Mutex mutex_;
-  // By a hash of the pair, since names may be long.
+  // Keyed by a hash of the pair, because names may be long.
   LruMap<Failures> pairs_ ABSL_GUARDED_BY(mutex_);
   // The time of each failed verification, by a salted digest of its arguments.
   LruMap<TimePoint> wrong_passwords_ ABSL_GUARDED_BY(mutex_);

@@ -1,6 +1,6 @@
 #pragma once
-// A map from strings whose entries also stand in a row, the one that was used longest ago first, so
-// that idle entries are found without a search. Not thread-safe.
+// A string-keyed map that keeps its entries in least-recently-used order, so that idle entries can
+// be found without a search. Not thread-safe.
 
 #include <cstddef>
 #include <list>
@@ -20,26 +20,26 @@ class LruMap {
 
   size_t size() const { return entries_.size(); }
   bool empty() const { return entries_.empty(); }
-  // From the oldest to the newest. An iterator holds until its entry is erased.
+  // Iteration goes from oldest to newest. An iterator stays valid until its entry is erased.
   iterator begin() { return entries_.begin(); }
   iterator end() { return entries_.end(); }
 
-  // end() if there is none. Does not count as a use.
+  // Returns end() if the key is absent. Does not count as a use.
   iterator Find(std::string_view key) {
     const auto it = places_.find(key);
     return it == places_.end() ? entries_.end() : it->second;
   }
-  // Makes it the newest.
+  // Marks `entry` as the most recently used.
   void Use(iterator entry) { entries_.splice(entries_.end(), entries_, entry); }
 
-  // The newest from now on. REQUIRES: the key is not there.
+  // Inserts an entry as the most recently used. REQUIRES: the key is absent.
   iterator Insert(std::string key, Value value) {
     const iterator entry = entries_.emplace(entries_.end(), std::move(key), std::move(value));
     places_.emplace(entry->first, entry);
     return entry;
   }
 
-  // Returns the entry behind it.
+  // Erases `entry` and returns the next one.
   iterator Erase(iterator entry) {
     places_.erase(entry->first);
     return entries_.erase(entry);
@@ -51,7 +51,7 @@ class LruMap {
 
  private:
   std::list<Entry> entries_;
-  // Its keys are views of those above, which stay where they are.
+  // The keys point into `entries_`, whose nodes never move.
   std::unordered_map<std::string_view, iterator> places_;
 };
 

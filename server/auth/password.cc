@@ -11,11 +11,12 @@
 namespace kvorum::server {
 namespace {
 
-// More of a password bcrypt does not look at.
+// bcrypt ignores any further bytes.
 constexpr size_t kPasswordBytesMax = 72;
 
-// As etcd writes it, and as libcrypt knows the same algorithm. Its own "$2a$" gives other hashes
-// for a few passwords with bytes above 127, which protects hashes that a faulty library once made.
+// etcd's "$2a$" is the algorithm that libcrypt calls "$2b$". libcrypt's own "$2a$" gives different
+// hashes for a few passwords with bytes above 127, as a safeguard for hashes from an old faulty
+// library.
 constexpr std::string_view kStoredKind = "$2a$";
 constexpr std::string_view kComputedKind = "$2b$";
 
@@ -23,9 +24,9 @@ std::string WithKind(std::string_view kind, std::string_view hash) {
   return std::string(kind) += hash.substr(kind.size());
 }
 
-// Empty: libcrypt knows no such setting. REQUIRES: no NUL in the password.
+// Returns "" if libcrypt does not support `setting`. REQUIRES: the password contains no NUL.
 std::string Crypt(std::string_view password, const std::string& setting) {
-  const auto workspace = std::make_unique<crypt_data>();  // 32 KiB, zeroed as it has to be
+  const auto workspace = std::make_unique<crypt_data>();  // 32 KiB, zeroed as libcrypt requires.
   const std::string used(password.substr(0, kPasswordBytesMax));
   const char* const made =
       crypt_rn(used.c_str(), setting.c_str(), workspace.get(), sizeof(crypt_data));
@@ -35,7 +36,7 @@ std::string Crypt(std::string_view password, const std::string& setting) {
 }  // namespace
 
 bool IsPassword(std::string_view password, const std::string& hash) {
-  // libcrypt would take a part of the password for all of it.
+  // libcrypt would truncate the password at the NUL.
   if (password.find('\0') != std::string_view::npos) return false;
   if (!hash.starts_with("$2")) return false;
   const std::string known = hash.starts_with(kStoredKind) ? WithKind(kComputedKind, hash) : hash;
@@ -49,13 +50,13 @@ StatusOr<std::string> HashPassword(std::string_view password, int cost) {
   if (password.find('\0') != std::string_view::npos) {
     return absl::InvalidArgumentError("bcrypt: password contains a NUL character");
   }
-  // Checked here because libcrypt takes 0 for a default of its own.
+  // Checked here because libcrypt treats 0 as its default cost.
   if (cost < kBcryptCostMin || cost > kBcryptCostMax) {
     return absl::InvalidArgumentError(StrCat("bcrypt: cost ", cost, " is outside allowed range (",
                                              kBcryptCostMin, ",", kBcryptCostMax, ")"));
   }
   std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting;
-  // Without bytes of ours the salt comes from the kernel.
+  // With a null buffer, libcrypt gets the random salt from the kernel.
   const char* const salted = crypt_gensalt_rn(kComputedKind.data(), cost, nullptr, 0,
                                               setting.data(), static_cast<int>(setting.size()));
   const std::string hash = salted == nullptr ? "" : Crypt(password, salted);

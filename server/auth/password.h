@@ -1,6 +1,6 @@
 #pragma once
-// Passwords are stored as bcrypt has made them, in the text form that crypt(5) knows, too, and that
-// etcd's members read and write: "$2a$", the cost, 22 characters of salt and 31 of hash.
+// Password hashing with bcrypt. Hashes use the crypt(5) text format, as in etcd: "$2a$", the cost,
+// 22 characters of salt and 31 characters of hash.
 
 #include <string>
 #include <string_view>
@@ -9,15 +9,16 @@
 
 namespace kvorum::server {
 
-// Of bcrypt: 2^cost rounds. At 10 a hash takes some 50 ms, at each step more twice as long.
+// Bounds of the bcrypt cost, which means 2^cost rounds. A hash takes about 50 ms at cost 10, and
+// each increment doubles that.
 inline constexpr int kBcryptCostMin = 4;
 inline constexpr int kBcryptCostMax = 31;
 
-// Whether `hash` was made of this password. Takes as long as making it.
+// Returns true if `password` matches `hash`. Takes as long as computing the hash.
 bool IsPassword(std::string_view password, const std::string& hash);
 
-// The hash to store for a new password. InvalidArgument for one of more than 72 bytes, of which
-// bcrypt would forget the rest, for one with a NUL in it, and for a cost beyond the bounds above.
+// Returns the hash to store for a new password. Returns InvalidArgument if the password is longer
+// than 72 bytes (bcrypt would ignore the rest) or contains a NUL, or if `cost` is out of bounds.
 StatusOr<std::string> HashPassword(std::string_view password, int cost);
 
 }  // namespace kvorum::server

@@ -1,11 +1,11 @@
 #pragma once
-// Permissions: what one user may do with keys and with leases, request by request. Each member asks
-// the same when it applies a write, and the one that is asked for a read before it answers.
+// Permissions checks one user's access to the keys and leases that a request touches. Every member
+// makes the same check when it applies a write. For a read, only the serving member checks.
 //
-// A lease is as good as its keys: attaching one more, renewing it and revoking it take the right to
-// write all of them.
+// Access to a lease follows from its keys. Attaching a key, renewing and revoking all require write
+// permission on every attached key.
 //
-// Threads: any. Follows etcd server/etcdserver/apply/auth.go, server/etcdserver/v3_server.go
+// Thread-safe. Follows etcd server/etcdserver/apply/auth.go, server/etcdserver/v3_server.go
 // checkLeaseRenew, checkLeaseTimeToLive.
 
 #include <string_view>
@@ -18,16 +18,16 @@ namespace kvorum::server {
 
 class Permissions {
  public:
-  // All outlive this.
+  // The arguments must outlive this object.
   Permissions(const AuthStore& auth, const Lessor& lessor, const AuthInfo& user)
       : auth_(auth), lessor_(lessor), user_(user) {}
 
   Error MayPut(const etcdserverpb::PutRequest& request) const;
   Error MayDelete(const etcdserverpb::DeleteRangeRequest& request) const;
-  // Everything that it names, in both branches, whichever is taken, and in txns within it.
+  // Checks all comparisons and the operations of both branches, including nested transactions.
   Error MayTxn(const etcdserverpb::TxnRequest& request) const;
 
-  // Always for a lease that is not there.
+  // These return kOk if the lease does not exist.
   Error MayWriteKeysOf(LeaseId lease) const;
   Error MayReadKeysOf(LeaseId lease) const;
   // Does one step of MayWriteKeysOf: checks up to kLeaseKeysPerStep keys and advances `cursor`.

@@ -12,8 +12,8 @@ namespace {
 
 constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 constexpr size_t kPrefixLength = 16;
-// A call that adds one token drops two at most: so the dead never pile up, and no call pays for all
-// that ended while nobody called.
+// A call adds at most one token and evicts up to two, so expired tokens do not accumulate and no
+// single call has to evict a large backlog.
 constexpr int kDropsPerCall = 2;
 
 }  // namespace
@@ -23,7 +23,7 @@ SimpleTokens::SimpleTokens(Duration ttl, const Clock* clock) : ttl_(ttl), clock_
 }
 
 std::string SimpleTokens::NewPrefix() {
-  // Of the values of a byte, those beyond the last multiple would favour the first letters.
+  // Rejects byte values beyond the last multiple of the alphabet size, to avoid modulo bias.
   constexpr size_t kFairValues = 256 / kLetters.size() * kLetters.size();
   std::string prefix;
   while (prefix.size() < kPrefixLength) {
@@ -43,7 +43,7 @@ Error SimpleTokens::Assign(const AuthInfo& user, std::string_view prefix, Index 
   absl::MutexLock lock(&mutex_);
   const TimePoint now = clock_->Now();
   DropIdle(now);
-  // An entry is applied once. Should a token come again all the same, the later user has it.
+  // Each entry is applied once. If a token nevertheless repeats, the later user owns it.
   if (const auto known = tokens_.Find(*token); known != tokens_.end()) Drop(known);
   if (tokens_.size() >= kTokensMax) Drop(tokens_.begin());
   const auto owner = users_.try_emplace(user.username, 0).first;
@@ -81,7 +81,7 @@ void SimpleTokens::InvalidateUser(std::string_view username) {
   absl::MutexLock lock(&mutex_);
   const auto user = users_.find(username);
   if (user == users_.end()) return;
-  size_t left = user->second;  // with the last one the user goes, too
+  size_t left = user->second;  // Dropping the last token also erases `user`.
   for (auto token = tokens_.begin(); left > 0;) {
     const bool is_theirs = token->second.user == user;
     token = is_theirs ? Drop(token) : std::next(token);

@@ -1,14 +1,15 @@
 #pragma once
-// The replicated kind of tokens: 16 random letters, a dot, and the index of the entry before the
-// login's. Each member makes it up by itself, so it has to be what members that run etcd make.
+// SimpleTokens issues replicated tokens. A token is 16 random letters, a dot, and the index of the
+// entry before the login entry. Each member derives it independently, so the format must match
+// etcd's.
 //
 //   uzIdkuLsvVrxXtyv.42
 //
-// A token lasts until it has not been used for a while. Members see different calls, so each has an
-// end of its own for it, and a client whose token one of them has dropped logs in again. There is
-// no thread behind this: each call drops a few tokens that are over.
+// A token expires after being unused for the TTL. Members receive different requests, so the expiry
+// differs between members, and a client logs in again if one has dropped its token. There is no
+// background thread; each call evicts a few expired tokens.
 //
-// Threads: any. Follows etcd server/auth/simple_token.go.
+// Thread-safe. Follows etcd server/auth/simple_token.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -27,10 +28,10 @@ namespace kvorum::server {
 
 class SimpleTokens : public TokenProvider {
  public:
-  // Some 50 MB. Beyond that the one that was used longest ago goes early.
+  // About 50 MB. Beyond this, the least recently used token is evicted.
   static constexpr size_t kTokensMax = 250'000;
 
-  // `ttl`, above 0, counts from the last use. `clock` must outlive this.
+  // `ttl` must be positive and counts from the last use. `clock` must outlive this object.
   SimpleTokens(Duration ttl, const Clock* clock);
 
   bool is_replicated() const override { return true; }
@@ -39,14 +40,14 @@ class SimpleTokens : public TokenProvider {
                std::string* token) override;
 
   Index EntryOf(std::string_view token) const override;
-  // The user is known at the present revision.
+  // Returns the user with the current `revision`, and restarts the token's TTL.
   std::optional<AuthInfo> Find(std::string_view token, uint64_t revision) override;
 
   void InvalidateUser(std::string_view username) override;
   void InvalidateAll() override;
 
  private:
-  // How many tokens each user has: a name, which may be long, is kept once.
+  // The number of tokens per user. Each name, which may be long, is stored only once.
   using Users = std::map<std::string, size_t, std::less<>>;
   struct Token {
     Users::iterator user;

@@ -20,7 +20,7 @@ constexpr size_t kFingerprintDigits = 12;
 
 Status InvalidOptions() { return absl::InvalidArgumentError("auth: invalid auth options"); }
 
-// With it, users are known by their certificates only.
+// Issues no tokens, so users can authenticate only with client certificates.
 class NoTokens : public TokenProvider {
  public:
   Error Assign(const AuthInfo&, std::string_view, Index, std::string*) override {
@@ -34,7 +34,7 @@ struct ParsedOptions {
   std::map<std::string, std::string> values;
 };
 
-// "kind,name=value,name=value". A value with a '=' in it is none, as in etcd.
+// Parses "kind,name=value,name=value". As in etcd, a value that contains '=' is invalid.
 StatusOr<ParsedOptions> ParseOptions(const std::string& text) {
   const std::vector<std::string> pieces = absl::StrSplit(text, ',');
   ParsedOptions options{.kind = pieces.front()};

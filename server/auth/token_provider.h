@@ -1,14 +1,13 @@
 #pragma once
-// TokenProvider: by what a user stays known after it has shown its password.
+// TokenProvider issues and verifies the tokens that identify a user after a password login.
 //
-// Two kinds, and one that knows no token at all, as --auth-token names them:
-//   simple  random letters, then the login's place in the log. Every member notes the token when
-//           it applies that entry, drops it --auth-token-ttl after its last use, and has forgotten
-//           it after a restart.
-//   jwt     signed, with the user's name and the revision in it. Each member that has the key can
-//           read it, so nothing is logged.
+// --auth-token selects one of two kinds, or no tokens at all:
+//   simple  Random letters and the login's Raft index. Every member stores the token when it
+//           applies that entry, and drops it --auth-token-ttl after its last use or on a restart.
+//   jwt     A signed token with the user name and auth revision. Any member with the key can
+//           verify it, so the login needs no Raft entry.
 //
-// Threads: any. Follows etcd server/auth/store.go (TokenProvider, NewTokenProvider).
+// Thread-safe. Follows etcd server/auth/store.go (TokenProvider, NewTokenProvider).
 
 #include <cstdint>
 #include <memory>
@@ -23,8 +22,8 @@
 
 namespace kvorum::server {
 
-// The user that a request comes from, and the revision of users and roles when that was found out.
-// No name and revision 0: nobody.
+// The user of a request, and the auth revision at which the user was authenticated. An empty name
+// with revision 0 means unauthenticated.
 struct AuthInfo {
   std::string username;
   uint64_t revision = 0;
@@ -32,34 +31,35 @@ struct AuthInfo {
 
 class TokenProvider {
  public:
-  // By --auth-token, such as "simple" or "jwt,sign-method=RS256,priv-key=FILE". InvalidArgument,
-  // with etcd's text, for options or keys that cannot be used. `clock` must outlive the provider.
+  // Creates the provider for an --auth-token value, such as "simple" or
+  // "jwt,sign-method=RS256,priv-key=FILE". Returns InvalidArgument with etcd's text for invalid
+  // options or keys. `clock` must outlive the provider.
   static StatusOr<std::unique_ptr<TokenProvider>> New(const std::string& options,
                                                       Duration simple_token_ttl,
                                                       const Clock* clock);
   virtual ~TokenProvider() = default;
 
-  // True: a login has to be logged, so that all members know its token.
+  // Returns true if a login must go through Raft, so that all members learn its token.
   virtual bool is_replicated() const { return false; }
-  // The part of a replicated token that the login's entry carries.
+  // Returns the random part of a replicated token, which the login entry carries.
   virtual std::string NewPrefix() { return ""; }
-  // Makes the token of a user that has shown its password. `prefix` and `index`, of the login's
-  // entry, matter to a replicated token only. Signing may take a millisecond.
+  // Issues a token for a user whose password is verified. `prefix` and `index` come from the login
+  // entry and are used only for replicated tokens. Signing may take a millisecond.
   virtual Error Assign(const AuthInfo& user, std::string_view prefix, Index index,
                        std::string* token) = 0;
 
-  // The entry that has to be applied here before Find can know the token; 0 if none has to.
+  // Returns the index that must be applied before Find can know the token, or 0 if there is none.
   virtual Index EntryOf(std::string_view /*token*/) const { return Index(0); }
-  // Whose token it is; nothing: nobody's. `revision`: the present one of users and roles.
+  // Returns the token's user, or nullopt if it is invalid. `revision` is the current auth revision.
   virtual std::optional<AuthInfo> Find(std::string_view token, uint64_t revision) = 0;
 
-  // The user was deleted or has a new password: its tokens are void, as far as that can be done.
+  // Revokes a user's tokens, if the provider can. Called on deletion or a password change.
   virtual void InvalidateUser(std::string_view /*username*/) {}
   // Called when authentication is disabled, and when a starting member has replayed the log.
   virtual void InvalidateAll() {}
 };
 
-// How a log names a token: the first 12 hexadecimal digits of its SHA-256.
+// Returns the token's identifier for the server log: the first 12 hex digits of its SHA-256.
 std::string TokenFingerprint(std::string_view token);
 
 }  // namespace kvorum::server
