@@ -11,7 +11,7 @@
 namespace kvorum::server {
 namespace {
 
-// Holds the store for as long as its rows are read.
+// Keeps the store alive while its records are read.
 class ExportSource final : public peer::SnapshotSource {
  public:
   ExportSource(std::shared_ptr<mvcc::Store> store,
@@ -66,8 +66,8 @@ class Taking : public std::enable_shared_from_this<Taking> {
   }
 
   std::shared_ptr<mvcc::Store> store_;
-  // Of the rows: the member's own may be ahead of them, and the receiver would then be told twice
-  // of the same change.
+  // Loaded from the exported records. The live membership may be newer, and the receiver would then
+  // see the same change twice.
   Membership members_{raft::kNone};
   const RunRead run_;
   const Done done_;

@@ -1,7 +1,7 @@
 #pragma once
-// The state of this moment as a database to be sent, with the raft snapshot that describes it.
-// Writes go on meanwhile: rows, index and members are those of one commit. Follows etcd
-// server/etcdserver/snapshot_merge.go.
+// A point-in-time copy of the state for a follower: a bbolt file and the Raft snapshot that
+// describes it. Writes continue meanwhile; the records, index and members all come from the same
+// commit. Follows etcd server/etcdserver/snapshot_merge.go.
 
 #include <functional>
 #include <memory>
@@ -14,17 +14,20 @@
 namespace kvorum::server {
 
 struct DatabaseSnapshot {
-  raft::SnapshotPtr snapshot;  // index, term and configuration of the rows
+  raft::SnapshotPtr snapshot;  // Index, term and configuration of the records.
   std::unique_ptr<peer::SnapshotSource> source;
 };
 
-// Runs work on a thread that reads may block, after what waits there already; false: it will not.
+// Queues work on a thread where reads may block. Returns false if the work was rejected.
 using RunRead = std::function<bool(std::function<void()>)>;
 
-// Reads all rows once, to know the size: about 1 us a row, a few ms at a time and the rest by
-// `run`, so that the other reads there get their turns. Work that `run` refuses goes on at once.
-// `done` is called on the thread of the last part, perhaps before this returns: FailedPrecondition
-// if the store holds no configuration yet; DataLoss if rows are missing or damaged.
+// Takes a snapshot of `store`. It scans all records once to compute the file size, at about 1 us
+// per record. The scan runs in steps of a few milliseconds and schedules each further step with
+// `run`, so that other reads are not starved. If `run` rejects a step, the step runs inline.
+//
+// `done` is called on the thread of the last step, possibly before this function returns. It
+// receives FailedPrecondition if the store has no cluster configuration yet, and DataLoss if
+// records are missing or damaged.
 void TakeDatabaseSnapshot(const std::shared_ptr<mvcc::Store>& store, RunRead run,
                           std::function<void(StatusOr<DatabaseSnapshot>)> done);
 

@@ -21,7 +21,7 @@ Error LeaseCalls::NotLeader() const {
   return parts_.raft->leader() == raft::kNone ? Error::kNoLeader : Error::kNotPrimaryLessor;
 }
 
-// ---- To the leader ------------------------------------------------------------------------------
+// ---- Forwarding to the leader -------------------------------------------------------------------
 
 void LeaseCalls::Retry(ClientRequest request) {
   if (parts_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
@@ -122,7 +122,7 @@ void LeaseCalls::TimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
   Forward<peer::LeaseTtl>(TimeToLiveRequest(id, with_keys, deadline, waiter), send, take);
 }
 
-// ---- Here ---------------------------------------------------------------------------------------
+// ---- Serving locally ----------------------------------------------------------------------------
 
 void LeaseCalls::RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) {
   StartRenewal({.id = id, .waiter = waiter, .deadline = deadline});
@@ -135,7 +135,7 @@ void LeaseCalls::StartRenewal(const Renewal& renewal) {
     return FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   }
   const auto confirmed = [this, renewal](Error error) {
-    // A client that gets no answer would not turn to another member, and lose its lease.
+    // Without a response, the client would not try another member and would lose its lease.
     if (error == Error::kDeadlineExceeded || error == Error::kTimeout) {
       return ResumeOne(renewal.waiter, Error::kNotPrimaryLessor);
     }
@@ -157,7 +157,7 @@ void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds
 void LeaseCalls::Continue(Renewal renewal) {
   using Outcome = LeaseRenewResult::Outcome;
   if (!parts_.fast_keep_alive && !renewal.applied) return WaitApplied(renewal);
-  // If it was revoked, that is the answer; no entry still on its way can change it.
+  // A revocation is final, so the retry does not need to wait for pending entries.
   auto when_settled = [this, settled = renewal]() mutable {
     settled.applied = true;
     Continue(settled);
@@ -180,7 +180,7 @@ void LeaseCalls::Continue(Renewal renewal) {
   }
 }
 
-// A lease not known here may have been granted by an entry that is committed and not yet applied.
+// An unknown lease may have been granted by an entry that is committed but not yet applied.
 void LeaseCalls::WaitApplied(Renewal renewal) {
   renewal.applied = true;
   WhenApplied([this, renewal](Error error) {
@@ -196,8 +196,8 @@ void LeaseCalls::WhenApplied(std::function<void(Error)> done) {
   parts_.join_read_round(parts_.clock->Now() + kApplyWait, waiter, ReadIndexQueue::Until::kApplied);
 }
 
-// So that a later leader counts from the whole TTL again. Should it fail, the lease is renewed for
-// what the checkpoint left of it.
+// Clears the checkpoint so that a later leader counts from the full TTL again. If that fails, the
+// lease is renewed only for its checkpointed remaining TTL.
 void LeaseCalls::ClearCheckpoint(Renewal renewal) {
   renewal.checkpointed = true;
   etcdserverpb::InternalRaftRequest request;
@@ -209,7 +209,7 @@ void LeaseCalls::TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaite
   StartLookup({.id = id, .with_keys = with_keys, .waiter = waiter, .retry_until = std::nullopt});
 }
 
-// A lease not known here may have been granted by an entry that is committed and not yet applied.
+// An unknown lease may have been granted by an entry that is committed but not yet applied.
 void LeaseCalls::StartLookup(const Lookup& lookup) {
   if (!parts_.raft->is_leader()) return Finish(lookup, NotLeader());
   WhenApplied([this, lookup](Error error) {

@@ -1,13 +1,17 @@
 #pragma once
-// LeaseCalls: what clients ask of leases without writing to the log, KeepAlive and TimeToLive. All
-// of it is the leader's business: elsewhere leases have no expiry, so other members pass both on to
-// it. A client's request is retried until its deadline while there is no leader, the leader is
-// unreachable or changes, or a new leader has not yet promoted its lessor.
+// LeaseCalls serves the lease requests that are not Raft proposals: KeepAlive and TimeToLive. Only
+// the leader tracks expiry times, so other members forward both requests to it. A client's request
+// is retried until its deadline while there is no leader, the leader is unreachable or changes, or
+// a new leader has not yet promoted its lessor.
 //
-// A renewal, step by step: this member leads, and its raft loop ticks or a read round has proved
-// it; what is committed has been applied, which only a lease not known here (or every lease,
-// without the gate FastLeaseKeepAlive) has to wait for; the lease has not expired, else its end is
-// waited for; a checkpointed rest is cleared through the log; the lessor renews.
+// A renewal takes these steps:
+//   1. Check that this member leads, and that either its raft loop is ticking or a read-index round
+//      has confirmed its leadership.
+//   2. Wait until the committed entries are applied. With the FastLeaseKeepAlive gate, only an
+//      unknown lease needs this.
+//   3. If the lease has expired, wait for its revocation.
+//   4. If the lease has a checkpointed remaining TTL, clear it through Raft.
+//   5. Renew the lease in the lessor.
 //
 // Follows etcd server/etcdserver/v3_server.go LeaseRenew, LeaseTimeToLive.
 
@@ -36,12 +40,12 @@ namespace kvorum::server {
 
 class LeaseCalls {
  public:
-  // How long a call waits for entries committed and not yet applied.
+  // Maximum time that a request waits for committed entries to be applied.
   static constexpr Duration kApplyWait = std::chrono::seconds(1);
-  // Between two attempts to reach the leader.
+  // Interval between attempts to reach the leader.
   static constexpr Duration kForwardInterval = std::chrono::milliseconds(50);
 
-  // All pointers must outlive this.
+  // All pointers must outlive this object.
   struct Parts {
     const Clock* clock = nullptr;
     Lessor* lessor = nullptr;
@@ -50,30 +54,31 @@ class LeaseCalls {
     Proposer* proposer = nullptr;
     std::function<void(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until)> join_read_round;
     std::function<bool(std::function<void()> work)> run_on_read_pool;
-    bool fast_keep_alive = true;  // the gate FastLeaseKeepAlive
-    // To pass calls on to the leader.
+    bool fast_keep_alive = true;  // The FastLeaseKeepAlive feature gate.
+    // Used to forward requests to the leader.
     const Membership* membership = nullptr;
-    Peers* peers = nullptr;  // null: there is nobody
+    Peers* peers = nullptr;  // Null if there are no peers.
     DelayedCalls* delayed = nullptr;
   };
   explicit LeaseCalls(Parts parts) : parts_(std::move(parts)) {}
 
-  // See Server. Any thread.
+  // Implement Server::LeaseRenew and Server::LeaseTimeToLive. Thread-safe.
   void Renew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   void TimeToLive(LeaseId id, bool with_keys, TimePoint deadline, LeaseTimeToLiveWaiter* waiter);
-  // The same for other members, which believe that this one leads; never passed on or retried.
+  // Serve requests that a peer forwarded to this member as the leader. They are never forwarded
+  // again or retried.
   void RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   void TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaiter* waiter);
 
  private:
-  // A renewal on its way; copied from callback to callback.
+  // The state of a renewal in progress, copied from callback to callback.
   struct Renewal {
     LeaseId id;
     LeaseRenewWaiter* waiter;
     TimePoint deadline;
     bool may_retry = false;     // False for a peer's request, which the peer retries.
-    bool applied = false;       // has waited for what was committed
-    bool checkpointed = false;  // a checkpointed rest was cleared, or could not be
+    bool applied = false;       // Has waited for the committed entries to be applied.
+    bool checkpointed = false;  // Has tried to clear the lease's checkpoint.
   };
   // A TimeToLive request that this member serves.
   struct Lookup {

@@ -13,14 +13,14 @@
 namespace kvorum::server {
 namespace {
 
-// A learner whose log is this near to the leader's may become a voter.
+// A learner can be promoted once its match index reaches this fraction of the leader's.
 constexpr double kReadyFraction = 0.9;
 
 metrics::Counter& promotions_total = metrics::Default().AddCounter(
     "etcd_server_learner_promote_successes",
     "The total number of successful learner promotions while this member is leader.");
 
-// In the place of `waiter`: counts how its promotion ends.
+// Returns a wrapper that counts the promotion's outcome and then resumes `waiter`.
 ProposalWaiter* CountPromotion(ProposalWaiter* waiter) {
   return NewOwnProposal([waiter](Error error) {
     if (error == Error::kOk) {
@@ -84,14 +84,16 @@ ReconfigView MemberCalls::View() const {
           .active = [active_since](MemberId id) { return active_since(id).has_value(); }};
 }
 
-// A new member asks the others at their peer URLs who it is. Where this one's is a loopback
-// address, as it is by default, a member on another machine never starts. A sole voter that has
-// added it has lost its quorum for good, and no call can undo that.
+// Checks that the new member could reach this one. A new member fetches its identity from the
+// others' peer URLs. If this member's URLs are loopback addresses, as they are by default, a member
+// on another host can never start. A sole voter that adds such a member loses its quorum
+// permanently, and no request can undo that.
 //
-// Whatever works goes on working. A cluster that has a majority without the new member takes it, as
-// does one that is given a learner: scripts try both with members that they never start. Members on
-// one machine may mix loopback addresses with its other ones. Only a tunnel from the new machine's
-// loopback address to this one's is not seen here; --strict-reconfig-check=false is for that.
+// Only that case is rejected. A cluster that keeps a majority without the new member accepts it,
+// and learners are always accepted, because scripts add both kinds without ever starting them.
+// Members on one host may mix loopback addresses with the host's other addresses. The check cannot
+// detect a tunnel between the two hosts' loopback addresses, which needs
+// --strict-reconfig-check=false.
 Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
   const Membership& members = *parts_.membership;
   const std::optional<MemberInfo> self = members.Find(members.self());
@@ -122,8 +124,8 @@ Error MemberCalls::MayAdd(const MemberChange& change) const {
   return error;
 }
 
-// The last voter stays even if --strict-reconfig-check is off: raft has no configuration without
-// voters, and the reference ends in a panic there.
+// The last voter cannot be removed even if --strict-reconfig-check is off, because Raft needs at
+// least one voter. etcd panics in this case.
 Error MemberCalls::MayRemove(MemberId id) const {
   const ReconfigView view = View();
   const bool last_voter =
@@ -142,7 +144,7 @@ Error MemberCalls::MayRemove(MemberId id) const {
   return error;
 }
 
-// The apply stage may still refuse it: a member that is no learner, or not there any more.
+// The apply stage may still reject the promotion if the member is not a learner or was removed.
 Error MemberCalls::MayPromote(const raft::NodeStatus& status, MemberId id) const {
   const auto learner = status.progress.find(id);
   if (learner == status.progress.end()) return Error::kMemberNotFound;
@@ -167,7 +169,7 @@ void MemberCalls::RunOnRaft(ProposalWaiter* waiter, std::function<void(raft::Raw
   if (!parts_.raft->Run(std::move(work))) ResumeOne(waiter, Error::kStopped);
 }
 
-// A learner whose addition is committed and not yet applied has no progress yet.
+// Waits for pending entries first, because Raft tracks a learner only once its addition is applied.
 void MemberCalls::Promote(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
   const auto promote = [this, change, deadline, waiter](const raft::RawNode& node) {
     PromoteApplied(node, change, deadline, waiter);

@@ -1,10 +1,10 @@
 #pragma once
-// MemberCalls: what clients ask of the membership. A change is checked against what would lose the
-// quorum, goes through the log as a ConfChange, and is accepted or refused when it is applied.
-// Whether a learner has caught up is known to the leader alone, so others pass promotions on to it.
+// MemberCalls serves clients' membership changes. A change is checked so that it cannot cost the
+// quorum, proposed as a ConfChange, and finally accepted or rejected when it is applied. Only the
+// leader knows whether a learner has caught up, so other members forward promotions to it.
 //
-// Threads: any. Follows etcd server/etcdserver/server.go AddMember, RemoveMember,
-// UpdateMember, PromoteMember.
+// Thread-safe. Follows etcd server/etcdserver/server.go AddMember, RemoveMember, UpdateMember,
+// PromoteMember.
 
 #include <functional>
 #include <string>
@@ -25,10 +25,10 @@ namespace kvorum::server {
 
 class MemberCalls {
  public:
-  // How long a promotion waits for entries committed and not yet applied.
+  // Maximum time that a promotion waits for committed entries to be applied.
   static constexpr Duration kApplyWait = std::chrono::seconds(1);
 
-  // All pointers must outlive this. `wait_read_index` is Server::ReadIndex.
+  // All pointers must outlive this object. `wait_read_index` is Server::ReadIndex.
   struct Parts {
     const Config* config = nullptr;
     const Clock* clock = nullptr;
@@ -37,7 +37,7 @@ class MemberCalls {
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;
     std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
-    Peers* peers = nullptr;  // null: there is nobody else
+    Peers* peers = nullptr;  // Null if there are no peers.
   };
   explicit MemberCalls(Parts parts) : parts_(std::move(parts)) {}
 

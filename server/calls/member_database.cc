@@ -51,12 +51,13 @@ class MemberDatabase final : public DatabaseExport {
  private:
   MemberDatabases& all_;
   const std::string storage_version_;
-  uint64_t bytes_ = 0;  // the reader's
+  uint64_t bytes_ = 0;  // Accessed only by the reading thread.
   const SnapshotMeter meter_;
 
   absl::Mutex mutex_;
   std::shared_ptr<mvcc::Store> store_ ABSL_GUARDED_BY(mutex_);
-  std::optional<mvcc::boltfile::DatabaseExport> database_ ABSL_GUARDED_BY(mutex_);  // its rows
+  // Reads `store_`.
+  std::optional<mvcc::boltfile::DatabaseExport> database_ ABSL_GUARDED_BY(mutex_);
 };
 
 std::unique_ptr<DatabaseExport> MemberDatabases::New(std::shared_ptr<mvcc::Store> store,

@@ -1,9 +1,10 @@
 #pragma once
-// MemberDatabases: the backups that clients are taking of this member (Server::NewDatabaseExport).
-// Each holds the store of its moment, and with it the files, for as long as its client takes; where
-// these have to go (server/store_exchange.h), the backups are ended.
+// MemberDatabases tracks the backups that clients are streaming from this member
+// (Server::NewDatabaseExport). Each backup keeps its store, and so the store's files, alive until
+// the client finishes. If those files must be removed (server/store_exchange.h), the backups are
+// cancelled.
 //
-// Threads: any. Follows etcd server/storage/backend/backend.go (Snapshot).
+// Thread-safe. Follows etcd server/storage/backend/backend.go (Snapshot).
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -23,15 +24,16 @@ class MemberDatabase;
 
 class MemberDatabases {
  public:
-  // `on_fault` says what a failed read means to the caller.
+  // `on_fault` converts a failed read into the error that the caller receives.
   explicit MemberDatabases(std::function<Error(const Status&)> on_fault)
       : on_fault_(std::move(on_fault)) {}
 
-  // Of `store`; without one it answers kRebuilding. Must not outlive this.
+  // Returns an export of `store`, which must not outlive this object. If `store` is null, the
+  // export's methods return kRebuilding.
   std::unique_ptr<DatabaseExport> New(std::shared_ptr<mvcc::Store> store,
                                       std::string storage_version);
-  // Those there are let go of their stores, and answer kRebuilding from now on. Waits for the piece
-  // that one may be reading.
+  // Makes all open exports release their stores and return kRebuilding from now on. Waits for any
+  // chunk that is being read.
   void EndAll();
 
  private:

@@ -28,8 +28,8 @@ class SnapDbWriter final : public peer::SnapshotReceiver {
   SnapDbWriter(Env& env, Index index, std::unique_ptr<wal::snap::SnapDbReceiver> file)
       : env_(env), index_(index), file_(std::move(file)) {}
   Status Write(std::string_view bytes) override { return file_->Append(bytes); }
-  // Once it is taken, the log counts with it, and there is nothing else to build the store from. So
-  // a damaged one is refused while its sender can send another.
+  // Once the snapshot is accepted, the WAL depends on it and the store has no other source. A
+  // damaged snapshot is therefore rejected now, while the sender can still send another.
   Status Commit() override {
     RETURN_IF_ERROR(CheckReceivedDatabase(env_, file_->tmp_path(), index_));
     RETURN_IF_ERROR(mvcc::boltfile::AddFileChecksum(env_, file_->tmp_path()));
@@ -52,7 +52,7 @@ peer::HashKvResult ToResult(const etcdserverpb::HashKVResponse& response) {
           .hash_revision = response.hash_revision()};
 }
 
-// A renewal for another member; deletes itself.
+// Completes a renewal that a peer forwarded, and then deletes itself.
 class ForeignRenewal final : public LeaseRenewWaiter, private Resumer {
  public:
   explicit ForeignRenewal(peer::Completion<int64_t> done)
@@ -105,7 +105,7 @@ void PeerService::Stop() {
   if (parts_.peers != nullptr) parts_.peers->Stop();
 }
 
-// ---- Out ----------------------------------------------------------------------------------------
+// ---- Outbound -----------------------------------------------------------------------------------
 
 void PeerService::Send(std::vector<raft::Message> messages) {
   std::vector<raft::Message> plain;
@@ -120,7 +120,7 @@ void PeerService::Send(std::vector<raft::Message> messages) {
   if (parts_.peers != nullptr) parts_.peers->Send(std::move(plain));
 }
 
-// Raft asks for the snapshot that `message` names; the state that goes out is the current one.
+// Sends the current state, which may be newer than the snapshot that Raft names in `message`.
 void PeerService::SendSnapshot(raft::Message message) {
   const MemberId to = message.to;
   pacer_.OnBegun(to);
@@ -161,7 +161,7 @@ void PeerService::OnConfChange(const raftpb::ConfChange& change) {
     return parts_.peers->RemovePeer(id);
   }
   const std::optional<MemberInfo> member = parts_.membership->Find(id);
-  if (!member) return;  // removed by a later entry of the same batch
+  if (!member) return;  // A later entry of the same batch removed it.
   if (change.type() == raftpb::ConfChangeUpdateNode) {
     parts_.peers->UpdatePeer(id, member->peer_urls);
   } else {
@@ -184,10 +184,10 @@ void PeerService::OnMembersReplaced() {
   }
 }
 
-// ---- In -----------------------------------------------------------------------------------------
+// ---- Inbound ------------------------------------------------------------------------------------
 
-// Members that run etcd pass on what would leave members like this one without clients, or what is
-// refused here: their clients wait in vain.
+// etcd members can forward requests that kvorum rejects, or that would stop kvorum members from
+// serving clients. These are dropped, so their clients time out.
 bool PeerService::DropWhatIsRefused(raft::Message& message) {
   if (message.type != raft::MessageType::kProp) return false;
   const size_t dropped = std::erase_if(message.entries, [](const LogEntry& entry) {
@@ -234,15 +234,15 @@ void PeerService::OnUnreachable(MemberId id) {
   parts_.raft->Run([id](raft::RawNode& node) { node.ReportUnreachable(id); });
 }
 
-// If the leader's process is gone, its silence need not be waited for, only the random part of the
-// election timeout is, which keeps members apart that all see this. Proposals meanwhile wait for
-// the next leader instead of being sent to nobody. Nothing comes of an error: while another
-// member hears from the leader it grants no pre-vote, and the leader's next message brings it
-// back.
+// If the leader's process has exited, the member skips the fixed part of the election timeout. It
+// keeps the random part, which avoids split votes among the members that all notice the exit.
+// Meanwhile proposals wait for the next leader instead of being sent to the dead one. A false alarm
+// is harmless: members that still receive heartbeats grant no pre-vote, and the leader's next
+// message makes this member follow it again.
 void PeerService::OnProcessEnded(MemberId id) {
   pacer_.OnProcessEnded(id);
   parts_.transfers->GiveUp(id);
-  if (!parts_.config->pre_vote) return;  // a vote, unlike a pre-vote, would disturb those others
+  if (!parts_.config->pre_vote) return;  // A real vote would disrupt a healthy cluster.
   const int ticks = static_cast<int>(parts_.config->election_ticks()) - 2;
   parts_.raft->Run([id, ticks, self = parts_.membership->self()](raft::RawNode& node) {
     if (node.leader() != id || id == self) return;
@@ -269,14 +269,14 @@ StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
     const raft::Message& message) {
   if (message.snapshot == nullptr) return absl::InvalidArgumentError("no snapshot");
   const Index index = message.snapshot->metadata.index;
-  // The log may need its next segment before the database has made room for itself.
+  // Reserves one WAL segment, which may be needed before the snapshot frees any disk space.
   ASSIGN_OR_RETURN(auto file,
                    wal::snap::SnapDbReceiver::Create(*parts_.env, parts_.snap_dir, index,
                                                      parts_.config->log_bounds.segment_bytes));
   return std::make_unique<SnapDbWriter>(*parts_.env, index, std::move(file));
 }
 
-// ---- Questions ----------------------------------------------------------------------------------
+// ---- Peer requests ------------------------------------------------------------------------------
 
 std::vector<MemberInfo> PeerService::Members() { return parts_.membership->Members(); }
 
@@ -293,8 +293,8 @@ void PeerService::DowngradeEnabled(peer::Completion<bool> done) {
       }));
 }
 
-// The member that passes it on leaves it to this one to see whose token that is, which takes what
-// that member has applied.
+// The forwarding member does not resolve the token. This member does, after a read index ensures
+// that it has applied everything that the forwarder has.
 void PeerService::PromoteMember(MemberId id, const std::string& token,
                                 peer::Completion<std::vector<MemberInfo>> done) {
   if (!parts_.server->auth().enabled()) return Promote(id, token, std::move(done));

@@ -1,11 +1,12 @@
 #pragma once
-// PeerService: this member among the others. Outwards it keeps the network told who there is and
-// hands it raft's messages; inwards it gives raft what arrives and answers other members'
-// questions from the same calls that clients use.
+// PeerService connects this member to the peer transport. Outbound, it keeps the transport's set of
+// peers up to date and sends Raft's messages. Inbound, it passes messages to Raft and serves other
+// members' requests with the same code that serves clients.
 //
-// Threads: see peer::Handler for what the network calls; Send on the raft loop, OnConfChange on the
-// apply stage, the rest on any. Follows etcd server/etcdserver/raft.go, api/etcdhttp/peer.go,
-// server/etcdserver/server.go Process, applyConfChange.
+// Threads: see peer::Handler for the methods that the transport calls. Send runs on the raft loop,
+// OnConfChange on the apply stage, and the rest on any thread. Follows etcd
+// server/etcdserver/raft.go, api/etcdhttp/peer.go, server/etcdserver/server.go Process,
+// applyConfChange.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -37,7 +38,7 @@ namespace kvorum::server {
 
 class PeerService final : public peer::Handler {
  public:
-  // All pointers must outlive this; `peers` may be null: there is nobody else.
+  // All pointers must outlive this object. `peers` is null if there are no peers.
   struct Parts {
     const Config* config = nullptr;
     Env* env = nullptr;
@@ -51,8 +52,8 @@ class PeerService final : public peer::Handler {
     LeaseCalls* leases = nullptr;
     LeaderTransfers* transfers = nullptr;
     DelayedCalls* delayed = nullptr;
-    std::vector<MemberInfo> remotes;  // to talk to besides the members known
-    // This member was removed for good: it has a second left. Called once.
+    std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
+    // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
   };
   explicit PeerService(const Parts& parts)
@@ -64,9 +65,9 @@ class PeerService final : public peer::Handler {
   void Stop();
 
   void Send(std::vector<raft::Message> messages);
-  // A change that was applied.
+  // Updates the transport after `change` has been applied.
   void OnConfChange(const raftpb::ConfChange& change);
-  // All members may be others than before: a snapshot was installed. Apply stage.
+  // Resynchronizes the set of peers after a snapshot was installed. Apply stage only.
   void OnMembersReplaced();
 
   bool Receive(raft::Message message) override;
@@ -87,13 +88,14 @@ class PeerService final : public peer::Handler {
   void LeaseTimeToLive(LeaseId id, bool keys, peer::Completion<peer::LeaseTtl> done) override;
 
  private:
-  // Several ways lead here, in any order: the change itself, a snapshot, and what peers say.
+  // Calls `on_removed` once. The removal can be learned, in any order, from the configuration
+  // change, a snapshot or a peer.
   void NoteRemoval();
   // Returns kOk if the credential of a forwarded request identifies a user with the root role.
   Error AuthorizeForwarded(const std::string& credential) const;
   void Promote(MemberId id, const std::string& token,
                peer::Completion<std::vector<MemberInfo>> done);
-  // True if nothing is left of it.
+  // Removes unsupported requests from a forwarded proposal. Returns true if no entry remains.
   static bool DropWhatIsRefused(raft::Message& message);
   // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
   bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
@@ -107,7 +109,7 @@ class PeerService final : public peer::Handler {
   std::atomic<bool> removed_ = false;
 
   absl::Mutex mutex_;
-  std::set<MemberId> known_ ABSL_GUARDED_BY(mutex_);  // peers
+  std::set<MemberId> known_ ABSL_GUARDED_BY(mutex_);  // The peers added to the transport.
 
   SnapshotPacer pacer_;
 };

@@ -17,7 +17,7 @@ bool IsServed(RequestKind kind) {
          kind != RequestKind::kWithoutEffect;
 }
 
-// Where authentication is on, a request without a user is refused when it is applied.
+// With authentication enabled, a request without a user would be rejected when it is applied.
 void SignAsRoot(const AuthStore& auth, etcdserverpb::InternalRaftRequest* request) {
   if (!auth.enabled()) return;
   request->mutable_header()->set_username(std::string(kRootName));
@@ -57,9 +57,9 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
                        TimePoint deadline, ProposalWaiter* waiter) {
   const RequestKind kind = KindOf(*request);
   if (RefusedForSpace(*request, kind, deadline, waiter)) return;
-  // A request that is logged has to be applied, by this build as well.
+  // Every entry in the Raft log must be applied, so unsupported kinds must not be proposed.
   if (!IsServed(kind)) return ResumeOne(waiter, Error::kUnimplemented);
-  // Nothing can be applied, and the log has need of what is left of the disk.
+  // On a full disk nothing can be applied, and the WAL needs the remaining space.
   const int64_t cost = SpaceCost(*request, kind);
   if (parts_.apply->disk_full() || parts_.room->Refuses(cost)) {
     return ResumeOne(waiter, Error::kNoSpace);

@@ -1,8 +1,8 @@
 #pragma once
-// Proposer: the gates a write passes before it enters the log, in the order clients observe them:
-// space, kind, disk, overload, memory, size. Then it is given an id, encoded once, entered in the
-// wait list and queued for the raft loop. Follows etcd server/etcdserver/v3_server.go and
-// api/v3rpc/quota.go.
+// Proposer performs admission control for writes. It checks, in the order that clients observe:
+// quota, request kind, disk space, apply backlog, memory and request size. An admitted request gets
+// an ID, is serialized once, is registered in the wait list and is queued for the raft loop.
+// Follows etcd server/etcdserver/v3_server.go and api/v3rpc/quota.go.
 
 #include <cstdint>
 #include <memory>
@@ -25,14 +25,14 @@
 
 namespace kvorum::server {
 
-// Committed entries that may wait to be applied before new requests are refused.
+// New requests are rejected while more than this many committed entries wait to be applied.
 inline constexpr uint64_t kMaxApplyLag = 5000;
-// The same for revocations of leases with the PriorityRequest gate: they make room.
+// The same limit for lease revocations under the PriorityRequest gate, because they free space.
 inline constexpr uint64_t kMaxPriorityApplyLag = 10000;
 
 class Proposer {
  public:
-  // All pointers must outlive this.
+  // All pointers must outlive this object.
   struct Parts {
     const Config* config = nullptr;
     MemberId self;
@@ -50,33 +50,34 @@ class Proposer {
   };
   explicit Proposer(const Parts& parts) : parts_(parts) {}
 
-  // A client's request; see Server::Propose. Any thread.
+  // Proposes a client's request; see Server::Propose. Thread-safe.
   void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request, TimePoint deadline,
                ProposalWaiter* waiter);
-  // A client's request that is malformed; see Server::Refuse. Any thread.
+  // Rejects a client's malformed request; see Server::Refuse. Thread-safe.
   void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed, TimePoint deadline,
               ProposalWaiter* waiter);
-  // The server's own request: only its size is looked at. Any thread.
+  // Proposes an internal request. Only its size is checked. Thread-safe.
   void ProposeOwn(etcdserverpb::InternalRaftRequest request, OnDone done);
-  // The same for what only the leader of `term` may say: done with kNotLeader, and never passed on,
-  // if another leads by then. Any thread.
+  // Like ProposeOwn, for a request that only the leader of `term` may propose. If leadership has
+  // changed, it fails with kNotLeader instead of being forwarded. Thread-safe.
   void ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest request, OnDone done);
-  // Raises the alarm that this member is out of space, unless it is on, and has the calls with
-  // these ids wait for it. Apply stage.
+  // Raises this member's NOSPACE alarm, unless a NOSPACE alarm is active, and makes the requests in
+  // `ids` wait until it is applied. Apply stage only.
   void RaiseNoSpace(const std::vector<uint64_t>& ids);
 
  private:
-  // True: there is no space for it, and the waiter is told so once the alarm is raised.
+  // Returns true if the request exceeds the quota. In that case it raises the NOSPACE alarm and
+  // then fails `waiter` with kNoSpace.
   bool RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                        TimePoint deadline, ProposalWaiter* waiter);
   struct How {
-    Error answer = Error::kOk;  // what the waiter is told in place of the result
-    Term leads_in{0};           // see Proposal
+    Error answer = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
+    Term leads_in{0};           // See Proposal.
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
               ProposalWaiter* waiter, const How& how);
   bool Overloaded(const etcdserverpb::InternalRaftRequest& request) const;
-  // The deadline of a request that must end with the server's own patience.
+  // Returns the current time plus the server's request timeout.
   TimePoint LatestDeadline() const;
   etcdserverpb::InternalRaftRequest NoSpaceAlarm() const;
 

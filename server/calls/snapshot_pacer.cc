@@ -38,7 +38,7 @@ void SnapshotPacer::ReportOne(MemberId to) {
   {
     absl::MutexLock lock(&mutex_);
     Member& member = members_[to];
-    if (member.unreported == 0) return;  // done when its process ended
+    if (member.unreported == 0) return;  // Already reported by OnProcessEnded.
     --member.unreported;
   }
   report_(to);

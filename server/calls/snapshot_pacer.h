@@ -1,13 +1,14 @@
 #pragma once
-// SnapshotPacer: how soon a database is sent again to a member that did not take it.
+// SnapshotPacer applies exponential backoff to snapshots that a member failed to accept.
 //
-// Raft tries again with the next heartbeat after it has heard of the failure, and each try reads
-// the whole store and fills the network. A member without room for the database refuses it for as
-// long as it has none. So raft hears of a failure after a rest as long as the try has taken, twice
-// as long after the next one, and so on; at once if the member's process ends, as what starts there
-// next may well take it. Until raft hears, it sends the member heartbeats alone.
+// Raft retries at the first heartbeat after it learns of a failure, and each attempt reads the
+// whole store and saturates the network. A member that lacks disk space rejects every attempt. The
+// pacer therefore delays the failure report by the duration of the attempt, and doubles the delay
+// with each consecutive failure, between kRestMin and kRestMax. If the member's process exits, the
+// failure is reported immediately, because the restarted process may accept the snapshot. Until the
+// report, Raft sends the member only heartbeats.
 //
-// Threads: any.
+// Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -26,12 +27,12 @@ class SnapshotPacer {
   static constexpr Duration kRestMin = std::chrono::seconds(1);
   static constexpr Duration kRestMax = std::chrono::minutes(10);
 
-  // `report` tells raft of a failure. `clock` and `delayed` must outlive this, which must outlive
-  // the delayed calls.
+  // `report` reports a failure to Raft. `clock` and `delayed` must outlive this object, which in
+  // turn must outlive the calls that it schedules on `delayed`.
   SnapshotPacer(const Clock& clock, DelayedCalls& delayed, std::function<void(MemberId)> report)
       : clock_(clock), delayed_(delayed), report_(std::move(report)) {}
 
-  // For each try OnBegun, then one of the next two. Each failure is reported once.
+  // For each attempt, call OnBegun and then OnTaken or OnFailed. Each failure is reported once.
   void OnBegun(MemberId to);
   void OnTaken(MemberId to);
   void OnFailed(MemberId to);
@@ -41,8 +42,8 @@ class SnapshotPacer {
  private:
   struct Member {
     TimePoint begun;
-    int failures = 0;    // without a success between them
-    int unreported = 0;  // of these
+    int failures = 0;    // Consecutive failures.
+    int unreported = 0;  // Failures not yet reported to Raft.
   };
   Duration RestAfter(const Member& member) const;
   void ReportOne(MemberId to);
