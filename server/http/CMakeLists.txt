@@ -1,5 +1,5 @@
-# HTTP: requests, replies and exchanges of all ports; the server of HTTP/1.1, which clients and
-# members share; the members' client.
+# HTTP: the message and exchange types for all ports, the HTTP/1.1 server of the client and peer
+# ports, and the client for peer requests.
 kvorum_library(kvorum_server_http
   SOURCES
     acceptor.cc

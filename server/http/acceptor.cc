@@ -65,7 +65,7 @@ class Acceptor::Listener final : public Closable, public std::enable_shared_from
   const std::shared_ptr<IoLoop> loop_;  // outlives the socket
   Acceptor* acceptor_;                  // null once closed
   const bool is_secure_;
-  tls::Stream::Socket socket_;  // a listening one: only waited on
+  tls::Stream::Socket socket_;  // The listening socket, used only to wait for readability.
   Timer pause_;
 };
 

@@ -1,9 +1,9 @@
 #pragma once
-// Acceptor: takes the connections to a member's port, and hands them to its server, those to https
-// and unixs URLs once they have shaken hands (tls_greeter.h). At most kMaxConnections in all; any
-// more are closed at once.
+// Acceptor accepts connections on the peer port and passes them to a Server. Connections to https
+// and unixs URLs complete their TLS handshake first (tls_greeter.h). Connections beyond
+// kMaxConnections are closed immediately.
 //
-// Threads: the loop's.
+// Threads: the event loop's thread only.
 
 #include <cstddef>
 #include <memory>
@@ -21,13 +21,14 @@ inline constexpr size_t kMaxConnections = 1024;
 
 class Acceptor {
  public:
-  // All outlive the loop. `greeting` is for sockets with TLS.
+  // `server` and the objects in `greeting` must outlive the loop. `greeting` configures TLS
+  // handshakes.
   Acceptor(std::shared_ptr<IoLoop> loop, Server* server, TlsGreeter::Options greeting);
   ~Acceptor();
 
-  // Takes over listening sockets and begins to accept.
+  // Takes ownership of the listening sockets and starts accepting.
   void Start(const std::vector<ListeningSocket>& sockets);
-  // Closes them, with what is not accepted yet, and the connections that are not the server's yet.
+  // Closes the listening sockets, their backlog, and the connections not yet passed to the server.
   void Stop();
 
  private:
@@ -39,7 +40,7 @@ class Acceptor {
   Server& server_;
   const TlsGreeter::Options greeting_;
   std::vector<std::shared_ptr<Listener>> listeners_;
-  std::set<std::shared_ptr<TlsGreeter>> greeters_;  // handshakes under way
+  std::set<std::shared_ptr<TlsGreeter>> greeters_;  // Handshakes in progress.
   bool stopped_ = false;
 };
 

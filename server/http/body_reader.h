@@ -1,5 +1,5 @@
 #pragma once
-// Reads whole bodies of requests, with a bound for each and one for all that are held at a time.
+// BodyReader reads whole request bodies into memory, with one limit per body and one for the total.
 //
 // Threads: the accept loop.
 
@@ -13,13 +13,14 @@
 
 namespace kvorum::server::http {
 
-// Of all bodies together. One message may be as large as this alone.
+// Limit for all buffered bodies together. A single Raft message may be this large.
 inline constexpr size_t kMaxHeldBodyBytes = size_t{512} << 20;
 
 class BodyReader {
  public:
-  // ResourceExhausted: longer than `limit_bytes`, or too much is held already. Unavailable: it is
-  // broken. A body counts as held until `done` gets it.
+  // Reads the body and passes it to `done`. Fails with ResourceExhausted if it exceeds
+  // `limit_bytes` or the total limit, and with Unavailable if the read fails. The body counts
+  // toward the total until `done` is called.
   void Read(std::shared_ptr<Exchange> exchange, size_t limit_bytes,
             std::function<void(StatusOr<std::string>)> done);
 

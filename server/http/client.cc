@@ -16,7 +16,7 @@ struct Client::Host {
   Timer growth_timer;
 };
 
-// Shared with the calls under way.
+// Shared with the requests in progress.
 struct Client::State : std::enable_shared_from_this<State> {
   State(std::shared_ptr<IoLoop> the_loop, Options the_options)
       : loop(std::move(the_loop)), options(std::move(the_options)), sweep_timer(loop.get()) {}
@@ -71,7 +71,7 @@ struct Client::State : std::enable_shared_from_this<State> {
 
   const std::shared_ptr<IoLoop> loop;
   const Options options;
-  std::list<std::pair<std::string, Idle>> idle;  // by URL, the latest first
+  std::list<std::pair<std::string, Idle>> idle;  // By URL, most recently used first.
   std::map<std::string, Host> hosts;  // By URL. A host with a queue has an active request.
   Timer sweep_timer;
   bool closed = false;
@@ -214,7 +214,7 @@ class Client::PendingCall final : public Closable,
   const Call call_;
   Done done_;
   std::shared_ptr<ClientConnection> connection_;
-  bool kept_ = false;  // the connection has served another request
+  bool kept_ = false;  // True if the connection came from the pool.
   bool closed_ = false;
   Reply reply_;
   Host* host_ = nullptr;  // Null for a request that bypasses the queue.

@@ -1,17 +1,16 @@
 #pragma once
-// Client: requests with an answer that fits into memory, over connections that are kept for
-// the next one.
+// Client is an HTTP/1.1 client with a keep-alive connection pool, for responses that fit in memory.
 //
-// An idle connection is closed after kIdleConnection, before the other side does it. If a kept one
-// turns out to be closed before any of the answer came, the request is sent once more on a new one:
-// that it stood idle is no failure. So requests may arrive twice, unless they forbid it.
+// An idle connection is closed after kIdleConnection, before the server would close it. If a pooled
+// connection turns out to be closed before any of the response arrives, the request is retried once
+// on a new connection. A request may therefore arrive twice, unless Call::may_repeat is false.
 //
 // With Options::max_connections, repeatable requests to one URL wait in a FIFO queue for a free
 // connection. Up to kBaseConnections are opened on demand. More are opened only for requests that
 // have waited for kGrowthDelay, so that a burst causes few TLS handshakes, while slow responses or
 // a long round trip do not block the queue.
 //
-// Threads: the loop's.
+// Threads: the event loop's thread only.
 
 #include <cstddef>
 #include <functional>
@@ -29,7 +28,7 @@
 
 namespace kvorum::server::http {
 
-// etcd closes what is silent for 5 s.
+// etcd closes a connection that is idle for 5 s.
 inline constexpr Duration kIdleConnection = std::chrono::seconds(4);
 inline constexpr size_t kMaxIdleConnections = 64;
 // This is also the maximum number of connections to one URL that are being established at a time.
@@ -40,22 +39,22 @@ class Client {
  public:
   struct Options {
     Duration dial_timeout;
-    Duration io_timeout;  // of writing, and between pieces of an answer's body
+    Duration io_timeout;  // For each write and each read of the response body.
     DialOptions dial;
     size_t max_connections = 0;  // The limit for each URL; 0 means unlimited, without a queue.
   };
   struct Call {
-    std::shared_ptr<const std::string> request;  // head and body
-    Duration answer_timeout;                     // until the answer's head is there
-    size_t max_body_bytes = 0;                   // of the answer; more is a failure
-    bool may_repeat = true;                      // false: sent once, over a new connection
+    std::shared_ptr<const std::string> request;  // Serialized headers and body.
+    Duration answer_timeout;                     // Timeout for the response headers.
+    size_t max_body_bytes = 0;                   // A longer response body is an error.
+    bool may_repeat = true;  // If false, the request is sent only once, on a new connection.
   };
   using Done = std::function<void(StatusOr<Reply>)>;
 
   Client(std::shared_ptr<IoLoop> loop, Options options);
   ~Client();
 
-  // `done` runs once, with Cancelled after Close() of what is returned.
+  // Sends the request and calls `done` once. Closing the returned handle fails it with Cancelled.
   std::weak_ptr<Closable> Send(const Url& url, Call call, Done done);
 
  private:

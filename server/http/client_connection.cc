@@ -133,14 +133,14 @@ class Connection final : public ClientConnection, public std::enable_shared_from
 
   void Close() override {
     closed_ = true;
-    if (std::exchange(looking_up_, false)) {  // which goes on, for nobody
+    if (std::exchange(looking_up_, false)) {  // The lookup continues, and its result is ignored.
       loop_->Post([self = shared_from_this()] { self->Connected(asio::error::operation_aborted); });
     }
     http_.Close();
   }
 
  private:
-  // Any failure is the connection's end.
+  // Closes the connection on any error, and converts the error to a Status.
   Status Failed(error_code error) {
     if (error && closed_) error = asio::error::operation_aborted;
     if (error) Close();
@@ -148,7 +148,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   }
 
   void OnFound(const Resolver::Found& found) {
-    if (std::exchange(looking_up_, false)) TryAddresses(found);  // else Close was faster
+    if (std::exchange(looking_up_, false)) TryAddresses(found);  // Skipped if Close came first.
   }
 
   void TryAddresses(Resolver::Found found) {
@@ -232,7 +232,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   }
 
   void OnHead(error_code error, Duration timeout, const Done& done) {
-    if (!error && status() / 100 == 1) {  // "100 Continue" and the like come before the answer
+    if (!error && status() / 100 == 1) {  // Skips interim responses such as "100 Continue".
       ReadHead(timeout, done);
       return;
     }
@@ -249,9 +249,9 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   std::vector<asio::generic::stream_protocol::endpoint> endpoints_;
   size_t next_endpoint_ = 0;
   TimePoint connect_by_;
-  Timer deadline_;       // of Connect
+  Timer deadline_;       // Timeout of Connect.
   Timer attempt_timer_;  // abandons the current address
-  Done done_;            // of Connect
+  Done done_;            // Callback of Connect.
   bool timed_out_ = false;
   bool refused_ = false;
 

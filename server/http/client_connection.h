@@ -1,14 +1,14 @@
 #pragma once
-// ClientConnection: one HTTP/1.1 connection to another member, from the side that asks.
+// ClientConnection is the client side of one HTTP/1.1 connection to another member. Call Connect,
+// and then for each request: Send one or more times, ReadHead, and ReadSome until it yields no
+// bytes.
 //
-//   Connect, then any number of { Send.., ReadHead, ReadSome until it gives nothing }
+// Only one operation may be pending at a time. Any failure closes the connection. The errors are
+// DeadlineExceeded for a timeout, Cancelled after Close, and otherwise Unavailable. With TLS 1.3
+// the server verifies the client certificate after Connect has succeeded, so the first read reports
+// a rejection.
 //
-// One call at a time, each after the one before is done. A failure of any is final: the connection
-// is closed. Errors: DeadlineExceeded for a timeout, Cancelled after Close, else Unavailable. With
-// TLS 1.3 the other side looks at our certificate when we are connected already: that it does not
-// take it is told by the first read.
-//
-// Threads: the loop's.
+// Threads: the event loop's thread only.
 
 #include <cstdint>
 #include <functional>
@@ -27,15 +27,15 @@ namespace kvorum::server::http {
 
 // Options that all connections to other members have in common.
 struct DialOptions {
-  // An IP to bind to; empty: the system's choice.
+  // Source IP address. If empty, the OS chooses.
   std::string local_address;
-  // For https and unixs; null: they cannot be dialed.
+  // If null, https and unixs URLs cannot be dialed.
   std::shared_ptr<tls::Context> tls;
   Duration handshake_timeout = std::chrono::seconds(10);
   std::shared_ptr<Resolver> resolver = Resolver::System();
 };
 
-// Of an answer.
+// Maximum size of the response headers.
 inline constexpr uint32_t kMaxAnswerHeadBytes = 64 << 10;
 
 class ClientConnection : public Closable {
@@ -47,17 +47,17 @@ class ClientConnection : public Closable {
   // Resolves the host and tries its addresses in turn, all within `timeout`. Each address but the
   // last gets half of the remaining time. A TLS handshake follows, whose errors have Go's texts.
   virtual void Connect(const Url& url, Duration timeout, Done done) = 0;
-  // Connect failed because nobody listens there.
+  // Returns true if Connect failed with "connection refused".
   virtual bool refused() const = 0;
-  // Writes bytes as they are; `timeout` is for each piece that the kernel takes.
+  // Writes `bytes` verbatim. `timeout` applies to each partial write.
   virtual void Send(std::shared_ptr<const std::string> bytes, Duration timeout, Done done) = 0;
   virtual void ReadHead(Duration timeout, Done done) = 0;
-  // Of the answer whose head was read.
+  // The status and headers of the response. Valid after ReadHead.
   virtual int status() const = 0;
   virtual const Headers& headers() const = 0;
-  // The next bytes of its body; empty at its end.
+  // Reads the next bytes of the response body. An empty string marks its end.
   virtual void ReadSome(Duration timeout, std::function<void(StatusOr<std::string>)> done) = 0;
-  // The answer was read to its end, and another request may follow.
+  // Returns true if the response is fully read and the connection can carry another request.
   virtual bool reusable() const = 0;
 };
 

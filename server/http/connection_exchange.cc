@@ -23,7 +23,7 @@ namespace {
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 constexpr int kTooLarge = 413;
 
-// Go has the older name of one status, and names those that it does not know like this.
+// Returns Go's reason phrase. Go uses the older name for 413, and "status code N" if unknown.
 std::string ReasonOf(int status) {
   if (status == kTooLarge) return "Request Entity Too Large";
   const beast::http::status known = beast::http::int_to_status(static_cast<unsigned>(status));
@@ -49,7 +49,7 @@ ConnectionExchange::ConnectionExchange(std::shared_ptr<ServerConnection> connect
   ++connection_->server_->exchanges;
 }
 
-// A server that has stopped leaves what it had not answered to whoever holds it.
+// An exchange may be destroyed unfinished only if its connection is closed, as after a shutdown.
 ConnectionExchange::~ConnectionExchange() {
   CHECK(finished_ || connection_->closed_) << "an exchange was not ended";
 }
@@ -131,7 +131,7 @@ void ConnectionExchange::OnGone(std::function<void()> gone) {
   });
 }
 
-// Once the body was read.
+// Starts watching for a disconnect once the request body is fully read.
 void ConnectionExchange::WatchForClose() {
   if (finished_ || !on_gone_ || !parser().is_done() || std::exchange(watching_, true)) return;
   connection_->WatchForEnd([self = shared_from_this()] {
@@ -139,7 +139,7 @@ void ConnectionExchange::WatchForClose() {
   });
 }
 
-// ---- The answer ---------------------------------------------------------------------------------
+// ---- The response -------------------------------------------------------------------------------
 
 void ConnectionExchange::AddHeaders(const Headers& headers) {
   common_headers_.insert(common_headers_.end(), headers.begin(), headers.end());
@@ -154,7 +154,7 @@ void ConnectionExchange::Respond(Reply reply) {
   });
 }
 
-// A client that waits for "100 Continue" and never got it has sent no body.
+// A client that is still waiting for "100 Continue" has sent no body to drain.
 bool ConnectionExchange::MayDrain() const {
   return !parser().is_done() && !body_broken_ && !expects_continue_ && !on_piece_ &&
          drained_bytes_ < kDrainBytes &&
@@ -207,7 +207,7 @@ void ConnectionExchange::End() {
   });
 }
 
-// Bytes behind the head came too early: nobody had agreed to their protocol yet.
+// Refuses the upgrade if the client sent bytes after the headers, before the upgrade was accepted.
 std::shared_ptr<Exchange> ConnectionExchange::OpenWebSocket(Request request,
                                                             const Headers& headers) {
   const std::string* const key = request_.Header("sec-websocket-key");
@@ -219,7 +219,7 @@ std::shared_ptr<Exchange> ConnectionExchange::OpenWebSocket(Request request,
   return opened;
 }
 
-// The next bytes of an answer that StartAnswer has begun, with what surrounds them on the wire.
+// Adds the pending headers and chunk framing to the next bytes of a streamed response.
 ConnectionExchange::Output ConnectionExchange::Frame(std::string bytes, bool last) {
   Output output;
   output.head = std::exchange(stream_head_, "");
@@ -274,7 +274,7 @@ void ConnectionExchange::OnSent(ErrorCode error) {
   std::exchange(on_sent_, nullptr)(connection_->stream_.StatusOf(error));
 }
 
-// A read still under way fails, and then the connection goes on to its end.
+// Cancels a pending read, whose completion then closes the connection.
 void ConnectionExchange::Finish() {
   finished_ = true;
   on_gone_ = nullptr;

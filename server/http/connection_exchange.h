@@ -1,8 +1,9 @@
 #pragma once
-// The exchange of a request that an HTTP/1.1 connection has read the head of; see exchange.h.
+// The Exchange for one request on an HTTP/1.1 connection, created once its headers are read. See
+// exchange.h.
 //
-// Streams to followers go through Write: as a rule the kernel takes the bytes at once, from where
-// they are, and the event loop need not be gone round for that.
+// Raft streams use Write, so it has a fast path: the kernel usually accepts the bytes immediately,
+// without an extra copy or an iteration of the event loop.
 
 #include <functional>
 #include <memory>
@@ -31,14 +32,14 @@ class ConnectionExchange final : public Exchange,
 
  private:
   using ErrorCode = boost::system::error_code;
-  // Bytes that leave in one go.
+  // The buffers of one vectored write.
   struct Output {
     std::string head;
     std::string body;
     std::string tail;
   };
 
-  // Runs `work` on the server's thread, at once if this is it.
+  // Runs `work` on the server's thread, inline if that is the current thread.
   template <typename Work>
   void OnThread(Work work);
   const RequestParser& parser() const { return connection_->stream_.parser(); }
@@ -65,21 +66,21 @@ class ConnectionExchange final : public Exchange,
   const bool is_http_10_;
   bool keep_alive_;
 
-  bool expects_continue_;    // and has not been sent it
-  bool continuing_ = false;  // "100 Continue" is on its way: what is sent meanwhile waits for it
+  bool expects_continue_;    // The client still waits for "100 Continue".
+  bool continuing_ = false;  // "100 Continue" is being written, and other output must wait.
   std::function<void()> after_continue_;
   bool body_broken_ = false;
-  std::function<void(BodyPiece)> on_piece_;  // set while a read is under way
+  std::function<void(BodyPiece)> on_piece_;  // Set while a read is pending.
   size_t drained_bytes_ = 0;
-  bool watching_ = false;  // for the client's end of the connection
+  bool watching_ = false;  // Watching for the client to close the connection.
   std::function<void()> on_gone_;
 
   Headers common_headers_;
   Reply reply_;
-  std::string stream_head_;  // of StartAnswer, until it leaves with the first bytes
-  bool answering_ = false;   // an answer was given or begun
+  std::string stream_head_;  // Headers from StartAnswer, held until the first Write.
+  bool answering_ = false;   // The response has been started.
   Output output_;
-  std::function<void(Status)> on_sent_;  // set while a write is under way
+  std::function<void(Status)> on_sent_;  // Set while a write is pending.
   bool finished_ = false;
 };
 

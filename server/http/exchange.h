@@ -1,14 +1,15 @@
 #pragma once
-// One HTTP request and its answer, as handlers see them, on whatever port.
+// Exchange is a handler's view of one HTTP request and its response, on any port.
 //
-// A handler that has the whole answer at once calls Respond. One that answers bit by bit calls
-// StartAnswer, then Write as often as it likes, each after the one before is done, then End; bits
-// leave as chunks (HTTP/1.0: as they are, until the connection closes). The body may be read before
-// and while answering, or not at all: what is left of it is drained, or the connection closed.
+// A handler that has the whole response calls Respond. A streaming handler calls StartAnswer, then
+// Write any number of times, each after the previous one completes, and finally End. The writes use
+// chunked encoding; with HTTP/1.0 they are sent raw and the connection is closed at the end. The
+// handler may read the request body before or while it responds, or not at all. Any unread
+// remainder is drained, or the connection is closed.
 //
-// Threads: all methods may be called on any thread, for one caller at a time; callbacks run on the
-// server's thread, perhaps before the call returns. Every exchange is to be ended, by Respond or
-// End, also after its client has gone, unless the server has stopped.
+// Threads: the methods may be called on any thread, by one caller at a time. Callbacks run on the
+// server's thread, possibly before the call returns. Every exchange must be finished with Respond
+// or End, even if the client has disconnected, unless the server has stopped.
 
 #include <functional>
 #include <memory>
@@ -22,12 +23,12 @@ namespace kvorum::server::http {
 struct BodyPiece {
   enum class State {
     kMore,
-    kEnd,     // these were the last bytes
-    kBroken,  // the client is gone or silent, or its framing is nonsense
+    kEnd,     // These are the last bytes.
+    kBroken,  // The client disconnected, timed out or sent invalid framing.
   };
   State state = State::kBroken;
   std::string bytes;  // may be empty
-  // Of a broken body, in Go's words.
+  // For kBroken, the error text as Go would report it.
   std::string error = "unexpected EOF";
 };
 
@@ -37,27 +38,28 @@ class Exchange {
 
   virtual const Request& request() const = 0;
 
-  // The next bytes of the body, at most kPieceBytes. Sends "100 Continue" first to a client that
-  // waits for it.
+  // Reads the next chunk of the request body, at most kPieceBytes. First sends "100 Continue" if
+  // the client expects it.
   virtual void ReadBody(std::function<void(BodyPiece)> done) = 0;
-  // `gone` runs, at most once, when the client closes its side after its body was read: as in Go,
-  // nobody waits for the answer then.
+  // Calls `gone` at most once, if the client closes its side after the body was read. As in Go,
+  // that means that the client no longer wants the response.
   virtual void OnGone(std::function<void()> gone) = 0;
 
-  // Headers that every answer to this request gets.
+  // Adds headers to whichever response is sent for this request.
   virtual void AddHeaders(const Headers& headers) = 0;
   virtual void Respond(Reply reply) = 0;
-  // The head leaves with the first Write, which may be of no bytes. With "Connection: close" the
-  // connection ends behind the answer.
+  // Starts a streamed response. The headers are sent with the first Write, which may be empty. With
+  // "Connection: close", the connection is closed after the response.
   virtual void StartAnswer(int status, Headers headers) = 0;
-  // `done` when the socket has taken the bytes, or the client is gone.
+  // Calls `done` when the socket has accepted the bytes or the client has disconnected.
   virtual void Write(std::string bytes, std::function<void(Status)> done) = 0;
-  // While a Write is under way: cuts it, and the connection.
+  // Finishes a streamed response. If a Write is pending, aborts it and closes the connection.
   virtual void End() = 0;
 
-  // Instead of an answer, on the server's thread, before anything else: agrees to the WebSocket
-  // that the client has asked for, with `headers`, and ends this exchange. The one returned has
-  // `request`; see websocket_exchange.h. Null: not on this connection, and nothing has happened.
+  // Accepts the client's WebSocket upgrade, with `headers` in the handshake response, and finishes
+  // this exchange. Returns a new exchange for `request` (see websocket_exchange.h), or null, with
+  // no effect, if this connection cannot be upgraded. Must be the first call, on the server's
+  // thread.
   virtual std::shared_ptr<Exchange> OpenWebSocket(Request request, const Headers& headers) = 0;
 };
 

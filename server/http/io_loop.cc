@@ -48,7 +48,7 @@ std::shared_ptr<IoLoop> NewOrEnd() {
 
 class IoLoop::Bell {
  public:
-  // `answer` runs on the loop's thread, once for any number of rings before it.
+  // `answer` runs on the loop's thread. Multiple calls of Ring are coalesced.
   Bell(asio::io_context* context, std::function<void()> answer)
       : descriptor_(NewEventFd(context)),
         fd_(descriptor_.native_handle()),
@@ -57,7 +57,7 @@ class IoLoop::Bell {
   }
   // Any thread.
   void Ring() { CHECK_EQ(eventfd_write(fd_, 1), 0); }
-  // From here on nobody listens.
+  // Stops waiting on the eventfd.
   void Close() {
     closed_ = true;
     descriptor_.cancel();
@@ -76,12 +76,12 @@ class IoLoop::Bell {
   }
 
   asio::posix::stream_descriptor descriptor_;
-  const int fd_;  // the same; any thread may write to it
+  const int fd_;  // The same descriptor, which any thread may write to.
   const std::function<void()> answer_;
   bool closed_ = false;
 };
 
-// One thread a context: without that, Beast's timeouts would need strands.
+// Each context has one thread. With more, Beast's timeouts would need strands.
 IoLoop::IoLoop()
     : context_(std::make_unique<asio::io_context>(1)),
       bell_(std::make_unique<Bell>(context_.get(), [this] { RunPosted(); })) {}
@@ -155,11 +155,11 @@ void IoLoop::Finish() {
       if (const auto closable = one.lock()) closable->Close();
     }
     bell_->Close();
-    Ring();  // who rang the bell before is heard
+    Ring();  // Runs work whose eventfd wakeup is now lost.
   });
 }
 
-// Swept whenever the list has doubled: one more costs O(1).
+// Removes expired entries whenever the list has doubled, for amortized O(1) cost.
 void IoLoop::Track(std::weak_ptr<Closable> closable) {
   if (finishing()) {
     Post([closable = std::move(closable)] {

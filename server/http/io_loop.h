@@ -1,11 +1,13 @@
 #pragma once
-// IoLoop: one thread's event loop, on which sockets and timers of this folder live, without naming
-// Asio to those who use it.
+// IoLoop is a single-threaded event loop for the sockets and timers of this folder. It hides Asio
+// from its users.
 //
-// Everything that can keep the loop busy is tracked as a Closable and closed by Finish, so that
-// the loop always comes to its natural end: no callback is lost, none runs after.
+// Everything that can keep the loop busy is tracked as a Closable, and Finish closes all of them.
+// The loop therefore always drains completely: no callback is lost, and none runs after Run
+// returns.
 //
-// Threads: Post, Finish and stopping on any; everything else on the thread that runs the loop.
+// Threads: Post, Finish and IoThread::Stop may be called on any thread, and everything else only on
+// the loop's thread.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -30,25 +32,25 @@ namespace kvorum::server::http {
 class Closable {
  public:
   virtual ~Closable() = default;
-  // Ends what is under way, whose callbacks then run soon. Idempotent.
+  // Cancels pending operations, whose callbacks then run soon. Idempotent.
   virtual void Close() = 0;
 };
 
 class IoLoop : public std::enable_shared_from_this<IoLoop> {
  public:
-  // ResourceExhausted: there are no descriptors left for it.
+  // Returns ResourceExhausted if no file descriptors are available.
   static StatusOr<std::shared_ptr<IoLoop>> New();
   ~IoLoop();
   IoLoop(const IoLoop&) = delete;
   IoLoop& operator=(const IoLoop&) = delete;
 
-  // Until Finish was called and all callbacks have run. Once, on one thread.
+  // Runs the loop until Finish has been called and all callbacks have run. Call it only once.
   void Run();
-  // True: `work` will run on the loop's thread. False: too late, it is dropped.
+  // Queues `work` for the loop's thread. Returns false, and drops it, if the loop has stopped.
   bool Post(std::function<void()> work);
-  // The same, and waits until it has run. Not on the loop's thread.
+  // Like Post, but waits until `work` has run. Must not be called on the loop's thread.
   bool PostAndWait(const std::function<void()>& work);
-  // Closes what is tracked; whatever begins later ends at once.
+  // Closes all tracked objects. Objects tracked later are closed immediately.
   void Finish();
   bool finishing() const { return finishing_.load(std::memory_order_relaxed); }
 
@@ -58,36 +60,37 @@ class IoLoop : public std::enable_shared_from_this<IoLoop> {
  private:
   IoLoop();
 
-  // Wakes the loop's thread. Asio's own way, asio::post, has it run into locks that the poster
-  // still holds: that cost three switches of threads more for each message sent.
+  // Wakes the loop's thread through an eventfd. With asio::post, the woken thread contends for
+  // locks that the poster still holds, which cost three extra context switches per message sent.
   class Bell;
   static constexpr size_t kFirstSweep = 64;
 
-  // False if there was nothing.
+  // Runs the posted work. Returns false if there was none.
   bool RunPosted();
   void Ring();
 
   const std::unique_ptr<boost::asio::io_context> context_;
   const std::unique_ptr<Bell> bell_;
-  std::vector<std::weak_ptr<Closable>> tracked_;  // some of them gone
+  std::vector<std::weak_ptr<Closable>> tracked_;  // May contain expired pointers.
   size_t sweep_at_ = kFirstSweep;
   std::atomic<bool> finishing_ = false;
   absl::Mutex mutex_;
-  std::vector<std::function<void()>> posted_ ABSL_GUARDED_BY(mutex_);  // and not being run yet
-  bool rung_ ABSL_GUARDED_BY(mutex_) = false;                          // for these
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // nothing can be posted any more
+  std::vector<std::function<void()>> posted_ ABSL_GUARDED_BY(mutex_);  // Work that has not started.
+  bool rung_ ABSL_GUARDED_BY(mutex_) = false;   // A wakeup for `posted_` is pending.
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // If set, Post fails.
 };
 
-// A loop on a thread of its own.
+// An IoLoop that runs on its own thread.
 class IoThread {
  public:
-  // `name`: at most 15 characters. For the start of a server, which ends if there is no descriptor.
+  // `name` may have at most 15 characters. Aborts if no file descriptor is available, so use it
+  // only during startup.
   explicit IoThread(const std::string& name);
-  ~IoThread();  // Stop()
+  ~IoThread();  // Calls Stop().
 
   IoLoop& loop() { return *loop_; }
   const std::shared_ptr<IoLoop>& shared_loop() { return loop_; }
-  // Finishes the loop and joins.
+  // Finishes the loop and joins the thread.
   void Stop();
 
  private:
@@ -95,8 +98,8 @@ class IoThread {
   std::thread thread_;
 };
 
-// Runs a callback once, later. Never after Cancel or its destruction, which count as Cancel. On
-// the loop's thread.
+// A one-shot timer. The callback never runs after Cancel or after the timer is destroyed. Use it
+// only on the loop's thread.
 class Timer {
  public:
   explicit Timer(IoLoop* loop);
@@ -104,7 +107,8 @@ class Timer {
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
 
-  // Replaces what was set before. Does nothing once the loop is finishing.
+  // Runs `work` after `delay`, replacing any pending callback. Does nothing once the loop is
+  // finishing.
   void After(Duration delay, std::function<void()> work);
   void Cancel();
 

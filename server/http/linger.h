@@ -48,8 +48,8 @@ class Linger {
 
  private:
   const Duration quiet_period_;
-  TimePoint last_activity_;  // input, or a backlog of output
-  TimePoint last_progress_;  // of the output
+  TimePoint last_activity_;  // Last input, or last check that found an output backlog.
+  TimePoint last_progress_;  // Last change of the pending output.
   PendingOutput pending_;    // at the last check
   size_t discarded_bytes_ = 0;
 };

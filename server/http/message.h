@@ -1,5 +1,5 @@
 #pragma once
-// Requests and replies of HTTP, whatever its version, and the texts that both ends write.
+// HTTP request and response types, independent of the HTTP version, and helpers to serialize them.
 
 #include <cstddef>
 #include <memory>
@@ -13,7 +13,7 @@ namespace kvorum::server::http {
 // Names and values, in the order sent.
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
-// The first header of that name, in any case; null if there is none.
+// Returns the value of the first header named `name`, ignoring case, or null if there is none.
 const std::string* FindHeader(const Headers& headers, std::string_view name);
 
 inline constexpr int kOk = 200;
@@ -21,7 +21,7 @@ inline constexpr int kNoContent = 204;
 inline constexpr int kNotFound = 404;
 inline constexpr int kPreconditionFailed = 412;
 
-// Bodies are read in pieces of this size at most.
+// Maximum size of the chunks in which bodies are read.
 inline constexpr size_t kPieceBytes = 64 << 10;
 
 struct Request {
@@ -29,48 +29,49 @@ struct Request {
   std::string path;         // without the query, percent-decoded
   std::string query;        // after '?', as sent, may be empty
   Headers headers;          // in the order sent
-  bool secure = false;      // came over TLS
-  std::string remote_host;  // of the other end, without port; empty on a unix socket
+  bool secure = false;      // True if received over TLS.
+  std::string remote_host;  // The client's address without the port. Empty on a Unix socket.
   std::string client_name;  // the CommonName of the client's certificate, if it was verified
 
   // See FindHeader.
   const std::string* Header(std::string_view name) const { return FindHeader(headers, name); }
-  // Empty if there is none.
+  // Returns the header's value, or "" if it is missing.
   std::string HeaderText(std::string_view name) const;
 };
 
 struct Reply {
   int status = kOk;
-  Headers headers;  // with "Connection: close" the connection ends behind it
+  Headers headers;  // "Connection: close" closes the connection after this response.
   std::string body;
-  // Let go, on the server's thread, when the client has taken the body or is gone.
+  // An optional resource, such as a memory reservation. It is released on the server's thread once
+  // the body is sent or the client has disconnected.
   std::shared_ptr<const void> charge = nullptr;
 };
 
-// An error as Go's http.Error writes it: one line of plain text.
+// Returns a one-line plain-text error response, like Go's http.Error.
 Reply TextReply(int status, std::string_view text);
-// The same reply, behind which the connection ends.
+// Returns `reply` with "Connection: close" added.
 Reply AndClose(Reply reply);
 
-// How much body follows a head.
+// The framing of a message body.
 struct BodyFraming {
   bool chunked = false;
-  size_t bytes = 0;  // if not chunked
+  size_t bytes = 0;  // The content length, if not chunked.
 };
 
-// "GET <target> HTTP/1.1" and headers up to the empty line.
+// Returns the HTTP/1.1 request line and headers, including the terminating empty line.
 std::string RequestHead(std::string_view method, std::string_view target, std::string_view host,
                         const Headers& headers, const BodyFraming& framing);
-// A chunk of a chunked body; none of no bytes.
+// Returns `bytes` framed as one chunk. `bytes` must not be empty, because that would end the body.
 std::string Chunk(std::string_view bytes);
 // The end of a chunked body.
 inline constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
-// Whether the client sends the body once it is told to.
+// Returns true if the request has "Expect: 100-continue".
 bool ExpectsContinue(const Request& request);
-// A value that came from elsewhere may not begin a line of its own.
+// Replaces control characters with spaces, which prevents header injection.
 std::string OneLine(std::string value);
-// The time now as the header Date has it.
+// Returns the current time in the format of the Date header.
 std::string DateNow();
 
 }  // namespace kvorum::server::http

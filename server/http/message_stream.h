@@ -1,15 +1,17 @@
 #pragma once
-// MessageStream: a connection, plain or with TLS, its timeouts and the HTTP/1.1 parser, as both
-// ends use them: heads and bodies are read, and output is written, piece by piece, each within a
+// MessageStream combines a plaintext or TLS connection with timeouts and an HTTP/1.1 parser, for
+// both clients and servers. It reads headers, reads bodies and writes output in chunks, each with a
 // timeout.
 //
-// At most one read and one write at a time. The callbacks keep the owner, and so the stream, alive
-// until they have run. For the connections' sources only: it is Beast through and through.
+// At most one read and one write may be pending. The callbacks must keep the owner, and so the
+// stream, alive until they have run. The class exposes Beast types, so only connection
+// implementations should use it.
 //
-// An operation only notes its deadline, and one timer looks at the deadlines when the earliest it
-// was set for is over: streams have thousands of operations a second, and none of them is late.
+// An operation only records its deadline. A single timer, set for the earliest deadline, rechecks
+// the deadlines when it fires. This avoids resetting a timer for each of a Raft stream's thousands
+// of operations per second, which almost never time out.
 //
-// Threads: one runs the io_context, and calls everything. The end may come on any.
+// Threads: all calls must come from the thread that runs the io_context. Any thread may destroy it.
 
 #include <algorithm>
 #include <functional>
@@ -36,11 +38,12 @@ namespace kvorum::server::http {
 
 inline constexpr Duration kNoTimeout = Duration::max();
 
-// In Go's words, those of `session` if TLS on the connection has failed; it may be null.
-// DeadlineExceeded for a timeout, Cancelled after a close of our own, else Unavailable.
+// Converts `error` to a Status with Go's text, or with the text of `session` if TLS has failed.
+// `session` may be null. The code is DeadlineExceeded for a timeout, Cancelled after a local close,
+// and otherwise Unavailable.
 Status ConnectionStatus(boost::system::error_code error, const tls::Session* session);
 
-// `is_request`: what is read are requests, else answers.
+// Reads requests if `is_request` is true, and otherwise responses.
 template <bool is_request>
 class MessageStream {
  public:
@@ -49,33 +52,35 @@ class MessageStream {
   using Error = boost::system::error_code;
   using Done = std::function<void(Error)>;
 
-  // Of a head, at most.
+  // `head_bytes` is the maximum size of a message's headers.
   MessageStream(Stream stream, uint32_t head_bytes)
       : stream_(std::move(stream)),
         head_bytes_(head_bytes),
         buffer_(head_bytes + kPieceBytes),
         timer_(stream_.get_executor()) {}
-  // Before anything else: there are no timeouts without it. Part of it is this object.
+  // Sets the object that contains this stream. Call it first, because timeouts do not work without
+  // it.
   void SetOwner(std::weak_ptr<const void> owner) { owner_ = std::move(owner); }
 
   Stream& stream() { return stream_; }
   Stream::Socket& socket() { return stream_.socket(); }
-  // Null: plain.
+  // Returns null for a plaintext connection.
   const tls::Session* session() { return stream_.session(); }
-  // Operations under way fail.
+  // Closes the connection, which fails the pending operations.
   void Close() {
     owner_.reset();
     timer_.cancel();
     stream_.Close();
   }
-  // See ConnectionStatus. Of an error of an operation here.
+  // Converts an error from an operation on this stream; see ConnectionStatus.
   Status StatusOf(Error error) {
     const bool timed_out = error == boost::beast::error::timeout && !timeout_text_.empty();
     return timed_out ? absl::DeadlineExceededError(timeout_text_)
                      : ConnectionStatus(error, stream_.session());
   }
 
-  // First of all, on a connected socket; everything else then goes through `session`.
+  // Performs the TLS handshake, which must be the first operation on the connected socket. All
+  // later I/O goes through `session`.
   void Handshake(std::unique_ptr<tls::Session> session, Duration timeout, Done done) {
     Expect(&read_deadline_, timeout);
     stream_.Handshake(std::move(session), [this, done = std::move(done)](Error error) {
@@ -83,16 +88,16 @@ class MessageStream {
     });
   }
 
-  // The bytes that were read and not looked at: the beginning of the next head.
+  // Returns the bytes that are buffered but not yet parsed: the start of the next message.
   std::string_view unread() const {
     return {static_cast<const char*>(buffer_.data().data()), buffer_.size()};
   }
-  // As if it had been read.
+  // Appends `bytes` to the input buffer, as if they had been read from the socket.
   void AddUnread(std::string_view bytes) {
     buffer_.commit(boost::asio::buffer_copy(buffer_.prepare(bytes.size()),
                                             boost::asio::const_buffer(bytes.data(), bytes.size())));
   }
-  // Waits, however long, for what follows the message that was read, and keeps it.
+  // Waits, without a timeout, for bytes after the current message, and buffers them.
   void ReadAhead(Done done) {
     stream_.async_read_some(buffer_.prepare(kReadAheadBytes),
                             [this, done = std::move(done)](Error error, size_t n) {
@@ -100,10 +105,10 @@ class MessageStream {
                               done(Finished(&read_deadline_, error));
                             });
   }
-  // Has the ReadAhead that is under way fail after so long.
+  // Sets a timeout for the pending ReadAhead.
   void HastenReadAhead(Duration timeout) { Expect(&read_deadline_, timeout); }
 
-  // False until a head is being read; the parser is then that message's.
+  // Returns false until the first ReadHead. After that, parser() belongs to the current message.
   bool has_parser() const { return parser_ != nullptr; }
   Parser& parser() { return *parser_; }
   const Parser& parser() const { return *parser_; }
@@ -117,8 +122,8 @@ class MessageStream {
                                           });
   }
 
-  // The next bytes of the body whose head was read; none with it at its end. REQUIRES: the parser
-  // is not done.
+  // Reads the next bytes of the current message's body. The result is empty only at the end of the
+  // body. REQUIRES: the parser is not done.
   void ReadPiece(Duration timeout, std::function<void(Error, std::string)> done) {
     input_.resize(kPieceBytes);
     parser_->get().body().data = input_.data();
@@ -130,7 +135,7 @@ class MessageStream {
           error = Finished(&read_deadline_, error);
           if (error == boost::beast::http::error::need_buffer) error = {};
           const size_t n = input_.size() - std::min(parser_->get().body().size, input_.size());
-          if (!error && n == 0 && !parser_->is_done()) {  // framing only
+          if (!error && n == 0 && !parser_->is_done()) {  // Only chunk framing was read.
             ReadPiece(timeout, std::move(done));
           } else {
             done(error, input_.substr(0, n));
@@ -138,15 +143,15 @@ class MessageStream {
         });
   }
 
-  // Says that nothing more is sent. No write is under way, and none may follow.
+  // Shuts down the sending side. No write may be pending or follow.
   void EndOutput() {
     if (tls::Session* const session = stream_.session()) session->SendEnd();
     Error ignored;
     socket().shutdown(boost::asio::socket_base::shutdown_send, ignored);
   }
 
-  // All of `parts`, whose bytes stay until `done`; the timeout is for each piece that the kernel
-  // takes.
+  // Writes all of `parts`, whose bytes must stay valid until `done` is called. The timeout applies
+  // to each partial write.
   void Write(const Stream::Parts& parts, Duration timeout, Done done) {
     Expect(&write_deadline_, timeout);
     stream_.async_write_some(parts, [this, left = parts, timeout, done = std::move(done)](
@@ -159,13 +164,14 @@ class MessageStream {
       }
     });
   }
-  // True if the kernel takes all of it at once. Else Write is for the rest, and for errors.
+  // Returns true if the kernel accepts all of `*parts` immediately. Otherwise the caller must pass
+  // the remainder in `*parts` to Write, which also reports any error.
   bool TryWrite(Stream::Parts* parts) { return !DropFirst(stream_.TryWrite(*parts), parts); }
 
  private:
   static constexpr size_t kReadAheadBytes = 4 << 10;
 
-  // False if nothing is left.
+  // Removes the first `bytes` bytes from `*parts`. Returns false if nothing remains.
   static bool DropFirst(size_t bytes, Stream::Parts* parts) {
     for (boost::asio::const_buffer& part : *parts) {
       const size_t n = std::min(bytes, part.size());
@@ -213,11 +219,11 @@ class MessageStream {
 
   std::weak_ptr<const void> owner_;
   boost::asio::steady_timer timer_;
-  TimePoint timer_at_ = TimePoint::max();  // max: it is not set
+  TimePoint timer_at_ = TimePoint::max();  // TimePoint::max() if the timer is not set.
   TimePoint read_deadline_ = TimePoint::max();
   TimePoint write_deadline_ = TimePoint::max();
   bool timed_out_ = false;
-  std::string timeout_text_;  // with TLS, whose users log it
+  std::string timeout_text_;  // Set only with TLS, whose callers log it.
 };
 
 }  // namespace kvorum::server::http

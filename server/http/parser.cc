@@ -9,7 +9,7 @@ using beast::http::error;
 
 namespace {
 
-// `status`: "400 Bad Request" or longer.
+// `status` is the status code and reason phrase, such as "400 Bad Request".
 std::string Refusal(std::string_view status, std::string_view text) {
   std::string reply = "HTTP/1.1 ";
   reply.append(status);
@@ -31,8 +31,8 @@ std::vector<std::string_view> ValuesOf(const RequestParser& parser, beast::strin
   return values;
 }
 
-// HTTP/1.1 demands a host, and no version allows two. Of a body in another coding Beast would not
-// see the end.
+// HTTP/1.1 requires a Host header, and no version allows two. Transfer codings other than chunked
+// are rejected, because Beast could not find the end of such a body.
 std::string RefusalOfFields(const RequestParser& parser) {
   const bool http_11 = parser.get().version() > 10;
   const std::vector<std::string_view> codings = ValuesOf(parser, "Transfer-Encoding");
@@ -51,7 +51,7 @@ std::string RefusalOfFields(const RequestParser& parser) {
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Whether the first line ends in the name of a version, such as "HTTP/2.0".
+// Returns true if the request line ends in a well-formed version, such as "HTTP/2.0".
 bool NamesVersion(std::string_view request) {
   static constexpr std::string_view kName = "HTTP/";
   const std::string_view line = request.substr(0, request.find("\r\n"));

@@ -1,11 +1,11 @@
 #pragma once
-// HTTP/1.1 messages as every port reads them, and how a request is refused whose head is no good.
+// The HTTP/1.1 parser for all ports, and the error responses for invalid request headers.
 //
-// Beast's parser puts header fields and trailers into a container that throws for one of 64 KiB, on
-// threads that expect an error_code. This one keeps the fields itself: each may be as long as the
-// whole head. Trailers, which nobody here reads, are dropped.
+// Beast stores header fields and trailers in a container that throws for a field of 64 KiB, on
+// threads that expect an error_code. This parser stores the fields itself, so one field may use the
+// whole header limit. Trailers are unused and are dropped.
 //
-// Texts and rules are those of Go's net/http server, which etcd answers with.
+// The texts and rules are those of Go's net/http server, which etcd uses.
 
 #include <cstddef>
 #include <cstdint>
@@ -27,22 +27,22 @@ template <bool is_request>
 class Parser final
     : public boost::beast::http::parser<is_request, boost::beast::http::buffer_body> {
  public:
-  // The first line may have `head_bytes`, and so may all header fields together: more is the error
-  // header_limit. Bodies have no limit here.
+  // `head_bytes` limits both the first line and the total size of the header fields. Exceeding it
+  // yields the error header_limit. The parser does not limit bodies.
   explicit Parser(uint32_t head_bytes) : bytes_left_(head_bytes) {
     this->header_limit(head_bytes);
     this->body_limit(boost::none);
   }
 
-  // Of the head, once it was read. The message of get() has none.
+  // Returns the parsed header fields. The message returned by get() does not contain them.
   const Headers& headers() const { return headers_; }
   Headers TakeHeaders() { return std::move(headers_); }
 
  private:
-  static constexpr size_t kPunctuationBytes = 4;  // a colon, a space, and the end of the line
+  static constexpr size_t kPunctuationBytes = 4;  // A colon, a space and CRLF.
 
-  // Beast's own limit does not count the fields that were parsed before the next arrived: without
-  // this one a head could go on for ever.
+  // Beast's limit does not count fields that were parsed from earlier reads, so without this check
+  // the headers would be unbounded.
   void on_field_impl(boost::beast::http::field, boost::beast::string_view name,
                      boost::beast::string_view value, boost::beast::error_code& error) override {
     if (this->is_header_done()) return;  // a trailer
@@ -61,12 +61,13 @@ class Parser final
 
 using RequestParser = Parser</*is_request=*/true>;
 
-// The answer to a request whose head `parser` has read with `error`, if that refuses it: the
-// connection is to be closed behind it. Empty: the head is good, or nobody is left to answer.
-// `unread` begins with what the parser did not take.
+// Returns the raw error response if the request headers, which `parser` read with result `error`,
+// must be rejected. The caller then closes the connection after sending it. Returns "" if the
+// headers are valid or the client has disconnected. `unread` starts with the bytes that the parser
+// did not consume.
 std::string RefusalOf(boost::beast::error_code error, const RequestParser& parser,
                       std::string_view unread);
-// The same for reasons that the parser does not know.
+// Returns a raw 400 response, for errors found outside the parser.
 std::string BadRequest();
 
 }  // namespace kvorum::server::http

@@ -6,10 +6,10 @@
 
 namespace kvorum::server::http {
 
-// The value of a hexadecimal digit; -1 if it is none.
+// Returns the value of a hexadecimal digit, or -1 for any other character.
 int HexDigit(char c);
 
-// Undoes the percent-encoding of a path; false if it is none.
+// Decodes a percent-encoded path. Returns false if an escape is invalid.
 bool PercentDecode(std::string_view text, std::string* decoded);
 
 }  // namespace kvorum::server::http

@@ -1,6 +1,7 @@
 #pragma once
-// Port: the listening sockets of a member's peer URLs, bound before the data directory is opened
-// and before the ids are known. Nothing is accepted yet, the kernel queues.
+// Port holds the listening sockets of a member's peer URLs. They are bound before the data
+// directory is opened and the IDs are known. Until accepting starts, the kernel queues the
+// connections.
 
 #include <memory>
 #include <string>
@@ -17,22 +18,22 @@ struct ListeningSocket {
 };
 
 struct PortOptions {
-  bool reuse_port = false;            // other processes may listen there, too
+  bool reuse_port = false;            // Sets SO_REUSEPORT.
   std::shared_ptr<tls::Context> tls;  // for https and unixs
 };
 
 class Port {
  public:
-  // "http://host:port" or "unix://path", or https and unixs; a port 0 is replaced by a free one.
-  // InvalidArgument for another kind of URL, and for https and unixs if tls has no certificate;
-  // Unavailable if the address is taken.
+  // Binds URLs of the form "http://host:port", "unix://path", or their https and unixs variants.
+  // Port 0 selects a free port. Returns InvalidArgument for any other URL, or for a TLS URL without
+  // a certificate, and Unavailable if the address is in use.
   static StatusOr<std::unique_ptr<Port>> Bind(const std::vector<std::string>& urls,
                                               const PortOptions& options = PortOptions());
-  ~Port();  // closes what was not taken
+  ~Port();  // Closes the sockets unless Take was called.
 
   // "127.0.0.1:2380" or a socket's path, in the order of the URLs.
   const std::vector<std::string>& addresses() const { return addresses_; }
-  // The sockets, non-blocking, now the caller's.
+  // Transfers ownership of the non-blocking sockets to the caller.
   std::vector<ListeningSocket> Take();
 
  private:

@@ -28,7 +28,7 @@ Resolver::Found AskSystem(const std::string& host) {
 
 }  // namespace
 
-// Never destroyed: a thread may use it to the very end.
+// Never destroyed, because a detached thread may use it until the process exits.
 const std::shared_ptr<Resolver>& Resolver::System() {
   static const auto* const system = new auto(std::make_shared<Resolver>(AskSystem));
   return *system;

@@ -1,9 +1,9 @@
 #pragma once
-// Resolver: the addresses of host names, each looked up on a thread of its own. The system's call
-// cannot be cut short and may take half a minute for a name whose server is gone: so nobody waits
-// for the thread, not even at a stop, and other names do not queue behind.
+// Resolver performs asynchronous DNS lookups, each on its own detached thread. The system resolver
+// cannot be cancelled and may block for 30 s if a DNS server is down. The threads are therefore
+// never joined, even at shutdown, and one slow name does not delay others.
 //
-// Threads: any.
+// Thread-safe.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -29,17 +29,17 @@ class Resolver : public std::enable_shared_from_this<Resolver> {
   using LookUp = std::function<Found(const std::string& host)>;
   using Done = std::function<void(const Found&)>;
 
-  // `look_up` blocks, and may do so beyond the end of whoever made this.
+  // `look_up` blocks, and may still be running after this object's creator is destroyed.
   explicit Resolver(LookUp look_up) : look_up_(std::move(look_up)) {}
-  // The machine's, one for the process.
+  // Returns the process-wide resolver, which uses the system's DNS configuration.
   static const std::shared_ptr<Resolver>& System();
 
-  // `done` runs on another thread, whenever that may be, or at once on this one if no other can be
-  // started. Callers that ask for a name that is being looked up get the same answer.
+  // Resolves `host` and calls `done` on another thread. If no thread can be started, calls `done`
+  // inline with an error. Concurrent lookups of the same name share one result.
   void Find(const std::string& host, Done done);
 
  private:
-  // All who wait for it.
+  // Calls all callbacks that wait for `host`.
   void Tell(const std::string& host, const Found& found);
 
   const LookUp look_up_;

@@ -1,5 +1,5 @@
 #pragma once
-// The state that a server and its connections, of whatever version of HTTP, share.
+// The state that a server shares with its connections, for all HTTP versions.
 
 #include <atomic>
 #include <cstddef>
@@ -13,23 +13,23 @@
 
 namespace kvorum::server::http {
 
-// How much is read, and how patiently. By default as Go's servers, for clients.
+// Size limits and timeouts. The defaults are for clients and match Go's server.
 struct ServerOptions {
   uint32_t head_bytes = (1 << 20) + (4 << 10);
-  // Between two requests, until the head of the next is there.
+  // Maximum time from one response until the headers of the next request are complete.
   Duration idle_timeout = std::chrono::minutes(5);
-  // Until the next bytes of a body come, and until any of an answer are taken.
+  // Maximum time without progress while reading a request body or writing a response.
   Duration io_timeout = Duration::max();
 };
 
-// Shared by a server's connections; their thread's, unless said otherwise.
+// Shared by a server's connections. Used only on their thread, unless noted otherwise.
 struct ServerState {
   const ServerOptions options;
-  // Answers a request, now or later.
+  // The request handler, which may respond asynchronously.
   const std::function<void(std::shared_ptr<Exchange>)> handle;
-  std::atomic<size_t> connections = 0;  // any thread
-  int64_t exchanges = 0;                // that have not been ended
-  int64_t open_sockets = 0;             // of HTTP/1.1 connections
+  std::atomic<size_t> connections = 0;  // May be accessed from any thread.
+  int64_t exchanges = 0;                // Number of unfinished exchanges.
+  int64_t open_sockets = 0;             // Number of open HTTP/1.1 sockets.
   std::function<void()> on_idle;
   std::function<void()> on_closed;
 
@@ -44,9 +44,9 @@ struct ServerState {
 class ServedConnection {
  public:
   virtual ~ServedConnection() = default;
-  // No request after those that are being answered.
+  // Closes the connection after the current requests, and accepts no new ones.
   virtual void EndWhenIdle() = 0;
-  // Cuts it; what is under way fails.
+  // Closes the connection immediately, which fails the pending operations.
   virtual void Close() = 0;
 };
 

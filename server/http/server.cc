@@ -16,7 +16,7 @@ void Server::Serve(tls::Stream stream, std::string_view read) {
   connection->Start(read);
 }
 
-// The list is swept whenever it has doubled: a connection costs O(1).
+// Removes expired entries whenever the list has doubled, for amortized O(1) cost.
 void Server::Add(const std::shared_ptr<ServedConnection>& connection) {
   if (connections_.size() >= sweep_at_) {
     std::erase_if(connections_, [](const auto& one) { return one.expired(); });

@@ -1,13 +1,13 @@
 #pragma once
-// Server: speaks HTTP on connections that others have accepted, and hands each request to one
-// function. It serves the clients' port, behind api/listener/port_mux.h, and the members' own,
-// behind acceptor.h; the two differ in their options.
+// Server serves HTTP on connections that were accepted elsewhere, and passes each request to one
+// handler function. It is used with different options for the client port (api/listener/port_mux.h)
+// and the peer port (acceptor.h).
 //
-// HTTP/1.1 is here: one request at a time a connection, keep-alive (server_connection.h). HTTP/2
-// connections are served elsewhere and pass their requests to state().
+// It implements HTTP/1.1 with keep-alive and one request at a time per connection
+// (server_connection.h). HTTP/2 connections are served elsewhere and pass their requests to
+// state().
 //
-// Threads: one runs the io_context of the connections; all methods run on it, and so does what
-// answers the requests.
+// Threads: all methods and the handler run on the thread of the connections' io_context.
 
 #include <cstddef>
 #include <functional>
@@ -25,18 +25,19 @@ class Server {
  public:
   using Handle = std::function<void(std::shared_ptr<Exchange>)>;
 
-  // All that `handle` uses outlives the connections, which end with their io_context.
+  // Everything that `handle` uses must outlive the connections, which are destroyed with their
+  // io_context.
   explicit Server(Handle handle, const ServerOptions& options = ServerOptions());
 
-  // Takes over a connection, of which `read` was read already.
+  // Takes ownership of a connection. `read` holds the bytes already read from it.
   void Serve(tls::Stream stream, std::string_view read = "");
   const std::shared_ptr<ServerState>& state() const { return state_; }
 
-  // No further requests: idle connections are closed, the others after their answer.
+  // Starts a graceful shutdown. Idle connections close now, and the others after their response.
   void EndWhenIdle();
-  // Cuts all connections; what they wait for fails.
+  // Closes all connections immediately, which fails their pending operations.
   void CloseAll();
-  // `idle` runs when no request is without its answer, perhaps at once.
+  // Calls `idle` when no request is in progress, possibly immediately.
   void WhenIdle(std::function<void()> idle);
   // Runs `closed` when no HTTP/1.1 connection is open: possibly at once, at the latest in CloseAll.
   void WhenClosed(std::function<void()> closed);
@@ -47,7 +48,7 @@ class Server {
   void Add(const std::shared_ptr<ServedConnection>& connection);
 
   const std::shared_ptr<ServerState> state_;
-  std::vector<std::weak_ptr<ServedConnection>> connections_;  // some of them gone
+  std::vector<std::weak_ptr<ServedConnection>> connections_;  // May contain expired pointers.
   size_t sweep_at_ = kFirstSweep;
 };
 

@@ -16,7 +16,7 @@ using boost::system::error_code;
 
 namespace {
 
-// The path and query of a request line, which may name the whole URL, as proxies do.
+// Returns the path and query of a request target, which proxies may send as an absolute URL.
 std::string_view OriginForm(std::string_view target) {
   const size_t scheme = target.find("://");
   if (target.starts_with('/') || scheme == std::string_view::npos) return target;
@@ -25,7 +25,7 @@ std::string_view OriginForm(std::string_view target) {
   return target.empty() ? "/" : target;
 }
 
-// False: the target is no URL.
+// Returns false if the request target has invalid percent-encoding.
 bool ToRequest(RequestParser* parser, Request* request) {
   const auto& message = parser->get();
   request->method = std::string(message.method_string());
@@ -161,7 +161,7 @@ void ServerConnection::CloseGracefully() {
   linger_.emplace(kLingerTimeout, SystemClock().Now());
   after_reading_ahead_ = nullptr;
   error_code ignored;
-  stream_.socket().cancel(ignored);  // a read of the next request
+  stream_.socket().cancel(ignored);  // Cancels a pending read of the next request.
   if (stream_.socket().is_open()) stream_.EndOutput();
   DiscardInput();
   ScheduleLingerCheck();

@@ -1,12 +1,12 @@
 #pragma once
-// One HTTP/1.1 connection, with TLS or without, from the side that answers: a request is read up to
-// its body, handed to the server's handler as an exchange, and after the answer comes the next one.
+// The server side of one HTTP/1.1 connection, with or without TLS. It reads a request's headers,
+// passes the request to the handler as an Exchange, and reads the next request after the response.
 //
-// Bounds: those of ServerOptions; of a body no more than kPieceBytes is held, the rest waits in the
-// socket until the handler asks for it; an unread rest of kDrainBytes is read away so that the
-// connection can be used again. While a handler works there is no time limit, as in Go.
+// The limits of ServerOptions apply. At most kPieceBytes of a body are buffered, and the rest stays
+// in the socket until the handler reads it. An unread remainder of up to kDrainBytes is discarded,
+// so that the connection can be reused. As in Go, the handler has no timeout.
 //
-// Threads: that of the io_context; destroyed on any.
+// Threads: the io_context's thread. Any thread may destroy it.
 
 #include <functional>
 #include <memory>
@@ -25,7 +25,7 @@
 
 namespace kvorum::server::http {
 
-inline constexpr size_t kDrainBytes = 256 << 10;  // Go's
+inline constexpr size_t kDrainBytes = 256 << 10;  // Same as in Go.
 // The quiet period of a closing connection (linger.h). Go waits equally long.
 inline constexpr Duration kLingerTimeout = std::chrono::milliseconds(500);
 
@@ -35,7 +35,7 @@ class ServerConnection final : public ServedConnection,
   ServerConnection(tls::Stream stream, std::shared_ptr<ServerState> server);
   ~ServerConnection() override { --server_->connections; }
 
-  // `read` was read from the socket already.
+  // Starts serving. `read` holds the bytes already read from the socket.
   void Start(std::string_view read);
   void EndWhenIdle() override;
   void Close() override;
@@ -48,7 +48,7 @@ class ServerConnection final : public ServedConnection,
   void OnHead(boost::system::error_code error);
   void Handle(Request request);
   void EndWith(std::string last_words);
-  // After an answer.
+  // Called after a response. Reads the next request or closes the connection.
   void Next(bool keep_alive);
   // Ends the output, and closes the socket once the last response is safe (linger.h).
   void CloseGracefully();
@@ -58,10 +58,10 @@ class ServerConnection final : public ServedConnection,
   void ScheduleLingerCheck();
   PendingOutput pending_output() { return PendingOutput::Of(stream_.socket().native_handle(), 0); }
 
-  // Reads ahead, once, what comes while a request is answered; `gone` runs if it is the end of the
-  // stream. Any bytes that come instead are the next request: behind it an end is not seen.
+  // Reads ahead once while a request is being served, and calls `gone` on EOF. Any bytes that
+  // arrive instead belong to the next request, and an EOF after them is not detected.
   void WatchForEnd(std::function<void()> gone);
-  // Runs `next` at once, or when what is being read ahead has come, for which it waits so long.
+  // Runs `next` immediately, or after the pending read-ahead, which gets `timeout` to complete.
   void AfterReadingAhead(Duration timeout, std::function<void()> next);
 
   MessageStream</*is_request=*/true> stream_;

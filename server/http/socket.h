@@ -1,5 +1,5 @@
 #pragma once
-// Connected sockets, before anything is sent.
+// Setup of newly connected sockets.
 
 #include "base/status.h"
 #include "server/tls/stream.h"
@@ -10,13 +10,13 @@ class io_context;
 
 namespace kvorum::server::http {
 
-// Takes over a socket of whatever family, also in case of an error.
+// Wraps `fd`, of any address family, in an Asio socket. Takes ownership of `fd` even on failure.
 StatusOr<tls::Stream::Socket> AdoptSocket(boost::asio::io_context& io, int fd);
 
-// Settings of every connection between members: no delay for small writes, and keepalive probes
-// after 30 seconds, as in etcd (client/pkg/transport/keepalive_listener.go).
+// Sets the options of every peer connection: TCP_NODELAY, and keepalive probes after 30 seconds, as
+// in etcd (client/pkg/transport/keepalive_listener.go).
 
-// Without effect on a unix socket.
+// Has no effect on a Unix socket.
 void SetPeerSocketOptions(int fd);
 
 }  // namespace kvorum::server::http

@@ -1,5 +1,5 @@
 #pragma once
-// TaskThread: a thread that may block and runs one task after the other.
+// TaskThread is a thread that runs tasks sequentially. The tasks may block.
 
 #include <functional>
 #include <memory>
@@ -13,13 +13,13 @@ namespace kvorum::server::http {
 
 class TaskThread {
  public:
-  // As StartThread.
+  // Fails as StartThread does.
   static StatusOr<std::unique_ptr<TaskThread>> Start(const std::string& name);
-  ~TaskThread();  // runs what is queued, joins; not on the thread itself
+  ~TaskThread();  // Runs the queued tasks and joins. Must not be called from a task.
   TaskThread(const TaskThread&) = delete;
   TaskThread& operator=(const TaskThread&) = delete;
 
-  // Any thread. The caller bounds how many there are.
+  // Thread-safe. The queue is unbounded, so the caller must limit the number of tasks.
   void Post(std::function<void()> task);
 
  private:

@@ -53,7 +53,7 @@ void TlsGreeter::OnHandshake(bool good) {
   if (!good) {
     Reject(stream_.session()->error());
   } else if (options_.context->options().verify_client_san && !remote_.ip.empty()) {
-    VerifyAddress();  // on a unix socket there is nothing to compare
+    VerifyAddress();  // A Unix socket has no address to compare.
   } else {
     End(true);
   }

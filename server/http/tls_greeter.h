@@ -1,15 +1,15 @@
 #pragma once
-// TlsGreeter: one TLS handshake on a port of clients, metrics or members, from the accepted socket
-// to a stream.
+// TlsGreeter performs one server-side TLS handshake on a client, metrics or peer port, and turns
+// the accepted socket into a stream.
 //
-// It has a time limit, waits for nothing but its socket, and many are under way at a time. One that
-// fails is logged as etcd does, "rejected connection on client endpoint", at level debug if the
-// client just went away. Bytes that such a client still sends are dropped for kTlsRefusedLinger, so
-// that it gets the alert before the reset that unread bytes cause. Where certificates are compared
-// with addresses (verify_client_san), names may have to be looked up, which may take seconds:
-// `lookups` does that, and others go on meanwhile.
+// The handshake is asynchronous and has a timeout, so many can run concurrently. A failure is
+// logged as in etcd ("rejected connection on client endpoint"), at debug level if the client simply
+// disconnected. Further input from a rejected client is discarded for kTlsRefusedLinger, so that
+// the client receives the alert instead of the reset that unread bytes would cause. With
+// verify_client_san, comparing the certificate with the client's address may need DNS lookups that
+// take seconds. They run on `lookups`, so they do not block other handshakes.
 //
-// Threads: that of the io_context. Follows etcd client/pkg/transport/listener_tls.go and
+// Threads: the io_context's thread. Follows etcd client/pkg/transport/listener_tls.go and
 // server/embed/config_logging.go.
 
 #include <array>
@@ -38,23 +38,23 @@ class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
   using Stream = tls::Stream;
   struct Options {
     tls::Context* context = nullptr;
-    WorkerPool* lookups = nullptr;  // may be null if the context does not ask for it
-    const char* port = "client";    // or "peer": for the log
+    WorkerPool* lookups = nullptr;  // May be null unless verify_client_san is set.
+    const char* port = "client";    // "client" or "peer", for log lines.
     Duration timeout = kTlsHandshakeTimeout;
-    // Blocks; for tests to replace.
+    // The blocking SAN check. Tests replace it.
     std::function<Status(const tls::PeerIdentity&, const std::string& remote_address)> look_up =
         [](const tls::PeerIdentity& peer, const std::string& remote_address) {
           return tls::VerifyAddress(peer, remote_address);
         };
   };
-  // Once, unless Close is first: the stream, or nothing.
+  // Called once, unless Close is called first. Receives the stream, or nullopt on failure.
   using Done = std::function<void(std::optional<Stream>)>;
 
-  // The context and `lookups` outlive this.
+  // `options.context` and `options.lookups` must outlive this object.
   TlsGreeter(Stream::Socket socket, const Options& options);
 
   void Start(Done done);
-  // Drops the connection.
+  // Closes the connection without calling the callback.
   void Close();
 
  private:
@@ -73,9 +73,9 @@ class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
   const SocketAddress remote_;
   boost::asio::steady_timer timer_;
   bool rejected_ = false;
-  std::atomic<bool> closed_ = false;  // so that a lookup that waits for its turn is left out
+  std::atomic<bool> closed_ = false;  // Lets a queued DNS lookup be skipped.
   std::array<char, 4096> read_away_;
-  Done done_;  // empty: over
+  Done done_;  // Empty once the handshake has finished.
 };
 
 }  // namespace kvorum::server::http

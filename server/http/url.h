@@ -1,5 +1,5 @@
 #pragma once
-// The URLs members are reached at.
+// Parsed member URLs.
 
 #include <string>
 #include <string_view>
@@ -13,9 +13,9 @@ struct Url {
   std::string text;        // as given
   bool is_secure = false;  // with TLS
   bool is_unix = false;
-  std::string host;  // without brackets; of a unix socket, the same part, or "localhost"
+  std::string host;  // Without brackets. For a Unix socket, the URL's host part or "localhost".
   std::string port;  // as written; may be empty
-  std::string path;  // of a unix socket
+  std::string path;  // Set only for a Unix socket.
 
   // The value of the Host header.
   std::string HostHeader() const;
@@ -23,9 +23,11 @@ struct Url {
   std::string DialPort() const;
 };
 
-// InvalidArgument for anything but "http://host:port" and "unix://path", or https and unixs.
+// Parses "http://host:port", "unix://path", or their https and unixs variants. Returns
+// InvalidArgument for anything else.
 StatusOr<Url> ParseUrl(std::string_view url);
-// Sorted by text, as they are tried. InvalidArgument if one is, or if there is none.
+// Returns the URLs sorted by text, which is the order in which they are tried. Returns
+// InvalidArgument if any URL is invalid or the list is empty.
 StatusOr<std::vector<Url>> ParseUrls(const std::vector<std::string>& urls);
 
 }  // namespace kvorum::server::http

@@ -21,10 +21,10 @@ using boost::system::error_code;
 
 namespace {
 
-// For the handshake, and for the client's word when the socket is being closed.
+// Timeout of the opening and closing handshakes.
 constexpr std::chrono::seconds kHandshakeTimeout(5);
 
-// The connection's stream, as Beast wants to have one: the connection goes on to close it.
+// Adapts the connection's stream for Beast. The connection remains responsible for closing it.
 class Transport {
  public:
   using executor_type = tls::Stream::executor_type;
@@ -41,7 +41,7 @@ class Transport {
     return stream_.async_write_some(buffers, std::forward<Token>(token));
   }
 
-  // Beast's hooks: after a timeout, and after both sides have said that they close.
+  // Hooks that Beast calls after a timeout and after the closing handshake.
   friend void beast_close_socket(Transport& transport) { transport.stream_.Close(); }
   template <typename Handler>
   friend void async_teardown(beast::role_type, Transport& transport, Handler&& handler) {
@@ -94,13 +94,13 @@ class WebSocketExchange final : public Exchange,
   const Request request_;
 
   State state_ = State::kOpening;
-  std::function<void(BodyPiece)> on_piece_;  // set while a read is under way
+  std::function<void(BodyPiece)> on_piece_;  // Set while a read is pending.
   std::string piece_;
-  std::string message_;  // of Write
+  std::string message_;  // The message being written.
   std::function<void(Status)> on_sent_;
   bool responding_ = false;
-  bool ended_ = false;   // by the handler
-  bool closed_ = false;  // nothing is left but a read that is about to fail
+  bool ended_ = false;   // The handler has called End.
+  bool closed_ = false;  // Closed, apart from a pending read that is about to fail.
   bool finished_ = false;
 };
 
@@ -110,13 +110,13 @@ void WebSocketExchange::Accept(const std::string& key, const Headers& headers) {
                                                      .keep_alive_pings = false});
   socket_.set_option(
       websocket::stream_base::decorator([headers](websocket::response_type& response) {
-        response.set(beast::http::field::server, "kvorum");  // or Beast would name itself
+        response.set(beast::http::field::server, "kvorum");  // Overrides Beast's default.
         for (const auto& [name, value] : headers) response.set(name, value);
       }));
-  socket_.read_message_max(0);  // handlers have limits of their own
+  socket_.read_message_max(0);  // No limit, because the handlers have their own.
   socket_.auto_fragment(false);
   socket_.text(true);
-  // Beast looks for what was found good already.
+  // Beast checks these fields, which were already validated, so a minimal request suffices.
   using beast::http::field;
   websocket::request_type handshake(beast::http::verb::get, "/", 11);
   handshake.set(field::host, "");
@@ -133,7 +133,7 @@ void WebSocketExchange::OnThread(std::function<void()> work) {
                  [self = shared_from_this(), work = std::move(work)] { work(); });
 }
 
-// Calls made meanwhile have waited.
+// Starts the operations that were requested during the handshake.
 void WebSocketExchange::OnAccepted(error_code error) {
   state_ = error ? State::kBroken : State::kOpen;
   if (on_piece_) ReadSome();

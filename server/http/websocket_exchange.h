@@ -1,14 +1,14 @@
 #pragma once
-// A WebSocket as an Exchange, for handlers that know streams: a body that keeps coming, and an
-// answer that is written bit by bit.
+// Presents a WebSocket as an Exchange, for handlers that stream both the request and the response.
 //
-// Each message of the client is a line of the body, in pieces of at most kPieceBytes; each
-// Write of the handler is a message, without the newline at its end. Status and headers have no
-// place here. The body never ends: a client that closes the socket, in order or not, breaks it, so
-// a handler learns of that by reading, and OnGone is of no use. Pings are answered while the body
-// is read. End closes in order.
+// Each client message becomes one line of the request body, delivered in chunks of at most
+// kPieceBytes. Each Write becomes one message, without its trailing newline. The status and headers
+// are ignored. The body has no normal end: any close by the client, clean or not, makes the next
+// read return kBroken, and OnGone never fires. Pings are answered while the body is being read. End
+// performs the closing handshake.
 //
-// Follows the library that etcd has for this (grpc-websocket-proxy), which leaves out the closing.
+// Follows grpc-websocket-proxy, which etcd uses, except that the library omits the closing
+// handshake.
 
 #include <memory>
 #include <string>
@@ -18,9 +18,9 @@
 
 namespace kvorum::server::http {
 
-// Agrees to the handshake of a client that sent `key`, with `headers`, and has the connection from
-// there on. On the server's thread; nothing was read behind the handshake. REQUIRES: the handshake
-// is a good one, and `key` is 16 bytes in base64.
+// Accepts the handshake of a client that sent `key`, adds `headers` to the response, and takes over
+// the connection. Call it on the server's thread. REQUIRES: the handshake is valid, no bytes after
+// it have been read, and `key` is 16 bytes in base64.
 std::shared_ptr<Exchange> NewWebSocketExchange(std::shared_ptr<ServerConnection> connection,
                                                const std::string& key, Request request,
                                                const Headers& headers);
