@@ -1,12 +1,13 @@
 #pragma once
-// ExpiryQueue: for which lease something may have to be done, earliest first.
+// ExpiryQueue orders leases by the time at which they must next be checked, earliest first.
 //
-// A binary heap with at most one live entry a lease. A renewal does not touch it: the entry is
-// looked at when its old time comes and pushed again for the new one. So keeping a million leases
-// alive costs the heap nothing but one pop and push a TTL.
+// It is a binary heap with at most one live entry per lease. A renewal does not update the heap.
+// Instead, the entry is checked at its old time and pushed again with the new one. Keeping a lease
+// alive therefore costs one pop and one push per TTL, however often it is renewed.
 //
-// Worked example, TTL 10: granted at 0 -> expiry 10, entry 10. Renewed at 4, 8 -> expiry 18, entry
-// still 10. At 10 the entry is popped, found too early, pushed as 18.
+// Example with a TTL of 10: a grant at time 0 sets the expiry and the entry to 10. Renewals at 4
+// and 8 move the expiry to 18 and leave the entry at 10. At 10 the entry is popped and pushed again
+// as 18.
 
 #include <algorithm>
 #include <functional>
@@ -34,7 +35,7 @@ class ExpiryQueue {
     entries_.push_back({time, id});
     std::push_heap(entries_.begin(), entries_.end(), std::greater<>());
   }
-  // REQUIRES for both: not empty.
+  // REQUIRES for front and Pop: the queue is not empty.
   const Entry& front() const { return entries_.front(); }
   Entry Pop() {
     std::pop_heap(entries_.begin(), entries_.end(), std::greater<>());
@@ -43,7 +44,7 @@ class ExpiryQueue {
     return entry;
   }
 
-  // Replaces everything; linear.
+  // Replaces all entries in linear time.
   void Assign(std::vector<Entry> entries) {
     entries_ = std::move(entries);
     std::make_heap(entries_.begin(), entries_.end(), std::greater<>());

@@ -1,5 +1,5 @@
 #pragma once
-// Lease: what all members know of one lease, and its row.
+// Lease is the replicated state of one lease. This file also defines its record in the store.
 
 #include <absl/container/btree_set.h>
 
@@ -16,28 +16,28 @@ namespace kvorum::server {
 
 inline constexpr int64_t kMaxLeaseTtlSeconds = 9'000'000'000;
 
-// The expiry of leases on members that do not lead.
+// The expiry time of every lease on a member that is not the leader.
 inline constexpr TimePoint kNeverExpires = TimePoint::max();
 
 struct Lease {
   LeaseId id;
-  int64_t ttl_seconds = 0;        // granted
-  int64_t remaining_seconds = 0;  // as of the last checkpoint; 0: none
+  int64_t ttl_seconds = 0;        // The granted TTL.
+  int64_t remaining_seconds = 0;  // Remaining TTL at the last checkpoint; 0 if there is none.
   // Ascending, which is the order in which revocation deletes them.
   absl::btree_set<std::string> keys;
 
   int64_t rest_seconds() const { return remaining_seconds > 0 ? remaining_seconds : ttl_seconds; }
-  // The time left, to count an expiry from now. Rows and entries that others wrote may hold any
-  // number; more than the longest TTL would not fit a Duration.
+  // Returns the duration from which a new expiry is computed. It is clamped, because records and
+  // entries written by other members may hold values that overflow a Duration.
   Duration rest() const {
     return std::chrono::seconds(std::min(rest_seconds(), kMaxLeaseTtlSeconds));
   }
 };
 
-// The row's key and value in the `lease` bucket.
+// Return the key and the value of the lease's record in the `lease` bucket.
 std::string EncodeLeaseKey(LeaseId id);
 std::string EncodeLease(const Lease& lease);
-// Nothing when `value` is not a leasepb.Lease.
+// Returns nullopt if `value` is not a valid leasepb.Lease.
 std::optional<Lease> DecodeLease(std::string_view value);
 
 }  // namespace kvorum::server

@@ -8,9 +8,9 @@
 namespace kvorum::server {
 namespace {
 
-// Stale queue entries that are put up with beside as many as there are leases.
+// A queue may hold this many stale entries, plus one per lease, before it is rebuilt.
 constexpr size_t kStaleEntriesMax = 100;
-// The most done in one hold of the lock: queue entries of renewed leases moved.
+// Maximum number of queue entries processed per lock acquisition.
 constexpr int kEntriesPerHold = 1000;
 
 int64_t SecondsIn(Duration d) {
@@ -19,7 +19,7 @@ int64_t SecondsIn(Duration d) {
 
 }  // namespace
 
-// ---- The part as a whole ------------------------------------------------------------------------
+// ---- The shard as a whole -----------------------------------------------------------------------
 
 std::vector<LeaseShard::Callback> LeaseShard::Replace(Leases leases, TimePoint now) {
   absl::flat_hash_map<LeaseId, std::unique_ptr<Entry>> entries;
@@ -33,7 +33,7 @@ std::vector<LeaseShard::Callback> LeaseShard::Replace(Leases leases, TimePoint n
   leases_.swap(entries);
   expiries_ = {};
   checkpoints_ = {};
-  // Those of a primary start afresh, as after a promotion.
+  // On a primary, all leases get a new expiry, as after a promotion.
   if (primary_) {
     for (auto& [id, entry] : leases_) Refresh(*entry, now);
   }
@@ -64,7 +64,7 @@ void LeaseShard::Settle(std::vector<ExpiryQueue::Entry>* expiries) {
   absl::MutexLock lock(&mutex_);
   if (!primary_) return;
   for (auto& [id, entry] : leases_) {
-    if (entry->epoch == epoch_) continue;  // granted or renewed since
+    if (entry->epoch == epoch_) continue;  // Granted or renewed since the promotion.
     Touch(*entry);
     expiries->push_back({entry->expiry, id});
   }
@@ -111,7 +111,7 @@ std::optional<Lease> LeaseShard::Checkpoint(LeaseId id, int64_t remaining_second
   absl::MutexLock lock(&mutex_);
   Entry* const entry = FindEntry(id);
   if (entry == nullptr) return std::nullopt;
-  Touch(*entry);  // its expiry is not changed by this
+  Touch(*entry);  // Fixes the expiry first, so that the checkpoint does not change it.
   Lease& lease = entry->lease;
   lease.remaining_seconds = remaining_seconds;
   if (primary_) ScheduleCheckpoint(*entry, now);
@@ -193,7 +193,7 @@ LeaseRenewResult LeaseShard::Renew(LeaseId id, TimePoint now, bool checkpoint_fi
     return {.outcome = Outcome::kCheckpointed};
   }
   entry->expiry = SaturatingAdd(now, entry->lease.rest());
-  // The queue keeps an earlier time; LookAtFront finds out. A checkpoint can leave it a later one.
+  // LookAtFront corrects an entry that is too early. After a checkpoint, the entry can be too late.
   if (entry->expiry < entry->queued_for) Enqueue(*entry, entry->expiry);
   return {.outcome = Outcome::kRenewed, .ttl_seconds = entry->lease.ttl_seconds};
 }
@@ -221,8 +221,8 @@ std::optional<LeaseId> LeaseShard::TakeExpired(TimePoint now) {
   return std::nullopt;
 }
 
-// The lease at the front of the queue, if it has expired by `now`. `look_again` if that is not
-// known after as much work as one hold of the lock allows.
+// Returns the lease at the front of the queue if it has expired by `now`, and null otherwise. Sets
+// `*look_again` if kEntriesPerHold entries were processed without a result.
 LeaseShard::Entry* LeaseShard::AdvanceToExpired(TimePoint now, bool* look_again) {
   *look_again = false;
   for (int i = 0; i < kEntriesPerHold; ++i) {
@@ -247,7 +247,7 @@ LeaseShard::Due LeaseShard::LookAtFront(TimePoint now, Entry** entry) {
   const bool stale = *entry == nullptr || (*entry)->queued_for != time;
   if (!stale && (*entry)->expiry <= time) return Due::kExpired;
   expiries_.Pop();
-  if (!stale) Enqueue(**entry, (*entry)->expiry);  // renewed meanwhile
+  if (!stale) Enqueue(**entry, (*entry)->expiry);  // The lease was renewed meanwhile.
   return Due::kLookAgain;
 }
 
@@ -265,7 +265,7 @@ std::optional<LeaseRest> LeaseShard::PopCheckpoint(TimePoint now) {
   entry->checkpoint_at = kNeverExpires;
   if (entry->expiry <= now) return std::nullopt;
   const int64_t rest = std::chrono::ceil<std::chrono::seconds>(entry->expiry - now).count();
-  // Again in any case, should this one get lost or be needless because of a renewal just now.
+  // Always schedules the next checkpoint, because this one may be lost or skipped after a renewal.
   if (std::chrono::seconds(rest) > kLeaseCheckpointInterval) {
     entry->checkpoint_at = now + kLeaseCheckpointInterval;
     checkpoints_.Push(entry->checkpoint_at, id);
@@ -287,7 +287,7 @@ TimePoint LeaseShard::ExpiryOf(const Entry& entry) const {
   return SaturatingAdd(promoted_at_, entry.lease.rest() + extend_);
 }
 
-// Writes down what the promotion did to the lease, if that was not done before.
+// Stores the expiry that the promotion implied, unless it is already stored.
 void LeaseShard::Touch(Entry& entry) {
   if (!primary_ || entry.epoch == epoch_) return;
   entry.expiry = ExpiryOf(entry);
@@ -297,7 +297,7 @@ void LeaseShard::Touch(Entry& entry) {
   ScheduleCheckpoint(entry, promoted_at_);
 }
 
-// A new expiry, counted from `now`.
+// Sets a new expiry, counted from `now`.
 void LeaseShard::Refresh(Entry& entry, TimePoint now) {
   entry.expiry = SaturatingAdd(now, entry.lease.rest());
   entry.epoch = epoch_;
@@ -317,7 +317,7 @@ void LeaseShard::ScheduleCheckpoint(Entry& entry, TimePoint now) {
   checkpoints_.Push(entry.checkpoint_at, entry.lease.id);
 }
 
-// Revoked leases leave their entries behind until their time; not too many of them.
+// Revoked leases leave stale queue entries. Rebuilds a queue that has too many.
 void LeaseShard::DropStaleEntries() {
   const size_t entries_max = 2 * leases_.size() + kStaleEntriesMax;
   const auto rebuild = [&](ExpiryQueue& queue,

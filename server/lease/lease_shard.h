@@ -1,14 +1,13 @@
 #pragma once
-// LeaseShard: a fixed part of a lessor's leases under a lock of its own, so that what has to look
-// at all leases holds nobody up for longer than one part takes.
+// LeaseShard holds a fixed subset of a lessor's leases under its own lock, so that a scan of all
+// leases blocks other operations for only one shard at a time.
 //
-// A promotion is a change of epoch: it costs nothing for each lease. A lease of an earlier epoch
-// has the expiry that the promotion gives it, promoted_at + rest + extend, without that being
-// written down; Touch writes it down the first time anything is done with the lease, Settle for all
-// that are left.
+// A promotion only starts a new epoch and does no work per lease. A lease from an earlier epoch has
+// the implicit expiry promoted_at + remaining TTL + extend. Touch stores that expiry when the lease
+// is first used, and Settle stores it for all remaining leases.
 //
-// Threads: all methods on any; one leaf lock. Keys are copied out in slices, the lock given up
-// between them.
+// Thread-safe, with one leaf lock. Keys are copied out in batches, and the lock is released between
+// batches.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/flat_hash_map.h>
@@ -40,57 +39,60 @@ class LeaseShard {
   LeaseShard(const LeaseShard&) = delete;
   LeaseShard& operator=(const LeaseShard&) = delete;
 
-  // Changes of the shard as a whole. Each returns the renewals that are to be told, the callbacks
-  // not yet called.
+  // Replace and Demote affect the whole shard. Each returns the callbacks of waiting renewals,
+  // which the caller must invoke.
   std::vector<Callback> Replace(Leases leases, TimePoint now);
   std::vector<Callback> Demote();
-  // Ends the epoch before, and with it all expiries.
+  // Makes the shard primary and starts a new epoch, which invalidates all stored expiries.
   void Promote(TimePoint now, Duration extend);
-  // Gives the leases that nothing was done with since the promotion their expiry and their place in
-  // the queues, and adds them to `expiries`. Nothing on others than the primary.
+  // Stores and queues the expiry of each lease not used since the promotion, and appends those
+  // leases to `expiries`. Does nothing unless the shard is primary.
   void Settle(std::vector<ExpiryQueue::Entry>* expiries);
-  // Moves an expiry that is still the one SpreadExpiries has seen.
+  // Moves the lease's expiry to `to`, provided that it is still `from`.
   void PushOut(LeaseId id, TimePoint from, TimePoint to);
 
-  // False if there is one already.
+  // Returns false if a lease with this ID exists.
   [[nodiscard]] bool Insert(Lease lease, TimePoint now);
   struct Removed {
     Lease lease;
     std::vector<Callback> waiting;
   };
   std::optional<Removed> Remove(LeaseId id);
-  // The lease as it is then, without keys; nothing if there is no such lease.
+  // Records a checkpoint and returns the updated lease without keys, or nullopt if it does not
+  // exist.
   std::optional<Lease> Checkpoint(LeaseId id, int64_t remaining_seconds, TimePoint now);
 
-  // False if there is no such lease.
+  // Returns false if the lease does not exist.
   bool Attach(LeaseId id, std::string_view key);
   void Detach(LeaseId id, std::string_view key);
 
   bool Contains(LeaseId id) const;
-  // Without keys.
+  // Returns the lease without its keys, or nullopt if it does not exist.
   std::optional<LeaseInfo> Find(LeaseId id, TimePoint now) const;
   std::vector<std::string> Keys(LeaseId id) const;
   void NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const;
-  // Adds all leases with their expiries.
+  // Appends all leases and their expiries to `leases`.
   void List(std::vector<ExpiryQueue::Entry>* leases) const;
 
   LeaseRenewResult Renew(LeaseId id, TimePoint now, bool checkpoint_first, Callback when_settled);
 
-  // When the next lease that has expired by `now` did; nothing if none has.
+  // Returns the time at which the next expired lease became due, or nullopt if none is due at
+  // `now`.
   std::optional<TimePoint> NextExpired(TimePoint now);
-  // Hands it over, until `retry_interval` has passed.
+  // Returns the next expired lease, if any. It is not returned again before `retry_interval`
+  // passes.
   std::optional<LeaseId> TakeExpired(TimePoint now);
-  // Adds checkpoints that are due to `checkpoints`, up to `max` of them in all.
+  // Appends due checkpoints until `checkpoints` has `max` elements.
   void TakeCheckpoints(TimePoint now, size_t max, std::vector<LeaseRest>* checkpoints);
 
  private:
   struct Entry {
     Lease lease;
-    TimePoint expiry = kNeverExpires;  // of `epoch`
-    // The times of its entries in the queues; entries with another time are stale.
+    TimePoint expiry = kNeverExpires;  // Valid for `epoch`.
+    // The times of this lease's live entries in the two queues. Entries with other times are stale.
     TimePoint queued_for = kNeverExpires;
-    TimePoint checkpoint_at = kNeverExpires;  // never: none is due
-    uint64_t epoch = 0;                       // 0: of none, not touched by a primary yet
+    TimePoint checkpoint_at = kNeverExpires;  // kNeverExpires if none is scheduled.
+    uint64_t epoch = 0;                       // 0 until a primary first touches the lease.
   };
   enum class Due { kNothing, kExpired, kLookAgain };
 
@@ -114,10 +116,11 @@ class LeaseShard {
   TimePoint promoted_at_ ABSL_GUARDED_BY(mutex_);
   Duration extend_ ABSL_GUARDED_BY(mutex_){0};
   absl::flat_hash_map<LeaseId, std::unique_ptr<Entry>> leases_ ABSL_GUARDED_BY(mutex_);
-  // Of leases of this epoch that were touched; empty on others than the primary.
+  // Entries for the leases touched in this epoch. Both queues are empty unless the shard is
+  // primary.
   ExpiryQueue expiries_ ABSL_GUARDED_BY(mutex_);
   ExpiryQueue checkpoints_ ABSL_GUARDED_BY(mutex_);
-  // Renewals that came too late, to be told how it ended.
+  // Callbacks of renewals that arrived after expiry and wait for the outcome.
   absl::flat_hash_map<LeaseId, std::vector<Callback>> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -27,7 +27,7 @@ Lessor::Lessor(const Clock* clock, LessorOptions options)
   }
 }
 
-// By other bits than the shards' own tables use.
+// Uses different hash bits than the shards' hash tables.
 LeaseShard& Lessor::ShardOf(LeaseId id) const {
   const uint64_t mixed = static_cast<uint64_t>(id.value()) * 0x9e3779b97f4a7c15;
   return *shards_[mixed >> (64 - kShardBits)];
@@ -122,7 +122,7 @@ void Lessor::Demote() {
   CallAll(waiting);
 }
 
-// Expiries that moved since, by a renewal or another promotion, are left alone.
+// Skips expiries that a renewal or another promotion has changed since.
 void Lessor::SettlePromotion() {
   if (!promotion_to_settle_.load(std::memory_order_relaxed)) return;
   if (!promotion_to_settle_.exchange(false, std::memory_order_acq_rel)) return;
@@ -149,7 +149,7 @@ std::vector<LeaseId> Lessor::TakeExpired(size_t limit) {
   SettlePromotion();
   std::vector<LeaseId> expired;
   const TimePoint now = clock_->Now();
-  // The shards that have expired leases, by the first of them.
+  // A min-heap of the shards that have expired leases, ordered by their earliest one.
   using Front = std::pair<TimePoint, LeaseShard*>;
   std::priority_queue<Front, std::vector<Front>, std::greater<>> fronts;
   const auto look = [&](LeaseShard* shard) {

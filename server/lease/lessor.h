@@ -1,34 +1,35 @@
 #pragma once
-// Lessor: leases, the keys attached to them, and when they expire.
+// Lessor manages leases, their attached keys and their expiry.
 //
-// State that all members share (which leases there are, their TTLs, their keys) changes on the
-// apply thread only, and every change of a lease's record goes into the apply stage's batch. Expiry
-// times are not shared: only the primary (the leader's lessor) has them; elsewhere every lease
-// lasts for ever. The primary's owner (server/jobs/lease_scheduler.h) asks for expired leases and
-// for checkpoints, and proposes them.
+// The replicated state (the leases, their TTLs and their keys) changes only on the apply thread,
+// and each change of a lease's record goes into the apply stage's batch. Expiry times are not
+// replicated. Only the primary, which is the leader's lessor, tracks them, and on other members
+// leases never expire. On the leader, server/jobs/lease_scheduler.h polls for expired leases and
+// due checkpoints and proposes them.
 //
-// Life of a lease on the primary:
-//   Grant or Promote  expiry = now + TTL (the checkpointed rest, if there is one)
-//   Renew             expiry = now + TTL, unless it has passed already
-//   TakeCheckpoints   every five minutes, how much is left of a lease that lasts longer than that
-//   TakeExpired       hands it over once, and again after `retry_interval` if it is still there
-//   Revoke            gone; who renewed it in vain is told
+// Lifecycle of a lease on the primary:
+//   Grant or Promote  Sets expiry = now + TTL, or now + the checkpointed remaining TTL.
+//   Renew             Sets expiry = now + TTL, unless the lease has already expired.
+//   TakeCheckpoints   Reports the remaining TTL every five minutes, for longer-lived leases.
+//   TakeExpired       Returns the lease once, and again after `retry_interval` if it still exists.
+//   Revoke            Removes the lease. Renewals that arrived too late are then notified.
 //
 // Invariants:
-//   1. A lease is never handed over as expired earlier than its TTL after grant, renewal or
-//      promotion.
-//   2. An expired lease cannot be renewed: its revocation may be on its way through the log.
+//   1. A lease is never reported as expired before its TTL has passed since the last grant, renewal
+//      or promotion.
+//   2. An expired lease cannot be renewed, because its revocation may already be proposed.
 //
-// A million leases. They are divided into shards by id, each with its own lock. Grant, Revoke,
-// Renew and the rest of what concerns one lease cost a hash look-up, and a heap operation at
-// most; a renewal not even that (expiry_queue.h). Promote and Demote touch no lease. Work on all of
-// them, Leases and SettlePromotion, is done off the apply thread, shard by shard.
+// The design targets a million leases. They are sharded by ID, with one lock per shard. An
+// operation on one lease costs a hash lookup and at most one heap operation, and a renewal usually
+// needs no heap operation (expiry_queue.h). Promote and Demote do no work per lease. Leases and
+// SettlePromotion scan all leases, shard by shard and off the apply thread.
 //
-// Rows: bucket `lease`, key = id as 8 bytes big-endian, value = leasepb.Lease.
-// Threads: Recover, Grant, Revoke, Checkpoint, Attach, Detach, Promote on the apply thread;
-// everything else on any thread, but SettlePromotion, TakeExpired and TakeCheckpoints on one at a
-// time. Leaf locks; callbacks run without one.
-// Left out: permission checks.
+// Records are in the bucket `lease`. The key is the ID as 8 big-endian bytes, and the value is a
+// leasepb.Lease. The lessor does not check permissions.
+//
+// Threads: Recover, Grant, Revoke, Checkpoint, Attach, Detach and Promote run on the apply thread.
+// The other methods may run on any thread, but SettlePromotion, TakeExpired and TakeCheckpoints on
+// only one at a time. The locks are leaf locks, and callbacks run with no lock held.
 //
 // Follows etcd server/lease/lessor.go.
 
@@ -55,13 +56,13 @@
 
 namespace kvorum::server {
 
-// TakeExpired is called twice a second, for half of what may be revoked in one.
+// TakeExpired is called twice per second, each time for half of the per-second revocation rate.
 inline constexpr Duration kLeaseExpiryScanInterval = std::chrono::milliseconds(500);
 inline constexpr size_t kLeaseExpiryScanMax = kLeaseRevokeRate / 2;
-// Of one entry of the log.
+// Maximum number of checkpoints in one Raft entry.
 inline constexpr size_t kLeaseCheckpointBatchMax = 1000;
 
-// The shortest TTL: one and a half election timeouts, in whole seconds, rounded up.
+// Returns the minimum TTL: 1.5 election timeouts, rounded up to whole seconds.
 int64_t MinLeaseTtlSeconds(uint64_t election_ticks, Duration heartbeat);
 
 class Lessor : public mvcc::LeaseAttacher {
@@ -71,54 +72,57 @@ class Lessor : public mvcc::LeaseAttacher {
 
   // --- Apply thread ---
 
-  // Replaces all leases by those of the store; keys follow by Attach when the store is opened
-  // after. TTLs below the minimum are raised. DataLoss when a row is no lease.
+  // Replaces all leases with those in `backend`, raising TTLs to the minimum. Keys are attached
+  // afterwards, when the store is opened. Returns DataLoss if a record does not parse.
   Status Recover(mvcc::Backend& backend);
 
   LeaseGrantResult Grant(LeaseId id, int64_t ttl_seconds, mvcc::Batch& batch);
   LeaseRevokeResult Revoke(LeaseId id, mvcc::Batch& batch);
-  // Remembers that `remaining_seconds` of the lease are left, for the next promotion; 0 forgets it.
-  // Unknown leases are ignored.
+  // Records the lease's remaining TTL for the next promotion; 0 clears the checkpoint. Ignores
+  // unknown leases.
   void Checkpoint(LeaseId id, int64_t remaining_seconds, mvcc::Batch& batch);
 
-  // Unknown leases are ignored: on Attach with a log line.
+  // Both ignore unknown leases; Attach also logs a warning.
   void Attach(LeaseId lease, std::string_view key) override;
   void Detach(LeaseId lease, std::string_view key) override;
 
-  // This member leads: every lease gets a new expiry, `extend` later than its rest. With 1000
-  // leases or more, SettlePromotion pushes expiries apart (spread.h).
+  // Makes this lessor the primary. Each lease then expires after its remaining TTL plus `extend`.
+  // With 1000 or more leases, SettlePromotion spreads out the expiry times (spread.h).
   void Promote(Duration extend);
 
   // --- Any thread ---
 
   bool Exists(LeaseId id) const { return ShardOf(id).Contains(id); }
 
-  // This member does not lead any more: nothing expires here.
+  // Ends the primary role. Leases no longer expire on this member.
   void Demote();
   bool primary() const { return primary_.load(std::memory_order_acquire); }
 
-  // `when_settled` is kept only for kExpired, and called exactly once: by who revokes the lease,
-  // demotes or recovers. It must not block.
+  // Renews the lease. Only if the outcome is kExpired, `when_settled` is kept and called exactly
+  // once, when the lease is revoked or the lessor is demoted or recovered. It must not block.
   LeaseRenewResult Renew(LeaseId id, std::function<void()> when_settled);
-  // The same, whatever checkpoint there is. Never kCheckpointed.
+  // Like Renew, but never returns kCheckpointed: it renews without clearing the checkpoint.
   LeaseRenewResult RenewAsIs(LeaseId id, std::function<void()> when_settled);
 
-  // Finishes a promotion: looks at all leases. Nothing the second time. TakeExpired does it as
-  // well.
+  // Completes a promotion by scanning all leases. Repeated calls do nothing. TakeExpired also calls
+  // this.
   void SettlePromotion();
-  // Up to `limit` leases whose time is over, earliest first. Empty on others than the primary.
+  // Returns up to `limit` expired leases, earliest first. Returns none unless this is the primary.
   std::vector<LeaseId> TakeExpired(size_t limit = kLeaseExpiryScanMax);
-  // Up to `max` checkpoints that are due. Empty without the option, and on others than the primary.
+  // Returns up to `max` due checkpoints. Returns none unless this is the primary and checkpoints
+  // are enabled.
   std::vector<LeaseRest> TakeCheckpoints(size_t max = kLeaseCheckpointBatchMax);
 
-  // Keys in ascending order; some may be missing or gone already if they change meanwhile.
+  // These return keys in ascending order. Keys attached or detached concurrently may or may not be
+  // included.
   std::optional<LeaseInfo> Find(LeaseId id, bool with_keys) const;
   std::vector<std::string> Keys(LeaseId id) const { return ShardOf(id).Keys(id); }
   // Appends up to kLeaseKeysPerStep keys to `keys` and advances `cursor`.
   void NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string>* keys) const {
     ShardOf(id).NextKeys(id, cursor, keys);
   }
-  // All ids, by remaining time (on the primary), then by id. Sorts: not for a thread in a hurry.
+  // Returns all IDs, ordered by remaining time (on the primary) and then by ID. It sorts all
+  // leases, so do not call it on a latency-sensitive thread.
   std::vector<LeaseId> Leases() const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }
 
@@ -132,12 +136,12 @@ class Lessor : public mvcc::LeaseAttacher {
   const LessorOptions options_;
   std::vector<std::unique_ptr<LeaseShard>> shards_;
 
-  // One change of all shards at a time. Taken before a shard's lock.
+  // Serializes operations on all shards. Acquired before a shard's lock.
   absl::Mutex role_mutex_;
   std::atomic<bool> primary_ = false;
   std::atomic<bool> promotion_to_settle_ = false;
   std::atomic<size_t> size_ = 0;
-  size_t next_checkpoint_shard_ = 0;  // where TakeCheckpoints goes on
+  size_t next_checkpoint_shard_ = 0;  // The shard at which TakeCheckpoints resumes.
 };
 
 }  // namespace kvorum::server

@@ -1,5 +1,5 @@
 #pragma once
-// Parameters and results of a lessor's calls.
+// Options and result types of Lessor.
 
 #include <absl/container/btree_set.h>
 
@@ -14,7 +14,7 @@
 
 namespace kvorum::server {
 
-// Leases with more than this left are checkpointed this often.
+// Interval between checkpoints. Only leases with more time left than this are checkpointed.
 inline constexpr Duration kLeaseCheckpointInterval = std::chrono::minutes(5);
 
 // Maximum number of a lease's keys that an event loop copies or checks without yielding.
@@ -22,45 +22,46 @@ inline constexpr size_t kLeaseKeysPerStep = 1000;
 
 struct LessorOptions {
   int64_t min_ttl_seconds = 2;
-  // When a lease that was handed over as expired and not revoked is handed over again; the server's
-  // request timeout.
+  // An expired lease that has not been revoked is reported again after this interval. The server
+  // sets it to its request timeout.
   Duration retry_interval = std::chrono::seconds(7);
-  // Whether the primary schedules checkpoints (the gate LeaseCheckpoint).
+  // Whether the primary schedules checkpoints (the LeaseCheckpoint feature gate).
   bool checkpoints = false;
-  // Whether an applied checkpoint goes into the lease's row; asked each time. Null: yes.
+  // Returns whether an applied checkpoint is written to the lease's record. Called for each
+  // checkpoint. Null means always.
   std::function<bool()> persist_checkpoints;
 };
 
 struct LeaseGrantResult {
   Error error = Error::kOk;  // kLeaseTtlTooLarge, kLeaseExists, kLeaseNotFound (id 0)
-  int64_t ttl_seconds = 0;   // the effective one
+  int64_t ttl_seconds = 0;   // The TTL actually granted.
 };
 
 struct LeaseRevokeResult {
   Error error = Error::kOk;           // kLeaseNotFound
-  absl::btree_set<std::string> keys;  // to be deleted, in this order, in the same batch
-  // Renewals that waited for this, to be called when the keys are gone.
+  absl::btree_set<std::string> keys;  // The caller deletes these, in order, in the same batch.
+  // Callbacks of waiting renewals. The caller invokes them after deleting the keys.
   std::vector<std::function<void()>> waiting;
 };
 
 struct LeaseRenewResult {
   enum class Outcome {
-    kRenewed,       // ttl_seconds is set
-    kNotFound,      // etcd answers TTL 0
-    kNotPrimary,    // ask the leader
-    kExpired,       // `when_settled` will be called; then ask again
-    kCheckpointed,  // a checkpoint of 0 has to go through the log first; then RenewAsIs
+    kRenewed,       // ttl_seconds is set.
+    kNotFound,      // etcd responds with a TTL of 0.
+    kNotPrimary,    // The request must go to the leader.
+    kExpired,       // Retry after `when_settled` is called.
+    kCheckpointed,  // First commit a checkpoint of 0, then call RenewAsIs.
   };
   Outcome outcome = Outcome::kNotFound;
   int64_t ttl_seconds = 0;
 };
 
-// One lease, as a member knows it.
+// This member's view of one lease.
 struct LeaseInfo {
   int64_t granted_ttl_seconds = 0;
-  // Truncated; negative when it expired seconds ago. Meaningful only if `primary`.
+  // Truncated to whole seconds, and negative if the lease has expired. Valid only if `primary`.
   int64_t remaining_seconds = 0;
-  bool primary = false;  // at the time of the look-up
+  bool primary = false;  // Whether the lessor was the primary at the time of the lookup.
   size_t key_count = 0;
   std::vector<std::string> keys;
 };

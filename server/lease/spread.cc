@@ -11,9 +11,8 @@ TimePoint SaturatingAdd(TimePoint time, Duration d) {
   return d >= last - time ? last : time + d;
 }
 
-// Walks the leases by expiry in windows of a second. Leases beyond the rate in a window are
-// pushed out in proportion, which stretches the window; a lease behind the window begins the next
-// one.
+// Scans the leases by expiry in one-second windows. Leases that exceed the rate in a window are
+// postponed proportionally, which extends the window. A lease after the window starts the next one.
 std::vector<PushedOut> SpreadExpiries(std::vector<ExpiryQueue::Entry> expiries) {
   std::vector<PushedOut> moved;
   if (expiries.empty()) return moved;
@@ -30,7 +29,7 @@ std::vector<PushedOut> SpreadExpiries(std::vector<ExpiryQueue::Entry> expiries) 
       continue;
     }
     if (++in_window <= kSpreadPerSecond) continue;
-    // A lease some way into the window already needs that much less of a push.
+    // A lease that is later in the window needs a correspondingly smaller delay.
     const Duration delay = kSecond * in_window / kSpreadPerSecond - (expiry - base);
     window_end = SaturatingAdd(base, delay);
     moved.push_back({.id = id, .from = expiry, .to = SaturatingAdd(expiry, delay)});

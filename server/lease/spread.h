@@ -1,5 +1,5 @@
 #pragma once
-// How expiries that a promotion has heaped up are pushed apart. Follows etcd
+// Spreads out lease expiries that a promotion has bunched together. Follows etcd
 // server/lease/lessor.go Promote.
 
 #include <vector>
@@ -9,25 +9,26 @@
 
 namespace kvorum::server {
 
-// Revocations a second that expiry may cause: twenty times etcd's leaseRevokeRate, with which
-// 50,000 leases that are due together take 50 s to go.
+// Maximum number of expired leases revoked per second. It is 20 times etcd's leaseRevokeRate, at
+// which 50,000 simultaneous expiries take 50 s.
 inline constexpr int64_t kLeaseRevokeRate = 20'000;
-// A promotion spreads expiries from this many leases on, and to this many a second, which leaves
-// room in the revocation rate for leases that end on their own.
+// A promotion spreads expiries if there are at least kSpreadFromLeases leases. The target rate
+// leaves part of the revocation rate for other expiries.
 inline constexpr size_t kSpreadFromLeases = 1000;
 inline constexpr int64_t kSpreadPerSecond = 3 * kLeaseRevokeRate / 4;
 
-// time + d, at most a moment before "never": TTLs may be centuries long.
+// Returns time + d, capped just below kNeverExpires, because a TTL can be centuries long.
 TimePoint SaturatingAdd(TimePoint time, Duration d);
 
-// A lease whose expiry moves.
+// A lease whose expiry is postponed.
 struct PushedOut {
   LeaseId id;
   TimePoint from;
-  TimePoint to;  // later
+  TimePoint to;  // Later than `from`.
 };
 
-// Those of `expiries` that have to move for at most kSpreadPerSecond to end in each second. Pure.
+// Returns the postponements needed so that at most kSpreadPerSecond leases expire in any second.
+// Has no side effects.
 std::vector<PushedOut> SpreadExpiries(std::vector<ExpiryQueue::Entry> expiries);
 
 }  // namespace kvorum::server
