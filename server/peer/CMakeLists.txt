@@ -1,4 +1,4 @@
-# The protocol between members; transport.h first.
+# The peer protocol. Start reading at transport.h.
 kvorum_library(kvorum_server_peer
   SOURCES
     answers.cc

@@ -36,7 +36,7 @@ http::Reply ProtobufReply(const google::protobuf::MessageLite& message) {
   return {.headers = {{"Content-Type", "application/protobuf"}}, .body = *std::move(body)};
 }
 
-// `otherwise`: the status of an error that has none of its own.
+// `otherwise` is the HTTP status for errors that have no specific one.
 http::Reply LeaseErrorReply(Error error, int otherwise) {
   int status = otherwise;
   if (error == Error::kLeaseNotFound) status = 404;
@@ -107,7 +107,7 @@ std::optional<Revision> ParseHashKvRequest(std::string_view json) {
   return Revision(revision->get<int64_t>());
 }
 
-// Fields of value zero are left out.
+// Omits fields whose value is zero.
 std::string HashKvJson(const HashKvResult& result) {
   std::string json = "{\"header\":{";
   if (result.revision != 0) StrAppend(&json, "\"revision\":", result.revision);

@@ -1,6 +1,7 @@
 #pragma once
-// The written forms of questions and answers between members, on the side that answers: JSON as Go
-// writes it, Protobuf, status codes and texts as etcd's. Pure functions.
+// Server-side wire formats of the non-Raft peer requests and responses: JSON as Go encodes it,
+// protobuf, and etcd's status codes and texts. All functions are pure. The parsers return nullopt
+// for invalid input.
 
 #include <cstdint>
 #include <optional>

@@ -45,7 +45,7 @@ void AppendVarint(std::string* out, uint64_t v) {
   out->push_back(static_cast<char>(v));
 }
 
-// All field numbers here are below 16: one byte of tag.
+// All field numbers here are below 16, so a tag takes one byte.
 size_t NumberSize(uint64_t v) { return v == 0 ? 0 : 1 + VarintSize(v); }
 size_t BytesFieldSize(size_t n) { return 1 + VarintSize(n) + n; }
 
@@ -89,7 +89,7 @@ void AppendSnapshot(std::string* out, const raft::Snapshot& snapshot) {
   out->append(metadata);
 }
 
-// A field of a message: its number, and its value by the wire type.
+// A decoded protobuf field. `type` determines whether `varint` or `bytes` holds the value.
 struct Field {
   uint32_t number = 0;
   WireType type = kVarint;
@@ -97,13 +97,13 @@ struct Field {
   std::string_view bytes;
 };
 
-// Takes a message apart, field by field.
+// Iterates over the fields of a serialized protobuf message.
 class FieldReader {
  public:
   explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
 
   bool done() const { return rest_.empty(); }
-  // False: not a field.
+  // Reads the next field. Returns false if the input is malformed.
   bool Next(Field* field) {
     uint64_t tag = 0;
     if (!TakeVarint(&tag) || tag >> 3 == 0 || tag > UINT32_MAX) return false;
@@ -123,7 +123,7 @@ class FieldReader {
         return TakeVarint(&n) && Take(n, &field->bytes);
       }
     }
-    return false;  // groups, which nobody has used for long, and nonsense
+    return false;  // Deprecated groups and invalid wire types.
   }
 
  private:

@@ -1,13 +1,14 @@
 #pragma once
-// raft::Message and its protobuf bytes (raftpb.Message), both ways, without a message object of
-// Protobuf in between: a payload is copied once, from the log's buffer to the output or from the
-// input into its own buffer.
+// Converts between raft::Message and its protobuf encoding (raftpb.Message) without an intermediate
+// protobuf object. A payload is therefore copied only once: from the Raft log's buffer to the
+// output, or from the input to its own buffer.
 //
-// Written: what is not zero, and the type of messages and entries always. Read: any order, unknown
-// fields skipped, fields left out are zero, as old and new peers have it. A snapshot counts with
-// kSnap only; older peers send an empty one with every message.
+// The encoder writes non-zero fields, and always writes the type of a message or entry. For
+// compatibility with older and newer peers, the decoder accepts fields in any order, skips unknown
+// fields and treats missing fields as zero. It keeps a snapshot only in a kSnap message, because
+// older peers send an empty one with every message.
 //
-// Threads: pure functions. Follows go.etcd.io/raft raftpb/raft.proto.
+// Threads: the functions are pure. Follows go.etcd.io/raft raftpb/raft.proto.
 
 #include <cstddef>
 #include <string>
@@ -18,7 +19,7 @@
 
 namespace kvorum::server::peer {
 
-// An entry's cost in limits beside its bytes: many empty ones are not free.
+// Added to each entry's size when limits are checked, so that empty entries also count.
 inline constexpr size_t kEntryOverheadBytes = 128;
 
 size_t MessageSize(const raft::Message& message);
@@ -26,14 +27,15 @@ void AppendMessage(std::string* out, const raft::Message& message);
 size_t EntrySize(const raft::Entry& entry);
 void AppendEntry(std::string* out, const raft::Entry& entry);
 
-// InvalidArgument for bytes that are not one, or whose entries count for more than
-// kMaxMessageBytes. A message of a type nobody knows comes back as kHup, which raft drops when a
-// peer sends it.
+// Returns InvalidArgument if `bytes` is malformed, or if its size plus the entry overhead exceeds
+// kMaxMessageBytes. An unknown message type is decoded as kHup, which Raft drops if a peer sends
+// it.
 StatusOr<raft::Message> DecodeMessage(std::string_view bytes);
-// InvalidArgument also for an entry of unknown type: to take it for another would be wrong.
+// Returns InvalidArgument if `bytes` is malformed or the entry type is unknown, because treating
+// the entry as another type would be unsafe.
 StatusOr<raft::Entry> DecodeEntry(std::string_view bytes);
 
-// True for the message that shows a stream to be alive: a heartbeat from nobody to nobody.
+// Returns true for a stream's keepalive message: a heartbeat with no sender and no recipient.
 bool IsLinkHeartbeat(const raft::Message& message);
 
 }  // namespace kvorum::server::peer

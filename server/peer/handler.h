@@ -1,12 +1,13 @@
 #pragma once
-// The peer transport's requests to the member it belongs to. The server implements Handler; the
-// transport implements nothing of raft, membership, store or leases itself.
+// Handler is the interface through which the peer transport calls into its own member. The server
+// implements it; the transport contains no Raft, membership, store or lease logic.
 //
-// Threads: called on the transport's IO threads, several at a time, from Transport::Start until
-// Transport::Stop returns; OnUnreachable and OnSnapshotSent also inside Send and SendSnapshot, on
-// their caller's thread. Nothing here may block, but for the methods of SnapshotReceiver and
-// SnapshotSource, which run on threads of their own. A Completion may be called on any thread, also
-// before the method that took it returns, also after Stop; exactly once.
+// Threads: the methods are called concurrently on the transport's I/O threads, from
+// Transport::Start until Transport::Stop returns. OnUnreachable and OnSnapshotSent may also be
+// called from within Send and SendSnapshot, on the caller's thread. Nothing here may block, except
+// BeginSnapshot and the methods of SnapshotReceiver and SnapshotSource, which run on dedicated
+// threads. A Completion must be called exactly once. It may be called on any thread, before the
+// method that received it returns, or after Stop.
 
 #include <cstdint>
 #include <functional>
@@ -24,7 +25,7 @@
 
 namespace kvorum::server::peer {
 
-// `value` counts only with kOk.
+// The result of a peer request. `value` is valid only if `error` is kOk.
 template <typename T>
 struct Answer {
   Error error = Error::kOk;
@@ -33,28 +34,29 @@ struct Answer {
 template <typename T>
 using Completion = std::function<void(Answer<T>)>;
 
-// A database to be sent: pieces of a file whose size is known before its first byte. All calls come
-// from one thread, which may block in them; destroyed on any thread, read to its end or not.
+// Supplies an outgoing snapshot as chunks of a file whose size is known in advance. All calls come
+// from one thread and may block. The object may be destroyed on any thread, before the file is
+// fully read.
 class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;
-  // First call, once: the bytes that Read will give in all.
+  // Returns the total number of bytes that Read will return. Called once, before Read.
   virtual StatusOr<uint64_t> Open() = 0;
-  // The next bytes, at most `max_bytes`; empty at the end.
+  // Returns the next chunk of at most `max_bytes`, or an empty string at the end.
   virtual StatusOr<std::string> Read(size_t max_bytes) = 0;
 };
 
-// A database that arrives; abandoned unless Commit returned OK before destruction. One thread at a
-// time, which may block.
+// Stores an incoming snapshot. The data is discarded unless Commit returned OK before destruction.
+// The methods are called by one thread at a time and may block.
 class SnapshotReceiver {
  public:
   virtual ~SnapshotReceiver() = default;
   virtual Status Write(std::string_view bytes) = 0;
-  // Durable after this. Only then the message it belongs to is received.
+  // Makes the snapshot durable. Only then is its kSnap message passed to Handler::Receive.
   virtual Status Commit() = 0;
 };
 
-// The answer to GET /version. Empty cluster and storage versions are those not decided yet.
+// The response to GET /version. `cluster` and `storage` are empty until they are decided.
 struct Versions {
   std::string server;
   std::string cluster;
@@ -63,15 +65,15 @@ struct Versions {
 
 struct HashKvResult {
   uint32_t hash = 0;
-  int64_t revision = 0;          // of the store, when asked
+  int64_t revision = 0;          // The store's revision at the time of the request.
   int64_t compact_revision = 0;  // -1: never compacted
-  int64_t hash_revision = 0;     // the hash is of the keys up to here
+  int64_t hash_revision = 0;     // The hash covers the keys up to this revision.
 };
 
 struct LeaseTtl {
   int64_t ttl_seconds = 0;  // remaining, truncated
   int64_t granted_ttl_seconds = 0;
-  std::vector<std::string> keys;  // if asked for
+  std::vector<std::string> keys;  // Filled in only if requested.
 };
 
 class Handler {
@@ -80,44 +82,46 @@ class Handler {
 
   // Raft. --------------------------------------------------------------------------------------
 
-  // Hands a message to raft, in the order of calls of one thread. False: it was dropped, because
-  // the input is full or the member is stopping. Messages from removed members and to others than
-  // this one do not come here. A kSnap's database is durable before.
+  // Passes a message to Raft. Messages from one thread keep their order. Returns false if the
+  // message was dropped because the input queue is full or the member is stopping. The transport
+  // filters out messages from removed members and for other members. The snapshot of a kSnap is
+  // durable before this call.
   virtual bool Receive(raft::Message message) = 0;
-  // An id that was a member and is no more.
+  // Returns true if `id` has been removed from the cluster.
   virtual bool IsRemoved(MemberId id) = 0;
-  // Messages to this member were lost.
+  // Reports that messages to member `id` were lost.
   virtual void OnUnreachable(MemberId id) = 0;
-  // This member was connected, and now nobody listens at any of its URLs: its process has ended.
-  // Once for each time it was connected, or twice: by each stream.
+  // Reports that member `id` was connected and now refuses connections on all its URLs, which means
+  // that its process has exited. Each of the two streams may report this once per connection.
   virtual void OnProcessEnded(MemberId id) = 0;
-  // A kSnap was taken by its receiver, or is lost.
+  // Reports whether the recipient accepted a kSnap.
   virtual void OnSnapshotSent(MemberId to, bool ok) = 0;
-  // Another member says that this one was removed for good. May come more than once.
+  // Called when a peer reports that this member was permanently removed. May be called repeatedly.
   virtual void OnRemovedFromCluster() = 0;
-  // Called on a thread that may block, before the database's bytes that follow `message` are read.
-  // ResourceExhausted, AlreadyExists... : the text reaches the sender.
+  // Returns a receiver for the snapshot data that follows `message`. Called before that data is
+  // read, on a thread that may block. The text of an error, such as ResourceExhausted or
+  // AlreadyExists, is returned to the sender.
   virtual StatusOr<std::unique_ptr<SnapshotReceiver>> BeginSnapshot(
       const raft::Message& message) = 0;
 
-  // Questions of other members. ----------------------------------------------------------------
+  // Requests from other members. ---------------------------------------------------------------
 
-  // Sorted by id.
+  // Returns the members sorted by ID.
   virtual std::vector<MemberInfo> Members() = 0;
   virtual Versions GetVersions() = 0;
-  // Linearizable: whether a downgrade is under way.
+  // Reports whether a downgrade is in progress. The read is linearizable.
   virtual void DowngradeEnabled(Completion<bool> done) = 0;
-  // Promotes a learner as a client's call would, on the leader or through it; `token` is who asks,
-  // empty without authentication. Expected errors: kMemberNotFound, kMemberNotLearner,
-  // kLearnerNotReady. The value is the new membership, sorted by id.
+  // Promotes a learner as a client request would, on the leader or by forwarding to it. `token` is
+  // the caller's auth token, or empty if authentication is off. Expected errors: kMemberNotFound,
+  // kMemberNotLearner, kLearnerNotReady. The value is the new member list, sorted by ID.
   virtual void PromoteMember(MemberId id, const std::string& token,
                              Completion<std::vector<MemberInfo>> done) = 0;
-  // Of all keys up to `revision` (0: the current one). Expected errors: kCompacted,
-  // kFutureRevision.
+  // Hashes all keys up to `revision`, where 0 means the current revision. Expected errors:
+  // kCompacted, kFutureRevision.
   virtual void HashKv(Revision revision, Completion<HashKvResult> done) = 0;
-  // The two below wait up to a second until what was committed at the call is applied here, else
-  // kTimeoutWaitAppliedIndex. Expected errors: kLeaseNotFound, kNotPrimaryLessor.
-  // The value is the lease's full time to live in seconds.
+  // The next two methods wait up to one second for this member to apply the entries committed
+  // before the call, and otherwise fail with kTimeoutWaitAppliedIndex. Expected errors:
+  // kLeaseNotFound, kNotPrimaryLessor. The value of RenewLease is the lease's full TTL in seconds.
   virtual void RenewLease(LeaseId id, Completion<int64_t> done) = 0;
   virtual void LeaseTimeToLive(LeaseId id, bool keys, Completion<LeaseTtl> done) = 0;
 };

@@ -10,7 +10,7 @@
 namespace kvorum::server::peer {
 namespace {
 
-// The version of a member whose header is not there.
+// The version assumed if the header is missing.
 constexpr std::string_view kAncientVersion = "2.0.0";
 constexpr int kPerMajor = 1000;
 
@@ -97,7 +97,7 @@ std::optional<int> MinorOfFullVersion(std::string_view version) {
   return major * kPerMajor + minor;
 }
 
-// The reference's table of what an older server's streams can be goes back to 2.1.
+// etcd's table of supported stream types goes back to version 2.1.
 bool StreamVersionIsUsable(const std::string* server_version) {
   const std::optional<int> minor = MinorOfFullVersion(
       server_version == nullptr ? kAncientVersion : std::string_view(*server_version));

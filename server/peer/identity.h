@@ -1,7 +1,8 @@
 #pragma once
-// The sender's identity: the headers of raft requests and streams, and who may talk to whom.
+// Identity holds this member's ID and cluster ID. It builds the headers of outgoing Raft requests
+// and streams, and checks the version and cluster ID of incoming ones.
 //
-// Threads: constant after construction. Follows etcd rafthttp/util.go, http.go.
+// Threads: immutable after construction. Follows etcd rafthttp/util.go, http.go.
 
 #include <cstdint>
 #include <optional>
@@ -19,15 +20,16 @@ inline constexpr char kClusterIdMismatch[] = "cluster ID mismatch";
 
 class Identity {
  public:
-  Identity() = default;  // nobody's
+  Identity() = default;  // An unset identity.
   Identity(MemberId self, ClusterId cluster, const std::vector<std::string>& peer_urls);
 
   MemberId self() const { return self_; }
   ClusterId cluster() const { return cluster_; }
-  // Of a request to another member.
+  // Returns the headers to send with a request to another member.
   const http::Headers& request_headers() const { return request_headers_; }
 
-  // The text to refuse a request with (412), or nothing.
+  // Returns the body of the 412 response if `request` must be rejected, or nullopt if it is
+  // accepted.
   std::optional<std::string> Refusal(const http::Request& request) const;
 
  private:
@@ -36,13 +38,13 @@ class Identity {
   http::Headers request_headers_;
 };
 
-// major * 1000 + minor of a full "major.minor.patch"; nothing for anything else.
+// Returns major * 1000 + minor for a full "major.minor.patch" version, and nullopt otherwise.
 std::optional<int> MinorOfFullVersion(std::string_view version);
-// Whether what a stream's reply says about its server's version lets us read the stream. A missing
-// header is a server of 2.0.
+// Returns true if this member can read a stream from a server of `server_version`. A null pointer
+// (no header) means version 2.0.
 bool StreamVersionIsUsable(const std::string* server_version);
 
-// Lower-case or upper-case hex of at most 64 bits.
+// Parses a hexadecimal ID of at most 64 bits, in either case. Returns nullopt if it is invalid.
 std::optional<uint64_t> ParseHexId(std::string_view text);
 
 }  // namespace kvorum::server::peer

@@ -1,5 +1,5 @@
 #pragma once
-// The bounds of what members hold for each other, and how long they are patient.
+// Size limits and timeouts of the peer transport.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,41 +8,41 @@
 
 namespace kvorum::server::peer {
 
-// Of a stream to one peer: messages waiting to be written, and their bytes on the wire. An append
-// carries at most 1 MiB, and 512 of them may be in flight; but whoever is 64 MiB behind is better
-// served by asking again.
+// Limits of one stream's send queue, in messages and in encoded bytes. An append carries up to 1
+// MiB and 512 may be in flight, but for a peer that is 64 MiB behind it is better to drop messages
+// and let Raft resend them.
 inline constexpr size_t kStreamQueueMessages = 4096;
 inline constexpr size_t kStreamQueueBytes = 64 << 20;
-// Of the POSTs to one peer.
+// Limits of the queue of messages that are sent to one peer by POST.
 inline constexpr size_t kPipelineQueueMessages = 64;
 inline constexpr size_t kPipelineQueueBytes = 64 << 20;
-inline constexpr int kPipelineWorkers = 4;  // requests to one peer at a time
-// Databases that are sent or wait for that, of all peers; as many in etcd.
+inline constexpr int kPipelineWorkers = 4;  // Concurrent requests per peer.
+// Maximum number of outgoing snapshots, active or waiting, across all peers. Same as in etcd.
 inline constexpr size_t kMaxOutgoingSnapshots = 16;
-// Databases that arrive at the same time. One leader at a time sends one each.
+// Maximum number of concurrent incoming snapshots. Each leader sends only one at a time.
 inline constexpr size_t kMaxIncomingSnapshots = 4;
-// A message larger than this is refused by who reads it.
+// The receiver rejects larger messages.
 inline constexpr size_t kMaxMessageBytes = size_t{512} << 20;
-// Of a request to the port of members.
+// Maximum size of the headers of a request to the peer port.
 inline constexpr uint32_t kMaxHeadBytes = 64 << 10;
-// Of the texts that answer a message or a database.
+// Maximum size of the response body for a posted message or snapshot.
 inline constexpr size_t kMaxReplyBytes = 64 << 10;
-// Remotes that strangers may register.
+// Maximum number of remotes that unknown senders can register.
 inline constexpr size_t kMaxRemotes = 64;
 
-// How long things take; etcd's. Tests shorten them.
+// Timeouts and intervals. The defaults are etcd's; tests shorten them.
 struct Timing {
-  // Reads and writes that make no progress for so long end their connection. Writers of streams
-  // send a heartbeat three times as often.
+  // A connection is closed if a read or write makes no progress for this long. Stream writers send
+  // three heartbeats in this time.
   Duration io_timeout = std::chrono::seconds(5);
-  // Resolving and connecting; etcd: 1 s plus the election timeout.
+  // Covers DNS resolution and connecting. etcd uses 1 s plus the election timeout.
   Duration dial_timeout = std::chrono::seconds(2);
-  // Of TLS, at either end.
+  // Timeout of the TLS handshake, for both dialing and accepting.
   Duration handshake_timeout = std::chrono::seconds(10);
-  // Between two dials of one stream, at least.
+  // Minimum interval between two dials of the same stream.
   Duration redial_interval = std::chrono::milliseconds(100);
   Duration probe_interval = std::chrono::seconds(4);
-  // Of questions whose asker sets none: etcd's for a request.
+  // Timeout of peer requests whose caller sets none. Equals etcd's request timeout.
   Duration question_timeout = std::chrono::seconds(7);
 };
 

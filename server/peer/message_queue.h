@@ -1,8 +1,8 @@
 #pragma once
-// MessageQueue: messages waiting for one channel to one peer; bounded in number and in bytes on
-// the wire, and open only while the channel is there.
+// MessageQueue holds the outgoing messages of one channel (a stream or the pipeline) to one peer.
+// It is bounded in messages and in encoded bytes, and is open only while the channel exists.
 //
-// Threads: any number push, one takes.
+// Threads: multiple producers, one consumer.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -22,20 +22,20 @@ class MessageQueue {
 
   enum class Result {
     kQueued,
-    kQueuedFirst,  // and the taker, who found nothing or was never told, is to be told
-    kFull,         // `message` is untouched; so with kClosed
+    kQueuedFirst,  // Queued, and the caller must wake the consumer, which is idle.
+    kFull,         // With kFull and kClosed, `message` is not moved from.
     kClosed,
   };
-  // A message of any size finds room in an empty queue.
+  // Enqueues `message`. An empty queue accepts a message of any size.
   Result Push(raft::Message&& message);
 
-  // The next messages, up to `max_messages` and as many as fit into `max_bytes`, but one at least.
-  // Nothing: the taker will be told.
+  // Dequeues up to `max_messages` messages totalling at most `max_bytes`, but at least one if the
+  // queue is not empty. After an empty result, the next Push returns kQueuedFirst.
   std::vector<raft::Message> Take(size_t max_messages, size_t max_bytes);
 
-  // Empty at first, and after Close.
+  // Starts accepting messages. The queue is closed initially and after Close.
   void Open();
-  // Drops the messages queued; true if there were any.
+  // Closes the queue and drops its messages. Returns true if there were any.
   bool Close();
   bool is_open() const;
   size_t bytes() const;

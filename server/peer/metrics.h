@@ -1,9 +1,9 @@
 #pragma once
-// Metrics of the transport. Names and help texts are etcd's (rafthttp/metrics.go); a family with a
-// member's id for label appears once there is something to count for it.
+// Metrics of the peer transport. Names and help texts are etcd's (rafthttp/metrics.go). A series
+// labelled with a member ID is exported once there is something to count for that member.
 //
-// Threads: any. Counters live as long as the process, so ids come from the membership, never from
-// what somebody sent.
+// Thread-safe. A series is never deleted, so its ID label must come from the membership and never
+// from network input.
 
 #include <string>
 
@@ -12,7 +12,7 @@
 
 namespace kvorum::server::peer {
 
-// Of one other member. Those that are counted often are kept; the methods look theirs up.
+// The metrics of one peer. Frequently updated series are cached; the others are looked up on use.
 class PeerMetrics {
  public:
   PeerMetrics(MemberId local, MemberId remote);
@@ -33,12 +33,12 @@ class PeerMetrics {
   metrics::Gauge& active_;
 };
 
-// Link heartbeats, which come from nobody.
+// Returns the received-bytes counter for link heartbeats, which have no sender ID.
 metrics::Counter& NobodysReceivedBytes();
-// Of a request that made no sense; `from` is its host.
+// Counts a malformed request from host `from`.
 void CountBadRequest(const std::string& from);
 
-// A database on its way to or from a member: in flight for the life of this object.
+// Records one snapshot transfer, which counts as in flight for the lifetime of this object.
 class SnapshotMeter {
  public:
   enum class Direction { kSend, kReceive };
@@ -49,7 +49,7 @@ class SnapshotMeter {
 
   void Succeeded(Duration took);
   void Failed() { Failed(direction_, other_); }
-  // Before it was known what it is.
+  // Counts a failure that occurred before a meter could be created.
   static void Failed(Direction direction, const std::string& other);
 
  private:

@@ -33,7 +33,7 @@ Peer::Peer(const PeerContext* context, MemberId id, std::vector<http::Url> urls)
                std::make_shared<Prober>(context, id, "ROUND_TRIPPER_RAFT_MESSAGE", status_)} {}
 
 void Peer::Start() {
-  context_->dial_loop->Post([this] {  // Stop comes behind it
+  context_->dial_loop->Post([this] {  // Stop's task runs after this one.
     msgapp_reader_->Start();
     message_reader_->Start();
     for (const auto& prober : probers_) prober->Start(picker_->urls());

@@ -1,9 +1,8 @@
 #pragma once
-// Peer: all channels to one other member, and the choice among them.
+// Peer owns all channels to one other member (streams and pipeline) and picks one for each message.
 //
-// Threads: any, but for Attach; Update and Stop wait for the IO threads, and Stop comes before the
-// end. Follows etcd
-// rafthttp/peer.go, remote.go.
+// Threads: any, except for Attach. Update and Stop wait for the I/O threads. Stop must be called
+// before destruction. Follows etcd rafthttp/peer.go, remote.go.
 
 #include <memory>
 #include <optional>
@@ -25,22 +24,23 @@ class Peer {
  public:
   Peer(const PeerContext* context, MemberId id, std::vector<http::Url> urls);
 
-  // Begins to dial and to probe.
+  // Starts dialing and probing.
   void Start();
-  // Ends everything; nothing of this peer reaches the handler after it.
+  // Closes all channels. The handler receives nothing from this peer afterwards.
   void Stop();
   void Update(std::vector<http::Url> urls);
 
-  // Never blocks. Messages that find no room are dropped and reported.
+  // Sends `message` without blocking. If the queue is full, drops it and reports the loss.
   void Send(raft::Message message);
-  // The answer to the peer's dial. On the accept loop.
+  // Attaches a stream request that the peer dialed to the matching writer. Accept loop only.
   void Attach(StreamKind kind, std::shared_ptr<http::Exchange> exchange);
 
   const std::shared_ptr<PeerStatus>& status() const { return status_; }
   const std::shared_ptr<UrlPicker>& picker() const { return picker_; }
 
  private:
-  // Hands the message to the first channel that is there; its name if that has no room.
+  // Queues the message on the first open channel. Returns nullopt on success, or the channel's name
+  // if it is full.
   std::optional<std::string_view> TryChannels(raft::Message* message);
 
   const PeerContext* const context_;
@@ -55,7 +55,7 @@ class Peer {
   const std::vector<std::shared_ptr<Prober>> probers_;
 };
 
-// A member that can only be posted to.
+// A member that is not yet a known peer. It has no streams and is reached only by POST.
 class Remote {
  public:
   Remote(const PeerContext* context, MemberId id, std::vector<http::Url> urls);

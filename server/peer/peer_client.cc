@@ -24,14 +24,14 @@ using Json = nlohmann::json;
 // A lease may have many keys.
 constexpr size_t kMaxLeaseReplyBytes = 100 << 20;
 
-// Beyond the time of any question, which ends it first.
+// Longer than any request's own timeout, which therefore expires first.
 constexpr Duration kIoTimeout = std::chrono::minutes(10);
 
 constexpr int kRequestTimeout = 408;
 constexpr int kInternalServerError = 500;
 
-// Discarded if it is no JSON, or nested deeper than any answer: the functions that walk a value
-// recurse.
+// Returns a discarded value if `text` is not JSON or is nested deeper than any valid response. The
+// depth is limited because the functions that traverse a value are recursive.
 Json ParseJson(const std::string& text) {
   constexpr int kMaxDepth = 8;
   bool too_deep = false;
@@ -65,7 +65,7 @@ Status ParseMembers(const std::string& body, std::vector<MemberInfo>* members) {
   return absl::OkStatus();
 }
 
-// Empty if it is not there, or no string.
+// Returns "" if the field is missing or is not a string.
 std::string StringField(const Json& object, const char* name) {
   const auto it = object.find(name);
   return it != object.end() && it->is_string() ? it->get<std::string>() : "";
@@ -91,7 +91,7 @@ Status ParseHashKv(const std::string& body, HashKvResult* result) {
   return absl::OkStatus();
 }
 
-// The error in a reply to a question about a lease; kNoLeader: nothing of use.
+// Returns the error in the response to a lease request, or kNoLeader if the response is unusable.
 Error LeaseError(const http::Reply& reply) {
   if (reply.status == http::kOk) return Error::kOk;
   if (reply.status == http::kNotFound) return Error::kLeaseNotFound;
@@ -111,7 +111,7 @@ Error PromoteError(const http::Reply& reply) {
   return reply.status == kInternalServerError ? PromoteFailureOf(reply) : Error::kNoLeader;
 }
 
-// Another URL would say the same.
+// Returns true if trying another URL would give the same result.
 bool IsFinal(Error error) {
   switch (error) {
     case Error::kOk:
@@ -318,7 +318,7 @@ void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string&
                                Duration timeout, Completion<std::vector<MemberInfo>> done) {
   Request request = {.method = "POST",
                      .path = StrCat("/members/promote/", id.value()),
-                     .may_repeat = false};  // the second would find no learner
+                     .may_repeat = false};  // A retry would find no learner.
   if (!token.empty()) request.headers.emplace_back("Authorization", token);
   AskUntil<std::vector<MemberInfo>>(
       urls, std::move(request), timeout,

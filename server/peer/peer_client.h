@@ -1,17 +1,17 @@
 #pragma once
-// PeerClient: questions to other members over their peer URLs. The answering side is Handler.
+// PeerClient sends non-Raft requests to other members' peer URLs. Handler is the server side.
 //
-// Each call asks the URLs in the order given until one gives an answer that counts. Those that
-// return a Status block, at most `timeout` for each URL (as in etcd), so they belong on a thread
-// that may wait (bootstrap, read pool, monitors), never on a stage or an IO thread. The others call
-// `done` with an Error once, within `timeout` in all; as a rule on the client's own thread, which
-// it must not block. Connections are kept for the next question. Redirects are not followed.
+// Each method tries the URLs in order until one returns a usable response. Methods that return a
+// StatusOr block for up to `timeout` per URL, as in etcd. Call them on a thread that may block
+// (bootstrap, read pool, monitors), never on a stage or an I/O thread. The other methods are
+// asynchronous and call `done` once, within `timeout` in total. `done` usually runs on the client's
+// own thread and must not block. Connections are reused. Redirects are not followed.
 //
-// Errors: Unavailable if nobody answered in a usable way, DeadlineExceeded if time ran out on the
-// last URL; the text tells why and where. An error that an answer names comes back as an Error.
+// Errors: Unavailable if no URL returned a usable response, and DeadlineExceeded if the last URL
+// timed out. The message gives the URL and the cause. An error named in a response is returned as
+// an Error.
 //
-// Threads: every method on any thread. Follows etcd server/etcdserver/cluster_util.go, corrupt.go,
-// lease/leasehttp/http.go.
+// Thread-safe. Follows etcd server/etcdserver/cluster_util.go, corrupt.go, lease/leasehttp/http.go.
 
 #include <cstddef>
 #include <cstdint>
@@ -60,30 +60,31 @@ class PeerClient {
   // GET /members.
   StatusOr<Peers::Cluster> GetMembers(const Urls& urls, Duration timeout,
                                       Peers::Silence silence = Peers::Silence::kLogged);
-  // GET /version. An undecided version comes back as it is sent, "not_decided" and "unknown".
+  // GET /version. Undecided versions are returned verbatim, as "not_decided" and "unknown".
   StatusOr<Versions> GetVersions(const Urls& urls, Duration timeout);
 
-  // GET /members/hashkv. The answer's error is kCompacted, kFutureRevision, kClusterIdMismatch; any
-  // other failure is the Status.
+  // GET /members/hashkv. kCompacted, kFutureRevision and kClusterIdMismatch are returned in the
+  // Answer, and all other failures in the Status.
   StatusOr<Answer<HashKvResult>> HashKv(const Urls& urls, ClusterId cluster, Revision revision,
                                         Duration timeout);
 
-  // Each of the following may be kTooManyRequests, beyond kMaxQuestions, and kStopped.
+  // The following methods can also fail with kStopped, or with kTooManyRequests beyond
+  // kMaxQuestions.
 
-  // POST /members/promote/<id>, with the caller's token (may be empty). kMemberNotFound,
-  // kMemberNotLearner and kLearnerNotReady are final; kTimeout (time ran out, or the other side's
-  // did) and kNoLeader (no usable answer) may be tried again. PromoteFailureOf gives other errors.
+  // POST /members/promote/<id> with the caller's token, which may be empty. kMemberNotFound,
+  // kMemberNotLearner and kLearnerNotReady are final. kTimeout (local or remote) and kNoLeader (no
+  // usable response) are retryable. Other errors come from PromoteFailureOf.
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token, Duration timeout,
                      Completion<std::vector<MemberInfo>> done);
-  // POST /leases. kLeaseNotFound is final; kTimeout (time ran out), kTimeoutWaitAppliedIndex,
-  // kNotPrimaryLessor and kNoLeader (nobody answered) may be tried again.
+  // POST /leases. kLeaseNotFound is final. kTimeout, kTimeoutWaitAppliedIndex, kNotPrimaryLessor
+  // and kNoLeader (no usable response) are retryable.
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
-  // POST /leases/internal; the same errors.
+  // POST /leases/internal. Fails with the same errors as RenewLease.
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
                        Completion<LeaseTtl> done);
 
-  // Calls under way and those to come fail at once with Cancelled (as an Error: kStopped). Returns
-  // when the last `done` has. Not on the client's own thread.
+  // Fails all pending and future requests immediately with Cancelled or kStopped. Returns after the
+  // last `done` has returned. Must not be called on the client's own thread.
   void Stop() { io_.Stop(); }
 
  private:
@@ -92,26 +93,27 @@ class PeerClient {
     std::string path;
     http::Headers headers;
     std::string body;
-    size_t max_reply_bytes = 1 << 20;  // of JSON, which takes many times as much once parsed
+    size_t max_reply_bytes = 1 << 20;  // Small, because parsed JSON takes many times its size.
     bool may_repeat = true;
     bool is_renewal = false;
   };
   struct Round;
   static Request LeaseRequest(std::string path, std::string body);
 
-  // Of one URL, on the loop's thread.
+  // Sends `request` to one URL. Must run on the event loop's thread.
   void Ask(const std::string& url, const Request& request, Duration timeout,
            http::Client::Done done);
-  // The same, on any other.
+  // The blocking form of Ask, for any other thread.
   StatusOr<http::Reply> AskAndWait(const std::string& url, const Request& request,
                                    Duration timeout);
-  // Of one URL after the other, until `take` is content with an answer; its last complaint, or that
-  // of the connection. Complaints are logged as `complaint`; empty: not at all.
+  // Tries each URL in turn until `take` accepts a response. Otherwise returns the last error from
+  // `take` or from the connection. Logs each failure with the message `complaint`, unless that is
+  // empty.
   Status AskEach(const Urls& urls, const Request& request, Duration timeout,
                  const std::function<Status(const http::Reply&)>& take,
                  std::string_view complaint = "failed to reach the peer URL");
-  // The same within one time for all, and without waiting. `take` makes a T of an answer, or says
-  // why not.
+  // The asynchronous form of AskEach, with one timeout for all URLs. `take` parses a response into
+  // a T or returns an error.
   template <typename T>
   void AskUntil(const Urls& urls, Request request, Duration timeout,
                 std::function<Error(const http::Reply&, T*)> take, Completion<T> done);

@@ -1,7 +1,7 @@
 #pragma once
-// Shared by all parts of one transport.
+// State shared by all components of one transport.
 //
-// Threads: constant since Transport::Start, before which there are no parts; outlives them all.
+// Threads: immutable after Transport::Start, which creates the components. Outlives all of them.
 
 #include <memory>
 #include <string>
@@ -21,28 +21,28 @@ struct PeerContext {
   PeerContext(const Timing& the_timing, http::DialOptions the_dial)
       : timing(the_timing), dial(std::move(the_dial)) {}
 
-  Identity identity;  // since Open
+  Identity identity;  // Set by Transport::Open.
   const Timing timing;
   const http::DialOptions dial;
   Handler* handler = nullptr;
   std::shared_ptr<http::IoLoop> accept_loop;
   std::shared_ptr<http::IoLoop> dial_loop;
-  std::unique_ptr<http::Client> client;  // of the dial loop
+  std::unique_ptr<http::Client> client;  // Runs on the dial loop.
 
   MemberId self() const { return identity.self(); }
 };
 
-// The fate of a message that came from the network.
+// The outcome of delivering an incoming message.
 enum class Delivery {
   kTaken,
-  kRefused,  // from a removed member, or not for this one
-  kDropped,  // raft has no room
+  kRefused,  // The sender was removed, or the message is for another member.
+  kDropped,  // Raft's input queue is full.
 };
-// Checks a message and hands it to raft. Any thread.
+// Validates a message and passes it to Raft. Thread-safe.
 Delivery Deliver(const PeerContext& context, raft::Message message);
 
-// The outcome of a POST to another member: OK, or why not. 403 tells the handler that this member
-// was removed.
+// Converts the response to a POST to another member into a Status. On 403, also notifies the
+// handler that this member was removed.
 Status CheckPostReply(const PeerContext& context, MemberId to, const std::string& url,
                       const http::Reply& reply);
 

@@ -1,8 +1,8 @@
 #pragma once
-// PeerStatus: whether messages go through to a peer, and since when. One for all of a peer's
-// channels, so it changes back and forth when one works and another does not.
+// PeerStatus tracks whether a peer is reachable, and since when. All channels of a peer share one
+// status, so it flaps if one channel works and another fails.
 //
-// Threads: any. Follows etcd rafthttp/peer_status.go.
+// Thread-safe. Follows etcd rafthttp/peer_status.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -21,9 +21,9 @@ class PeerStatus {
   PeerStatus(MemberId local, MemberId remote) : remote_(remote), metrics_(local, remote) {}
 
   void Activate();
-  // "failed to <action> <id> on <source> (<reason>)" goes to the log.
+  // Marks the peer inactive and logs "failed to <action> <id> on <source> (<reason>)".
   void Deactivate(std::string_view action, std::string_view source, std::string_view reason);
-  // Nothing while inactive.
+  // Returns nullopt while the peer is inactive.
   std::optional<TimePoint> active_since() const;
   bool active() const { return active_since().has_value(); }
   PeerMetrics& metrics() { return metrics_; }

@@ -1,15 +1,15 @@
 #pragma once
-// Peers: the other members as this one reaches them; the seam between a server and its network. In
-// production it is Transport (transport.h), in tests a network of the test's. A server that was
-// lent none has nobody to talk to.
+// Peers is the interface between a server and the network of other members. Transport (transport.h)
+// implements it in production, and tests use a simulated network. A server without one has no
+// peers.
 //
-// Life: the Ask.. questions of a start may be put at any time; Open once the member knows who it
-// is; Start when it can take messages; Stop before what handles them goes away.
+// Lifecycle: the Ask* methods used during startup may be called at any time. Call Open once the
+// member knows its ID, Start when it can receive messages, and Stop before the handler is
+// destroyed.
 //
-// Messages are lost as networks lose them; raft copes. Known losses are reported to the
-// peer::Handler.
+// Messages may be lost, which Raft tolerates. Known losses are reported to the peer::Handler.
 //
-// Threads: any, unless said otherwise.
+// Threads: any, unless a method says otherwise.
 
 #include <functional>
 #include <memory>
@@ -31,52 +31,56 @@ class Peers {
   using Urls = std::vector<std::string>;
   virtual ~Peers() = default;
 
-  // -- before this member starts; they block, at most `timeout` for each URL ----------------------
+  // -- Startup requests. They block for up to `timeout` per URL. ---------------------------------
   struct Cluster {
     ClusterId id;
     std::vector<MemberInfo> members;  // sorted by id
   };
-  // Whether a URL that gives no answer is worth a line in the log.
+  // Whether to log a URL that does not respond.
   enum class Silence : bool { kExpected, kLogged };
-  // Of the first of `urls` that answers.
+  // These return the response of the first of `urls` that responds.
   virtual StatusOr<Cluster> AskMembers(const Urls& urls, Duration timeout, Silence silence) = 0;
   virtual StatusOr<peer::Versions> AskVersions(const Urls& urls, Duration timeout) = 0;
-  // HashKv below, for a member that is open and has not started.
+  // The blocking form of HashKv, for use between Open and Start.
   virtual peer::Answer<peer::HashKvResult> AskHashKv(const Urls& urls, Revision revision,
                                                      Duration timeout) = 0;
 
-  // -- life --------------------------------------------------------------------------------------
+  // -- Lifecycle ---------------------------------------------------------------------------------
   virtual Status Open(MemberId self, ClusterId cluster) = 0;
   // `handler` must outlive Stop().
   virtual void Start(peer::Handler* handler) = 0;
-  // Blocks; afterwards nothing reaches the handler. Questions that wait end with kStopped.
+  // Blocks until stopped. The handler is not called afterwards. Pending requests fail with
+  // kStopped.
   virtual void Stop() = 0;
 
-  // -- who there is; this member itself never is -------------------------------------------------
-  // Adding a known one changes nothing; nor does a list of URLs that is empty, or of which one
+  // -- The set of peers, which never includes this member ----------------------------------------
+  // Adding a known peer has no effect. Neither has a URL list that is empty or contains a URL that
   // cannot be dialed.
   virtual void AddPeer(MemberId id, const Urls& urls) = 0;
   virtual void UpdatePeer(MemberId id, const Urls& urls) = 0;
   virtual void RemovePeer(MemberId id) = 0;
 
-  // -- messages; never block ---------------------------------------------------------------------
+  // -- Raft messages. These methods never block. -------------------------------------------------
   virtual void Send(std::vector<raft::Message> messages) = 0;
   virtual void SendSnapshot(raft::Message message,
                             std::unique_ptr<peer::SnapshotSource> source) = 0;
-  // Since when a peer has been reachable without interruption; nothing if it is not.
+  // Returns the time since which the peer has been continuously reachable, or nullopt if it is not.
   virtual std::optional<TimePoint> ActiveSince(MemberId id) const = 0;
 
-  // -- questions; `done` is called once, on any thread, not under the call; must not block -------
-  // The version of the server that runs there ("3.7.1").
+  // -- Asynchronous requests ---------------------------------------------------------------------
+  // `done` is called once, on any thread, and must not block. If the request cannot be queued,
+  // `done` may run before the method returns.
+  //
+  // Fetches the member's server version, such as "3.7.1".
   virtual void AskServerVersion(const Urls& urls,
                                 std::function<void(StatusOr<std::string>)> done) = 0;
-  // The errors are those of the same calls to a server, or kNoLeader if nobody answered, kTimeout.
-  // `token` says who asks for it; it may be empty.
+  // These fail with the errors of the corresponding Server methods, with kNoLeader if no URL
+  // responded, or with kTimeout. `token` is the caller's auth token and may be empty.
   virtual void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                              peer::Completion<std::vector<MemberInfo>> done) = 0;
   virtual void HashKv(const Urls& urls, Revision revision,
                       peer::Completion<peer::HashKvResult> done) = 0;
-  // These two wait for nothing but the member that is asked, and for `timeout` at most.
+  // These two wait only for the target member, and for at most `timeout`.
   virtual void RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                           peer::Completion<int64_t> done) = 0;
   virtual void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,

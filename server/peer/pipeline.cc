@@ -9,8 +9,9 @@
 namespace kvorum::server::peer {
 namespace {
 
-// The receiver answers once raft has the message; etcd's holds a forwarded proposal back while
-// there is no leader. Without a limit, as in etcd, a dead machine would hold a worker for ever.
+// The receiver responds once Raft has the message, and etcd holds a forwarded proposal while there
+// is no leader. etcd has no timeout here, but without one a dead host would occupy a worker
+// forever.
 constexpr Duration kPostTimeout = std::chrono::seconds(30);
 
 }  // namespace
@@ -78,7 +79,7 @@ void Pipeline::Post(raft::Message message) {
       .request = std::make_shared<const std::string>(std::move(request)),
       .answer_timeout = kPostTimeout,
       .max_body_bytes = kMaxReplyBytes,
-      // Raft knows every other message again, but would append this one twice.
+      // Raft tolerates duplicates of other messages, but would append a proposal twice.
       .may_repeat = message.type != raft::MessageType::kProp};
   requests_[sending.id] =
       context_->client->Send(sending.url, std::move(call),

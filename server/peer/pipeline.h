@@ -1,8 +1,8 @@
 #pragma once
-// Pipeline: messages to one member by POST, a few at a time, in no order. For members to whom no
-// stream is there.
+// Pipeline sends messages to one member as individual POST requests, several at a time and in no
+// particular order. It is the fallback when no stream is connected.
 //
-// Threads: Push any, the rest on the dial loop. Follows etcd rafthttp/pipeline.go.
+// Threads: Push on any thread, the rest on the dial loop. Follows etcd rafthttp/pipeline.go.
 
 #include <cstdint>
 #include <map>
@@ -18,13 +18,13 @@ namespace kvorum::server::peer {
 
 class Pipeline : public std::enable_shared_from_this<Pipeline> {
  public:
-  // The status and the picker are those of the member.
+  // `picker` and `status` are shared with the member's other channels.
   Pipeline(const PeerContext* context, MemberId to, std::shared_ptr<UrlPicker> picker,
            std::shared_ptr<PeerStatus> status);
 
-  // False, with `message` untouched: the queue is full, or the pipeline was stopped.
+  // Returns false, without moving from `message`, if the queue is full or the pipeline is stopped.
   bool Push(raft::Message&& message);
-  // Gives up the messages queued or under way, without a report.
+  // Drops queued and in-flight messages without reporting them.
   void Stop();
 
  private:
@@ -38,7 +38,7 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   const std::shared_ptr<UrlPicker> picker_;
   const std::shared_ptr<PeerStatus> status_;
   MessageQueue queue_{kPipelineQueueMessages, kPipelineQueueBytes};
-  int workers_ = 0;  // requests under way
+  int workers_ = 0;  // Number of requests in flight.
   uint64_t next_request_ = 0;
   std::map<uint64_t, std::weak_ptr<http::Closable>> requests_;
   bool stopped_ = false;

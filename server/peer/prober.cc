@@ -13,9 +13,9 @@ namespace kvorum::server::peer {
 namespace {
 
 constexpr size_t kMaxAnswerBytes = 4 << 10;
-constexpr int kSmoothing = 8;  // a probe counts for an eighth
+constexpr int kSmoothing = 8;  // Each probe has a weight of 1/8 in the moving average.
 
-// When the other side answered.
+// Returns the peer's wall-clock time from its response.
 StatusOr<absl::Time> ParseAnswer(const http::Reply& reply) {
   if (reply.status != 200) {
     return absl::UnavailableError(StrCat("unexpected http status ", reply.status));
@@ -84,7 +84,7 @@ void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
   if (there.ok()) {
     const Duration round_trip = SystemClock().Now() - begin;
     smooth_round_trip_ += (round_trip - smooth_round_trip_) / kSmoothing;
-    // In absl's types, which have room for whatever date the other side believes in.
+    // Uses absl's types, which can represent any date that the peer sends.
     const absl::Time here =
         absl::UnixEpoch() + absl::FromChrono(SystemClock().WallNow().time_since_epoch());
     clock_difference_ =

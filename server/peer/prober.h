@@ -1,6 +1,6 @@
 #pragma once
-// Prober: asks a peer now and then whether it is there and what time it has. For metrics and the
-// log only: nothing is decided by it.
+// Prober periodically checks a peer's health, round-trip time and clock. The results go only to
+// metrics and the server log, and affect no decision.
 //
 // Threads: the dial loop. Follows etcd rafthttp/probing_status.go.
 
@@ -16,19 +16,19 @@
 
 namespace kvorum::server::peer {
 
-// Reports are written this long after the start and after a failed probe, else less often.
+// The shorter report interval applies after the start and after a failed probe.
 inline constexpr Duration kProbeFailureReportInterval = std::chrono::seconds(5);
 inline constexpr Duration kProbeReportInterval = std::chrono::seconds(30);
-// Clocks further apart are worth a line.
+// A larger clock drift is logged.
 inline constexpr Duration kClockDriftToReport = std::chrono::seconds(1);
 
 class Prober : public std::enable_shared_from_this<Prober> {
  public:
-  // `name`: the kind of connection, as etcd calls it in its log.
+  // `name` is etcd's name for the kind of connection, used in log lines.
   Prober(const PeerContext* context, MemberId peer, std::string name,
          std::shared_ptr<PeerStatus> status);
 
-  // Begins, or begins anew with other URLs.
+  // Starts probing, or restarts with new URLs.
   void Start(std::vector<http::Url> urls);
   void Stop();
 
@@ -43,7 +43,7 @@ class Prober : public std::enable_shared_from_this<Prober> {
   const std::string name_;
   const std::shared_ptr<PeerStatus> status_;
   std::unique_ptr<UrlPicker> picker_;
-  http::Url url_;  // being asked
+  http::Url url_;  // The URL being probed.
   std::weak_ptr<http::Closable> request_;
   http::Timer probe_timer_;
   http::Timer report_timer_;
@@ -51,10 +51,10 @@ class Prober : public std::enable_shared_from_this<Prober> {
 
   Duration smooth_round_trip_ = Duration::zero();
   Duration clock_difference_ = Duration::zero();
-  std::string error_;  // of the last probe
+  std::string error_;  // Error of the last probe.
 };
 
-// The answer to a probe at `now`.
+// Returns the response body for a probe received at `now`.
 std::string ProbeAnswer(WallTime now);
 
 }  // namespace kvorum::server::peer

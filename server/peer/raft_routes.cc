@@ -1,4 +1,4 @@
-// The routes below /raft; see routes.h.
+// The routes under /raft; see routes.h.
 
 #include <absl/strings/str_split.h>
 
@@ -51,7 +51,7 @@ bool Routes::HandleRaft(const Exchange& exchange) {
   return true;
 }
 
-// Remembers a sender that is not known yet, so that it can be answered.
+// Registers an unknown sender as a remote, so that this member can respond to it.
 void Routes::RememberSender(const http::Request& request) {
   const std::optional<uint64_t> from = ParseHexId(request.HeaderText("X-Server-From"));
   const std::string urls = request.HeaderText("X-PeerURLs");
@@ -93,7 +93,7 @@ void Routes::OnPipelineBody(const Exchange& exchange, StatusOr<std::string> body
     Reply(exchange, {.status = 204});
     return;
   }
-  // Never 403, which would stop a healthy member of etcd's.
+  // Never responds with 403, which would make a healthy etcd member exit.
   LOG_WARN("failed to process Raft message", {"local-member-id", local},
            {"error",
             delivery == Delivery::kRefused ? "not for this member" : "receiving buffer is full"});
@@ -146,7 +146,8 @@ void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind ki
   }
   const http::Request& request = exchange->request();
   if (!registry_->IsPeer(from)) {
-    // Of another cluster with the same id, or a member that joined after what is applied here.
+    // The sender belongs to another cluster with the same ID, or its addition is not applied here
+    // yet.
     const std::string urls = request.HeaderText("X-PeerURLs");
     if (!urls.empty()) registry_->AddRemote(from, absl::StrSplit(urls, ','));
     LOG_WARN("failed to find remote peer in cluster", {"local-member-id", local},

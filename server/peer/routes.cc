@@ -21,8 +21,8 @@ http::Reply JsonReply(std::string body) {
   return {.headers = {{"Content-Type", "application/json"}}, .body = std::move(body)};
 }
 
-// Brings an answer to the exchange that waits for it. It may come on any thread, at any time: once
-// the loop has ended, nobody waits.
+// Posts a response to the accept loop, where its exchange waits. May be called on any thread at any
+// time; after the loop has stopped, the response is dropped.
 class Returner {
  public:
   Returner(const PeerContext* context, Exchange exchange)

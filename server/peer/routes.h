@@ -1,6 +1,6 @@
 #pragma once
-// Routes: what the peer port answers, path by path. The raft paths are for members of the
-// cluster and check versions and cluster; the others answer whoever asks.
+// Routes dispatches the HTTP requests of the peer port by path. The /raft paths are for cluster
+// members and check the version and cluster ID. The other paths serve any caller.
 //
 // Threads: the accept loop. Follows etcd rafthttp/http.go, etcdhttp/peer.go, corrupt.go,
 // lease/leasehttp/http.go.
@@ -18,16 +18,17 @@
 
 namespace kvorum::server::peer {
 
-// The peers of the transport.
+// Gives Routes access to the transport's peers.
 class PeerRegistry {
  public:
   virtual ~PeerRegistry() = default;
   virtual bool IsPeer(MemberId id) = 0;
-  // Hands the exchange to the peer's writer.
+  // Passes a stream request to the peer's StreamWriter.
   virtual void AttachStream(MemberId id, StreamKind kind,
                             const std::shared_ptr<http::Exchange>& exchange) = 0;
-  // A remote can only be posted to: members that a joining one must answer before it knows them.
-  // Ignored if the id is this member's, a peer's or a remote's already, or a URL cannot be dialed.
+  // Registers a remote: a member that a joining member must respond to before it knows that member,
+  // and that is reached only by POST. Has no effect if `id` is this member, a peer or a remote, or
+  // if a URL cannot be dialed.
   virtual void AddRemote(MemberId id, const std::vector<std::string>& urls) = 0;
   // Counts bytes of a message received outside of streams.
   virtual void CountReceived(MemberId from, size_t bytes) = 0;
@@ -38,7 +39,7 @@ class Routes {
   Routes(const PeerContext* context, PeerRegistry* registry);
 
   void Handle(const std::shared_ptr<http::Exchange>& exchange);
-  // After the accept loop has ended.
+  // Call after the accept loop has stopped.
   void Stop() { snapshots_.Stop(); }
 
  private:
@@ -64,7 +65,7 @@ class Routes {
   void DowngradeEnabled(const Exchange& exchange);
 
   void RememberSender(const http::Request& request);
-  // With the cluster's id.
+  // Sends `reply` with the cluster ID header added.
   void Reply(const Exchange& exchange, http::Reply reply) const;
 
   const PeerContext* const context_;
@@ -73,9 +74,9 @@ class Routes {
   SnapshotReceivers snapshots_;
 };
 
-// Whether the answer to another method names the right one: etcd's do not all.
+// Whether a 405 response includes an Allow header. Some of etcd's routes omit it.
 enum class AllowHeader { kNo, kYes };
-// False, and answered, if the method is another.
+// Returns true if the request uses `method`. Otherwise responds with 405 and returns false.
 bool AllowMethod(const std::shared_ptr<http::Exchange>& exchange, std::string_view method,
                  AllowHeader header = AllowHeader::kYes);
 http::Reply WithClusterId(const PeerContext& context, http::Reply reply);

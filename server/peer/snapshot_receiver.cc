@@ -20,21 +20,21 @@ namespace kvorum::server::peer {
 namespace {
 
 constexpr size_t kLengthBytes = 8;
-// The bytes that a worker is given at a time.
+// Size of the chunks passed to a worker.
 constexpr size_t kStoreBytes = 1 << 20;
 constexpr char kUnknownSender[] = "UNKNOWN_SNAPSHOT_SENDER";
 constexpr auto kReceive = SnapshotMeter::Direction::kReceive;
 
 }  // namespace
 
-// The workers, lent to one request each, and the number of requests.
+// The pool of workers, each lent to one request at a time, and the count of active requests.
 struct SnapshotReceivers::Shared {
   Shared(const PeerContext* the_context, std::function<bool(MemberId)> the_is_peer)
       : context(the_context),
         is_peer(std::move(the_is_peer)),
         headers{{"X-Etcd-Cluster-ID", HexId(context->identity.cluster())}} {}
 
-  // Null if all are lent, or the machine has no thread for one more.
+  // Returns null if all workers are busy and no further thread can be started.
   http::TaskThread* Borrow() {
     absl::MutexLock lock(&mutex);
     if (idle.empty() && workers.size() < kMaxIncomingSnapshots) {
@@ -55,22 +55,22 @@ struct SnapshotReceivers::Shared {
 
   const PeerContext* const context;
   const std::function<bool(MemberId)> is_peer;
-  const http::Headers headers;  // of all answers
+  const http::Headers headers;  // Added to every response.
   std::atomic<size_t> requests = 0;
   absl::Mutex mutex;
   std::vector<std::unique_ptr<http::TaskThread>> workers ABSL_GUARDED_BY(mutex);
   std::vector<http::TaskThread*> idle ABSL_GUARDED_BY(mutex);
 };
 
-// One request. Its worker has at most one task, and the loop waits for it, so the members are never
-// used by two threads at a time.
+// Handles one request. Its worker has at most one task, and the event loop does not touch this
+// object until that task finishes, so the fields need no lock.
 class SnapshotReceivers::Reception : public std::enable_shared_from_this<Reception> {
  public:
   Reception(std::shared_ptr<Shared> shared, std::shared_ptr<http::Exchange> exchange)
       : shared_(std::move(shared)), exchange_(std::move(exchange)) {
     ++shared_->requests;
   }
-  // A database received and not committed is removed by the worker: that may take a while.
+  // The worker deletes an uncommitted snapshot file, because that can be slow.
   ~Reception() {
     --shared_->requests;
     if (worker_ == nullptr) return;
@@ -104,8 +104,8 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
       done(piece.state == State::kBroken ? absl::UnavailableError(piece.error) : absl::OkStatus());
     });
   }
-  // Runs `task` where it may block, then `next` on the loop. Without a loop, which means that the
-  // transport has stopped, everything is dropped.
+  // Runs `task` on the worker, then `next` on the event loop. `next` is dropped if the transport
+  // has stopped.
   void Block(std::function<void()> task, std::function<void()> next) {
     worker_->Post(
         [self = shared_from_this(), task = std::move(task), next = std::move(next)]() mutable {
@@ -196,7 +196,7 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
     Gather();
   }
 
-  // To wake the worker costs more than to copy a piece.
+  // Collects up to kStoreBytes first, because waking the worker costs more than copying a chunk.
   void Gather() {
     Read([this](const Status& status) {
       if (!status.ok()) {
@@ -264,13 +264,13 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
   const std::shared_ptr<Shared> shared_;
   const std::shared_ptr<http::Exchange> exchange_;
   const TimePoint begin_ = SystemClock().Now();
-  std::string buffer_;  // read and not taken
+  std::string buffer_;  // Bytes read but not yet consumed.
   raft::Message message_;
   size_t message_bytes_ = 0;
   std::string from_ = "0";
   uint64_t database_bytes_ = 0;
-  bool ended_ = false;  // the body
-  Status status_;       // of the last task
+  bool ended_ = false;  // True once the whole body is read.
+  Status status_;       // Result of the worker's last task.
   std::unique_ptr<SnapshotMeter> meter_;
   std::unique_ptr<SnapshotReceiver> receiver_;
   http::TaskThread* worker_ = nullptr;  // borrowed
@@ -293,7 +293,7 @@ void SnapshotReceivers::Stop() {
     workers.swap(shared_->workers);
     shared_->idle.clear();
   }
-  workers.clear();  // joins; what they still do may take the lock
+  workers.clear();  // Joins outside the lock, which the remaining tasks may take.
 }
 
 void CountUnknownSnapshotFailure() { SnapshotMeter::Failed(kReceive, kUnknownSender); }

@@ -1,10 +1,11 @@
 #pragma once
-// The receiving end of POST /raft/snapshot: length (8 bytes, big-endian), a raftpb.Message of type
-// MsgSnap, then the database to the end of the body. The database goes piece by piece to a thread
-// that may block, no piece is read before the one before is written; the message follows to raft
-// when the database is durable.
+// The receiving side of POST /raft/snapshot. The body is an 8-byte big-endian length, a
+// raftpb.Message of type MsgSnap, and then the bbolt file. A worker thread writes the file in
+// chunks, and the next chunk is read only after the previous one is written. The message is passed
+// to Raft once the file is durable.
 //
-// Threads: the accept loop; Stop any other. Follows etcd rafthttp/http.go (snapshotHandler).
+// Threads: the accept loop, except that Stop runs on another thread. Follows etcd rafthttp/http.go
+// (snapshotHandler).
 
 #include <cstddef>
 #include <functional>
@@ -16,19 +17,19 @@
 namespace kvorum::server::peer {
 
 inline constexpr size_t kMaxSnapshotMessageBytes = 64 << 20;
-// Requests that are read at the same time, of which kMaxIncomingSnapshots may get beyond the
-// message.
+// Maximum number of concurrent snapshot requests. Only kMaxIncomingSnapshots of them may proceed
+// past the leading message.
 inline constexpr size_t kMaxSnapshotRequests = 8;
 
 class SnapshotReceivers {
  public:
-  // `is_peer`: whose snapshots are counted by name.
+  // `is_peer` selects the senders whose ID is used as a metric label.
   SnapshotReceivers(const PeerContext* context, std::function<bool(MemberId)> is_peer);
   ~SnapshotReceivers();
 
-  // The request's headers were checked before.
+  // Receives one snapshot. The caller must have validated the request headers.
   void Handle(std::shared_ptr<http::Exchange> exchange);
-  // Joins the threads; after the accept loop has ended.
+  // Joins the worker threads. Call after the accept loop has stopped.
   void Stop();
 
  private:
@@ -38,7 +39,7 @@ class SnapshotReceivers {
   const std::shared_ptr<Shared> shared_;
 };
 
-// A request for a snapshot that ended before it was known from whom it is.
+// Counts a snapshot request that failed before its sender was known.
 void CountUnknownSnapshotFailure();
 
 }  // namespace kvorum::server::peer

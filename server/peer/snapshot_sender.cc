@@ -15,12 +15,12 @@ namespace kvorum::server::peer {
 namespace {
 
 constexpr size_t kReadBytes = 256 << 10;
-// The receiver may be busy with its disk for a while; etcd has no limit here.
+// The receiver may be blocked on its disk for a while. etcd has no timeout here.
 constexpr Duration kWriteTimeout = std::chrono::minutes(1);
-// Until it has synced the database and raft has taken the message.
+// Time allowed for the receiver to sync the snapshot and pass the message to Raft.
 constexpr Duration kAnswerTimeout = std::chrono::minutes(5);
 
-// One upload, on its own loop.
+// One upload, which runs on its own event loop.
 class Upload : public std::enable_shared_from_this<Upload> {
  public:
   Upload(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job* job, http::Url url)
@@ -42,7 +42,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
       status.ok() ? next() : self->End(status);
     };
   }
-  // Of a write: the receiver may have said why it does not read on.
+  // Like Then, but reads the response after a failed write, because it may explain the failure.
   http::ClientConnection::Done ThenOrAnswer(std::function<void()> next) {
     return [self = shared_from_this(), next = std::move(next)](const Status& status) {
       if (status.ok()) {
@@ -133,7 +133,7 @@ Status UploadOver(http::IoLoop* loop, const PeerContext* context, SnapshotSender
   return upload->result();
 }
 
-// The whole of one job.
+// Runs one job to completion and reports its outcome.
 void Run(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job job) {
   const TimePoint begin = SystemClock().Now();
   const MemberId to = job.message.to;

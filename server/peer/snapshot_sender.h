@@ -1,9 +1,9 @@
 #pragma once
-// SnapshotSenders: databases on their way to other members, each with a thread of its own, on which
-// its source may block. At most kMaxOutgoingSnapshots; each is reported once to the handler, given
-// up ones, too, unless the transport stops.
+// SnapshotSenders uploads snapshots to other members. Each upload has its own thread, on which its
+// source may block, and at most kMaxOutgoingSnapshots run at a time. The outcome of each upload,
+// even a cancelled one, is reported to the handler once, unless the transport stops.
 //
-// Threads: any. Follows etcd rafthttp/snapshot_sender.go.
+// Thread-safe. Follows etcd rafthttp/snapshot_sender.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -25,7 +25,7 @@ namespace kvorum::server::peer {
 class SnapshotSenders {
  public:
   explicit SnapshotSenders(const PeerContext* context) : context_(context) {}
-  ~SnapshotSenders();  // Stop()
+  ~SnapshotSenders();  // Calls Stop().
 
   struct Job {
     raft::Message message;
@@ -33,12 +33,13 @@ class SnapshotSenders {
     std::shared_ptr<UrlPicker> picker;
     std::shared_ptr<PeerStatus> status;
   };
-  // False: there are too many, no descriptor or thread is left for one more, or this was stopped;
-  // nothing was reported.
+  // Starts an upload. Returns false, without notifying the handler, if too many are running, no
+  // file descriptor or thread is available, or Stop was called.
   bool Start(Job job);
-  // Gives up what goes to `peer`; does not wait.
+  // Cancels the uploads to `peer` without waiting for them.
   void Cancel(MemberId peer);
-  // Gives up all and joins: a source's Read that is under way is waited for.
+  // Cancels all uploads and joins their threads, which waits for any SnapshotSource::Read in
+  // progress.
   void Stop();
 
  private:

@@ -15,7 +15,7 @@ using raft::Message;
 using raft::MessageType;
 
 constexpr size_t kIntegerBytes = 8;
-// A buffer that a large frame has left behind is given back.
+// A buffer that has grown beyond this size is freed after use.
 constexpr size_t kKeptBufferBytes = 1 << 20;
 
 enum FrameType : char { kHeartbeatFrame = 0, kEntriesFrame = 1, kAppendFrame = 2 };
@@ -26,7 +26,7 @@ StatusOr<size_t> CheckedLength(std::string_view piece) {
   return length;
 }
 
-// Where the last append on a connection ended.
+// The term and last index of the previous append on a connection.
 struct Tail {
   Term term;
   Index index;
@@ -161,7 +161,7 @@ class MsgAppDecoder final : public StreamDecoder {
     return Goto(--entries_left_ == 0 ? State::kCommit : State::kEntryLength, kIntegerBytes);
   }
 
-  // Both ends count entries here, rather than look at the last one's index.
+  // Both ends advance by the number of entries here, rather than to the last entry's index.
   size_t TakeCommit(std::string_view piece, std::vector<Message>* out) {
     append_.commit = Index(ReadBigEndian64(piece));
     tail_.index = tail_.index + append_.entries.size();
@@ -173,7 +173,7 @@ class MsgAppDecoder final : public StreamDecoder {
   const MemberId local_;
   State state_ = State::kType;
   Tail tail_;
-  Message append_;  // under way
+  Message append_;  // The append being decoded.
   uint64_t entries_left_ = 0;
   size_t append_bytes_ = 0;
 };

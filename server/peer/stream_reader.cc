@@ -83,7 +83,7 @@ void StreamReader::OnHead(const Status& status) {
     return;
   }
   if (!StreamVersionIsUsable(http::FindHeader(connection_->headers(), "X-Server-Version"))) {
-    // Says nothing about whether the peer can be reached.
+    // A version mismatch does not affect the peer's active status.
     picker_->Unreachable(url_);
     connection_->Close();
     Redial();
@@ -182,7 +182,8 @@ void StreamReader::Receive(raft::Message message) {
   status_->metrics().ReceiveFailed();
 }
 
-// Whoever ends closes its connections and its port. Only all of its URLs in turn say so.
+// An exited process refuses connections. The exit is reported only after every URL has refused in
+// turn.
 void StreamReader::CountRefusal() {
   refusals_ = connection_->refused() ? refusals_ + 1 : 0;
   if (stopped_ || !was_connected_ || refusals_ < picker_->urls().size()) return;
@@ -198,7 +199,7 @@ void StreamReader::DialFailed(std::string_view reason) {
   Redial();
 }
 
-// An end in order, by which the other side gives up a connection, is no failure.
+// A clean EOF means that the peer closed the stream deliberately, so it stays active.
 void StreamReader::Lost(const Status& status) {
   connection_->Close();
   LOG_WARN("lost TCP streaming connection with remote peer",
@@ -209,7 +210,7 @@ void StreamReader::Lost(const Status& status) {
   Redial();
 }
 
-// The first attempt after a while is immediate.
+// Rate-limits dials. The first attempt after a quiet period is immediate.
 void StreamReader::Redial() {
   if (stopped_) return;
   const TimePoint now = SystemClock().Now();

@@ -1,9 +1,9 @@
 #pragma once
-// StreamReader: one kind of stream from one peer: dials it, reads messages until the connection
-// fails, and dials again, at most once in a redial interval.
+// StreamReader reads one kind of stream from one peer. It dials the peer, reads messages until the
+// connection fails, and redials at most once per redial interval.
 //
-// A stream that is silent for the io timeout is given up; its writer sends heartbeats three times
-// as often. Messages read from one connection reach the handler in order.
+// A stream that is silent for the I/O timeout is closed; the writer sends three heartbeats in that
+// time. Messages from one connection reach the handler in order.
 //
 // Threads: the dial loop. Follows etcd rafthttp/stream.go.
 
@@ -36,7 +36,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Dial();
   void SendRequest();
   void OnHead(const Status& status);
-  // A refusal; its text was read if it matters.
+  // Handles an error response. `text` is the body, which is read only for status 412.
   void Refused(int http_status, std::string text);
   void ReadRefusal(std::string so_far);
   void Read();
@@ -53,12 +53,12 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   const std::shared_ptr<UrlPicker> picker_;
   const std::shared_ptr<PeerStatus> status_;
 
-  http::Url url_;  // being used
+  http::Url url_;  // The URL in use.
   std::shared_ptr<http::ClientConnection> connection_;
   std::unique_ptr<StreamDecoder> decoder_;
-  std::vector<raft::Message> messages_;  // decoded, not handed on yet
-  bool was_connected_ = false;           // and has not been reported as ended since
-  size_t refusals_ = 0;                  // in a row
+  std::vector<raft::Message> messages_;  // Decoded but not yet delivered.
+  bool was_connected_ = false;  // True from a successful dial until OnProcessEnded is called.
+  size_t refusals_ = 0;         // Number of consecutive refused connections.
   TimePoint next_dial_;
   http::Timer redial_;
   bool stopped_ = false;

@@ -12,10 +12,10 @@
 namespace kvorum::server::peer {
 namespace {
 
-// The most that is written in one go.
+// Limits of a single write.
 constexpr size_t kWriteMessages = 2048;
 constexpr size_t kWriteBytes = 1 << 20;
-// The most that a frame adds to a message or an entry.
+// Maximum framing overhead per message or entry.
 constexpr size_t kFrameBytes = 24;
 
 }  // namespace
@@ -57,7 +57,7 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
   }
   exchange_ = std::move(exchange);
   encoder_ = NewStreamEncoder(kind_);
-  // First: who sees the head may rely on the stream.
+  // Opens the queue first, because the peer may rely on the stream once it sees the headers.
   queue_.Open();
   status_->Activate();
   exchange_->OnGone([self = shared_from_this(), mine = exchange_.get()] {
@@ -123,12 +123,12 @@ void StreamWriter::Write(std::string bytes, size_t counted_bytes) {
 }
 
 void StreamWriter::ScheduleHeartbeat() {
-  // Others may be less patient than this member, and none is less than by default.
+  // Peers may use a shorter timeout than this member, but never one below the default.
   heartbeat_.After(std::min(context_->timing.io_timeout, Timing().io_timeout) / 3,
                    [self = shared_from_this()] { self->Heartbeat(); });
 }
 
-// A write that is under way shows as well that this side is alive, or fails soon.
+// Skips the heartbeat during a write, which either proves liveness too or fails soon.
 void StreamWriter::Heartbeat() {
   if (exchange_ == nullptr) return;
   if (!writing_) {
@@ -152,7 +152,7 @@ void StreamWriter::Lost(std::string_view action, std::string_view reason) {
 bool StreamWriter::Detach() {
   heartbeat_.Cancel();
   if (exchange_ == nullptr) return false;
-  // First: what is closed now calls back.
+  // Clears exchange_ first, because End() invokes callbacks.
   const auto exchange = std::exchange(exchange_, nullptr);
   exchange->End();
   if (queue_.Close() && !stopped_) context_->handler->OnUnreachable(to_);

@@ -1,10 +1,10 @@
 #pragma once
-// StreamWriter: one kind of stream to one peer, from the side that writes: the peer dials, and the
-// answer to its request never ends. A newer connection takes the place of an older one.
+// StreamWriter writes one kind of stream to one peer. The peer dials, and the stream is the
+// unending response to its request. A new connection replaces the previous one.
 //
 //   detached --Attach--> attached --closed, failed, replaced, Stop--> detached
 //
-// Threads: Push any, the rest on the accept loop. Follows etcd rafthttp/stream.go.
+// Threads: Push on any thread, the rest on the accept loop. Follows etcd rafthttp/stream.go.
 
 #include <memory>
 #include <string>
@@ -20,7 +20,7 @@
 
 namespace kvorum::server::peer {
 
-// As etcd names them in its log.
+// Returns etcd's name for `kind`, as used in log lines.
 std::string_view StreamName(StreamKind kind);
 
 class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
@@ -28,23 +28,23 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   StreamWriter(const PeerContext* context, MemberId to, StreamKind kind,
                std::shared_ptr<PeerStatus> status);
 
-  // kClosed: no connection is attached.
+  // Queues `message`. Returns kClosed if no connection is attached.
   MessageQueue::Result Push(raft::Message&& message);
 
-  // Answers the request of `exchange` with the stream.
+  // Starts the stream as the response to `exchange`.
   void Attach(std::shared_ptr<http::Exchange> exchange);
   void Stop();
 
  private:
-  // Writes until the kernel takes no more, or nothing is left.
+  // Writes until the socket would block or the queue is empty.
   void Pump();
   bool WriteNext();
   void Write(std::string bytes, size_t counted_bytes);
   void Heartbeat();
   void ScheduleHeartbeat();
-  // The connection is gone, for a reason if it failed.
+  // Marks the peer inactive and detaches after the connection has failed or closed.
   void Lost(std::string_view action, std::string_view reason);
-  // True if there was one. Messages that waited for it are lost.
+  // Closes the connection and drops its queued messages. Returns true if one was attached.
   bool Detach();
 
   const PeerContext* const context_;
@@ -53,7 +53,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   const std::shared_ptr<PeerStatus> status_;
   MessageQueue queue_{kStreamQueueMessages, kStreamQueueBytes};
   std::shared_ptr<http::Exchange> exchange_;  // null while detached
-  std::unique_ptr<StreamEncoder> encoder_;    // of that connection
+  std::unique_ptr<StreamEncoder> encoder_;    // Belongs to the attached connection.
   bool pumping_ = false;
   bool writing_ = false;
   bool stopped_ = false;

@@ -10,9 +10,9 @@
 namespace kvorum::server::peer {
 namespace {
 
-// Questions of monitors that wait for an answer at a time; more wait in a queue.
+// Maximum number of concurrent requests from monitors. Further requests are queued.
 constexpr size_t kAskers = 8;
-// Names of certificates that are looked up at a time.
+// Maximum number of concurrent DNS lookups for certificate names.
 constexpr size_t kLookupThreads = 4;
 constexpr Duration kVersionTimeout = std::chrono::seconds(2);
 
@@ -37,7 +37,7 @@ void LogTls(const Config& config) {
   }
 }
 
-// Empty, and a line in the log, if one of them cannot be dialed.
+// Parses `urls`. If any cannot be dialed, logs a warning and returns an empty list.
 std::vector<http::Url> Dialable(MemberId id, const Peers::Urls& urls) {
   StatusOr<std::vector<http::Url>> parsed = http::ParseUrls(urls);
   if (parsed.ok()) return *std::move(parsed);
@@ -113,7 +113,7 @@ void Transport::Start(Handler* handler) {
   context_.accept_loop->PostAndWait([this] { acceptor_->Start(port_->Take()); });
 }
 
-// First nobody asks or is let in any more, then the peers go, then the threads.
+// Stops outgoing requests and accepting first, then the peers, and finally the threads.
 void Transport::Stop() {
   client_.Stop();
   askers_.Stop();
@@ -204,7 +204,7 @@ void Transport::AttachStream(MemberId id, StreamKind kind,
                              const std::shared_ptr<http::Exchange>& exchange) {
   if (const auto peer = Find(id)) {
     peer->Attach(kind, exchange);
-  } else {  // removed since it was looked for
+  } else {  // The peer was removed after the IsPeer check.
     exchange->Respond(http::AndClose(http::TextReply(404, "error sender not found")));
   }
 }
@@ -262,7 +262,7 @@ std::optional<TimePoint> Transport::ActiveSince(MemberId id) const {
   return peer == nullptr ? std::nullopt : peer->status()->active_since();
 }
 
-// ---- Questions ----------------------------------------------------------------------------------
+// ---- Requests -----------------------------------------------------------------------------------
 
 StatusOr<Peers::Cluster> Transport::AskMembers(const Urls& urls, Duration timeout,
                                                Silence silence) {

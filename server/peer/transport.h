@@ -1,39 +1,42 @@
 #pragma once
-// Transport: everything one member of a cluster says to another, in etcd's peer protocol over
-// HTTP/1.1, so that members may be kvorum's and etcd's in any mix. See peers.h for how it is used.
+// Transport implements etcd's peer protocol over HTTP/1.1, so a cluster can mix kvorum and etcd
+// members. See peers.h for its use.
 //
-// To every peer this member dials two streams, long answers to a GET on which the peer writes
-// messages: "msgapp" for appends, in a short form, and "message" for the rest. The dialer reads and
-// the accepter writes, so a member sends on connections that its peers opened. A message for which
-// no stream is there goes by "pipeline", a POST each. Databases go by a POST of their own. The same
-// port answers the questions of Handler to other members; questions to them are PeerClient's.
+// This member dials two streams to every peer. A stream is a long-lived response to a GET, on which
+// the peer writes messages: "msgapp" carries appends in a compact form, and "message" carries the
+// rest. The dialer reads and the accepter writes, so a member sends on connections that its peers
+// opened. If no stream is connected, each message is sent as a POST (the "pipeline"). A snapshot
+// uses a separate POST. The same port serves the non-Raft requests of Handler, and PeerClient sends
+// such requests.
 //
-// Life: Listen binds the port, so that a start fails early; Start begins to serve and returns; then
-// peers are added, as the membership says, before and after raft runs; Stop cuts everything. Not
-// restartable.
+// Lifecycle: Listen binds the port, so that startup fails early. Start begins serving and returns.
+// Peers are then added as the membership changes, both before and after Raft starts. Stop closes
+// all connections. A transport cannot be restarted.
 //
 // Guarantees to callers:
-//   1. Send, SendSnapshot and ActiveSince never block. Listen resolves names; what changes the set
-//      of peers, and Stop, wait for the IO threads: not to be called from Handler's methods.
-//   2. Messages to one peer leave in the order of Send as long as they take the same channel; any
-//      of them may be lost. Loss of what was queued is reported by OnUnreachable, of a kSnap also
-//      by OnSnapshotSent(false).
-//   3. Every queue has a bound in messages and in bytes (limits.h). At the bound the new message is
-//      dropped and reported: a slow peer costs only itself.
-//   4. After RemovePeer returned, no message of that peer reaches the handler any more; after Stop,
-//      nothing does.
-//   5. Bytes from the network never end the process: malformed input gets an error answer or ends
-//      its connection.
+//   1. Send, SendSnapshot and ActiveSince never block. Listen blocks on DNS. Stop and the methods
+//      that change the set of peers wait for the I/O threads, so Handler methods must not call
+//      them.
+//   2. Messages to one peer that use the same stream are sent in order, but any message may be
+//      lost. OnUnreachable reports the loss of queued messages, and OnSnapshotSent(false) also
+//      reports a lost kSnap.
+//   3. Every queue is bounded in messages and in bytes (limits.h). A full queue drops and reports
+//      the new message, so a slow peer does not affect the others.
+//   4. After RemovePeer returns, no message from that peer reaches the handler. After Stop returns,
+//      the handler is not called at all.
+//   5. Network input never exits the process. Malformed input gets an error response or closes its
+//      connection.
 //
-// https and unixs URLs mean TLS, to listen as well as to dial, and the scheme of each URL decides:
-// one member may have both. The dialer has Timing::handshake_timeout for the handshake, in which
-// its certificate is judged (server/tls/tls.h), then its names are compared with its address. If
-// refused, it gets a TLS alert, the log a line "rejected connection on peer endpoint".
+// The scheme of each URL selects TLS (https, unixs) or plaintext, for both listening and dialing,
+// and one member may use both. A dialer must complete the handshake within
+// Timing::handshake_timeout. Its certificate is verified (server/tls/tls.h), and then its SANs are
+// compared with its address. A rejected dialer receives a TLS alert, and the server logs "rejected
+// connection on peer endpoint".
 //
-// Threads: all methods on any thread. Two IO threads: "peer-accept" serves the port and writes
-// streams, "peer-dial" reads streams, posts and probes; handshakes happen there, too. A snapshot
-// has one more each way, and names are looked up on others. Follows etcd
-// server/etcdserver/api/rafthttp, etcdhttp/peer.go, lease/leasehttp.
+// Threads: all methods are thread-safe. There are two I/O threads, which also run the TLS
+// handshakes: "peer-accept" serves the port and writes streams, and "peer-dial" reads streams,
+// posts and probes. Each snapshot transfer has its own thread on both sides, and DNS lookups use
+// other threads. Follows etcd server/etcdserver/api/rafthttp, etcdhttp/peer.go, lease/leasehttp.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -63,19 +66,19 @@ namespace kvorum::server::peer {
 class Transport final : public Peers, private PeerRegistry {
  public:
   struct Options {
-    // The URLs others reach this member at, told to those who do not know it yet.
+    // This member's advertised peer URLs, sent to members that do not know it yet.
     Urls advertise_urls;
-    // Address that outgoing connections are bound to; empty: the system's choice.
+    // Source address of outgoing connections. If empty, the OS chooses.
     std::string local_address;
-    // For https and unixs URLs. Null: the port has none, and such peers cannot be dialed.
+    // TLS context for https and unixs URLs. If null, such URLs can be neither served nor dialed.
     std::shared_ptr<tls::Context> tls;
     Timing timing;
   };
 
-  // Reads the files of TLS and binds --listen-peer-urls; errors as those of Port::Bind.
+  // Loads the TLS files and binds --listen-peer-urls. Fails as Port::Bind does.
   static StatusOr<std::unique_ptr<Transport>> Listen(const Config& config);
   Transport(const Options& options, std::unique_ptr<http::Port> port);
-  ~Transport() override;  // Stop()
+  ~Transport() override;  // Calls Stop().
 
   const std::vector<std::string>& addresses() const { return port_->addresses(); }
 
@@ -87,7 +90,7 @@ class Transport final : public Peers, private PeerRegistry {
   void Start(Handler* handler) override;
   void Stop() override;
 
-  // Both streams, the pipeline and probes.
+  // Starts both streams, the pipeline and the probers.
   void AddPeer(MemberId id, const Urls& urls) override;
   // Takes effect with the next dial.
   void UpdatePeer(MemberId id, const Urls& urls) override;
@@ -96,7 +99,7 @@ class Transport final : public Peers, private PeerRegistry {
   void AddRemote(MemberId id, const Urls& urls) override;
 
   void Send(std::vector<raft::Message> messages) override;
-  // Fails at once if the receiver is no peer or kMaxOutgoingSnapshots are under way.
+  // Fails immediately if the recipient is not a peer or kMaxOutgoingSnapshots are in progress.
   void SendSnapshot(raft::Message message, std::unique_ptr<SnapshotSource> source) override;
   std::optional<TimePoint> ActiveSince(MemberId id) const override;
 
@@ -128,8 +131,8 @@ class Transport final : public Peers, private PeerRegistry {
   std::unique_ptr<http::Acceptor> acceptor_;
   SnapshotSenders senders_{&context_};
   PeerClient client_;
-  WorkerPool askers_;   // wait for the answers to questions of monitors
-  WorkerPool lookups_;  // see TlsGreeter
+  WorkerPool askers_;   // Runs the monitors' blocking requests.
+  WorkerPool lookups_;  // Runs DNS lookups for TlsGreeter.
   std::unique_ptr<http::IoThread> accept_thread_;
   std::unique_ptr<http::IoThread> dial_thread_;
 

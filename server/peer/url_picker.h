@@ -1,7 +1,7 @@
 #pragma once
-// UrlPicker: which of a member's URLs to use. It stays with one until that fails.
+// UrlPicker selects one of a member's URLs and keeps using it until it fails.
 //
-// Threads: any. Follows etcd rafthttp/urlpick.go.
+// Thread-safe. Follows etcd rafthttp/urlpick.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -16,10 +16,10 @@ namespace kvorum::server::peer {
 
 class UrlPicker {
  public:
-  // REQUIRES: not empty.
+  // REQUIRES: `urls` is not empty.
   explicit UrlPicker(std::vector<http::Url> urls) : urls_(std::move(urls)) {}
 
-  // Starts again with the first. REQUIRES: not empty.
+  // Replaces the URLs and picks the first. REQUIRES: `urls` is not empty.
   void Update(std::vector<http::Url> urls) {
     absl::MutexLock lock(&mutex_);
     urls_ = std::move(urls);
@@ -29,7 +29,7 @@ class UrlPicker {
     absl::MutexLock lock(&mutex_);
     return urls_[picked_];
   }
-  // The next one's turn, unless somebody else has seen that before.
+  // Advances to the next URL, unless another caller has already moved past `url`.
   void Unreachable(const http::Url& url) {
     absl::MutexLock lock(&mutex_);
     if (urls_[picked_].text == url.text) picked_ = (picked_ + 1) % urls_.size();
