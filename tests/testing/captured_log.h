@@ -1,5 +1,5 @@
 #pragma once
-// The log that a test causes, as text.
+// Captures the server log that a test produces.
 
 #include <gtest/gtest.h>
 
@@ -13,13 +13,13 @@
 
 namespace kvorum {
 
-// The log lines written while `work` runs. Threads of a server may write theirs after a client has
-// seen the outcome: with `awaited`, they have 10 s until the lines hold it.
+// Returns the log lines written while `work` runs. Server threads may log after the client has seen
+// the result, so this waits up to 10 s for the lines to contain `awaited`.
 inline std::string LogOf(const std::function<void()>& work, std::string_view awaited = "") {
   testing::internal::CaptureStderr();
   work();
   const auto written = [] {
-    std::ifstream file("/proc/self/fd/2");  // which is a file now, read from its beginning
+    std::ifstream file("/proc/self/fd/2");  // Reads the capture file from its start.
     return std::string(std::istreambuf_iterator<char>(file), {});
   };
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);

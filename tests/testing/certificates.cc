@@ -94,7 +94,7 @@ std::string SerialHex(X509* certificate) {
   return hex;
 }
 
-// Everything but extensions and signature.
+// Creates a certificate with everything but the extensions and the signature.
 X509Ptr Begin(const CertificateOptions& options, EVP_PKEY* key, X509* issuer) {
   X509Ptr certificate(X509_new());
   X509_set_version(certificate.get(), X509_VERSION_3);
@@ -136,7 +136,8 @@ struct CertificateAuthority::Impl {
   X509Ptr certificate;
   KeyPtr key;
   std::string pem;
-  std::string chain_pem;  // what leafs carry along: this one and those above, without the root
+  // This CA and its issuers, except the root. Appended to leaf certificates.
+  std::string chain_pem;
 };
 
 CertificateAuthority::CertificateAuthority(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

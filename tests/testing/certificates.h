@@ -1,5 +1,5 @@
 #pragma once
-// Certificates for tests, made when they run: an authority, what it signs, and its revocation list.
+// Generates a CA, certificates and CRLs at test run time.
 //
 //   const CertificateAuthority ca("etcd-ca");
 //   const CertificatePair server = ca.Issue({.common_name = "m0", .ips = {"127.0.0.1"}});
@@ -25,10 +25,10 @@ struct CertificateOptions {
   std::string organization;
   std::vector<std::string> dns_names;
   std::vector<std::string> ips;
-  bool for_clients = true;  // extended key usage; neither: without the extension
+  bool for_clients = true;  // Extended key usage. The extension is omitted if both flags are false.
   bool for_servers = true;
-  // The authority's subject in place of the names above, and no authority key identifier, as Go's
-  // x509.CreateCertificate makes it of one template.
+  // Uses the CA's subject instead of the names above and omits the authority key identifier, as
+  // Go's x509.CreateCertificate does when the CA and the leaf share a template.
   bool namesake = false;
   KeyKind key = KeyKind::kEcP256;
   // Validity, in seconds from now.
@@ -43,10 +43,10 @@ class CertificateAuthority {
   ~CertificateAuthority();
   CertificateAuthority(CertificateAuthority&&) noexcept;
 
-  // An authority below this one; its leafs' cert_pem hold the chain up to here.
+  // Returns an intermediate CA. The cert_pem of each leaf that it issues includes the chain.
   CertificateAuthority Intermediate(const std::string& common_name,
                                     const std::string& basic_constraints = "CA:TRUE") const;
-  // One that signs without being an authority.
+  // Returns an issuer whose own certificate is not a CA certificate.
   CertificateAuthority Leaf(const std::string& common_name) const {
     return Intermediate(common_name, "CA:FALSE");
   }
@@ -54,7 +54,7 @@ class CertificateAuthority {
   CertificatePair Issue(const CertificateOptions& options) const;
 
   const std::string& cert_pem() const;
-  // A revocation list of these serials, in DER.
+  // Returns a DER-encoded CRL that revokes these serial numbers.
   std::string RevocationListDer(const std::vector<std::string>& serials_hex) const;
 
  private:

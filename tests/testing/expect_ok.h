@@ -35,7 +35,7 @@ template <typename T>
 #define EXPECT_CODE(code, expr) \
   EXPECT_PRED_FORMAT2(::kvorum::testing_internal::HasCode, ::absl::StatusCode::code, expr)
 
-// ASSERT_OK_AND_ASSIGN(auto file, env.Open(...)): the value, or the test function ends here.
+// ASSERT_OK_AND_ASSIGN(auto file, env.Open(...)) assigns the value, or fails the test and returns.
 #define ASSERT_OK_AND_ASSIGN(lhs, expr) \
   KVORUM_ASSERT_OK_AND_ASSIGN_IMPL(KVORUM_CONCAT(kvorum_test_statusor_, __LINE__), lhs, expr)
 #define KVORUM_ASSERT_OK_AND_ASSIGN_IMPL(tmp, lhs, expr)             \

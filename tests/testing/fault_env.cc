@@ -10,8 +10,8 @@
 namespace kvorum {
 namespace {
 
-// Errors in the words and codes of the POSIX environment, so that code under test sees no
-// difference.
+// These errors have the same texts and codes as those of the POSIX Env, so the code under test sees
+// no difference.
 Status NotFound(std::string_view operation, std::string_view path) {
   return absl::NotFoundError(StrCat(operation, " ", path, ": No such file or directory"));
 }
@@ -33,7 +33,7 @@ constexpr std::string_view kBadDescriptor = "Bad file descriptor";
 constexpr std::string_view kInvalid = "Invalid argument";
 constexpr std::string_view kNotPermitted = "Operation not permitted";
 
-// The names on the way from the root, "." and ".." taken out.
+// Splits `path` into its components, with "." and ".." resolved.
 std::vector<std::string> Components(std::string_view path) {
   std::vector<std::string> names;
   while (!path.empty()) {
@@ -61,7 +61,7 @@ struct FaultEnv::Node {
   std::variant<UnsyncedFile, Directory> contents;
   WallTime modified;
   WallTime modified_durable;
-  // The file that holds the lock, if it was taken in this epoch.
+  // The open file that holds the lock. Valid only if `lock_epoch` is the current epoch.
   const OpenFile* lock_owner = nullptr;
   uint64_t lock_epoch = 0;
 };
@@ -106,7 +106,7 @@ class FaultEnv::OpenFile : public File {
     return Write(offset, bytes);
   }
 
-  // One call and one change, so that a tear may go through any of the pieces.
+  // Counts as one call and one change, so a torn write can split any of the chunks.
   Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
     std::string joined;
     for (const std::string_view piece : pieces) {
@@ -163,7 +163,7 @@ class FaultEnv::OpenFile : public File {
     return absl::OkStatus();
   }
 
-  // Works on a dead file, too: a program that crashed for the test still cleans up.
+  // Also works on a file invalidated by a crash, because the code under test still cleans up.
   Status Close() override {
     absl::MutexLock lock(&env_->mutex_);
     ReleaseLock();
@@ -246,8 +246,8 @@ void FaultEnv::PowerOn(const CrashOptions& options) {
   absl::MutexLock lock(&mutex_);
   CHECK(!powered_) << "PowerOn without PowerOff";
   const std::unique_ptr<Random> random = NewSeededRandom(options.seed);
-  // From the root, each directory before what its durable entries lead to; hard links once only.
-  // Nodes that are not met on the way have no name any more.
+  // Walks down from the root through the durable entries, visiting hard-linked nodes once. Nodes
+  // that the walk does not reach have lost their names.
   std::set<Node*> met = {root_.get()};
   std::vector<Node*> waiting = {root_.get()};
   while (!waiting.empty()) {
@@ -509,7 +509,7 @@ Status FaultEnv::CreateDir(const std::string& dir, uint32_t /*permissions*/) {
 Status FaultEnv::CheckRename(const Place& from, const Place& to, const std::string& path) const {
   if (from.parent == nullptr || to.parent == nullptr) return Refused("rename", path, kInvalid);
   if (from.node->is_directory()) {
-    // Not below itself: look for it on the way down to the target's parent.
+    // A directory cannot be moved into itself, so search its subtree for the target's parent.
     std::vector<Node*> below = {from.node.get()};
     while (!below.empty()) {
       Node* const node = below.back();
@@ -538,7 +538,7 @@ Status FaultEnv::Rename(const std::string& from, const std::string& to) {
   RETURN_IF_ERROR(Enter(Op::kRename, path));
   ASSIGN_OR_RETURN(const Place source, ResolveExisting("rename", from));
   ASSIGN_OR_RETURN(const Place target, Resolve("rename", to));
-  if (source.node == target.node) return absl::OkStatus();  // two names of one file: both stay
+  if (source.node == target.node) return absl::OkStatus();  // Hard links to one file both remain.
   RETURN_IF_ERROR(CheckRename(source, target, path));
   if (source.parent == target.parent) {
     ApplyChange(source.parent.get(), {{source.name, nullptr}, {target.name, source.node}});

@@ -1,30 +1,31 @@
 #pragma once
-// FaultEnv: a disk in memory that keeps its promises to the letter and nothing beyond them.
+// FaultEnv is an in-memory file system for crash tests. It provides the documented durability
+// guarantees and nothing more.
 //
 //   FaultEnv env;
 //   ... run the code under test on env ...
 //   env.Crash({.files = Unsynced::kSectorsKept, .seed = 7});
-//   ... open it again and look what is left ...
+//   ... reopen and check what survived ...
 //
-// These survive a crash:
-//   1. Bytes of a file written before a Sync or SyncData of that file (through any File) that
-//      returned OK, whether or not a name led to the file then.
-//   2. A directory's entries as of its last SyncDir that returned OK. The path to a file needs that
-//      of every directory on it, up to the root: a synced file in an unsynced directory is gone,
-//      and a removed one whose directory was not synced is back, with the bytes it had when last
-//      synced.
-//   3. A rename within one directory is one change. Across two, each directory has its half: synced
-//      source and unsynced target lose the file, the reverse leaves it under both names.
-//   4. Of everything else what CrashOptions says: nothing, or a random part.
-// A sync made to fail by a fault loses what it covered for good, as Linux does: the bytes stay
-// readable, a later Sync returns OK and leaves them out.
+// The following survive a crash:
+//   1. Bytes written before a successful Sync or SyncData of that file (through any File), whether
+//      or not the file had a name at the time.
+//   2. A directory's entries as of its last successful SyncDir. This applies to every directory on
+//      a file's path: a synced file in an unsynced directory is lost, and a removed file whose
+//      directory was not synced reappears with its last synced contents.
+//   3. A rename within one directory is atomic. Across directories, each half becomes durable
+//      separately: syncing only the source loses the file, and syncing only the target leaves it
+//      under both names.
+//   4. Of all other changes, either none or a random part, as CrashOptions specifies.
+// As on Linux, a sync that fails through an injected fault permanently drops the writes that it
+// covered: they stay readable, but a later Sync returns OK without persisting them.
 //
-// After a crash every File opened before is dead: each call on it but Close returns Internal
-// "crashed", and its lock is gone. To pull the plug while threads still run, call PowerOff, stop
-// them, then PowerOn: in between every call fails and nothing changes.
+// A crash invalidates every open File: its lock is released, and every call but Close returns
+// Internal "crashed". To simulate a power loss while threads are running, call PowerOff, stop the
+// threads, then call PowerOn. In between, every call fails and nothing changes.
 //
-// Paths are absolute or relative to the root, the only directory that is there at the start.
-// Permissions are ignored. Thread-safe; Files must not outlive their FaultEnv.
+// Paths are absolute or relative to the root, which is initially the only directory. Permissions
+// are ignored. Thread-safe. Files must not outlive their FaultEnv.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -46,7 +47,7 @@ namespace kvorum {
 
 struct CrashOptions {
   Unsynced files = Unsynced::kLost;
-  Unsynced names = Unsynced::kLost;  // of each directory on its own
+  Unsynced names = Unsynced::kLost;  // Applied to each directory independently.
   uint64_t seed = 0;
 };
 
@@ -62,13 +63,13 @@ class FaultEnv : public Env {
     kRemove,     // RemoveFile, RemoveDir
     kCreateDir,  // CreateDir
     kInspect,    // Size, Stat, List; the locks
-    kAny,        // all of the above but kRead and kInspect: what a disk can be changed by
+    kAny,        // Every modifying operation: all of the above except kRead and kInspect.
   };
 
   struct Fault {
     Op op = Op::kAny;
-    int64_t nth = 1;             // counted from now, among the calls that match
-    bool and_all_after = false;  // else this one call only
+    int64_t nth = 1;             // Counts matching calls from the injection onward.
+    bool and_all_after = false;  // If false, only the nth call fails.
     std::string path_part = {};  // the path must contain it; empty matches every path
     bool half_written = false;   // a failing WriteAt leaves the first half of its bytes
     Status status = absl::InternalError("injected fault");
@@ -77,14 +78,14 @@ class FaultEnv : public Env {
     bool power_off = false;
   };
 
-  // `clock` gives modification times and must outlive this.
+  // `clock` supplies modification times and must outlive this object.
   explicit FaultEnv(const Clock& clock = SystemClock());
   ~FaultEnv() override;
 
-  // By all ReadAt so far.
+  // Returns the total number of bytes read by ReadAt.
   int64_t bytes_read() const;
-  // This disk has no cache: each TryReadAt gives nothing. For those since the last call, how much
-  // had been read by then.
+  // FaultEnv has no page cache, so TryReadAt never returns data. Returns the value of bytes_read()
+  // at each TryReadAt since the previous call of this function.
   std::vector<int64_t> TakeReadsAhead();
 
   // --- Crashes ---
@@ -95,41 +96,45 @@ class FaultEnv : public Env {
   }
   // From now on every call but Close fails with Internal "crashed".
   void PowerOff();
-  // Loses what a crash loses, forgets the faults, and serves calls again. After PowerOff only.
+  // Discards unsynced changes as `options` specifies, clears the faults and resumes serving calls.
+  // Must follow PowerOff.
   void PowerOn(const CrashOptions& options = {});
   // Like PowerOn, but as if only the process had died at PowerOff: see KillProcess.
   void PowerOnWithoutLoss();
-  // The end of the process alone: open Files die and locks go, but nothing written is lost, and
-  // what was not synced still is not.
+  // Simulates a process crash: open Files are invalidated and locks are released, but no write is
+  // lost. Unsynced writes remain unsynced.
   void KillProcess();
-  // Makes all there is durable, as sync(2); for a test's setup. Not counted.
+  // Makes everything durable, like sync(2). Intended for test setup, and not counted by Calls.
   void SyncEverything();
 
   // --- Faults ---
 
   void Inject(Fault fault);
-  // The n-th call of that kind from now, once.
+  // Fails only the nth call of type `op` from now.
   void FailNthCall(Op op, int64_t n, Status status);
-  // The n-th and all later ones.
+  // Fails the nth call of type `op` and all later calls.
   void FailFromNthCall(Op op, int64_t n, Status status);
   void ClearFaults();
-  // Syncs return OK and make nothing durable: for the control run that shows a test would notice.
+  // Makes syncs return OK without persisting anything. A control run uses this to show that the
+  // test detects a missing sync.
   void SetSyncIsNoop(bool noop);
-  // The answer of FreeBytes; writes do not care.
+  // Sets the result of FreeBytes. Writes are not affected.
   void SetFreeBytes(uint64_t bytes);
-  // Files may take so much together, holes included; what would take more fails with
-  // ResourceExhausted, and FreeBytes tells the rest. A removed file counts until it is closed.
+  // Limits the total size of all files, including holes. A write beyond the limit fails with
+  // ResourceExhausted, and FreeBytes returns the remainder. A removed file counts until it is
+  // closed.
   void SetDiskBytes(uint64_t bytes);
 
   // --- Observation ---
 
-  // Calls made so far, failed ones included, those during PowerOff not.
+  // Returns the number of calls so far, including failed calls but not calls while powered off.
   int64_t Calls(Op op) const;
-  // Memory held by contents, roughly.
+  // Returns the approximate memory used by file contents.
   uint64_t AllocatedBytes() const;
   // The sizes of all files, as SetDiskBytes counts them.
   uint64_t UsedBytes() const;
-  // The contents of `path` if all unsynced were lost now; NotFound if it would not be there.
+  // Returns the contents that `path` would have if all unsynced changes were lost now, or NotFound
+  // if the file would not exist.
   StatusOr<std::string> DurableContents(const std::string& path) const;
 
   // --- Env ---
@@ -150,24 +155,24 @@ class FaultEnv : public Env {
   class OpenFile;
   struct Node;
   using Directory = UnsyncedDirectory<Node>;
-  // Where a path leads: the directory that has or would have its last name, and what is there.
+  // A resolved path: the parent directory, the last component and the node with that name.
   struct Place {
     std::shared_ptr<Node> parent;  // null for the root itself
     std::string name;
-    std::shared_ptr<Node> node;  // null if nothing is there
+    std::shared_ptr<Node> node;  // Null if the path does not exist.
   };
   struct ArmedFault {
     Fault fault;
     int64_t matching_calls = 0;
   };
 
-  // Counts the call; the status it has to fail with, if any. `half_written` is set if it must first
-  // write half.
+  // Counts the call and returns the injected error, if any. Sets `half_written` if the caller must
+  // write half of the data before failing.
   Status Enter(Op op, std::string_view path, bool* half_written = nullptr)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   StatusOr<Place> Resolve(std::string_view operation, const std::string& path) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The same, and something must be there.
+  // Like Resolve, but fails if the path does not exist.
   StatusOr<Place> ResolveExisting(std::string_view operation, const std::string& path) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Status CheckRename(const Place& from, const Place& to, const std::string& path) const
@@ -175,7 +180,7 @@ class FaultEnv : public Env {
   void ApplyChange(Node* directory, Directory::Change change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SyncTree(Node* node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t CountUsedBytes() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Whether the disk can take a file of `old_size` growing to `new_size`.
+  // Returns true if there is enough disk space for a file to grow from `old_size` to `new_size`.
   bool HasRoom(uint64_t old_size, uint64_t new_size) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock& clock_;
@@ -186,7 +191,7 @@ class FaultEnv : public Env {
   uint64_t free_bytes_ ABSL_GUARDED_BY(mutex_) = uint64_t{1} << 40;
   std::optional<uint64_t> disk_bytes_ ABSL_GUARDED_BY(mutex_);
   std::set<const OpenFile*> open_files_ ABSL_GUARDED_BY(mutex_);
-  // Files opened in an earlier one are dead.
+  // Files opened in an earlier epoch are invalid.
   uint64_t epoch_ ABSL_GUARDED_BY(mutex_) = 0;
   std::array<int64_t, static_cast<size_t>(Op::kAny)> calls_ ABSL_GUARDED_BY(mutex_) = {};
   int64_t bytes_read_ ABSL_GUARDED_BY(mutex_) = 0;

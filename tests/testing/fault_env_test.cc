@@ -1,6 +1,6 @@
-// A double that loses less than it should makes every crash test built on it worthless, so each
-// promise at the head of fault_env.h has its cases here, in both directions: what must survive and
-// what must not. That it otherwise behaves like a file system is checked in tests/base/env_test.cc.
+// If FaultEnv loses less data than it should, every crash test built on it is worthless. Each
+// guarantee at the top of fault_env.h is therefore tested in both directions: what must survive and
+// what must not. tests/base/env_test.cc checks that it otherwise behaves like a file system.
 
 #include "tests/testing/fault_env.h"
 
@@ -28,7 +28,7 @@ const std::string kLostText = "NOT_FOUND";
 
 class FaultEnvTest : public ::testing::Test {
  protected:
-  // A durable file "f" with these bytes, open.
+  // Creates a durable file with these bytes and returns it open.
   std::unique_ptr<File> DurableFile(std::string_view bytes, const std::string& path = "f") {
     auto file = Open(path, OpenMode::kCreateNew);
     EXPECT_OK(file->WriteAt(0, bytes));
@@ -40,7 +40,7 @@ class FaultEnvTest : public ::testing::Test {
     CHECK_OK(file.status());
     return std::move(*file);
   }
-  // The bytes, or kLostText.
+  // Returns the file's contents, or kLostText if it does not exist.
   std::string Get(const std::string& path) {
     const auto bytes = env_.ReadFile(path);
     if (absl::IsNotFound(bytes.status())) return kLostText;
@@ -528,7 +528,7 @@ TEST_F(FaultEnvTest, LocksDieWithTheCrashAndDeadFilesDoNotTakeNewOnes) {
   env_.Crash();
   const auto file = Open("f");
   ASSERT_OK(file->TryLock());
-  old_file.reset();  // must not unlock what is no longer its own
+  old_file.reset();  // Must not release a lock that it no longer owns.
   EXPECT_CODE(kFailedPrecondition, Open("f")->TryLock());
 }
 
@@ -814,7 +814,7 @@ TEST_F(FaultEnvTest, PathsAreNormalised) {
   EXPECT_CODE(kAlreadyExists, env_.CreateDir("/"));
 }
 
-// --- Threads, and everything at once ---
+// --- Concurrent and randomized tests ---
 
 TEST_F(FaultEnvTest, ThreadsMayUseItWhileThePowerGoes) {
   std::vector<std::thread> threads;
@@ -836,7 +836,7 @@ TEST_F(FaultEnvTest, ThreadsMayUseItWhileThePowerGoes) {
   for (const std::string& name : Names()) EXPECT_THAT(Get(name), ::testing::AnyOf(name, ""));
 }
 
-// Random operations on few files against a model that keeps two plain strings a file.
+// Runs random operations on a few files and compares with a model that keeps two strings per file.
 TEST_F(FaultEnvTest, AgreesWithANaiveModelOfCurrentAndDurableContents) {
   struct Model {
     std::string current;

@@ -1,5 +1,5 @@
 #pragma once
-// ForwardingBackend: passes everything on to another backend; a test overrides what it is about.
+// ForwardingBackend forwards every call to another backend. A test overrides the methods it needs.
 
 #include <functional>
 #include <memory>

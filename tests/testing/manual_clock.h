@@ -1,5 +1,5 @@
 #pragma once
-// A Clock that stands still until the test moves it.
+// A Clock that advances only when the test advances it.
 
 #include <atomic>
 
@@ -7,19 +7,19 @@
 
 namespace kvorum {
 
-// Thread-safe. Both readings start at a fixed point and move together.
+// Thread-safe. The monotonic and wall clocks start at fixed points and advance together.
 class ManualClock : public Clock {
  public:
   TimePoint Now() const override { return TimePoint(kStart + elapsed()); }
-  // 2024-01-01T00:00:00Z plus what has passed.
+  // Returns 2024-01-01T00:00:00Z plus the elapsed time and any jumps.
   WallTime WallNow() const override { return WallTime(kWallStart + elapsed() + wall_offset()); }
 
   void Advance(Duration by) { elapsed_ns_.fetch_add(by.count()); }
-  // Someone sets the machine's clock: only WallNow jumps.
+  // Simulates a step of the system clock. Only WallNow is affected.
   void JumpWall(Duration by) { wall_offset_ns_.fetch_add(by.count()); }
 
  private:
-  // Not zero, so that "never" and "at the start" stay different.
+  // Nonzero, so that the start time differs from a zero TimePoint, which means "never".
   static constexpr Duration kStart = std::chrono::hours(1);
   static constexpr Duration kWallStart = std::chrono::seconds(1704067200);
 

@@ -19,7 +19,7 @@ void AddNumber(uint16_t number, std::string* out) {
   *out += static_cast<char>(number & 0xff);
 }
 
-// "\1a\7example\3com\0" of "a.example.com".
+// Encodes a DNS name: "a.example.com" becomes "\1a\7example\3com\0".
 std::string LabelsOf(const std::string& name) {
   std::string labels;
   for (size_t begin = 0; begin < name.size();) {
@@ -31,7 +31,7 @@ std::string LabelsOf(const std::string& name) {
   return labels + '\0';
 }
 
-// The name in a question, which is never compressed.
+// Returns the name in a DNS query. Names in queries are never compressed.
 std::string NameIn(const std::string& question) {
   std::string name;
   for (size_t at = kHeaderBytes; at < question.size() && question[at] != '\0';) {
@@ -66,7 +66,7 @@ int PortOf(int fd) {
 }  // namespace
 
 NameServer::NameServer(Records records, Mood mood) : records_(std::move(records)), mood_(mood) {
-  // A port that is free for both.
+  // Finds a port that is free for both UDP and TCP.
   do {
     if (udp_ >= 0) close(udp_);
     if (tcp_ >= 0) close(tcp_);
@@ -80,7 +80,7 @@ NameServer::NameServer(Records records, Mood mood) : records_(std::move(records)
 }
 
 NameServer::~NameServer() {
-  // An empty datagram is the end.
+  // An empty datagram stops the thread.
   const sockaddr_in address = Loopback(port_);
   CHECK(sendto(udp_, nullptr, 0, 0, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) ==
         0);
@@ -104,7 +104,7 @@ void NameServer::Serve() {
 }
 
 std::string NameServer::AnswerTo(const std::string& question) const {
-  constexpr uint16_t kAnswer = 0x8180;  // with recursion asked for and done
+  constexpr uint16_t kAnswer = 0x8180;  // Response flags: recursion desired and available.
   constexpr uint16_t kTruncated = 0x0200;
   constexpr uint16_t kNoSuchName = 3;
   constexpr uint16_t kSrv = 33, kInternet = 1, kNameOfQuestion = 0xc00c;
@@ -127,7 +127,7 @@ std::string NameServer::AnswerTo(const std::string& question) const {
     AddNumber(kSrv, &answer);
     AddNumber(kInternet, &answer);
     AddNumber(0, &answer);
-    AddNumber(60, &answer);  // seconds to live
+    AddNumber(60, &answer);  // TTL in seconds.
     AddNumber(static_cast<uint16_t>(6 + target.size()), &answer);
     AddNumber(row.priority, &answer);
     AddNumber(0, &answer);  // weight

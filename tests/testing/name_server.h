@@ -1,6 +1,6 @@
 #pragma once
-// A name server for tests, on a free port of 127.0.0.1: it knows SRV records, and says of all other
-// names that they do not exist. Answers on a thread of its own.
+// A DNS server for tests, on a free port of 127.0.0.1. It serves SRV records and returns NXDOMAIN
+// for all other names. It runs on its own thread.
 
 #include <cstdint>
 #include <map>
@@ -17,12 +17,13 @@ class NameServer {
     std::string target;  // "a.example.com"
     uint16_t port = 0;
   };
-  using Records = std::map<std::string, std::vector<Srv>>;  // by name, without a dot at the end
+  // Keyed by name, without a trailing dot.
+  using Records = std::map<std::string, std::vector<Srv>>;
 
   enum class Mood {
     kHelpful,
-    kSilent,       // takes questions and says nothing
-    kUnreachable,  // sends all to its TCP port, which takes connections and says nothing
+    kSilent,       // Receives queries but never responds.
+    kUnreachable,  // Truncates UDP responses; the TCP port accepts connections but never responds.
   };
 
   explicit NameServer(Records records, Mood mood = Mood::kHelpful);

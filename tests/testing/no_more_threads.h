@@ -1,5 +1,5 @@
 #pragma once
-// While it lives, no thread can be started in this process.
+// Makes thread creation fail in this process for the lifetime of a NoMoreThreads object.
 
 #include <pthread.h>
 
@@ -7,8 +7,8 @@
 
 namespace kvorum {
 
-// New threads are to have a stack that no address space holds: the error is that of a machine with
-// too many threads.
+// Sets a default stack size larger than the address space, which causes the same error as reaching
+// the host's thread limit.
 class NoMoreThreads {
  public:
   NoMoreThreads() {

@@ -1,5 +1,5 @@
 #pragma once
-// A batch of the store without a store: what was put is there, to look at.
+// A backend write batch that only records its contents, so that a test can inspect them.
 
 #include <map>
 #include <optional>

@@ -6,8 +6,8 @@
 namespace kvorum {
 namespace {
 
-// Calls step(page, begin in page, offset in the whole, length) for each page that
-// [offset, offset + length) touches.
+// Calls step(page, offset in the page, offset in the range, length) for each page that overlaps
+// [offset, offset + length).
 template <typename Step>
 void ForEachPage(uint64_t offset, uint64_t length, Step step) {
   for (uint64_t done = 0; done < length;) {

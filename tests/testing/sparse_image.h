@@ -1,8 +1,7 @@
 #pragma once
-// The contents of one file as pages that exist only once something other than a hole was written.
-// Copies share pages until one of them writes, so that a 64 MiB preallocated segment costs what is
-// in it, and keeping a synced image beside the current one costs what differs.
-// Not thread-safe, nor are two images that share pages on two threads.
+// The contents of a file as sparse, copy-on-write pages. A preallocated 64 MiB segment uses memory
+// only for the data written to it, and a synced copy only for the pages that differ. Not
+// thread-safe, even for two different images if they share pages.
 
 #include <array>
 #include <cstdint>
@@ -21,19 +20,19 @@ class SparseImage {
   // Memory held by pages, shared ones included.
   uint64_t allocated_bytes() const { return pages_.size() * kPageBytes; }
 
-  // Copies what lies in [offset, offset + out.size()) and before the end; how many bytes that were.
+  // Copies from `offset` into `out`, stopping at the end of the file. Returns the number of bytes.
   size_t Read(uint64_t offset, std::span<char> out) const;
   // Overwrites, extending with zeros where needed.
   void Write(uint64_t offset, std::string_view bytes);
-  // Cuts, or extends with zeros.
+  // Truncates the image, or extends it with zeros.
   void Resize(uint64_t size);
-  // Replaces page number `page` by the one of `other`. The size stays.
+  // Replaces page number `page` with the same page of `other`. The size does not change.
   void SharePage(uint64_t page, const SparseImage& other);
 
  private:
   using Page = std::array<char, kPageBytes>;
 
-  // Page number `page`, this image's own from now on.
+  // Returns page number `page`, copying it first if it is shared.
   Page& WritablePage(uint64_t page);
 
   uint64_t size_ = 0;

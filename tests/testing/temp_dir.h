@@ -1,5 +1,5 @@
 #pragma once
-// A directory on the real file system that goes away with the object.
+// A temporary directory on the real file system, removed by the destructor.
 
 #include <cstdlib>
 #include <string>
@@ -12,7 +12,7 @@ namespace kvorum {
 
 class TempDir {
  public:
-  // An empty directory under $TMPDIR, or /tmp.
+  // Creates an empty directory under $TMPDIR, or under /tmp if that is unset.
   TempDir() {
     const char* const base = std::getenv("TMPDIR");
     path_ = JoinPath(base != nullptr && *base != '\0' ? base : "/tmp", "kvorum-test-XXXXXX");
@@ -23,7 +23,7 @@ class TempDir {
   TempDir& operator=(const TempDir&) = delete;
 
   const std::string& path() const { return path_; }
-  // The path of `name` in it.
+  // Returns the path of `name` in this directory.
   std::string operator/(std::string_view name) const { return JoinPath(path_, name); }
 
  private:

@@ -1,6 +1,6 @@
 #pragma once
-// A collector of traces on a loopback port. It keeps what it is sent, or lets its callers wait.
-// Thread-safe.
+// An OTLP trace collector on a loopback port. It stores the spans that it receives, or stalls the
+// RPCs. Thread-safe.
 
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
@@ -37,19 +37,19 @@ class TraceCollector final : public otlp_test::TraceService::Service {
 
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
-  // Whether calls are left without an answer. Those that were fail in the end: their caller may be
-  // giving up just then, and would count as lost what was kept.
+  // While `silent` is true, RPCs get no response. Stalled RPCs eventually fail, because the client
+  // may be timing out at that moment and would count stored spans as lost.
   void SetSilent(bool silent) {
     absl::MutexLock lock(&mutex_);
     silent_ = silent;
   }
-  // Of each batch from now on, so many spans are said to be refused.
+  // Reports `spans` spans of every later batch as rejected.
   void Reject(int64_t spans) {
     absl::MutexLock lock(&mutex_);
     rejected_ = spans;
   }
 
-  // All spans so far, once `enough` is true of them; at the latest after half a minute.
+  // Waits up to 30 s until `enough` returns true, then returns all spans received so far.
   Spans Await(const std::function<bool(const Spans&)>& enough) {
     absl::MutexLock lock(&mutex_);
     const auto done = [&] { return enough(spans_); };
@@ -62,19 +62,19 @@ class TraceCollector final : public otlp_test::TraceService::Service {
   Spans spans() {
     return Await([](const Spans&) { return true; });
   }
-  // Of the process that sent the last batch.
+  // Returns the resource attributes of the last batch.
   std::map<std::string, std::string> resource() {
     absl::MutexLock lock(&mutex_);
     return resource_;
   }
 
-  // Null if there is none of this name.
+  // Returns null if no span has this name.
   static const Span* Find(const Spans& spans, const std::string& name) {
     const auto found = std::find_if(spans.begin(), spans.end(),
                                     [&](const Span& span) { return span.name() == name; });
     return found == spans.end() ? nullptr : &*found;
   }
-  // As text, whatever they are.
+  // Converts attribute values of any type to strings.
   template <typename Attributes>
   static std::map<std::string, std::string> TextsOf(const Attributes& attributes) {
     std::map<std::string, std::string> texts;
@@ -94,7 +94,7 @@ class TraceCollector final : public otlp_test::TraceService::Service {
                       otlp_test::ExportTraceServiceResponse* response) override {
     absl::MutexLock lock(&mutex_);
     const bool came_in_silence = silent_;
-    // The end of a call is no event that could be waited for beside the other.
+    // Polls, because the mutex condition cannot also wait for the RPC's cancellation.
     const auto may_answer = [this] { return !silent_; };
     while (!mutex_.AwaitWithTimeout(absl::Condition(&may_answer), absl::Milliseconds(10))) {
       if (context->IsCancelled()) return grpc::Status::CANCELLED;

@@ -18,7 +18,7 @@ void UnsyncedFile::Resize(uint64_t size) {
   if (size == current_.size()) return;
   if (size < current_.size()) {
     shrunk_to_ = std::min(shrunk_to_, size);
-    dirty_pages_.insert(size / SparseImage::kPageBytes);  // keeps its head, loses its tail
+    dirty_pages_.insert(size / SparseImage::kPageBytes);  // The page that contains the new end.
   }
   current_.Resize(size);
   changes_.push_back({.resized_to = size});

@@ -1,7 +1,7 @@
 #pragma once
-// A file and a directory between two syncs: an image that programs see, one that survives a power
-// loss, and in order the changes that lead from the second to the first. The building blocks of
-// FaultEnv; not thread-safe.
+// The building blocks of FaultEnv: a file and a directory between two syncs. Each keeps a current
+// image, a durable image that survives a power loss, and the ordered changes that turn the durable
+// image into the current one. Not thread-safe.
 
 #include <cstdint>
 #include <map>
@@ -18,11 +18,11 @@
 
 namespace kvorum {
 
-// The fate of changes that no sync covered when the power goes.
+// What happens to unsynced changes at a power loss.
 enum class Unsynced {
-  kLost,         // none reached the disk
-  kPrefixKept,   // a random number of the oldest did, of the next one a random number of bytes
-  kSectorsKept,  // of each write a random subset of its 512-byte sectors did, whatever the order
+  kLost,         // No change survives.
+  kPrefixKept,   // A random prefix of the changes survives, and may end inside a write.
+  kSectorsKept,  // A random subset of each write's 512-byte sectors survives, in any order.
 };
 
 class UnsyncedFile {
@@ -35,21 +35,21 @@ class UnsyncedFile {
   void Resize(uint64_t size);
 
   void Sync();
-  // A failed write-back, as the kernel handles it: the pages stay readable but count as clean, so a
-  // later successful Sync does not make them durable.
+  // Simulates a failed writeback as the kernel handles it: the pages stay readable but are marked
+  // clean, so a later successful Sync does not make them durable.
   void FailSync();
   void LosePower(Unsynced unsynced, Random* random);
 
   // The contents if all unsynced changes are lost.
   std::string DurableContents() const;
-  // Memory, roughly.
+  // Returns the approximate memory usage.
   uint64_t allocated_bytes() const;
 
  private:
   struct Change {
     uint64_t offset = 0;
     std::string bytes;
-    std::optional<uint64_t> resized_to;  // then it is no write
+    std::optional<uint64_t> resized_to;  // If set, the change is a resize, not a write.
   };
 
   void Forget();
@@ -59,16 +59,16 @@ class UnsyncedFile {
   SparseImage current_;
   SparseImage durable_;
   std::vector<Change> changes_;      // since the last sync, oldest first
-  std::set<uint64_t> dirty_pages_;   // pages in which current_ and durable_ may differ...
-  uint64_t shrunk_to_ = UINT64_MAX;  // ...and beyond this size all of them
+  std::set<uint64_t> dirty_pages_;   // Pages in which current_ and durable_ may differ.
+  uint64_t shrunk_to_ = UINT64_MAX;  // All pages beyond this size may also differ.
 };
 
-// Entries are shared pointers to whatever the tree is made of.
+// A directory whose entries are shared pointers to the file system's nodes.
 template <typename Node>
 class UnsyncedDirectory {
  public:
   using Entries = std::map<std::string, std::shared_ptr<Node>, std::less<>>;
-  // One atomic change: a name gets a node, or goes when the node is null.
+  // One atomic change. Each pair binds a name to a node, or removes the name if the node is null.
   using Change = std::vector<std::pair<std::string, std::shared_ptr<Node>>>;
 
   const Entries& current() const { return current_; }
@@ -87,8 +87,8 @@ class UnsyncedDirectory {
     changes_.clear();
   }
   void FailSync() { changes_.clear(); }
-  // Names have no sectors: kSectorsKept keeps a prefix too. A file system with a journal never
-  // reorders them within a directory.
+  // Directory entries have no sectors, so kSectorsKept also keeps a prefix. A journaling file
+  // system never reorders changes within a directory.
   void LosePower(Unsynced unsynced, Random* random) {
     if (unsynced != Unsynced::kLost) {
       const uint64_t kept = random->Uniform(changes_.size() + 1);
