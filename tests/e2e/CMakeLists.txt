@@ -1,4 +1,4 @@
-# Real processes: the server's binary and Debian's etcdctl.
+# End-to-end tests that run real processes: the server binary and Debian's etcdctl.
 set(test_headers grpc_headers)
 
 kvorum_library(kvorum_e2e SOURCES process.cc units.cc cluster.cc DEPS Threads::Threads GTest::gtest)
@@ -14,7 +14,7 @@ kvorum_test(kill_test PROGRAM disk_tests
   LABELS e2e crash
   TIMEOUT 1200)
 
-# Tests that kill processes at steps of their work on the disk.
+# Crash tests, which kill a process before a chosen disk operation.
 add_library(halting_library MODULE halting_library.cc)
 target_link_libraries(halting_library PRIVATE ${CMAKE_DL_LIBS})
 kvorum_library(kvorum_e2e_crash
@@ -48,7 +48,7 @@ kvorum_test(snapshot_crash_test PROGRAM disk_tests
   DEPS kvorum_e2e_crash
   LABELS e2e crash
   TIMEOUT 2400)
-# Takes minutes: `./dev test --label crash`.
+# This test runs for minutes: `./dev test --label crash`.
 kvorum_test(snapshot_room_test PROGRAM disk_tests
   SOURCES snapshot_room_test.cc
   DEPS kvorum_e2e_crash
@@ -109,7 +109,7 @@ target_compile_definitions(e2e_test PRIVATE
   OTHER_NAME_SERVER_LIBRARY="$<TARGET_FILE:other_name_server>")
 add_dependencies(e2e_test stalled_disk other_name_server)
 
-# Commands that operators type. Each takes seconds.
+# Runbook tests, which run the commands that operators type. Each runs for seconds.
 kvorum_library(kvorum_e2e_runbook SOURCES runbook.cc DEPS kvorum_e2e GTest::gmock)
 target_compile_definitions(kvorum_e2e_runbook
   PRIVATE KVORUMUTL_DIR="$<TARGET_FILE_DIR:kvorumutl>")

@@ -1,5 +1,5 @@
-// Automatic compaction and lease checkpoints of a real process. $KVORUM_BIN points these at the
-// reference, which has to pass them as well.
+// Tests auto-compaction and lease checkpoints in a real process. Set $KVORUM_BIN to run these tests
+// against etcd, which must also pass them.
 
 #include <gtest/gtest.h>
 
@@ -22,7 +22,7 @@ TEST(AutoCompactionTest, HistoryOlderThanThePeriodIsForgotten) {
   ASSERT_TRUE(server.WaitForOutput("starting auto periodic compaction"));
   ASSERT_TRUE(server.WaitForOutput("completed auto periodic compaction"));
   EXPECT_TRUE(server.WaitForOutput("\"compact-period\":\"1s\""));
-  // Revision 6 is a second old by then, so 2 is gone.
+  // Revision 6 is one second old by then, so revision 2 is compacted.
   ASSERT_TRUE(server.WaitForOutput("\"revision\":6,\"compact-period\":\"1s\",\"took\":"));
   const CommandResult old = member.Etcdctl({"get", "a", "--rev=2"});
   EXPECT_NE(old.exit_code, 0);

@@ -1,6 +1,6 @@
-// The nightly job of a cluster of three: settings from a file, a snapshot in a tar file, old copies
-// deleted, history compacted but for the last hundred revisions, followers defragmented before the
-// leader.
+// Tests a nightly job for a three-member cluster. It reads its settings from a file, saves a
+// snapshot in a tar file, deletes old backups, compacts all but the last 100 revisions, and
+// defragments the followers before the leader.
 
 #include <algorithm>
 #include <chrono>
@@ -20,19 +20,19 @@ class BackupRunbook : public Runbook {
  protected:
   BackupRunbook() {
     cluster_.Start();
-    // How operators keep the settings; 3.4's etcdctl wants the API named.
+    // Operators keep the settings in a file like this. etcdctl 3.4 gets the API version explicitly.
     std::ofstream(dir() + "/etcdctl.env")
         << "export ETCDCTL_API=3\n"
         << "export ETCDCTL_DIAL_TIMEOUT=3s\n"
         << "export ETCDCTL_ENDPOINTS=" << cluster_.endpoints() << "\n";
   }
-  // So many versions of five keys, of 135,136 bytes each.
+  // Writes `versions` values of 135,136 bytes each, over five keys.
   void Load(int versions) {
     Ok(". ./etcdctl.env; for n in {1.." + std::to_string(versions) +
        "}; do "
        "head -c 101350 /dev/urandom | base64 -w 0 | etcdctl put key$((n % 5)); done");
   }
-  // A copy made so many days ago.
+  // Creates a backup file that is `days` days old.
   void OldCopy(const std::string& name, int days) {
     fs::create_directories(dir() + "/backup");
     std::ofstream(dir() + "/backup/" + name) << "old";
@@ -47,7 +47,7 @@ TEST_F(BackupRunbook, SnapshotInATarFile) {
   Load(10);
   OldCopy("etcd-20200101.tar.gz", 30);
   OldCopy("etcd-20200120.tar.gz", 2);
-  // A snapshot is of one member.
+  // A snapshot is taken from a single member.
   const std::string out = Ok(R"(
     . ./etcdctl.env
     export ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*}
@@ -74,7 +74,7 @@ TEST_F(BackupRunbook, MemberList) {
   EXPECT_EQ(std::count(list.begin(), list.end(), '\n'), 3);
 }
 
-// No pause between the steps: what one answered is seen by the next.
+// The steps run without pauses, so each must see the result of the previous step.
 TEST_F(BackupRunbook, CompactThenDefragmentFollowersThenLeader) {
   Load(160);
   std::vector<int64_t> before;

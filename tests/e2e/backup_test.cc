@@ -1,4 +1,4 @@
-// deploy/backup/kvorum-backup against a member, with the stock etcdctl.
+// Tests deploy/backup/kvorum-backup against a member, with the stock etcdctl.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -37,7 +37,7 @@ class BackupTest : public ::testing::Test {
     return RunCommand({KVORUM_SOURCE_DIR "/deploy/backup/kvorum-backup", dir_.path() + "/settings"},
                       env);
   }
-  // A file that looks like a backup made so many days ago.
+  // Creates a file that looks like a backup made `days` days ago.
   std::string Old(int days) {
     const std::string name = "kvorum-2020010" + std::to_string(9 - days / 10) + "T000000Z.tar.gz";
     fs::create_directories(backups());

@@ -1,5 +1,5 @@
-// Requests of careless and hostile clients to a real member's port: each gets etcd's code and text,
-// and the member goes on serving.
+// Sends malformed and hostile requests to a real member. Each must get etcd's status code and
+// message, and the member must continue to serve.
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
@@ -41,7 +41,8 @@ class RawConnection {
     EXPECT_EQ(send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
               static_cast<ssize_t>(bytes.size()));
   }
-  // Everything until the peer closes or `text` was seen or ten seconds have passed.
+  // Reads until the peer closes the connection, `text` arrives or 10 s pass. Returns the bytes
+  // read.
   std::string ReadUntil(std::string_view text) {
     std::string got;
     char buffer[4096];
@@ -214,7 +215,7 @@ TEST_F(BadInputTest, HalfAPrefaceHoldsNobodyUp) {
   half.Send(std::string_view(kHttp2Preface, 9));
   RawConnection silent(member_.options().client_port);
   ExpectAlive();
-  // The rest of it, and then no HTTP/2.
+  // Sends the rest of the preface, followed by bytes that are not HTTP/2.
   half.Send(std::string_view(kHttp2Preface + 9));
   half.Send("this is not a SETTINGS frame, whatever it looks like");
   ExpectAlive();
@@ -225,7 +226,7 @@ TEST_F(BadInputTest, AClientGoneInMidStreamLeavesTheMemberServing) {
     auto channel =
         grpc::CreateCustomChannel(member_.endpoint(), grpc::InsecureChannelCredentials(), [i] {
           grpc::ChannelArguments arguments;
-          arguments.SetInt("connection", i);  // not shared with the others
+          arguments.SetInt("connection", i);  // Forces a separate connection.
           return arguments;
         }());
     auto watch_stub = Watch::NewStub(channel);

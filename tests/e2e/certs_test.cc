@@ -1,4 +1,4 @@
-// deploy/certs/kvorum-certs, judged by openssl.
+// Tests deploy/certs/kvorum-certs and verifies its output with openssl.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -37,7 +37,8 @@ class CertsTest : public ::testing::Test {
     MustCerts({"init", "m1=10.0.0.1,192.168.7.1,m1.test", "m2=10.0.0.2", "m3=fd00::3"});
   }
 
-  // A blank and what configuration files of openssl would take for a variable.
+  // The path contains a space and text that an openssl configuration file would expand as a
+  // variable.
   std::string dir() const { return scratch_.path() + "/a $dir"; }
   std::string Path(const std::string& name) const { return dir() + "/" + name; }
   std::string Read(const std::string& name) const {
@@ -64,7 +65,7 @@ class CertsTest : public ::testing::Test {
     return Openssl({"crl", "-inform", "DER", "-in", Path("members/m1/crl.der"), "-noout", "-text",
                     "-CAfile", Path("members/m1/ca.pem")});
   }
-  // The output of `openssl verify` with these options and the authorities of this file.
+  // Returns the output of `openssl verify` with these options and the CA bundle `authorities`.
   std::string Verify(const std::string& authorities, const std::string& certificate,
                      const Words& options = {}) const {
     Words argv = {"openssl", "verify", "-x509_strict", "-CAfile", Path(authorities)};
@@ -202,7 +203,7 @@ TEST_F(CertsTest, TheListRevokesWhatItWasTold) {
   const CommandResult again = Certs({"renew", "clients/thief/client"});
   EXPECT_THAT(again.err, HasSubstr("add --new-key")) << again.out;
   MustCerts({"renew", "--new-key", "clients/thief/client"});
-  // One that was replaced since is named by its serial number.
+  // A certificate that has been replaced is identified by its serial number.
   const std::string replaced = Serial("clients/honest/client.pem");
   MustCerts({"renew", "clients/honest/client"});
   MustCerts({"revoke", replaced});

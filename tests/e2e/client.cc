@@ -7,7 +7,7 @@ using etcdserverpb::KV;
 using etcdserverpb::Maintenance;
 using etcdserverpb::Watch;
 
-// Every key.
+// As both key and range end, this selects all keys.
 const std::string kNul(1, '\0');
 
 std::shared_ptr<grpc::Channel> Connect(const std::string& endpoint) {

@@ -1,6 +1,6 @@
 #pragma once
-// One member's client, for tests that kill members: calls that tell whether they were answered.
-// Any thread.
+// A client of one member, for tests that kill members. Each method reports whether its RPC got a
+// response. Thread-safe.
 
 #include <grpcpp/grpcpp.h>
 
@@ -18,26 +18,26 @@ namespace kvorum::e2e {
 
 class Client {
  public:
-  // "127.0.0.1:port". Knows nothing of earlier connections to it, so that of a member which has
-  // just been started is tried at once.
+  // `endpoint` is "127.0.0.1:port". The client shares no state with earlier connections, so it
+  // connects to a restarted member without a backoff.
   explicit Client(const std::string& endpoint);
 
-  // One transaction, its operations in the order of the keys; the revision, or nothing if it was
-  // not answered or failed.
+  // Writes `changes` in one transaction, in key order. Returns the revision, or nullopt if the RPC
+  // failed or got no response.
   std::optional<int64_t> Write(const Changes& changes);
   grpc::Status Compact(int64_t revision, bool physical);
   grpc::Status Defragment();
-  // HashKV of the history up to `revision` (0: all of it).
+  // Returns the HashKV of the history up to `revision`, or of the whole history if it is 0.
   std::optional<etcdserverpb::HashKVResponse> HashKv(int64_t revision);
   std::optional<etcdserverpb::StatusResponse> Status();
-  // Every key as of `revision` (0: now), from this member's own store.
+  // Reads all keys at `revision` (0 for the current revision) from this member's local store.
   std::optional<etcdserverpb::RangeResponse> ReadAll(int64_t revision);
-  // Whether a read at `revision` is refused because that is compacted.
+  // Returns true if a read at `revision` fails because the revision is compacted.
   bool IsCompacted(int64_t revision);
-  // The compacted revision that a watch from `revision` is told when it is refused; 0 if it is not,
-  // after a long wait.
+  // Returns the compact revision with which a watch from `revision` is cancelled. Returns 0, after
+  // a long wait, if the watch is not cancelled.
   int64_t WatchRefusal(int64_t revision);
-  // Changes from `first` up to `last`, by revision.
+  // Returns the changes from `first` to `last`, keyed by revision.
   std::map<int64_t, Changes> History(int64_t first, int64_t last);
 
  private:
@@ -47,11 +47,11 @@ class Client {
   std::unique_ptr<etcdserverpb::Watch::Stub> watch_;
 };
 
-// A client of a process that was started, once it answers; nothing if it does not come to that.
+// Waits until a newly started member responds and returns a client, or null if it never responds.
 std::unique_ptr<Client> ConnectWhenReady(const std::string& endpoint);
 
-// Differences of what the two hold at each of `revisions` (0: now), by HashKV and by reading
-// everything; empty = none.
+// Compares two members at each of `revisions` (0 for the current revision), by HashKV and by
+// reading all keys. Returns the differences.
 std::vector<std::string> Differences(Client& one, Client& other,
                                      const std::vector<int64_t>& revisions);
 

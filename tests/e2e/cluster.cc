@@ -60,7 +60,7 @@ void Cluster::Start(const std::string& state) {
 void Cluster::Stop() {
   for (size_t i = 0; i < size(); ++i) {
     member(i).Signal(SIGTERM);
-    // The original's exit code is that of the signal.
+    // etcd exits with the status of the signal.
     const int exit_code = member(i).Wait();
     EXPECT_TRUE(exit_code == 0 || exit_code == 128 + SIGTERM) << exit_code << member(i).output();
   }
@@ -78,7 +78,7 @@ size_t Cluster::WaitForLeader(std::optional<size_t> but) const {
   const auto end = std::chrono::steady_clock::now() + kPatience;
   while (std::chrono::steady_clock::now() < end) {
     for (size_t i = 0; i < size(); ++i) {
-      // endpoint, id, version, size, leads, ..
+      // Columns: endpoint, ID, version, size, is leader, ...
       const std::string status = Etcdctl(i, {"endpoint", "status"}).out;
       if (i != but && status.find("B, true, ") != std::string::npos) return i;
     }

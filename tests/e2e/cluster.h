@@ -1,5 +1,5 @@
 #pragma once
-// A kvorum cluster of real processes on free loopback ports. One thread.
+// A kvorum cluster of real processes on free loopback ports. Not thread-safe.
 
 #include <functional>
 #include <memory>
@@ -11,54 +11,56 @@
 
 namespace kvorum::e2e {
 
-// For what takes a second or two on a machine that has time.
+// Timeout for operations that last a second or two on an idle host.
 inline constexpr std::chrono::minutes kPatience(2);
 
-// Members are m0, m1, ..; their data directories outlive the processes, and a member keeps its
-// ports over restarts.
+// Members are named m0, m1, and so on. Their data directories outlive the processes, and each
+// member keeps its ports across restarts.
 class Cluster {
  public:
   struct Options {
     size_t members = 3;
-    std::string dir;  // of the data directories
+    std::string dir;  // Parent of the data directories.
     std::string token = "etcd-cluster";
     std::vector<std::string> extra_args = {};
     std::string peer_scheme = "http";
-    std::function<std::vector<std::string>(size_t)> member_args = nullptr;  // of member i, too
-    std::function<std::vector<std::string>(size_t)> env = nullptr;  // of member i; "NAME=value"
+    // Returns additional arguments for member i.
+    std::function<std::vector<std::string>(size_t)> member_args = nullptr;
+    // Returns the environment of member i, as "NAME=value" strings.
+    std::function<std::vector<std::string>(size_t)> env = nullptr;
   };
 
-  // Chooses the ports; starts nothing.
+  // Chooses the ports but does not start any member.
   explicit Cluster(Options options);
 
   size_t size() const { return options_.members; }
-  // "127.0.0.1:port"; of all members, with commas.
+  // endpoint returns "127.0.0.1:port". endpoints returns those of all members, separated by commas.
   std::string endpoint(size_t i) const;
   std::string endpoints() const;
   static std::string name(size_t i) { return "m" + std::to_string(i); }
   std::string peer_url(size_t i) const;
   std::string data_dir(size_t i) const { return options_.dir + "/" + name(i); }
-  // As --initial-cluster takes it.
+  // Returns the value for --initial-cluster.
   std::string initial_cluster() const;
   Process& member(size_t i) { return *members_[i]; }
 
-  // Starts all and waits until each is ready; a failure of the test if one is not.
+  // Starts all members and waits until they are ready. Fails the test if one does not become ready.
   void Start(const std::string& state = "new");
-  // Starts one, which replaces what ran, and does not wait.
+  // Starts member i, replacing its previous process. Does not wait until it is ready.
   void StartMember(size_t i, const std::string& state);
-  // SIGTERM to one after the other, each when the one before has ended: a leader hands over to one
-  // that is there. A failure of the test if one ends with an error.
+  // Stops the members one at a time with SIGTERM, so that a leader can transfer leadership to a
+  // running member. Fails the test if a member exits with an error.
   void Stop();
 
-  // etcdctl against member i.
+  // Runs etcdctl against member i.
   CommandResult Etcdctl(size_t i, const std::vector<std::string>& args,
                         const std::string& input = "") const;
-  // The leader by its own account; looks until it is another member than `but`.
+  // Polls until a member other than `but` reports that it is the leader, and returns its index.
   size_t WaitForLeader(std::optional<size_t> but = std::nullopt) const;
 
  private:
   Options options_;
-  std::vector<int> ports_;  // two of each member: clients, peers
+  std::vector<int> ports_;  // Two per member: the client port and the peer port.
   std::vector<std::unique_ptr<Process>> members_;
 };
 

@@ -1,4 +1,4 @@
-// Three real members: what only real threads, disks and exit codes can show.
+// Tests a three-member cluster for behavior that needs real threads, disks and exit codes.
 
 #include "tests/e2e/cluster.h"
 
@@ -43,7 +43,7 @@ TEST_F(ClusterTest, ALeaderWhoseDiskStallsHandsOver) {
   Put(first, "1");
   const int disk = open(DiskFile(first).c_str(), O_RDONLY | O_CLOEXEC);
   ASSERT_EQ(flock(disk, LOCK_EX), 0);
-  Put(other, "2");  // without the leader's disk
+  Put(other, "2");  // Commits while the leader's disk is stalled.
   EXPECT_TRUE(member(first).WaitForOutput(
       "handing over the leadership because the disk of the raft log has stalled", kPatience));
   EXPECT_NE(cluster_.WaitForLeader(first), first);

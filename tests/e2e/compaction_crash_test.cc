@@ -1,9 +1,9 @@
-// A member is killed many times inside compactions of some thousand superseded revisions, over the
-// same data directory and with writes going on: at random moments of the work, or right before one
-// of its changes of the store's files. Rounds in which the compaction had not begun, or was done,
-// come on top. After every restart no acknowledged write is missing, what a client was told to be
-// compacted still is, and history and keys are those of a witness: a member that was written the
-// same and is never killed.
+// Repeatedly kills a member during compactions of a few thousand superseded revisions, on the same
+// data directory and under write load. The kill comes at a random time, or just before a change to
+// the store's files. Rounds in which the compaction had not started or had finished do not count.
+// After each restart, no acknowledged write may be missing, acknowledged compactions must persist,
+// and the history and keys must match those of a witness: a member that receives the same writes
+// and is never killed.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -26,15 +26,15 @@ namespace {
 const int kKills = Rounds(50);
 const int kMaxRounds = 4 * kKills;
 constexpr uint64_t kKeys = 3000;
-constexpr int kTxns = 60;  // a round
+constexpr int kTxns = 60;  // Per round.
 constexpr uint64_t kTxnOps = 128;
-// Of the kills, before the index is done, and while files are written.
+// Minimum number of kills in each phase: index compaction, and file rewriting.
 constexpr int kMinOfAKind = 3;
 
 using Clock = std::chrono::steady_clock;
 
-// Without the id of the member itself, which depends on its port and is stored twice: as a number
-// of up to 20 digits, and in hex.
+// Returns the bytes in use, excluding the member ID. The ID depends on the port and is stored
+// twice: as a number of up to 20 digits, and in hex.
 int64_t BytesInUse(Client* client) {
   const auto status = client->Status();
   const uint64_t id = status->header().member_id();
@@ -44,7 +44,7 @@ int64_t BytesInUse(Client* client) {
 
 class CompactionCrashTest : public ::testing::Test {
  protected:
-  // Some puts and some deletions of live keys, each of a key for itself.
+  // Returns some puts and some deletions of live keys, all on distinct keys.
   Changes NextTxn() {
     Changes changes;
     const uint64_t first = random_() % kKeys;
@@ -60,7 +60,7 @@ class CompactionCrashTest : public ::testing::Test {
     return changes;
   }
 
-  // The same to both, all acknowledged.
+  // Writes the same transactions to the member and the witness. All must be acknowledged.
   void Load() {
     Client client(member_->endpoint());
     std::vector<Changes> txns;
@@ -76,7 +76,7 @@ class CompactionCrashTest : public ::testing::Test {
     ASSERT_EQ(witnessed_, current_);
   }
 
-  // Single puts until the member is gone.
+  // Sends single puts until the member dies.
   void WriteOn(Client* client, uint64_t seed) {
     std::mt19937_64 random(seed);
     for (;;) {
@@ -87,7 +87,7 @@ class CompactionCrashTest : public ::testing::Test {
     }
   }
 
-  // Leaves the member killed.
+  // Starts a compaction and kills the member, without restarting it.
   void CompactAndKill() {
     Client client(member_->endpoint());
     std::thread writer([&, seed = random_()] { WriteOn(&client, seed); });
@@ -127,7 +127,7 @@ class CompactionCrashTest : public ::testing::Test {
     compaction.wait_for(delays_.Choose(&random_));
   }
 
-  // After a restart, against what was acknowledged and the witness.
+  // Compares the restarted member with the acknowledged writes and with the witness.
   void Verify() {
     Client client(member_->endpoint());
     const auto hash = client.HashKv(0);
@@ -144,7 +144,7 @@ class CompactionCrashTest : public ::testing::Test {
       EXPECT_EQ(client.WatchRefusal(compacted - 1), compacted);
     }
     TellWitness(history, compacted);
-    // Not at the compacted revision, of which members may keep the hash from before.
+    // Avoids the compacted revision, for which a member may have cached an earlier hash.
     const int64_t some = compacted + 1 + static_cast<int64_t>(random_() % kTxns);
     EXPECT_THAT(
         Differences(client, witness_client_, {compacted + 1, std::min(some, current_), current_}),
@@ -162,7 +162,7 @@ class CompactionCrashTest : public ::testing::Test {
     EXPECT_TRUE(witness_client_.Compact(compacted, /*physical=*/false).ok());
   }
 
-  // With nothing left to compact, both hold the same on the disk.
+  // After a full compaction, the member and the witness must use comparable disk space.
   void CompareSizes() {
     Client client(member_->endpoint());
     ASSERT_TRUE(client.Compact(current_, /*physical=*/true).ok());
@@ -171,7 +171,7 @@ class CompactionCrashTest : public ::testing::Test {
     const auto bytes = [](const Member& member) {
       return BytesBelow(member.options().data_dir + "/member", ".sst");
     };
-    // A merge of RocksDB's own may be under way, with its old and its new files side by side.
+    // A RocksDB compaction may be running, in which case both its input and output files exist.
     EXPECT_TRUE(Comes([&] { return bytes(*member_) <= 2 * bytes(witness_) + (4 << 20); },
                       std::chrono::seconds(20)));
     std::cout << "bytes of the store " << bytes(*member_) << ", of the witness " << bytes(witness_)
@@ -190,14 +190,15 @@ class CompactionCrashTest : public ::testing::Test {
   int64_t witnessed_ = 0;  // the witness's revision
 
   std::set<std::string> live_;
-  std::unique_ptr<Acknowledged> acknowledged_ = std::make_unique<Acknowledged>();  // of this round
+  // The writes acknowledged in this round.
+  std::unique_ptr<Acknowledged> acknowledged_ = std::make_unique<Acknowledged>();
   int64_t current_ = 1;
   int64_t compacted_ = 1;
-  int64_t wanted_ = 1;       // the last compaction's
-  bool known_ = false;       // a client has seen it
-  bool done_ = false;        // or even its end
-  bool index_done_ = false;  // all but the files
-  int in_index_ = 0;         // rounds killed there
+  int64_t wanted_ = 1;       // Revision of the last requested compaction.
+  bool known_ = false;       // A client has observed that compaction.
+  bool done_ = false;        // A client has observed its completion.
+  bool index_done_ = false;  // Only the file rewriting remains.
+  int in_index_ = 0;         // Number of kills during index compaction.
   int in_files_ = 0;
 };
 

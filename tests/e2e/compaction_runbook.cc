@@ -1,4 +1,5 @@
-// The answers of `compact`: done, done before, too far, and what is left to read.
+// Tests the results of `compact` (success, already compacted, future revision) and which revisions
+// remain readable.
 
 #include "tests/e2e/runbook.h"
 
@@ -33,7 +34,7 @@ TEST_F(CompactionRunbook, TellsWhatItDidAndWhyNot) {
   EXPECT_EQ(Ok("etcdctl compact --physical 7"), "compacted revision 7\n");
 }
 
-// Every member by itself, as soon as one has answered.
+// Each member must reflect the compaction as soon as one member has acknowledged it.
 TEST_F(CompactionRunbook, HoldsAtEveryMember) {
   Ok("etcdctl compact 6");
   for (size_t i = 0; i < cluster_.size(); ++i) {

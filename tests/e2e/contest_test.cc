@@ -1,5 +1,5 @@
-// Locks and elections as a service: the line of contenders, and what becomes of those who leave it.
-// tests/compat compares the answers with etcd's.
+// Tests the lock and election services: the queue of waiters, and waiters that leave it.
+// tests/compat compares the responses with etcd's.
 
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
@@ -26,7 +26,7 @@ class ContestTest : public testing::Test {
         election_(v3electionpb::Election::NewStub(channel_)),
         kv_(etcdserverpb::KV::NewStub(channel_)) {}
 
-  // The owner's key, or the error's text.
+  // Returns the owner's key, or the error text.
   std::string Lock(grpc::ClientContext* context) {
     v3lockpb::LockRequest request;
     request.set_name("l");
@@ -77,7 +77,7 @@ TEST_F(ContestTest, ALockGoesToThoseWhoWaitInTheirOrder) {
   AwaitContenders(4);
   contexts[2].TryCancel();
   EXPECT_EQ(third.get(), "CANCELLED");
-  AwaitContenders(3);  // its key is gone, though its lease goes on
+  AwaitContenders(3);  // Its key is deleted although its lease is still alive.
   Unlock(first);
   Unlock(second.get());
   Unlock(fourth.get());

@@ -1,5 +1,5 @@
 #pragma once
-// Common parts of the tests that kill processes over and over.
+// Helpers for the tests that kill processes repeatedly.
 
 #include <chrono>
 #include <cstdint>
@@ -14,13 +14,13 @@
 
 namespace kvorum::e2e {
 
-// Seeded from $KVORUM_SEED, or anew; prints the seed.
+// Returns a generator seeded from $KVORUM_SEED, or randomly if that is unset. Prints the seed.
 std::mt19937_64 SeededRandom();
 
-// Bytes that do not compress.
+// Returns incompressible bytes.
 std::string RandomBytes(std::mt19937_64* random, size_t size);
 
-// Whether it does, sooner or later.
+// Polls `condition`. Returns false if it does not become true within the timeout `patience`.
 bool Comes(const std::function<bool()>& condition, std::chrono::seconds patience = kPatience);
 
 template <typename T>
@@ -28,14 +28,15 @@ bool IsReady(const std::future<T>& future) {
   return future.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }
 
-// Random times after which to kill work that takes about as long as the last time it ended.
+// Chooses random delays after which to kill an operation, based on the duration of its last
+// complete run.
 class Delays {
  public:
   std::chrono::microseconds Choose(std::mt19937_64* random) {
     longest_ += longest_ / 16;
     return std::chrono::microseconds((*random)() % static_cast<uint64_t>(longest_.count()));
   }
-  // The work came to its end.
+  // Records the duration of a run that completed.
   void Learn(std::chrono::nanoseconds took) {
     longest_ =
         std::chrono::duration_cast<std::chrono::microseconds>(took) + std::chrono::microseconds(1);
@@ -45,11 +46,11 @@ class Delays {
   std::chrono::microseconds longest_ = std::chrono::milliseconds(100);
 };
 
-// Of the directory or file, in bytes; what a running process removes meanwhile does not count.
+// Returns the size of a directory tree or file in bytes. Ignores files that are removed meanwhile.
 uint64_t BytesBelow(const std::filesystem::path& path, const std::string& extension = "");
 
-// Files in a member's directory beyond the log, one store and the files of snapshots that it keeps:
-// leftovers of work that was cut short.
+// Returns the files left by interrupted operations in a member's directory: everything except the
+// WAL, one store and the retained snapshot files.
 std::vector<std::string> Leftovers(const std::string& data_dir);
 
 }  // namespace kvorum::e2e

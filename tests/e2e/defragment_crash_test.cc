@@ -1,7 +1,7 @@
-// A member is killed many times inside Maintenance.Defragment, over the same data directory and
-// with writes going on: at random moments, or right before one of its changes of the store's files.
-// After every restart it holds what it held before and what was acknowledged since, and the
-// rewrites that were cut short have left nothing on the disk.
+// Repeatedly kills a member during Maintenance.Defragment, on the same data directory and under
+// write load. The kill comes at a random time, or just before a change to the store's files. After
+// each restart, the member must hold its earlier data and all acknowledged writes, and interrupted
+// rewrites must have left no files.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -24,7 +24,7 @@ const int kMaxRounds = 4 * kKills;
 constexpr uint64_t kKeys = 2000;
 constexpr size_t kValueBytes = 4096;
 constexpr uint64_t kTxnKeys = 100;
-// A round's work: too little for the purge behind a compaction to rewrite a file for it.
+// Transactions per round. This is too few for the purge after a compaction to rewrite a file.
 constexpr int kTxns = 1;
 
 using Clock = std::chrono::steady_clock;
@@ -45,7 +45,8 @@ class DefragmentCrashTest : public ::testing::Test {
     ASSERT_GT(before_.revision, 0);
   }
 
-  // Some dead rows among many live ones, and how it looks before they go.
+  // Creates a few obsolete records among many live ones, and saves the state before
+  // defragmentation.
   void Prepare() {
     Client client(member_->endpoint());
     for (int i = 0; i < kTxns; ++i) Overwrite(&client, random_() % kKeys);
@@ -55,7 +56,7 @@ class DefragmentCrashTest : public ::testing::Test {
     ASSERT_TRUE(before_.hash && before_.keys);
   }
 
-  // Single puts until the member is gone.
+  // Sends single puts until the member dies.
   void WriteOn(Client* client) {
     for (int i = 0;; ++i) {
       Changes put = {{"late/" + std::to_string(i % 50), {std::to_string(i)}}};
@@ -65,7 +66,7 @@ class DefragmentCrashTest : public ::testing::Test {
     }
   }
 
-  // Leaves the member killed.
+  // Starts a defragmentation and kills the member, without restarting it.
   void DefragmentAndKill() {
     Client client(member_->endpoint());
     Process& process = member_->process();
@@ -126,7 +127,7 @@ class DefragmentCrashTest : public ::testing::Test {
     slowest_start_ = std::max(slowest_start_, Clock::now() - began);
   }
 
-  // A run that nobody disturbs leaves the live rows and nothing else.
+  // An uninterrupted defragmentation must leave only the live records.
   void CompareSizes() {
     Client client(member_->endpoint());
     const uint64_t live = kKeys * kValueBytes;
@@ -136,7 +137,7 @@ class DefragmentCrashTest : public ::testing::Test {
     const auto status = client.Status();
     ASSERT_TRUE(status);
     EXPECT_EQ(status->dbsize(), status->dbsizeinuse());
-    // Where RocksDB's own merge did the work, its thread is still removing the old files.
+    // If a background RocksDB compaction did the work, its thread may still be removing old files.
     EXPECT_TRUE(Comes([&] { return StoreBytes() <= live + live / 4; }, std::chrono::seconds(20)));
     std::cout << "live bytes " << live << ", of the store " << StoreBytes() << ", at most "
               << largest_ << "; in use " << status->dbsizeinuse() << "\n";
@@ -152,13 +153,14 @@ class DefragmentCrashTest : public ::testing::Test {
   std::mt19937_64 random_ = SeededRandom();
   HaltingDisk disk_{dir_.path() + "/halt", "*/member/store-*"};
   Delays delays_;
-  // Flushes often: what is in memory is not rewritten.
+  // Flushes often, because defragmentation does not rewrite memtables.
   std::optional<Member> member_{std::in_place,
                                 Member::Options{.data_dir = dir_.path() + "/data",
                                                 .extra_args = {"--snapshot-count=20"},
                                                 .env = disk_.env()}};
   State before_;
-  std::unique_ptr<Acknowledged> acknowledged_ = std::make_unique<Acknowledged>();  // since
+  // The writes acknowledged since `before_` was saved.
+  std::unique_ptr<Acknowledged> acknowledged_ = std::make_unique<Acknowledged>();
   int kills_ = 0;
   uint64_t largest_ = 0;
   Clock::duration slowest_start_{};

@@ -1,5 +1,4 @@
-// Clusters whose members find each other: with another server as their discovery service, and by
-// the records of a name server.
+// Tests cluster bootstrap by discovery, through a discovery service and through DNS SRV records.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -24,7 +23,7 @@ constexpr char kSizeKey[] = "/_etcd/registry/new-cluster/_config/size";
 
 class DiscoveryTest : public ::testing::Test {
  protected:
-  // A member that knows of no other; its ports are its own over restarts.
+  // A member that is configured with no peers. It keeps its ports across restarts.
   struct Newcomer {
     std::string name;
     int client_port = FreePort();
@@ -61,7 +60,8 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByAToken) {
   const std::vector<std::string> args = {
       kToken, "--discovery-endpoints=http://" + service.endpoint(), "--discovery-dial-timeout=1h"};
   Newcomer members[] = {{"a"}, {"b"}, {"c"}};
-  // gRPC connects when somebody waits for it, and else by a look every few seconds: not here.
+  // gRPC connects when a caller waits, or else on a backup poll every few seconds. Disables the
+  // poll.
   Start(&members[0], args, {"GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS=0"});
   ASSERT_TRUE(members[0].process->WaitForOutput("waiting for peers from discovery service"))
       << members[0].process->output();
@@ -84,7 +84,7 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByAToken) {
   EXPECT_THAT(late.process->output(),
               HasSubstr("failed to join discovery cluster (discovery: cluster is full)"));
 
-  // The service is not needed again.
+  // A restart does not need the discovery service.
   members[0].process->Signal(SIGKILL);
   members[0].process->Wait();
   Start(&members[0], {kToken, "--discovery-endpoints=http://127.0.0.1:1"});

@@ -1,5 +1,5 @@
-// A stock etcdctl (Debian's 3.4) drives a real member: the commands of a first session, their exact
-// output, and the errors users and scripts match on.
+// Runs the stock etcdctl (Debian's 3.4) against a real member. Checks the basic commands, their
+// exact output, and the errors that users and scripts match on.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -19,13 +19,13 @@ using ::testing::StartsWith;
 
 class EtcdctlTest : public ::testing::Test {
  protected:
-  // Output of a command that must succeed.
+  // Runs a command that must succeed, and returns its output.
   std::string Ok(const std::vector<std::string>& args, const std::string& input = "") {
     const CommandResult result = member_->Etcdctl(args, input);
     EXPECT_EQ(result.exit_code, 0) << result.err;
     return result.out;
   }
-  // The error line of a command that must fail with etcdctl's exit code for server errors.
+  // Runs a command that must fail, and returns its error line.
   std::string Fails(const std::vector<std::string>& args, const std::string& input = "") {
     const CommandResult result = member_->Etcdctl(args, input);
     EXPECT_NE(result.exit_code, 0) << result.out;

@@ -1,5 +1,5 @@
-// A member ends by a panic at each failpoint that one alone passes, while it is written to,
-// compacted and defragmented. After its restart no acknowledged write is missing.
+// Crashes a single-member cluster with a panic at each failpoint that it can reach during writes,
+// compactions and defragmentations. No acknowledged write may be missing after the restart.
 
 #include <gtest/gtest.h>
 
@@ -16,19 +16,19 @@ namespace {
 
 constexpr int kPanicExitCode = 2;
 constexpr int kKeys = 50;
-constexpr int kCompactEvery = 20;  // writes
-constexpr int kMaxWrites = 5000;   // each point is passed long before
+constexpr int kCompactEvery = 20;  // In writes.
+constexpr int kMaxWrites = 5000;   // Every failpoint is reached much earlier.
 
 class FailpointCrashTest : public ::testing::TestWithParam<const char*> {
  protected:
-  // Sets the point by a curl as a user would.
+  // Activates the failpoint with curl, as a user would.
   void PanicSoon() {
     const CommandResult set = RunCommand({"curl", "-sS", "-w", "%{http_code}", "-X", "PUT", "-d",
                                           "2*off->panic", "http://" + port_ + "/" + GetParam()});
     ASSERT_EQ(set.out, "204") << set.err;
   }
 
-  // Until the member is gone.
+  // Generates load until the member dies.
   void Work(Client* client) {
     for (int i = 0; i < kMaxWrites; ++i) {
       tried_ = {"key/" + std::to_string(i % kKeys), std::to_string(i)};
@@ -48,7 +48,7 @@ class FailpointCrashTest : public ::testing::TestWithParam<const char*> {
     ASSERT_TRUE(all);
     std::map<std::string, std::string> found;
     for (const auto& kv : all->kvs()) found[kv.key()] = kv.value();
-    // The last write may have come through without an answer.
+    // The last write may have committed without a response.
     const auto last = found.find(tried_.first);
     if (last != found.end() && last->second == tried_.second)
       acknowledged_[last->first] = last->second;

@@ -1,5 +1,5 @@
-// A library to be preloaded into a command: to it, time passes a million times as fast. So what it
-// does only when it takes long can be seen of what takes no time.
+// An LD_PRELOAD library that makes time pass a million times faster. A fast command then shows the
+// behavior that it has only in long runs.
 
 #include <dlfcn.h>
 #include <time.h>

@@ -1,5 +1,5 @@
-// The command line's answers before any server runs: texts, streams and exit codes that units,
-// scripts and etcd's own suites rely on.
+// Tests the command line's behavior before the server starts: the texts, streams and exit codes
+// that systemd units, scripts and etcd's test suites rely on.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Data directories that former releases have written (formats/write) are opened whole.
+// Checks that data directories written by earlier releases (see formats/write) open without loss.
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -15,7 +15,7 @@ namespace {
 
 const std::string kFormats = KVORUM_SOURCE_DIR "/tests/e2e/formats/";
 
-// Asks again each question of a text of them and their answers; the text as it would be now.
+// Reruns each command of the transcript `before`, and returns the new transcript.
 std::string AskAgain(const std::string& before, const Member& member) {
   std::istringstream lines(before);
   std::string text;
@@ -31,7 +31,7 @@ std::string AskAgain(const std::string& before, const Member& member) {
 
 struct Format {
   const char* name;
-  std::vector<std::string> login;  // of who may do all
+  std::vector<std::string> login;  // Credentials of the root user.
 };
 
 class FormatTest : public ::testing::TestWithParam<Format> {};
@@ -45,7 +45,7 @@ TEST_P(FormatTest, OfAFormerReleaseIsOpenedWhole) {
   ASSERT_NE(before, "");
   const Member::Options options = {
       .data_dir = dir.path() + "/data",
-      // As the release was told: the URLs belong to the member.
+      // Uses the same URLs as the earlier release, because they are part of the member's record.
       .extra_args = {"--advertise-client-urls=http://127.0.0.1:2379"},
   };
   const auto as_root = [&](const Member& member, std::vector<std::string> args) {
@@ -64,7 +64,7 @@ TEST_P(FormatTest, OfAFormerReleaseIsOpenedWhole) {
   EXPECT_EQ(as_root(again, {"get", "key/3", "--print-value-only"}).out, "written now\n");
 }
 
-// 0.1.0 writes format 1, and knew no users at first.
+// Release 0.1.0 writes format 1, initially without auth users.
 INSTANTIATE_TEST_SUITE_P(Formats, FormatTest,
                          ::testing::Values(Format{"1", {}},
                                            Format{"1-users", {"--user=root:secret"}}),

@@ -1,6 +1,6 @@
-// A member on a disk that others have filled up, but for so many megabytes: it lives, says what it
-// cannot do, gets the room of dead revisions back by a compaction, and loses nothing, over a kill,
-// too. A few sizes by default; all of them with KVORUM_ALL_STEPS=1.
+// Runs a member on a disk that other programs have filled, except for a given number of megabytes.
+// The member must stay up, report what it cannot do, reclaim superseded revisions by compaction,
+// and lose nothing, even when killed. A few sizes run by default, and all with KVORUM_ALL_STEPS=1.
 
 #include <gtest/gtest.h>
 
@@ -48,7 +48,7 @@ class FullDiskTest : public ::testing::TestWithParam<int> {
     for (std::string line; std::getline(lines, line);) keys.insert(line);
     return keys;
   }
-  // How many megabytes more there are of live values.
+  // Puts values until a put is rejected. Returns the number of megabytes of live values added.
   int PutUntilRefused() {
     int puts = 0;
     while (puts < 2 * GetParam() + 200 && Put("more/" + std::to_string(puts))) ++puts;
@@ -71,7 +71,7 @@ TEST_P(FullDiskTest, TheMemberLivesAndACompactionMakesRoom) {
   const int live_megabytes = PutUntilRefused();
   ASSERT_TRUE(Lives()) << member_->process().output();
 
-  // One that was told of no space is done all the same, later.
+  // A compaction that returned a no-space error is still carried out later.
   const int64_t compacted = Revision();
   const auto compact = [&] {
     return client_->Compact(compacted, /*physical=*/false).ok() || client_->IsCompacted(1);
@@ -103,7 +103,7 @@ TEST_P(FullDiskTest, TheMemberLivesAndACompactionMakesRoom) {
 }
 
 std::vector<int> Sizes() {
-  // With the last two the log begins its next segment shortly before the disk is full.
+  // With the last two sizes, the WAL starts a new segment shortly before the disk is full.
   if (!RunsAllSteps()) return {0, 30, 56, 64};
   std::vector<int> all;
   for (int megabytes = 0; megabytes <= 200; megabytes += 8) all.push_back(megabytes);

@@ -25,7 +25,7 @@ void HaltingDisk::Arm(std::mt19937_64* random) {
   ++arms_;
   std::filesystem::remove(file_ + ".count");
   last().number = 1 + static_cast<int>((*random)() % static_cast<uint64_t>(last().limit));
-  // By a rename: the process reads it whole.
+  // Renames the file into place, so that the process never reads a partial file.
   std::ofstream(file_ + ".new") << last().number << " " << last().kinds << " " << from_ << " "
                                 << where_ << "\n";
   std::filesystem::rename(file_ + ".new", file_);
@@ -41,7 +41,7 @@ std::optional<std::string> HaltingDisk::HaltedAt(Process& process) {
   return output.substr(begin, output.find('\n', at) - begin);
 }
 
-// A draw that was too high tells how many there were. There may be more the next time.
+// A step that was not reached reveals the number of steps. The next run may have more.
 void HaltingDisk::Learn(bool reached) {
   Draw& draw = last();
   if (reached) {

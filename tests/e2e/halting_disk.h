@@ -1,11 +1,10 @@
 #pragma once
-// Kills at exact places: a process is stopped before one of its changes of the disk, and can then
-// be looked at, killed, or let go on.
+// HaltingDisk stops a process just before one of its disk modifications. The test can then inspect,
+// kill or resume the process.
 //
-// kill -9 leaves what the system calls so far have made of the directory, and takes the memory. So
-// of all moments at which a process that works on a directory can be killed, those before each of
-// its changes are the ones that differ; a kill after a random time hits the long ones among them,
-// and hardly ever the rename between two syncs.
+// kill -9 preserves the effects of completed system calls and discards memory. The only distinct
+// crash points are therefore those before each modification. A kill after a random delay mostly
+// hits long intervals, and rarely the rename between two syncs.
 //
 //   HaltingDisk disk(dir + "/halt", "*/member/store-*");
 //   Process process(argv, disk.env());
@@ -14,9 +13,9 @@
 //   disk.Await(process, "what it prints at the end")  ->  "pwrite /.../member/store-0/000012.sst"
 //   process.Signal(SIGKILL);
 //
-// Which change it is is drawn at random: of all, or, every other time, of those that are no plain
-// writes of bytes (names, sizes, syncs), which are fewer and matter more. How many there are is
-// learned from the draws. One thread.
+// The modification is chosen at random, alternately among all operations and among those other than
+// plain writes (name changes, size changes and syncs), which are rarer and matter more. The number
+// of operations is learned from earlier runs. Not thread-safe.
 
 #include <optional>
 #include <random>
@@ -29,30 +28,33 @@ namespace kvorum::e2e {
 
 class HaltingDisk {
  public:
-  // Counted are changes of paths like the pattern `where` (as of a shell, but * goes over slashes),
-  // once one like `from` was changed. `file` says so to the process; it is not there yet. `limit`:
-  // how many changes there are, until more is known.
+  // Counts modifications of paths that match `where` (a shell pattern in which * also matches
+  // slashes), starting when a path that matches `from` is modified. `file` is the control file for
+  // the process, and must not exist yet. `limit` is the initial estimate of the number of
+  // modifications.
   HaltingDisk(std::string file, std::string where, std::string from = "*", int limit = 1000);
 
-  // Of processes that may be stopped.
+  // Returns the environment for a process that is to be stopped.
   std::vector<std::string> env() const;
-  // For one process: one that runs with env(), from now on, or the next to be started.
+  // Arms the stop for one process: a running process started with env(), or the next to start.
   void Arm(std::mt19937_64* random);
   // Further processes are not stopped.
   void Disarm();
 
-  // Where the process stands; nothing if it does not. To be told to Learn.
+  // Returns the operation at which the process is stopped, or nullopt if it is not stopped. The
+  // caller reports the result to Learn.
   static std::optional<std::string> HaltedAt(Process& process);
-  // Tells whether the change that was drawn last came at all.
+  // Records whether the process reached the most recently chosen modification.
   void Learn(bool reached);
-  // Waits until the process stands there, or has ended or printed `end`; then disarms and learns.
+  // Waits until the process stops, exits or prints `end`, then calls Disarm and Learn. Returns the
+  // operation at which it stopped, if any.
   std::optional<std::string> Await(Process& process, const std::string& end);
 
  private:
   struct Draw {
     const char* kinds;
     int number = 0;
-    int limit = 0;  // of numbers to be drawn
+    int limit = 0;  // Upper bound for the next random choice.
   };
   Draw& last() { return draws_[arms_ % 2]; }
 

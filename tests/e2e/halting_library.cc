@@ -1,13 +1,13 @@
-// A library to be preloaded into a process that is to be killed at a given step of its work on the
-// disk (tests/e2e/halting_disk.h). The file $HALTING_DISK_FILE, once it is there, says which, in
-// four words:
+// An LD_PRELOAD library that stops a process at a given disk operation (see
+// tests/e2e/halting_disk.h). Once the file $HALTING_DISK_FILE exists, its four words select the
+// operation:
 //
 //   <number> any|names <from> <where>
 //
-// From the first change of a path like the pattern <from> on, changes of paths like <where> are
-// counted, with `names` only those that are no plain write of bytes. Before the <number>th the
-// process says on its standard error what it was about to do, and stops. The file
-// $HALTING_DISK_FILE.count has the number of those that it has come to.
+// Starting at the first modification of a path that matches <from>, the library counts
+// modifications of paths that match <where>. With `names`, plain writes are not counted. Before the
+// <number>th, the process prints the operation to standard error and stops. The file
+// $HALTING_DISK_FILE.count holds the count so far.
 
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -36,7 +36,7 @@ struct Order {
   std::string where;
 };
 
-// As libc names it; the first of these to be found is the real one.
+// Returns the real libc function with this name.
 template <typename Function>
 Function Real(const char* name) {
   return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
@@ -49,7 +49,7 @@ std::string PathOf(int fd) {
   return length <= 0 ? "" : std::string(path, static_cast<size_t>(length));
 }
 
-// These two go past the functions below.
+// These two functions use raw system calls to bypass the wrappers below.
 void WriteCount(int count) {
   static const long fd = syscall(SYS_openat, AT_FDCWD,
                                  (std::getenv("HALTING_DISK_FILE") + std::string(".count")).c_str(),
@@ -81,7 +81,7 @@ bool Like(const std::string& path, const std::string& pattern) {
   return fnmatch(pattern.c_str(), path.c_str(), 0) == 0;
 }
 
-// Whether this is the step.
+// Counts an operation. Returns true if the process must stop before it.
 bool Count(const std::string& path, bool is_write) {
   static std::mutex mutex;
   static bool ordered = false;

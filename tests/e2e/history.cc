@@ -46,7 +46,7 @@ std::map<int64_t, Changes> ReadHistory(etcdserverpb::Watch::Stub* stub, int64_t 
   create->set_start_revision(first_revision);
   stream->Write(request);
   etcdserverpb::WatchResponse response;
-  // The last revision always shows: nothing but a write moves the current revision.
+  // The last revision always has an event, because only a write advances the current revision.
   while (history.empty() || history.rbegin()->first < current_revision) {
     if (!stream->Read(&response) || response.canceled()) {
       std::cerr << "watch ended early: " << response.ShortDebugString() << std::endl;

@@ -1,10 +1,9 @@
 #pragma once
-// The answers that clients got, and whether a member's history agrees with them.
+// Records acknowledged writes and checks a member's history against them.
 //
-// Every write of the load produces an Acknowledged record. After a crash the member is asked for
-// its whole history above the last compaction (a watch), and Check() holds the two together: each
-// acknowledged write stands at its revision with its value, all keys of a transaction are there or
-// none is, and revisions follow each other without a gap.
+// Every acknowledged write is recorded in Acknowledged. After a crash, a watch reads the member's
+// whole history since the last compaction. Compare() then checks that each acknowledged write has
+// its revision and value, that transactions are atomic, and that revisions have no gaps.
 
 #include <chrono>
 #include <condition_variable>
@@ -18,7 +17,7 @@
 
 namespace kvorum::e2e {
 
-// One revision's change of one key; `value` is empty when it was deleted.
+// The change to one key in one revision. `value` is empty for a deletion.
 struct Change {
   std::string value;
   bool deleted = false;
@@ -26,12 +25,12 @@ struct Change {
 };
 using Changes = std::map<std::string, Change>;
 
-// Thread-safe.
+// The writes acknowledged to clients, keyed by revision. Thread-safe.
 class Acknowledged {
  public:
   void Record(int64_t revision, Changes changes);
   int64_t count() const;
-  // False if `count` records are not there within `timeout`.
+  // Waits for `count` records. Returns false if `timeout` expires first.
   bool WaitForCount(int64_t count, std::chrono::seconds timeout);
   int64_t last_revision() const;
   std::map<int64_t, Changes> Take() const;
@@ -42,13 +41,13 @@ class Acknowledged {
   std::map<int64_t, Changes> by_revision_;
 };
 
-// All changes in (compacted, current], by revision, as a watch from there reports them.
+// Returns the changes in [first_revision, current_revision], as a watch reports them.
 std::map<int64_t, Changes> ReadHistory(etcdserverpb::Watch::Stub* stub, int64_t first_revision,
                                        int64_t current_revision);
 
-// Differences between what was acknowledged from `first_revision` on and what is there; empty =
-// none. `pair_prefix`: keys below it are written in pairs ("<prefix>x/0" and "<prefix>x/1") of one
-// value by one transaction each.
+// Returns the differences between the acknowledged writes and the history, starting at
+// `first_revision`. Keys under `pair_prefix` are written in pairs ("<prefix>x/0" and
+// "<prefix>x/1"), each pair with one value in one transaction.
 std::vector<std::string> Compare(const std::map<int64_t, Changes>& acknowledged,
                                  const std::map<int64_t, Changes>& history, int64_t first_revision,
                                  int64_t current_revision, const std::string& pair_prefix);

@@ -1,7 +1,7 @@
-// A member under concurrent puts, transactions, leases and compactions is killed with SIGKILL at a
-// random moment, many times over the same data directory. After every restart: no acknowledged
-// write is missing, no transaction is half there, revisions have no gap, and HashKV at a revision
-// is what it was before.
+// Repeatedly kills a member with SIGKILL at a random time under concurrent puts, transactions,
+// leases and compactions, on the same data directory. After each restart, it checks that no
+// acknowledged write is missing, transactions are atomic, revisions have no gaps, and HashKV at a
+// given revision is unchanged.
 
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
@@ -45,13 +45,13 @@ struct Stubs {
   std::unique_ptr<Watch::Stub> watch;
 };
 
-// One client: its own keys, its own seed; every operation that is answered is recorded.
+// A client with its own keys and seed. It records every acknowledged operation.
 class Worker {
  public:
   Worker(int id, uint64_t seed, Stubs* stubs, Acknowledged* acknowledged)
       : id_(std::to_string(id)), random_(seed), stubs_(stubs), acknowledged_(acknowledged) {}
 
-  // Until the member is gone.
+  // Generates load until the member dies.
   void Run() {
     bool alive = true;
     while (alive) {
@@ -148,7 +148,7 @@ class Worker {
   Acknowledged* acknowledged_;
 };
 
-// HashKV at `revision` (0: current); false if the member did not answer.
+// Requests HashKV at `revision` (0 for the current one). Returns false if the RPC fails.
 bool HashKv(Stubs* stubs, int64_t revision, etcdserverpb::HashKVResponse* response) {
   etcdserverpb::HashKVRequest request;
   request.set_revision(revision);
@@ -176,7 +176,7 @@ bool Compact(Stubs* stubs, int64_t revision) {
 
 class KillTest : public ::testing::Test {
  protected:
-  // One round on a running member; leaves it killed. `last_hash` is a hash taken under load.
+  // Runs one round of load and kills the member. `last_hash` is a hash taken under load.
   void LoadAndKill(Member* member, std::mt19937_64* random) {
     Stubs stubs(member->endpoint());
     const int64_t before = acknowledged_.count();

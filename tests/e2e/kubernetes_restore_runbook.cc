@@ -1,6 +1,6 @@
-// The order of a restore below Kubernetes: API server stopped, etcd stopped, restore, etcd, API
-// server. The API server is a stand-in that lists and then watches, and does so again whenever its
-// watch ends.
+// Tests the restore procedure for Kubernetes: stop the API server, stop etcd, restore, start etcd,
+// start the API server. A fake API server lists and then watches, and lists again whenever its
+// watch closes.
 
 #include <signal.h>
 
@@ -37,7 +37,8 @@ class ApiServer {
     process_.Signal(SIGTERM);
     EXPECT_EQ(process_.Wait(), 0);
   }
-  // It prints the objects listed, "api: N objects at revision R", and events as etcdctl does.
+  // The fake prints the listed objects, "api: N objects at revision R", and events in etcdctl's
+  // format.
   bool Saw(const std::string& text) { return process_.WaitForOutput(text, kPatience); }
   std::string output() { return process_.output(); }
 
@@ -53,7 +54,7 @@ class KubernetesRestoreRunbook : public Runbook {
     Ok("for n in 1 2 3; do etcdctl put /registry/pods/$n running; done");  // revisions 2 to 4
   }
 
-  // Each member's directory from the one snapshot; the old ones are kept aside.
+  // Restores every member from the same snapshot, and keeps the old directories under other names.
   void RestoreAll(const std::string& restore) {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Ok("mv " + cluster_.data_dir(i) + " before-" + Cluster::name(i));
@@ -85,7 +86,7 @@ TEST_F(KubernetesRestoreRunbook, InItsOrder) {
 
   ApiServer api(environment());
   ASSERT_TRUE(api.Saw("api: 4 objects at revision 5\n")) << api.output();
-  // The revision of an object that is gone, given again: the new watch is told of this one.
+  // This put reuses the revision of a lost object. The new watch must report the new object.
   Ok("etcdctl put /registry/pods/6 pending");
   EXPECT_TRUE(api.Saw("PUT\n/registry/pods/6\npending\n")) << api.output();
   EXPECT_THAT(api.output(), Not(HasSubstr("lost")));
@@ -94,8 +95,8 @@ TEST_F(KubernetesRestoreRunbook, InItsOrder) {
             "/registry/pods/6\n");
 }
 
-// A stop of etcd alone, without a restore: the watch that was held goes on where it was, or ends
-// because there was no leader for a while.
+// When only etcd restarts, without a restore, the existing watch either resumes or is cancelled
+// because the cluster had no leader for a while.
 TEST_F(KubernetesRestoreRunbook, ARestartOfEtcdAloneLosesNothing) {
   ApiServer api(environment());
   ASSERT_TRUE(api.Saw("api: 3 objects at revision 4\n")) << api.output();
@@ -105,8 +106,8 @@ TEST_F(KubernetesRestoreRunbook, ARestartOfEtcdAloneLosesNothing) {
   EXPECT_TRUE(api.Saw("/registry/pods/4\n")) << api.output();
 }
 
-// Against the order. Bumped revisions make a watch that was held end, rather than wait for
-// revisions it believes to have seen.
+// Deviates from the procedure. Bumping the revision cancels an existing watch, which would
+// otherwise wait for revisions that it believes it has already seen.
 TEST_F(KubernetesRestoreRunbook, WithTheApiServerLeftRunningRevisionsAreBumped) {
   ApiServer api(environment());
   ASSERT_TRUE(api.Saw("api: 3 objects at revision 4\n")) << api.output();

@@ -1,5 +1,4 @@
-// The log of a running server: a reader that stops reading it, and outputs other than the standard
-// error.
+// Tests the server log with a stalled reader, and with outputs other than standard error.
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -26,7 +25,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// A named pipe that is read only when the test says so.
+// A named pipe that is read only on demand.
 class LazyPipe {
  public:
   explicit LazyPipe(std::string path) : path_(std::move(path)) {
@@ -38,7 +37,7 @@ class LazyPipe {
   LazyPipe& operator=(const LazyPipe&) = delete;
 
   const std::string& path() const { return path_; }
-  // Everything read so far, once `text` is in it; also when nothing comes for a minute.
+  // Reads until `text` appears or no data arrives for a minute. Returns everything read so far.
   const std::string& ReadUntil(const std::string& text) {
     char piece[65536];
     pollfd readable = {fd_, POLLIN, 0};
@@ -64,7 +63,7 @@ class UnreadLogTest : public ::testing::Test {
 
   UnreadLogTest() {
     const std::string client = "http://" + endpoint_;
-    // Every call is slow enough for a line, which has the call's key.
+    // Every request counts as slow, and logs a line that contains its key.
     server_ = std::make_unique<Process>(
         std::vector<std::string>{
             "sh", "-c", "exec \"$@\" 2>\"$0\"", log_.path(), ServerBinary(),
@@ -78,7 +77,7 @@ class UnreadLogTest : public ::testing::Test {
         grpc::CreateChannel(endpoint_, grpc::InsecureChannelCredentials()));
   }
 
-  // Long enough for a machine that is busy; a server that stands still answers never.
+  // Sets a deadline that is long enough for a busy host but still detects a hung server.
   static void Limit(grpc::ClientContext* context) {
     context->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
   }
@@ -142,7 +141,7 @@ TEST_F(UnreadLogTest, DoesNotKeepTheServerFromItsEnd) {
   EXPECT_EQ(server_->Wait(), 128 + SIGTERM);
 }
 
-// A start that ends at once, by settings that contradict each other.
+// Runs a server that exits immediately because of contradictory settings.
 CommandResult FailingStart(std::vector<std::string> args) {
   args.insert(args.begin(), {ServerBinary(), "--heartbeat-interval=300"});
   return RunCommand(args);
@@ -160,7 +159,7 @@ TEST(LogOutputsTest, TheConsoleFormIsForReaders) {
   EXPECT_EQ(text.str(), result.err);
 }
 
-// The socket of a journal, in place of the machine's own for this process and its children.
+// A journald socket that replaces the host's socket for this process and its children.
 class Journal {
  public:
   Journal() {
@@ -184,7 +183,7 @@ class Journal {
     const sockaddr_un address = {AF_UNIX, "/run/systemd/journal/socket"};
     ASSERT_EQ(bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
   }
-  // The next message, if it is there already.
+  // Returns the next message, if one is available, without blocking.
   std::string Read() {
     char message[65536];
     const ssize_t n = recv(fd_, message, sizeof(message), MSG_DONTWAIT);

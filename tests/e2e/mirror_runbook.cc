@@ -1,5 +1,5 @@
-// Moving from etcd 3.4 without a stop: `make-mirror` copies a single node of Debian's etcd-server
-// to a kvorum cluster of three, and follows it.
+// Tests migration from etcd 3.4 without downtime: `make-mirror` copies a single node of Debian's
+// etcd-server to a three-member kvorum cluster and keeps replicating.
 
 #include <cstdlib>
 #include <filesystem>
@@ -10,7 +10,7 @@
 namespace kvorum::e2e {
 namespace {
 
-// Where ./dev unpacks Debian's package; $ETCD_3_4 names another place.
+// Returns the etcd binary that ./dev unpacks from Debian's package, or $ETCD_3_4 if set.
 std::string OldEtcd() {
   const char* other = std::getenv("ETCD_3_4");
   return other != nullptr ? other : KVORUM_SOURCE_DIR "/build/etcd-3.4/usr/bin/etcd";
@@ -38,7 +38,7 @@ class MirrorRunbook : public Runbook {
     target_.Start();
   }
 
-  // In one transaction.
+  // Puts the keys in one transaction.
   void PutMany(const std::string& prefix, int keys) {
     std::ofstream txn(dir() + "/txn");
     txn << "\n";
@@ -49,12 +49,12 @@ class MirrorRunbook : public Runbook {
     txn.close();
     Ok("etcdctl txn < txn");
   }
-  // Follows the keys of the copy from the start.
+  // Watches all keys of the target cluster from the first revision.
   std::unique_ptr<Process> WatchTarget() {
     return std::make_unique<Process>(
         std::vector<std::string>{"etcdctl", "watch", "--prefix", "", "--rev=1"}, At(2));
   }
-  // The environment of a command against one member of the copy.
+  // Returns the environment for a command against member i of the target cluster.
   std::vector<std::string> At(size_t i) {
     Set("ETCDCTL_ENDPOINTS", target_.endpoint(i));
     std::vector<std::string> at = environment();
@@ -75,9 +75,8 @@ TEST_F(MirrorRunbook, CopiesAndFollows) {
   const std::unique_ptr<Process> watch = WatchTarget();
   Process mirror({"etcdctl", "make-mirror", target_.endpoint(0)}, environment());
   ASSERT_TRUE(watch->WaitForOutput("base/100000\n", kPatience)) << mirror.output();
-  // While the copy is under way: new keys, a new value and a deletion of what it has passed and of
-  // what it has not.
-  PutMany("during/", 100);  // make-mirror repeats the transaction, and 128 operations are allowed
+  // During the copy, adds keys, and updates and deletes both copied and not yet copied keys.
+  PutMany("during/", 100);  // make-mirror replays the transaction, and the limit is 128 operations.
   Ok("etcdctl put base/100000 changed; etcdctl put base/102999 changed;"
      "etcdctl del base/100001; etcdctl del base/102998; etcdctl put last 1");
   ASSERT_TRUE(watch->WaitForOutput("PUT\nlast\n1\n", kPatience)) << mirror.output();
@@ -86,7 +85,7 @@ TEST_F(MirrorRunbook, CopiesAndFollows) {
   EXPECT_EQ(Ok("etcdctl get '' --prefix --keys-only | grep -c ."), "3099\n");
   for (size_t i = 0; i < target_.size(); ++i) EXPECT_EQ(TargetKeys(i), source) << "member " << i;
 
-  // Followed for as long as it runs.
+  // The mirror keeps replicating for as long as it runs.
   Ok("etcdctl put last 2");
   EXPECT_TRUE(watch->WaitForOutput("PUT\nlast\n2\n", kPatience));
   mirror.Signal(SIGTERM);

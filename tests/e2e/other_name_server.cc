@@ -1,6 +1,6 @@
-// A library to be preloaded into a server: questions to any name server go to the one at
-// $OTHER_NAME_SERVER_PORT of 127.0.0.1, and none elsewhere. Its answers seem to come from whom was
-// asked, as a resolver drops those of others.
+// An LD_PRELOAD library that redirects all DNS queries to port $OTHER_NAME_SERVER_PORT of
+// 127.0.0.1. Responses appear to come from the original address, because a resolver drops all
+// others.
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint16_t kDomain = 53;
 
-std::atomic<in_addr_t> g_asked;  // last
+std::atomic<in_addr_t> g_asked;  // The most recently queried address.
 
 uint16_t OtherPort() {
   const char* const port = std::getenv("OTHER_NAME_SERVER_PORT");
@@ -26,7 +26,7 @@ uint16_t OtherPort() {
 extern "C" int connect(int fd, const sockaddr* address, socklen_t size) {
   static const auto real =
       reinterpret_cast<int (*)(int, const sockaddr*, socklen_t)>(dlsym(RTLD_NEXT, "connect"));
-  // The port is at the same place in both kinds of addresses.
+  // The port has the same offset in IPv4 and IPv6 addresses.
   const auto* const given = reinterpret_cast<const sockaddr_in*>(address);
   const bool is_ip = address->sa_family == AF_INET || address->sa_family == AF_INET6;
   if (!is_ip || ntohs(given->sin_port) != kDomain) return real(fd, address, size);

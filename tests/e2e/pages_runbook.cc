@@ -1,5 +1,5 @@
-// The pages of docs/ as operators paste them: their blocks of commands run as they stand, but for
-// the addresses and directories of the machines that they name.
+// Runs the command blocks in docs/ as an operator would paste them. Only host addresses and
+// directories are replaced.
 
 #include <signal.h>
 
@@ -24,7 +24,7 @@ std::vector<std::string> LinesOfPage(const std::string& page) {
   return lines;
 }
 
-// The blocks of commands below a heading, up to the next one.
+// Returns the command blocks between `heading` and the next heading.
 std::vector<std::string> Blocks(const std::string& page, const std::string& heading) {
   std::vector<std::string> blocks;
   bool below = false;
@@ -50,8 +50,9 @@ void ReplaceAll(std::string* text, const std::string& from, const std::string& t
 
 class PagesRunbook : public Runbook {
  protected:
-  // The pages' members m1 to m3, at 10.0.0.1 to 10.0.0.3, are m0 to m2 here. On a machine of `i`
-  // its own first line is "name=m1 address=10.0.0.1", and the service's directory is that of m<i>.
+  // Adapts commands to the test cluster. The docs' members m1 to m3, at 10.0.0.1 to 10.0.0.3, are
+  // m0 to m2 here. The line "name=m1 address=10.0.0.1" and the service's directory are replaced
+  // with those of member `i`.
   std::string Here(std::string commands, size_t i = 0) const {
     const auto machine = [](size_t member) { return "10.0.0." + std::to_string(member + 1); };
     ReplaceAll(&commands, "name=m1 address=" + machine(0), "name=m" + std::to_string(i + 1));
@@ -112,7 +113,7 @@ TEST_F(PagesRunbook, HttpAndJson) {
               HasSubstr("\"key\":\"Z3JlZXRpbmc=\""));
 }
 
-// Passwords are given as scripts give them: there is no terminal to ask for them.
+// Passwords are passed as in scripts, because there is no terminal to prompt on.
 TEST_F(PagesRunbook, Authentication) {
   cluster_.Start();
   Set("ETCDCTL_ENDPOINTS", cluster_.endpoint(0));
@@ -133,7 +134,7 @@ TEST_F(PagesRunbook, Authentication) {
   Refused("etcdctl put /config 1", "etcdserver: permission denied");
 }
 
-// The last column of the table holds what to type now.
+// The table's last column holds the replacement command.
 TEST_F(PagesRunbook, OldCommands) {
   cluster_.Start();
   Set("ETCDCTL_ENDPOINTS", cluster_.endpoint(0));
@@ -148,7 +149,7 @@ TEST_F(PagesRunbook, OldCommands) {
       Ok(command);
       continue;
     }
-    // It has no end: what it says first of the changes so far will do.
+    // A watch never exits, so only its first line of output is checked.
     ReplaceAll(&command, " watch ", " watch --rev=1 ");
     EXPECT_THAT(Ok("exec 3< <(exec " + command + "); read -r line <&3; kill $!; echo \"$line\""),
                 SizeIs(Gt(1u)))

@@ -1,4 +1,4 @@
-// Clusters of real processes whose members speak TLS to each other.
+// Tests clusters of real processes that use peer TLS.
 
 #include <gmock/gmock.h>
 
@@ -22,7 +22,7 @@ class PeerTlsClusterTest : public testing::Test {
     for (size_t i = 0; i < kMembers; ++i) WritePair(Cluster::name(i), ca_);
   }
 
-  // By a rename, as tools that renew certificates do it.
+  // Replaces the file by a rename, as certificate renewal tools do.
   void WriteFile(const std::string& name, const std::string& bytes) {
     const std::string path = File(name);
     std::ofstream(path + ".new") << bytes;
@@ -36,7 +36,8 @@ class PeerTlsClusterTest : public testing::Test {
   }
   std::string File(const std::string& name) const { return scratch_.path() + "/" + name; }
 
-  // Of member i: the authority alone makes certificates mandatory.
+  // Returns the TLS flags of member i. Setting a trusted CA is enough to require client
+  // certificates.
   std::vector<std::string> Files(size_t i) const {
     return {"--peer-cert-file=" + File(Cluster::name(i) + ".crt"),
             "--peer-key-file=" + File(Cluster::name(i) + ".key"),
@@ -83,7 +84,7 @@ TEST_F(PeerTlsClusterTest, AMemberThatLagsIsSentTheDatabase) {
   cluster.Stop();
 }
 
-// The walk-through of operators: trust the new authority beside the old one, renew, drop the old.
+// Follows the CA rotation procedure: trust both CAs, renew the certificates, then drop the old CA.
 TEST_F(PeerTlsClusterTest, CertificatesAndAuthorityChangeWhileWritesGoOn) {
   const CertificateAuthority next("next");
   Cluster cluster(Options());
@@ -98,7 +99,7 @@ TEST_F(PeerTlsClusterTest, CertificatesAndAuthorityChangeWhileWritesGoOn) {
   write("renewed");
   WriteFile("ca.crt", next.cert_pem());
   write("after");
-  // A member that starts makes all of its connections anew.
+  // A restarted member opens all of its connections again.
   cluster.member(2).Signal(SIGTERM);
   cluster.member(2).Wait();
   cluster.StartMember(2, "existing");
@@ -121,7 +122,7 @@ TEST_F(PeerTlsClusterTest, AForeignMemberIsKeptOut) {
   }
   EXPECT_TRUE(cluster.member(2).WaitForOutput("remote error: tls: ", kPatience));
   Put(cluster, 0, "key", "value");
-  // With the right files it is let in, without a restart of anybody.
+  // With valid certificates the member is accepted, and no member needs a restart.
   WritePair("m2", ca_);
   EXPECT_TRUE(cluster.member(2).WaitForOutput("ready to serve client requests", kPatience));
   EXPECT_EQ(Get(cluster, 2, "key"), "value\n");

@@ -55,7 +55,7 @@ struct Pipe {
   int fds[2];
 };
 
-// Spawned, not forked: a test that runs gRPC clients has threads.
+// Uses posix_spawn instead of fork, because tests with gRPC clients are multithreaded.
 pid_t Spawn(const std::vector<std::string>& argv, const std::vector<std::string>& env, int in,
             int out, int err) {
   posix_spawn_file_actions_t actions;
@@ -63,7 +63,7 @@ pid_t Spawn(const std::vector<std::string>& argv, const std::vector<std::string>
   posix_spawn_file_actions_adddup2(&actions, in, 0);
   posix_spawn_file_actions_adddup2(&actions, out, 1);
   posix_spawn_file_actions_adddup2(&actions, err, 2);
-  // A child that does not read its input must not end us, and must not inherit that we ignore it.
+  // Ignores SIGPIPE in case a child does not read its input, but restores the default in the child.
   signal(SIGPIPE, SIG_IGN);
   sigset_t broken_pipe;
   sigemptyset(&broken_pipe);
@@ -86,7 +86,7 @@ int ExitCode(int status) {
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-// Appends what is readable; false at the end of the stream.
+// Appends the available bytes to `out`. Returns false at the end of the stream.
 bool Drain(int fd, std::string* out) {
   char buffer[16384];
   const ssize_t n = read(fd, buffer, sizeof(buffer));
@@ -94,17 +94,17 @@ bool Drain(int fd, std::string* out) {
   return n > 0 || (n < 0 && errno == EINTR);
 }
 
-// Below the ports that the kernel gives to connections (ip_local_port_range), one of which may take
-// a port before its server listens there; and apart from those that tests/compat chooses from.
+// This range lies below the ephemeral ports (ip_local_port_range), which a connection could occupy
+// before the server listens. It does not overlap the range of tests/compat.
 constexpr uint16_t kFirstPort = 10'000;
 constexpr uint16_t kLastPort = 19'999;
 
-// Whether no test program has chosen the port before, for as long as this one runs: it holds a name
-// that, like the port, only one can have.
+// Reserves `port` among test programs until this process exits, by binding a Unix socket named
+// after it. Returns false if the port is already reserved.
 bool Claim(uint16_t port) {
   const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   sockaddr_un name = {.sun_family = AF_UNIX, .sun_path = {}};
-  // Behind a zero byte: no file.
+  // A leading zero byte selects the abstract namespace, so no file is created.
   const std::string text = "kvorum-e2e-port-" + std::to_string(port);
   text.copy(&name.sun_path[1], text.size());
   const size_t length = offsetof(sockaddr_un, sun_path) + 1 + text.size();

@@ -1,6 +1,6 @@
 #pragma once
-// Real processes for end-to-end tests: a kvorum member on free loopback ports, and commands whose
-// output is captured. Only processes started here are ever signalled, by their pid.
+// Runs real processes for end-to-end tests: a kvorum member on free loopback ports, and commands
+// whose output is captured. Signals go only to processes started here, by PID.
 
 #include <sys/types.h>
 
@@ -14,7 +14,7 @@
 
 namespace kvorum::e2e {
 
-// Ends a test that cannot go on as something of its own is wrong.
+// Aborts the test process after an error in the test harness itself.
 [[noreturn]] void Die(const std::string& why);
 
 struct CommandResult {
@@ -23,26 +23,26 @@ struct CommandResult {
   std::string err;
 };
 
-// Runs argv[0] from PATH to its end; `env` ("NAME=value") is added to the caller's environment, and
-// ETCD_*/ETCDCTL_* of the caller are not passed on. A command that outlives `timeout` is killed and
-// reported with exit code 137.
+// Runs argv[0] from PATH and waits for it to exit. `env` ("NAME=value") is added to the caller's
+// environment, from which ETCD_* and ETCDCTL_* are removed. A command that exceeds `timeout` is
+// killed and reported with exit code 137.
 CommandResult RunCommand(const std::vector<std::string>& argv,
                          const std::vector<std::string>& env = {}, const std::string& input = "",
                          std::chrono::seconds timeout = std::chrono::seconds(60));
 
-// The server under test; $KVORUM_BIN points the suite at another one, such as the reference itself,
-// to check that what the tests expect is what it does.
+// Returns the path of the server under test. $KVORUM_BIN overrides it, for example to check the
+// tests' expectations against etcd.
 std::string ServerBinary();
 
-// The value, a whole number, of a metric at /metrics of "127.0.0.1:port"; `name` with the labels,
-// if it has any. A failure of the test if it is not there.
+// Returns the integer value of a metric from /metrics at "127.0.0.1:port". `name` includes any
+// labels. Fails the test if the metric is missing.
 uint64_t ReadMetric(const std::string& endpoint, const std::string& name);
 
-// A TCP port of 127.0.0.1 for this program alone: nobody listens there, and none is given twice.
+// Returns an unused TCP port on 127.0.0.1, reserved for this program. No port is returned twice.
 int FreePort();
 
-// One started command; killed with SIGKILL when destroyed. Its output is read all the time, so it
-// never blocks on a full pipe. Wait() and Signal() belong to one thread.
+// A child process, killed with SIGKILL by the destructor. Its output is drained continuously, so it
+// never blocks on a full pipe. Wait() and Signal() must be called from one thread.
 class Process {
  public:
   Process(const std::vector<std::string>& argv, const std::vector<std::string>& env);
@@ -52,18 +52,18 @@ class Process {
 
   pid_t pid() const { return pid_; }
   void Signal(int signal);
-  // Exit code, 128 + signal if it was killed.
+  // Waits for the process to exit. Returns the exit code, or 128 + signal if it was killed.
   int Wait();
-  // True if `text` appears in what the process printed (both streams) before `timeout` or its end.
+  // Returns true if `text` appears on stdout or stderr before the timeout or the process's exit.
   bool WaitForOutput(const std::string& text,
                      std::chrono::seconds timeout = std::chrono::seconds(30)) {
     return WaitForAnyOutput({text}, timeout);
   }
-  // The same for any of several.
+  // Like WaitForOutput, but waits for any of `texts`.
   bool WaitForAnyOutput(const std::vector<std::string>& texts, std::chrono::seconds timeout);
-  // Everything printed so far.
+  // Returns all output so far.
   std::string output();
-  // Of memory, now.
+  // Returns the current resident set size.
   uint64_t ResidentBytes() const;
 
  private:
@@ -88,17 +88,17 @@ class Member {
     std::string data_dir;
     std::vector<std::string> extra_args;
     std::vector<std::string> env = {};  // "NAME=value"
-    int client_port = 0;                // 0: a free one
+    int client_port = 0;                // 0 selects a free port.
     int peer_port = 0;
   };
 
-  // Starts the process and waits for "ready to serve client requests"; aborts the test's process
-  // with the member's log if that does not come.
+  // Starts the process and waits for "ready to serve client requests". If the line does not appear,
+  // prints the server log and aborts the test process.
   explicit Member(Options options);
 
-  // "127.0.0.1:port".
+  // Returns "127.0.0.1:port".
   std::string endpoint() const;
-  // etcdctl (v3 API) against this member.
+  // Runs etcdctl (v3 API) against this member.
   CommandResult Etcdctl(const std::vector<std::string>& args, const std::string& input = "") const;
   Process& process() { return *process_; }
   const Options& options() const { return options_; }
@@ -108,7 +108,7 @@ class Member {
   std::unique_ptr<Process> process_;
 };
 
-// A directory below $TMPDIR that goes when the object goes.
+// A temporary directory under $TMPDIR, removed by the destructor.
 class ScratchDir {
  public:
   ScratchDir();

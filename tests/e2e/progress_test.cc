@@ -1,5 +1,5 @@
-// Commands of the offline tool that may take long say how far they are on a terminal, in one line
-// that is gone at the end, and nothing of it in a pipe. Here each takes long: fast_clock.cc.
+// Long-running kvorumutl commands show their progress on a terminal, in one line that is erased at
+// the end. They print no progress to a pipe. fast_clock.cc makes every command appear slow.
 
 #include <filesystem>
 
@@ -16,7 +16,7 @@ constexpr char kTakeAway[] = "\r\033[K";
 
 class ProgressTest : public Runbook {
  protected:
-  // saved.db, and the data directory `kvorum` of the stopped member that it is of.
+  // Creates saved.db and `kvorum`, the data directory of the stopped member that it was saved from.
   ProgressTest() {
     Set("ETCDCTL_ENDPOINTS", "");
     Member member({.data_dir = dir() + "/kvorum", .extra_args = {}});
@@ -26,7 +26,8 @@ class ProgressTest : public Runbook {
     member.process().Signal(SIGTERM);
     member.process().Wait();
   }
-  // Standard error of a command, a terminal's or a pipe's; standard output goes elsewhere.
+  // These return a command's standard error, on a terminal or a pipe. Standard output is
+  // redirected.
   std::string OnTerminal(const std::string& command) const {
     return Ok("script -qec 'LD_PRELOAD=" FAST_CLOCK_LIBRARY " " + command + " > out' /dev/null");
   }

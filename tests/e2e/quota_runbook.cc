@@ -1,5 +1,5 @@
-// The runbook of a cluster of three that ran out of its space quota of 16 MiB: compact, defragment
-// each, disarm, go on.
+// Tests the runbook for a three-member cluster that exceeded its 16 MiB space quota: compact,
+// defragment each member, disarm the alarm and resume writing.
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 constexpr char kNoSpace[] = "etcdserver: mvcc: database space exceeded";
-// Go's text format puts one space or two, and some at the end, as each build of etcdctl has it.
+// Normalizes spaces, because Go's protobuf text format varies them between builds of etcdctl.
 constexpr char kWithOneSpace[] = " | sed 's/  */ /g; s/ $//'";
 
 class QuotaRunbook : public Runbook {
@@ -23,8 +23,8 @@ class QuotaRunbook : public Runbook {
     Set("ETCDCTL_ENDPOINTS", cluster_.endpoints());
   }
 
-  // Puts versions of one key, of 1,048,576 bytes made by the command, until one is refused; how
-  // many were not. That they compress well does not make them more.
+  // Overwrites one key with 1,048,576-byte values from `command` until a put is rejected. Returns
+  // the number of successful puts, which must not depend on how well the values compress.
   int FillWith(const std::string& command) {
     const CommandResult full =
         Run("for n in {1..60}; do " + command +
@@ -45,7 +45,7 @@ class QuotaRunbook : public Runbook {
       EXPECT_EQ(Ok(etcdctl + " del key" + std::to_string(i)), "1\n");
     }
   }
-  // As the original's documentation has it.
+  // Follows the procedure in etcd's documentation.
   void MakeSpaceAndDisarm() {
     const std::string out = Ok(R"(
       rev=$(ETCDCTL_ENDPOINTS=${ETCDCTL_ENDPOINTS%%,*} etcdctl endpoint status --write-out=json |
@@ -81,11 +81,11 @@ TEST_F(QuotaRunbook, CompressibleValues) {
 
 TEST_F(QuotaRunbook, RandomValues) { RunsOutOfSpaceAndRecovers("head -c 1048576 /dev/urandom"); }
 
-// Only one of the three has a quota that is reached, and clients do not talk to it.
+// Only one of the three members reaches its quota, and no client connects to that member.
 class LowerQuotaRunbook : public Runbook {
  protected:
   static constexpr size_t kLower = 1;
-  // As etcdctl prints the alarm of that member alone.
+  // Returns that member's alarm as etcdctl prints it.
   std::string ItsAlarm() const {
     const std::string hex =
         Ok("etcdctl member list | grep ', " + Cluster::name(kLower) + ", ' | cut -d , -f 1");

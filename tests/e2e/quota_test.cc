@@ -1,5 +1,5 @@
-// The runbook of a member that ran out of its space quota, with a stock etcdctl: compact,
-// defragment, disarm, go on.
+// Tests the runbook for a member that exceeded its space quota, with the stock etcdctl: compact,
+// defragment, disarm the alarm and resume writing.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ class QuotaTest : public ::testing::Test {
     }
     return result.exit_code == 0;
   }
-  // How many puts of `bytes` to one key succeeded; `limit` if none was refused.
+  // Returns the number of successful puts of `bytes` bytes to one key, at most `limit`.
   int PutUntilRefused(size_t bytes, int limit) {
     const std::string value(bytes, 'b');
     for (int n = 0; n < limit; ++n) {
@@ -42,7 +42,7 @@ class QuotaTest : public ::testing::Test {
     }
     return limit;
   }
-  // A number of the status's JSON.
+  // Returns a numeric field of the JSON endpoint status.
   int64_t Status(const std::string& field) {
     const std::string json = Ok({"endpoint", "status", "-w", "json"});
     const size_t at = json.find("\"" + field + "\":");
@@ -61,7 +61,7 @@ class QuotaTest : public ::testing::Test {
   std::unique_ptr<Member> member_;
 };
 
-// The numbers of the original's own test: 13 pages, values of one page.
+// Uses the sizes of etcd's own test: a quota of 13 pages and values of one page.
 TEST_F(QuotaTest, SmallStoreRecovers) {
   StartMember(13 * 4096);
   EXPECT_GT(Status("dbSize"), 0);
@@ -89,14 +89,14 @@ TEST_F(QuotaTest, LargerStoreRecoversAndKeepsItsAlarmOverARestart) {
   member_ = std::make_unique<Member>(options);
   EXPECT_THAT(Ok({"alarm", "list"}), HasSubstr("alarm:NOSPACE"));
   EXPECT_GT(Status("dbSize"), 14 << 20);
-  Ok({"del", "nothing"});  // what frees space is allowed
+  Ok({"del", "nothing"});  // Requests that free space are allowed.
 
   MakeSpaceAndDisarm();
   EXPECT_LT(Status("dbSize"), 2 << 20);
   EXPECT_GE(PutUntilRefused(1 << 20, 10), 10);
 }
 
-// Above what the original's documentation suggests: a warning, and in force.
+// A quota above etcd's suggested maximum logs a warning and still applies.
 TEST_F(QuotaTest, FarBeyondEightGibibytes) {
   StartMember(int64_t{100} << 30);
   EXPECT_TRUE(member_->process().WaitForOutput(

@@ -1,7 +1,7 @@
-// Each program that turns a backup into a member is killed before each of its changes of the disk:
-// the tool that restores, the server's first start on what was restored, and the tool's
-// defragmentation of a member that is down. A restore that was cut short is refused, by the tool
-// and by the server, or it is nothing at all; the others can be done again and lose nothing.
+// Kills each program involved in a restore before each of its disk modifications: the restore tool,
+// the server's first start on the restored data, and offline defragmentation. An interrupted
+// restore must either leave nothing or be rejected by both the tool and the server. The other steps
+// must be repeatable without data loss.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,13 +27,13 @@ using ::testing::IsEmpty;
 
 const int kKills = Rounds(50);
 const int kMaxRounds = 4 * kKills;
-// Some megabytes.
+// A few megabytes of data.
 constexpr int kKeys = 1000;
 constexpr size_t kValueBytes = 4096;
 constexpr int kTxnKeys = 100;
 constexpr char kReady[] = "ready to serve client requests";
 
-// Made once: a member that was stopped, with dead rows among its live ones, and a backup of it.
+// A stopped member with both obsolete and live records, and a backup of it. Created once.
 struct Source {
   Source() {
     std::mt19937_64 random(1);
@@ -96,7 +96,7 @@ class RestoreCrashTest : public ::testing::Test {
     return std::make_unique<Process>(argv, env);
   }
 
-  // Starts a server, which has to come up and to hold what the source held.
+  // Starts a server and checks that it serves the same data as the source.
   void ExpectServes(const std::string& data_dir, const std::string& wal_dir = "") {
     const auto server = StartServer(data_dir, wal_dir);
     ASSERT_TRUE(server->WaitForOutput(kReady, std::chrono::minutes(2))) << server->output();
@@ -114,12 +114,12 @@ class RestoreCrashTest : public ::testing::Test {
       ASSERT_EQ(keys->kvs(i).SerializeAsString(), source_->keys->kvs(i).SerializeAsString());
     }
   }
-  // Its holes stay holes: a log's segment is mostly such.
+  // Preserves holes, which make up most of a WAL segment.
   void Copy(const std::string& from, const std::string& to) {
     fs::remove_all(to);
     ASSERT_EQ(RunCommand({"cp", "-r", from, to}).exit_code, 0);
   }
-  // Where it was killed, if it did not end before.
+  // Returns the operation before which the process was killed, or nullopt if it finished first.
   std::optional<std::string> KillAtStep(Process* process, const std::string& end) {
     const auto halted = disk_.Await(*process, end);
     process->Signal(SIGKILL);
@@ -146,7 +146,7 @@ class RestoreCrashTest : public ::testing::Test {
     } else {
       StartOnRestored(wal_dir);
     }
-    // The way out, also past what is left of the log.
+    // Recovers by removing the target, including any remains of the WAL.
     fs::remove_all(target_);
     if (!wal_dir.empty()) fs::remove_all(wal_dir);
     const CommandResult anew = RunCommand(RestoreCommand(target_, wal_dir));
@@ -211,7 +211,7 @@ TEST_F(RestoreCrashTest, KillsOfTheFirstStart) {
     SCOPED_TRACE("round " + std::to_string(round));
     Copy(restored, target_);
     std::string where;
-    do {  // and sometimes of the second start, too
+    do {  // Sometimes also kills the second start.
       disk_.Arm(&random_);
       const auto server = StartServer(target_, "", disk_.env());
       const auto halted = KillAtStep(server.get(), kReady);
@@ -230,7 +230,7 @@ TEST_F(RestoreCrashTest, KillsOfTheFirstStart) {
 
 class DefragCrashTest : public RestoreCrashTest {
  protected:
-  // Kills defragmentations of `prepared` until there were `wanted` kills inside.
+  // Runs defragmentations of `prepared` until `wanted` of them were killed while in progress.
   void Kill(const std::string& prepared, int wanted) {
     const std::vector<std::string> defrag = {KVORUMUTL, "defrag", "--data-dir=" + target_};
     int kills = 0;

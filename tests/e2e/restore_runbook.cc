@@ -1,6 +1,6 @@
-// A snapshot of a store as Kubernetes fills it becomes the data of one new member or of three, in
-// directories that are moved before kvorum starts on them. With each tool that restores, as far as
-// it is there: Debian's etcdctl does, that of 3.7 leaves it to etcdutl.
+// Restores a snapshot of Kubernetes-like data to one or three new members, and moves the
+// directories before kvorum starts on them. Runs with each installed tool that can restore:
+// Debian's etcdctl can, whereas 3.7 leaves restoring to etcdutl.
 
 #include <algorithm>
 #include <filesystem>
@@ -22,7 +22,7 @@ class RestoreRunbook : public Runbook, public ::testing::WithParamInterface<std:
  protected:
   static void SetUpTestSuite() { saved_ = std::make_unique<ScratchDir>(); }
   static void TearDownTestSuite() { saved_.reset(); }
-  // Every test has snapshot.db; the first one saves it.
+  // All tests share snapshot.db, which the first test saves.
   void SetUp() override {
     if (!Restores(GetParam())) GTEST_SKIP() << "no " << GetParam() << " that restores";
     if (fs::is_empty(saved_->path())) SaveSnapshot();
@@ -41,7 +41,7 @@ class RestoreRunbook : public Runbook, public ::testing::WithParamInterface<std:
     Ok("etcdctl put /registry/late 1; rm secret");  // not in the snapshot
     source.Stop();
   }
-  // Values begin as those of Kubernetes do and are not text; one is large and random.
+  // The values are binary and have Kubernetes' prefix. One is large and random.
   void Load() {
     for (int begin = 1; begin < kKeys; begin += 8'000) {
       std::ofstream txn(dir() + "/txn");
@@ -55,7 +55,7 @@ class RestoreRunbook : public Runbook, public ::testing::WithParamInterface<std:
     }
     Ok("head -c 1000000 /dev/urandom > secret; etcdctl put /registry/secret < secret");
   }
-  // Of all revisions, keys and values.
+  // Returns the hash of all revisions, keys and values.
   std::string HashKv() const {
     const std::string line = Ok("etcdctl endpoint hashkv");
     return line.substr(line.find(", "));
@@ -97,7 +97,7 @@ TEST_P(RestoreRunbook, OneMember) {
   cluster.Stop();
 }
 
-// The log on another disk than the data, as --wal-dir has it on either side.
+// Places the WAL apart from the data, with --wal-dir for both the restore tool and the server.
 TEST_P(RestoreRunbook, TheLogInAnotherDirectory) {
   const std::string wal_dir = dir() + "/elsewhere/log";
   Cluster cluster(

@@ -1,6 +1,5 @@
 #pragma once
-// Tests that do something many times do a fifth of it, and those that wait are short, unless
-// KVORUM_ALL_STEPS is set.
+// Unless KVORUM_ALL_STEPS is set, repeated tests run a fifth of their rounds and waits are short.
 
 #include <chrono>
 #include <cstdlib>
@@ -10,7 +9,7 @@ namespace kvorum::e2e {
 inline bool RunsAllSteps() { return std::getenv("KVORUM_ALL_STEPS") != nullptr; }
 inline int Rounds(int all) { return RunsAllSteps() ? all : all / 5; }
 
-// How long a reader of logs, metrics or traces stops, at least.
+// Returns the minimum time for which a reader of logs, metrics or traces stalls.
 inline std::chrono::seconds ReaderPause() { return std::chrono::seconds(RunsAllSteps() ? 60 : 2); }
 
 }  // namespace kvorum::e2e

@@ -1,6 +1,6 @@
 #pragma once
-// Runbooks: what operators of etcd type, run as it stands by bash. The etcdctl of PATH is used:
-// Debian's 3.4, or another one put before it.
+// Runbook tests run the commands of etcd operators verbatim in bash. They use the first etcdctl in
+// PATH, which is normally Debian's 3.4.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,31 +12,32 @@
 
 namespace kvorum::e2e {
 
-// The scripts run with -euo pipefail in directory `.` = dir(), with kvorumutl in PATH, and with
-// what Set() has said in their environment.
+// Scripts run with -euo pipefail in dir(), with kvorumutl in PATH and with the variables from
+// Set().
 class Runbook : public ::testing::Test {
  protected:
   Runbook();
 
   const std::string& dir() const { return dir_.path(); }
-  // For every later script. Variables set as ETCDCTL_* must not be flags as well: 3.4 refuses both.
+  // Sets a variable for all later scripts. etcdctl 3.4 rejects a setting that is given both as an
+  // ETCDCTL_* variable and as a flag.
   void Set(const std::string& name, const std::string& value);
-  // Of a Process that belongs to the runbook.
+  // Returns the environment for a Process that is part of the runbook.
   const std::vector<std::string>& environment() const { return environment_; }
 
-  // The command with its endpoints, whatever is set.
+  // Returns an etcdctl command that overrides the configured endpoints.
   static std::string EtcdctlAt(const std::string& endpoints) {
     return "ETCDCTL_ENDPOINTS=" + endpoints + " etcdctl";
   }
 
   CommandResult Run(const std::string& script) const;
-  // Whether `tool` is there and restores snapshots: etcdctl does up to 3.5.
+  // Returns true if `tool` is installed and can restore snapshots. etcdctl can up to version 3.5.
   bool Restores(const std::string& tool) const;
-  // Standard output of a script that has to end with 0.
+  // Runs a script that must exit with 0, and returns its standard output.
   std::string Ok(const std::string& script) const;
-  // A script that has to end with 1 and "Error: " and the text.
+  // Runs a script that must exit with 1 and print "Error: " followed by `error`.
   void Refused(const std::string& script, const std::string& error) const;
-  // A number of member status as JSON; `name` as in "dbSize".
+  // Returns a numeric field, such as "dbSize", of the member's JSON status.
   int64_t Status(const std::string& endpoint, const std::string& name) const;
 
  private:

@@ -1,5 +1,5 @@
-// Scrapers that stop reading /metrics in the middle of an answer. (log_test.cc has readers of the
-// log that stop, tracing_test.cc a collector.)
+// Tests scrapers that stop reading /metrics in the middle of a response. log_test.cc covers stalled
+// log readers, and tracing_test.cc a stalled collector.
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -20,10 +20,11 @@ namespace kvorum::e2e {
 namespace {
 
 constexpr size_t kScrapers = 8;
-// Of each: more answers, of some 100 KB, than the kernel keeps for a connection.
+// Requests per scraper. Their responses, of about 100 KB each, overflow the kernel's socket
+// buffers.
 constexpr size_t kRequests = 200;
 
-// Asks for everything at once and reads the beginning of the first answer.
+// Pipelines all requests and reads only the start of the first response.
 class StuckScraper {
  public:
   explicit StuckScraper(int port) {
@@ -53,7 +54,7 @@ class StuckScraper {
 TEST(ScraperTest, OneThatStopsReadingHoldsUpNothingAndTakesLittleMemory) {
   const ScratchDir dir;
   Member member({.data_dir = dir.path() + "/data"});
-  // Does the same work, without scrapers: that takes memory, too.
+  // The memory baseline: a member with the same workload but no scrapers.
   Member twin({.data_dir = dir.path() + "/twin"});
   Client client(member.endpoint());
   Client client_of_twin(twin.endpoint());
@@ -79,7 +80,7 @@ TEST(ScraperTest, OneThatStopsReadingHoldsUpNothingAndTakesLittleMemory) {
     scrapers.push_back(std::make_unique<StuckScraper>(member.options().client_port));
   }
   uint64_t last = answers();
-  // Whether nobody got an answer but this test, which worked meanwhile.
+  // Runs the workload, and returns true if only this test received a response meanwhile.
   const auto is_alone = [&] {
     work();
     const uint64_t earlier = std::exchange(last, answers());

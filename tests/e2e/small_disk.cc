@@ -73,7 +73,7 @@ void SmallDisk::LeaveFree(uint64_t bytes) {
   Clear();
   const int file = open(Ballast().c_str(), O_CREAT | O_WRONLY, 0600);
   ASSERT_GE(file, 0);
-  // Others may take some in between.
+  // Retries, because other processes may use space in between.
   int error = ENOSPC;
   for (int i = 0; i < 10 && error == ENOSPC; ++i) {
     const uint64_t free = FreeBytes();

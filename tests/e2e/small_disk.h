@@ -1,6 +1,6 @@
 #pragma once
-// SmallDisk: a disk of so many bytes for one directory: a tmpfs or an image file, in a mount
-// namespace of this process's own, which those that it starts share. One has to be root for it.
+// SmallDisk mounts a size-limited tmpfs or image file on a directory. The mount is in a private
+// mount namespace that child processes inherit. Requires root.
 
 #include <cstdint>
 #include <string>
@@ -18,21 +18,21 @@ class SmallDisk {
     std::vector<std::string> mkfs_args = {};
   };
 
-  // Over `path`, which is made. `type` is "tmpfs" or "ramfs"; a size of 0 means unlimited.
+  // Creates `path` and mounts on it. `type` is "tmpfs" or "ramfs". A size of 0 means unlimited.
   SmallDisk(std::string path, uint64_t bytes, const std::string& type = "tmpfs");
   // The image file is created next to `path`.
   SmallDisk(std::string path, const Image& image);
   ~SmallDisk();
   SmallDisk(const SmallDisk&) = delete;
 
-  // False: not allowed here.
+  // Returns false if mounting is not permitted on this host.
   bool mounted() const { return mounted_; }
   uint64_t FreeBytes() const;
-  // Fills it up, but for so many.
+  // Fills the disk until only `bytes` are free.
   void LeaveFree(uint64_t bytes);
   // Writes until the file system refuses, even if it reports free space inexactly.
   void Fill();
-  // Takes that back.
+  // Releases the space used by LeaveFree and Fill.
   void Clear();
 
  private:

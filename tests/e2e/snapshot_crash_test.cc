@@ -1,8 +1,7 @@
-// A follower that its leader's log does not reach back to is killed many times while it receives
-// the database, records the snapshot, or builds its store; in other rounds the sender is killed
-// while the follower receives. A restarted follower holds a prefix of the leader's history, it
-// catches up, and then all members hold the same, and none keeps files of transfers or stores that
-// were cut short.
+// Repeatedly kills a follower that needs a snapshot while it receives the database, records the
+// snapshot or builds its store. Other rounds kill the sender during the transfer. A restarted
+// follower must hold a prefix of the leader's history and catch up. All members must then hold the
+// same data, and none may keep files from interrupted transfers or stores.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -24,17 +23,18 @@ namespace kvorum::e2e::snapshot_crash {
 namespace {
 
 const int kKills = Rounds(50);
-const int kSenderKills = Rounds(10);  // on top
+const int kSenderKills = Rounds(10);  // In addition to kKills.
 constexpr int kSenderKillEvery = 6;
 const int kMaxRounds = 3 * (kKills + kSenderKills);
 constexpr int kMinOfAKind = 3;
-// Files that a database is received into.
+// Temporary files that receive a snapshot.
 constexpr char kTransfers[] = "*/member/snap/tmp[0-9]*";
-// Some megabytes: received in several pieces.
+// A few megabytes, so that the transfer has several chunks.
 constexpr uint64_t kKeys = 1000;
 constexpr size_t kValueBytes = 4096;
 constexpr uint64_t kTxnKeys = 100;
-// A follower that misses this many is sent the database: the leader forgets a hundred at a time.
+// A follower that misses this many transactions needs a snapshot. The leader truncates its Raft log
+// 100 entries at a time.
 constexpr int kMissedTxns = 160;
 constexpr int kWriters = 8;
 
@@ -75,7 +75,7 @@ class SnapshotCrashTest : public ::testing::Test {
     }
     return changes;
   }
-  // Without the victim. Puts, and some deletions.
+  // Writes puts and some deletions while the victim is down.
   void WriteMissed() {
     std::vector<std::thread> writers;
     for (int i = 0; i < kWriters; ++i) {
@@ -93,11 +93,11 @@ class SnapshotCrashTest : public ::testing::Test {
     }
   }
 
-  // For half a minute after it has sent a database a leader keeps the whole log: so another one
-  // leads in every round, and has been started since it led last.
+  // A leader keeps its whole Raft log for 30 s after sending a snapshot. Each round therefore uses
+  // a different leader, which has restarted since it last led.
   void ChangeLeader() {
     const size_t former = FindLeader();
-    clients_.erase(former);  // an idle client reads the farewell only after seconds
+    clients_.erase(former);  // An idle client would not read the GOAWAY for seconds.
     cluster_.member(former).Signal(SIGTERM);
     cluster_.member(former).Wait();
     cluster_.StartMember(former, "existing");
@@ -105,7 +105,7 @@ class SnapshotCrashTest : public ::testing::Test {
     leader_ = FindLeader();
   }
 
-  // Where the victim was killed; nothing if it was done before.
+  // Returns the operation before which the victim was killed, or nullopt if it finished first.
   std::optional<std::string> KillReceiver(size_t victim) {
     HaltingDisk* const disks[] = {&transfer_disk_, &record_disk_, &whole_disk_};
     HaltingDisk& disk = *disks[TotalKills() % 3];
@@ -116,7 +116,7 @@ class SnapshotCrashTest : public ::testing::Test {
     process.Wait();
     return halted;
   }
-  // Whether it was sending.
+  // Returns true if the sender was killed during the transfer.
   bool KillSender(size_t victim) {
     StartArmed(victim, &transfer_disk_);
     Process& process = cluster_.member(victim);
@@ -136,7 +136,7 @@ class SnapshotCrashTest : public ::testing::Test {
     armed_.reset();
   }
 
-  // It may have come further than what was there when it was killed, but on the same way.
+  // The victim may have advanced since it was killed, but its history must match the leader's.
   void ExpectPrefix(size_t victim) {
     const auto hash = clients_[victim]->HashKv(0);
     ASSERT_TRUE(hash);
@@ -160,7 +160,7 @@ class SnapshotCrashTest : public ::testing::Test {
     EXPECT_TRUE(Comes([&] { return Leftovers(dir).empty(); }))
         << ::testing::PrintToString(Leftovers(dir));
   }
-  // Keeps the database small. The revisions compared later are above.
+  // Keeps the database small. Later comparisons use only newer revisions.
   void CompactAll() {
     EXPECT_TRUE(clients_[leader_]->Compact(current_ - 1, /*physical=*/false).ok());
     for (auto& [i, client] : clients_) {
@@ -218,7 +218,7 @@ class SnapshotCrashTest : public ::testing::Test {
   std::map<size_t, std::unique_ptr<Client>> clients_;
   size_t leader_ = 0;
   int64_t current_ = 0;
-  std::map<std::string, int> kills_;  // of receivers, by what they were at
+  std::map<std::string, int> kills_;  // Kills of receivers, by phase.
   int sender_kills_ = 0;
 };
 

@@ -1,6 +1,6 @@
-// A follower that is sent the database has room for two copies of it, not for three: it is killed
-// over and over on the way, and ends equal with the others. One without room even for the file
-// lives on, and is sent it again once there is.
+// A follower that receives a snapshot has disk space for two copies of the database, but not three.
+// It is killed repeatedly and must still converge with the other members. A follower without space
+// even for the snapshot file must stay up, and receive the snapshot again once space is free.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -22,7 +22,7 @@ namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
 constexpr uint64_t kCopyBytes = 100 * kMegabyte;
-// Of the raft log. A member that runs has the next one prepared, and keeps room for another.
+// Size of a WAL segment. A running member preallocates the next and reserves space for one more.
 constexpr uint64_t kSegmentBytes = 64'000'000;
 constexpr int kKills = 8;
 

@@ -1,5 +1,5 @@
-// A library to be preloaded into a server: fdatasync of a segment of the raft log returns only
-// while nobody holds the file $STALLED_DISK_FILE locked. So a test can make a real disk stall.
+// An LD_PRELOAD library that simulates a stalled disk: fdatasync of a WAL segment blocks while the
+// file $STALLED_DISK_FILE is locked.
 
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
-// A server as its surroundings start it: beside the one that it replaces, with the limits of a
-// shell, on a disk that a test does not want to wait for.
+// Tests server startup under various conditions: next to the process that it replaces, with a
+// shell's resource limits, and on a slow disk.
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -21,7 +21,7 @@ using ::testing::HasSubstr;
 constexpr char kWaits[] = "data directory is in use by another process";
 constexpr char kReady[] = "ready to serve client requests";
 
-// The command of a server of its own, on `client_port`.
+// Returns the command line of a single-member server on `client_port`.
 std::vector<std::string> ServerOn(const std::string& data_dir, int client_port) {
   const std::string client = "http://127.0.0.1:" + std::to_string(client_port);
   return {ServerBinary(), "--data-dir=" + data_dir, "--listen-client-urls=" + client,
@@ -61,8 +61,8 @@ TEST_F(StartTest, AServerThatWaitsEndsWhenItIsToldTo) {
   EXPECT_EQ(first.Etcdctl({"put", "a", "b"}).exit_code, 0);
 }
 
-// Of two that start on an empty directory one is first, and the other does not take what it finds
-// for a start that was cut short.
+// If two servers start on one empty directory, the second must not mistake the files of the first
+// for an interrupted bootstrap.
 TEST_F(StartTest, TwoThatStartTogetherAreOneAfterTheOther) {
   const int ports[] = {FreePort(), FreePort()};
   Process one(ServerOn(data_, ports[0]), {});
@@ -104,7 +104,7 @@ TEST_F(StartTest, WithoutSyncsADiskThatStallsHoldsNothingUp) {
       << "the kernel still has what a killed process wrote";
 }
 
-// The thread that has read a lone put syncs it, too.
+// The thread that reads a lone put also syncs it inline.
 TEST_F(StartTest, ASyncThatStallsHoldsNoReadUp) {
   const std::string file = dir_.path() + "/stalled";
   const int disk = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);

@@ -1,4 +1,4 @@
-// Traces of calls to a real process, as their collector gets them.
+// Checks the request traces that a collector receives from a real process.
 
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@ std::unique_ptr<etcdserverpb::KV::Stub> Connect(const std::string& endpoint) {
       grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials()));
 }
 
-// Long enough for a machine that is busy; a server that stands still answers never.
+// Sets a deadline that is long enough for a busy host but still detects a hung server.
 void Limit(grpc::ClientContext* context) {
   context->set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
 }
@@ -98,7 +98,7 @@ TEST(TracingTest, ACollectorThatStopsAnsweringHoldsUpNothingAndTakesLittleMemory
   const ScratchDir dir;
   Member member(Traced(dir, collector.address()));
   const auto kv = Connect(member.endpoint());
-  const std::string key(64 << 10, 'k');  // which is in the trace
+  const std::string key(64 << 10, 'k');  // The trace includes the key.
   ASSERT_TRUE(TracedGet(kv.get(), key).ok());
   const size_t spans_of_get = collector.AwaitSpan("etcdserverpb.KV/Range").size();
   const auto dropped = [&member] {

@@ -66,7 +66,7 @@ std::vector<std::string> ReadEnvironmentFile(const std::string& setting) {
 Unit ReadUnit(const std::string& text) {
   Unit unit;
   std::string section;
-  std::string joined;  // a line that ends with a backslash goes on in the next
+  std::string joined;  // Accumulates lines continued with a backslash.
   std::istringstream in(text);
   for (std::string line; std::getline(in, line);) {
     joined += line;

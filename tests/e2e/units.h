@@ -1,7 +1,6 @@
 #pragma once
-// Units of systemd, read and started as systemd would start them, on machines without it: the
-// settings that say what is run, with which environment and where. Settings that confine the
-// process are read and have no effect here.
+// Parses systemd units so that tests can start them on hosts without systemd. The command,
+// environment and working directory are applied. Sandboxing settings are parsed but have no effect.
 
 #include <memory>
 #include <string>
@@ -15,23 +14,23 @@ struct Unit {
   std::string type = "simple";
   std::string working_directory;
   std::vector<std::string> environment;        // NAME=value
-  std::vector<std::string> environment_files;  // a leading '-': may be missing
+  std::vector<std::string> environment_files;  // A leading '-' marks an optional file.
   std::string exec_start;
   std::string restart = "no";
   int limit_nofile = 0;
 };
 
-// Of the [Service] section. Aborts the test's process on a line that is no setting.
+// Parses the [Service] section. Aborts the test process on a line that is not a setting.
 Unit ReadUnit(const std::string& text);
 
-// The environment of the started process, the last setting of a name in force. Aborts the test's
-// process if a file that must be there is missing.
+// Returns the unit's environment, in which the last setting of a name wins. Aborts the test process
+// if a required file is missing.
 std::vector<std::string> EnvironmentOf(const Unit& unit);
 
-// ExecStart's words, $NAME and ${NAME} replaced from `environment`.
+// Returns the words of ExecStart, with $NAME and ${NAME} expanded from `environment`.
 std::vector<std::string> CommandOf(const Unit& unit, const std::vector<std::string>& environment);
 
-// Where a process with Type=notify tells its state.
+// The socket on which a Type=notify service reports its state.
 class NotifySocket {
  public:
   NotifySocket();
@@ -40,7 +39,7 @@ class NotifySocket {
   NotifySocket& operator=(const NotifySocket&) = delete;
 
   std::string path() const { return dir_.path() + "/notify"; }
-  // The next message; empty if none comes before `timeout`.
+  // Returns the next message, or an empty string if `timeout` expires first.
   std::string Wait(std::chrono::seconds timeout = std::chrono::seconds(60));
 
  private:

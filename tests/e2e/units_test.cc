@@ -1,4 +1,4 @@
-// Operators' units, which were written for etcd, and our own start the server as they stand.
+// Checks that units written for etcd, and kvorum's own unit, start the server without changes.
 
 #include "tests/e2e/units.h"
 
@@ -43,13 +43,13 @@ class UnitsTest : public ::testing::Test {
     std::ofstream(Path(name)) << text;
   }
 
-  // As systemd: the binary of the unit is the one under test, %H a name.
+  // Starts the unit as systemd would, with the binary under test and with %H set to a host name.
   void Start(std::string text) {
     ReplaceAll(&text, "%H", "this-host");
     unit_ = ReadUnit(text);
     Launch();
   }
-  // The unit's process, again if it ran before.
+  // Starts or restarts the unit's process.
   void Launch() {
     std::vector<std::string> environment = EnvironmentOf(unit_);
     std::vector<std::string> command = CommandOf(unit_, environment);
@@ -62,7 +62,7 @@ class UnitsTest : public ::testing::Test {
     std::filesystem::create_directories(Path("work"));
     process_ = std::make_unique<Process>(argv, environment);
   }
-  // As the unit says, if whoever runs the test may have so many.
+  // Returns the unit's limit on open files, capped by the test user's limit.
   rlim_t OpenFiles() const {
     rlimit limit = {};
     EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
@@ -134,7 +134,7 @@ TEST_F(UnitsTest, NotifyTypeWithPlainNamesExpandedIntoFlags) {
   EXPECT_EQ(Etcdctl({"get", "a"}), "a\n1\n");
 }
 
-// Our environment file with these of its examples in force.
+// Returns kvorum's environment file with the named example settings enabled.
 std::string EnvironmentFileWith(const std::vector<std::string>& names) {
   std::string variables = ReadFile(KVORUM_SOURCE_DIR "/deploy/systemd/kvorum.env");
   for (const std::string& name : names) {
