@@ -1,5 +1,5 @@
 kvorum_test_program(server_tests)
-# Everything below runs on the fault disk and a clock that stands still, but for the threads test.
+# All of these tests except the threads test run on FaultEnv and a manual clock.
 kvorum_test(server_pieces_test PROGRAM server_tests
   SOURCES
     apply/auth_applier_test.cc
@@ -80,7 +80,7 @@ kvorum_test(restored_directory_test PROGRAM server_tests
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
   DEPS kvorum_server kvorum_utl kvorum_testing)
-# Clusters on a clock of the test's: long in its time, and slow where others keep the machine busy.
+# Cluster tests on a manual clock. They simulate long periods and are slow on a busy host.
 kvorum_test(server_cluster_test PROGRAM server_tests
   SOURCES
     authentication_test.cc
@@ -96,7 +96,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     store_exchange_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600)
-# A hundred rounds of work, power cut and recovery.
+# Runs 100 rounds of load, power cut and recovery.
 kvorum_test(server_crash_test PROGRAM server_tests
   SOURCES
     crash_test.cc
@@ -109,7 +109,7 @@ kvorum_test(server_power_cut_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 900
   LABELS unit crash)
-kvorum_test_program(network_tests)  # those with Asio: http/, tls/, peer/
+kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
 foreach(part auth discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})

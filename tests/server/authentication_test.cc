@@ -1,4 +1,5 @@
-// Users and roles in a cluster, however they came into the log; and downgrades.
+// Tests users and roles in a cluster, for each way that they can enter the Raft log, and
+// downgrades.
 
 #include <gmock/gmock.h>
 #include <google/protobuf/text_format.h>
@@ -45,7 +46,7 @@ class AuthenticationTest : public ::testing::Test {
       ASSERT_EQ(cluster_.Put(leader_, "k" + std::to_string(i % 50), value), Error::kOk);
     }
   }
-  // Appends requests as an etcd that led would have: to all logs, while all members rest.
+  // Appends requests to every member's WAL while all are stopped, as if an etcd leader had done so.
   void CommitAsEtcd(const std::vector<std::string>& requests) {
     cluster_.StepFor(std::chrono::seconds(1));
     for (size_t i = 0; i < 3; ++i) cluster_.Stop(i);
@@ -115,7 +116,7 @@ class AuthenticationTest : public ::testing::Test {
     }
     return true;
   }
-  // As a member that runs etcd passes it on.
+  // Returns a proposal as an etcd member would forward it.
   raft::Message Proposal(const std::vector<std::string>& requests) {
     raft::Message message{.type = raft::MessageType::kProp,
                           .to = cluster_.IdOf(leader_),
@@ -134,13 +135,13 @@ class AuthenticationTest : public ::testing::Test {
 TEST_F(AuthenticationTest, LastsOverARestartUntilRootDisablesIt) {
   EnableAuthentication();
   ASSERT_TRUE(AllAre(true));
-  // A write of nobody.
+  // A write without a user.
   EXPECT_EQ(cluster_.Put(leader_, "a", "1"), Error::kUserEmpty);
   cluster_.Crash(late_);
   ASSERT_OK(cluster_.Open(late_));
   ASSERT_TRUE(cluster_.StepUntil([this] { return cluster_.AllReady(); }));
   ASSERT_TRUE(AllAre(true));
-  cluster_.network.Inject(Proposal({Entry("auth_disable { }")}));  // of nobody
+  cluster_.network.Inject(Proposal({Entry("auth_disable { }")}));  // The entry has no user.
   cluster_.StepFor(std::chrono::seconds(1));
   ASSERT_TRUE(AllAre(true));
   etcdserverpb::InternalRaftRequest disable;
@@ -153,7 +154,7 @@ TEST_F(AuthenticationTest, LastsOverARestartUntilRootDisablesIt) {
   EXPECT_EQ(cluster_.Get(late_, "a"), "1");
 }
 
-// The revocation is a write, too, and says who asks for it.
+// The revocation is also a write, so it must carry a user.
 TEST_F(AuthenticationTest, LeasesWithKeysExpireUnderALeaderOfOurs) {
   TestCall granted;
   auto grant = std::make_unique<etcdserverpb::InternalRaftRequest>();
@@ -174,7 +175,7 @@ TEST_F(AuthenticationTest, LeasesWithKeysExpireUnderALeaderOfOurs) {
 TEST_F(AuthenticationTest, EnabledInAReceivedDatabaseItCountsToo) {
   PutMany("before");
   cluster_.Crash(late_);
-  // As no entry of the log says, but an etcd's database would.
+  // Enables auth without a Raft entry, as a database imported from etcd would.
   cluster_.at(leader_).state().store().Get()->backend().batch().Put(mvcc::Bucket::kAuth,
                                                                     mvcc::kAuthEnabledKey, "\x01");
   PutMany("after");
@@ -193,12 +194,12 @@ TEST_F(AuthenticationTest, ALeaderDoesNotLogWhatNobodyKnows) {
   cluster_.network.Inject(Proposal({unknown}));
   cluster_.StepFor(std::chrono::seconds(1));
   EXPECT_EQ(cluster_.at(leader_).status().raft_index, before);
-  // An entry that came along with it is served.
+  // A valid entry in the same proposal is still applied.
   cluster_.network.Inject(Proposal({unknown, Entry("put { key: 'beside' value: '1' }")}));
   ASSERT_TRUE(cluster_.StepUntil([this] { return cluster_.Get(late_, "beside") == "1"; }));
 }
 
-// Each member knows it, whichever took the login.
+// Every member accepts the token, whichever member handled the login.
 TEST_F(AuthenticationTest, ATokenIsGoodAtEveryMember) {
   EnableAuthentication();
   const std::string prefix = cluster_.at(late_).auth().tokens().NewPrefix();

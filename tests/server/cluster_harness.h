@@ -1,6 +1,6 @@
 #pragma once
-// Several members, each on a disk of its own, on one clock and one network of the test's, all
-// stepped on the test's thread.
+// A simulated cluster. Each member has its own in-memory disk, all share a manual clock and a
+// simulated network, and all are stepped on the test's thread.
 //
 //   ClusterHarness cluster(3);
 //   cluster.OpenAndWaitReady();
@@ -33,17 +33,17 @@ class ClusterHarness {
     for (auto& node : nodes) node->server.reset();
   }
 
-  // ---- Life ----
+  // ---- Lifecycle ----
 
   static std::string NameOf(size_t i) { return "m" + std::to_string(i); }
   static std::string UrlOf(size_t i) { return "http://10.0.0." + std::to_string(i + 1) + ":2380"; }
 
-  // Of all members, before they start.
+  // Changes the configuration of all members. Must be called before they start.
   void Configure(const std::function<void(Config*)>& change) {
     configure_ = change;
     for (auto& node : nodes) change(&node->config);
   }
-  // One more, not started. Returns its number.
+  // Adds a member without starting it, and returns its index.
   size_t AddNode(const std::string& initial_cluster, const std::string& state = "new") {
     const size_t i = nodes.size();
     nodes.push_back(std::make_unique<Node>(clock));
@@ -89,8 +89,8 @@ class ClusterHarness {
     nodes[i]->server.reset();
     nodes[i]->env.PowerOn(options);
   }
-  // The disk under the raft log stands still: what the member writes there ends only after
-  // MendDisk. Its WAL stage makes no step, as if it stood in a system call.
+  // Stalls the member's WAL disk until MendDisk is called. Its WAL stage is not stepped, as if it
+  // were blocked in a system call.
   void StallDisk(size_t i) { nodes[i]->disk_stalls = true; }
   void MendDisk(size_t i) { nodes[i]->disk_stalls = false; }
 
@@ -106,7 +106,7 @@ class ClusterHarness {
     }
     return any;
   }
-  // False if `done` does not come true within about two minutes of the clock.
+  // Steps until `done` returns true. Returns false after about two minutes of simulated time.
   bool StepUntil(const std::function<bool()>& done) {
     for (int i = 0; i < 12000; ++i) {
       while (Step()) {
@@ -117,7 +117,7 @@ class ClusterHarness {
     }
     return false;
   }
-  // Waits for no thread, so it takes no longer on a busy machine.
+  // Steps for `time` of simulated time. It waits for no thread, so host load does not affect it.
   void StepFor(Duration time) {
     for (const TimePoint end = clock.Now() + time; clock.Now() < end;) {
       while (Step()) {
@@ -128,13 +128,13 @@ class ClusterHarness {
     }
   }
 
-  // ---- Calls ----
+  // ---- Requests ----
 
   EtcdServer& at(size_t i) { return *nodes[i]->server; }
   MemberId IdOf(size_t i) { return at(i).member_id(); }
-  // The member that all running, connected ones of its own term would agree on; kNobody if none.
+  // Returns the leader that the running, connected members of its term agree on, or kNobody.
   size_t leader() { return LeaderBut(kNobody); }
-  // The same, looking at all but one.
+  // Like leader(), but ignores the member `other`.
   size_t LeaderBut(size_t other) {
     for (size_t i = 0; i < nodes.size(); ++i) {
       if (nodes[i]->server == nullptr || i == other) continue;
@@ -143,7 +143,7 @@ class ClusterHarness {
     }
     return kNobody;
   }
-  // Ends some time, in a step.
+  // Starts a put, which completes in a later step.
   std::unique_ptr<TestCall> StartPut(size_t i, std::string_view key, std::string_view value) {
     auto call = std::make_unique<TestCall>();
     at(i).Propose(
@@ -156,7 +156,7 @@ class ClusterHarness {
     EXPECT_TRUE(StepUntil([&] { return call->done(); }));
     return call->error;
   }
-  // Linearizable, at one member.
+  // Performs a linearizable read at member i.
   std::optional<std::string> Get(size_t i, std::string_view key) {
     TestWait wait;
     at(i).ReadIndex(TimePoint::max(), &wait);

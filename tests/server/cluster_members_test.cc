@@ -1,4 +1,4 @@
-// Changes of the members of a cluster, and members that come back when they should not.
+// Tests membership changes, and members that return when they should not.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@ using ::testing::HasSubstr;
 using ::testing::MatchesRegex;
 using Kind = MemberChange::Kind;
 
-// ---- Changes of the members ----
+// ---- Membership changes ----
 
 TEST(MemberChangeTest, AChangeWaitsForALeader) {
   ClusterHarness cluster(3);
@@ -51,7 +51,7 @@ TEST(MemberChangeTest, AChangeThatNoLeaderTakesEndsAtItsDeadline) {
   EXPECT_EQ(cluster.Change(0, change), Error::kDeadlineExceeded);
 }
 
-// Raft takes one at a time, and swallows what comes meanwhile.
+// Raft accepts one configuration change at a time, and silently drops any others.
 TEST(MemberChangeTest, ChangesAtTheLeaderWaitForEachOther) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
@@ -78,7 +78,7 @@ class RemovalTest : public ::testing::Test {
  protected:
   void SetUp() override {
     cluster_.OpenAndWaitReady();
-    cluster_.StepFor(2 * kHealthInterval);  // so that all count as healthy
+    cluster_.StepFor(2 * kHealthInterval);  // Lets all members count as healthy.
     for (size_t i = 0; i < 3; ++i) ids_.push_back(cluster_.IdOf(i));
     leader_ = cluster_.leader();
     a_ = (leader_ + 1) % 3;
@@ -91,7 +91,7 @@ class RemovalTest : public ::testing::Test {
     EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.nodes[i]->ended; }));
     cluster_.Stop(i);
   }
-  // The others go on.
+  // Checks that the remaining members continue to serve.
   void ExpectServedBy(size_t i, size_t k) {
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.leader() != kNobody; }));
     EXPECT_EQ(cluster_.Put(i, "after", "1"), Error::kOk);
@@ -145,7 +145,7 @@ TEST_F(RemovalTest, ItsIdNeverComesBack) {
   ExpectServedBy(leader_, b_);
 }
 
-// Of three with one down, another one less would leave no majority that works.
+// With one of three members down, removing a healthy member would lose the quorum.
 TEST_F(RemovalTest, OnlyTheDeadMemberMayGo) {
   cluster_.Crash(a_);
   EXPECT_EQ(Remove(leader_, b_), Error::kUnhealthy);
@@ -164,7 +164,7 @@ TEST_F(RemovalTest, TheLastButOneMayGo) {
   EXPECT_EQ(cluster_.Get(leader_, "alone"), "1");
 }
 
-// Calls that it had begun are not lost on their clients: they are told something.
+// Requests in flight at the removed member must still get a response.
 TEST_F(RemovalTest, CallsAtARemovedMemberEnd) {
   cluster_.network.Cut(ids_[a_]);
   const auto put = cluster_.StartPut(a_, "a", "1");
@@ -211,7 +211,7 @@ TEST_F(AddingTest, OneLearnerAtATime) {
   EXPECT_EQ(Change(Kind::kAddLearner, MemberId(0x1002), ClusterHarness::UrlOf(8)), Error::kOk);
 }
 
-// The second could take the quorum away if neither came up.
+// A second unstarted member could cost the quorum if neither of them started.
 TEST_F(AddingTest, OneThatHasNotStartedBlocksTheNextButOne) {
   EXPECT_EQ(Change(Kind::kAdd, kNew, ClusterHarness::UrlOf(7)), Error::kOk);
   EXPECT_EQ(Change(Kind::kAdd, MemberId(0x1002), ClusterHarness::UrlOf(8)), Error::kOk);
@@ -221,7 +221,7 @@ TEST_F(AddingTest, OneThatHasNotStartedBlocksTheNextButOne) {
   EXPECT_EQ(cluster_.Put(0, "a", "1"), Error::kOk);
 }
 
-// ---- A member whose directory is gone ----
+// ---- A member that lost its data directory ----
 
 class WipedTest : public ::testing::Test {
  protected:
@@ -256,7 +256,7 @@ TEST_F(WipedTest, IsRefusedAsOneThatJoins) {
               HasSubstr("remove it from the cluster and add it again"));
 }
 
-// Nobody was there to tell it, but the leader remembers what the member has acknowledged.
+// No peer responds at startup, but the leader remembers what the member has acknowledged.
 TEST_F(WipedTest, EndsWhenTheLeaderShowsItWhatItLost) {
   cluster_.network.silent = true;
   ASSERT_OK(cluster_.Open(wiped_));

@@ -1,4 +1,4 @@
-// The space quotas of the members of a cluster, which need not be equal.
+// Tests space quotas in a cluster whose members have different quotas.
 
 #include <gtest/gtest.h>
 
@@ -18,7 +18,7 @@ class ClusterQuotaTest : public ::testing::Test {
     low_ = cluster_.IdOf(kLower);
   }
   Error PutAt(size_t i) { return cluster_.Put(i, "k" + std::to_string(puts_++), kValue); }
-  // Clients talk to a member that has space left.
+  // Writes through a member that is still within its quota.
   void PutUntilRefused() {
     Error error = Error::kOk;
     for (int i = 0; i < 200 && error == Error::kOk; ++i) error = PutAt(0);
@@ -58,7 +58,7 @@ TEST_F(ClusterQuotaTest, TheLowestStopsTheWritesOfAllAndOverRestarts) {
   ExpectAllRefuse();
 }
 
-// To disarm makes no space: the alarm is there again with the next write, and that write as well.
+// Disarming frees no space. The next write raises the alarm again, and is still applied.
 TEST_F(ClusterQuotaTest, DisarmedWithoutSpaceItIsRaisedAgain) {
   PutUntilRefused();
   Disarm();

@@ -1,4 +1,4 @@
-// Members of one cluster, in one process, on a network and disks of the test's.
+// Tests a cluster in one process, on a simulated network and simulated disks.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ TEST(ClusterTest, ThreeMembersAgree) {
   }
 }
 
-// Members that start together do not answer each other yet: each waits for each of the others.
+// Members that start together do not respond to each other yet, so each waits for every peer.
 TEST(ClusterTest, AStartWaitsASecondForEachOther) {
   ClusterHarness cluster(9);
   cluster.OpenAndWaitReady();
@@ -50,7 +50,7 @@ TEST(ClusterTest, AnotherLeadsWhenTheLeaderDies) {
   EXPECT_EQ(cluster.Get(old, "a"), "2") << "the old leader catches up";
 }
 
-// Ends the leader's process, as the others see it. Returns how long nobody led.
+// Kills the leader and notifies its peers of the exit. Returns how long the cluster had no leader.
 Duration KillLeader(ClusterHarness& cluster, size_t leader) {
   const MemberId id = cluster.IdOf(leader);
   const TimePoint begin = cluster.clock.Now();
@@ -138,9 +138,9 @@ TEST(ClusterTest, AMinorityNeitherWritesNorReads) {
   EXPECT_EQ(cluster.Get(old, "a"), "kept");
 }
 
-// ---- Errors of calls that got no answer in time ----
+// ---- Errors of requests that time out ----
 
-// Both others take the call, and lose it to a leader that is gone already.
+// Both followers accept the request and forward it to a leader that is already gone.
 TEST(ClusterTest, ATimeoutUnderThePreviousLeaderSaysSo) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
@@ -300,8 +300,8 @@ TEST(ClusterTest, ARenewalWaitsForTheNextLeader) {
   EXPECT_EQ(renew.ttl_seconds, 60);
 }
 
-// A leader whose process was stopped wakes up, finds a lease expired that the next leader renewed,
-// and hears of that leader only then.
+// A paused leader resumes and finds a lease expired that its successor has renewed. Only then does
+// it learn of the new leader.
 TEST(ClusterTest, WhatADeposedLeaderRevokesIsNotPassedOn) {
   constexpr auto kTick = std::chrono::milliseconds(100);
   ClusterHarness cluster(3);
@@ -333,8 +333,7 @@ TEST(ClusterTest, WhatADeposedLeaderRevokesIsNotPassedOn) {
   ASSERT_TRUE(renew.done());
   ASSERT_EQ(renew.ttl_seconds, 20);
 
-  // Half a second after it first looked what has expired, it looks again, and then hears of the
-  // next leader in the same step.
+  // It checks for expired leases again after 500 ms, and learns of the new leader in the same step.
   for (int i = 0; i < 4; ++i) {
     while (cluster.at(old).Step()) {
     }
@@ -380,7 +379,7 @@ TEST(ClusterTest, AMemberThatDivergesIsFoundByItsCompactionHash) {
   compact();
   EXPECT_TRUE(cluster.at(cluster.leader()).Alarms().empty()) << "all are equal";
 
-  // One member has a row that the log knows nothing of.
+  // Gives one member a record that is not in the Raft log.
   const size_t bad = (cluster.leader() + 1) % 3;
   mvcc::WriteTxn txn = cluster.at(bad).state().store()->Begin();
   txn.Put("b", "only here", LeaseId(0));
@@ -400,7 +399,8 @@ class SnapshotTest : public ::testing::Test {
       config->snapshot_catchup_entries = 10;
     });
   }
-  // One follower is down for so many writes that the log does not reach back to it.
+  // One follower misses so many writes that the leader's Raft log no longer has the entries it
+  // needs.
   void LeaveBehind() {
     cluster_.OpenAndWaitReady();
     late_ = (cluster_.leader() + 1) % 3;
@@ -417,7 +417,7 @@ class SnapshotTest : public ::testing::Test {
       EXPECT_EQ(cluster_.HashKv(i), cluster_.HashKv(cluster_.leader())) << "member " << i;
     }
   }
-  // The directories of stores that the late member has.
+  // Returns the store directories of the lagging member.
   std::vector<std::string> Stores() {
     std::vector<std::string> names = *cluster_.nodes[late_]->env.List("/data/member");
     std::erase_if(names, [](const std::string& name) { return !name.starts_with("store-"); });
@@ -490,7 +490,7 @@ TEST_F(SnapshotTest, AFormerStoreGoesWithItsLastReaderAndAlone) {
   cluster_.network.Mend(cluster_.IdOf(late_));
   ASSERT_TRUE(
       cluster_.StepUntil([&] { return cluster_.at(late_).state().store().Get() != reader; }));
-  // As of a further snapshot, which is being installed.
+  // Simulates the directory of a later snapshot that is being installed.
   ASSERT_OK(cluster_.nodes[late_]->env.CreateDirs("/data/member/store-999999"));
   cluster_.StepFor(std::chrono::seconds(2));
   EXPECT_EQ(Stores().size(), 3u) << "it is still read";
@@ -519,8 +519,8 @@ TEST_F(SnapshotTest, AMemberThatJoinsAnOldClusterGetsTheDatabase) {
   EXPECT_EQ(cluster_.at(3).Members().size(), 4u);
 }
 
-// Wherever the power goes while the database arrives and is installed, the next start has the old
-// state or the new one, and catches up.
+// After a power cut at any point of receiving or installing a snapshot, the member restarts with
+// either the old or the new state, and catches up.
 TEST_F(SnapshotTest, PowerCutsDuringTheInstallation) {
   LeaveBehind();
   struct PowerCut {};
@@ -532,7 +532,8 @@ TEST_F(SnapshotTest, PowerCutsDuringTheInstallation) {
     EXPECT_EQ(Stores().size(), 1u) << "after " << cuts << " cuts";
     env.FailFromNthCall(FaultEnv::Op::kAny, calls, absl::InternalError("power cut"));
     try {
-      // Not to be ready is no fault either: only what is to be received may have met the dead disk.
+      // Not becoming ready is acceptable, because the failed disk may have affected only the
+      // transfer.
       if (cluster_.StepUntil([&] { return cluster_.AllReady(); })) break;
     } catch (const PowerCut&) {
     }

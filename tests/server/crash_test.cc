@@ -1,6 +1,6 @@
-// A whole member on a disk that loses what was not synced: whatever moment the power goes, what was
-// acknowledged is there afterwards, and nothing is there by half. The control at the end shows that
-// these checks notice a disk that lies about syncing.
+// Crashes a whole member on a disk that loses unsynced data. After a power cut at any time, every
+// acknowledged write must be present and none may be partial. The control test at the end shows
+// that these checks detect a disk that ignores syncs.
 
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@ namespace {
 
 struct PowerCut {};
 
-// The answers that clients got, which must therefore hold after every crash.
+// The results acknowledged to clients, which must hold after every crash.
 struct Acknowledged {
   struct Write {
     std::vector<std::string> keys;  // all written in one revision
@@ -25,16 +25,16 @@ struct Acknowledged {
     int64_t revision = 0;
   };
   std::vector<Write> writes;
-  std::map<int64_t, bool> leases;  // exists, or was revoked
+  std::map<int64_t, bool> leases;  // True if the lease exists, false if it was revoked.
   int64_t compacted = -1;
 
-  // The last look at the whole history.
+  // The most recent hash of the whole history.
   int64_t hash_revision = 0;
   int64_t hash_compacted = -1;
   uint32_t hash = 0;
 };
 
-// One call under way, and what it will have meant.
+// A request in flight, and its effect if it is acknowledged.
 struct Pending {
   std::unique_ptr<TestCall> call;
   std::vector<std::string> keys;
@@ -52,11 +52,11 @@ class CrashRun {
   }
   ~CrashRun() { SetFatalHandlerForTest({}); }
 
-  // Works for a while and loses power at some point of it.
+  // Generates load and cuts the power at a random point.
   void WorkAndCrash() {
     const bool mid_step = random_->Uniform(2) == 0;
     if (mid_step) {
-      // The disk dies under some call of some stage.
+      // The disk fails during a random operation of any stage.
       member.env.FailFromNthCall(FaultEnv::Op::kAny, 1 + random_->Uniform(150),
                                  absl::InternalError("power cut"));
     }
@@ -68,14 +68,14 @@ class CrashRun {
     member.env.PowerOff();
     member.server.reset();
     pending_.clear();
-    // Whole sectors: the log's reader, like etcd's, takes a sector for the unit of a torn write.
+    // Tears only at sector boundaries, because the WAL reader, like etcd's, assumes atomic sectors.
     member.env.PowerOn(
         {.files = random_->Uniform(2) == 0 ? Unsynced::kLost : Unsynced::kSectorsKept,
          .names = static_cast<Unsynced>(random_->Uniform(2)),
          .seed = random_->Next()});
   }
 
-  // Everything that is wrong now, compared with what was promised.
+  // Returns all violations of the acknowledged results.
   std::vector<std::string> Violations() {
     std::vector<std::string> found;
     CheckWrites(&found);
@@ -126,7 +126,7 @@ class CrashRun {
     p.call = member.Start(MemberHarness::PutRequest(p.keys[0], p.value));
     pending_.push_back(std::move(p));
   }
-  // Two keys that always have the same value: half of it would show.
+  // Writes the same value to two keys, so that a partial transaction is detectable.
   void StartPair() {
     const uint64_t pair = random_->Uniform(kPairs);
     Pending p;
@@ -159,7 +159,7 @@ class CrashRun {
       request.mutable_lease_revoke()->set_id(id);
       p.call = member.Start(std::move(request));
       pending_.push_back(std::move(p));
-      acknowledged.leases.erase(id);  // unknown until it is answered
+      acknowledged.leases.erase(id);  // Its state is unknown until the response arrives.
       return;
     }
   }
@@ -192,7 +192,7 @@ class CrashRun {
       acknowledged.writes.push_back({.keys = p.keys, .value = p.value, .revision = revision});
     }
   }
-  // Only what is committed to the store: what a reader may have seen.
+  // Hashes only the history that is committed to the store, which a reader may have seen.
   void LookAtHistory() {
     if (acknowledged.writes.empty()) return;
     acknowledged.hash_revision = acknowledged.writes.back().revision;
@@ -227,7 +227,7 @@ class CrashRun {
       }
     }
   }
-  // Every revision changed something, and the pairs are equal at each.
+  // Checks that every revision has a change, and that the pairs are equal at each revision.
   void CheckHistory(std::vector<std::string>* found) {
     const int64_t current = store().current_revision().value();
     const int64_t compacted = std::max<int64_t>(store().compacted_revision().value(), 1);
@@ -260,9 +260,11 @@ class CrashRun {
   }
   void CheckHash(std::vector<std::string>* found) {
     if (acknowledged.hash == 0) return;
-    // A compaction that was logged and not yet applied when the power went changes what is hashed.
+    // A compaction that was in the WAL but not yet applied at the power cut changes the hashed
+    // range.
     if (store().compacted_revision().value() != acknowledged.hash_compacted) return;
-    if (acknowledged.hash_revision > store().current_revision().value()) return;  // found above
+    // Already reported above.
+    if (acknowledged.hash_revision > store().current_revision().value()) return;
     ++hashes_compared;
     if (member.HashKv(acknowledged.hash_revision) != acknowledged.hash) {
       found->push_back(StrCat("the history up to ", acknowledged.hash_revision, " has changed"));
@@ -291,7 +293,7 @@ TEST(CrashTest, AcknowledgedWritesSurviveAHundredCrashes) {
     writes += run.acknowledged.writes.size();
     hashes += run.hashes_compared;
   }
-  // The rounds must have been about something.
+  // Checks that the rounds did enough work to be meaningful.
   EXPECT_GT(writes, 1000u);
   EXPECT_GT(hashes, 30);
   RecordProperty("writes", static_cast<int>(writes));
@@ -305,7 +307,7 @@ TEST(CrashTest, ADiskThatLiesAboutSyncingIsNoticed) {
     run.member.env.SetSyncIsNoop(true);
     run.WorkAndCrash();
     run.member.env.SetSyncIsNoop(false);
-    // It may also be refused: files of different age do not belong together.
+    // Startup may also fail, because files from different times are inconsistent.
     if (!run.member.Open().ok()) continue;
     ASSERT_TRUE(run.member.StepUntil([&] { return run.member.server->ready(); }));
     for (const std::string& violation : run.Violations()) {

@@ -21,7 +21,7 @@ using ::testing::Pair;
 
 class MemberMetricsTest : public ::testing::Test {
  protected:
-  // The value of each series, of the member and of the process so far.
+  // Returns the current value of each series of the member and the process.
   std::map<std::string, double> Values() {
     const std::vector<metrics::Collector> collectors = {
         [this](metrics::Samples* samples) { member_.server->CollectMetrics(samples); }};

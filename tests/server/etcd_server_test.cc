@@ -105,8 +105,8 @@ TEST_F(ServerTest, SoleMemberReadsBesideWritesUnlessALearnerHearsOfThem) {
     const auto put = member_.Start(MemberHarness::PutRequest("a", "1"));
     const Index before = member_.server->status().raft_index;
     while (member_.server->status().raft_index == before) {
-      member_.server->StepStage(1);  // the raft loop
-      member_.server->StepStage(2);  // the log
+      member_.server->StepStage(1);  // The Raft loop.
+      member_.server->StepStage(2);  // The WAL stage.
     }
     EXPECT_FALSE(put->done());
     const bool reads = member_.server->ReadIndexNow();
@@ -142,7 +142,8 @@ TEST_F(ServerTest, ReadBeforeThereIsALeaderEndsAtItsDeadline) {
   TestWait read;
   member_.server->ReadIndex(member_.clock.Now() + std::chrono::milliseconds(1), &read);
   member_.clock.Advance(std::chrono::milliseconds(150));
-  member_.server->StepStage(1);  // the raft loop alone: nothing gets durable, nobody is elected
+  // Steps only the Raft loop, so nothing becomes durable and no leader is elected.
+  member_.server->StepStage(1);
   EXPECT_TRUE(read.done());
   EXPECT_EQ(read.error, Error::kDeadlineExceeded);
 }
@@ -191,7 +192,7 @@ TEST_F(ServerTest, QuotaRaisesTheAlarmBeforeTheCallIsAnswered) {
   EXPECT_EQ(member_.server->Alarms()[0].alarm(), etcdserverpb::NOSPACE);
   EXPECT_EQ(member_.server->Alarms()[0].memberid(), member_.server->member_id().value());
   EXPECT_THAT(member_.server->status().errors[0], ::testing::HasSubstr("alarm:NOSPACE"));
-  // Small ones too, until it is taken away.
+  // Small writes are also rejected until the alarm is disarmed.
   EXPECT_EQ(member_.Put("s", "1"), Error::kNoSpace);
 }
 
@@ -200,7 +201,7 @@ TEST_F(ServerTest, QuotaComesBeforeWhatIsWrongWithARequest) {
   member_.OpenAndWaitReady();
   etcdserverpb::InternalRaftRequest put;
   put.mutable_put();
-  etcdserverpb::InternalRaftRequest deletion;  // costs no space
+  etcdserverpb::InternalRaftRequest deletion;  // Needs no space.
   deletion.mutable_delete_range();
   const Index before = member_.server->status().raft_index;
   TestCall call;
@@ -229,7 +230,7 @@ TEST_F(ServerTest, StatusDescribesAlarmsWithoutWhatIsZero) {
               ::testing::ElementsAre("alarm:CORRUPT", "memberID:5 alarm:CORRUPT"));
 }
 
-// Also for revocations of leases, but with the gate not before twice as much waits.
+// Lease revocations are also rejected, but with the feature gate only at twice the backlog.
 TEST_F(ServerTest, OverloadIsRefused) {
   member_.config.priority_request = true;
   member_.OpenAndWaitReady();
@@ -238,7 +239,7 @@ TEST_F(ServerTest, OverloadIsRefused) {
   for (uint64_t i = 0; i < kMaxApplyLag + 10; ++i) {
     calls.push_back(member_.Start(MemberHarness::PutRequest("a", "1")));
   }
-  // Log and raft run, the apply stage does not.
+  // Steps the Raft loop and the WAL stage, but not the apply stage.
   for (int i = 0; i < 10; ++i) {
     member_.server->StepStage(1);
     member_.server->StepStage(2);
@@ -281,14 +282,14 @@ TEST_F(ServerTest, RequestThatIsNotAppliedInTimeGetsATimeout) {
   member_.server->StepStage(1);
   EXPECT_TRUE(call->done());
   EXPECT_EQ(call->error, Error::kTimeout);
-  // It may be applied all the same.
+  // The write may still be applied.
   ASSERT_TRUE(member_.StepUntil([this] { return member_.Value("a").has_value(); }));
 }
 
 TEST_F(ServerTest, ProposalWithoutALeaderEndsAsIfItHadNeverBegun) {
   EXPECT_OK(member_.Open());
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
-  member_.server->StepStage(1);  // nothing gets durable, so nobody is elected
+  member_.server->StepStage(1);  // Nothing becomes durable, so no leader is elected.
   EXPECT_FALSE(call->done());
   member_.clock.Advance(member_.config.request_timeout());
   member_.server->StepStage(1);

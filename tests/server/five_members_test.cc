@@ -1,4 +1,5 @@
-// Five members: two may be lost, three may not; and two that are cut off, the leader among them.
+// Tests a five-member cluster: it tolerates two failures but not three. Also tests a partition that
+// isolates the leader and one follower.
 
 #include <gtest/gtest.h>
 
@@ -27,7 +28,7 @@ class FiveMembersTest : public ::testing::Test {
         TimePoint::max(), call.get());
     return call;
   }
-  // `count` members that run, the leader last.
+  // Returns `count` running members. If the leader is included, it comes last.
   std::vector<size_t> Some(size_t count, bool with_leader) {
     const size_t leader = cluster_.leader();
     std::vector<size_t> some;
@@ -37,7 +38,7 @@ class FiveMembersTest : public ::testing::Test {
     if (with_leader) some.push_back(leader);
     return some;
   }
-  // The one that these agree on.
+  // Returns the leader that `members` agree on.
   size_t LeaderAmong(const std::set<size_t>& members) {
     for (const size_t i : members) {
       bool agreed = true;
@@ -52,7 +53,7 @@ class FiveMembersTest : public ::testing::Test {
     for (const size_t i : members) ASSERT_OK(cluster_.Open(i));
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
   }
-  // All have what was acknowledged, and the same history.
+  // Checks that all members have every acknowledged write and the same history.
   void ExpectWhole() {
     for (size_t i = 0; i < kMembers; ++i) {
       for (const auto& [key, value] : acknowledged_) {
@@ -106,7 +107,7 @@ TEST_F(FiveMembersTest, AllDownAndUpAgain) {
 
 class CutOffLeaderTest : public FiveMembersTest {
  protected:
-  // The leader and one follower on one side, the other three on the other.
+  // Partitions the leader and one follower from the other three members.
   void Split() {
     Put(0, "before", "1");
     old_ = cluster_.leader();
@@ -144,7 +145,7 @@ TEST_F(CutOffLeaderTest, TheMajorityElectsAnotherAndLosesNothing) {
   ExpectWhole();
 }
 
-// The writes that waited are in the old leader's log; nobody else was elected meanwhile.
+// The pending writes are in the old leader's Raft log, and no other leader was elected meanwhile.
 TEST_F(CutOffLeaderTest, AShortCutEndsWithTheWritesCommitted) {
   Split();
   const auto waiting = StartPut(old_, "waited", "1");
@@ -157,8 +158,8 @@ TEST_F(CutOffLeaderTest, AShortCutEndsWithTheWritesCommitted) {
   ExpectWhole();
 }
 
-// Cuts of all lengths, each with writes on both sides: what was acknowledged stays, and what was
-// not is everywhere or nowhere.
+// Runs partitions of various lengths with writes on both sides. Acknowledged writes must persist,
+// and every other write must be on all members or on none.
 TEST_F(CutOffLeaderTest, NothingAcknowledgedIsEverLost) {
   std::map<std::string, std::string> refused;
   for (int round = 0; round < 8; ++round) {

@@ -1,4 +1,4 @@
-// The log that a member keeps in memory and on disk, as its followers and its next start see it.
+// Tests the Raft log in memory and in the WAL, as lagging followers and restarts use it.
 
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@ size_t CountFiles(Env& env, const std::string& dir, std::string_view suffix) {
       names.begin(), names.end(), [&](const std::string& n) { return n.ends_with(suffix); }));
 }
 
-// Follower `late_` misses `count` large writes while hardly any of them stay in memory.
+// Follower `late_` misses `count` large writes, of which few stay in the leader's memory.
 class LogCatchUpTest : public ::testing::Test {
  protected:
   void Start(uint64_t catchup_entries) {
@@ -33,7 +33,7 @@ class LogCatchUpTest : public ::testing::Test {
     ASSERT_TRUE(cluster_.StepUntil([&] { return CaughtUp(); }));
     store_ = cluster_.at(late_).state().store().Get();
   }
-  // Released segments are gone.
+  // Waits until released WAL segments are purged.
   void WaitForPurge() { cluster_.StepFor(std::chrono::seconds(70)); }
   void Miss(int count) {
     cluster_.network.Cut(cluster_.IdOf(late_));
@@ -95,7 +95,7 @@ TEST_F(LogCatchUpTest, WithFrequentSnapshotsTheLogIsShort) {
   EXPECT_TRUE(GotTheDatabase());
 }
 
-// Also shows that the log was not in memory.
+// This also shows that the entries were not in memory.
 TEST_F(LogCatchUpTest, IfTheLogCannotBeReadTheDatabaseIsSent) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
@@ -140,7 +140,7 @@ TEST_F(LogCatchUpTest, AfterARestartOneThatCannotReadItSendsTheDatabase) {
   EXPECT_TRUE(GotTheDatabase());
 }
 
-// The leader is killed while it feeds one that is far behind; the next one goes on.
+// The leader is killed while it catches up a lagging follower, and the next leader continues.
 TEST_F(LogCatchUpTest, TheNextLeaderFeedsItToo) {
   Start(/*catchup_entries=*/1000);
   Miss(200);

@@ -1,10 +1,10 @@
 #pragma once
-// A whole member on a disk and a clock of the test's, stepped on the test's thread.
+// A whole member on an in-memory disk and a manual clock, stepped on the test's thread.
 //
 //   MemberHarness member;
 //   member.OpenAndWaitReady();
 //   EXPECT_EQ(member.Put("a", "1"), Error::kOk);
-//   member.Crash({.seed = 3});           // everything not synced is gone
+//   member.Crash({.seed = 3});           // loses all unsynced data
 //   member.OpenAndWaitReady();
 
 #include <gtest/gtest.h>
@@ -26,7 +26,8 @@
 
 namespace kvorum::server {
 
-// A waiter that notes that it was resumed. Stays with the test until then or until it is abandoned.
+// A waiter that records whether it was resumed. The test must keep it alive until it is resumed or
+// abandoned.
 class TestCall : public ProposalWaiter, private Resumer {
  public:
   TestCall() : ProposalWaiter(static_cast<Resumer&>(*this)) {}
@@ -75,7 +76,7 @@ class MemberHarness {
  public:
   MemberHarness() : env(clock) { config.data_dir = "/data"; }
 
-  // ---- Life ----
+  // ---- Lifecycle ----
 
   Status Open() {
     uint64_t seed = ++opened_;
@@ -94,7 +95,7 @@ class MemberHarness {
     server->Stop();
     server.reset();
   }
-  // The plug is pulled between two steps.
+  // Simulates a power cut between two steps.
   void Crash(const CrashOptions& options = {}) {
     env.PowerOff();
     server.reset();
@@ -103,23 +104,23 @@ class MemberHarness {
 
   // ---- Time ----
 
-  // Everything that can happen without time passing.
+  // Steps until no progress is possible without advancing the clock.
   void StepUntilIdle() {
     while (server->Step()) {
     }
   }
-  // Steps, and moves the clock when nothing else happens; false if `done` never comes true.
+  // Steps until `done` returns true, advancing the clock when idle. Returns false if it never does.
   bool StepUntil(const std::function<bool()>& done) {
     for (int i = 0; i < 20000; ++i) {
       StepUntilIdle();
       if (done()) return true;
       clock.Advance(std::chrono::milliseconds(5));
-      std::this_thread::yield();  // to threads of the store
+      std::this_thread::yield();  // Lets the store's threads run.
     }
     return false;
   }
 
-  // ---- Calls ----
+  // ---- Requests ----
 
   std::unique_ptr<TestCall> Start(etcdserverpb::InternalRaftRequest request) {
     auto call = std::make_unique<TestCall>();
@@ -179,7 +180,7 @@ class MemberHarness {
     FillRangeResponse(result, &response);
     return response;
   }
-  // The value of a key, nothing if it does not exist.
+  // Returns the value of a key, or nullopt if the key does not exist.
   std::optional<std::string> Value(std::string_view key) {
     const auto response = Get(key);
     if (response.kvs().empty()) return std::nullopt;
@@ -194,7 +195,7 @@ class MemberHarness {
   ManualClock clock;
   FaultEnv env;
   Config config;
-  // Of a process that has as much as the test says.
+  // The simulated resident set size that `memory` observes.
   int64_t resident_bytes = 0;
   MemoryLimit memory{1000, &clock, [this] { return resident_bytes; }};
   std::unique_ptr<EtcdServer> server;

@@ -1,5 +1,5 @@
 #pragma once
-// The member that a test is about.
+// The ID of the member under test.
 
 #include "base/types.h"
 

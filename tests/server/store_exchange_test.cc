@@ -1,5 +1,5 @@
-// A follower is sent a database on a disk that has room for two copies of its state, not for three:
-// the old store and the file, then the file and the new store.
+// A follower receives a snapshot on a disk with space for two copies of its state, but not three:
+// first the old store and the snapshot file, then the file and the new store.
 #include "server/store_exchange.h"
 
 #include <gmock/gmock.h>
@@ -25,10 +25,10 @@ class StoreExchangeTest : public ::testing::Test {
   static constexpr size_t kKeys = 60;
   static constexpr size_t kValueBytes = 50'000;
   static constexpr uint64_t kCopyBytes = kKeys * kValueBytes;
-  // Everything beside the copies: the log, files of the store that are not written out yet.
+  // Space for everything besides the copies: the WAL and store files that are not yet flushed.
   static constexpr uint64_t kSlackBytes = kCopyBytes / 2;
 
-  // One follower misses so much that it has to be sent the database.
+  // One follower misses so many writes that it needs a snapshot.
   void SetUp() override {
     cluster_.Configure([](Config* config) {
       config->snapshot_count = 50;
@@ -49,7 +49,7 @@ class StoreExchangeTest : public ::testing::Test {
   }
   void PutCopy(const std::string& prefix) {
     for (size_t i = 0; i < kKeys; ++i) {
-      std::string value(kValueBytes, '\0');  // of a kind that no compression makes small
+      std::string value(kValueBytes, '\0');  // Filled with incompressible bytes.
       for (char& c : value) c = static_cast<char>(random_->Uniform(256));
       ASSERT_EQ(Put(prefix + std::to_string(i), value), Error::kOk);
     }
@@ -68,7 +68,7 @@ class StoreExchangeTest : public ::testing::Test {
     EXPECT_THAT(Names("/data/member/snap", ".db"), IsEmpty());
     EXPECT_EQ(Names("/data/member", "").size(), 4u) << "STORE, one store, snap and wal";
   }
-  // Of files with that end.
+  // Returns the names of the files in `dir` with the suffix `end`.
   std::vector<std::string> Names(const std::string& dir, std::string_view end) {
     std::vector<std::string> names = *env().List(dir);
     std::erase_if(names, [&](const std::string& name) { return !name.ends_with(end); });
@@ -125,7 +125,7 @@ TEST_F(StoreExchangeTest, SnapshotWithAnUndecodableRecordIsRejectedAndTheFollowe
   ExpectEqual();
 }
 
-// Those who read keep the old store, and its room; who comes later is told to come again.
+// Existing readers keep the old store and its disk space. New readers are told to retry.
 TEST_F(StoreExchangeTest, ReadersOfTheOldStoreAreWaitedFor) {
   LimitDisk(kCopyBytes + kSlackBytes);
   ASSERT_OK(cluster_.Open(late_));
@@ -188,7 +188,7 @@ TEST_F(StoreExchangeTest, APowerCutAtAnyPointOfItCostsNoMoreRoom) {
   ExpectEqual();
 }
 
-// The log counts with the database, and others have taken the room meanwhile.
+// The WAL already depends on the snapshot, but other programs have used up the disk space.
 TEST_F(StoreExchangeTest, AStartWithoutRoomSaysSoAndLosesNothing) {
   struct Ended {};
   SetFatalHandlerForTest([](std::string_view) { throw Ended(); });
@@ -202,7 +202,7 @@ TEST_F(StoreExchangeTest, AStartWithoutRoomSaysSoAndLosesNothing) {
   cluster_.Crash(late_);
   ASSERT_THAT(Names("/data/member/snap", ".snap.db"), ::testing::SizeIs(1));
 
-  // The old store goes first, but is half as large.
+  // The old store is deleted first, but frees only half of the space needed.
   ASSERT_OK(env().WriteFile("/others", std::string(2 * kCopyBytes, 'x')));
   env().SetDiskBytes(env().UsedBytes());
   for (int i = 0; i < 3; ++i) {

@@ -1,7 +1,7 @@
 #pragma once
-// A network of the test's for members in one process: messages wait until the test delivers them,
-// in the order sent; members can be cut off, alone or some together, and mended. Questions are
-// answered at the next delivery.
+// A simulated network for members in one process. Messages are queued until the test delivers them,
+// in the order sent. Members can be partitioned, alone or in groups, and reconnected. Peer requests
+// get their responses at the next delivery.
 
 #include <algorithm>
 #include <deque>
@@ -21,33 +21,33 @@ class TestNetwork {
  public:
   explicit TestNetwork(const Clock& clock) : clock_(clock) {}
 
-  // The member that is reached at `urls`.
+  // Returns the peer transport for the member that listens at `urls`.
   std::unique_ptr<Peers> NewPeers(std::vector<std::string> urls) {
     return std::make_unique<Link>(this, std::move(urls));
   }
-  // Everything sent so far; false if there was nothing.
+  // Delivers everything sent so far. Returns false if nothing was queued.
   bool Deliver() {
     const std::deque<std::function<void()>> now = std::exchange(queue_, {});
     for (const auto& work : now) work();
     return !now.empty();
   }
-  // As if its sender, which need not run, had sent it.
+  // Delivers `message` as if its sender had sent it. The sender need not be running.
   void Inject(const raft::Message& message) { links_.at(message.to)->handler_->Receive(message); }
-  // The longest that a member would have waited for one URL that does not say who the members are.
+  // Returns the longest time that a member would have waited for the member list from one URL.
   Duration longest_wait() const { return longest_wait_; }
-  // Nobody answers a member that starts.
+  // If true, requests from a starting member get no response.
   bool silent = false;
-  // Sees each message that is sent; true: it gets lost.
+  // Called for each message sent. Returning true drops the message.
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
-  // Member `at` sees that the process of another has ended.
+  // Notifies member `at` that the process of member `ended` has exited.
   void TellEnded(MemberId at, MemberId ended) { links_.at(at)->handler_->OnProcessEnded(ended); }
   void Cut(MemberId id) { cut_.insert(id); }
   void Mend(MemberId id) {
     cut_.erase(id);
     up_since_[id] = clock_.Now();
   }
-  // These reach each other, and so do the others; no message goes between the two sides. Replaces
-  // an earlier split; of nobody: mends it.
+  // Partitions `side` from all other members, replacing any earlier partition. An empty set heals
+  // the partition.
   void Split(std::set<MemberId> side) {
     side_ = std::move(side);
     for (auto& [id, since] : up_since_) since = clock_.Now();
@@ -109,7 +109,7 @@ class TestNetwork {
           const auto to = network.links_.find(message.to);
           const bool lost = to == network.links_.end() || network.Lost(from, message.to);
           if (!lost && to->second->handler_->IsRemoved(from)) {
-            // As a member over HTTP learns it from its peers.
+            // Notifies the member of its removal, as its peers would over HTTP.
             if (network.links_.contains(from)) {
               network.links_[from]->handler_->OnRemovedFromCluster();
             }
@@ -203,7 +203,7 @@ class TestNetwork {
     return cut_.contains(from) || cut_.contains(to) || side_.contains(from) != side_.contains(to);
   }
 
-  // False if it did not arrive.
+  // Transfers a snapshot. Returns false if it did not arrive.
   bool Carry(MemberId from, const raft::Message& message, peer::SnapshotSource& source) {
     const auto to = links_.find(message.to);
     if (to == links_.end() || Lost(from, message.to)) return false;
@@ -220,11 +220,11 @@ class TestNetwork {
 
   const Clock& clock_;
   Duration longest_wait_ = Duration::zero();
-  std::map<MemberId, Link*> links_;  // of members that run
+  std::map<MemberId, Link*> links_;  // The links of running members.
   std::set<MemberId> cut_;
   std::set<MemberId> side_;
   std::deque<std::function<void()>> queue_;
-  std::map<MemberId, TimePoint> up_since_;  // its start, or the last time it was mended
+  std::map<MemberId, TimePoint> up_since_;  // When the member started or last reconnected.
 };
 
 }  // namespace kvorum::server

@@ -1,4 +1,4 @@
-// The member as production runs it: its own threads, a real disk, the machine's clock.
+// Tests a member as it runs in production, with its own threads, a real disk and the system clock.
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
@@ -117,7 +117,7 @@ TEST_F(ThreadsTest, ConcurrentWritersAndReaders) {
   EXPECT_EQ(Count(*server), kThreads * kPuts);
 }
 
-// Not each of them: a tick or a snapshot may come between.
+// This does not hold for every put, because a tick or a snapshot may intervene.
 TEST_F(ThreadsTest, ALonePutIsLoggedAppliedAndAnsweredByTheThreadThatProposedIt) {
   auto server = Open();
   int by_this_thread = 0;
