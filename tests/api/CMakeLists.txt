@@ -1,13 +1,13 @@
 set(test_headers grpc_headers)
 
-# The fakes are compiled once; the generated client stubs are the slow part of every test here.
+# The fakes are compiled once, because the generated client stubs dominate the build time here.
 kvorum_library(kvorum_api_testing
   SOURCES
     fake_server.cc
     fake_watchable_store.cc
   DEPS kvorum_api kvorum_proto_grpc)
 
-# A program of its own: it replaces operator new.
+# This test is a separate program because it replaces operator new.
 kvorum_test(api_validate_test
   SOURCES downgrade_target_test.cc errors_test.cc validate_test.cc
   DEPS kvorum_api)

@@ -28,7 +28,7 @@ using ::testing::EndsWith;
 constexpr char kNoUser[] = "etcdserver: user name is empty";
 constexpr char kDenied[] = "etcdserver: permission denied";
 constexpr char kWrongPassword[] = "etcdserver: authentication failed, invalid user ID or password";
-constexpr char kHashOfPw[] =  // of "pw", at the least cost
+constexpr char kHashOfPw[] =  // The hash of "pw" at the minimum bcrypt cost.
     "JDJhJDA0JFhhampRdk5odnZSdDVHU2VGazF4RmVNVFpuYjNlQTlvOHlKTEgwNzJlcEhWamxsUmt4YXlD";
 
 template <typename Message>
@@ -38,7 +38,8 @@ Message Make(const std::string& text) {
   return message;
 }
 
-// Users root, reader, who may read "a" and below "dir/", and certified, who has no password.
+// Has three users: root; reader, who may read "a" and the prefix "dir/"; and certified, who has no
+// password.
 class AuthServiceTest : public FrontEndTest {
  protected:
   void SetUp() override {
@@ -113,7 +114,7 @@ class AuthServiceTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-// By these very words clients know that they need no token.
+// Clients match this exact text to learn that they need no token.
 TEST_F(AuthServiceTest, LoginIsToldThatNoneIsNeeded) {
   EXPECT_STATUS(LogIn("postgres", "secret"), StatusCode::FAILED_PRECONDITION,
                 "etcdserver: authentication is not enabled");
@@ -135,7 +136,7 @@ TEST_F(AuthServiceTest, OnlyTheRightPasswordGivesAToken) {
   }
 }
 
-// Each attempt of a guesser begins some time after the one before has failed.
+// Each attempt of a password guesser is delayed after its previous failure.
 TEST_F(AuthServiceTest, GuessesAreSlowedDownAndOthersAreNot) {
   Enable();
   for (uint64_t i = 0; i < server::LoginLimiter::kFreeFailures; ++i) LogIn("root", "guess");

@@ -19,7 +19,7 @@ using grpc::StatusCode;
 using server::Error;
 
 constexpr char kBusyText[] = "etcdserver: too many requests";
-constexpr uint64_t kHugeBytes = uint64_t{1} << 40;  // more than a test can have sent
+constexpr uint64_t kHugeBytes = uint64_t{1} << 40;  // More than a test can transfer.
 
 TEST(SnapshotPatienceTest, HundredMebibytesASecondAndHalfAMinuteAtLeast) {
   EXPECT_EQ(SnapshotPatience(0), std::chrono::seconds(30));
@@ -135,7 +135,7 @@ TEST_F(BackupStreamTest, ClientsPaceTheReadingAndTakeItWithThemWhenTheyGo) {
 }
 
 TEST_F(BackupStreamTest, GoneClientsEndThePlanning) {
-  server_.database_plan_steps = 0;  // never done
+  server_.database_plan_steps = 0;  // Planning never finishes.
   grpc::ClientContext context;
   const auto stream = Open(&context);
   server_.AwaitExports(1);

@@ -1,5 +1,4 @@
-// Calls whose deadline passes, with clients that do not look at it and leave it to the server to
-// notice.
+// Tests RPCs whose deadline expires, with clients that leave it to the server to enforce it.
 
 #include <grpcpp/generic/generic_stub.h>
 #include <gtest/gtest.h>
@@ -41,7 +40,7 @@ class DeadlineTest : public FrontEndTest {
   grpc::ClientContext context_;
 };
 
-// A call of which nothing is read before the test says so.
+// An RPC whose response is not read until the test requests it.
 class SlowReader {
  public:
   SlowReader(const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context,
@@ -62,7 +61,7 @@ class SlowReader {
     call_->WriteLast(grpc::ByteBuffer(&bytes, 1), grpc::WriteOptions(), this);
     EXPECT_TRUE(Next());
   }
-  // Blocks that long; no operation is under way, so nothing comes.
+  // Blocks for `duration`. No operation is pending, so no event arrives.
   void Rest(Duration duration) {
     void* tag = nullptr;
     bool ok = false;
@@ -93,10 +92,10 @@ class SlowReader {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
 };
 
-// The status of a call ended in the middle of its message is an error to etcd's clients, another
-// than that of a deadline.
+// If an RPC ends in the middle of a message, etcd's clients report a different error than a
+// deadline.
 TEST_F(DeadlineTest, AMessageOnItsWayIsNotCutOff) {
-  constexpr int kRows = 24;  // of a MiB: more than the client's window takes
+  constexpr int kRows = 24;  // 1 MiB each, which exceeds the client's window.
   const auto kv = etcdserverpb::KV::NewStub(NewChannel());
   for (int i = 0; i < kRows; ++i) {
     etcdserverpb::PutRequest put;

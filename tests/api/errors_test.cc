@@ -38,7 +38,7 @@ TEST(ErrorsTest, CodeAndTextAreEtcds) {
   }
 }
 
-// The original hands these out without a status of their own; clients know them by their text.
+// etcd returns these errors without a specific status code, and clients match on their text.
 TEST(ErrorsTest, SomeTravelAsUnknown) {
   for (const Error error : {Error::kTooManyRequests, Error::kMemberNotEnoughStarted,
                             Error::kNotPrimaryLessor, Error::kProposalDropped}) {

@@ -1,10 +1,9 @@
 #pragma once
-// A server::Server without log and disk, for tests of the front end: a map of keys, what a test
-// told it to answer, and calls held back until a test lets them go.
+// A server::Server without a WAL or a disk, for tests of the front end. It has a map of keys,
+// returns the results that a test configures, and can hold requests until the test releases them.
 //
-// Threads: methods of Server are called by the front end; the setters by the test, before or
-// between calls. Waiters are resumed inside the call, or by Release on the test's thread in one
-// batch.
+// The front end calls the Server methods. The test calls the setters, before or between requests.
+// Waiters are resumed inline, or in one batch by Release on the test's thread.
 
 #include <absl/synchronization/mutex.h>
 
@@ -27,8 +26,7 @@ class FakeServer final : public server::Server {
  public:
   FakeServer();
 
-  // -- what a test sets
-  // ----------------------------------------------------------------------------
+  // -- Test controls --
   std::atomic<server::Error> propose_error{server::Error::kOk};
   std::atomic<server::Error> read_error{server::Error::kOk};
   std::atomic<server::Error> change_error{server::Error::kOk};
@@ -39,21 +37,22 @@ class FakeServer final : public server::Server {
   std::atomic<bool> read_index_now{true};
   std::atomic<bool> wants_pool{false};
   std::atomic<bool> pool_full{false};
-  // After this many ranges, those of a given revision are compacted. 0: never.
+  // After this many range reads, reads at an explicit revision fail as compacted. 0 disables this.
   std::atomic<int> compacted_after{0};
   // The number of previous key-values in the response to a delete.
   std::atomic<int> deleted_prev_kvs{0};
   // Malformed requests get kNoSpace instead of their own error; others get propose_error.
   std::atomic<bool> no_space{false};
-  // Proposals, read indexes and waits for compaction stay until Release.
+  // If true, proposals, read index requests and compaction waits are held until Release.
   std::atomic<bool> hold{false};
-  // The file of a Snapshot: 'd' so many times, sized in so many steps and not readable beyond
-  // `readable_bytes`; then the bytes that all exports together have read.
+  // The snapshot file consists of `database_bytes` times 'd'. Its size is computed in
+  // `database_plan_steps` steps, and reads beyond `readable_bytes` fail. The counter that follows
+  // totals the bytes read by all exports.
   std::atomic<uint64_t> database_bytes{0};
   std::atomic<int> database_plan_steps{1};
   std::atomic<uint64_t> readable_bytes{UINT64_MAX};
   std::atomic<uint64_t> database_read_bytes{0};
-  // Blocks until so many exports exist.
+  // Blocks until `count` exports exist.
   void AwaitExports(int count);
   server::Config settings;
   std::vector<server::MemberInfo> members;
@@ -64,19 +63,18 @@ class FakeServer final : public server::Server {
   server::Lessor leases{&SystemClock(), {}};
   std::string downgrade_target;
 
-  // Blocks until `count` calls are held, or no more than that.
+  // These block until `count` requests are held, or at most `count`, respectively.
   void AwaitHeld(size_t count);
   void AwaitHeldAtMost(size_t count);
   // Resumes all held calls with `error`, in one batch.
   void Release(server::Error error = server::Error::kOk);
   // The proposals seen so far, in order.
   std::vector<etcdserverpb::InternalRaftRequest> proposals();
-  // The ranges read so far, pieces of lists each for itself.
+  // Returns the range reads so far. Each chunk of a large range read is listed separately.
   std::vector<etcdserverpb::RangeRequest> ranges();
   int64_t pool_runs() const { return pool_runs_; }
 
-  // -- server::Server
-  // ------------------------------------------------------------------------------
+  // -- server::Server --
   void Start() override {}
   bool WaitReady() override { return true; }
   void Stop() override { Release(server::Error::kStopped); }
@@ -110,7 +108,7 @@ class FakeServer final : public server::Server {
   std::unique_ptr<server::DatabaseExport> NewDatabaseExport() override;
   void Defragment(server::Waiter* waiter) override { HoldOrResume(waiter); }
   bool AbandonDefragment(server::Waiter* waiter) override { return Abandon(waiter); }
-  // To member 7 alone, which is this one.
+  // Accepts only member 7, which is this member, as the target.
   void MoveLeader(MemberId target, TimePoint deadline, server::Waiter* waiter) override;
   bool AbandonMoveLeader(server::Waiter* waiter) override { return Abandon(waiter); }
   bool RunOnReadPool(std::function<void()> work) override;

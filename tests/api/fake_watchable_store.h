@@ -1,6 +1,6 @@
 #pragma once
-// A watch stage that does what the test says: creates and cancels are answered at once, responses
-// are pushed by Send.
+// A fake watch stage. It acknowledges creates and cancels immediately, and the test pushes other
+// responses with Send.
 
 #include <absl/synchronization/mutex.h>
 
@@ -17,19 +17,18 @@ namespace kvorum::api {
 
 class FakeWatchableStore final : public mvcc::WatchableStore {
  public:
-  // Requests are not answered any more, as after the stage's end.
+  // If true, requests get no response, as if the stage had stopped.
   std::atomic<bool> mute{false};
 
-  // Pushes into the only stream; its sink's verdict.
+  // Sends `response` on the only stream, and returns whether its sink accepted it.
   bool Send(mvcc::WatchResponse response);
-  // Blocks until that many streams are open.
+  // Blocks until `count` streams are open.
   void AwaitStreams(size_t count);
   // Blocks until OnRoom was called.
   void AwaitRoom();
   std::vector<mvcc::WatchCreate> creates();
 
-  // -- mvcc::WatchableStore
-  // ------------------------------------------------------------------------
+  // -- mvcc::WatchableStore --
   std::unique_ptr<mvcc::WatchStream> NewStream(mvcc::WatchSink* sink) override;
   void Attach(std::shared_ptr<const mvcc::WatchSource>) override {}
   void Publish(mvcc::EventBatch) override {}

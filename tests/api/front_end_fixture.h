@@ -1,5 +1,5 @@
 #pragma once
-// A front end on a loopback port before a FakeServer, and clients of it.
+// A fixture that runs the front end on a loopback port over a FakeServer, and creates clients.
 
 #include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
@@ -31,7 +31,7 @@ class FrontEndTest : public testing::Test {
   }
 
   std::string address() const { return front_end_->addresses().front(); }
-  // A connection of its own.
+  // Returns a channel with its own connection.
   std::shared_ptr<grpc::Channel> NewChannel() const {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -39,7 +39,7 @@ class FrontEndTest : public testing::Test {
     return grpc::CreateCustomChannel(address(), grpc::InsecureChannelCredentials(), arguments);
   }
 
-  FrontEndOptions options_;  // for StartFrontEnd, which sets the URL
+  FrontEndOptions options_;  // Used by StartFrontEnd, which sets the URL.
   FakeServer server_;
   std::unique_ptr<FrontEnd> front_end_;
 };

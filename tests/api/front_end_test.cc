@@ -57,7 +57,7 @@ class ClientSocket {
               static_cast<ssize_t>(bytes.size()));
   }
   void HalfClose() { shutdown(fd_, SHUT_WR); }
-  // Everything until the other side closes.
+  // Reads until the peer closes the connection.
   std::string ReadAll() {
     std::string all;
     char bytes[4096];
@@ -136,7 +136,7 @@ TEST_F(FrontEndSocketTest, HealthByState) {
   EXPECT_EQ(Body(Http("GET /health?exclude=NOSPACE")), R"({"health":"true","reason":""})");
 }
 
-// Also where a client's read would not have to wait.
+// The health check waits even where a client's read would not.
 TEST_F(FrontEndSocketTest, HealthWaitsForItsRead) {
   server_.hold = true;
   std::thread releaser([this] {
@@ -204,7 +204,7 @@ TEST_F(FrontEndSocketTest, GarbageClosesOnlyItsConnection) {
   ExpectServing();
 }
 
-// No client library of gRPC's sends these bytes.
+// No gRPC client library sends these bytes.
 TEST_F(FrontEndSocketTest, ClientVersionThatIsNoTextIsRefused) {
   RawClient socket = RawClient::Connect(address());
   Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
@@ -260,7 +260,7 @@ TEST_F(FrontEndSocketTest, RunningCallsFinishWithinTheGrace) {
   EXPECT_TRUE(status.ok()) << status.error_message();
 }
 
-// Shutdown under load: every call ends one way or another, nothing aborts.
+// On shutdown under load, every RPC must complete or fail, and the process must not abort.
 TEST(FrontEndShutdownTest, UnderLoad) {
   for (int round = 0; round < 5; ++round) {
     FakeServer server;

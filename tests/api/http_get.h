@@ -1,5 +1,5 @@
 #pragma once
-// One GET on a connection of its own, as bytes.
+// Sends one HTTP GET on a new connection and returns the raw response.
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 
 namespace kvorum::api {
 
-// `address`: "127.0.0.1:port". Everything the server sends until it closes.
+// Returns everything that the server at `address` ("127.0.0.1:port") sends until it closes.
 inline std::string HttpGet(const std::string& address, const std::string& path) {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const size_t colon = address.rfind(':');

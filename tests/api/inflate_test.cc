@@ -103,7 +103,7 @@ class CompressedMessageTest : public FrontEndTest {
     context.set_compression_algorithm(algorithm);
     return kv->Put(&context, request, &response);
   }
-  // The answer to a put whose message is flagged as compressed.
+  // Returns the response to a put whose message is flagged as compressed.
   std::string AnswerTo(const std::string& encoding, const std::string& message) {
     RawClient socket = RawClient::Connect(address());
     Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
@@ -153,7 +153,7 @@ TEST_F(CompressedMessageTest, IsRefusedIfItIsNone) {
   EXPECT_TRUE(server_.proposals().empty());
 }
 
-// Even if the bytes happen to be a request.
+// This holds even if the bytes form a valid uncompressed request.
 TEST_F(CompressedMessageTest, IsNeverTakenForAPlainOne) {
   etcdserverpb::PutRequest request;
   request.set_key("a");

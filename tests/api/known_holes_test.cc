@@ -1,5 +1,4 @@
-// The bytes that published holes of HTTP/2 servers are about, sent to our own. SECURITY.md lists
-// them.
+// Tests the server against the inputs of published HTTP/2 vulnerabilities. SECURITY.md lists them.
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -25,7 +24,7 @@ class KnownHolesTest : public FrontEndTest {
     kv_ = etcdserverpb::KV::NewStub(NewChannel());
     ExpectServing();
   }
-  // Others are served, on a connection that was there before.
+  // Checks that the server still serves another client on an existing connection.
   void ExpectServing() {
     etcdserverpb::PutRequest request;
     request.set_key("a");
@@ -35,7 +34,7 @@ class KnownHolesTest : public FrontEndTest {
     const grpc::Status status = kv_->Put(&context, request, &response);
     EXPECT_TRUE(status.ok()) << status.error_message();
   }
-  // A put of the key "a" on `stream`, with `lines` in its head.
+  // Returns the frames of a put of the key "a" on `stream`, with `lines` added to its headers.
   static std::string Put(uint32_t stream, const std::string& lines) {
     const std::string head = CallHead("/etcdserverpb.KV/Put") + lines;
     return Frame(FrameType::kHeaders, kEndHeaders, stream, head) + Frame(FrameType::kData,
@@ -47,7 +46,7 @@ class KnownHolesTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-// CVE-2023-44487: calls that are ended as soon as they have begun.
+// CVE-2023-44487 (Rapid Reset): RPCs that are reset as soon as they start.
 TEST_F(KnownHolesTest, CallsThatAreResetAtOnce) {
   for (const char* const method : {"/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch"}) {
     RawHttp2Client client(address());
@@ -61,7 +60,7 @@ TEST_F(KnownHolesTest, CallsThatAreResetAtOnce) {
   }
 }
 
-// More connections than there are descriptors for.
+// Opens more connections than the file descriptor limit allows.
 class FewDescriptorsTest : public KnownHolesTest {
  protected:
   static constexpr int kFew = 40;

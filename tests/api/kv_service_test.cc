@@ -208,7 +208,7 @@ TEST_F(KvServiceTest, WhatIsNotInKeyOrderIsReadWhole) {
   EXPECT_EQ(server_.ranges().size(), 1u);
 }
 
-// Few rows, but large: memory has them, and still they are not copied on a polling thread.
+// A few large records are not copied on the event loop, even if they are all in memory.
 TEST_F(KvServiceTest, ManyBytesFromMemoryGoToThePool) {
   ASSERT_TRUE(Put("a", std::string(100000, 'x')).ok());
   ASSERT_TRUE(Put("b", "1").ok());
@@ -283,7 +283,7 @@ TEST_F(KvServiceTest, PhysicalCompactionWaitsForThePurge) {
   etcdserverpb::CompactionResponse response;
   ASSERT_TRUE(Compact(false, &response).ok());
   ASSERT_TRUE(Compact(true, &response).ok());
-  // Already compacted: waits as well, and then says so.
+  // A request for a revision that is already compacted also waits, and then returns the error.
   server_.propose_error = Error::kCompacted;
   server_.hold = true;
   std::thread releaser([this] {
@@ -295,7 +295,7 @@ TEST_F(KvServiceTest, PhysicalCompactionWaitsForThePurge) {
   releaser.join();
 }
 
-// So that others do not wait for it.
+// Decoding on the event loop would delay other requests.
 TEST_F(KvServiceTest, ALargeRequestIsDecodedOnTheReadPool) {
   EXPECT_TRUE(Put("a", "small").ok());
   EXPECT_EQ(server_.pool_runs(), 0);

@@ -126,7 +126,7 @@ TEST_F(LeaseServiceTest, ClientThatVanishesDuringARenewalIsForgotten) {
     context.TryCancel();
     EXPECT_EQ(stream->Finish().error_code(), StatusCode::CANCELLED);
   }
-  server_.Release();  // TearDown finds out whether the stream ended
+  server_.Release();  // TearDown checks that the stream has closed.
 }
 
 }  // namespace

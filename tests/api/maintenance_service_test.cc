@@ -132,7 +132,7 @@ TEST_F(MaintenanceServiceTest, AClientThatGoesAwayAbandonsItsDefragmentation) {
   }
 }
 
-// Both at once, in any order: the call ends once.
+// The cancellation races with the response. In either order, the RPC must complete exactly once.
 TEST_F(MaintenanceServiceTest, AClientThatGoesAwayWhileItIsAnswered) {
   for (int i = 0; i < 50; ++i) {
     server_.hold = true;
@@ -223,7 +223,7 @@ TEST_F(MaintenanceServiceTest, HealthServesTheServerAsAWhole) {
   third.TryCancel();
 }
 
-// Only with the feature gate.
+// This behavior requires the feature gate.
 TEST_F(MaintenanceServiceTest, HealthSaysNotServingWhileDefragmenting) {
   server_.settings.stop_grpc_service_on_defrag = true;
   auto health = grpc::health::v1::Health::NewStub(channel_);

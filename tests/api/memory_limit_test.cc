@@ -1,4 +1,4 @@
-// The front end of a process that has reached its memory limit.
+// Tests the front end in a process that has reached its memory limit.
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ class FrontEndMemoryTest : public FrontEndTest {
  protected:
   void SetUp() override {
     options_.memory = &limit_;
-    server_.wants_pool = true;  // nothing is so short that memory answers it
+    server_.wants_pool = true;  // No read is served inline from memory.
     FrontEndTest::SetUp();
     kv_ = etcdserverpb::KV::NewStub(NewChannel());
     for (int i = 0; i < 1000; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), 5 << 10).ok());

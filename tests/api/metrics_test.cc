@@ -1,4 +1,4 @@
-// The front end's metrics, and the ports that show them.
+// Tests the front end's metrics and the ports that serve them.
 
 #include "base/metrics.h"
 
@@ -23,7 +23,7 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-// The value of each series; the process's other tests count into the same.
+// Returns the value of each series. Other tests in this process update the same counters.
 std::map<std::string, double> Values() {
   std::istringstream lines(metrics::Default().Text());
   std::map<std::string, double> values;
@@ -43,7 +43,7 @@ class MetricsTest : public FrontEndTest {
     if (!version.empty()) context.AddMetadata("client-api-version", version);
     return kv_->Put(&context, request, &response_);
   }
-  // By how much a series has changed since the test began.
+  // Returns the change of a series since the test began.
   double Change(const std::string& series) { return Values()[series] - before_[series]; }
 
   std::map<std::string, double> before_ = Values();
@@ -129,7 +129,7 @@ TEST_F(MetricsTest, WhatIsRefusedBeforeTheHandlerIsNoCallOfTheMethod) {
       0);
 }
 
-// Before the next one, after which no version is told apart.
+// Must run before the next test, which exhausts the number of distinct version labels.
 TEST_F(MetricsTest, LongVersionsAreNotKept) {
   const std::string of = "etcd_server_client_requests_total{client_api_version=\"";
   const std::string longest(kClientVersionBytes, 'v');
@@ -160,7 +160,7 @@ TEST_F(MetricsTest, TheClientPortShowsThem) {
   EXPECT_THAT(answer, HasSubstr("\nprocess_open_fds "));
 }
 
-// The port for metrics while the client port is not served yet.
+// Tests the metrics port before the client port is served.
 class MetricsPortTest : public ::testing::Test {
  protected:
   std::string Get(const std::string& path) {

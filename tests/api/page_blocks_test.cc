@@ -30,7 +30,7 @@ TEST(PageBlocksTest, NoTwoTakersGetTheSame) {
   }
 }
 
-// Blocks beyond kKept are unmapped: their pages are not there any more when asked for by address.
+// Blocks beyond kKept are unmapped, so querying their addresses finds no pages.
 TEST(PageBlocksTest, MoreThanAFewGoBack) {
   PageBlocks blocks;
   std::vector<char*> taken;

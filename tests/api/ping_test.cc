@@ -1,4 +1,4 @@
-// When a client's pings are answered.
+// Tests when the server acknowledges a client's pings.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,8 @@ namespace {
 
 class PingTest : public FrontEndTest {
  protected:
-  // Sends `frames` and a ping in one piece. Returns what came up to the ping's answer.
+  // Sends `frames` and a ping in one write. Returns the bytes received up to the ping's
+  // acknowledgement.
   std::string PingBehind(const std::string& frames) {
     RawHttp2Client client(address());
     client.ReadUntil(Frame(FrameType::kSettings, kAck, 0, ""));

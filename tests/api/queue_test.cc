@@ -40,13 +40,13 @@ class CallQueueTest : public testing::Test {
  protected:
   void SetUp() override { queue_.Start(); }
 
-  // Adds its name when it goes on, and whether it was time.
+  // Waits for the timer, then records `name` and whether the timer fired.
   Detached AwaitAlarm(std::string name, Alarm* alarm, TimePoint time) {
     const CallQueue::Hold hold(&queue_);
     const bool rang = co_await Ring(alarm, &queue_, time);
     resumed_.push_back(name + (rang ? " rang" : " was cancelled"));
   }
-  // While there is always something else to do.
+  // Keeps the event loop busy until `stop` is notified.
   Detached Busy(const absl::Notification* stop) {
     const CallQueue::Hold hold(&queue_);
     while (!stop->HasBeenNotified()) co_await queue_.Switch();
@@ -59,7 +59,7 @@ class CallQueueTest : public testing::Test {
   }
 
   CallQueue queue_{{"queue-test", 0}};
-  std::vector<std::string> resumed_;  // the queue's thread's
+  std::vector<std::string> resumed_;  // Accessed only on the event loop.
 };
 
 TEST_F(CallQueueTest, AlarmsRingInTheOrderOfTheirTimes) {
@@ -79,7 +79,7 @@ TEST_F(CallQueueTest, AlarmsRingInTheOrderOfTheirTimes) {
   EXPECT_GE(SystemClock().Now(), now + std::chrono::milliseconds(25));
 }
 
-// The queue's thread sleeps for good between two of them.
+// Between two timers, the event loop sleeps without a timeout.
 TEST_F(CallQueueTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
   for (int i = 0; i < 100; ++i) {
     absl::Notification done;
@@ -128,7 +128,7 @@ class CallQueueStandInTest : public testing::Test {
   void SetUp() override { queue_.Start(); }
   void TearDown() override { queue_.Finish(); }
 
-  // Has `work` done by a coroutine of a batch. True: on this thread.
+  // Runs `work` in a coroutine resumed by a batch. Returns true if it ran inline on this thread.
   bool RunInBatch(
       Help help, const std::function<void()>& work = [] {}) {
     std::thread::id thread;
@@ -168,7 +168,7 @@ TEST_F(CallQueueStandInTest, OnlyAThreadThatOffersItStandsIn) {
   }
 }
 
-// The stand-in itself wakes the queue's thread, and then gives it the processor.
+// The thread that runs the event loop inline wakes the loop's own thread and then yields the CPU.
 TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
   int posted = 0;
   const std::function<void()> post = [&] {
@@ -182,7 +182,7 @@ TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
   }
 }
 
-// A stage that may block, as the queue sees it. Its stand-in does, until it is let go.
+// A stage that may block. When it runs inline, it blocks until LetGo is called.
 class BlockingStage final : public WakeupBatch::Target {
  public:
   void WakeIfFilled(Help help) override {
@@ -191,7 +191,7 @@ class BlockingStage final : public WakeupBatch::Target {
     told_.Notify();
     if (stood_in_) let_go_.WaitForNotification();
   }
-  // False: its own thread was woken.
+  // Returns true if the stage ran inline, or false if its own thread was woken.
   bool AwaitStandIn() {
     told_.WaitForNotification();
     return stood_in_;
@@ -214,7 +214,8 @@ class CallQueueSecondThreadTest : public testing::Test {
     co_await queue_.Switch();
     work();
   }
-  // The queue hands work to a new stage, after `before`. Null: it has not stood in for it.
+  // Runs `before` on the event loop and then hands work to a new stage. Returns null if the stage
+  // did not run inline.
   BlockingStage* Offer(const std::function<void()>& before = [] {}) {
     BlockingStage* const stage = &stages_.emplace_back();
     OnQueue([&] {
@@ -223,7 +224,7 @@ class CallQueueSecondThreadTest : public testing::Test {
     });
     return stage->AwaitStandIn() ? stage : nullptr;
   }
-  // At first the second thread may not have come to wait.
+  // Retries, because the second thread may not be waiting yet.
   BlockingStage* Block(const std::function<void()>& before = [] {}) {
     BlockingStage* stage = nullptr;
     while (stage == nullptr) stage = Offer(before);
@@ -235,11 +236,11 @@ class CallQueueSecondThreadTest : public testing::Test {
 };
 
 TEST_F(CallQueueSecondThreadTest, CoroutinesGoOnWhileAThreadIsBlocked) {
-  int counted = 0;  // without a lock, as only one thread has the queue at a time
+  int counted = 0;  // Needs no lock, because only one thread runs the event loop at a time.
   for (int i = 0; i < 200; ++i) {
     BlockingStage* const stage = Block([&] { ++counted; });
     absl::Notification done;
-    if (i % 2 == 0) stage->LetGo();  // and both threads go for the turn
+    if (i % 2 == 0) stage->LetGo();  // Both threads then compete for the event loop.
     OnQueue([&] {
       ++counted;
       done.Notify();

@@ -118,7 +118,8 @@ TEST_F(RangeStreamTest, LargeRowsHalveTheMessages) {
   EXPECT_EQ(Sizes(messages), (std::vector<int>{10, 5, 5}));
 }
 
-// Of the API's lists; those that the server reads at once it counts itself.
+// Counts the range reads that the API layer performs. The server counts the ones that it serves
+// inline.
 TEST_F(RangeStreamTest, EachMessageIsARangeAndALongListIsOne) {
   Fill(100, 1);
   const auto ranges = [](const std::function<void()>& work) {
@@ -241,7 +242,8 @@ TEST_F(RangeStreamTest, WaitsForItsReadIndexAndMayFindThePoolFull) {
                 "etcdserver: too many requests");
 }
 
-// Also what the budget is for: what a client does not read is not read for it either.
+// The response budget also applies backpressure: the server reads no further ahead for a stalled
+// client.
 TEST_F(RangeStreamTest, AStreamNobodyReadsIsReadNoFurther) {
   server_.settings.max_request_bytes = 1 << 20;
   Fill(60, 1 << 19);

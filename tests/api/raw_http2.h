@@ -1,5 +1,5 @@
 #pragma once
-// An HTTP/2 client that says what it is told to, frame by frame: for what no gRPC library sends.
+// A frame-level HTTP/2 client, for input that no gRPC library sends.
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ inline constexpr uint8_t kAck = 0x1;
 inline constexpr uint8_t kEndStream = 0x1;
 inline constexpr uint8_t kEndHeaders = 0x4;
 
-// The lowest `size` bytes, the highest first.
+// Encodes the lowest `size` bytes of `number` in big-endian order.
 inline std::string BigEndian(uint64_t number, int size) {
   std::string bytes;
   for (int i = size; i-- > 0;) bytes += static_cast<char>(number >> (8 * i));
@@ -40,7 +40,7 @@ inline std::string Frame(FrameType type, uint8_t flags, uint32_t stream,
          BigEndian(stream, 4) + payload;
 }
 
-// A string of HPACK, not compressed.
+// Encodes an HPACK string without Huffman coding.
 inline std::string HpackString(const std::string& text) {
   constexpr size_t kShort = 127;
   if (text.size() < kShort) return static_cast<char>(text.size()) + text;
@@ -50,7 +50,8 @@ inline std::string HpackString(const std::string& text) {
   return length + static_cast<char>(rest) + text;
 }
 
-// A line of a request's head. With kRemember kLastRemembered repeats it.
+// Encodes a header field. Remember::kYes adds it to the HPACK dynamic table, so that
+// kLastRemembered repeats it.
 enum class Remember : char { kNo = 0, kYes = 0x40 };
 inline std::string HeadLine(const std::string& name, const std::string& value,
                             Remember remember = Remember::kNo) {
@@ -58,21 +59,21 @@ inline std::string HeadLine(const std::string& name, const std::string& value,
 }
 inline constexpr char kLastRemembered = '\xbe';
 
-// The lines that every call has.
+// Returns the header fields that every RPC has.
 inline std::string CallHead(const std::string& method) {
   return HeadLine(":method", "POST") + HeadLine(":scheme", "http") + HeadLine(":path", method) +
          HeadLine(":authority", "x") + HeadLine("te", "trailers") +
          HeadLine("content-type", "application/grpc");
 }
 
-// A gRPC message as the payload of frames.
+// Returns a length-prefixed gRPC message, as the payload for DATA frames.
 inline std::string Message(const std::string& bytes, bool compressed = false) {
   return std::string(1, compressed ? '\1' : '\0') + BigEndian(bytes.size(), 4) + bytes;
 }
 
 class RawHttp2Client {
  public:
-  // `address`: "127.0.0.1:port". Begins with the preface and empty settings.
+  // Connects to `address` ("127.0.0.1:port") and sends the preface and empty settings.
   explicit RawHttp2Client(const std::string& address) : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
     const size_t colon = address.rfind(':');
     sockaddr_in to = {};
@@ -80,14 +81,14 @@ class RawHttp2Client {
     to.sin_port = htons(static_cast<uint16_t>(std::stoi(address.substr(colon + 1))));
     inet_pton(AF_INET, address.substr(0, colon).c_str(), &to.sin_addr);
     EXPECT_EQ(connect(fd_, reinterpret_cast<sockaddr*>(&to), sizeof(to)), 0);
-    const timeval patience = {.tv_sec = 30, .tv_usec = 0};  // then a test fails rather than hangs
+    const timeval patience = {.tv_sec = 30, .tv_usec = 0};  // Makes a test fail instead of hanging.
     setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
     Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(FrameType::kSettings, 0, 0, ""));
   }
   ~RawHttp2Client() { close(fd_); }
   RawHttp2Client(const RawHttp2Client&) = delete;
 
-  // False: the server has closed the connection.
+  // Returns false if the server has closed the connection.
   bool Send(std::string_view bytes) {
     while (!bytes.empty()) {
       const ssize_t sent = send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
@@ -96,7 +97,7 @@ class RawHttp2Client {
     }
     return true;
   }
-  // Bytes that the server sends, up to `text`; everything until it closes if that does not come.
+  // Reads until `text` arrives or the server closes the connection, and returns the bytes read.
   std::string ReadUntil(std::string_view text) {
     std::string all;
     char bytes[4096];

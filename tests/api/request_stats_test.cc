@@ -106,7 +106,7 @@ class SlowCallTest : public FrontEndTest {
     EXPECT_TRUE(kv->Put(&context, request, &response).ok());
     return testing::internal::GetCapturedStderr();
   }
-  // Of a list of keys between "a" and "z".
+  // Returns the log lines for a range read of the keys from "a" to "z".
   std::string LogOfList(int64_t limit) {
     auto kv = etcdserverpb::KV::NewStub(NewChannel());
     etcdserverpb::RangeRequest request;

@@ -20,7 +20,7 @@ using etcdserverpb::TxnResponse;
 using server::Error;
 using ::testing::HasSubstr;
 
-// A server for which any time is too long.
+// A server whose slow request threshold is so low that every request exceeds it.
 class SlowReadTest : public FrontEndTest {
  protected:
   void SetUp() override {
@@ -36,7 +36,7 @@ class SlowReadTest : public FrontEndTest {
     grpc::ClientContext context;
     ASSERT_TRUE(kv_->Put(&context, request, &response).ok());
   }
-  // The line is written before the answer is given.
+  // Returns the log lines of `call`. The server logs before it responds.
   std::string LinesOf(const std::function<void()>& call) {
     testing::internal::CaptureStderr();
     call();
@@ -54,7 +54,7 @@ class SlowReadTest : public FrontEndTest {
     request.set_range_end("z");
     return request;
   }
-  // Of an answer before all but the revision is put into its header.
+  // Returns the size of `response` with only the revision in its header.
   template <typename Response>
   static size_t SizeOfBare(Response response) {
     const int64_t revision = response.header().revision();

@@ -38,7 +38,7 @@ etcdserverpb::RangeResponse Rest() {
   return rest;
 }
 
-// Rows with values of these sizes, and the message they are part of.
+// Returns records with values of these sizes, and adds them to `message`.
 std::vector<mvcc::Row> Rows(const std::vector<size_t>& value_bytes,
                             etcdserverpb::RangeResponse* message) {
   std::vector<mvcc::Row> rows;
@@ -57,7 +57,7 @@ TEST(SpliceTest, ShortRangeResponseIsWhatProtobufWrites) {
   EXPECT_EQ(EncodeRangeResponse({}, {}).ToString(), "");
 }
 
-// Sizes to both sides of what is shared instead of copied, and rows across the borders of slices.
+// Covers sizes on both sides of the zero-copy threshold, and records that span slices.
 TEST(RangeEncoderTest, PiecesTogetherAreWhatProtobufWrites) {
   ResponseBudget budget{1 << 20};
   ResponseBudget::Reservation reservation(nullptr);
@@ -117,7 +117,8 @@ TEST(RangeEncoderTest, BytesAreChargedUntilTheLastReferenceIsGone) {
   }
   EXPECT_EQ(budget.held_bytes(), static_cast<int64_t>(expected.ByteSizeLong()));
   auto slices = message.TakeSlices();
-  slices.erase(slices.begin(), slices.end() - 2);  // rows behind the shared one, and the tail
+  // Keeps the records after the shared one, and the tail.
+  slices.erase(slices.begin(), slices.end() - 2);
   EXPECT_LT(budget.held_bytes(), 30000);
   EXPECT_GT(budget.held_bytes(), 20000);
   slices.clear();

@@ -1,5 +1,5 @@
 #pragma once
-// A client that speaks bytes over TLS, to see what a server makes of any of them.
+// A raw TLS client for sending arbitrary bytes to a server.
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ namespace kvorum::api {
 
 class TlsClient {
  public:
-  // `options`: of the client, with the protocols it offers as `client_alpn`.
+  // `options` configures the client. `client_alpn` lists the protocols that it offers.
   TlsClient(const std::string& address, const server::tls::Options& options)
       : fd_(RawClient::Connect(address).Release()) {
     fcntl(fd_, F_SETFL, fcntl(fd_, F_GETFL) | O_NONBLOCK);
@@ -47,7 +47,7 @@ class TlsClient {
     session_->SendEnd();
     shutdown(fd_, SHUT_WR);
   }
-  // Bytes that have come, at least one; "" at the end.
+  // Returns at least one byte, or "" at the end of the stream.
   std::string ReadSome() {
     std::string bytes(65536, '\0');
     for (;;) {
@@ -57,7 +57,7 @@ class TlsClient {
       if (!Wait(progress)) return "";
     }
   }
-  // Up to `text`, or everything if it does not come.
+  // Reads until `text` arrives or the stream ends, and returns the bytes read.
   std::string ReadUntil(const std::string& text) {
     std::string all;
     while (all.find(text) == std::string::npos) {
@@ -69,7 +69,7 @@ class TlsClient {
   }
   std::string ReadAll() { return ReadUntil(std::string(1, '\0') + "never sent"); }
 
-  // Until the server has closed its side; an alert may say sooner that it will.
+  // Waits until the server closes the socket, which may be later than its TLS alert.
   void AwaitClosed() {
     char bytes[4096];
     pollfd wait = {.fd = fd_, .events = POLLIN, .revents = 0};
@@ -83,7 +83,7 @@ class TlsClient {
   server::tls::Session& session() { return *session_; }
 
  private:
-  // True: try again.
+  // Waits for the socket if `progress` requires it. Returns true if the caller should retry.
   bool Wait(server::tls::Progress progress) {
     using server::tls::Progress;
     if (progress != Progress::kWantRead && progress != Progress::kWantWrite) return false;

@@ -1,5 +1,5 @@
-// A front end with TLS: gRPC and HTTP of all versions on one port, who is refused and what the log
-// says of it.
+// Tests the front end with TLS: gRPC and all HTTP versions on one port, which clients are rejected,
+// and how rejections are logged.
 
 #include <gmock/gmock.h>
 #include <grpc/grpc.h>
@@ -39,7 +39,7 @@ constexpr char kGet[] = "GET /version HTTP/1.1\r\nHost: x\r\nConnection: close\r
 class TlsFrontEndTest : public testing::Test {
  protected:
   TlsFrontEndTest() {
-    // Not shut down after each test: that may wait 10 s for a timer of a client's.
+    // Keeps gRPC initialized between tests, because its shutdown may wait 10 s for a client timer.
     [[maybe_unused]] static const bool kept = (grpc_init(), true);
     const CertificatePair server = ca_.Issue({.common_name = "server", .ips = {"127.0.0.1"}});
     options_.tls.cert_file = Write("server.pem", server.cert_pem);
@@ -69,7 +69,7 @@ class TlsFrontEndTest : public testing::Test {
   }
   std::string address(size_t i = 0) const { return front_end_->addresses()[i]; }
 
-  // A certificate that the client shows from now on.
+  // Sets the certificate that the client presents from now on.
   void UseForClient(const CertificatePair& pair) {
     client_pair_ = pair;
     client_.cert_file = Write("client.pem", pair.cert_pem);
@@ -101,7 +101,7 @@ class TlsFrontEndTest : public testing::Test {
     options.client_alpn = std::move(alpn);
     return std::make_unique<TlsClient>(address(i), options);
   }
-  // The answer to a GET of /version by HTTP/1.1 with these protocols offered.
+  // Returns the response to an HTTP/1.1 GET of /version, with these ALPN protocols offered.
   std::string Http1(std::vector<std::string> alpn, size_t i = 0) {
     const auto client = Connect(std::move(alpn), i);
     client->Send(kGet);
@@ -127,7 +127,7 @@ class TlsFrontEndTest : public testing::Test {
     return LogOf([this] {
       const auto client = Connect({"h2"});
       EXPECT_EQ(client->ReadAll(), "");
-      client->AwaitClosed();  // the alert leaves before the log is written
+      client->AwaitClosed();  // The server sends the alert before it logs.
     });
   }
 
@@ -140,7 +140,7 @@ class TlsFrontEndTest : public testing::Test {
   std::unique_ptr<FrontEnd> front_end_;
 };
 
-// -- who is served ---------------------------------------------------------------------------
+// -- Accepted clients --
 
 TEST_F(TlsFrontEndTest, GrpcCalls) {
   Start();
@@ -206,7 +206,7 @@ TEST_F(TlsFrontEndTest, GatewayStreamsOverHttp2) {
   EXPECT_EQ(http2->Ask("GET", "/health").headers.at(":status"), "200");
 }
 
-// Other clients than those of gRPC's own libraries may offer HTTP/1.1, too.
+// Clients that do not use gRPC's own libraries may also offer HTTP/1.1.
 TEST_F(TlsFrontEndTest, GrpcOfAClientThatOffersBoth) {
   Start();
   const auto client = Connect({"h2", "http/1.1"});
@@ -351,7 +351,7 @@ TEST_F(TlsFrontEndTest, HostsAreNotCheckedOverTls) {
   EXPECT_THAT(plain.ReadAll(), HasSubstr("HTTP/1.1 421"));
 }
 
-// -- who is not ------------------------------------------------------------------------------
+// -- Rejected clients --
 
 TEST_F(TlsFrontEndTest, AnAuthorityMakesCertificatesMandatory) {
   options_.tls.trusted_ca_file = client_.trusted_ca_file;
@@ -468,9 +468,10 @@ TEST_F(TlsFrontEndTest, MetricsOverHttp2BeforeTheMemberIsReady) {
   EXPECT_EQ(Http2(&client)->Ask("GET", "/livez").headers.at(":status"), "200");
 }
 
-// -- who sends too much ----------------------------------------------------------------------
+// -- Oversized input --
 
-// Calls are answered once their message has announced itself as too large, and so is the next one.
+// An RPC is rejected as soon as its length prefix exceeds the limit, and the next RPC still gets a
+// response.
 TEST_F(TlsFrontEndTest, TooLargeMessagesAreRefusedByTheirLengthAlone) {
   options_.client_urls = {"https://127.0.0.1:0", "http://127.0.0.1:0"};
   Start();
@@ -501,7 +502,7 @@ TEST_F(TlsFrontEndTest, EndlessHeadsEndTheirConnectionAlone) {
   Start();
   const auto other = NewChannel();
   EXPECT_TRUE(Put(other).ok());
-  // HEADERS that do not end, and one field after the other in CONTINUATION.
+  // Sends HEADERS without END_HEADERS, followed by CONTINUATION frames full of fields.
   const std::string more = std::string("\0\0\x64\x09\0\0\0\0\1", 9) + std::string(100, '\x90');
   std::string head("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0\0\0\0\1\0\0\0\0\1", 42);
   for (int i = 0; i < 11; ++i) head += more;
@@ -521,7 +522,7 @@ TEST_F(TlsFrontEndTest, EndlessHeadsEndTheirConnectionAlone) {
   EXPECT_TRUE(Put(other).ok());
 }
 
-// -- what else -------------------------------------------------------------------------------
+// -- Other cases --
 
 TEST_F(TlsFrontEndTest, TheLogShowsWhereACallCameFrom) {
   server_.settings.warning_unary_request_duration = Duration::zero();

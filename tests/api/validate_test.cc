@@ -7,7 +7,8 @@
 #include <cstdlib>
 #include <new>
 
-// Work is counted by what it allocates. Not inlined, or the compiler holds new against free.
+// The tests measure work by counting allocations. The operators are not inlined, because the
+// compiler would then warn about mismatched new and free.
 static std::atomic<int64_t> allocations{0};
 [[gnu::noinline]] void* operator new(size_t size) {
   ++allocations;
@@ -95,7 +96,7 @@ TEST(ValidateTest, LongestListOfATxnCounts) {
   EXPECT_EQ(Check(put + put + put, 2), Error::kTooManyOps);
   EXPECT_EQ(Check(fail + fail + fail, 2), Error::kTooManyOps);
   EXPECT_EQ(Check(compare + compare + compare, 2), Error::kTooManyOps);
-  // The number comes before what the operations are.
+  // The number of operations is checked before their contents.
   EXPECT_EQ(Check("success { } success { }", 1), Error::kTooManyOps);
 }
 
@@ -167,7 +168,7 @@ TEST(ValidateTest, DuplicateKeys) {
   for (const Case& c : cases) EXPECT_EQ(Check(c.txn), c.expected) << c.what;
 }
 
-// Else a request of a megabyte, which is checked where all calls are served, would take seconds.
+// Otherwise, validating a 1 MB request would block the event loop for seconds.
 TEST(ValidateTest, DepthDoesNotMultiplyTheWork) {
   constexpr int kDepth = 40;
   constexpr int kKeys = 5000;

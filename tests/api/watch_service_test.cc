@@ -109,7 +109,8 @@ TEST_F(WatchServiceTest, EventsArriveInOrder) {
   }
 }
 
-// The first message carries the initial metadata: it must leave even if more is queued behind it.
+// The first message carries the initial metadata, and must be sent even if more messages are
+// queued.
 TEST_F(WatchServiceTest, ResponsesQueuedBeforeTheFirstIsWrittenAllArrive) {
   server_.watches.AwaitStreams(1);
   for (int64_t revision = 6; revision < 106; ++revision) {
@@ -126,7 +127,7 @@ TEST_F(WatchServiceTest, CancelAndProgress) {
   request.mutable_progress_request();
   ASSERT_TRUE(stream_->Write(request));
   EXPECT_EQ(Read().watch_id(), -1);
-  request.mutable_cancel_request()->set_watch_id(9999);  // unknown to the stage: no answer
+  request.mutable_cancel_request()->set_watch_id(9999);  // An unknown ID gets no response.
   ASSERT_TRUE(stream_->Write(request));
   request.mutable_cancel_request()->set_watch_id(0);
   ASSERT_TRUE(stream_->Write(request));
@@ -212,8 +213,8 @@ TEST_F(WatchServiceTest, OpenStreamsEndWhenTheServerStops) {
 }
 
 TEST_F(WatchServiceTest, AClientThatOnlyAsksIsReadNoFurther) {
-  // Answers are small: what bounds them is the flow control of the connection, so it is enough that
-  // all are answered in the end and none is lost.
+  // These responses are small and bounded by the connection's flow control, so the test checks only
+  // that every request eventually gets its response.
   WatchRequest request;
   request.mutable_progress_request();
   constexpr int kRequests = 2000;

@@ -1,5 +1,5 @@
 #pragma once
-// A client of HTTP/2 over anything that can send and read bytes, made of nghttp2's client session.
+// An HTTP/2 client over any byte transport, built on nghttp2's client session.
 
 #include <gtest/gtest.h>
 #include <nghttp2/nghttp2.h>
@@ -15,15 +15,15 @@ namespace kvorum::api {
 class Http2Client {
  public:
   struct Answer {
-    std::map<std::string, std::string> headers;  // the final ones
-    std::vector<std::string> informational;      // status of each
+    std::map<std::string, std::string> headers;  // The headers of the final response.
+    std::vector<std::string> informational;      // The status of each 1xx response.
     std::string body;
     bool closed = false;
     uint32_t error_code = 0;
   };
   using Headers = std::vector<std::pair<std::string, std::string>>;
 
-  // `read` blocks until there is something; "" at the end.
+  // `read` must block until data is available, and return "" at the end of the stream.
   Http2Client(std::function<void(const std::string&)> send, std::function<std::string()> read)
       : send_(std::move(send)), read_(std::move(read)) {
     nghttp2_session_callbacks* callbacks = nullptr;
@@ -42,7 +42,7 @@ class Http2Client {
   ~Http2Client() { nghttp2_session_del(session_); }
   Http2Client(const Http2Client&) = delete;
 
-  // Submits, without sending. With `open` the body goes on: SendMore.
+  // Queues a request without sending it. If `open` is true, SendMore continues the body.
   int32_t Submit(const std::string& method, const std::string& path, const std::string& body = "",
                  const Headers& more = {}, bool open = false) {
     Headers lines = {
@@ -72,7 +72,7 @@ class Http2Client {
   void Reset(int32_t stream) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
   }
-  // Bytes that are to be sent now.
+  // Returns the bytes that are ready to be sent.
   std::string TakeOutput() {
     std::string out;
     const uint8_t* bytes = nullptr;
@@ -85,7 +85,7 @@ class Http2Client {
     const std::string out = TakeOutput();
     if (!out.empty()) send_(out);
   }
-  // Talks until `done`; false if the connection ended before.
+  // Exchanges frames until `done` returns true. Returns false if the connection closes first.
   bool RunUntil(const std::function<bool()>& done) {
     Flush();
     while (!done()) {

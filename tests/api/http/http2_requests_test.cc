@@ -86,7 +86,7 @@ class Http2Test : public HttpTest {
                                        {{"content-type", "application/grpc+proto"}});
     return response.headers.contains("grpc-status") ? response.headers.at("grpc-status") : "none";
   }
-  // The connection ends after these bytes, whatever is said before.
+  // Expects the server to close the connection after `bytes`, whatever it sends first.
   void ExpectCut(const std::string& bytes) {
     const auto raw = ConnectHttp2();
     raw->Send(bytes);
@@ -472,11 +472,11 @@ TEST_F(Http2Test, AClientThatHasUsResetItsStreamsIsCut) {
   std::string requests = client->TakeOutput();
   for (int i = 0; i < 3000; ++i) {
     const auto stream = static_cast<uint32_t>(client->Submit("GET", "/held/"));
-    // A window larger than there can be.
+    // Overflows the flow control window.
     requests += client->TakeOutput() + Frame(kWindowUpdate, 0, stream, "\x7f\xff\xff\xff");
   }
   raw->Send(requests);
-  client->RunUntil([] { return false; });  // until it is cut
+  client->RunUntil([] { return false; });  // Runs until the server closes the connection.
   LetGo();
   ExpectServing();
 }

@@ -1,5 +1,5 @@
 #pragma once
-// An http::Server on a thread of its own, and raw connections to it through socket pairs.
+// A fixture that runs an http::Server on its own thread, with raw connections over socket pairs.
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -20,7 +20,7 @@
 
 namespace kvorum::api {
 
-// Answers with the body, or with "broken".
+// Responds with the request body, or with "broken" if reading the body fails.
 inline void EchoWhole(const std::shared_ptr<http::Exchange>& exchange, std::string so_far = "") {
   exchange->ReadBody([exchange, so_far](const http::BodyPiece& piece) {
     if (piece.state == http::BodyPiece::State::kMore) {
@@ -33,7 +33,7 @@ inline void EchoWhole(const std::shared_ptr<http::Exchange>& exchange, std::stri
   });
 }
 
-// Answers every piece of the body when it comes.
+// Echoes each chunk of the body as it arrives.
 inline void EchoPieces(const std::shared_ptr<http::Exchange>& exchange) {
   exchange->ReadBody([exchange](const http::BodyPiece& piece) {
     if (piece.state == http::BodyPiece::State::kBroken) {
@@ -73,7 +73,7 @@ class HttpTest : public testing::Test {
     });
     done.get_future().wait();
   }
-  // The whole conversation on a connection that the server closes.
+  // Sends `request` and returns everything received until the server closes the connection.
   std::string Talk(const std::string& request) {
     RawClient client = Connect();
     client.Send(request);

@@ -135,7 +135,7 @@ TEST_F(HttpServerTest, HeadsThatMakeNoSense) {
             "HTTP/1.1 400");
 }
 
-// At 64 KiB Beast's store of fields would throw.
+// Beast's field container would throw at 64 KiB.
 TEST_F(HttpServerTest, FieldsAndTrailersMayBeLong) {
   RawClient other = Connect();
   other.Send("GET /path/a HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -208,7 +208,7 @@ TEST_F(HttpServerTest, AHandlerIsToldThatItsClientIsGone) {
   EXPECT_EQ(gone.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
 }
 
-// Writes until the socket takes no more; the client's reading lets it go on.
+// The handler writes until the socket is full, and resumes when the client reads.
 TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
   constexpr size_t kPiece = 1 << 20;
   std::atomic<int> written{0};
@@ -232,7 +232,7 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
   RawClient client = Connect();
   client.Send("GET /flood/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   begun.get_future().wait();
-  for (int i = 0; i < 100; ++i) OnHttpThread([] {});  // time to write whatever it can
+  for (int i = 0; i < 100; ++i) OnHttpThread([] {});  // Lets the handler write all that it can.
   EXPECT_LT(written, 8);
   const std::string all = client.ReadAll();
   EXPECT_EQ(written, 64);

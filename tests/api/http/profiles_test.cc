@@ -22,7 +22,7 @@ using testing::EndsWith;
 using testing::HasSubstr;
 using testing::StartsWith;
 
-// Keeps a processor busy until the process has used so much of it.
+// Spins until the process has used `seconds` of CPU time.
 __attribute__((noinline)) uint64_t BurnProcessorTime(double seconds) {
   const clock_t end = clock() + static_cast<clock_t>(seconds * CLOCKS_PER_SEC);
   uint64_t sum = 0;
@@ -32,7 +32,7 @@ __attribute__((noinline)) uint64_t BurnProcessorTime(double seconds) {
   return sum;
 }
 
-// The library's file: a head, then the stacks with their counts, then the addresses of files.
+// The profiler's file format: a header, the stacks with their counts, then the memory mappings.
 struct ParsedProfile {
   explicit ParsedProfile(const std::string& bytes) {
     size_t at = 0;
@@ -60,7 +60,7 @@ struct ParsedProfile {
   std::string files;
 };
 
-// Whether a stack leads from the test's own function to main.
+// Returns true if `stack` leads from the test's own function to main.
 bool ShowsTheWay(const std::vector<void*>& stack) {
   std::string names;
   for (void* const frame : stack) names += DescribeFrame(frame) + "\n";

@@ -1,5 +1,5 @@
 #pragma once
-// A client that speaks bytes, to see what a server makes of any of them.
+// A raw socket client for sending arbitrary bytes to a server.
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -17,7 +17,7 @@ namespace kvorum::api {
 
 class RawClient {
  public:
-  // Takes over a connected socket. 20 s in which nothing can be read or sent fail the test.
+  // Takes ownership of a connected socket. A read or send that stalls for 20 s fails the test.
   explicit RawClient(int fd) : fd_(fd) {
     const timeval patience = {.tv_sec = 20, .tv_usec = 0};
     setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
@@ -43,17 +43,17 @@ class RawClient {
     size_t sent = 0;
     while (sent < bytes.size()) {
       const ssize_t n = send(fd_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL);
-      if (n <= 0) {  // the server has had enough of it
+      if (n <= 0) {  // The server has closed the connection.
         EXPECT_NE(errno, EAGAIN) << "the server does not read";
         return;
       }
       sent += static_cast<size_t>(n);
     }
   }
-  // Gives the socket away.
+  // Releases ownership of the socket.
   int Release() { return std::exchange(fd_, -1); }
   void HalfClose() { shutdown(fd_, SHUT_WR); }
-  // Up to and with `mark`, or what came until the end.
+  // Returns the bytes up to and including `mark`, or all remaining bytes if the stream ends first.
   std::string ReadUntil(const std::string& mark) {
     while (unread_.find(mark) == std::string::npos && ReadMore()) {
     }
@@ -63,7 +63,7 @@ class RawClient {
     unread_.erase(0, end);
     return read;
   }
-  // Bytes that have come, at least one; "" at the end.
+  // Returns at least one byte, or "" at the end of the stream.
   std::string ReadSome() {
     if (unread_.empty()) ReadMore();
     return std::exchange(unread_, "");

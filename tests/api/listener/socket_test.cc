@@ -11,7 +11,7 @@
 namespace kvorum::api {
 namespace {
 
-// The kernel does not watch a descriptor twice; without room for another it fails alike.
+// epoll rejects a descriptor that is already registered, which simulates reaching its limit.
 TEST(SocketTest, ASocketThatCannotBeWatchedIsClosedAndAnError) {
   boost::asio::io_context io;
   boost::asio::posix::stream_descriptor first(io);

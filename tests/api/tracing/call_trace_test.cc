@@ -31,7 +31,7 @@ class CallTraceTest : public ::testing::Test {
                                                                   .method = "etcdserverpb.KV/Put",
                                                                   .is_stream = is_stream});
   }
-  // Of a unary call, the call's own last.
+  // Finishes a unary RPC's trace and returns its spans. The RPC's own span is last.
   std::vector<Span> End(CallTrace* trace, const grpc::Status& status = {}) {
     trace->End(status, SystemClock().Now());
     EXPECT_EQ(sink_.batches.size(), 1u);
@@ -107,7 +107,7 @@ TEST_F(CallTraceTest, LongTextsAreCutBetweenCharacters) {
   {
     OpenSpan span(trace.get(), "x");
     span.Set("plain", std::string(5000, 'a'));
-    span.Set("wide", "a" + std::string(5000, '\xc3'));  // no text at all
+    span.Set("wide", "a" + std::string(5000, '\xc3'));  // Invalid UTF-8.
     std::string euros;
     for (int i = 0; i < 1000; ++i) euros += "\xe2\x82\xac";
     span.Set("euros", euros);
@@ -128,7 +128,7 @@ TEST_F(CallTraceTest, StagesWhoseTimesAreKnownAreBelowTheirWrite) {
     write->times = {.waits = at(1), .logged = at(2), .write_begun = at(3), .done = at(9)};
   }
   const std::vector<Span> spans = End(trace.get());
-  ASSERT_EQ(spans.size(), 5u);  // and "send", and the call
+  ASSERT_EQ(spans.size(), 5u);  // Includes the "send" span and the RPC's span.
   EXPECT_EQ(spans[0].name, "queue");
   EXPECT_EQ(spans[1].name, "raft append");
   EXPECT_EQ(spans[2].name, "put");

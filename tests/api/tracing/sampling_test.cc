@@ -22,7 +22,7 @@ TEST(TraceParentTest, OnlyTheLastFlagIsTheDecision) {
   std::string header = kValid;
   header.back() = '0';
   EXPECT_FALSE(ParseTraceParent(header)->sampled);
-  header.back() = '2';  // a random id
+  header.back() = '2';  // The flag for a random trace ID.
   EXPECT_FALSE(ParseTraceParent(header)->sampled);
   header.back() = '3';
   EXPECT_TRUE(ParseTraceParent(header)->sampled);

@@ -28,7 +28,7 @@ EndedSpans Spans(size_t count, const std::string& name = "s") {
   return spans;
 }
 
-// A port of this machine that refuses connections: it is taken, but nobody listens there.
+// A local port that refuses connections, because it is bound but not listening.
 class ClosedPort {
  public:
   ClosedPort() : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -76,7 +76,7 @@ TEST_F(SpanExporterTest, SendsWithoutBeingAskedTo) {
 TEST_F(SpanExporterTest, StopSendsWhatIsQueued) {
   SpanExporter::Options options = Options();
   options.interval = std::chrono::hours(1);
-  options.batch_bytes = 1000;  // so that there are several
+  options.batch_bytes = 1000;  // Forces several batches.
   SpanExporter exporter(options);
   for (int i = 0; i < 100; ++i) exporter.Take(Spans(1));
   exporter.Stop();
@@ -93,13 +93,13 @@ TEST_F(SpanExporterTest, ASilentCollectorCostsSpansAndNothingElse) {
   SpanExporter exporter(options);
   constexpr size_t kCalls = 10'000;
   for (size_t i = 0; i < kCalls; ++i) exporter.Take(Spans(1));
-  // All that is neither in the queue nor on its way is dropped.
+  // Every span that is neither queued nor in flight is dropped.
   const uint64_t dropped = Dropped() - dropped_before_;
   EXPECT_GT(dropped, kCalls - 110'000 / sizeof(Span));
   EXPECT_LT(dropped, kCalls);
   collector_.SetSilent(false);
   exporter.Stop();
-  // The batch that was on its way has failed, and the queue has arrived.
+  // The batch in flight has failed, and the queued spans have arrived.
   const uint64_t dropped_in_all = Dropped() - dropped_before_;
   EXPECT_LE(dropped_in_all, dropped + 10'000 / sizeof(Span) + 1);
   EXPECT_EQ(collector_.spans().size(), kCalls - dropped_in_all);
@@ -132,7 +132,7 @@ TEST_F(SpanExporterTest, CountsWhatTheCollectorRefuses) {
   exporter.Take(Spans(5));
   exporter.Stop();
   EXPECT_EQ(Dropped(), dropped_before_ + 2);
-  collector_.Reject(-7);  // nonsense
+  collector_.Reject(-7);  // An invalid count.
 }
 
 }  // namespace

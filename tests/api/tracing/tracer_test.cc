@@ -78,7 +78,7 @@ TEST_F(TracerTest, NobodyElseIsTracedAtRateZero) {
   ASSERT_TRUE(Put("b", unsampled).ok());
   ASSERT_TRUE(Put("c", "malformed").ok());
   ASSERT_TRUE(Put("d", kTraceParent).ok());
-  TearDown();  // sends everything
+  TearDown();  // Flushes all spans.
   front_end_.reset();
   int puts = 0;
   for (const auto& span : collector_.spans()) {

@@ -1,4 +1,4 @@
-// A session and a client of HTTP/2 that hand each other their bytes, without a socket.
+// Connects a session to an HTTP/2 client in memory, without a socket.
 
 #include "api/grpc/transport/grpc_session.h"
 
@@ -61,7 +61,7 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
   static Call& Of(GrpcStream* stream) { return *static_cast<Call*>(stream); }
 
   std::string TakeOutput() { return api::TakeOutput(&session_, 1 << 20); }
-  // Lets both sides talk until neither has anything to say.
+  // Exchanges bytes until neither side has any more to send.
   void Talk() {
     client_.RunUntil([] { return false; });
   }
@@ -401,7 +401,7 @@ TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
   EXPECT_TRUE(goes_on_);
 }
 
-// As etcd's clients before 3.5 send it.
+// etcd clients before 3.5 send this :authority.
 TEST_F(GrpcSessionTest, AnyAuthorityWillDo) {
   const std::string authority = "#initially=[http://127.0.0.1:2379]";
   const std::string head = HeadLine(":method", "POST") + HeadLine(":scheme", "http") +
@@ -506,7 +506,7 @@ TEST_F(GrpcSessionTest, GoesAwayAfterTheLastCall) {
   EXPECT_TRUE(session_.over());
 }
 
-// Its client was told that nobody has seen it, and sends it again on another connection.
+// GOAWAY tells the client that the RPC was not processed, so it retries on another connection.
 TEST_F(GrpcSessionTest, ACallAfterTheGoodbyeDoesNotBegin) {
   Begin(Message("one"));
   session_.GoAway();  // not sent yet

@@ -27,7 +27,7 @@ std::string Post(const std::string& path, const std::string& body,
 
 class GatewayTest : public FrontEndTest {
  protected:
-  // The answer's head and body, on a connection of its own.
+  // Sends a request on a new connection, and returns the response headers and body.
   std::string Ask(const std::string& path, const std::string& body,
                   const std::string& more_headers = "") {
     RawClient client = RawClient::Connect(address());
@@ -329,8 +329,8 @@ TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
   const std::string body = "{\"key\":\"YQ==\",\"value\":\"" + large + "\"}";
   EXPECT_EQ(Status(Ask("/v3/kv/put", body)), "HTTP/1.1 200");
   {
-    // Which of the two the server reads first is its own affair; if it was the put, the watch is
-    // the one refused, and does not hold its bytes.
+    // The server may read either request first. If it reads the put first, the watch is rejected
+    // and holds no memory.
     std::vector<RawClient> watches;
     std::string answer;
     while (Status(answer) != "HTTP/1.1 429") {
@@ -348,7 +348,7 @@ TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
 }
 
 TEST_F(SmallGatewayTest, AClientThatDoesNotReadIsEvictedWhenAnotherWaits) {
-  // More than the sockets take.
+  // Writes more data than the socket buffers hold.
   const auto kv = etcdserverpb::KV::NewStub(NewChannel());
   for (int i = 0; i < 12; ++i) {
     etcdserverpb::PutRequest put;

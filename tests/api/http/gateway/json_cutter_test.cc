@@ -10,8 +10,8 @@ namespace {
 
 constexpr size_t kMost = 1 << 20;
 
-// The values of `body`, and as the last item the error, if any, behind "! ". Fed in pieces of
-// `piece` bytes.
+// Splits `body`, fed in chunks of `piece` bytes, into JSON values. An error is appended as the last
+// item, prefixed with "! ".
 std::vector<std::string> Cut(const std::string& body, size_t piece = kMost, size_t most = kMost) {
   using State = JsonCutter::State;
   JsonCutter cutter(most);
@@ -39,10 +39,10 @@ TEST(JsonCutterTest, ValuesOneAfterTheOther) {
   EXPECT_EQ(Cut("1 2.5e-3 -0 true"), CutValues({"1", "2.5e-3", "-0", "true"}));
   EXPECT_EQ(Cut("truefalse null"), CutValues({"true", "false", "null"}));
   EXPECT_EQ(Cut("{ \"a\" : [ 1 , { } ] }"), CutValues({"{ \"a\" : [ 1 , { } ] }"}));
-  EXPECT_EQ(Cut("\"\xff\x80\""), CutValues({"\"\xff\x80\""}));  // UTF-8 is not its business
+  EXPECT_EQ(Cut("\"\xff\x80\""), CutValues({"\"\xff\x80\""}));  // It does not validate UTF-8.
 }
 
-// The texts were taken from etcd's answers.
+// The expected texts come from etcd's responses.
 TEST(JsonCutterTest, ErrorsInGoWords) {
   const std::pair<std::string, std::string> cases[] = {
       {"{", "unexpected EOF"},

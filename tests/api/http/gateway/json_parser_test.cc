@@ -124,7 +124,7 @@ TEST(JsonParserTest, BytesInAllTheirForms) {
     const std::string raw = "\"" + text + "\"";
     const std::string error = Error<RangeRequest>("{\"key\":" + raw + "}");
     if (text == "Zm9v\\n") {
-      EXPECT_EQ(error, "ok");  // five characters, so without padding, and the fifth overlooked
+      EXPECT_EQ(error, "ok");  // Five characters imply unpadded base64, and the fifth is ignored.
     } else {
       EXPECT_EQ(error, "proto: (line 1:8): invalid value for bytes field key: " + raw);
     }
@@ -154,7 +154,7 @@ TEST(JsonParserTest, EnumsByNameOrNumber) {
   EXPECT_EQ(Parse<Create>(R"({"filters":["NOPUT","NEW",1]})").filters_size(), 2);
 }
 
-// The texts were taken from etcd's answers.
+// The expected texts come from etcd's responses.
 TEST(JsonParserTest, ErrorsSayWhere) {
   EXPECT_EQ(Error<RangeRequest>("null"), "proto: syntax error (line 1:1): unexpected token null");
   EXPECT_EQ(Error<RangeRequest>("[]"), "proto: syntax error (line 1:1): unexpected token [");
@@ -196,7 +196,8 @@ TEST(JsonParserTest, NestingIsBounded) {
   EXPECT_EQ(Error<TxnRequest>("{\"unknown\":" + unknown + "}"), "ok");
 }
 
-// Requests as deep as are taken can be answered: Protobuf prints no deeper than 64.
+// The response to the deepest accepted request must be printable. Protobuf's print depth limit is
+// 64.
 TEST(JsonPrinterTest, PrintsAnswersAsDeepAsRequests) {
   etcdserverpb::TxnResponse response;
   etcdserverpb::TxnResponse* inner = &response;
@@ -232,8 +233,8 @@ TEST(JsonPrinterTest, Errors) {
   EXPECT_EQ(ErrorJson(2, ""), "{\"code\":2}");
 }
 
-// Bodies that are nearly right: whatever the bytes, there is a verdict, and what was taken means
-// the same when printed and read again.
+// Every mutated body must be either accepted or rejected, and an accepted body must survive a print
+// and parse round trip.
 TEST(JsonFuzzTest, DamagedBodiesGetAVerdict) {
   const std::string seeds[] = {
       R"({"key":"YQ==","range_end":"Yg==","limit":"5","sort_order":"DESCEND","keys_only":true})",

@@ -24,7 +24,7 @@ const std::string kHandshake =
     "Host: x\r\nConnection: keep-alive, Upgrade\r\nUpgrade: websocket\r\n"
     "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n";
 
-// A browser, so to speak.
+// A WebSocket client that acts like a browser.
 class Browser {
  public:
   Browser(const std::string& address, const std::string& path) {
@@ -34,7 +34,7 @@ class Browser {
     socket_.handshake("x", path);
   }
   void Send(const std::string& message) { socket_.write(asio::buffer(message)); }
-  // In frames of a few bytes.
+  // Sends `message` in frames of a few bytes.
   void SendInPieces(const std::string& message) {
     for (size_t at = 0; at < message.size(); at += 5) {
       socket_.write_some(at + 5 >= message.size(), asio::buffer(message.substr(at, 5)));
