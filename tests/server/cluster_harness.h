@@ -132,7 +132,7 @@ class ClusterHarness {
 
   EtcdServer& at(size_t i) { return *nodes[i]->server; }
   MemberId IdOf(size_t i) { return at(i).member_id(); }
-  // Returns the leader that the running, connected members of its term agree on, or kNobody.
+  // Returns the first running member that considers itself the leader, or kNobody.
   size_t leader() { return LeaderBut(kNobody); }
   // Like leader(), but ignores the member `other`.
   size_t LeaderBut(size_t other) {
