@@ -18,7 +18,7 @@
 
 namespace kvorum {
 
-// What happens to unsynced changes at a power loss.
+// Selects which unsynced changes survive a power loss.
 enum class Unsynced {
   kLost,         // No change survives.
   kPrefixKept,   // A random prefix of the changes survives, and may end inside a write.
