@@ -6,8 +6,8 @@
 namespace kvorum::tidy {
 namespace {
 
-// Blanks one literal or comment after the other; each Skip function starts at the first character
-// of its subject and returns the offset behind it.
+// Blanks out literals and comments in order. Each Skip function starts at the first character of
+// its construct and returns the offset after it.
 class Blanker {
  public:
   explicit Blanker(std::string_view text) : text_(text), code_(text), comments_(text) {}
@@ -30,7 +30,7 @@ class Blanker {
       } else if (text_[i] == '"') {
         i = SkipQuoted(i, '"');
       } else if (text_[i] == '\'' && !(i > 0 && std::isalnum(Byte(text_[i - 1])))) {
-        i = SkipQuoted(i, '\'');  // one that follows a digit separates digits
+        i = SkipQuoted(i, '\'');  // A quote after a digit is a digit separator.
       } else {
         ++i;
       }
@@ -48,7 +48,7 @@ class Blanker {
     return text_.substr(i, what.size()) == what;
   }
 
-  // Offset behind the next `what` at or after `from`.
+  // Returns the offset after the next `what` at or after `from`, or the size of the text.
   size_t End(std::string_view what, size_t from) const {
     const size_t at = text_.find(what, from);
     return at == std::string_view::npos ? text_.size() : at + what.size();

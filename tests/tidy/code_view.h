@@ -1,6 +1,6 @@
 #pragma once
-// Texts that a line scanner may look at: a source file, and the same text with everything blanked
-// that is not code. Offsets and line numbers agree between the two.
+// Views of a source file for line-based checks: the original text, and a copy with everything but
+// the code blanked out. Offsets and line numbers are the same in both.
 
 #include <cstddef>
 #include <string>
@@ -14,7 +14,7 @@ struct SourceFile {
   std::string text;
 };
 
-// One breach of a rule. `line` counts from 1; 0 where the finding is about the file as a whole.
+// A rule violation. `line` starts at 1, and is 0 for a finding about the whole file.
 struct Finding {
   std::string path;
   size_t line;
@@ -23,26 +23,26 @@ struct Finding {
 
 using Findings = std::vector<Finding>;
 
-// "path:line: what", one finding a line.
+// Formats each finding as a line "path:line: what".
 std::string ToString(const Findings& findings);
 
-// `text` with comments and the content of string and character literals replaced by blanks.
-// Newlines stay, also inside comments and raw strings.
+// Returns `text` with comments and the contents of string and character literals replaced by
+// spaces. Newlines are kept, even inside comments and raw strings.
 std::string CodeView(std::string_view text);
 
-// The other way round: only the comments are left.
+// Returns `text` with everything but the comments replaced by spaces.
 std::string CommentView(std::string_view text);
 
-// Number of the line that holds `offset`, from 1.
+// Returns the 1-based number of the line that contains `offset`.
 size_t LineOf(std::string_view text, size_t offset);
 
-// The lines of `text` without their newlines.
+// Returns the lines of `text` without their newlines.
 std::vector<std::string_view> Lines(std::string_view text);
 
-// True if text[offset, offset + word.size()) is `word` and no identifier goes on at either end.
+// Returns true if `word` occurs at `offset` and is not part of a longer identifier.
 bool IsWordAt(std::string_view text, size_t offset, std::string_view word);
 
-// Offsets of all occurrences of `word` as a whole identifier.
+// Returns the offsets of all occurrences of `word` as a whole identifier.
 std::vector<size_t> FindWord(std::string_view text, std::string_view word);
 
 bool IsIdentifierChar(char c);

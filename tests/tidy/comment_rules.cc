@@ -9,7 +9,8 @@ namespace {
 
 bool EndsSentence(char c) { return c == '.' || c == '?' || c == '!'; }
 
-// The words of all comments at their offsets; code, literals and comment signs are blank.
+// Returns the text of all comments at its original offsets. Code, literals and comment markers are
+// blanked out.
 std::string Words(const SourceFile& file) {
   std::string words;
   if (file.path.ends_with("CMakeLists.txt")) {
@@ -26,8 +27,8 @@ std::string Words(const SourceFile& file) {
   return words;
 }
 
-// True if a sentence begins at `at`: in a new comment, paragraph, list item or column, or behind
-// the end of another sentence.
+// Returns true if a sentence begins at `at`: in a new comment, paragraph, list item or column, or
+// after the end of another sentence.
 bool BeginsSentence(const SourceFile& file, std::string_view words, size_t at) {
   size_t before = at;
   while (before > 0 && IsBlank(words[before - 1])) --before;
@@ -38,13 +39,13 @@ bool BeginsSentence(const SourceFile& file, std::string_view words, size_t at) {
   if (EndsSentence(last) || last == ':' || last == ';' || last == '-') return true;
   const auto newlines = std::count(gap.begin(), gap.end(), '\n');
   if (newlines == 0) return gap.size() > 1;
-  // One newline: the comment goes on, unless it stands behind code of its own.
+  // After a single newline the comment continues, unless it trails code on its own line.
   const size_t line = file.text.rfind('\n', at) + 1;
   const size_t first = file.text.find_first_not_of(" \t", line);
   return newlines > 1 || std::string_view("/*#").find(file.text[first]) == std::string_view::npos;
 }
 
-// True if the sentence at `at` ends in a question mark, in its own paragraph.
+// Returns true if the sentence at `at` ends with a question mark within its paragraph.
 bool IsQuestion(std::string_view words, size_t at) {
   bool line_is_blank = false;
   for (size_t i = at; i < words.size(); ++i) {

@@ -10,13 +10,13 @@ namespace {
 
 constexpr std::string_view kAwait = "co_await";
 
-// Offset of the next character at or after `i` that is not blank; code.size() if there is none.
+// Returns the offset of the first non-blank character at or after `i`, or code.size().
 size_t NextSolid(std::string_view code, size_t i) {
   while (i < code.size() && IsBlank(code[i])) ++i;
   return i;
 }
 
-// Offset of the last character before `i` that is not blank; npos if there is none.
+// Returns the offset of the last non-blank character before `i`, or npos.
 size_t PreviousSolid(std::string_view code, size_t i) {
   while (i > 0 && IsBlank(code[i - 1])) --i;
   return i == 0 ? std::string_view::npos : i - 1;
@@ -25,7 +25,7 @@ size_t PreviousSolid(std::string_view code, size_t i) {
 bool IsOpen(char c) { return c == '(' || c == '[' || c == '{'; }
 bool IsClose(char c) { return c == ')' || c == ']' || c == '}'; }
 
-// Offset of the bracket that closes the one at `open`; code.size() if it stays open.
+// Returns the offset of the bracket that closes the one at `open`, or code.size() if none does.
 size_t Closing(std::string_view code, size_t open) {
   int depth = 0;
   for (size_t i = open; i < code.size(); ++i) {
@@ -40,9 +40,9 @@ struct Extent {
   size_t last;
 };
 
-// The full expression around the await at `at`: from behind the last ; { or } that is not inside
-// brackets of its own, to the ; or unmatched bracket that ends it. A { that opens a braced list
-// counts as a beginning too, which is narrow enough for what is looked for.
+// Returns the full expression around the co_await at `at`. It starts after the last ; { or }
+// outside nested brackets, and ends at the next ; or unmatched bracket. The { of a braced list also
+// counts as a start, which is precise enough for these checks.
 Extent FullExpression(std::string_view code, size_t at) {
   Extent e{at, at};
   int depth = 0;
@@ -67,8 +67,8 @@ Extent FullExpression(std::string_view code, size_t at) {
   return e;
 }
 
-// True if && || or ?: at `i` joins expressions: our formatter puts blanks around the operators, and
-// none before the && of a reference.
+// Returns true if the &&, || or ?: at `i` is an operator. clang-format puts spaces around
+// operators, but none before the && of a reference.
 bool IsBranchingOperator(std::string_view code, size_t i) {
   const bool two = code.substr(i, 2) == "&&" || code.substr(i, 2) == "||";
   if (!two && code[i] != '?') return false;
@@ -76,7 +76,8 @@ bool IsBranchingOperator(std::string_view code, size_t i) {
   return i > 0 && IsBlank(code[i - 1]) && after < code.size() && IsBlank(code[after]);
 }
 
-// True if an operator of that kind has the await, or an expression that holds it, as an operand.
+// Returns true if the co_await, or an expression that contains it, is an operand of such an
+// operator.
 bool SharesBranchingExpression(std::string_view code, size_t at, Extent e) {
   int depth = 0;  // relative to the await; only its own level and outer ones count
   int outermost = 0;
@@ -99,7 +100,7 @@ bool SharesBranchingExpression(std::string_view code, size_t at, Extent e) {
   return false;
 }
 
-// True if the [ at `i` begins a lambda rather than a subscript or an attribute.
+// Returns true if the [ at `i` begins a lambda rather than a subscript or an attribute.
 bool IsLambda(std::string_view code, size_t i) {
   if (code[i] != '[' || code.substr(i, 2) == "[[" || (i > 0 && code[i - 1] == '[')) return false;
   const size_t before = PreviousSolid(code, i);
@@ -110,12 +111,12 @@ bool IsLambda(std::string_view code, size_t i) {
          code.substr(0, before + 1).ends_with(kAwait);
 }
 
-// The text between [ and ] of the lambda at `open`.
+// Returns the capture list of the lambda at `open`, without its brackets.
 std::string_view Captures(std::string_view code, size_t open) {
   return code.substr(open + 1, Closing(code, open) - open - 1);
 }
 
-// True if some capture is neither a reference nor `this`: the closure then owns a copy.
+// Returns true if a capture is neither a reference nor `this`, so that the closure owns a copy.
 bool OwnsCaptures(std::string_view captures) {
   size_t first = 0;
   while (first < captures.size()) {
@@ -133,7 +134,7 @@ bool OwnsCaptures(std::string_view captures) {
   return false;
 }
 
-// Offset of the { of the body of the lambda at `open`, or npos.
+// Returns the offset of the { that opens the body of the lambda at `open`, or npos.
 size_t LambdaBody(std::string_view code, size_t open) {
   size_t i = NextSolid(code, Closing(code, open) + 1);
   while (i < code.size() && code[i] != '{') {
@@ -148,8 +149,8 @@ bool HoldsCoroutineKeyword(std::string_view code) {
          !FindWord(code, "co_yield").empty();
 }
 
-// True if the { at `i` opens a value made on the spot as an operand of the await or as an argument:
-// Type{...} or a bare {...} behind "co_await", ( or a comma.
+// Returns true if the { at `i` opens a temporary that is an argument or the operand of the
+// co_await: Type{...} or a bare {...} after "co_await", ( or a comma.
 bool IsAggregateArgument(std::string_view code, size_t i) {
   if (code[i] != '{') return false;
   size_t before = PreviousSolid(code, i);

@@ -20,8 +20,8 @@ void Blank(std::string* text, size_t begin, size_t end) {
   }
 }
 
-// Blanks fenced blocks and `code`, which may go on in the next line, but not in the next paragraph.
-// The latter is what it returns.
+// Blanks out fenced blocks and `code` spans, and returns the spans. A span may continue on the next
+// line, but not in the next paragraph.
 std::vector<Span> TakeCode(std::string* text) {
   bool fenced = false;
   size_t begin = 0;

@@ -1,6 +1,6 @@
 #pragma once
-// The Markdown pages lead where they say: their relative links, the headings these name, and the
-// files of the source tree that stand in `code`.
+// Checks the references in Markdown pages: relative links, their heading anchors, and source files
+// named in `code` spans.
 
 #include <functional>
 #include <string>
@@ -11,17 +11,18 @@
 
 namespace kvorum::tidy {
 
-// Whether the tree has a file or folder of this path, relative to the root.
+// Returns true if the tree has a file or folder at this path, relative to the root.
 using Exists = std::function<bool(const std::string& path)>;
 
-// `pages` are all pages of the tree: links may name headings of each other.
+// Checks relative links. `pages` must hold all pages, because links may refer to their headings.
 Findings CheckLinks(const std::vector<SourceFile>& pages, const Exists& exists);
 
-// Code that begins with a folder of `folders` ("raft/log.h") and holds no blank or pattern.
+// Checks that each code span that starts with one of `folders`, such as "raft/log.h", names an
+// existing path. Spans with spaces or wildcards are ignored.
 Findings CheckNamedFiles(const SourceFile& page, const std::vector<std::string>& folders,
                          const Exists& exists);
 
-// The anchor that GitHub makes of a heading: "On disk, `x`" is "on-disk-x".
+// Returns GitHub's anchor for a heading. For example, "On disk, `x`" becomes "on-disk-x".
 std::string AnchorOf(std::string_view heading);
 
 }  // namespace kvorum::tidy

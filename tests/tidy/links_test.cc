@@ -1,4 +1,4 @@
-// The rules of links.h: on snippets known to be bad, and on the pages of the tree.
+// Tests the rules of links.h on known-bad snippets and on the pages of the source tree.
 
 #include "tests/tidy/links.h"
 

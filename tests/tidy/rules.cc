@@ -67,7 +67,7 @@ std::vector<Include> Includes(const SourceFile& f) {
   return all;
 }
 
-// Folders whose headers a folder may include, itself among them.
+// Maps each folder to the folders whose headers it may include, including itself.
 const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders() {
   static const std::map<std::string_view, std::vector<std::string_view>> allowed = {
       {"base", {"base"}},
@@ -85,7 +85,8 @@ const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders(
 // main.cc wires everything together.
 bool SeesEverything(const SourceFile& f) { return FileName(f.path) == "main.cc"; }
 
-// One library, and where it may be named: folders end in '/', files are given by their beginning.
+// A library and the paths that may use it. A folder ends in '/', and any other path is a file name
+// prefix.
 struct Corner {
   std::string_view library;
   std::vector<std::string_view> include_prefixes;
@@ -116,14 +117,14 @@ const std::vector<Corner>& Corners() {
   return corners;
 }
 
-// How many columns a line takes: UTF-8 continuation bytes take none.
+// Returns the width of a line in columns. UTF-8 continuation bytes do not count.
 size_t Columns(std::string_view line) {
   return static_cast<size_t>(std::count_if(line.begin(), line.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xC0) != 0x80;
   }));
 }
 
-// True if text[at] starts a call of `name` as a free or std:: function, not of a member.
+// Returns true if code[at] starts a call of `name` as a free or std:: function, not as a member.
 bool IsFreeCall(std::string_view code, size_t at, std::string_view name) {
   if (!IsWordAt(code, at, name)) return false;
   const std::string_view after = TrimLeft(code.substr(at + name.size()));
@@ -134,7 +135,7 @@ bool IsFreeCall(std::string_view code, size_t at, std::string_view name) {
     return before.ends_with("std::") || before.size() == 2 ||
            !IsIdentifierChar(before[before.size() - 3]);
   }
-  // "Duration time(...)" declares; a call follows an operator or a keyword that ends a statement.
+  // "Duration time(...)" is a declaration. A call follows an operator or a statement keyword.
   size_t i = before.size();
   while (i > 0 && std::isspace(static_cast<unsigned char>(before[i - 1]))) --i;
   if (i == 0 || !IsIdentifierChar(before[i - 1])) return i == 0 || before[i - 1] != '>';
@@ -176,7 +177,7 @@ bool IsCallStatement(std::string_view code, size_t at) {
 
 using ListsByFolder = std::map<std::string, const SourceFile*, std::less<>>;
 
-// True if a list of a neighbouring folder has the file, as "../folder/file".
+// Returns true if the CMakeLists.txt of a sibling folder lists the file as "../folder/file".
 bool IsNamedBeside(const ListsByFolder& lists, std::string_view path) {
   const std::string_view above = Folder(Folder(path));
   if (above.empty()) return false;
@@ -304,7 +305,7 @@ Findings CheckPragmaOnce(const SourceFile& file) {
 Findings CheckLineLength(const SourceFile& file) {
   Findings found;
   size_t number = 0;
-  if (EndsWith(file.path, ".go")) return found;  // gofmt's business
+  if (EndsWith(file.path, ".go")) return found;  // gofmt formats Go files.
   for (std::string_view line : Lines(file.text)) {
     ++number;
     if (const size_t n = Columns(line); n > kColumnsMax) {
@@ -326,12 +327,12 @@ Findings CheckNoTabs(const SourceFile& file) {
 }
 
 Findings CheckTodos(const SourceFile& file) {
-  // Spelled apart, so that this file passes its own rule.
+  // The markers are split, so that this file passes its own rule.
   static const std::string todo = std::string("TO") + "DO";
   static const std::vector<std::string> other_marks = {std::string("FIX") + "ME",
                                                        std::string("XX") + "X"};
   Findings found;
-  // CMake has its own comment sign; its files are short enough to be taken whole.
+  // CommentView does not parse CMake comments, so CMake files are scanned whole.
   const std::string comments =
       FileName(file.path) == "CMakeLists.txt" ? file.text : CommentView(file.text);
   for (size_t at : FindWord(comments, todo)) {
@@ -474,7 +475,7 @@ Findings CheckNamedByCMake(const std::vector<SourceFile>& files) {
       if (const auto list = lists.find(folder); list != lists.end()) {
         const size_t prefix = folder.empty() ? 0 : folder.size() + 1;
         std::string_view name = std::string_view(f.path).substr(prefix);
-        // A list of stems is as good: the files of proto/ are named so.
+        // A name without its extension also counts, because proto/ lists its files that way.
         std::string_view stem = name.substr(0, name.rfind('.'));
         named = !FindWord(list->second->text, name).empty() ||
                 (EndsWith(f.path, ".proto") && !FindWord(list->second->text, stem).empty());

@@ -1,6 +1,7 @@
 #pragma once
-// The house rules a scanner can check. Each takes one file, or all of them, and returns the
-// breaches; tree_test.cc applies them to the source tree, rules_test.cc to snippets known bad.
+// The project's coding rules that a text scanner can check. Each function checks one file, or all
+// files, and returns the violations. tree_test.cc applies the rules to the source tree, and
+// rules_test.cc to known-bad snippets.
 
 #include <vector>
 
@@ -8,22 +9,22 @@
 
 namespace kvorum::tidy {
 
-// Folders include only what lies below them (ARCHITECTURE.md, "Folders").
+// A folder includes headers only from lower layers (ARCHITECTURE.md, "Folders").
 Findings CheckLayers(const SourceFile& file);
 
-// Each big library is named in its own corner only.
+// Each large third-party library is used only in its designated folders and files.
 Findings CheckLibraryCorners(const SourceFile& file);
 
-// raft/ has no thread, clock, random source or file of its own.
+// raft/ uses no threads, clocks, random sources or files of its own.
 Findings CheckRaftIsPure(const SourceFile& file);
 
-// Forms of co_await that g++ 12 miscompiles, each reproduced with g++ 12.2:
-//  - in a condition, or beside && || ?: in the same expression;
-//  - with a lambda that owns captures as an argument: it is copied bitwise and destroyed twice;
-//  - with an aggregate made on the spot as an argument: likewise;
-// and one that is wrong with every compiler: a coroutine lambda with captures called on the spot,
-// whose captures die with the temporary closure at the first suspension.
-// Name the awaited value, the lambda or the aggregate first.
+// Bans the forms of co_await that g++ 12 miscompiles, each reproduced with g++ 12.2:
+//   - in a condition, or with &&, || or ?: in the same expression;
+//   - with a lambda argument that owns captures, which is copied bitwise and destroyed twice;
+//   - with a temporary aggregate argument, which has the same problem.
+// Also bans a form that is wrong with every compiler: an immediately invoked coroutine lambda with
+// captures, which are destroyed with the temporary closure at the first suspension. To fix a
+// finding, assign the awaited value, the lambda or the aggregate to a variable first.
 Findings CheckCoroutines(const SourceFile& file);
 
 // The main header of each module opens with its contract.
@@ -33,10 +34,10 @@ Findings CheckPragmaOnce(const SourceFile& file);
 Findings CheckLineLength(const SourceFile& file);
 Findings CheckNoTabs(const SourceFile& file);
 
-// Work left over names its issue: TODO(#12). There is no other mark.
+// Unfinished work must name its issue, as in TODO(#12). Other markers are not allowed.
 Findings CheckTodos(const SourceFile& file);
 
-// A sentence of a comment names its subject: one that begins with "Who" or "What" is a question.
+// A sentence in a comment must name its subject. Only a question may begin with "Who" or "What".
 Findings CheckSubjects(const SourceFile& file);
 
 // No timeout depends on the wall clock, which an operator or NTP may step. Bans the timed waits
@@ -47,10 +48,11 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file);
 // hide a failure or truncate a size, and ignoring the result of the others.
 Findings CheckProtobufResults(const SourceFile& file);
 
-// Tests wait for a condition or move a clock.
+// Tests must not sleep. They wait for a condition or advance a clock.
 Findings CheckNoSleepInTests(const SourceFile& file);
 
-// Every .cc and .proto is named by the CMakeLists.txt of its folder, of one above or beside it.
+// Every .cc and .proto file is listed in the CMakeLists.txt of its own, a parent or a sibling
+// folder.
 Findings CheckNamedByCMake(const std::vector<SourceFile>& files);
 
 // Every header is included by another file.

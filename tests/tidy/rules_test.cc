@@ -1,5 +1,5 @@
-// Snippets known to be bad, and their good neighbours: a rule that finds nothing must not pass
-// for a clean tree.
+// Tests each rule on known-bad snippets and on similar good ones, so that a broken rule is not
+// mistaken for a clean tree.
 
 #include "tests/tidy/rules.h"
 
@@ -16,7 +16,7 @@ SourceFile File(std::string path, std::string_view text) {
   return {std::move(path), std::string(text)};
 }
 
-// Findings for `text` inside a coroutine.
+// Returns the findings for `text` placed inside a coroutine.
 Findings Coroutine(std::string_view text) {
   return CheckCoroutines(File("api/grpc/kv.cc", "Task F() {\n" + std::string(text) + "\n}\n"));
 }

@@ -1,4 +1,4 @@
-// The rules of rules.h, each applied to the whole source tree.
+// Applies each rule of rules.h to the whole source tree.
 
 #include <gtest/gtest.h>
 
@@ -22,7 +22,8 @@ bool IsSource(const fs::path& path) {
   return path.filename() == "CMakeLists.txt" || extensions.contains(path.extension().string());
 }
 
-// Below the root, only these hold source; build trees and data directories lie beside them.
+// Reads only the source folders, because the root may also contain build trees and data
+// directories.
 std::vector<SourceFile> ReadTree() {
   const fs::path root = KVORUM_SOURCE_DIR;
   std::vector<SourceFile> files;
