@@ -1,11 +1,10 @@
-# The files of deploy/, tried on this machine. Its Debian packages have a test of their own:
-# `./dev package`.
+# Tests the files of deploy/ on this host. `./dev package` tests the Debian packages separately.
 set(parts
   environment_file_test environment_file_test.cc 120
   lint_scripts_test lint_scripts_test.cc 600
   manifests_test manifests_test.cc 300
   monitoring_test monitoring_test.cc 120)
-if(TARGET manual)  # builds that are installed
+if(TARGET manual)  # Only builds that can be installed have this target.
   list(APPEND parts install_test install_test.cc 120)
 endif()
 kvorum_test_parts(deploy_test

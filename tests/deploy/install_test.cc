@@ -1,4 +1,4 @@
-// `cmake --install` to a directory of its own, and what was installed at work there.
+// Runs `cmake --install` into a temporary prefix and tests the installed files.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -38,7 +38,7 @@ class InstallTest : public ::testing::Test {
     EXPECT_FALSE(text.str().empty()) << name;
     return text.str();
   }
-  // By bash, with the installed programs first in PATH.
+  // Runs `script` in bash, with the installed programs first in PATH.
   static CommandResult Run(const std::string& script) {
     return RunCommand({"bash", "-c", "PATH=" + Path("bin") + ":$PATH; " + script});
   }
@@ -134,7 +134,7 @@ TEST_F(InstallTest, BashCompletesTheFlagsOfBothPrograms) {
             "snapshot\n");
 }
 
-// The packages take theirs from the build, which has its own copy.
+// The packages get their version from CMake, which defines it separately from the program.
 TEST_F(InstallTest, BuildAndProgramAgreeOnTheVersion) {
   EXPECT_THAT(Run("kvorum --version").out, HasSubstr("\nkvorum Version: " KVORUM_PROJECT_VERSION));
 }

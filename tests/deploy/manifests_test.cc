@@ -1,5 +1,5 @@
-// The manifests for containers: the command lines and variables that they give each member start
-// one here, on ports and in directories of this machine.
+// Tests the container manifests by starting members with their command lines and environment
+// variables, mapped to local ports and directories.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ void ReplaceText(std::string* text, const std::string& from, const std::string& 
     text->replace(at, from.size(), to);
 }
 
-// The documents of a file of deploy/.
+// Returns the YAML documents of a file in deploy/.
 std::vector<Json> ReadManifest(const std::string& name) {
   std::ostringstream all;
   all << std::ifstream(KVORUM_SOURCE_DIR "/deploy/" + name).rdbuf();
@@ -42,13 +42,13 @@ std::vector<Json> ReadManifest(const std::string& name) {
 }
 
 struct Container {
-  std::vector<std::string> command;  // without the program, which is etcd
+  std::vector<std::string> command;  // Excludes the program name, which is etcd.
   std::map<std::string, std::string> variables;
 };
 
 class ManifestsTest : public ::testing::Test {
  protected:
-  // Certificates as the pages say, but for addresses: here all members are at one.
+  // Creates certificates as the docs describe, except that all members share one address.
   void MakeCertificates(const std::vector<std::string>& members) {
     std::vector<std::string> argv = {KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs", "--dir",
                                      Path("certs"), "init"};
@@ -58,7 +58,7 @@ class ManifestsTest : public ::testing::Test {
   }
   std::string Path(const std::string& name) const { return dir_.path() + "/" + name; }
 
-  // "host:port" of a manifest, as seen by member i, is a port of its own here.
+  // Maps a "host:port" of a manifest to its own local port.
   std::string Address(const std::string& place) {
     std::string& address = addresses_[place];
     while (address.empty()) {
@@ -68,8 +68,8 @@ class ManifestsTest : public ::testing::Test {
     return address;
   }
 
-  // Starts a member for each container. `hosts`: where each is reached. Names for itself are the
-  // same in all: 0.0.0.0, localhost.
+  // Starts a member for each container. `hosts` holds the name at which each is reached. All
+  // containers refer to themselves by the same names, 0.0.0.0 and localhost.
   void Start(std::vector<Container> containers, const std::vector<std::string>& hosts,
              std::map<std::string, std::string> directories) {
     for (size_t i = 0; i < containers.size(); ++i) {
@@ -105,7 +105,7 @@ class ManifestsTest : public ::testing::Test {
     }
   }
 
-  // etcdctl in a member's container.
+  // Runs etcdctl as it would run in the container of member i.
   std::string Etcdctl(size_t i, const std::vector<std::string>& args) const {
     std::vector<std::string> argv = {"etcdctl"};
     argv.insert(argv.end(), args.begin(), args.end());
@@ -148,7 +148,8 @@ TEST_P(ComposeTest, MembersFormACluster) {
 
 INSTANTIATE_TEST_SUITE_P(Deploy, ComposeTest, ::testing::Values(3, 5));
 
-// Kubernetes puts variables into the words of a command, and what it knows of a pod into variables.
+// Expands pod fields into environment variables, and variables into the command, as Kubernetes
+// does.
 Container ContainerOf(const Json& pod, const std::map<std::string, std::string>& fields) {
   const Json& described = pod.at("containers").at(0);
   Container container;
@@ -203,7 +204,7 @@ TEST_F(ManifestsTest, StaticPodOfKubeadm) {
   fs::copy(made + "ca.pem", Path("pki/ca.crt"));
   Container container =
       ContainerOf(ReadManifest("kubernetes/kubeadm-etcd.yaml").at(0).at("spec"), {});
-  // Both addresses of the node are one here.
+  // The node's two addresses are the same address in this test.
   for (std::string& word : container.command) ReplaceText(&word, "127.0.0.1:", "localhost:");
   for (std::string& word : container.command) ReplaceText(&word, "https://localhost:2379,", "");
   container.variables = {{"ETCDCTL_ENDPOINTS", "https://10.0.0.1:2379"},

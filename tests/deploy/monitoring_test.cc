@@ -1,5 +1,5 @@
-// Alert rules and dashboard: a cluster shows every metric that they read, and Prometheus' own tool
-// accepts what they ask.
+// Tests the alert rules and the dashboard: a cluster must export every metric that they use, and
+// promtool must accept their queries.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ std::string ReadMonitoring(const std::string& name) {
   return text.str();
 }
 
-// The queries of rules and panels, as Prometheus takes them.
+// These functions return the PromQL queries of the rules and panels.
 std::vector<std::string> AlertQueries() {
   const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
   if (!yaml.ok()) Die(std::string(yaml.status().message()));
@@ -51,7 +51,7 @@ std::vector<std::string> PanelQueries() {
   return queries;
 }
 
-// The metrics that are named in `queries` and not shown in `text`.
+// Returns the metrics that `queries` use but `text` does not contain.
 std::set<std::string> Missing(const std::vector<std::string>& queries, const std::string& text) {
   static const std::regex name("\\b(etcd|kvorum|grpc_server|process)_[a-z0-9_]+(?=[{ )]|$)");
   std::set<std::string> missing;
@@ -75,7 +75,7 @@ TEST(MonitoringTest, AClusterShowsWhatAlertsAndPanelsRead) {
   std::vector<std::string> queries = AlertQueries();
   for (const std::string& query : PanelQueries()) queries.push_back(query);
   EXPECT_GT(queries.size(), 25u);
-  // Members measure the way to each other some time after they met.
+  // Members first measure their peer round-trip times a while after they connect.
   const auto end = std::chrono::steady_clock::now() + kPatience;
   std::set<std::string> missing;
   do {
@@ -157,7 +157,7 @@ TEST_F(PromtoolTest, PanelsAskWhatPrometheusUnderstands) {
     rules.push_back({{"record", "panel:" + std::to_string(rules.size())}, {"expr", query}});
   }
   const ScratchDir dir;
-  const std::string file = dir.path() + "/rules.json";  // JSON is YAML
+  const std::string file = dir.path() + "/rules.json";  // JSON is valid YAML.
   std::ofstream(file) << MonitoringJson{
       {"groups", MonitoringJson::array({{{"name", "panels"}, {"rules", rules}}})}};
   ExpectPasses({"check", "rules", file});
