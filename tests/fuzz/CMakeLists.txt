@@ -1,13 +1,14 @@
-# Fuzz targets of all decoders of bytes from outside; target.h first. `./dev fuzz NAME SECONDS`
-# looks for more bytes; here each target takes those that are in its corpus, as a test.
+# Fuzz targets for all decoders of external input; see target.h. `./dev fuzz NAME SECONDS` searches
+# for new inputs. In a normal build, each target replays its corpus as a test.
 option(KVORUM_FUZZ "Build the fuzz targets with libFuzzer, which needs clang" OFF)
 if(NOT KVORUM_FUZZ)
   add_library(kvorum_fuzz_replay OBJECT replay_main.cc)
   target_link_libraries(kvorum_fuzz_replay PRIVATE kvorum_base)
 endif()
 
-# kvorum_fuzz(<name>_fuzz.cc DEPS <library>... [API <file>...]). API: what it needs of api/. A
-# fuzzer is built with these files alone, since the whole folder takes long to compile.
+# kvorum_fuzz(<name>_fuzz.cc DEPS <library>... [API <file>...]) adds a fuzz target. API lists the
+# files that it needs from api/. A fuzzer is built with only those, because the whole folder is slow
+# to compile.
 function(kvorum_fuzz source)
   string(REPLACE "_fuzz.cc" "" name ${source})
   cmake_parse_arguments(ARG "" "" "DEPS;API" ${ARGN})

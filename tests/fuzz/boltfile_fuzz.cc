@@ -1,5 +1,5 @@
-// Bytes taken for a database file: as they are, and with checksums of the metas that fit, since no
-// reader gets past others.
+// Fuzzes the bbolt file reader, both with the raw input and with the meta page checksums corrected,
+// because the reader stops at a bad checksum.
 #include <string>
 
 #include "mvcc/boltfile/meta.h"
@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kMetaBytes = 64;
 
-// REQUIRES: kMetaBytes bytes.
+// REQUIRES: `meta` has kMetaBytes bytes.
 std::string WithGoodChecksum(std::string_view meta) {
   return EncodeMeta({.page_bytes = Load<uint32_t>(meta.substr(8)),
                      .root = Load<uint64_t>(meta.substr(16)),

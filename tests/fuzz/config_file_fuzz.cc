@@ -1,4 +1,4 @@
-// A configuration file.
+// Fuzzes the configuration file parser.
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -9,7 +9,7 @@
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {
-  const int file = memfd_create("etcd.conf.yml", 0);  // no disk
+  const int file = memfd_create("etcd.conf.yml", 0);  // Avoids disk I/O.
   CHECK(file >= 0 && write(file, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
   const std::string path = "/proc/self/fd/" + std::to_string(file);
   const kvorum::server::flags::Outcome outcome =

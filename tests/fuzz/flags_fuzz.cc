@@ -1,4 +1,5 @@
-// A command line, one word a line; words with `=` that begin with ETCD_ are variables.
+// Fuzzes the command line parser. Each input line is an argument, except that a line that starts
+// with ETCD_ and contains `=` is an environment variable.
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
@@ -15,7 +16,7 @@ KVORUM_FUZZ(bytes) {
   std::vector<std::string> args = {"kvorum"};
   std::vector<std::string> environment;
   for (const absl::string_view word : absl::StrSplit(kvorum::ToAbsl(bytes), '\n')) {
-    // It would read any file.
+    // Skips --config-file, which would read an arbitrary file.
     const std::string lower = absl::AsciiStrToLower(word);
     if (absl::StrContains(lower, "config-file") || absl::StrContains(lower, "config_file")) return;
     if (absl::StartsWith(word, "ETCD_")) {

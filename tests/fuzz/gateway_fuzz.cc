@@ -1,4 +1,4 @@
-// The body of a request to the gateway, for methods whose messages nest most.
+// Fuzzes the JSON gateway's request parser, with the most deeply nested message types.
 #include <string>
 
 #include "api/http/gateway/json_cutter.h"
@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kMostValueBytes = 1 << 20;
 
-// A message that was understood is understood again.
+// A message that parses must parse again after it is printed.
 template <typename Message>
 void Read(const std::string& value) {
   Message message;

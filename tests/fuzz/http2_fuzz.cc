@@ -1,5 +1,5 @@
-// Bytes of a client on the port of gRPC: at once, and in small pieces. Each call is answered once
-// it has a message. In the end nothing is held of the budgets.
+// Fuzzes the gRPC session with client input, fed both at once and in small chunks. Each RPC gets a
+// response once it has a message. All memory budgets must be released at the end.
 #include <algorithm>
 #include <memory>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
-// Changes one thing in a protobuf message, so that the result is a message, too. libFuzzer's own
-// changes to bytes hardly ever keep the lengths inside right.
+// A structure-aware mutator that makes one change to a protobuf message. libFuzzer's byte-level
+// mutations rarely keep the nested lengths valid.
 
 #include <google/protobuf/message.h>
 
@@ -20,10 +20,11 @@ class MessageMutator {
  public:
   explicit MessageMutator(unsigned seed) : random_(seed) {}
 
-  // Less than `limit`, which is not 0.
+  // Returns a random number less than `limit`, which must not be 0.
   size_t Below(size_t limit) { return random_() % limit; }
 
-  // Fields that are set get most of the changes. `top` gets no new fields itself.
+  // Mutates `message`, preferring fields that are set. If `top` is true, it adds no fields to
+  // `message` itself.
   void Change(google::protobuf::Message* message, bool top) {
     using google::protobuf::FieldDescriptor;
     const auto* const descriptor = message->GetDescriptor();
@@ -46,7 +47,7 @@ class MessageMutator {
  private:
   using Field = google::protobuf::FieldDescriptor;
 
-  // All lists that clients send hold messages or texts.
+  // Mutates a repeated field. In client requests, these hold only messages or strings.
   void ChangeList(google::protobuf::Message* message, const Field* field) {
     const auto& reflection = *message->GetReflection();
     const int size = reflection.FieldSize(*message, field);
@@ -91,8 +92,8 @@ class MessageMutator {
     return choice < 12 ? static_cast<int64_t>(choice) : kFurther[choice - 12];
   }
 
-  // Short ones, which meet each other; long ones, to which small changes would hardly ever lead; or
-  // a change of what was there.
+  // Returns a short string (likely to collide with others), a long string (which small mutations
+  // would rarely produce), or a mutation of `text`.
   std::string Text(std::string text) {
     if (Below(2) == 0) return std::string(1, "\0abcdz"[Below(6)]);
     if (Below(3) == 0) return text.append(Below(300), 'x');

@@ -1,5 +1,5 @@
-// Bytes of another member: as a stream of both formats, as a single message, and as the JSON that
-// changes of the membership carry.
+// Fuzzes the decoders of peer input: both stream formats, a single message, and the JSON in
+// membership changes.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -17,7 +17,7 @@ namespace {
 constexpr MemberId kRemote(1);
 constexpr MemberId kLocal(2);
 
-// The bytes of all messages in `stream`, which comes in pieces of `piece` bytes.
+// Decodes `stream` in chunks of `piece` bytes, and returns the bytes of all its messages.
 std::string Read(StreamKind kind, std::string_view stream, size_t piece) {
   const std::unique_ptr<StreamDecoder> decoder = NewStreamDecoder(kind, kRemote, kLocal);
   std::vector<raft::Message> messages;

@@ -1,4 +1,4 @@
-// A file with certificates or keys.
+// Fuzzes the parsers of PEM certificates and keys.
 #include <iterator>
 
 #include "base/check.h"
@@ -11,7 +11,7 @@ KVORUM_FUZZ(bytes) {
   for (const auto& block : kvorum::server::tls::ParsePem(bytes).whole)
     der_bytes += block.der.size();
   CHECK_LE(der_bytes, bytes.size());
-  // One method, since OpenSSL takes long over a key that is none.
+  // Tries only one method per input, because OpenSSL is slow to reject an invalid key.
   constexpr const char* kMethods[] = {"RS256", "ES256", "EdDSA"};
   using kvorum::server::JwtKey;
   const auto* const method = JwtKey::FindMethod(kMethods[bytes.size() % std::size(kMethods)]);

@@ -1,5 +1,5 @@
-// Gives each file of the directories named to a fuzz target, once as it is and once with each of
-// its first bytes changed: what a fuzzer found stays found without a fuzzer.
+// Replays a corpus without libFuzzer, as a regression test. Passes each file in the given
+// directories to the fuzz target, once unchanged and once with each of its first bytes mutated.
 #include <cstdint>
 #include <iostream>
 #include <string>

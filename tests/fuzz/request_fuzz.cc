@@ -1,5 +1,5 @@
-// Requests of clients, each behind its length (varint): those that pass the checks of the API are
-// applied to one store, in their order.
+// Fuzzes the apply path. The input is a sequence of client requests, each prefixed with its varint
+// length. Those that pass API validation are applied to one store in order.
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/util/delimited_message_util.h>
 
@@ -48,7 +48,7 @@ bool PassesTheApi(const etcdserverpb::InternalRaftRequest& request) {
     case RequestKind::kAuthChange:
       return true;
     default:
-      return false;  // those come from members
+      return false;  // Only members send the other types.
   }
 }
 
@@ -64,11 +64,11 @@ std::string_view TakeRequest(std::string_view* bytes) {
 }
 
 void ApplyAll(std::string_view bytes) {
-  std::optional<RequestTarget> target;  // a store takes its time to open
+  std::optional<RequestTarget> target;  // Created lazily, because opening a store is slow.
   while (!bytes.empty()) {
     etcdserverpb::InternalRaftRequest request;
     if (!ParseLogged(TakeRequest(&bytes), &request)) continue;
-    if (request.has_range()) {  // no read is logged by itself, but a txn may hold one
+    if (request.has_range()) {  // A range read enters the Raft log only inside a txn.
       const etcdserverpb::RangeRequest range = request.range();
       request.Clear();
       *request.mutable_txn()->add_success()->mutable_request_range() = range;

@@ -1,4 +1,5 @@
-// Bytes taken for a `.snap` file, and for the contents of one, behind a checksum that fits.
+// Fuzzes the `.snap` file reader, with the input as a whole file and as the payload of a file with
+// a valid checksum.
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "proto/snap.pb.h"

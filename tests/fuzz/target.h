@@ -1,9 +1,9 @@
 #pragma once
-// A fuzz target is a source with one function, which takes any bytes and must come back from them:
+// A fuzz target is a source file with one function, which must return normally for any input:
 //
 //   KVORUM_FUZZ(bytes) { (void)ParsePem(bytes); }
 //
-// libFuzzer calls it (./dev fuzz), and replay_main.cc, which goes through a corpus as a test.
+// It is called by libFuzzer (./dev fuzz), or by replay_main.cc, which replays a corpus as a test.
 
 #include <cstddef>
 #include <cstdint>

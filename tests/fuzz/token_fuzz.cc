@@ -1,5 +1,5 @@
-// The token of a call, of both kinds; the signed kind also with a signature that fits, and made of
-// JSON: no fuzzer finds its way through base64.
+// Fuzzes the parsers of simple and JWT auth tokens. JWTs are also tried with a valid signature, and
+// built from JSON, because a fuzzer cannot get through base64.
 #include <absl/strings/escaping.h>
 
 #include <algorithm>

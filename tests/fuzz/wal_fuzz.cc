@@ -1,5 +1,5 @@
-// Bytes taken for a segment of the log: as they are, and with checksums that fit, since no reader
-// gets past others.
+// Fuzzes the WAL reader, both with the raw input as a segment and with the checksums corrected,
+// because the reader stops at a bad checksum.
 #include <algorithm>
 #include <memory>
 #include <string>
