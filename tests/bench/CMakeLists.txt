@@ -1,11 +1,10 @@
-# A floor of `./dev bench`, with the server's allocator.
+# A baseline for `./dev bench`, linked with the server's allocator.
 if(NOT KVORUM_SANITIZE)
   add_executable(bare_store bare_store.cc)
   target_link_libraries(bare_store PRIVATE kvorum_mvcc RocksDB::rocksdb PkgConfig::JEMALLOC)
 endif()
 
-# Measures single parts without a server around them: `./dev bench micro [FILTER]`. It is not built
-# otherwise.
+# Microbenchmarks of individual components. Only `./dev bench micro [FILTER]` builds them.
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
   return()
@@ -16,5 +15,5 @@ add_executable(micro_bench EXCLUDE_FROM_ALL
   store_bench.cc
   wal_bench.cc
   watch_bench.cc)
-target_compile_options(micro_bench PRIVATE -O2)  # it measures inline functions, too
+target_compile_options(micro_bench PRIVATE -O2)  # The benchmarks also measure inline functions.
 target_link_libraries(micro_bench PRIVATE kvorum_mvcc kvorum_wal benchmark::benchmark_main)

@@ -1,9 +1,9 @@
-// bare_store DIRECTORY COUNT: makes so many values of 100 KiB durable with a log and RocksDB alone.
+// bare_store DIRECTORY COUNT durably writes COUNT values of 100 KiB, using only a WAL and RocksDB.
 //
-// The bench holds the CPU time of large puts against this (tests/compat/bench/sized_puts.go). It is
-// the least that a server over this store has to do: a value goes to the log without a copy or a
-// checksum, many share a sync, and RocksDB is set up as the server's is. There is no raft, no index
-// and no encoding.
+// This is the baseline for the CPU time of large puts (tests/compat/bench/sized_puts.go). It does
+// the minimum that any server on this backend must do: it appends each value to the WAL without a
+// copy or a checksum, uses group commit, and configures RocksDB as the server does. It has no Raft,
+// no index and no encoding.
 
 #include <absl/strings/numbers.h>
 #include <rocksdb/db.h>
@@ -26,7 +26,8 @@
 namespace kvorum::mvcc {
 namespace {
 
-constexpr int kValuesPerSync = 50;  // of 100 clients, one half waits while the other is synced
+// Models 100 clients, half of which wait while the writes of the others are synced.
+constexpr int kValuesPerSync = 50;
 
 struct alignas(File::kBlockBytes) Value : std::array<char, 100 << 10> {};
 
@@ -55,7 +56,7 @@ Status Write(const std::string& directory, int count) {
     for (const std::string_view row : values) {
       batch.Put(BackendKey(Bucket::kKey, BigEndian64(++written)), row);
     }
-    // A start has to know how much of the log the store has. This row makes all files overlap.
+    // Startup must know how much of the WAL is applied. This record makes all SST files overlap.
     batch.Put(BackendKey(Bucket::kMeta, kConsistentIndexKey), BigEndian64(written));
     RETURN_IF_ERROR(FromRocksDb(db->Write(unlogged, &batch)));
   }

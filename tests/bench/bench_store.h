@@ -1,5 +1,5 @@
 #pragma once
-// A store on the machine's disk, without syncs, for as long as a benchmark runs.
+// A temporary store for a benchmark, on the real disk but without syncs.
 
 #include <memory>
 #include <string>
@@ -44,7 +44,7 @@ class BenchStore {
   std::unique_ptr<Store> store_;
 };
 
-// In the order of `n`.
+// Returns a key that sorts in the order of `n`.
 inline std::string BenchKey(int64_t n) {
   const std::string digits = std::to_string(n);
   return "/registry/pods/" + std::string(12 - digits.size(), '0') + digits;

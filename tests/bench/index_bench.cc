@@ -1,4 +1,4 @@
-// The index by the number of its keys: nothing may grow faster than log n.
+// Benchmarks the key index at various sizes. No operation may grow faster than O(log n).
 
 #include <benchmark/benchmark.h>
 

@@ -1,4 +1,4 @@
-// The key space, as the apply stage writes it and reads list it.
+// Benchmarks the MVCC store's writes, as the apply stage performs them, and its range reads.
 
 #include <benchmark/benchmark.h>
 
@@ -7,7 +7,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// One commit for so many entries of the log, as under load.
+// Commits a batch of Raft entries at once, as happens under load.
 void ApplyPuts(benchmark::State& state) {
   BenchStore store;
   const std::string value(256, 'v');
@@ -20,7 +20,7 @@ void ApplyPuts(benchmark::State& state) {
 }
 BENCHMARK(ApplyPuts)->Arg(1)->Arg(10)->Arg(100);
 
-// Of 100,000 keys, from memory.
+// Benchmarks range reads of 100,000 keys that are in memory.
 void List(benchmark::State& state) {
   BenchStore store;
   for (int64_t n = 0; n < 100'000; ++n) {

@@ -1,4 +1,4 @@
-// Appends to the raft log, without the disk's part.
+// Benchmarks WAL appends, excluding disk latency.
 
 #include <benchmark/benchmark.h>
 
@@ -11,7 +11,7 @@
 namespace kvorum::wal {
 namespace {
 
-// So many entries of 300 bytes, and a sync.
+// Appends a batch of 300-byte entries and syncs it.
 void Append(benchmark::State& state) {
   CHECK_OK(log::Configure({.level = log::Level::kError}));
   const TempDir dir;

@@ -1,4 +1,4 @@
-// Events on their way to watches of one key.
+// Benchmarks the fan-out of events to the watches on one key.
 
 #include <benchmark/benchmark.h>
 
@@ -9,7 +9,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Takes everything.
+// A sink that accepts every response.
 class CountingSink : public WatchSink {
  public:
   bool TrySend(WatchResponse&& response) override {
@@ -20,7 +20,7 @@ class CountingSink : public WatchSink {
   int64_t events = 0;
 };
 
-// One stream with so many watches of the key that is written.
+// Uses one stream with a varying number of watches on the written key.
 void FanOut(benchmark::State& state) {
   const auto random = NewSeededRandom(1);
   const auto stage = WatchableStore::New(random.get());
