@@ -1,5 +1,6 @@
-# Build of kvorum. One static library a folder; the DEPS of each library are the layer diagram
-# (ARCHITECTURE.md, "Folders"): a call against the arrows does not link; tests/tidy checks includes.
+# The top-level build of kvorum. Each folder is a static library, whose DEPS follow the layers in
+# ARCHITECTURE.md, "Folders". A call into a higher layer fails to link, and tests/tidy checks
+# includes.
 cmake_minimum_required(VERSION 3.25)
 project(kvorum VERSION 0.1.0 LANGUAGES C CXX)
 
@@ -18,17 +19,19 @@ set(KVORUM_SANITIZE "" CACHE STRING "Comma separated -fsanitize= list; empty for
 option(KVORUM_FAILPOINTS "Places at which tests make a server fail (base/failpoint.h)" OFF)
 
 add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers)
-# Beast asserts what a client can break: that the end of a chunked body does not come in two pieces.
+# Beast has an assertion that a client can trigger by splitting the end of a chunked body across two
+# reads.
 add_compile_definitions(BOOST_DISABLE_ASSERTS)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety)
 else()
-  # g++ collects its garbage from 128 MiB on, which takes an eighth of its time and frees little.
-  # The code that it makes is the same.
+  # By default, g++ starts garbage collection at 128 MiB, which costs an eighth of the compile time
+  # and frees little. This setting does not affect the generated code.
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 if(KVORUM_FAILPOINTS)
-  # For all: a compiler cache finds those sources that have no failpoint by their preprocessed text.
+  # Defined for all sources. The compiler cache still matches those without a failpoint by their
+  # preprocessed text.
   add_compile_definitions(KVORUM_FAILPOINTS)
 endif()
 if(KVORUM_SANITIZE)
@@ -38,8 +41,8 @@ if(KVORUM_SANITIZE)
     add_compile_options(-Wno-tsan)  # atomic_thread_fence in third-party headers
   endif()
   if(KVORUM_SANITIZE MATCHES "undefined")
-    # These four make compiling take 2.6 times as long, and add least: AddressSanitizer and the
-    # processor stop at most of what they find.
+    # These four checks make compilation 2.6 times slower and add the least value, because
+    # AddressSanitizer or a CPU fault catches most of the same errors.
     add_compile_options(-fno-sanitize-recover=undefined
       -fno-sanitize=null,alignment,object-size,vptr)
   endif()
@@ -54,7 +57,8 @@ if(KVORUM_MOLD)
 endif()
 
 find_package(Threads REQUIRED)
-find_package(Protobuf REQUIRED)  # by CMake's module: the package ships no config file
+# Uses CMake's find module, because the package ships no config file.
+find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl CONFIG REQUIRED)
 find_package(RocksDB CONFIG REQUIRED)
@@ -65,7 +69,8 @@ find_package(spdlog CONFIG REQUIRED)
 find_package(GTest CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(PkgConfig REQUIRED)
-# The core alone: the package's CMake file would ask for its web server's libraries, too.
+# Uses only the core library. The package's CMake file would also require its web server's
+# libraries.
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
@@ -99,7 +104,7 @@ add_subdirectory(server)
 add_subdirectory(api)
 add_subdirectory(utl)
 
-# The one target that sees every layer.
+# The only target that depends on every layer.
 add_executable(kvorum)
 kvorum_sources(kvorum server/main/main.cc server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE

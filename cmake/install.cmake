@@ -1,8 +1,8 @@
-# `cmake --install build/release [--prefix DIR]`, after a build, and the Debian packages of
-# `./dev package` (deploy/README.md). Folders are GNU's.
+# Rules for `cmake --install build/release [--prefix DIR]`, which follows a build, and for the
+# Debian packages of `./dev package` (deploy/README.md). They use the GNU directory layout.
 
 include(GNUInstallDirs)
-# An install builds nothing: else it would build all tests first.
+# Installing does not trigger a build, which would build all tests first.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 
 # ---- kvorum ----
@@ -21,7 +21,7 @@ else()
   add_custom_target(manual ALL DEPENDS ${pages}/kvorum.8)
 endif()
 
-# kvorum_install(<folder below the prefix> <file>...)
+# kvorum_install(<folder under the prefix> <file>...)
 function(kvorum_install folder)
   install(FILES ${ARGN} DESTINATION ${folder} COMPONENT kvorum)
 endfunction()
@@ -47,7 +47,7 @@ install(CODE "set(source \"${CMAKE_SOURCE_DIR}/deploy\")
 set(units \"${CMAKE_BINARY_DIR}/units\")" COMPONENT kvorum)
 install(SCRIPT cmake/install_service.cmake COMPONENT kvorum)
 
-# The names of etcd, which only their package has.
+# Only the etcd compatibility package installs etcd's command and unit names.
 install(PROGRAMS deploy/debian/take-over-etcd DESTINATION lib/kvorum
   COMPONENT etcd EXCLUDE_FROM_ALL)
 install(SCRIPT cmake/install_etcd_names.cmake COMPONENT etcd EXCLUDE_FROM_ALL)
@@ -60,7 +60,7 @@ set(CPACK_PACKAGE_CONTACT "The kvorum maintainers <root@localhost>")
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
 set(CPACK_COMPONENTS_ALL kvorum etcd)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
-# Settings lie in /etc, outside the prefix.
+# Configuration files are installed in /etc, outside the prefix.
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_KVORUM_STRIP ${CMAKE_STRIP})

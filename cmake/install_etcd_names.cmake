@@ -1,6 +1,6 @@
-# Runs at an install of the component "etcd", which is for its package: links by the names that scripts
-# call. That of the unit lies where Debian's package has its own. By the other name of the folder, below
-# /usr, it would go when that package is removed.
+# Runs when the "etcd" component is installed for its package, and creates symlinks with the names
+# that existing scripts use. The unit's link has the same path as the unit in Debian's etcd package.
+# Under the directory's alias in /usr, it would be deleted when that package is removed.
 
 set(root $ENV{DESTDIR})
 file(MAKE_DIRECTORY ${root}/usr/bin ${root}/lib/systemd/system)

@@ -1,11 +1,11 @@
-# Runs at an install, as only then the prefix is known: units for the programs of that prefix, and
-# their settings, which stay as they are if they are there. `source` is the folder deploy/, `units` one to
-# write to.
+# Runs at install time, when the prefix is known. Installs systemd units for the programs in that
+# prefix, and their configuration files unless they already exist. `source` is the deploy/ folder,
+# and `units` is a writable folder for the generated units.
 
 set(prefix ${CMAKE_INSTALL_PREFIX})
 if(prefix STREQUAL "/usr")
   set(settings /etc/default)
-  set(systemd /lib/systemd/system)  # as Debian 12 names it
+  set(systemd /lib/systemd/system)  # The path that Debian 12 uses.
 else()
   set(settings ${prefix}/etc/default)
   set(systemd ${prefix}/lib/systemd/system)

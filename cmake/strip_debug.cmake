@@ -1,5 +1,5 @@
-# Runs over the files of a package: debug information goes. The symbols stay, by which a server that
-# crashed names its functions.
+# Strips debug information from a package's programs. Symbols are kept, so that the stack trace of a
+# crash has function names.
 
 file(GLOB_RECURSE programs ${CPACK_TEMPORARY_DIRECTORY}/*/usr/bin/kvorum
   ${CPACK_TEMPORARY_DIRECTORY}/*/usr/bin/kvorumutl)

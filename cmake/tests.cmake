@@ -1,11 +1,13 @@
-# Test programs, and their entries for ctest. Tests that include the same headers share a program,
-# so that they are compiled together (unity.cmake). Each still runs as a process of its own.
+# Defines test programs and their ctest entries. Tests that include the same headers share a
+# program, so that they are compiled together (unity.cmake). Each entry still runs in its own
+# process.
 
-# kvorum_test_program(<program>): a gtest binary for tests of this folder and of those below it.
+# kvorum_test_program(<program>) adds a gtest binary for the tests of this folder and its
+# subfolders.
 function(kvorum_test_program program)
   add_executable(${program})
   kvorum_use_headers(${program})
-  # The arguments of a deferred call are evaluated when it is made.
+  # EVAL expands ${program} now. A deferred call would otherwise expand it only when it runs.
   cmake_language(EVAL CODE "cmake_language(DEFER CALL kvorum_finish_test_program ${program})")
 endfunction()
 
@@ -15,9 +17,10 @@ function(kvorum_finish_test_program program)
   target_link_libraries(${program} PRIVATE GTest::gmock GTest::gtest_main)
 endfunction()
 
-# kvorum_test(<name> [PROGRAM <program>] SOURCES <file>... DEPS <library>... [TIMEOUT s]
-# [LABELS l...]): a ctest entry for the suites of these files, and a target that builds it. Without
-# PROGRAM it has one of its own name. Tests see the root, so "tests/testing/..." are the fakes.
+# kvorum_test(<name> [PROGRAM <program>] SOURCES <file>... DEPS <library>... [TIMEOUT s] [LABELS
+# l...]) adds a ctest entry for the suites in these files, and a target that builds it. Without
+# PROGRAM, the test gets its own program named <name>. The repository root is on the include path,
+# so tests include the fakes as "tests/testing/...".
 function(kvorum_test name)
   cmake_parse_arguments(ARG "" "PROGRAM;TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
   if(ARG_PROGRAM)
@@ -46,8 +49,8 @@ function(kvorum_test name)
   kvorum_label(${name} ${ARG_LABELS})
 endfunction()
 
-# kvorum_test_parts(<program> DEPS <library>... LABELS l... PARTS <name> <file> <seconds>...): a
-# program whose files are a test each, with its time limit.
+# kvorum_test_parts(<program> DEPS <library>... LABELS l... PARTS <name> <file> <seconds>...) adds a
+# program with one ctest entry per file, each with its own timeout.
 function(kvorum_test_parts program)
   cmake_parse_arguments(ARG "" "" "DEPS;LABELS;PARTS" ${ARGN})
   kvorum_test_program(${program})
@@ -58,15 +61,16 @@ function(kvorum_test_parts program)
   endwhile()
 endfunction()
 
-# kvorum_filter_of(<variable> <file>...): gtest's filter for the suites that the files define, plain,
-# typed or with parameters. A changed file configures anew.
+# kvorum_filter_of(<variable> <file>...) computes the gtest filter for the plain, typed and
+# parameterized suites that the files define. Changing one of the files reruns CMake.
 function(kvorum_filter_of variable)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${ARGN})
   set(macro "^((TYPED_)?TEST(_F|_P)?|RC_GTEST_[A-Z_]*PROP)\\(")
   set(suites "")
   foreach(file ${ARGN})
     file(STRINGS ${file} lines REGEX "${macro}")
-    list(FILTER lines INCLUDE REGEX "${macro}")  # a semicolon has cut some in two
+    # Drops the fragments of lines that a semicolon split.
+    list(FILTER lines INCLUDE REGEX "${macro}")
     list(APPEND suites ${lines})
   endforeach()
   list(TRANSFORM suites REPLACE "${macro}([A-Za-z0-9]+).*" "\\4.*:*/\\4.*:\\4/?.*:*/\\4/?.*")
@@ -78,7 +82,8 @@ function(kvorum_filter_of variable)
   set(${variable} ${filter} PARENT_SCOPE)
 endfunction()
 
-# kvorum_label(<test> <label>...): the target <label>_tests builds the tests of that label alone.
+# kvorum_label(<test> <label>...) adds the test to the target <label>_tests, which builds only the
+# tests with that label.
 function(kvorum_label name)
   foreach(label ${ARGN})
     if(NOT TARGET ${label}_tests)

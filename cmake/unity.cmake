@@ -1,17 +1,17 @@
-# Unity builds: neighbouring sources are compiled as one, so that the headers they share are read
-# once (docs/design/building.md has what that saves). Two rules follow: names in the anonymous
-# namespaces of one target differ, and a source includes what it uses all the same
-# (KVORUM_UNITY=OFF, which `./dev lint` sets, compiles each alone).
+# Unity builds compile neighbouring sources as one translation unit, so that their shared headers
+# are parsed once (docs/design/building.md gives the savings). Two rules follow. Names in the
+# anonymous namespaces of one target must be unique. Each source must still include what it uses,
+# because KVORUM_UNITY=OFF, which `./dev lint` sets, compiles each file separately.
 #
-# CMake's own UNITY_BUILD does nearly this. It names sources by absolute paths, which no compiler
-# cache shares between two checkouts, and cuts batches without regard to folders, so that one new
-# file changes all batches behind it. Here small folders share a batch whole, and large ones are cut
-# into batches of their own.
+# CMake's UNITY_BUILD is similar, but has two drawbacks. It includes sources by absolute path, so
+# two checkouts cannot share a compiler cache. It also forms batches regardless of folders, so one
+# new file changes all later batches. Here, small folders share a batch without being split, and
+# large folders are split into batches of their own.
 
 option(KVORUM_UNITY "Compile neighbouring sources together" ON)
 set(KVORUM_UNITY_BATCH 40 CACHE STRING "Sources compiled as one, at most")
 
-# kvorum_sources(<target> <file>...): adds sources, relative to the current folder.
+# kvorum_sources(<target> <file>...) adds sources, relative to the current folder.
 function(kvorum_sources target)
   if(NOT KVORUM_UNITY)
     target_sources(${target} PRIVATE ${ARGN})
@@ -38,7 +38,7 @@ function(kvorum_sources target)
   kvorum_unity_batches(${target} ${batch})
 endfunction()
 
-# In batches of equal size.
+# Adds the sources in batches of equal size.
 function(kvorum_unity_batches target)
   math(EXPR batches "(${ARGC} - 1 + ${KVORUM_UNITY_BATCH} - 1) / ${KVORUM_UNITY_BATCH}")
   math(EXPR size "(${ARGC} - 1 + ${batches} - 1) / ${batches}")
@@ -63,15 +63,15 @@ function(kvorum_unity_batches target)
   endwhile()
 endfunction()
 
-# kvorum_generated_sources(<target> <file>...): adds what protoc has made, as one batch. Each of its
-# files of messages has two static arrays of the same names.
+# kvorum_generated_sources(<target> <file>...) adds protoc's output as one batch. Every generated
+# message file defines two static arrays with the same names, which must be renamed.
 function(kvorum_generated_sources target)
   target_sources(${target} PRIVATE ${ARGN})
   if(NOT KVORUM_UNITY)
     return()
   endif()
   set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
-  # This header has members of those names, which are to stay.
+  # Includes this header first, because it has members with those names that must not be renamed.
   set(text "#include <google/protobuf/generated_message_reflection.h>\n")
   foreach(source ${ARGN})
     get_filename_component(name ${source} NAME)
@@ -86,9 +86,9 @@ function(kvorum_generated_sources target)
   target_sources(${target} PRIVATE ${file})
 endfunction()
 
-# kvorum_allow_own_types(<target>): a coroutine's frame, and a class of one source, may hold types
-# of that source's anonymous namespace: no other source sees either. g++ looks for the fault, a
-# header that does so, in all that is included, and so in sources compiled together.
+# kvorum_allow_own_types(<target>) disables -Wsubobject-linkage. A coroutine frame, or a class local
+# to one source, may safely hold types from that source's anonymous namespace. g++ warns about this
+# in any included file, and a unity build includes its sources.
 function(kvorum_allow_own_types target)
   if(KVORUM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
