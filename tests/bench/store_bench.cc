@@ -20,7 +20,7 @@ void ApplyPuts(benchmark::State& state) {
 }
 BENCHMARK(ApplyPuts)->Arg(1)->Arg(10)->Arg(100);
 
-// Benchmarks range reads of 100,000 keys that are in memory.
+// Benchmarks range reads with a limit, on a store with 100,000 keys in memory.
 void List(benchmark::State& state) {
   BenchStore store;
   for (int64_t n = 0; n < 100'000; ++n) {
