@@ -44,7 +44,6 @@ constexpr int kMostPingStrikes = 2;
 constexpr Duration kPingIntervalWithoutCalls = std::chrono::hours(2);
 constexpr uint8_t kPrefixBytes = 5;
 
-constexpr int kOk = 200;
 constexpr int kBadRequest = 400;
 constexpr int kMethodNotAllowed = 405;
 constexpr int kUnsupportedMediaType = 415;
