@@ -235,7 +235,8 @@ TEST(CrashReportTest, FatalSignalIsLoggedToTheJournal) {
                   "--listen-peer-urls=http://127.0.0.1:0", "--log-outputs=systemd/journal"},
                  {});
   ASSERT_NE(journal.ReadUntil("ready to serve client requests"), "");
-  server.Signal(SIGABRT);
+  // kill() may pick another thread, whose stack does not contain main().
+  ASSERT_EQ(tgkill(server.pid(), server.pid(), SIGABRT), 0);
   const std::string message = journal.ReadUntil("received a fatal signal");
   EXPECT_THAT(message, ::testing::ContainsRegex(
                            R"("signal":"SIGABRT".*"kvorum-version":"[0-9].*"stacktrace":".*main)"));
