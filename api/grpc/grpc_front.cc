@@ -1,8 +1,8 @@
 #include "api/grpc/grpc_front.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
-#include <ranges>
 #include <unordered_map>
 #include <utility>
 
@@ -199,7 +199,10 @@ class GrpcFrontImpl final : public GrpcFront {
   template <typename Predicate>
   Task<bool> AwaitNoConnection(Predicate predicate, TimePoint deadline) {
     constexpr Duration kPollInterval = std::chrono::milliseconds(5);
-    while (std::ranges::any_of(std::views::keys(connections_), predicate)) {
+    const auto matches = [&predicate](const auto& entry) {
+      return std::invoke(predicate, entry.first);
+    };
+    while (std::ranges::any_of(connections_, matches)) {
       if (SystemClock().Now() >= deadline) co_return false;
       co_await Sleep(calls_, kPollInterval);
     }
