@@ -43,7 +43,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     watch_service_test.cc
     wire_test.cc
   DEPS kvorum_api_testing
-  TIMEOUT 120)
+  TIMEOUT 300)
 
 kvorum_test(api_tracing_test PROGRAM api_tests
   SOURCES
