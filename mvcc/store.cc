@@ -10,7 +10,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-// Of bbolt's commit phases, only the write has an equivalent here.
+// Only the write phase of a bbolt commit has an equivalent here.
 metrics::Histogram& commit_write_seconds = metrics::Default().AddHistogram(
     "etcd_debugging_disk_backend_commit_write_duration_seconds",
     "The latency distributions of commit.write called by bboltdb backend.",

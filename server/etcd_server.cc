@@ -301,7 +301,7 @@ RaftLoop::Output EtcdServer::RaftOutput() {
   return {
       .append =
           [this](WalStage::Append append, Wakeup wakeup) {
-            // Only a sole voter writes the WAL inline. With several voters, doing so raised the
+            // Only a single voter writes the WAL inline. With several voters, doing so raised the
             // cost of puts under load.
             const bool sole = raft_.sole_voter_read_point().has_value();
             wal_.Push(std::move(append), sole ? wakeup : Wakeup::kNow);
@@ -309,7 +309,7 @@ RaftLoop::Output EtcdServer::RaftOutput() {
       .log_congested = [this] { return wal_.congested(); },
       .apply =
           [this](std::vector<LogEntry> entries) {
-            // Only a sole voter applies inline. Otherwise the other voters would wait for this
+            // Only a single voter applies inline. Otherwise the other voters would wait for this
             // member's Raft log while its thread applies an entry.
             const bool sole = raft_.sole_voter_read_point().has_value();
             apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);

@@ -193,7 +193,7 @@ class Server {
 
   // -- reads -------------------------------------------------------------------------------------
   // Returns true if a linearizable read can run immediately, which holds on a single-member cluster
-  // and on a sole voter that has applied all its committed entries. May return false spuriously.
+  // and on a single voter that has applied all its committed entries. May return false spuriously.
   virtual bool ReadIndexNow() = 0;
   // Completes `waiter` once everything committed before this call is applied here.
   virtual void ReadIndex(TimePoint deadline, Waiter* waiter) = 0;

@@ -1,7 +1,7 @@
 #pragma once
 // Support for GODEBUG=http2debug=2, which etcd users set to see what their clients send. The
 // headers of every RPC are written to stderr, one per line, in the format of Go's HTTP/2 library.
-// Of the reserved HTTP and gRPC headers only ":authority" is shown, which etcd's tests search for.
+// Reserved HTTP and gRPC headers are omitted, except ":authority", which etcd's tests search for.
 
 #include <string>
 

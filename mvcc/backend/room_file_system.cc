@@ -121,7 +121,7 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
     uint64_t names = 0;
     if (!target()->GetFileSize(path, options, &size, context).ok()) return;
     if (!target()->NumFileLinks(path, options, &names, context).ok() || names != 1) return;
-    // The file system's own Truncate is not implemented.
+    // RocksDB's default file system lacks FileSystem::Truncate, so the file is reopened.
     std::unique_ptr<rocksdb::FSWritableFile> file;
     if (!target()->ReopenWritableFile(path, {}, &file, context).ok()) return;
     while (size > kTableStepBytes) {

@@ -86,7 +86,7 @@ ReconfigView MemberCalls::View() const {
 
 // Checks that the new member could reach this one. A new member fetches its identity from the
 // others' peer URLs. If this member's URLs are loopback addresses, as they are by default, a member
-// on another host can never start. A sole voter that adds such a member loses its quorum
+// on another host can never start. A single voter that adds such a member loses its quorum
 // permanently, and no request can undo that.
 //
 // Only that case is rejected. A cluster that keeps a majority without the new member accepts it,

@@ -28,7 +28,7 @@ namespace kvorum::server {
 //
 // The leader yields only if that helps, which is when entries are committed but not durable
 // locally. In an idle cluster, with two voters, or with the other voters down, no other leader
-// would make more progress without this disk. A sole voter just waits.
+// would make more progress without this disk. A single voter just waits.
 //
 // In etcd the raft loop writes the WAL itself, so a stall stops its heartbeats and the followers
 // must detect that.

@@ -217,7 +217,7 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   return true;
 }
 
-// A sole voter campaigns immediately instead of waiting for an election timeout.
+// A single voter campaigns immediately instead of waiting for an election timeout.
 void RaftLoop::CampaignIfAlone() {
   if (node_.leader() != raft::kNone || node_.role() != raft::Role::kFollower) return;
   const raftpb::ConfState state = node_.conf_state();

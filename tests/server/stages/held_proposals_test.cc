@@ -22,7 +22,7 @@ class Call : public ProposalWaiter, private Resumer {
   void Resume(std::span<Waiter* const>) override { ended = true; }
 };
 
-// A sole voter, which becomes the leader once it has campaigned.
+// A single voter, which becomes the leader once it has campaigned.
 class HeldProposalsTest : public testing::Test {
  protected:
   HeldProposalsTest() {
