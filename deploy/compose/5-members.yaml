@@ -1,9 +1,9 @@
-# Five members with TLS on one machine, for trials; clients connect to 127.0.0.1:2379. With the
-# image (docs/containers.md), once:
+# A five-member test cluster with TLS on one host. Clients connect to 127.0.0.1:2379.
+# Load the image (see docs/containers.md), and create the certificates once:
 #   deploy/certs/kvorum-certs init m1=m1 m2=m2 m3=m3 m4=m4 m5=m5 &&
 #   deploy/certs/kvorum-certs client root &&
-#   sudo chown -R 65532 certs/members     # the user in the image
-# Then:
+#   sudo chown -R 65532 certs/members     # the image's user ID
+# Then start the cluster and check it:
 #   docker compose -f deploy/compose/5-members.yaml up -d &&
 #   docker compose -f deploy/compose/5-members.yaml exec m1 etcdctl endpoint status --cluster -w table
 name: kvorum-5
@@ -23,7 +23,7 @@ x-settings: &settings
   ETCD_DATA_DIR: /var/lib/etcd/data
   ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
-  # From here to the token: only the first start looks at them.
+  # The ETCD_INITIAL_* variables are used only at bootstrap.
   ETCD_INITIAL_CLUSTER: m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380,m4=https://m4:2380,m5=https://m5:2380
   ETCD_INITIAL_CLUSTER_TOKEN: kvorum-5
   ETCD_CERT_FILE: /certs/server.pem
@@ -32,7 +32,7 @@ x-settings: &settings
   ETCD_PEER_CERT_FILE: /certs/peer.pem
   ETCD_PEER_KEY_FILE: /certs/peer-key.pem
   ETCD_PEER_TRUSTED_CA_FILE: /certs/ca.pem
-  # For etcdctl in the container.
+  # These variables configure etcdctl inside the container.
   ETCDCTL_ENDPOINTS: https://localhost:2379
   ETCDCTL_CACERT: /certs/ca.pem
   ETCDCTL_CERT: /certs/server.pem

@@ -1,5 +1,5 @@
-# The static pod of a control plane's node, as kubeadm writes it to /etc/kubernetes/manifests/etcd.yaml
-# for a node called node-1 at 10.0.0.1, but with kvorum: docs/containers.md says how to change over.
+# The static pod that kubeadm writes to /etc/kubernetes/manifests/etcd.yaml, changed to run kvorum.
+# This example is for the control plane node node-1 at 10.0.0.1. See docs/containers.md to migrate.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -38,7 +38,7 @@ spec:
         - --snapshot-count=10000
         - --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt
         - --watch-progress-notify-interval=5s
-      # Keys and data of the node belong to root, who gets no other privilege.
+      # Runs as root, which owns the node's keys and data, but without any capabilities.
       securityContext:
         runAsUser: 0
         runAsGroup: 0

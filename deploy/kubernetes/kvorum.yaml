@@ -1,12 +1,13 @@
-# A cluster of three members with TLS: docs/containers.md says how to make its secret and start it.
-# Clients connect to https://kvorum:2379, from other namespaces to https://kvorum.default.svc:2379.
+# A three-member cluster with TLS. See docs/containers.md to create its Secret and start it.
+# Clients connect to https://kvorum:2379, or to https://kvorum.default.svc:2379 from other
+# namespaces.
 apiVersion: v1
 kind: Service
 metadata:
   name: kvorum
   labels: {app.kubernetes.io/name: kvorum}
 spec:
-  # Names for the members, which look for each other before any of them is ready.
+  # A headless Service, because members must resolve each other in DNS before they are ready.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: kvorum}
@@ -31,7 +32,7 @@ metadata:
   labels: {app.kubernetes.io/name: kvorum}
 spec:
   serviceName: kvorum
-  # This number alone adds no member: docs/containers.md, "Add a pod".
+  # Raising this number does not add a member by itself. See "Add a pod" in docs/containers.md.
   replicas: 3
   # A new cluster needs a quorum before its first member is ready.
   podManagementPolicy: Parallel
@@ -68,7 +69,7 @@ spec:
             - --advertise-client-urls=https://$(POD).kvorum.$(NAMESPACE).svc:2379
             - --listen-peer-urls=https://0.0.0.0:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
-            # From here to the token: only the first start looks at them.
+            # The --initial-* flags are used only at bootstrap.
             - --initial-advertise-peer-urls=https://$(POD).kvorum.$(NAMESPACE).svc:2380
             - --initial-cluster=kvorum-0=https://kvorum-0.kvorum.$(NAMESPACE).svc:2380,kvorum-1=https://kvorum-1.kvorum.$(NAMESPACE).svc:2380,kvorum-2=https://kvorum-2.kvorum.$(NAMESPACE).svc:2380
             - --initial-cluster-token=kvorum.$(NAMESPACE)
@@ -79,7 +80,8 @@ spec:
             - --peer-key-file=/certs/peer-key.pem
             - --peer-trusted-ca-file=/certs/ca.pem
             - --auto-compaction-retention=8h
-          # Settings for pods that start from then on. Unlike a change here, it restarts none.
+          # Changes to this ConfigMap apply when a pod next starts. Unlike changes to this
+          # manifest, they do not trigger a rolling restart.
           envFrom:
             - configMapRef: {name: kvorum, optional: true}
           env:
@@ -87,7 +89,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            # For etcdctl in the pod.
+            # These variables configure etcdctl inside the pod.
             - {name: ETCDCTL_ENDPOINTS, value: "https://localhost:2379"}
             - {name: ETCDCTL_CACERT, value: /certs/ca.pem}
             - {name: ETCDCTL_CERT, value: /certs/server.pem}

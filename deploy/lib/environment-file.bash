@@ -78,7 +78,7 @@ _env_read_assignment() {
   fi
   if [[ $env_dialect == systemd-* && $assigns == yes && $env_name$env_value == *[^\ -~]* ]] &&
     ! iconv -f UTF-8 -t UTF-32 <<<"$env_name=$env_value" >/dev/null 2>&1; then
-    _env_report "invalid UTF-8, for which systemd discards the whole file" "$first_line"
+    _env_report "invalid UTF-8, which makes systemd discard the whole file" "$first_line"
     return 1
   fi
   if [[ $assigns == yes && $env_name =~ ^($identifier)[$' \t']*$ ]]; then

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus, under the names of etcd's own where they mean the same. The job of the
-# scrape has to have etcd or kvorum in its name, and one job is one cluster.
+# Prometheus alerting rules. A rule has the name of etcd's rule if it has the same meaning.
+# The scrape job's name must contain "etcd" or "kvorum", and each job must scrape one cluster.
 groups:
   - name: kvorum
     rules:
@@ -10,34 +10,34 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no quorum and takes no writes"
-          description: "{{ $value }} members answer. Start the others, or go by docs/replace-member.md."
+          summary: "{{ $labels.job }} has lost quorum and cannot accept writes"
+          description: "Reachable members: {{ $value }}. Start the others, or see docs/replace-member.md."
       - alert: etcdMembersDown
         expr: up{job=~".*(etcd|kvorum).*"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer"
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is unreachable"
       - alert: etcdNoLeader
         expr: etcd_server_has_leader{job=~".*(etcd|kvorum).*"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} sees no leader"
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has no leader"
       - alert: etcdHighNumberOfLeaderChanges
         expr: |
           max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*(etcd|kvorum).*"}[15m])) >= 4
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} changed its leader {{ $value }} times in 15 minutes"
-          description: "Slow disks, a slow network or a busy processor: docs/slow-writes.md."
+          summary: "{{ $labels.job }} had {{ $value }} leader changes in 15 minutes"
+          description: "Check for high disk latency, network latency or CPU load. See docs/slow-writes.md."
       - alert: etcdHighNumberOfFailedProposals
         expr: rate(etcd_server_proposals_failed_total{job=~".*(etcd|kvorum).*"}[15m]) > 5
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} fails {{ $value }} writes a second"
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has {{ $value }} failed Raft proposals per second"
       - alert: etcdHighNumberOfFailedGRPCRequests
         expr: |
           sum by (job, instance, grpc_service, grpc_method) (rate(grpc_server_handled_total{job=~".*(etcd|kvorum).*",
@@ -47,8 +47,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of {{ $labels.grpc_method }} fail at {{ $labels.instance }}"
-      - alert: etcdGRPCRequestsSlow # needs --metrics=extensive
+          summary: "{{ $value | humanizePercentage }} of {{ $labels.grpc_method }} requests are failing on {{ $labels.instance }}"
+      - alert: etcdGRPCRequestsSlow # Requires --metrics=extensive
         expr: |
           histogram_quantile(0.99, sum by (job, instance, grpc_method, le) (rate(
             grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!="Defragment"}[5m])))
@@ -56,7 +56,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of {{ $labels.grpc_method }} take over {{ $value }} s at {{ $labels.instance }}"
+          summary: "The p99 latency of {{ $labels.grpc_method }} requests on {{ $labels.instance }} is {{ $value }} s"
       - alert: etcdMemberCommunicationSlow
         expr: |
           histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*(etcd|kvorum).*"}[5m]))
@@ -64,7 +64,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} s from {{ $labels.instance }} to member {{ $labels.To }} and back"
+          summary: "The p99 round-trip time from {{ $labels.instance }} to member {{ $labels.To }} is {{ $value }} s"
       - alert: etcdHighFsyncDurations
         expr: |
           histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*(etcd|kvorum).*"}[5m]))
@@ -72,8 +72,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} takes {{ $value }} s to sync the raft log"
-          description: "docs/slow-writes.md"
+          summary: "The p99 WAL fsync latency on {{ $labels.instance }} is {{ $value }} s"
+          description: "See docs/slow-writes.md."
       - alert: etcdHighCommitDurations
         expr: |
           histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket{job=~".*(etcd|kvorum).*"}[5m]))
@@ -81,15 +81,15 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The database of {{ $labels.instance }} takes {{ $value }} s to commit"
+          summary: "The p99 backend commit latency on {{ $labels.instance }} is {{ $value }} s"
       - alert: etcdDatabaseQuotaLowSpace
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job=~".*(etcd|kvorum).*"} / etcd_server_quota_backend_bytes > 0.9
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the quota of {{ $labels.instance }} are used"
-          description: "Writes end when it is full: docs/space.md."
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its backend quota"
+          description: "Writes are rejected when the quota is exceeded. See docs/space.md."
       - alert: etcdExcessiveDatabaseGrowth
         expr: |
           predict_linear(etcd_mvcc_db_total_size_in_bytes{job=~".*(etcd|kvorum).*"}[4h], 4 * 3600)
@@ -97,17 +97,17 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} reaches its quota within four hours at this rate"
+          summary: "{{ $labels.instance }} will exceed its backend quota within four hours at the current growth rate"
       - alert: kvorumDiskLowSpace
         expr: kvorum_disk_free_bytes < 1e9
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanize1024 }}B are free under the {{ $labels.part }} of {{ $labels.instance }}"
-          description: "docs/disk.md"
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space for its {{ $labels.part }} directory"
+          description: "See docs/disk.md."
       - alert: kvorumFewDescriptors
         expr: process_open_fds{job=~".*(etcd|kvorum).*"} / process_max_fds > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the descriptors of {{ $labels.instance }} are in use"
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptor limit"

@@ -1,4 +1,4 @@
-# For `promtool test rules`: alerts come when they should, and not before.
+# For `promtool test rules`: checks that alerts fire when they should, and not otherwise.
 rule_files: [../../deploy/monitoring/alerts.yaml]
 evaluation_interval: 1m
 tests:
@@ -14,8 +14,8 @@ tests:
         alertname: etcdMembersDown
         exp_alerts:
           - exp_labels: {severity: warning, job: etcd, instance: c}
-            exp_annotations: {summary: c of etcd does not answer}
-  - name: two of three, or all
+            exp_annotations: {summary: c of etcd is unreachable}
+  - name: a majority or all of the members are down
     interval: 1m
     input_series:
       - {series: 'up{job="kvorum-a", instance="a"}', values: 1x20}
@@ -29,12 +29,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: kvorum-a}
             exp_annotations:
-              summary: kvorum-a has no quorum and takes no writes
-              description: 1 members answer. Start the others, or go by docs/replace-member.md.
+              summary: kvorum-a has lost quorum and cannot accept writes
+              description: "Reachable members: 1. Start the others, or see docs/replace-member.md."
           - exp_labels: {severity: critical, job: kvorum-b}
             exp_annotations:
-              summary: kvorum-b has no quorum and takes no writes
-              description: 0 members answer. Start the others, or go by docs/replace-member.md.
+              summary: kvorum-b has lost quorum and cannot accept writes
+              description: "Reachable members: 0. Start the others, or see docs/replace-member.md."
   - name: quota and leader
     interval: 1m
     input_series:
@@ -50,10 +50,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: etcd, instance: a}
             exp_annotations:
-              summary: 95% of the quota of a are used
-              description: "Writes end when it is full: docs/space.md."
+              summary: a is using 95% of its backend quota
+              description: "Writes are rejected when the quota is exceeded. See docs/space.md."
       - eval_time: 15m
         alertname: etcdNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: etcd, instance: a}
-            exp_annotations: {summary: a of etcd sees no leader}
+            exp_annotations: {summary: a of etcd has no leader}

@@ -286,7 +286,7 @@ TEST_F(CertsTest, ValidityIsAsAskedForButNotBeyondTheAuthoritys) {
   Openssl({"x509", "-in", Path("members/m1/peer.pem"), "-noout", "-checkend", month});
   const CommandResult result = Certs({"init", "m2=10.0.0.2"});
   EXPECT_EQ(result.exit_code, 1);
-  EXPECT_THAT(result.err, HasSubstr("does not last for 365 days"));
+  EXPECT_THAT(result.err, HasSubstr("the CA expires within 365 days"));
   EXPECT_FALSE(fs::exists(Path("members/m2/server-key.pem")));
 }
 

@@ -110,9 +110,9 @@ func TestScriptStops(t *testing.T) {
 	m := startMigration(t)
 	m.inPlace()
 	line := script(t)
-	m.refused(line+" m1 m4", "not each of 'm1 m4' is one of the members", "STOPPED. Nothing was changed.")
-	m.refused(strings.Replace(line, "--dry-run", "", 1), "there is no terminal to ask at")
-	m.refused(strings.Replace(line, "kvorum --version", "false", 1), "has failed, with 1", "Nothing was changed.")
+	m.refused(line+" m1 m4", "unknown or repeated member name in 'm1 m4'", "STOPPED. Nothing was changed.")
+	m.refused(strings.Replace(line, "--dry-run", "", 1), "no terminal is available")
+	m.refused(strings.Replace(line, "kvorum --version", "false", 1), "failed with exit status 1", "Nothing was changed.")
 
 	// Another hash than m1 has, in the mouth of the last member.
 	lying := `mkdir -p lying
@@ -124,16 +124,16 @@ END
 chmod +x lying/etcdctl
 PATH=$PWD/lying:$PATH
 `
-	m.refused(lying+forReal(line), "THE DATA OF THE MEMBERS DIFFERS at revision", "m3=1", "Nothing was changed.")
+	m.refused(lying+forReal(line), "the hashes of the members differ at revision", "m3=1", "Nothing was changed.")
 	m.expectRuns("etcd")
 
 	// A follower does not start: the others stay as they are, and the script goes on once it does.
 	m.refused(strings.Replace(forReal(line, "--no-backup"), "systemctl enable --now kvorum", "false", 1),
-		"has failed, with 1", "may be down. The others serve", "before you have read \"Troubleshooting\"")
+		"failed with exit status 1", "may be down.", "Keep all other members running", "Read \"Troubleshooting\"")
 	m.Run(0, endpoints+"etcdctl put kept 1")
 	// All are asked, as it may be any of them that is down.
 	seeds := strings.TrimSpace(strings.TrimPrefix(endpoints, "export ETCDCTL_ENDPOINTS="))
-	m.refused(strings.Replace(line, "http://10.0.0.1:2379", seeds, 1), "does not answer at", "Nothing was changed.")
+	m.refused(strings.Replace(line, "http://10.0.0.1:2379", seeds, 1), "is unreachable at", "Nothing was changed.")
 	m.Each(`if ! kill -0 "$(cat /var/lib/etcd.pid)"; then chown -R etcd: /var/lib/etcd; systemctl enable --now etcd; fi`)
 	m.Run(0, forReal(line, "--no-backup"))
 	m.expectRuns("kvorum")
