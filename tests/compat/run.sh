@@ -21,30 +21,30 @@ fail() {
 }
 
 [[ -x "$(command -v go)" ]] || PATH=$PATH:/usr/local/go/bin
-[[ -x "$(command -v go)" ]] || fail "Go 1.26 or newer is needed to build the programs kvorum is" \
-  "compared with, and there is no go in PATH. See https://go.dev/doc/install"
+[[ -x "$(command -v go)" ]] || fail "Go 1.26 or newer is required to build etcd and its tools," \
+  "but go is not in PATH. See https://go.dev/doc/install"
 export GOTOOLCHAIN=local
 version=$(go env GOVERSION)  # go1.26.8
 IFS=. read -r major minor _ <<<"${version#go}."
 minor=${minor%%[!0-9]*}
 if ((major < 1 || (major == 1 && minor < 26))); then
-  fail "Go 1.26 or newer is needed, this is $version. See https://go.dev/doc/install"
+  fail "Go 1.26 or newer is required, but found $version. See https://go.dev/doc/install"
 fi
-[[ -x "$(command -v protoc)" ]] || fail "protoc is missing: apt-get install protobuf-compiler"
+[[ -x "$(command -v protoc)" ]] || fail "protoc is not in PATH; install protobuf-compiler"
 
 export KVORUM_BIN=${KVORUM_BIN:-$root/build/release/kvorum}
 # go test runs elsewhere than the caller stands.
 [[ $KVORUM_BIN == /* ]] || KVORUM_BIN=${OLDPWD:-$root}/$KVORUM_BIN
-[[ -x $KVORUM_BIN ]] || fail "no server to test at $KVORUM_BIN: build it first (./dev build)"
+[[ -x $KVORUM_BIN ]] || fail "no server binary at $KVORUM_BIN; build it with ./dev build"
 if [[ -n ${KVORUM_FAILPOINT_BIN:-} ]]; then
   [[ $KVORUM_FAILPOINT_BIN == /* ]] || KVORUM_FAILPOINT_BIN=${OLDPWD:-$root}/$KVORUM_FAILPOINT_BIN
-  [[ -x $KVORUM_FAILPOINT_BIN ]] || fail "no server with failpoints at $KVORUM_FAILPOINT_BIN:" \
-    "build it first (./dev build --preset failpoints --target kvorum)"
+  [[ -x $KVORUM_FAILPOINT_BIN ]] || fail "no failpoint binary at $KVORUM_FAILPOINT_BIN;" \
+    "build it with ./dev build --preset failpoints --target kvorum"
 fi
 
 echo "compat: $version, testing $KVORUM_BIN"
 echo "compat: building etcd, etcdctl, etcdutl, benchmark, etcd-dump-logs; etcd 3.5 and 3.6"
-go run ./peers/build || fail "the original's programs do not build"
+go run ./peers/build || fail "cannot build etcd and its tools"
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
@@ -74,7 +74,7 @@ go_tests() {
 }
 
 etcds_tests() {
-  echo "compat: etcd's tests/common and tests/e2e"
+  echo "compat: running etcd's tests/common and tests/e2e"
   local status=0 p=0 f=0 counts='^suite: [0-9]+ run: ([0-9]+) passed, .* ([0-9]+) failed$'
   go run ./suite "$@" 2>&1 | tee "$log" || status=1
   if [[ $(grep '^suite: .* run:' "$log") =~ $counts ]]; then
@@ -87,13 +87,14 @@ etcds_tests() {
 kubernetes_tests() {
   local pins=$PWD/kubernetes/upstream build=$root/build/kubernetes storage=k8s.io/apiserver/pkg/storage
   echo "compat: building kube-apiserver"
-  go -C "$pins" build -o "$build/" k8s.io/kubernetes/cmd/kube-apiserver || fail "it does not build"
+  go -C "$pins" build -o "$build/" k8s.io/kubernetes/cmd/kube-apiserver ||
+    fail "cannot build kube-apiserver"
   rm -rf "$build/apiserver"
   cp -r --no-preserve=mode "$(go -C "$pins" list -m -f '{{.Dir}}' k8s.io/apiserver)" "$build/apiserver"
   cp "$pins"/testserver/*.go "$build/apiserver/pkg/storage/etcd3/testserver/"
   cp "$pins"/go.{mod,sum} "$build/"
   go mod edit -replace "k8s.io/apiserver=$build/apiserver" "$build/go.mod"
-  echo "compat: Kubernetes' tests of its storage"
+  echo "compat: running the Kubernetes storage tests"
   cd "$pins"
   go_tests -modfile "$build/go.mod" $storage/etcd3/... $storage/cacher/... \
     $storage/storagebackend/... k8s.io/apiserver/pkg/registry/generic/registry

@@ -57,7 +57,7 @@ func (c Cluster) enableAuth(ctx context.Context) error {
 		func() error { _, err := client.AuthEnable(ctx); return err },
 	} {
 		if err := step(); err != nil {
-			return fmt.Errorf("turning authentication on, step %d: %w", i+1, err)
+			return fmt.Errorf("enabling authentication, step %d: %w", i+1, err)
 		}
 	}
 	for _, member := range c {

@@ -56,7 +56,7 @@ func readPages(ctx context.Context, b *Bed, client *clientv3.Client, finished <-
 		}
 		took = append(took, time.Since(pageBegin))
 		if len(page.Kvs) == 0 || page.More && len(page.Kvs) != pageKeys {
-			return nil, fmt.Errorf("a page of %d keys from %s on", len(page.Kvs), next)
+			return nil, fmt.Errorf("unexpected page of %d keys starting at %s", len(page.Kvs), next)
 		}
 		if next = storeKey(0); page.More {
 			next = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"

@@ -113,7 +113,7 @@ func checkRoom(dir string, valueBytes int64) error {
 	}
 	needed := valueBytes + valueBytes/2 + 4<<30
 	if free := int64(disk.Bavail) * disk.Bsize; free < needed {
-		return fmt.Errorf("%s has %d GiB free, needed are %d", dir, free>>30, needed>>30)
+		return fmt.Errorf("%s has %d GiB free, but %d GiB are required", dir, free>>30, needed>>30)
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func expectKeys(ctx context.Context, b *Bed) error {
 	defer client.Close()
 	response, err := client.Get(ctx, "store/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err == nil && response.Count != int64(b.Sizes.Keys) {
-		err = fmt.Errorf("%d keys of %d are there", response.Count, b.Sizes.Keys)
+		err = fmt.Errorf("found %d keys, expected %d", response.Count, b.Sizes.Keys)
 	}
 	return err
 }

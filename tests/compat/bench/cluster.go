@@ -115,7 +115,7 @@ func (c Cluster) CPU() (time.Duration, error) {
 	for _, member := range c {
 		used, err := member.CPU()
 		if err != nil {
-			return 0, fmt.Errorf("a server has ended: %w", err)
+			return 0, fmt.Errorf("a server has exited: %w", err)
 		}
 		sum += used
 	}

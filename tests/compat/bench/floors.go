@@ -181,7 +181,7 @@ func tablesOf(dir string, bytes int) (tables []string, err error) {
 		return nil
 	})
 	if len(tables) == 0 {
-		err = errors.New("the store has no file as large as a page")
+		err = errors.New("no backend file is as large as one page of results")
 	}
 	return tables, err
 }

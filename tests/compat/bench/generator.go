@@ -83,7 +83,7 @@ func parseSummary(output string) (Sample, error) {
 		}
 		value, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return nil, fmt.Errorf("in the line %q of the load generator: %w", lines.Text(), err)
+			return nil, fmt.Errorf("cannot parse the load generator's output line %q: %w", lines.Text(), err)
 		}
 		if metric != OpsPerSecond {
 			value *= 1e3 // seconds to ms

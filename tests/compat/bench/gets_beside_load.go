@@ -60,7 +60,7 @@ func callsBesidePuts(ctx context.Context, b *Bed, rate, clients int,
 		defer close(ended)
 		_, err := calls(load, b, math.MaxInt32, putters, b.Sizes.part(clients/10),
 			append([]string{"put"}, puts...))
-		stop(fmt.Errorf("the puts beside it ended: %w", err))
+		stop(fmt.Errorf("the background puts stopped: %w", err))
 	}()
 	defer func() { <-ended }()
 	defer stop(nil)

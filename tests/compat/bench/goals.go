@@ -176,7 +176,7 @@ func (o Outcome) String() string {
 	if len(o.ToFloor) > 0 {
 		floor = fmt.Sprintf("; %.2fx%s of %s", middle(o.ToFloor), spread(o.ToFloor), o.Floor)
 	}
-	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, to be %s %g%s%s", verdict, o.Workload, o.Metric, o.Measured, unit,
+	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, goal %s %g%s%s", verdict, o.Workload, o.Metric, o.Measured, unit,
 		spread(o.Rounds), relation, o.Bound, unit, floor)
 }
 

@@ -56,7 +56,7 @@ func update(ctx context.Context, client *clientv3.Client, key, value string, rev
 		}
 		*revision = response.Responses[0].GetResponseRange().Kvs[0].ModRevision
 	}
-	return fmt.Errorf("somebody else changed %s", key)
+	return fmt.Errorf("%s was modified concurrently", key)
 }
 
 // pages reads all objects by pages of 500, again and again. It counts on guardedUpdates.
@@ -126,7 +126,7 @@ func watchers(streams, watches, prefixes int, stalled bool) func(context.Context
 			}
 			for heard.Load() < expected {
 				if time.Since(begin) > time.Minute {
-					return nil, fmt.Errorf("%d events of %d", heard.Load(), expected)
+					return nil, fmt.Errorf("received %d events, expected %d", heard.Load(), expected)
 				}
 				<-time.After(time.Millisecond)
 			}

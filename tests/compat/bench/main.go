@@ -54,7 +54,7 @@ func run(ctx context.Context, args []string) error {
 	if err := os.WriteFile(jsonPath, append(encoded, '\n'), 0o644); err != nil {
 		return err
 	}
-	fmt.Printf("\nAll runs: %s\n", jsonPath)
+	fmt.Printf("\nRaw results: %s\n", jsonPath)
 	if report.hasPlot() {
 		if err := writePlot(report, strings.TrimSuffix(jsonPath, ".json")+".svg"); err != nil {
 			return err
@@ -76,22 +76,22 @@ func writePlot(report *Report, path string) error {
 func parseFlags(args []string) (Plan, string, error) {
 	build := filepath.Join(peers.SourceRoot(), "build")
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
-	quick := flags.Bool("quick", false, "fewer operations; without --rounds, no new round after "+quickBudget.String())
-	rounds := flags.Int("rounds", 3, "how often each workload runs on each server")
-	only := flags.String("run", "", "only sessions with a workload that matches this regular expression;\n"+
-		"the \"big\" ones, of kvorum alone, and \"growth\", which draws a plot, run only if it has that word")
-	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "of values in the store of the big workloads")
-	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "binary to measure")
+	quick := flags.Bool("quick", false, "run fewer operations; without --rounds, start no round that\n"+
+		"would take the total time beyond "+quickBudget.String())
+	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
+	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
+		"\"big\" (kvorum only) and \"growth\" (draws a plot) run only if it contains that word")
+	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
+	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
 	against := flags.String("against", peers.ToolPath("etcd"),
-		"binary to compare with, which may be another kvorum: its figures stand under \"etcd\"")
-	dir := flags.String("dir", filepath.Join(build, "bench"), "where data directories are made: on a disk")
-	members := flags.Int("members", 1, "of each cluster; more than one have workloads of their own")
-	secure := flags.Bool("tls", false, "puts and gets with TLS, and certificates on both sides")
-	auth := flags.Bool("auth", false, "puts and gets of a user, with authentication on")
-	port := flags.Int("port", 23790, "the first of two ports of 127.0.0.1 for each member")
-	jsonPath := flags.String("json", "", "file the results are written to (default build/bench.json, "+
-		"with more members than one build/bench-MEMBERS.json, with TLS build/bench-tls[-MEMBERS].json, and\n"+
-		"likewise -auth)")
+		"path of the binary to compare with; its results are labeled \"etcd\" even if it is another kvorum")
+	dir := flags.String("dir", filepath.Join(build, "bench"), "parent of the data directories; it must be on a disk")
+	members := flags.Int("members", 1, "number of members in each cluster; multi-member clusters run different workloads")
+	secure := flags.Bool("tls", false, "measure puts and gets over mutual TLS")
+	auth := flags.Bool("auth", false, "measure puts and gets with authentication enabled")
+	port := flags.Int("port", 23790, "first port on 127.0.0.1; each member uses two consecutive ports")
+	jsonPath := flags.String("json", "", "file for the raw results\n"+
+		"(default build/bench[-tls][-auth][-MEMBERS].json, depending on --tls, --auth and --members)")
 	if err := flags.Parse(args); err != nil {
 		return Plan{}, "", err
 	}
@@ -100,14 +100,14 @@ func parseFlags(args []string) (Plan, string, error) {
 		return Plan{}, "", err
 	}
 	if *rounds < 1 || flags.NArg() > 0 {
-		return Plan{}, "", fmt.Errorf("--rounds %d, arguments %q: at least one round, no arguments",
+		return Plan{}, "", fmt.Errorf("expected at least one round and no positional arguments, got --rounds %d and %q",
 			*rounds, flags.Args())
 	}
 	if *members < 1 || *members == 2 {
-		return Plan{}, "", fmt.Errorf("--members %d: one, or enough of them to go on without one", *members)
+		return Plan{}, "", fmt.Errorf("invalid --members %d: use 1, or at least 3 so that a quorum survives a failover", *members)
 	}
 	if *bigGiB < 1 {
-		return Plan{}, "", fmt.Errorf("--big-gib %d: at least one", *bigGiB)
+		return Plan{}, "", fmt.Errorf("invalid --big-gib %d: must be at least 1", *bigGiB)
 	}
 	if *jsonPath == "" {
 		*jsonPath = filepath.Join(build, resultName(*members, *secure, *auth))

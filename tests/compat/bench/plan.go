@@ -80,7 +80,7 @@ func (p Plan) fits(spent time.Duration, rounds int) bool {
 	if p.Budget == 0 || rounds == 0 || spent/time.Duration(rounds)*time.Duration(rounds+1) <= p.Budget {
 		return true
 	}
-	p.progress("%d of %d rounds took %v: another would take longer than %v in all", rounds, p.Rounds,
+	p.progress("%d of %d rounds took %v; stopping because another round would exceed the limit of %v", rounds, p.Rounds,
 		spent.Round(time.Second), p.Budget)
 	return false
 }

@@ -97,7 +97,7 @@ func (r *Report) writePanel(w io.Writer, axis Axis, costs scale) {
 	curves := r.curves(axis)
 	last := len(curves[0].at) - 1
 	places := newScale(math.Log10(curves[0].at[0]), math.Log10(curves[0].at[last]), panelWidth)
-	fmt.Fprintf(w, `<text x="0" y="-14" font-weight="bold">CPU time of a call, us, by %s</text>`+"\n", axis)
+	fmt.Fprintf(w, `<text x="0" y="-14" font-weight="bold">CPU µs per operation, by %s</text>`+"\n", axis)
 	for power := costs.first; power <= costs.last; power++ {
 		y := panelHeight - costs.at(math.Pow(10, power))
 		fmt.Fprintf(w, `<path d="M0 %.1fh%d" stroke="#ddd"/><text x="-6" y="%.1f" text-anchor="end">%.6g</text>`+"\n",

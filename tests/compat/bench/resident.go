@@ -63,7 +63,7 @@ func listAll(ctx context.Context, b *Bed) error {
 	}
 	streamed, err := listByStream(ctx, client)
 	if err == nil && streamed != len(whole.Kvs) {
-		err = fmt.Errorf("a stream of %d keys, a list of %d", streamed, len(whole.Kvs))
+		err = fmt.Errorf("RangeStream returned %d keys and Range returned %d", streamed, len(whole.Kvs))
 	}
 	return err
 }

@@ -95,12 +95,12 @@ func (s *Server) awaitRead(ctx context.Context) error {
 	select {
 	case err := <-read:
 		if err != nil {
-			return fmt.Errorf("%s does not answer: %w: see %s", s.binary, err, s.logPath())
+			return fmt.Errorf("%s does not respond: %w; see %s", s.binary, err, s.logPath())
 		}
 		return nil
 	case err := <-s.exited:
 		s.cmd = nil
-		return fmt.Errorf("%s ended while starting: %w: see %s", s.binary, err, s.logPath())
+		return fmt.Errorf("%s exited during startup: %w; see %s", s.binary, err, s.logPath())
 	}
 }
 
@@ -159,5 +159,5 @@ func versionOf(ctx context.Context, side side) (string, error) {
 			return strings.TrimSpace(line), nil
 		}
 	}
-	return "", fmt.Errorf("%s --version does not say %q", side.binary, side.name)
+	return "", fmt.Errorf("%s --version does not print %q", side.binary, side.name)
 }

@@ -178,7 +178,7 @@ func TestAServerThatDoesNotStartIsReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := report.FirstFailure(); err == nil || !strings.Contains(err.Error(), "ended while starting") {
+	if err := report.FirstFailure(); err == nil || !strings.Contains(err.Error(), "exited during startup") {
 		t.Errorf("got %v", err)
 	}
 	plan.Kvorum = "/bin/echo"

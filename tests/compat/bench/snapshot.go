@@ -28,7 +28,7 @@ func drainSnapshot(ctx context.Context, b *Bed) error {
 	}
 	bytes, err := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
 	if least := int64(b.Sizes.Keys) * int64(b.Sizes.ValueBytes); err == nil && bytes < least {
-		return fmt.Errorf("a snapshot of %d bytes, of values alone are %d", bytes, least)
+		return fmt.Errorf("the snapshot has %d bytes, but the values alone have %d", bytes, least)
 	}
 	return err
 }

@@ -38,7 +38,7 @@ func list(ctx context.Context, b *Bed) (Sample, error) {
 			}
 			took = append(took, time.Since(begin))
 			if len(response.Kvs) != b.Sizes.Keys {
-				return nil, fmt.Errorf("the list has %d keys of %d", len(response.Kvs), b.Sizes.Keys)
+				return nil, fmt.Errorf("the range read returned %d keys, expected %d", len(response.Kvs), b.Sizes.Keys)
 			}
 		}
 		return latencies(took), nil
