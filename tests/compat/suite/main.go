@@ -40,11 +40,11 @@ type options struct {
 
 func main() {
 	var o options
-	flag.BoolVar(&o.list, "list", false, "print every case, with what it lacks if it is excluded, and end")
+	flag.BoolVar(&o.list, "list", false, "list every test case, with the reason if it is excluded, and exit")
 	flag.StringVar(&o.only, "run", "", "run only the cases that match, as `go test -run` does")
 	flag.Var(&o.share, "share", "run the core tests and part `I/N` of the others")
-	flag.IntVar(&o.jobs, "jobs", 2*runtime.NumCPU()+1, "tests at a time: they wait more than they work")
-	flag.BoolVar(&o.delays, "delays", false, "run also what measures delays; the machine has to be idle")
+	flag.IntVar(&o.jobs, "jobs", 2*runtime.NumCPU()+1, "number of tests to run in parallel; they mostly wait")
+	flag.BoolVar(&o.delays, "delays", false, "also run the latency tests, which require an idle host")
 	flag.Parse()
 	o.packages = flag.Args()
 	ok, err := suite(o)

@@ -21,29 +21,29 @@ type need struct {
 // excluded for the first of them that is not met. Once kvorum has one, met says so, and nothing else
 // changes: what else its tests need is known already.
 var needs = []need{
-	{name: "tls", what: "TLS", met: true,
+	{name: "tls", what: "requires TLS", met: true,
 		inArgs: regexp.MustCompile(`[= ,](https|unixs)://|--(peer-)?(auto-tls|cert-file)\b`)},
-	{name: "auto-tls", what: "does with --auto-tls what another does with certificates: not in short runs",
+	{name: "auto-tls", what: "repeats a TLS test with --auto-tls; skipped if COMPAT_SHORT is set",
 		met:    os.Getenv("COMPAT_SHORT") == "",
 		inArgs: regexp.MustCompile(` --auto-tls\b.* --peer-auto-tls\b| --peer-auto-tls\b.* --auto-tls\b`)},
-	{name: "discovery", what: "a discovery service", met: true,
+	{name: "discovery", what: "requires a discovery service", met: true,
 		inArgs: regexp.MustCompile(`--discovery-`)},
-	{name: "config-file", what: "a configuration file", met: true,
+	{name: "config-file", what: "requires a configuration file", met: true,
 		inArgs: regexp.MustCompile(`--config-file\b`)},
-	{name: "proxy", what: "etcd's gRPC proxy and gateway are programs of their own",
+	{name: "proxy", what: "tests etcd's gRPC proxy or gateway, which are separate programs",
 		inArgs: regexp.MustCompile(`^\S+ (grpc-proxy|gateway) `)},
-	{name: failpoint, what: "sets failpoints, which only a server has that $" + failpointEnv + " names",
+	{name: failpoint, what: "requires a binary with failpoints in $" + failpointEnv,
 		inArgs: regexp.MustCompile(`^gofail `)},
-	{name: paused, what: "sleeps at failpoints, and does without", met: true,
+	{name: paused, what: "uses failpoints only for delays, and also runs without them", met: true,
 		inArgs: regexp.MustCompile(`^(gofail )?paused `)},
-	{name: "blocked", what: "wants a defragmentation to hold up clients, or to fail with any text"},
-	{name: firstLags, what: "wants the first member to lag behind while its answers are lost", met: true},
-	{name: lastLags, what: "wants that of the last", met: true},
-	{name: "bbolt", what: "edits the bbolt file of a member that was killed: written only by a stop"},
-	{name: "go", what: "asks for metrics of the Go runtime"},
-	{name: "newer", what: "asks for what the older release in its cluster does not have"},
-	{name: "other", what: "runs no program of kvorum's"},
-	{name: quiet, what: "measures delays of milliseconds, for which the machine has to be idle: -delays"},
+	{name: "blocked", what: "expects defragmentation to block clients, or to fail with an injected error"},
+	{name: firstLags, what: "expects the first member to lag while its responses are dropped", met: true},
+	{name: lastLags, what: "expects the last member to lag while its responses are dropped", met: true},
+	{name: "bbolt", what: "edits a killed member's bbolt file, which kvorum writes only at shutdown"},
+	{name: "go", what: "requires Go runtime metrics"},
+	{name: "newer", what: "requires a feature that the older etcd release in its cluster lacks"},
+	{name: "other", what: "does not run any kvorum binary"},
+	{name: quiet, what: "measures millisecond latencies; run it with -delays on an idle host"},
 }
 
 // Failpoints: ports that tests set them by, and those that are set from the start.
@@ -90,7 +90,7 @@ func addNeeds(cases []*testCase, table string) error {
 		}
 		name, test, _ := strings.Cut(line, " ")
 		if !slices.ContainsFunc(needs, func(n need) bool { return n.name == name }) {
-			return fmt.Errorf("needs.txt: %q is no need that %q could have", name, test)
+			return fmt.Errorf("needs.txt: unknown requirement %q for %q", name, test)
 		}
 		if pkg, _, _ := strings.Cut(test, "/"); !chosen[pkg] && isPackage(pkg) {
 			continue
@@ -102,7 +102,7 @@ func addNeeds(cases []*testCase, table string) error {
 			}
 		}
 		if !used {
-			return fmt.Errorf("needs.txt: %q names no case, or one that is known to need it", line)
+			return fmt.Errorf("needs.txt: %q matches no test case, or is redundant", line)
 		}
 	}
 	return nil

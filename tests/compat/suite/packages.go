@@ -37,7 +37,7 @@ func choose(names []string) ([]*testPackage, error) {
 	}
 	for _, name := range names {
 		if !isPackage(name) {
-			return nil, fmt.Errorf("%q is none of etcd's packages that run here", name)
+			return nil, fmt.Errorf("%q is not a supported etcd test package", name)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(packages), func(p *testPackage) bool {
@@ -92,7 +92,7 @@ func compat(name string, args ...string) *exec.Cmd {
 func moduleDir(module string) (string, error) {
 	out, err := compat("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
-		return "", fmt.Errorf("looking for %s: %w", module, err)
+		return "", fmt.Errorf("locating %s: %w", module, err)
 	}
 	return strings.TrimSpace(string(out)), nil
 }

@@ -35,7 +35,7 @@ const enter = "ip link set lo up && ip address add 192.0.2.1/32 dev lo && " +
 func newPlace(dir string) *place {
 	attributes, err := netns.Allowed()
 	if err != nil {
-		fmt.Fprintf(out, "suite: one test at a time: %v\n", err)
+		fmt.Fprintf(out, "suite: running tests serially because namespaces are unavailable: %v\n", err)
 		return &place{dir: dir}
 	}
 	attributes.Cloneflags |= syscall.CLONE_NEWPID
@@ -51,7 +51,7 @@ func (p *place) portsFree() error {
 	for port := 20000; port < 20025; port++ {
 		l, err := net.Listen("tcp", fmt.Sprintf("localhost:%d", port))
 		if err != nil {
-			return fmt.Errorf("the suite needs its ports: %w", err)
+			return fmt.Errorf("ports 20000 to 20024 must be free: %w", err)
 		}
 		l.Close()
 	}
@@ -154,7 +154,7 @@ func run(cmd *exec.Cmd, report func(event)) error {
 	io.Copy(io.Discard, pipe)
 	waited := cmd.Wait()
 	if !errors.Is(err, io.EOF) || seen == 0 {
-		return fmt.Errorf("no events of %v: %w (%v) %s", cmd.Args, err, waited, complaints.String())
+		return fmt.Errorf("no test events from %v: %w (%v) %s", cmd.Args, err, waited, complaints.String())
 	}
 	return nil
 }

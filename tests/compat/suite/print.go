@@ -67,7 +67,7 @@ func printExcluded(cases []*testCase) {
 // the server under test, so it must do so before it starts one.
 func verdict(c *testCase, result string) string {
 	if result == "skip" && c.starts {
-		fmt.Fprintf(out, "--- FAIL: %s (it skipped itself after a look at the server)\n", c.id())
+		fmt.Fprintf(out, "--- FAIL: %s (it skipped itself after starting a server)\n", c.id())
 		return "fail"
 	}
 	return result
@@ -120,7 +120,7 @@ func unlisted(cases []*testCase, found results) int {
 				known = known || listed[parent]
 			}
 			if !known {
-				fmt.Fprintf(out, "--- FAIL: %s (it is on no list)\n", id)
+				fmt.Fprintf(out, "--- FAIL: %s (it ran but is not a known test case)\n", id)
 				count++
 			}
 		}

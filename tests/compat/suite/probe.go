@@ -110,7 +110,7 @@ func (p *place) probe(bin string, pkg *testPackage, test string) ([]*testCase, e
 	}
 	names := leaves(events)
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s/%s ends without a result", pkg.name, test)
+		return nil, fmt.Errorf("%s/%s exited without a result", pkg.name, test)
 	}
 	servers, err := os.ReadFile(record)
 	if err != nil && !os.IsNotExist(err) {
@@ -180,7 +180,7 @@ func newCases(pkg *testPackage, names []string, servers string) ([]*testCase, er
 		// Whose servers cannot be told from another case's must need what that one's do.
 		before, seen := alike[name]
 		if len(of) > 1 && seen && before != strings.Join(shown, " ") {
-			return nil, fmt.Errorf("%s: servers that do not fit together: %s", pkg.name, line)
+			return nil, fmt.Errorf("%s: test cases that share a server name have different requirements: %s", pkg.name, line)
 		}
 		alike[name] = strings.Join(shown, " ")
 		for _, c := range of {
