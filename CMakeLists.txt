@@ -17,8 +17,12 @@ endif()
 
 set(KVORUM_SANITIZE "" CACHE STRING "Comma separated -fsanitize= list; empty for none")
 option(KVORUM_FAILPOINTS "Places at which tests make a server fail (base/failpoint.h)" OFF)
+option(KVORUM_WERROR "Treat compiler warnings as errors, as CI does" OFF)
 
-add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers)
+add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+if(KVORUM_WERROR)
+  add_compile_options(-Werror)
+endif()
 # Beast has an assertion that a client can trigger by splitting the end of a chunked body across two
 # reads.
 add_compile_definitions(BOOST_DISABLE_ASSERTS)
@@ -64,7 +68,7 @@ find_package(absl CONFIG REQUIRED)
 find_package(RocksDB CONFIG REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
 find_package(GTest CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
