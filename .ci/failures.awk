@@ -11,9 +11,9 @@ function ended_early() { if (open != "") fail(open); open = "" }
 
 # A test of etcd's suites that is retried is judged by its second run. Its own output names it without
 # the package.
-/^[^ ]+ did not pass beside others and runs again/ {
-  short = substr($1, index($1, "/") + 1)
-  for (test in failed) if (index(test "/", $1 "/") == 1 || index(test "/", short "/") == 1) failed[test] = 0
+/^--- RETRY: / {
+  short = substr($3, index($3, "/") + 1)
+  for (test in failed) if (index(test "/", $3 "/") == 1 || index(test "/", short "/") == 1) failed[test] = 0
   next
 }
 /^=== (RUN|CONT|NAME|PAUSE) / { name = $3; next }

@@ -9,14 +9,14 @@
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
 # With COMPAT_SHORT=1 clusters are of kvorum alone, not mixed with the original as well, and etcd's tests
 # do not run once more with --auto-tls.
-# Ends in a line "N passed, N failed" and with status 1 if anything failed.
+# Ends in a line "N passed, N failed, N retried" and with status 1 if anything failed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 root=$(cd ../.. && pwd)
 
 fail() {
   echo "compat: $*" >&2
-  echo "0 passed, 1 failed"
+  echo "0 passed, 1 failed, 0 retried"
   exit 1
 }
 
@@ -48,7 +48,7 @@ go run ./peers/build || fail "cannot build etcd and its tools"
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-passed=0 failed=0
+passed=0 failed=0 retried=0
 
 # add_counts <passed> <failed> <status>: a step that failed counts at least one failure.
 add_counts() {
@@ -75,10 +75,10 @@ go_tests() {
 
 etcds_tests() {
   echo "compat: running etcd's tests/common and tests/e2e"
-  local status=0 p=0 f=0 counts='^suite: [0-9]+ run: ([0-9]+) passed, .* ([0-9]+) failed$'
+  local status=0 p=0 f=0 counts='^suite: [0-9]+ run: ([0-9]+) passed, .* ([0-9]+) failed, ([0-9]+) retried$'
   go run ./suite "$@" 2>&1 | tee "$log" || status=1
   if [[ $(grep '^suite: .* run:' "$log") =~ $counts ]]; then
-    p=${BASH_REMATCH[1]} f=${BASH_REMATCH[2]}
+    p=${BASH_REMATCH[1]} f=${BASH_REMATCH[2]} retried=${BASH_REMATCH[3]}
   fi
   add_counts "$p" "$f" "$status"
 }
@@ -115,5 +115,5 @@ if ((passed == 0 && failed == 0)) && [[ " $* " != *" -list "* ]]; then
   echo "compat: no test ran"
   failed=1
 fi
-echo "$passed passed, $failed failed"
+echo "$passed passed, $failed failed, $retried retried"
 ((failed == 0))

@@ -5,6 +5,7 @@
 // that only writes down how it was started and ends (probe.go). Taken off that list is what needs
 // something kvorum does not have (needs.go, needs.txt), and nothing else. The rest runs, each test in a
 // process of its own, several at a time (place.go, run.go), and each case must report a result.
+// Only the tests in retries.txt are retried after a failure (retry.go).
 //
 //	go run ./suite [-list] [-delays] [-run REGEX] [-share I/N] [-jobs N] [PACKAGE...]
 //
@@ -85,6 +86,10 @@ func suite(o options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	retryable, err := parseRetries(retryList, cases)
+	if err != nil {
+		return false, err
+	}
 	cases = o.share.filter(cases)
 	if o.list {
 		printList(cases)
@@ -94,12 +99,12 @@ func suite(o options) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	r := runner{at: at, bin: bin, only: only, report: newPrinter(cases)}
+	r := runner{at: at, bin: bin, only: only, report: newPrinter(cases), retryable: retryable}
 	found, err := r.runAll(cases, at.jobs(o.jobs))
 	if err != nil {
 		return false, err
 	}
-	return summary(cases, found, o.only != ""), nil
+	return summary(cases, found, o.only != "", r.retries), nil
 }
 
 // list returns the cases of the packages, with all they need.

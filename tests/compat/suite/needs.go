@@ -127,11 +127,11 @@ func (c *testCase) reason() string {
 	return ""
 }
 
-// skipPattern returns what -test.skip needs to leave out the excluded cases, and no other.
-func skipPattern(cases []*testCase) string {
+// skipPattern returns what -test.skip needs to leave out the excluded and the passed cases, and no other.
+func skipPattern(cases []*testCase, passed ...*testCase) string {
 	var patterns []string
 	for _, c := range cases {
-		if c.reason() == "" {
+		if c.reason() == "" && !slices.Contains(passed, c) {
 			continue
 		}
 		elements := strings.Split(c.name, "/")

@@ -75,7 +75,7 @@ func verdict(c *testCase, result string) string {
 
 // summary prints the totals and returns whether all went well: every case that is not excluded has a
 // result, unless only some were asked for, nothing failed, and nothing ran that is on no list.
-func summary(cases []*testCase, found results, some bool) bool {
+func summary(cases []*testCase, found results, some bool, retries int) bool {
 	count := map[string]int{}
 	for _, c := range cases {
 		if c.reason() != "" {
@@ -87,7 +87,7 @@ func summary(cases []*testCase, found results, some bool) bool {
 			fmt.Fprintf(out, "--- FAIL: %s (it did not run)\n", c.id())
 		}
 	}
-	failed := count["fail"] + unlisted(cases, found)
+	failed := count["fail"] + unlisted(cases, found) + failedParents(cases, found)
 	if !some {
 		failed += count[""]
 	}
@@ -97,9 +97,28 @@ func summary(cases []*testCase, found results, some bool) bool {
 		fmt.Fprintln(out, "--- FAIL: nothing ran")
 		failed++
 	}
-	fmt.Fprintf(out, "suite: %d run: %d passed, %d skipped by the suite itself, %d failed\n",
-		ran, count["pass"], count["skip"], failed)
+	fmt.Fprintf(out, "suite: %d run: %d passed, %d skipped by the suite itself, %d failed, %d retried\n",
+		ran, count["pass"], count["skip"], failed, retries)
 	return failed == 0
+}
+
+// failedParents returns the number of top-level tests that failed although none of their cases did.
+func failedParents(cases []*testCase, found results) int {
+	counted := map[string]bool{}
+	for _, c := range cases {
+		if found[c.pkg][c.name] == "fail" {
+			counted[c.testID()] = true
+		}
+	}
+	count := 0
+	for _, c := range cases {
+		if found[c.pkg][topLevel(c.name)] == "fail" && !counted[c.testID()] {
+			fmt.Fprintf(out, "--- FAIL: %s (it failed outside its subtests)\n", c.testID())
+			counted[c.testID()] = true
+			count++
+		}
+	}
+	return count
 }
 
 // unlisted returns how many tests ran of which no case is a part, and which are part of none.

@@ -52,14 +52,18 @@ type runner struct {
 	only   selection
 	report func(*testPackage, event, string) // called at the end of each test with its last output
 
-	mu    sync.Mutex
-	found results
-	err   error
+	retryable map[string]string // the reasons in retries.txt, by test ID
+	retries   int               // the number of tests that were retried
+
+	mu         sync.Mutex
+	found      results
+	notStarted map[string]bool // the IDs of tests that etcd's leak check skipped, in whole or in part
+	err        error
 }
 
-// runAll runs the cases that are not excluded, so many tests at a time; those that fail once more.
+// runAll runs the cases that are not excluded, so many tests at a time, and then the retries.
 func (r *runner) runAll(cases []*testCase, jobs int) (results, error) {
-	r.found = results{}
+	r.found, r.notStarted = results{}, map[string]bool{}
 	var beside, after [][]*testCase
 	for start, end := 0, 0; start < len(cases); start = end {
 		for end < len(cases) && sameTest(cases[start], cases[end]) {
@@ -74,34 +78,15 @@ func (r *runner) runAll(cases []*testCase, jobs int) (results, error) {
 			beside = append(beside, of)
 		}
 	}
-	each(jobs, beside, r.runOrNote)
-	each(1, append(r.failed(beside), after...), r.runOrNote)
+	runTest := func(cases []*testCase) { r.runOrNote(cases) }
+	each(jobs, beside, runTest)
+	each(1, beside, r.retry)
+	each(1, after, runTest)
 	return r.found, r.err
 }
 
-// failed returns the tests that failed, for another run, by which they count: theirs are limits of a few
-// seconds, a login's included, and what runs beside them takes its share. Then some also find that what
-// they did before has not quite ended, and skip themselves.
-func (r *runner) failed(tests [][]*testCase) (failed [][]*testCase) {
-	for _, cases := range tests {
-		results := r.found[cases[0].pkg]
-		test := topLevel(cases[0].name)
-		if results[test] != "fail" && (results[test] != "skip" || !cases[0].starts) {
-			continue
-		}
-		fmt.Printf("%s/%s did not pass beside others and runs again, alone\n", cases[0].pkg.name, test)
-		for name := range results {
-			if topLevel(name) == test {
-				delete(results, name)
-			}
-		}
-		failed = append(failed, cases)
-	}
-	return failed
-}
-
-func (r *runner) runOrNote(cases []*testCase) {
-	if err := r.run(cases); err != nil {
+func (r *runner) runOrNote(cases []*testCase, passed ...*testCase) {
+	if err := r.run(cases, passed); err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.err = fmt.Errorf("%s/%s: %w", cases[0].pkg.name, topLevel(cases[0].name), err)
@@ -125,14 +110,14 @@ func (r *runner) wanted(cases []*testCase) bool {
 	return false
 }
 
-// run runs those cases of one test that are not excluded.
-func (r *runner) run(cases []*testCase) error {
+// run runs those cases of one test that are not excluded and have not already passed.
+func (r *runner) run(cases, passed []*testCase) error {
 	pkg, test := cases[0].pkg, topLevel(cases[0].name)
 	// Go's own timeout shows where the test hangs; the other is for one that does not heed it.
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout+time.Minute)
 	defer cancel()
 	cmd, done, err := r.at.command(ctx, pkg, r.bin[programsOf(cases)], "-test.timeout="+testTimeout.String(),
-		"-test.skip="+skipPattern(cases), "-test.run="+exactly(test)+r.only.rest)
+		"-test.skip="+skipPattern(cases, passed...), "-test.run="+exactly(test)+r.only.rest)
 	if err != nil {
 		return err
 	}
@@ -174,6 +159,9 @@ func (r *runner) add(pkg *testPackage, e event, output string) {
 	// tests of a package at once, whose helpers have ended by then.
 	if e.Test != "" {
 		r.found[pkg][e.Test] = e.Action
+	}
+	if e.Action == "skip" && strings.Contains(output, leakCheckMessage) {
+		r.notStarted[pkg.name+"/"+topLevel(e.Test)] = true
 	}
 	r.report(pkg, e, output)
 }

@@ -182,7 +182,7 @@ func TestSummaryWantsAResultOfEveryCase(t *testing.T) {
 		"on no list":      {found: found{"TestA/x": "pass", "TestA/y": "pass", "TestB": "pass"}},
 		"nothing ran":     {some: true},
 	} {
-		if got := summary(cases, results{pkg: test.found}, test.some); got != test.ok {
+		if got := summary(cases, results{pkg: test.found}, test.some, 0); got != test.ok {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
