@@ -1,7 +1,7 @@
 # Unity builds compile neighbouring sources as one translation unit, so that their shared headers
 # are parsed once (docs/design/building.md gives the savings). Two rules follow. Names in the
 # anonymous namespaces of one target must be unique. Each source must still include what it uses,
-# because KVORUM_UNITY=OFF, which `./dev lint` sets, compiles each file separately.
+# because KVORUM_UNITY=OFF, which the preset `single` sets, compiles each file separately.
 #
 # CMake's UNITY_BUILD is similar, but has two drawbacks. It includes sources by absolute path, so
 # two checkouts cannot share a compiler cache. It also forms batches regardless of folders, so one

@@ -43,6 +43,18 @@ TEST_F(LintScriptsTest, ChecksOnlyNewShellFiles) {
   ExpectFinding("In new line 2");
 }
 
+TEST_F(LintScriptsTest, ChecksOnlyNewPythonFiles) {
+  if (Shell("command -v mypy && command -v flake8").exit_code != 0) GTEST_SKIP() << "no linters";
+  Write("old", "#!/usr/bin/env python3\nimport os\n");
+  EXPECT_EQ(Lint().exit_code, 0);
+  Write("style.py", "unformatted=1\n");
+  Write("new", "#!/usr/bin/env python3\ndef untyped():\n    pass\n");
+  const CommandResult result = Lint();
+  EXPECT_EQ(result.exit_code, 1);
+  EXPECT_THAT(result.out, HasSubstr("style.py:1:12: E225"));
+  EXPECT_THAT(result.out, HasSubstr("no-untyped-def"));
+}
+
 TEST_F(LintScriptsTest, ChecksOnlyNewGoFiles) {
   if (Shell("PATH=$PATH:/usr/local/go/bin command -v go").exit_code != 0) GTEST_SKIP() << "no Go";
   Write("go/go.mod", "module example\n");

@@ -1,0 +1,110 @@
+"""Tests lint_cpp.py, in part with the real clang-tidy on a small repository."""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import lint_cpp
+from lint_cpp import fingerprint
+
+SCRIPT = Path(lint_cpp.__file__).resolve()
+
+
+class FingerprintTest(unittest.TestCase):
+    def test_ignores_moves_renames_and_rewording(self) -> None:
+        before = '#include "a.h"\nint Sum(int a, int b) { Log("it\'s // a"); return a + b; }'
+        after = """#include <b/c.h>  // It's moved.
+            /* "Adds" two
+               numbers. */
+            int Add(int left, int right) {
+              Print("one \\" " R"x(two )"
+                    three)x");
+              return left + right;
+            }"""
+        self.assertEqual(fingerprint(before), fingerprint(after))
+
+    def test_detects_changes_of_logic(self) -> None:
+        for template, before, after in [
+            ("f(a, b) { return a %s b; }", "+", "-"),
+            ("f(a, b) { return %s; }", "a - b", "b - a"),
+            ("%s (a) f();", "if", "while"),
+            ("a = %s;", "1'000", "1'001"),
+            ("a = '%s';", "x", "y"),
+            ('f("http://", %s);', "1", "2"),
+            ("f('\"', %s, '\"');", "1", "2"),
+            ('f(R"(")", %s, R"(")");', "1", "2"),
+            ("a = 1'000 + %s; // it's", "1", "2"),
+            ("#%s A\n#endif", "ifdef", "ifndef"),
+        ]:
+            with self.subTest(template):
+                self.assertNotEqual(fingerprint(template % before), fingerprint(template % after))
+
+
+@unittest.skipUnless(shutil.which("clang-tidy-14"), "clang-tidy-14 is not installed")
+class LintTest(unittest.TestCase):
+    def setUp(self) -> None:
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.root = Path(directory.name).resolve()
+        subprocess.run(["git", "init", "-q", self.root], check=True)
+        unit = self.root / "build/release/unity/batch.cc"
+        self.write(".gitignore", "/build/\n")
+        self.write(".clang-tidy", (SCRIPT.parent.parent / ".clang-tidy").read_text())
+        self.write(".ci/lint-cache", "")
+        self.write("utl/a.h", "#pragma once\nint One();\n")
+        self.write("utl/a.cc", '#include "utl/a.h"\nint One() { return 1; }\n')
+        self.write("utl/b.cc", "int Two() { return 2; }\n")
+        self.write(str(unit), '#include "utl/a.cc"\n#include "utl/b.cc"\n')
+        command = f"c++ -I{self.root} -Werror -include missing_pch.h -o batch.o -c {unit}"
+        self.write("build/release/compile_commands.json",
+                   json.dumps([{"file": str(unit), "command": command}]))
+
+    def write(self, path: str, text: str) -> None:
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def lint(self, *arguments: str, exit_code: int = 0) -> str:
+        result = subprocess.run([sys.executable, SCRIPT, *arguments], cwd=self.root,
+                                capture_output=True, text=True, check=False)
+        self.assertEqual(result.returncode, exit_code, result.stdout + result.stderr)
+        return result.stdout
+
+    def pending(self) -> list[str]:
+        return self.lint("--list").split()
+
+    def test_caches_files_that_pass_and_prunes_old_entries(self) -> None:
+        self.write(".ci/lint-cache", "0123456789abcdef passed\n")
+        self.assertIn("batch 1 of 1", self.lint())
+        (self.root / "utl/b.cc").rename(self.root / "utl/moved.cc")
+        self.assertEqual(self.pending(), [])
+        self.assertNotIn("0123456789abcdef", (self.root / ".ci/lint-cache").read_text())
+
+    def test_a_finding_keeps_only_its_file_out_of_the_cache(self) -> None:
+        self.write("utl/a.h", "#pragma once\nint One(int BadParameter = 0);\n")
+        self.write("utl/a.cc", '#include "utl/a.h"\nint three = 3;\n')
+        self.write("utl/b.cc", "int bad_function() { return 2; }\n")
+        self.write("utl/not_built.cc", "int BadVariable = 4;\n")
+        self.write("utl/not_included.h", "struct bad_struct {};\n")
+        self.assertIn("bad_function", self.lint(exit_code=1))
+        self.assertEqual(self.pending(),
+                         ["utl/a.h", "utl/b.cc", "utl/not_built.cc", "utl/not_included.h"])
+
+    def test_a_compile_error_fails_the_whole_batch(self) -> None:
+        self.write("utl/b.cc", "int Two() { return undeclared; }\n")
+        self.assertIn("undeclared", self.lint(exit_code=1))
+        self.assertEqual(self.pending(), ["utl/a.cc", "utl/a.h", "utl/b.cc"])
+
+    def test_exempt_files_are_linted_only_on_request(self) -> None:
+        header = "#pragma once\nint One();\nstruct bad_struct {};\n"
+        self.write("utl/a.h", header)
+        self.write(".ci/lint-cache", f"{fingerprint(header)} exempt\n")
+        self.lint()
+        self.assertIn("bad_struct", self.lint("--all", exit_code=1))
+
+
+if __name__ == "__main__":
+    unittest.main()
