@@ -23,6 +23,12 @@ struct LogEntry {
   friend bool operator==(const LogEntry&, const LogEntry&) = default;
 };
 
+// The approximate cost of an entry besides its payload, in memory and on disk.
+inline constexpr uint64_t kEntryOverheadBytes = 100;
+
+// Returns the size of `entry` as counted for log retention and snapshot thresholds.
+inline uint64_t LogBytes(const LogEntry& entry) { return entry.data.size() + kEntryOverheadBytes; }
+
 // The persistent Raft state of a member: its current term, its vote in that term, and its commit
 // index.
 struct HardState {

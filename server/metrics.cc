@@ -5,7 +5,6 @@
 #include <string>
 
 #include "mvcc/metrics.h"
-#include "server/apply/applier.h"
 
 namespace kvorum::server {
 namespace {
@@ -61,35 +60,6 @@ constinit ByOperation ranges([](const char*, const char* success) -> auto& {
 });
 
 }  // namespace
-
-Operation OperationOf(RequestKind kind) {
-  switch (kind) {
-    case RequestKind::kPut:
-      return Operation::kPut;
-    case RequestKind::kDeleteRange:
-      return Operation::kDeleteRange;
-    case RequestKind::kTxn:
-      return Operation::kTxn;
-    case RequestKind::kRange:
-      return Operation::kRange;
-    case RequestKind::kCompaction:
-      return Operation::kCompaction;
-    case RequestKind::kLeaseGrant:
-      return Operation::kLeaseGrant;
-    case RequestKind::kLeaseRevoke:
-      return Operation::kLeaseRevoke;
-    case RequestKind::kLeaseCheckpoint:
-      return Operation::kLeaseCheckpoint;
-    case RequestKind::kAlarm:
-      return Operation::kAlarm;
-    case RequestKind::kClusterVersionSet:
-      return Operation::kClusterVersionSet;
-    case RequestKind::kMemberAttrSet:
-      return Operation::kClusterMemberAttrSet;
-    default:
-      return Operation::kOther;
-  }
-}
 
 void ObserveRequest(Operation operation, bool success, Duration took) {
   requests.Observe(operation, success, took);

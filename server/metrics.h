@@ -55,8 +55,6 @@ void AddIdleMetrics();
 // -- Latency by operation ---------------------------------------------------------------------
 // As in etcd, a series is exported only after its first observation.
 
-enum class RequestKind;  // server/apply/applier.h
-
 enum class Operation {
   kPut,
   kDeleteRange,
@@ -72,7 +70,6 @@ enum class Operation {
   kClusterMemberAttrSet,
   kOther,
 };
-Operation OperationOf(RequestKind kind);
 
 // Records the time from receiving a request to responding.
 void ObserveRequest(Operation operation, bool success, Duration took);

@@ -87,6 +87,35 @@ RequestKind KindOf(const InternalRaftRequest& request) {
   return RequestKind::kNone;
 }
 
+Operation OperationOf(RequestKind kind) {
+  switch (kind) {
+    case RequestKind::kPut:
+      return Operation::kPut;
+    case RequestKind::kDeleteRange:
+      return Operation::kDeleteRange;
+    case RequestKind::kTxn:
+      return Operation::kTxn;
+    case RequestKind::kRange:
+      return Operation::kRange;
+    case RequestKind::kCompaction:
+      return Operation::kCompaction;
+    case RequestKind::kLeaseGrant:
+      return Operation::kLeaseGrant;
+    case RequestKind::kLeaseRevoke:
+      return Operation::kLeaseRevoke;
+    case RequestKind::kLeaseCheckpoint:
+      return Operation::kLeaseCheckpoint;
+    case RequestKind::kAlarm:
+      return Operation::kAlarm;
+    case RequestKind::kClusterVersionSet:
+      return Operation::kClusterVersionSet;
+    case RequestKind::kMemberAttrSet:
+      return Operation::kClusterMemberAttrSet;
+    default:
+      return Operation::kOther;
+  }
+}
+
 RequestKind KindOfSerialized(std::string_view request) {
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(request.data()),
                                             static_cast<int>(request.size()));

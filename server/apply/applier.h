@@ -17,6 +17,7 @@
 #include "proto/raft_internal.pb.h"
 #include "server/apply/parse_logged.h"
 #include "server/errors.h"
+#include "server/metrics.h"
 #include "server/server.h"
 
 namespace kvorum::server {
@@ -42,6 +43,8 @@ enum class RequestKind {
   kWithoutEffect,
 };
 RequestKind KindOf(const etcdserverpb::InternalRaftRequest& request);
+// Returns the label under which the metrics count a request of this kind.
+Operation OperationOf(RequestKind kind);
 
 struct ApplyContext {
   RequestKind kind = RequestKind::kNone;  // The kind of the request.

@@ -16,7 +16,6 @@
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/metrics.h"
-#include "server/stages/log_retention.h"
 #include "wal/inspect.h"
 #include "wal/snap/snap_db.h"
 

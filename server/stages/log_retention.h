@@ -21,8 +21,6 @@ namespace kvorum::server {
 
 class LogRetention {
  public:
-  // Approximate cost of an entry besides its payload, in memory and on disk.
-  static constexpr uint64_t kEntryBytes = 100;
   // Sizes are tracked in groups of entries of this many bytes, which is the precision of the
   // limits.
   static constexpr uint64_t kStepBytes = 256 << 10;
@@ -63,10 +61,5 @@ class LogRetention {
   uint64_t bytes_ = 0;
   std::deque<Step> steps_;
 };
-
-// Returns the size of `entry` as counted for retention and snapshot thresholds.
-inline uint64_t LogBytes(const LogEntry& entry) {
-  return entry.data.size() + LogRetention::kEntryBytes;
-}
 
 }  // namespace kvorum::server

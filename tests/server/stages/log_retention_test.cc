@@ -13,8 +13,8 @@ constexpr uint64_t kStep = LogRetention::kStepBytes;
 void Add(LogRetention* log, uint64_t first, uint64_t last, uint64_t bytes) {
   std::vector<LogEntry> entries;
   for (uint64_t i = first; i <= last; ++i) {
-    entries.push_back({.index = Index(i),
-                       .data = SharedBytes(std::string(bytes - LogRetention::kEntryBytes, 'x'))});
+    entries.push_back(
+        {.index = Index(i), .data = SharedBytes(std::string(bytes - kEntryOverheadBytes, 'x'))});
     EXPECT_EQ(LogBytes(entries.back()), bytes);
   }
   log->Add(entries);
@@ -69,7 +69,7 @@ TEST(LogRetentionTest, TheBoundsHoldForAnyEntries) {
   std::vector<uint64_t> sizes = {0};
   Index forgotten;
   for (uint64_t i = 1; i <= 3000; ++i) {
-    sizes.push_back(LogRetention::kEntryBytes + random->Uniform(random->Uniform(2 * kStep) + 1));
+    sizes.push_back(kEntryOverheadBytes + random->Uniform(random->Uniform(2 * kStep) + 1));
     Add(&log, i, i, sizes.back());
     const auto ends = log.At(Index(i), false);
     forgotten = std::max(forgotten, ends.forgotten);
