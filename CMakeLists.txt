@@ -16,7 +16,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 set(KVORUM_SANITIZE "" CACHE STRING "Comma separated -fsanitize= list; empty for none")
-option(KVORUM_FAILPOINTS "Places at which tests make a server fail (base/failpoint.h)" OFF)
+option(KVORUM_FAILPOINTS "Compile failpoints for tests (base/failpoint/)" OFF)
 option(KVORUM_WERROR "Treat compiler warnings as errors, as CI does" OFF)
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)

@@ -1,76 +1,22 @@
-# The network front end. Only listener/, http/ and front_end.cc use Beast and Asio, and only http/
-# and grpc/transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
+# The network front end. Only listener/, http/ and main/main/ use Beast and Asio, and only http/
+# and transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
 kvorum_library(kvorum_api
   SOURCES
-    errors.cc
-    front_end.cc
-    # The small folders come first, so that they are compiled as one batch.
-    grpc/transport/grpc_connection.cc
-    grpc/transport/grpc_head.cc
-    grpc/transport/grpc_session.cc
-    grpc/transport/local_call.cc
-    grpc/transport/output_buffer.cc
-    tracing/call_trace.cc
-    tracing/operation_spans.cc
-    tracing/otlp.cc
-    tracing/sampling.cc
-    tracing/span_exporter.cc
-    tracing/tracer.cc
-    grpc/auth_service.cc
-    grpc/backup_stream.cc
-    grpc/byte_buffer.cc
-    grpc/call.cc
-    grpc/call_metrics.cc
-    grpc/client_watch.cc
-    grpc/cluster_service.cc
-    grpc/contender.cc
-    grpc/contest.cc
-    grpc/downgrade_target.cc
-    grpc/election_service.cc
-    grpc/grpc_front.cc
-    grpc/header_trace.cc
-    grpc/health_service.cc
-    grpc/inflate.cc
-    grpc/interceptors.cc
-    grpc/key_watch.cc
-    grpc/keyed_lock.cc
-    grpc/kv_service.cc
-    grpc/lease_service.cc
-    grpc/list_reader.cc
-    grpc/lock_service.cc
-    grpc/maintenance_service.cc
-    grpc/output_batch.cc
-    grpc/poll_turn.cc
-    grpc/queue.cc
-    grpc/request_stats.cc
-    grpc/range_calls.cc
-    grpc/admission.cc
-    grpc/read_size.cc
-    grpc/client_evictor.cc
-    grpc/eviction.cc
-    grpc/page_blocks.cc
-    grpc/response_budget.cc
-    grpc/response_compressor.cc
-    grpc/service.cc
-    grpc/authenticator.cc
-    grpc/await_server.cc
-    grpc/slow_read.cc
-    grpc/splice.cc
-    grpc/stream_registry.cc
-    grpc/unserved_method.cc
-    grpc/watch_queue.cc
-    grpc/watch_service.cc
-    grpc/wire.cc
+    async/cancellation_observer.cc
+    async/event_loop.cc
+    async/keyed_lock.cc
+    async/output_batch.cc
+    async/poll_turn.cc
     http/access_policy.cc
     http/gateway/gateway.cc
     http/gateway/gateway_stream.cc
-    http/gateway/large_responses.cc
-    http/gateway/json_cutter.cc
+    http/gateway/json_framer.cc
     http/gateway/json_parser.cc
     http/gateway/json_printer.cc
     http/gateway/json_reader.cc
     http/gateway/json_scanner.cc
     http/gateway/json_values.cc
+    http/gateway/large_responses.cc
     http/gateway/messages.cc
     http/gateway/metadata.cc
     http/gateway/replies.cc
@@ -93,8 +39,60 @@ kvorum_library(kvorum_api
     listener/endpoints.cc
     listener/port_mux.cc
     listener/socket.cc
-    message_budget.cc
-    validate.cc
+    main/front_end.cc
+    main/grpc_front.cc
+    rpc/admission.cc
+    rpc/authenticator.cc
+    rpc/await_server.cc
+    rpc/call.cc
+    rpc/call_metrics.cc
+    rpc/client_evictor.cc
+    rpc/eviction.cc
+    rpc/header_trace.cc
+    rpc/interceptors.cc
+    rpc/read_size.cc
+    rpc/request_stats.cc
+    rpc/response_compressor.cc
+    rpc/service.cc
+    rpc/stream_registry.cc
+    rpc/unserved_method.cc
+    services/auth_service.cc
+    services/backup_stream.cc
+    services/cluster_service.cc
+    services/contender.cc
+    services/downgrade_target.cc
+    services/election_service.cc
+    services/health_service.cc
+    services/key_watch.cc
+    services/kv_service.cc
+    services/lease_service.cc
+    services/lock_service.cc
+    services/maintenance_service.cc
+    services/range_calls.cc
+    services/slow_read.cc
+    services/waiter_queue.cc
+    services/watch_queue.cc
+    services/watch_service.cc
+    tracing/call_trace.cc
+    tracing/operation_spans.cc
+    tracing/otlp.cc
+    tracing/sampling.cc
+    tracing/span_exporter.cc
+    tracing/tracer.cc
+    transport/grpc_connection.cc
+    transport/grpc_headers.cc
+    transport/grpc_session.cc
+    transport/inflate.cc
+    transport/local_call.cc
+    transport/output_buffer.cc
+    wire/byte_buffer.cc
+    wire/errors.cc
+    wire/message_budget.cc
+    wire/page_blocks.cc
+    wire/response_budget.cc
+    wire/splice.cc
+    wire/validate.cc
+    wire/wire.cc
   DEPS
     kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base
     gRPC::grpc++ absl::synchronization absl::strings absl::cord

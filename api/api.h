@@ -3,10 +3,9 @@
 // and the results into etcd's wire format. It keeps no store state.
 //
 // listener/port_mux accepts a connection and detects its protocol, after a handshake for TLS
-// (server/http/tls_greeter). HTTP/2 connections go to grpc/transport/, and HTTP requests of either
-// version to http/. In grpc/, service.h wraps every handler with interceptors.h, and queue.h and
-// task.h define how handlers wait. validate.h checks requests, and errors.h maps errors to what
-// clients receive.
+// (server/http/tls_handshaker). HTTP/2 connections go to transport/, and HTTP requests of either
+// version to http/. services/ has the RPC handlers, rpc/ wraps each of them with interceptors, and
+// async/ defines how they wait. wire/ validates requests, and encodes responses and errors.
 //
 // main must call these in order:
 //   1. FrontEnd::Listen binds every client URL, so that a port conflict is found before the data is
@@ -28,7 +27,7 @@
 //   2. Nothing blocks an event loop. Waiting suspends a coroutine, and disk reads run on the
 //      server's read pool.
 //   3. The memory held for a client is bounded. RPCs, headers and messages are bounded by
-//      grpc/transport/grpc_session.h, watch streams by watch_queue.h, range reads by
+//      transport/grpc_session.h, watch streams by watch_queue.h, range reads by
 //      response_budget.h, snapshots by backup_stream.h and kMaxSnapshots, silent connections by
 //      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, and HTTP/2 requests by
 //      http/http2_requests.h.
@@ -44,8 +43,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/memory_limit.h"
 #include "base/status.h"
+#include "server/memory_limit.h"
 #include "server/server.h"
 #include "server/tls/tls.h"
 

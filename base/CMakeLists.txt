@@ -1,49 +1,51 @@
 kvorum_library(kvorum_base
   SOURCES
-    check.cc
-    cond_var.cc
-    copy_file.cc
-    crash_handler.cc
-    crash_line.cc
     crc32c.cc
-    descriptor_limit.cc
-    durable_dirs.cc
-    env.cc
-    env_posix.cc
-    go_duration.cc
-    go_errno.cc
-    go_quote.cc
-    hosts_file.cc
-    human_bytes.cc
-    ip_address.cc
-    log.cc
-    log_backups.cc
-    log_buffer.cc
-    log_descriptor.cc
-    log_format.cc
-    log_journal.cc
-    log_rotation.cc
-    log_sink.cc
-    look_up_host.cc
-    memory_limit.cc
-    metrics.cc
-    metrics_text.cc
-    missing_room.cc
-    process_metrics.cc
+    files/copy_file.cc
+    files/descriptor_limit.cc
+    files/durable_dirs.cc
+    files/env.cc
+    files/env_posix.cc
+    files/missing_space.cc
+    files/unsynced_env.cc
+    go/go_duration.cc
+    go/go_errno.cc
+    go/go_quote.cc
+    go/go_value.cc
+    go/human_bytes.cc
+    go/url_escape.cc
+    go/urls.cc
+    log/check_failure.cc
+    log/crash_handler.cc
+    log/crash_line.cc
+    log/log.cc
+    log/log_backups.cc
+    log/log_buffer.cc
+    log/log_descriptor.cc
+    log/log_format.cc
+    log/log_journal.cc
+    log/log_rotation.cc
+    log/log_sink.cc
+    metrics/metrics.cc
+    metrics/metrics_text.cc
+    metrics/process_metrics.cc
+    net/hosts_file.cc
+    net/ip_address.cc
+    net/lookup_host.cc
+    net/socket_address.cc
+    net/socket_file.cc
     random.cc
     sha1.cc
     sha256.cc
-    socket_address.cc
-    socket_file.cc
     stack_trace.cc
     status.cc
     system_clock.cc
+    threads/cond_var.cc
+    threads/low_priority_thread.cc
+    threads/wakeup_batch.cc
+    threads/worker_pool.cc
     types.cc
-    unsynced_env.cc
     utf8.cc
-    wakeup_batch.cc
-    worker_pool.cc
-    yielding_thread.cc
   DEPS
     absl::status absl::statusor absl::synchronization absl::strings
     absl::symbolize absl::cleanup absl::time
@@ -54,17 +56,17 @@ kvorum_library(kvorum_base
 # Private, because only the log sinks include spdlog's headers.
 target_link_libraries(kvorum_base PRIVATE spdlog::spdlog)
 # Separate object files, so that only programs with failpoints link them.
-target_sources(kvorum_base PRIVATE failpoint_registry.cc failpoint_terms.cc)
+target_sources(kvorum_base PRIVATE failpoint/failpoint_registry.cc failpoint/failpoint_terms.cc)
 
 if(NOT KVORUM_SANITIZE)
   # Only for programs that install the crash handler.
-  add_library(kvorum_thread_signal_stacks OBJECT thread_signal_stacks.cc)
+  add_library(kvorum_thread_signal_stacks OBJECT log/thread_signal_stacks.cc)
   target_link_libraries(kvorum_thread_signal_stacks PRIVATE kvorum_base ${CMAKE_DL_LIBS})
 endif()
 
 if(KVORUM_SANITIZE MATCHES "thread")
   # An object library, because the linker drops unreferenced members of an archive.
-  add_library(kvorum_tsan_absl_mutex OBJECT tsan_absl_mutex.cc)
+  add_library(kvorum_tsan_absl_mutex OBJECT threads/tsan_absl_mutex.cc)
   target_link_libraries(kvorum_tsan_absl_mutex PRIVATE absl::synchronization)
   target_sources(kvorum_base INTERFACE $<TARGET_OBJECTS:kvorum_tsan_absl_mutex>)
 endif()

@@ -5,16 +5,16 @@ kvorum_library(kvorum_mvcc
     backend/env_file_system.cc
     backend/file_purger.cc
     backend/flush_notifier.cc
-    backend/full_disk.cc
     backend/history_files.cc
     backend/history_scan.cc
+    backend/no_space_recovery.cc
     backend/purge_filter.cc
     backend/read_tx.cc
+    backend/reserving_file_system.cc
     backend/rocksdb_backend.cc
     backend/rocksdb_batch.cc
     backend/rocksdb_options.cc
-    backend/room_file_system.cc
-    backend/row_heads.cc
+    backend/row_summaries.cc
     backend/schema.cc
     backend/status_convert.cc
     backend/store_dir.cc
@@ -31,25 +31,25 @@ kvorum_library(kvorum_mvcc
     boltfile/tree_cursor.cc
     boltfile/tree_writer.cc
     boltfile/writer.cc
-    compaction.cc
-    hash.cc
-    key_index.cc
+    index/key_index.cc
+    index/tree_index.cc
+    index/value_cache.cc
     key_value_view.cc
-    logical_rows.cc
-    pending_rows.cc
-    read_epochs.cc
     revision.cc
     revision_set.cc
-    row_reader.cc
-    stand_in_store.cc
-    store.cc
-    store_events.cc
-    store_hash.cc
-    store_load.cc
-    store_read.cc
-    store_txn.cc
-    tree_index.cc
-    value_cache.cc
+    store/compaction.cc
+    store/hash.cc
+    store/logical_rows.cc
+    store/pending_rows.cc
+    store/placeholder_store.cc
+    store/read_epochs.cc
+    store/row_reader.cc
+    store/store.cc
+    store/store_events.cc
+    store/store_hash.cc
+    store/store_load.cc
+    store/store_read.cc
+    store/store_txn.cc
     watch/watch_delivery.cc
     watch/watch_event.cc
     watch/watch_inbox.cc

@@ -1,7 +1,7 @@
 #pragma once
 // The basic types of the Raft core: messages, snapshots, roles and entry IDs.
 //
-// Entry and HardState come from base/log_entry.h and are shared with the WAL. Configurations and
+// Entry and HardState come from base/raft_entry.h and are shared with the WAL. Configurations and
 // their changes are the protobuf messages themselves (raftpb::ConfState, ConfChange and
 // ConfChangeV2), because they are stored unchanged in the WAL, snapshots and the backend. Message
 // is a separate struct, so that it can have typed IDs and share entry payloads instead of copying
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
 #include "base/types.h"
 #include "proto/raft.pb.h"
 

@@ -4,7 +4,7 @@ kvorum_library(kvorum_server_member
     damage.cc
     error_text.cc
     fatal.cc
-    membership/member.cc
+    member.cc
   DEPS
     kvorum_base kvorum_proto nlohmann_json::nlohmann_json)
 # One member: the stages between api/ and raft/, wal/ and mvcc/. Start reading at server.h.
@@ -20,7 +20,6 @@ kvorum_library(kvorum_server
     apply/entry_applier.cc
     apply/key_ops.cc
     apply/legacy_request.cc
-    apply/parse_logged.cc
     apply/quota.cc
     apply/range.cc
     apply/request_text.cc
@@ -56,6 +55,7 @@ kvorum_library(kvorum_server
     calls/member_database.cc
     calls/peer_service.cc
     calls/proposer.cc
+    calls/range_reader.cc
     calls/snapshot_pacer.cc
     corruption/compact_hash_checker.cc
     corruption/corruption_checks.cc
@@ -63,10 +63,11 @@ kvorum_library(kvorum_server
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc
-    etcd_server.cc
-    etcd_server_calls.cc
-    etcd_server_jobs.cc
-    etcd_server_metrics.cc
+    etcdserver/etcd_server.cc
+    etcdserver/etcd_server_calls.cc
+    etcdserver/etcd_server_jobs.cc
+    etcdserver/etcd_server_metrics.cc
+    etcdserver/store_exchange.cc
     jobs/auto_compactor.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc
@@ -88,11 +89,13 @@ kvorum_library(kvorum_server
     membership/same_urls.cc
     membership/strict_reconfig.cc
     membership/v2_store_json.cc
+    memory_limit.cc
     metrics.cc
+    parse_logged.cc
     stages/apply_stage.cc
     stages/delayed_calls.cc
     stages/disk_health.cc
-    stages/disk_room.cc
+    stages/disk_space_guard.cc
     stages/disk_usage.cc
     stages/held_proposals.cc
     stages/job_stage.cc
@@ -105,9 +108,8 @@ kvorum_library(kvorum_server
     stages/stage.cc
     stages/timeout_reason.cc
     stages/wal_stage.cc
-    store_exchange.cc
+    wait/internal_call.cc
     wait/log_timeline.cc
-    wait/own_call.cc
     wait/read_index.cc
     wait/request_id.cc
     wait/wait_list.cc

@@ -116,7 +116,7 @@ struct Config {
   // Interval between checks for a completed downgrade. Zero or less disables them.
   Duration downgrade_check_time = std::chrono::seconds(5);
 
-  // Memory limit of the process (base/memory_limit.h). 0 means unlimited.
+  // Memory limit of the process (server/memory_limit.h). 0 means unlimited.
   int64_t memory_limit_bytes = 0;
   // Locks the process's pages in RAM (main/memory_lock.h).
   bool memory_mlock = false;

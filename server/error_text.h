@@ -1,6 +1,6 @@
 #pragma once
 // Error texts that etcd members write to their server logs and send to peers. Clients sometimes
-// receive different texts (api/errors.cc).
+// receive different texts (api/wire/errors.cc).
 
 #include <string_view>
 

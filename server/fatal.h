@@ -8,7 +8,7 @@
 #include <functional>
 #include <string_view>
 
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::server {
 

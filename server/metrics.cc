@@ -4,7 +4,7 @@
 #include <atomic>
 #include <string>
 
-#include "mvcc/metrics.h"
+#include "mvcc/store/metrics.h"
 
 namespace kvorum::server {
 namespace {
@@ -102,7 +102,7 @@ void AddRetired() {
            "Total number of current watchers coalescing");
 }
 
-// A kvorum commit is a single write without phases. mvcc/store.cc measures it.
+// A kvorum commit is a single write without phases. mvcc/store/store.cc measures it.
 void AddPhasesOfCommit() {
   AddSeconds("etcd_debugging_disk_backend_commit_rebalance_duration_seconds",
              "The latency distributions of commit.rebalance called by bboltdb backend.", .001, 14);

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "proto/raft_internal.pb.h"
 
 namespace kvorum::server {

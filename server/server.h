@@ -36,9 +36,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/env.h"
-#include "base/memory_limit.h"
-#include "base/metrics.h"
+#include "base/files/env.h"
+#include "base/metrics/metrics.h"
 #include "base/random.h"
 #include "base/status.h"
 #include "base/types.h"
@@ -48,9 +47,10 @@
 #include "proto/rpc.pb.h"
 #include "server/config.h"
 #include "server/errors.h"
-#include "server/membership/member.h"
-#include "server/wait/write_times.h"
+#include "server/member.h"
+#include "server/memory_limit.h"
 #include "server/waiter.h"
+#include "server/write_times.h"
 
 namespace kvorum::server {
 

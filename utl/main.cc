@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/descriptor_limit.h"
-#include "base/env.h"
-#include "base/log.h"
+#include "base/files/descriptor_limit.h"
+#include "base/files/env.h"
+#include "base/log/log.h"
 #include "utl/utl.h"
 
 int main(int argc, char** argv) {

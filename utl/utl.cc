@@ -1,10 +1,10 @@
 #include "utl/utl.h"
 
 #include "base/strings.h"
-#include "utl/command_line.h"
-#include "utl/commands.h"
-#include "utl/complete.h"
-#include "utl/usage.h"
+#include "utl/cli/command_line.h"
+#include "utl/cli/complete.h"
+#include "utl/cli/usage.h"
+#include "utl/commands/commands.h"
 
 namespace kvorum::utl {
 namespace {

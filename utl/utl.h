@@ -32,7 +32,7 @@
 #include <string>
 #include <vector>
 
-#include "utl/command.h"
+#include "utl/cli/command.h"
 
 namespace kvorum::utl {
 

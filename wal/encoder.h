@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
 #include "wal/record_format.h"
 #include "wal/wal.h"
 

@@ -14,7 +14,7 @@
 #include <memory>
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 
 namespace kvorum::wal {

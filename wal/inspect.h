@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "wal/wal.h"
 

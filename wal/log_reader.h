@@ -20,8 +20,8 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
-#include "base/log_entry.h"
+#include "base/files/env.h"
+#include "base/raft_entry.h"
 #include "base/status.h"
 #include "wal/decoder.h"
 #include "wal/segment.h"

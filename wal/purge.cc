@@ -1,6 +1,6 @@
 #include "wal/purge.h"
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "wal/wal.h"
 
 namespace kvorum::wal {

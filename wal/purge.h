@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 
 namespace kvorum::wal {

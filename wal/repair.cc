@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "base/copy_file.h"
-#include "base/durable_dirs.h"
-#include "base/log.h"
-#include "base/missing_room.h"
+#include "base/files/copy_file.h"
+#include "base/files/durable_dirs.h"
+#include "base/files/missing_space.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "wal/decoder.h"
 #include "wal/file_pipeline.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::wal {
 namespace {

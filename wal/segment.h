@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "wal/decoder.h"

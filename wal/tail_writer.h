@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "wal/wait_for_space.h"
 

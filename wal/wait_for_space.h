@@ -3,7 +3,7 @@
 //
 // Preallocation does not prevent ENOSPC everywhere: btrfs and ZFS need new blocks for every
 // overwrite, and some file systems cannot preallocate at all. A failed write, truncation or rename
-// can safely be repeated. A failed sync cannot (base/env.h).
+// can safely be repeated. A failed sync cannot (base/files/env.h).
 
 #include <functional>
 

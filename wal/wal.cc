@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/failpoint.h"
-#include "base/log.h"
-#include "base/missing_room.h"
+#include "base/failpoint/failpoint.h"
+#include "base/files/missing_space.h"
+#include "base/log/log.h"
 #include "base/random.h"
 #include "wal/encoder.h"
 #include "wal/file_pipeline.h"

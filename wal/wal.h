@@ -60,8 +60,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/env.h"
-#include "base/log_entry.h"
+#include "base/files/env.h"
+#include "base/raft_entry.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "proto/raft.pb.h"

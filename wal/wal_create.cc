@@ -6,9 +6,9 @@
 #include <ctime>
 
 #include "base/check.h"
-#include "base/durable_dirs.h"
-#include "base/log.h"
-#include "base/missing_room.h"
+#include "base/files/durable_dirs.h"
+#include "base/files/missing_space.h"
+#include "base/log/log.h"
 #include "wal/encoder.h"
 #include "wal/file_pipeline.h"
 #include "wal/segment.h"

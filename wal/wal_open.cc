@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/durable_dirs.h"
-#include "base/missing_room.h"
+#include "base/files/durable_dirs.h"
+#include "base/files/missing_space.h"
 #include "wal/decoder.h"
 #include "wal/encoder.h"
 #include "wal/file_pipeline.h"

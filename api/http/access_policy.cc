@@ -2,9 +2,9 @@
 
 #include <absl/strings/str_cat.h>
 
-#include "base/go_quote.h"
-#include "base/log.h"
-#include "server/flags/urls.h"
+#include "base/go/go_quote.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
 
 namespace kvorum::api {
 namespace {

@@ -10,8 +10,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "base/env.h"
-#include "base/go_errno.h"
+#include "base/files/env.h"
+#include "base/go/go_errno.h"
 #include "base/strings.h"
 
 namespace {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/errors.h"
 #include "api/http/read_check.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "api/wire/errors.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 
 namespace kvorum::api {
 namespace {

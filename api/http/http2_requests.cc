@@ -8,9 +8,9 @@
 
 #include <boost/asio/post.hpp>
 
-#include "api/grpc/transport/grpc_connection.h"
 #include "api/http/http2_exchange.h"
-#include "base/socket_address.h"
+#include "api/transport/grpc_connection.h"
+#include "base/net/socket_address.h"
 
 namespace kvorum::api {
 namespace {

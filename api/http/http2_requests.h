@@ -28,9 +28,9 @@
 
 #include <boost/asio/any_io_executor.hpp>
 
-#include "api/grpc/transport/http_streams.h"
 #include "api/http/http2_headers.h"
-#include "api/message_budget.h"
+#include "api/transport/http_streams.h"
+#include "api/wire/message_budget.h"
 #include "server/http/served_connection.h"
 #include "server/tls/stream.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 // IoExecutor: resumes coroutines on the thread of an io_context.
 
-#include "api/grpc/waiting.h"
+#include "api/async/waiting.h"
 
 namespace boost::asio {
 class io_context;

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "api/http/gzip.h"
-#include "base/metrics.h"
-#include "base/process_metrics.h"
+#include "base/metrics/metrics.h"
+#include "base/metrics/process_metrics.h"
 #include "server/flags/flags.h"
 #include "server/version.h"
 

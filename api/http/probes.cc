@@ -4,11 +4,11 @@
 #include <span>
 #include <utility>
 
-#include "api/errors.h"
 #include "api/http/read_check.h"
-#include "base/go_quote.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "api/wire/errors.h"
+#include "base/go/go_quote.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 
 namespace kvorum::api {
 namespace {

@@ -9,7 +9,7 @@
 //
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 
-#include "api/grpc/waiting.h"
+#include "api/async/waiting.h"
 #include "api/http/router.h"
 #include "server/server.h"
 

@@ -8,7 +8,7 @@
 
 #include "api/http/cpu_profile.h"
 #include "api/http/pprof_file.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::api {

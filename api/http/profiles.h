@@ -12,8 +12,8 @@
 
 #include "api/http/router.h"
 #include "base/clock.h"
-#include "base/notification.h"
 #include "base/status.h"
+#include "base/threads/notification.h"
 #include "server/http/task_thread.h"
 
 namespace kvorum::api {

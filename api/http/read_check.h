@@ -2,8 +2,8 @@
 // The read that the HTTP health checks perform: an empty range read that takes the same path as a
 // client's.
 
-#include "api/grpc/task.h"
-#include "api/grpc/waiting.h"
+#include "api/async/task.h"
+#include "api/async/waiting.h"
 #include "server/server.h"
 
 namespace kvorum::api {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
-#include "server/flags/urls.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
 #include "server/tls/ciphers.h"
 
 namespace kvorum::api {

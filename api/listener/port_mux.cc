@@ -16,10 +16,10 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "api/listener/socket.h"
-#include "base/log.h"
-#include "base/socket_file.h"
+#include "base/log/log.h"
+#include "base/net/socket_file.h"
 #include "server/http/socket.h"
-#include "server/http/tls_greeter.h"
+#include "server/http/tls_handshaker.h"
 
 namespace kvorum::api {
 

@@ -12,7 +12,7 @@
 #include "mvcc/watch/watchable_store.h"
 #include "proto/raft_internal.pb.h"
 #include "proto/rpc.pb.h"
-#include "server/wait/write_times.h"
+#include "server/write_times.h"
 
 namespace kvorum::api {
 

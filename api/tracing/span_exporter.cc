@@ -10,10 +10,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/errors.h"
 #include "api/tracing/otlp.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "api/wire/errors.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/serialize.h"
 #include "server/discovery/rpc_timeout.h"
 

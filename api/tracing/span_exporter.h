@@ -22,8 +22,8 @@
 #include <vector>
 
 #include "api/tracing/span.h"
-#include "base/cond_var.h"
-#include "base/notification.h"
+#include "base/threads/cond_var.h"
+#include "base/threads/notification.h"
 #include "server/config.h"
 
 namespace kvorum::api {

@@ -11,10 +11,10 @@
 #include <memory>
 #include <string_view>
 
-#include "api/grpc/call_context.h"
 #include "api/tracing/call_trace.h"
 #include "api/tracing/sampling.h"
 #include "api/tracing/span_exporter.h"
+#include "api/transport/call_context.h"
 #include "server/config.h"
 
 namespace kvorum::api {

@@ -21,10 +21,10 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "mvcc/backend/row_heads.h"
+#include "mvcc/backend/row_summaries.h"
 #include "mvcc/backend/schema.h"
 
 namespace kvorum::mvcc {

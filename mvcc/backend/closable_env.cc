@@ -5,9 +5,9 @@
 #include <chrono>
 #include <utility>
 
-#include "base/notification.h"
+#include "base/threads/notification.h"
 #include "mvcc/backend/env_file_system.h"
-#include "mvcc/backend/room_file_system.h"
+#include "mvcc/backend/reserving_file_system.h"
 
 namespace kvorum::mvcc {
 

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "base/env.h"
+#include "base/files/env.h"
 
 namespace kvorum::mvcc {
 

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <memory>
 
-#include "base/env.h"
+#include "base/files/env.h"
 
 namespace kvorum::mvcc {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "mvcc/backend/reserving_file_system.h"
 #include "mvcc/backend/rocksdb_options.h"
-#include "mvcc/backend/room_file_system.h"
 #include "mvcc/backend/status_convert.h"
 
 namespace kvorum::mvcc {

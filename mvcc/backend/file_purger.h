@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/purge_filter.h"

@@ -1,13 +1,13 @@
 #pragma once
 // HistoryFiles classifies the SST files that hold rows of bucket `key`: those with usable row
-// summaries ("heads", see row_heads.h), and the revision ranges whose rows must be read in full.
+// summaries ("heads", see row_summaries.h), and the revision ranges whose rows must be read in full.
 
 #include <rocksdb/db.h>
 
 #include <vector>
 
 #include "base/status.h"
-#include "mvcc/backend/row_heads.h"
+#include "mvcc/backend/row_summaries.h"
 #include "mvcc/revision.h"
 
 namespace kvorum::mvcc {

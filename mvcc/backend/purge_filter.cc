@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "mvcc/backend/row_heads.h"
+#include "mvcc/backend/row_summaries.h"
 #include "mvcc/backend/schema.h"
 #include "mvcc/revision.h"
 

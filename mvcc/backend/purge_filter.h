@@ -48,7 +48,7 @@ struct FileHistory {
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewHistoryCollectorFactory();
 // Returns nullopt if the file has no rows of bucket `key`.
 std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& properties);
-// Returns the file's row summaries (row_heads.h), or an empty view. It points into `properties`.
+// Returns the file's row summaries (row_summaries.h), or an empty view. It points into `properties`.
 std::string_view RowHeadsOf(const rocksdb::TableProperties& properties);
 
 }  // namespace kvorum::mvcc

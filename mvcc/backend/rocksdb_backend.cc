@@ -6,14 +6,14 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/closable_env.h"
 #include "mvcc/backend/env_file_system.h"
 #include "mvcc/backend/file_purger.h"
 #include "mvcc/backend/flush_notifier.h"
-#include "mvcc/backend/full_disk.h"
 #include "mvcc/backend/history_scan.h"
+#include "mvcc/backend/no_space_recovery.h"
 #include "mvcc/backend/purge_filter.h"
 #include "mvcc/backend/read_tx.h"
 #include "mvcc/backend/rocksdb_batch.h"

@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <vector>
 
-#include "base/go_quote.h"
-#include "base/log.h"
+#include "base/go/go_quote.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::mvcc {

@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "mvcc/backend/backend.h"

@@ -1,7 +1,7 @@
 #pragma once
 // An Iterator for a caller that needs the sizes of all rows before reading them. Until the first
 // Seek, large values are replaced by zeros of the same length. The lengths come from the row
-// summaries (row_heads.h), so those values are not read from disk.
+// summaries (row_summaries.h), so those values are not read from disk.
 
 #include <rocksdb/db.h>
 

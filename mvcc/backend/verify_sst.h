@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 
 namespace kvorum::mvcc {

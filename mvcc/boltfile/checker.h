@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 
 namespace kvorum::mvcc::boltfile {

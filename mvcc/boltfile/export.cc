@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/format.h"
 

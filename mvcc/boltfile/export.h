@@ -26,7 +26,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/boltfile/writer.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/human_bytes.h"
-#include "base/log.h"
+#include "base/go/human_bytes.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/reader.h"

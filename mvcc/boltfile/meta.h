@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/format.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/format.h"
 #include "mvcc/boltfile/meta.h"

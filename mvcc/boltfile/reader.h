@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/meta.h"
 #include "mvcc/boltfile/tree_cursor.h"

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/meta.h"
 #include "mvcc/boltfile/node.h"

@@ -22,9 +22,9 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/cond_var.h"
+#include "base/threads/cond_var.h"
+#include "base/threads/wakeup_batch.h"
 #include "base/types.h"
-#include "base/wakeup_batch.h"
 #include "mvcc/mvcc.h"
 #include "mvcc/watch/watchable_store.h"
 

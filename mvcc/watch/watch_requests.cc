@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "mvcc/watch/watch_stage.h"
 
 namespace kvorum::mvcc {

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "mvcc/mvcc.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 
 namespace kvorum::mvcc {
 

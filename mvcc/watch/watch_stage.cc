@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/wakeup_batch.h"
+#include "base/threads/wakeup_batch.h"
 
 namespace kvorum::mvcc {
 namespace {

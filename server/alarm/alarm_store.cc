@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "base/serialize.h"
 
 namespace kvorum::server {

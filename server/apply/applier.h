@@ -15,9 +15,9 @@
 #include <string_view>
 
 #include "proto/raft_internal.pb.h"
-#include "server/apply/parse_logged.h"
 #include "server/errors.h"
 #include "server/metrics.h"
+#include "server/parse_logged.h"
 #include "server/server.h"
 
 namespace kvorum::server {

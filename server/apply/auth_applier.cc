@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "server/apply/divergence.h"
 #include "server/auth/permissions.h"
 #include "server/fatal.h"

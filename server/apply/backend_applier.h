@@ -4,7 +4,7 @@
 // writes to other buckets go into the same batch. A storage failure is fatal, because the request
 // may be partly applied by then. Follows etcd server/etcdserver/apply/backend.go.
 
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/alarm/alarm_store.h"
 #include "server/apply/applier.h"
 #include "server/apply/key_ops.h"

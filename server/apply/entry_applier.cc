@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/failpoint.h"
+#include "base/failpoint/failpoint.h"
 #include "server/apply/legacy_request.h"
 #include "server/fatal.h"
 #include "server/metrics.h"

@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
 #include "mvcc/backend/backend.h"
 #include "proto/raft.pb.h"
 #include "proto/raft_internal.pb.h"

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "base/status.h"
-#include "mvcc/store_txn.h"
+#include "mvcc/store/store_txn.h"
 #include "proto/rpc.pb.h"
 #include "server/apply/txn_view.h"
 #include "server/errors.h"

@@ -8,10 +8,10 @@
 
 #include <string>
 
-#include "base/go_quote.h"
-#include "base/log.h"
+#include "base/go/go_quote.h"
+#include "base/log/log.h"
 #include "base/strings.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/human_bytes.h"
-#include "base/log.h"
+#include "base/go/human_bytes.h"
+#include "base/log/log.h"
 #include "server/config.h"
 
 namespace kvorum::server {

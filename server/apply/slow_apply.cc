@@ -7,7 +7,7 @@
 #include <type_traits>
 #include <variant>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "proto/raft.pb.h"
 #include "server/apply/applier.h"
 #include "server/apply/request_text.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
 #include "server/wait/wait_list.h"
 
 namespace kvorum::server {

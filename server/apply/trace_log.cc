@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "base/go_duration.h"
-#include "base/log.h"
+#include "base/go/go_duration.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/apply/applier.h"
 #include "server/apply/request_text.h"

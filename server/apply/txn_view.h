@@ -8,10 +8,10 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "mvcc/metrics.h"
 #include "mvcc/mvcc.h"
-#include "mvcc/store.h"
-#include "mvcc/store_txn.h"
+#include "mvcc/store/metrics.h"
+#include "mvcc/store/store.h"
+#include "mvcc/store/store_txn.h"
 
 namespace kvorum::server {
 

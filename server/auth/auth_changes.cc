@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "server/auth/auth_store.h"

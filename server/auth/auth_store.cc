@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
-#include "server/apply/parse_logged.h"
+#include "server/parse_logged.h"
 
 namespace kvorum::server {
 namespace {

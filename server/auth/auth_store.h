@@ -9,7 +9,7 @@
 //
 // Writes are authorized on every member when their entries are applied
 // (server/apply/auth_applier.h). Reads and other requests that bypass Raft are authorized by the
-// member that receives them (api/grpc/authenticator.h).
+// member that receives them (api/rpc/authenticator.h).
 //
 // A few changes have a different result in etcd. kvorum's results must stay as released, so such
 // requests are kept out of the Raft log instead (server/apply/divergence.h).

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/go_duration.h"
-#include "base/log.h"
+#include "base/go/go_duration.h"
+#include "base/log/log.h"
 #include "base/utf8.h"
 #include "server/tls/files.h"
 

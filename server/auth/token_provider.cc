@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/sha256.h"
 #include "base/strings.h"
 #include "server/auth/jwt_tokens.h"

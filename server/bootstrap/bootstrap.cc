@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/durable_dirs.h"
-#include "base/log.h"
+#include "base/files/durable_dirs.h"
+#include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "server/bootstrap/cluster_plan.h"

@@ -16,7 +16,7 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/membership/initial_cluster.h"
 #include "server/membership/membership.h"

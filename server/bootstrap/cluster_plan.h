@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/look_up_host.h"
+#include "base/net/lookup_host.h"
 #include "base/status.h"
 #include "server/config.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "server/membership/same_urls.h"
 #include "server/peer/peers.h"
 

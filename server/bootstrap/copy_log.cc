@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/copy_file.h"
-#include "base/durable_dirs.h"
+#include "base/files/copy_file.h"
+#include "base/files/durable_dirs.h"
 #include "base/strings.h"
 #include "wal/purge.h"
 

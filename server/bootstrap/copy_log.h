@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "server/bootstrap/data_paths.h"
 

@@ -3,8 +3,8 @@
 #include <thread>
 
 #include "base/clock.h"
-#include "base/durable_dirs.h"
-#include "base/log.h"
+#include "base/files/durable_dirs.h"
+#include "base/log/log.h"
 #include "mvcc/backend/store_dir.h"
 
 namespace kvorum::server {

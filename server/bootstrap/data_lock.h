@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "server/bootstrap/data_paths.h"
 

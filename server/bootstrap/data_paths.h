@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "server/config.h"
 
 namespace kvorum::server {

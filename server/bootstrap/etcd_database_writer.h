@@ -16,10 +16,10 @@
 #include <optional>
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/boltfile/export.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::server {

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/copy_file.h"
-#include "base/log.h"
+#include "base/files/copy_file.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/copy_log.h"
 #include "server/bootstrap/restored_directory.h"

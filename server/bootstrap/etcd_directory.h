@@ -23,8 +23,8 @@
 #include <span>
 #include <string>
 
-#include "base/env.h"
-#include "base/log_entry.h"
+#include "base/files/env.h"
+#include "base/raft_entry.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"

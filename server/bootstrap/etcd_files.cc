@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/meta.h"
 #include "server/bootstrap/etcd_database_writer.h"

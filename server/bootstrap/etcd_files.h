@@ -18,9 +18,9 @@
 #include <cstdint>
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::server {

@@ -8,7 +8,7 @@
 #include <span>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/raft.pb.h"

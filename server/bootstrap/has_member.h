@@ -1,7 +1,7 @@
 #pragma once
 // HasMember: checks whether a data directory already holds a member's identity and membership.
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "server/config.h"
 
 namespace kvorum::server {

@@ -1,6 +1,6 @@
 #include "server/bootstrap/nearby_data.h"
 
-#include "base/durable_dirs.h"
+#include "base/files/durable_dirs.h"
 
 namespace kvorum::server {
 namespace {

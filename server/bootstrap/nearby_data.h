@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 
 namespace kvorum::server {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/log.h"
-#include "base/missing_room.h"
+#include "base/files/missing_space.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/import.h"
 #include "wal/snap/snap_db.h"

@@ -4,12 +4,12 @@
 // The WAL records the snapshot before its backend exists. Whenever the WAL begins after the
 // backend's applied index, at run time or after a crash, the backend is therefore built from this
 // file. The old backend stays current until the new one is complete, unless its disk space is
-// needed (server/store_exchange.h). The file is removed once the new backend is durable.
+// needed (server/etcdserver/store_exchange.h). The file is removed once the new backend is durable.
 // Follows etcd server/etcdserver/server.go applySnapshot.
 
 #include <memory>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"

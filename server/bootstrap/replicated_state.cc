@@ -5,8 +5,8 @@
 
 #include <utility>
 
-#include "base/log.h"
-#include "mvcc/stand_in_store.h"
+#include "base/log/log.h"
+#include "mvcc/store/placeholder_store.h"
 
 namespace kvorum::server {
 namespace {

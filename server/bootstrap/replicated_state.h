@@ -15,7 +15,7 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "mvcc/watch/watchable_store.h"
 #include "server/alarm/alarm_store.h"
 #include "server/auth/auth_store.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/import.h"
 #include "server/bootstrap/etcd_files.h"

@@ -14,7 +14,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "base/log.h"
-#include "base/missing_room.h"
+#include "base/files/missing_space.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/boltfile/import.h"

@@ -14,8 +14,8 @@
 
 #include <span>
 
-#include "base/env.h"
-#include "base/log_entry.h"
+#include "base/files/env.h"
+#include "base/raft_entry.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "raft/types.h"

@@ -11,7 +11,7 @@
 
 #include <optional>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"

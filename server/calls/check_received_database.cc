@@ -10,9 +10,9 @@
 #include "proto/auth.pb.h"
 #include "proto/rpc.pb.h"
 #include "raft/types.h"
-#include "server/apply/parse_logged.h"
 #include "server/lease/lease.h"
 #include "server/membership/membership.h"
+#include "server/parse_logged.h"
 
 namespace kvorum::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "base/types.h"
 

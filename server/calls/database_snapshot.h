@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "base/status.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "raft/types.h"
 #include "server/peer/handler.h"
 

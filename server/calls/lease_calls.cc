@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "base/failpoint.h"
+#include "base/failpoint/failpoint.h"
 #include "server/metrics.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 #include "server/membership/same_machine.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {

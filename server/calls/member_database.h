@@ -1,7 +1,7 @@
 #pragma once
 // MemberDatabases tracks the backups that clients are streaming from this member
 // (Server::NewDatabaseExport). Each backup keeps its store, and so the store's files, alive until
-// the client finishes. If those files must be removed (server/store_exchange.h), the backups are
+// the client finishes. If those files must be removed (server/etcdserver/store_exchange.h), the backups are
 // cancelled.
 //
 // Thread-safe. Follows etcd server/storage/backend/backend.go (Snapshot).
@@ -15,7 +15,7 @@
 #include <string>
 
 #include "base/status.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/server.h"
 
 namespace kvorum::server {

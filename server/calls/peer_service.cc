@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/serialize.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "server/apply/applier.h"
@@ -13,7 +13,7 @@
 #include "server/calls/check_received_database.h"
 #include "server/damage.h"
 #include "server/version.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "proto/raft.pb.h"
 #include "server/calls/database_snapshot.h"
 #include "server/calls/lease_calls.h"

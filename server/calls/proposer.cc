@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/serialize.h"
 #include "server/apply/divergence.h"
 

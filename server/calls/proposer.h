@@ -9,17 +9,17 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/memory_limit.h"
 #include "proto/raft_internal.pb.h"
 #include "server/alarm/alarm_store.h"
 #include "server/apply/quota.h"
 #include "server/auth/auth_store.h"
 #include "server/config.h"
 #include "server/lease/lessor.h"
+#include "server/memory_limit.h"
 #include "server/stages/apply_stage.h"
-#include "server/stages/disk_room.h"
+#include "server/stages/disk_space_guard.h"
 #include "server/stages/raft_loop.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 #include "server/wait/request_id.h"
 #include "server/wait/wait_list.h"
 

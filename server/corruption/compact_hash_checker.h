@@ -2,7 +2,7 @@
 // CompactHashChecker: detects members whose data has diverged by comparing compaction hashes.
 //
 // All members compact at the same revisions, and each hashes the key revisions that a compaction
-// scans (mvcc/compaction.h keeps the last ten hashes). Periodically, the leader goes through the
+// scans (mvcc/store/compaction.h keeps the last ten hashes). Periodically, the leader goes through the
 // hashes that it has not verified yet, newest first, and requests the same hash from its peers:
 //
 //   - If all hashes match, the round ends. This hash and older ones are not checked again.
@@ -25,7 +25,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "mvcc/hash.h"
+#include "mvcc/store/hash.h"
 #include "server/corruption/peer_hashes.h"
 #include "server/stages/job_stage.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/corruption/initial_check.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {

@@ -20,7 +20,7 @@
 #include "proto/rpc.pb.h"
 #include "server/corruption/peer_hashes.h"
 #include "server/stages/job_stage.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 

@@ -2,9 +2,9 @@
 
 #include <vector>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
-#include "base/worker_pool.h"
+#include "base/threads/worker_pool.h"
 #include "server/error_text.h"
 
 namespace kvorum::server {

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "server/error_text.h"
 
 namespace kvorum::server {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "mvcc/hash.h"
+#include "mvcc/store/hash.h"
 
 namespace kvorum::server {
 

@@ -21,10 +21,10 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "mvcc/hash.h"
+#include "mvcc/store/hash.h"
 #include "server/corruption/peer_hashes.h"
 #include "server/stages/job_stage.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/discovery/options.h"
+#include "server/discovery_config.h"
 
 namespace kvorum::server::discovery {
 

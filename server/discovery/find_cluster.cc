@@ -5,15 +5,15 @@
 #include <thread>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
 #include "server/discovery/grpc_registry.h"
 #include "server/discovery/join_cluster.h"
 #include "server/discovery/srv_cluster.h"
+#include "server/member.h"
 #include "server/membership/initial_cluster.h"
-#include "server/membership/member.h"
 
 namespace kvorum::server::discovery {
 namespace {

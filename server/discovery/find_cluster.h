@@ -6,10 +6,10 @@
 // domain (srv_cluster.h). Follows etcd server/embed/config.go PeerURLsMapAndToken and
 // server/etcdserver/bootstrap.go.
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "server/config.h"
-#include "server/discovery/options.h"
+#include "server/discovery_config.h"
 
 namespace kvorum::server::discovery {
 

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
+#include "server/member.h"
 #include "server/membership/initial_cluster.h"
-#include "server/membership/member.h"
 
 namespace kvorum::server::discovery {
 namespace {

@@ -2,7 +2,7 @@
 // Timeouts for outgoing RPCs that do not depend on the wall clock.
 //
 // gRPC keeps deadlines on the monotonic clock, but its timer threads sleep in Abseil's timed waits,
-// which stall when the system clock is set back (see base/cond_var.h). RpcTimeout therefore sets
+// which stall when the system clock is set back (see base/threads/cond_var.h). RpcTimeout therefore sets
 // the deadline, and also cancels the RPC from its own thread if gRPC misses that deadline.
 
 #include <grpc/support/time.h>
@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/notification.h"
-#include "base/start_thread.h"
+#include "base/threads/notification.h"
+#include "base/threads/start_thread.h"
 
 namespace kvorum::server {
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <utility>
 
-#include "base/go_quote.h"
-#include "base/ip_address.h"
-#include "base/log.h"
-#include "base/socket_address.h"
+#include "base/go/go_quote.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
+#include "base/net/ip_address.h"
+#include "base/net/socket_address.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::discovery {
 namespace {

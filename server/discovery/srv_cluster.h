@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "base/look_up_host.h"
+#include "base/net/lookup_host.h"
 #include "base/status.h"
 #include "server/discovery/srv_lookup.h"
 

@@ -13,7 +13,6 @@ kvorum_library(kvorum_server_flags
     flag_warnings.cc
     flags.cc
     go_flag.cc
-    go_value.cc
     help.cc
     log_flags.cc
     make_config.cc
@@ -21,8 +20,6 @@ kvorum_library(kvorum_server_flags
     passwords.cc
     removed_flags.cc
     tls_config.cc
-    url_escape.cc
-    urls.cc
     validate.cc
     yaml.cc
     yaml_scalar.cc

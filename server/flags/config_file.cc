@@ -8,12 +8,12 @@
 #include <utility>
 #include <variant>
 
-#include "base/go_errno.h"
+#include "base/go/go_errno.h"
+#include "base/go/urls.h"
 #include "base/strings.h"
 #include "server/flags/config_settings.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_table.h"
-#include "server/flags/urls.h"
 #include "server/flags/yaml.h"
 
 namespace kvorum::server::flags {

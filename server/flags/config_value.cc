@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
+#include "base/go/go_value.h"
 #include "base/strings.h"
-#include "server/flags/go_value.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -7,8 +7,8 @@
 
 #include <boost/asio/ip/address.hpp>
 
-#include "base/ip_address.h"
-#include "server/flags/urls.h"
+#include "base/go/urls.h"
+#include "base/net/ip_address.h"
 
 namespace kvorum::server::flags {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
 
 namespace kvorum::server::flags {
 namespace {

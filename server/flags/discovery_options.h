@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "server/discovery/options.h"
+#include "server/discovery_config.h"
 #include "server/flags/flag_values.h"
 #include "server/flags/flags.h"
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "server/flags/go_value.h"
+#include "base/go/go_value.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
+#include "base/go/go_value.h"
+#include "base/go/urls.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_table.h"
-#include "server/flags/go_value.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/go/go_value.h"
 #include "base/strings.h"
-#include "server/flags/go_value.h"
 #include "server/flags/passwords.h"
 #include "server/flags/removed_flags.h"
 

@@ -2,13 +2,13 @@
 
 #include <unistd.h>
 
+#include "base/go/go_value.h"
 #include "base/strings.h"
 #include "server/flags/config_file.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/flag_values.h"
 #include "server/flags/go_flag.h"
-#include "server/flags/go_value.h"
 #include "server/flags/help.h"
 #include "server/flags/log_flags.h"
 #include "server/flags/make_config.h"

@@ -22,11 +22,11 @@
 #include <variant>
 #include <vector>
 
-#include "base/log.h"
-#include "base/log_setup.h"
+#include "base/log/log.h"
+#include "base/log/log_setup.h"
 #include "base/status.h"
 #include "server/config.h"
-#include "server/discovery/options.h"
+#include "server/discovery_config.h"
 
 namespace kvorum::server::flags {
 

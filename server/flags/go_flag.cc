@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/flags/go_value.h"
+#include "base/go/go_value.h"
 
 namespace kvorum::server::flags {
 

@@ -8,9 +8,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
+#include "base/go/urls.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log_setup.h"
+#include "base/log/log_setup.h"
 #include "base/status.h"
 #include "server/flags/flag_values.h"
 

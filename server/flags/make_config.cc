@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
+#include "base/go/urls.h"
 #include "server/auth/password.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
@@ -11,7 +12,6 @@
 #include "server/flags/flag_warnings.h"
 #include "server/flags/log_flags.h"
 #include "server/flags/tls_config.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::flags {
 namespace {

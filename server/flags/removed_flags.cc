@@ -1,7 +1,7 @@
 #include "server/flags/removed_flags.h"
 
+#include "base/go/go_value.h"
 #include "base/strings.h"
-#include "server/flags/go_value.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 
 namespace kvorum::server::flags {
 namespace {

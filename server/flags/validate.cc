@@ -3,15 +3,15 @@
 
 #include <absl/strings/str_join.h>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
+#include "base/go/go_value.h"
+#include "base/go/urls.h"
 #include "base/strings.h"
 #include "base/utf8.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_values.h"
-#include "server/flags/go_value.h"
 #include "server/flags/tls_config.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "base/go/go_value.h"
 #include "base/strings.h"
-#include "server/flags/go_value.h"
 
 namespace kvorum::server::flags {
 namespace {

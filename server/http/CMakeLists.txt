@@ -20,7 +20,7 @@ kvorum_library(kvorum_server_http
     server_connection.cc
     socket.cc
     task_thread.cc
-    tls_greeter.cc
+    tls_handshaker.cc
     url.cc
     websocket_exchange.cc
   DEPS

@@ -1,6 +1,6 @@
 #pragma once
 // Acceptor accepts connections on the peer port and passes them to a Server. Connections to https
-// and unixs URLs complete their TLS handshake first (tls_greeter.h). Connections beyond
+// and unixs URLs complete their TLS handshake first (tls_handshaker.h). Connections beyond
 // kMaxConnections are closed immediately.
 //
 // Threads: the event loop's thread only.
@@ -13,7 +13,7 @@
 #include "server/http/io_loop.h"
 #include "server/http/port.h"
 #include "server/http/server.h"
-#include "server/http/tls_greeter.h"
+#include "server/http/tls_handshaker.h"
 
 namespace kvorum::server::http {
 

@@ -9,8 +9,8 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 
-#include "base/ip_address.h"
-#include "base/socket_address.h"
+#include "base/net/ip_address.h"
+#include "base/net/socket_address.h"
 #include "base/strings.h"
 #include "server/http/message_stream.h"
 #include "server/http/socket.h"

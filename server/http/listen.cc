@@ -13,11 +13,11 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 
-#include "base/go_errno.h"
-#include "base/ip_address.h"
-#include "base/look_up_host.h"
-#include "base/socket_address.h"
-#include "base/socket_file.h"
+#include "base/go/go_errno.h"
+#include "base/net/ip_address.h"
+#include "base/net/lookup_host.h"
+#include "base/net/socket_address.h"
+#include "base/net/socket_file.h"
 #include "base/strings.h"
 
 namespace kvorum::server::http {

@@ -6,8 +6,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "base/look_up_host.h"
-#include "base/start_thread.h"
+#include "base/net/lookup_host.h"
+#include "base/threads/start_thread.h"
 
 namespace kvorum::server::http {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <boost/beast/http/error.hpp>
 
-#include "base/socket_address.h"
+#include "base/net/socket_address.h"
 #include "server/http/connection_exchange.h"
 #include "server/http/percent.h"
 

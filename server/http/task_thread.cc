@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/start_thread.h"
+#include "base/threads/start_thread.h"
 
 namespace kvorum::server::http {
 

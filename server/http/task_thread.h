@@ -6,8 +6,8 @@
 #include <string>
 #include <thread>
 
-#include "base/bounded_queue.h"
 #include "base/status.h"
+#include "base/threads/bounded_queue.h"
 
 namespace kvorum::server::http {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/ip_address.h"
+#include "base/go/urls.h"
+#include "base/net/ip_address.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server::http {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "server/fatal.h"
 #include "server/stages/job_stage.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
-#include "mvcc/compaction.h"
+#include "mvcc/store/compaction.h"
 #include "mvcc/watch/watchable_store.h"
 #include "server/errors.h"
 #include "server/stages/job_stage.h"

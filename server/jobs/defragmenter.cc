@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/failpoint.h"
-#include "base/human_bytes.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/failpoint/failpoint.h"
+#include "base/go/human_bytes.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "server/fatal.h"
 #include "server/stages/job_stage.h"
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {

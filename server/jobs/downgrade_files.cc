@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/damage.h"

@@ -32,7 +32,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/status.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/etcd_database_writer.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
-#include "server/wait/own_call.h"
+#include "base/log/log.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 namespace {

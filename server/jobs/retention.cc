@@ -4,7 +4,7 @@
 #include <limits>
 #include <string>
 
-#include "base/go_duration.h"
+#include "base/go/go_duration.h"
 #include "base/strings.h"
 #include "server/jobs/auto_compactor.h"
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/log.h"
-#include "server/wait/own_call.h"
+#include "base/log/log.h"
+#include "server/wait/internal_call.h"
 
 namespace kvorum::server {
 

@@ -4,7 +4,7 @@
 #include <queue>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::server {
 namespace {

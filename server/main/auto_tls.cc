@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
-#include "server/flags/urls.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
 #include "server/tls/self_signed.h"
 
 namespace kvorum::server {

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/failpoint_registry.h"
+#include "base/failpoint/failpoint_registry.h"
 #include "base/strings.h"
 
 namespace kvorum::server {

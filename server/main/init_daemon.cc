@@ -4,7 +4,7 @@
 
 #include <cstring>
 
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/jemalloc.h"
+#include "base/metrics/jemalloc.h"
 
 namespace kvorum::server {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "base/log_setup.h"
+#include "base/log/log_setup.h"
 
 namespace kvorum::server {
 namespace {

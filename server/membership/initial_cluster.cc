@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <set>
 
+#include "base/go/urls.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server {
 

@@ -13,7 +13,7 @@
 #include "base/types.h"
 #include "proto/raft.pb.h"
 #include "server/errors.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server {
 

@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/version.h"
 

@@ -24,7 +24,7 @@
 #include "proto/membership.pb.h"
 #include "proto/raft.pb.h"
 #include "server/errors.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "server/membership/member_table.h"
 
 namespace kvorum::server {

@@ -12,10 +12,10 @@
 
 #include <boost/asio/ip/address.hpp>
 
-#include "base/hosts_file.h"
-#include "base/ip_address.h"
+#include "base/go/urls.h"
+#include "base/net/hosts_file.h"
+#include "base/net/ip_address.h"
 #include "base/strings.h"
-#include "server/flags/urls.h"
 
 namespace kvorum::server {
 namespace {

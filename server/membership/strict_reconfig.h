@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/errors.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server {
 

@@ -1,7 +1,7 @@
 # The peer protocol. Start reading at transport.h.
 kvorum_library(kvorum_server_peer
   SOURCES
-    answers.cc
+    responses.cc
     codec.cc
     identity.cc
     message_queue.cc

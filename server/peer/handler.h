@@ -21,7 +21,7 @@
 #include "base/types.h"
 #include "raft/types.h"
 #include "server/errors.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server::peer {
 

@@ -4,7 +4,7 @@
 
 #include <charconv>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "server/version.h"
 
 namespace kvorum::server::peer {

@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "base/types.h"
 
 namespace kvorum::server::peer {

@@ -6,15 +6,15 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/lease.pb.h"
 #include "proto/rpc.pb.h"
 #include "server/error_text.h"
 #include "server/http/url.h"
-#include "server/peer/answers.h"
 #include "server/peer/identity.h"
+#include "server/peer/responses.h"
 
 namespace kvorum::server::peer {
 namespace {

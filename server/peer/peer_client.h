@@ -31,7 +31,7 @@
 #include "server/http/client_connection.h"
 #include "server/http/io_loop.h"
 #include "server/http/message.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "server/peer/handler.h"
 #include "server/peer/peers.h"
 

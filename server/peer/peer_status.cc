@@ -1,6 +1,6 @@
 #include "server/peer/peer_status.h"
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::server::peer {

@@ -21,7 +21,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "server/peer/handler.h"
 
 namespace kvorum::server {

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::server::peer {

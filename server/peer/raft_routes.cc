@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "server/peer/codec.h"
 #include "server/peer/metrics.h"
 #include "server/peer/routes.h"

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/error_text.h"
-#include "server/peer/answers.h"
 #include "server/peer/prober.h"
+#include "server/peer/responses.h"
 
 namespace kvorum::server::peer {
 namespace {

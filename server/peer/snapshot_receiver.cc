@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/human_bytes.h"
-#include "base/log.h"
+#include "base/go/human_bytes.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/http/task_thread.h"
 #include "server/peer/codec.h"

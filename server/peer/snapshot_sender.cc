@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/human_bytes.h"
-#include "base/log.h"
-#include "base/start_thread.h"
+#include "base/go/human_bytes.h"
+#include "base/log/log.h"
 #include "base/strings.h"
+#include "base/threads/start_thread.h"
 #include "server/http/client_connection.h"
 #include "server/peer/codec.h"
 

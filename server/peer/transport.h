@@ -47,7 +47,7 @@
 #include <string>
 #include <vector>
 
-#include "base/worker_pool.h"
+#include "base/threads/worker_pool.h"
 #include "server/config.h"
 #include "server/http/acceptor.h"
 #include "server/http/port.h"

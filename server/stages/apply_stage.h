@@ -19,9 +19,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/bounded_queue.h"
 #include "base/clock.h"
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
+#include "base/threads/bounded_queue.h"
 #include "raft/types.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/trace_log.h"

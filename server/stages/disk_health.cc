@@ -1,7 +1,7 @@
 #include "server/stages/disk_health.h"
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::server {

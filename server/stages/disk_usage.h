@@ -19,8 +19,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/env.h"
-#include "base/metrics.h"
+#include "base/files/env.h"
+#include "base/metrics/metrics.h"
 #include "server/bootstrap/data_paths.h"
 
 namespace kvorum::server {

@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "base/bounded_queue.h"
 #include "base/clock.h"
+#include "base/threads/bounded_queue.h"
 #include "server/stages/stage.h"
 
 namespace kvorum::server {

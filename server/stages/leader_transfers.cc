@@ -1,6 +1,6 @@
 #include "server/stages/leader_transfers.h"
 
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::server {
 

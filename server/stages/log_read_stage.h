@@ -16,10 +16,10 @@
 #include <string>
 #include <vector>
 
-#include "base/bounded_queue.h"
 #include "base/clock.h"
-#include "base/env.h"
-#include "base/log_entry.h"
+#include "base/files/env.h"
+#include "base/raft_entry.h"
+#include "base/threads/bounded_queue.h"
 #include "raft/ready.h"
 #include "server/stages/stage.h"
 #include "wal/log_reader.h"

@@ -14,7 +14,7 @@
 #include <deque>
 #include <span>
 
-#include "base/log_entry.h"
+#include "base/raft_entry.h"
 #include "server/config.h"
 
 namespace kvorum::server {

@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/failpoint.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/failpoint/failpoint.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/strings.h"
 #include "server/fatal.h"
 

@@ -26,8 +26,8 @@
 #include <variant>
 #include <vector>
 
-#include "base/bounded_queue.h"
 #include "base/clock.h"
+#include "base/threads/bounded_queue.h"
 #include "raft/raft.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"

@@ -13,7 +13,7 @@
 #include <functional>
 
 #include "base/clock.h"
-#include "base/worker_pool.h"
+#include "base/threads/worker_pool.h"
 
 namespace kvorum::server {
 

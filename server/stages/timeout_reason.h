@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/types.h"
 #include "server/errors.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 
 namespace kvorum::server {
 

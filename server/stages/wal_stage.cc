@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "base/failpoint.h"
-#include "base/metrics.h"
+#include "base/failpoint/failpoint.h"
+#include "base/metrics/metrics.h"
 #include "server/fatal.h"
 
 namespace kvorum::server {

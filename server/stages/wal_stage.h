@@ -27,10 +27,10 @@
 #include <variant>
 #include <vector>
 
-#include "base/bounded_queue.h"
 #include "base/clock.h"
-#include "base/log_entry.h"
-#include "base/notification.h"
+#include "base/raft_entry.h"
+#include "base/threads/bounded_queue.h"
+#include "base/threads/notification.h"
 #include "raft/raft.h"
 #include "server/stages/stage.h"
 #include "server/wait/log_timeline.h"

@@ -8,7 +8,7 @@
 #include <ctime>
 #include <vector>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 #include "server/tls/names.h"
 #include "server/tls/pem.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 
 namespace kvorum::server::tls {
 namespace {

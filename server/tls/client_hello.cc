@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 
 namespace kvorum::server::tls {
 namespace {

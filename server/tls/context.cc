@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/go_quote.h"
-#include "base/log.h"
+#include "base/go/go_quote.h"
+#include "base/log/log.h"
 #include "server/tls/ciphers.h"
 #include "server/tls/files.h"
 #include "server/tls/material.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/go_errno.h"  // for the errors of sockets and files
+#include "base/go/go_errno.h"  // for the errors of sockets and files
 
 namespace kvorum::server::tls {
 

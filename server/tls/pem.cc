@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/go_quote.h"
-#include "base/log.h"
+#include "base/go/go_quote.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/tls/file_hints.h"
 #include "server/tls/files.h"

@@ -1,6 +1,6 @@
 #include "server/tls/rejection.h"
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::server::tls {

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/env.h"
-#include "base/log.h"
+#include "base/files/env.h"
+#include "base/log/log.h"
 #include "server/tls/context.h"
 #include "server/tls/go_errors.h"
 #include "server/tls/names.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/log/log.h"
 #include "server/tls/chain.h"
 #include "server/tls/client_hello.h"
 #include "server/tls/go_errors.h"

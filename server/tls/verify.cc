@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <memory>
 
-#include "base/go_quote.h"
-#include "base/ip_address.h"
-#include "base/look_up_host.h"
+#include "base/go/go_quote.h"
+#include "base/net/ip_address.h"
+#include "base/net/lookup_host.h"
 #include "server/tls/names.h"
 
 namespace kvorum::server::tls {

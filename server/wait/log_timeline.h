@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/types.h"
-#include "server/wait/write_times.h"
+#include "server/write_times.h"
 
 namespace kvorum::server {
 

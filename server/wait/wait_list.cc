@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/wait/own_call.h"
+#include "server/wait/internal_call.h"
 #include "server/wait/txn_receipt.h"
 #include "server/wait/write_steps.h"
 

@@ -9,7 +9,7 @@
 #include <chrono>
 
 #include "base/clock.h"
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 
 namespace kvorum::server {
 

@@ -9,39 +9,39 @@ kvorum_library(kvorum_api_testing
 
 # This test is a separate program because it replaces operator new.
 kvorum_test(api_validate_test
-  SOURCES downgrade_target_test.cc errors_test.cc validate_test.cc
+  SOURCES services/downgrade_target_test.cc wire/errors_test.cc wire/validate_test.cc
   DEPS kvorum_api)
 
 kvorum_test_program(api_tests)
 kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES
-    auth_service_test.cc
-    backup_stream_test.cc
-    cluster_service_test.cc
-    deadline_test.cc
-    front_end_test.cc
-    header_trace_test.cc
     http/gateway/gateway_test.cc
     http/gateway/websocket_test.cc
-    inflate_test.cc
-    known_holes_test.cc
-    kv_service_test.cc
-    lease_service_test.cc
-    maintenance_service_test.cc
-    memory_limit_test.cc
-    metrics_test.cc
-    request_stats_test.cc
-    range_stream_test.cc
-    page_blocks_test.cc
-    ping_test.cc
-    response_budget_test.cc
-    response_compressor_test.cc
-    client_isolation_test.cc
-    stall_detector_test.cc
-    slow_read_test.cc
-    splice_test.cc
-    watch_service_test.cc
-    wire_test.cc
+    main/front_end_test.cc
+    rpc/client_isolation_test.cc
+    rpc/deadline_test.cc
+    rpc/header_trace_test.cc
+    rpc/metrics_test.cc
+    rpc/request_stats_test.cc
+    rpc/response_compressor_test.cc
+    services/auth_service_test.cc
+    services/backup_stream_test.cc
+    services/cluster_service_test.cc
+    services/kv_service_test.cc
+    services/lease_service_test.cc
+    services/maintenance_service_test.cc
+    services/memory_limit_test.cc
+    services/range_stream_test.cc
+    services/slow_read_test.cc
+    services/watch_service_test.cc
+    transport/inflate_test.cc
+    transport/known_vulnerabilities_test.cc
+    transport/ping_test.cc
+    transport/stall_detector_test.cc
+    wire/page_blocks_test.cc
+    wire/response_budget_test.cc
+    wire/splice_test.cc
+    wire/wire_test.cc
   DEPS kvorum_api_testing
   TIMEOUT 300)
 
@@ -57,9 +57,9 @@ kvorum_test(api_tracing_test PROGRAM api_tests
 
 kvorum_test(api_transport_test PROGRAM api_tests
   SOURCES
+    async/event_loop_test.cc
     listener/socket_test.cc
-    queue_test.cc
-    transport/grpc_head_test.cc
+    transport/grpc_headers_test.cc
     transport/grpc_session_test.cc
     transport/output_buffer_test.cc
   DEPS kvorum_api)
@@ -70,16 +70,16 @@ kvorum_test(api_session_property_test
 
 kvorum_test(api_tls_test PROGRAM api_tests
   SOURCES
-    graceful_close_test.cc
     listener/endpoints_test.cc
-    tls_front_end_test.cc
+    main/graceful_close_test.cc
+    main/tls_front_end_test.cc
   DEPS kvorum_api_testing kvorum_testing
   TIMEOUT 120)
 
 kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
     http/access_policy_test.cc
-    http/gateway/json_cutter_test.cc
+    http/gateway/json_framer_test.cc
     http/gateway/json_parser_test.cc
     http/gateway/json_workers_test.cc
     http/gzip_test.cc

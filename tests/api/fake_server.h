@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "base/worker_pool.h"
+#include "base/threads/worker_pool.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/simple_tokens.h"
 #include "server/lease/lessor.h"

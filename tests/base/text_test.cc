@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 #include "base/utf8.h"
 
 namespace kvorum {

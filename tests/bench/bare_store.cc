@@ -18,7 +18,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/backend/schema.h"
 #include "mvcc/backend/status_convert.h"

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/log.h"
-#include "base/unsynced_env.h"
+#include "base/files/unsynced_env.h"
+#include "base/log/log.h"
 #include "mvcc/backend/store_dir.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::mvcc {

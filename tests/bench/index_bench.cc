@@ -3,7 +3,7 @@
 #include <benchmark/benchmark.h>
 
 #include "base/random.h"
-#include "mvcc/tree_index.h"
+#include "mvcc/index/tree_index.h"
 #include "tests/bench/bench_store.h"
 
 namespace kvorum::mvcc {

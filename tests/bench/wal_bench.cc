@@ -3,8 +3,8 @@
 #include <benchmark/benchmark.h>
 
 #include "base/check.h"
-#include "base/log.h"
-#include "base/unsynced_env.h"
+#include "base/files/unsynced_env.h"
+#include "base/log/log.h"
 #include "tests/testing/temp_dir.h"
 #include "wal/wal.h"
 

@@ -36,7 +36,7 @@ kvorum_fuzz(flags_fuzz.cc DEPS kvorum_server_flags)
 kvorum_fuzz(gateway_fuzz.cc
   DEPS kvorum_proto
   API
-    http/gateway/json_cutter.cc
+    http/gateway/json_framer.cc
     http/gateway/json_parser.cc
     http/gateway/json_printer.cc
     http/gateway/json_reader.cc
@@ -45,16 +45,16 @@ kvorum_fuzz(gateway_fuzz.cc
 kvorum_fuzz(http2_fuzz.cc
   DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::NGHTTP2
   API
-    errors.cc
-    grpc/byte_buffer.cc
-    grpc/transport/grpc_head.cc
-    grpc/transport/grpc_session.cc
-    grpc/transport/output_buffer.cc
-    grpc/wire.cc
-    message_budget.cc)
+    transport/grpc_headers.cc
+    transport/grpc_session.cc
+    transport/output_buffer.cc
+    wire/byte_buffer.cc
+    wire/errors.cc
+    wire/message_budget.cc
+    wire/wire.cc)
 kvorum_fuzz(peer_fuzz.cc DEPS kvorum_server_peer)
 kvorum_fuzz(pem_fuzz.cc DEPS kvorum_server_tokens)
-kvorum_fuzz(request_fuzz.cc DEPS kvorum_server kvorum_testing GTest::gtest API validate.cc)
+kvorum_fuzz(request_fuzz.cc DEPS kvorum_server kvorum_testing GTest::gtest API wire/validate.cc)
 kvorum_fuzz(snap_fuzz.cc DEPS kvorum_wal)
 kvorum_fuzz(token_fuzz.cc DEPS kvorum_server_tokens)
 kvorum_fuzz(wal_fuzz.cc DEPS kvorum_wal kvorum_testing)

@@ -1,7 +1,7 @@
 // Fuzzes the JSON gateway's request parser, with the most deeply nested message types.
 #include <string>
 
-#include "api/http/gateway/json_cutter.h"
+#include "api/http/gateway/json_framer.h"
 #include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/json_printer.h"
 #include "base/check.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "api/grpc/transport/grpc_session.h"
+#include "api/transport/grpc_session.h"
 #include "base/check.h"
 #include "tests/fuzz/target.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "server/peer/codec.h"
 #include "server/peer/stream_codec.h"
 #include "tests/fuzz/target.h"

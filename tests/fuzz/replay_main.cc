@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/env.h"
+#include "base/files/env.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "api/validate.h"
-#include "base/log.h"
+#include "api/wire/validate.h"
+#include "base/log/log.h"
 #include "server/apply/legacy_request.h"
 #include "tests/fuzz/message_mutator.h"
 #include "tests/fuzz/target.h"

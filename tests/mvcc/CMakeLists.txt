@@ -4,9 +4,9 @@ kvorum_test(watch_test PROGRAM mvcc_tests
     watch/interval_tree_test.cc
     watch/watch_catch_up_test.cc
     watch/watch_inbox_test.cc
+    watch/watch_inline_test.cc
     watch/watch_progress_test.cc
     watch/watch_property_test.cc
-    watch/watch_stand_in_test.cc
     watch/watch_store_test.cc
     watch/watchable_store_test.cc
   DEPS kvorum_mvcc kvorum_testing)
@@ -14,32 +14,32 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
   SOURCES
     backend/closable_env_test.cc
     backend/corruption_test.cc
-    backend/full_disk_test.cc
     backend/history_scan_test.cc
+    backend/no_space_recovery_test.cc
     backend/read_only_test.cc
+    backend/reserving_file_system_test.cc
     backend/rocksdb_options_test.cc
-    backend/room_file_system_test.cc
-    backend/row_heads_test.cc
+    backend/row_summaries_test.cc
     backend/status_convert_test.cc
     backend/store_dir_test.cc
-    compaction_test.cc
-    key_index_test.cc
+    index/key_index_test.cc
+    index/tree_index_test.cc
+    index/value_cache_test.cc
     key_value_view_test.cc
-    large_txn_test.cc
-    large_values_test.cc
     model.cc
-    read_epochs_test.cc
     revision_set_test.cc
     revision_test.cc
-    store_crash_test.cc
-    store_hash_test.cc
-    store_property_test.cc
-    store_test.cc
-    tree_index_test.cc
-    value_cache_test.cc
+    store/compaction_test.cc
+    store/large_txn_test.cc
+    store/large_values_test.cc
+    store/read_epochs_test.cc
+    store/store_crash_test.cc
+    store/store_hash_test.cc
+    store/store_property_test.cc
+    store/store_test.cc
   DEPS kvorum_mvcc kvorum_testing)
 kvorum_test(store_concurrency_test
-  SOURCES store_concurrency_test.cc
+  SOURCES store/store_concurrency_test.cc
   DEPS kvorum_mvcc kvorum_testing
   LABELS unit threads)
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "mvcc/backend/store_dir.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 

@@ -6,7 +6,6 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     apply/backend_applier_test.cc
     apply/entry_applier_test.cc
     apply/logged_kinds_test.cc
-    apply/parse_logged_test.cc
     apply/quota_test.cc
     apply/range_test.cc
     apply/request_text_test.cc
@@ -24,11 +23,13 @@ kvorum_test(server_pieces_test PROGRAM server_tests
     go_sort_test.cc
     jobs/auto_compactor_test.cc
     jobs/version_monitor_test.cc
-    membership/member_test.cc
+    member_test.cc
     membership/membership_test.cc
     membership/same_machine_test.cc
     membership/same_urls_test.cc
     membership/strict_reconfig_test.cc
+    memory_limit_test.cc
+    parse_logged_test.cc
     stages/apply_stage_test.cc
     stages/held_proposals_test.cc
     stages/job_stage_test.cc
@@ -54,8 +55,8 @@ kvorum_test(server_test PROGRAM server_tests
     calls/member_calls_test.cc
     calls/member_database_test.cc
     divergence_test.cc
-    etcd_server_metrics_test.cc
-    etcd_server_test.cc
+    etcdserver/etcd_server_metrics_test.cc
+    etcdserver/etcd_server_test.cc
     jobs/defragment_test.cc
     stages/disk_full_test.cc
   DEPS kvorum_server kvorum_testing)
@@ -90,10 +91,10 @@ kvorum_test(server_cluster_test PROGRAM server_tests
     cluster_quota_test.cc
     cluster_test.cc
     corruption/cluster_corruption_test.cc
+    etcdserver/store_exchange_test.cc
     five_members_test.cc
     log_catch_up_test.cc
     stages/disk_stall_test.cc
-    store_exchange_test.cc
   DEPS kvorum_server kvorum_testing
   TIMEOUT 600)
 # Runs 100 rounds of load, power cut and recovery.

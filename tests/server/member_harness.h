@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "server/apply/range.h"
-#include "server/etcd_server.h"
+#include "server/etcdserver/etcd_server.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/wakeup_batch.h"
+#include "base/threads/wakeup_batch.h"
 #include "server/server.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"

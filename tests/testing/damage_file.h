@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/env.h"
+#include "base/files/env.h"
 
 namespace kvorum {
 

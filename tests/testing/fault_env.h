@@ -40,7 +40,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "tests/testing/unsynced.h"
 
 namespace kvorum {

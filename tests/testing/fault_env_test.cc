@@ -1,6 +1,6 @@
 // If FaultEnv loses less data than it should, every crash test built on it is worthless. Each
 // guarantee at the top of fault_env.h is therefore tested in both directions: what must survive and
-// what must not. tests/base/env_test.cc checks that it otherwise behaves like a file system.
+// what must not. tests/base/files/env_test.cc checks that it otherwise behaves like a file system.
 
 #include "tests/testing/fault_env.h"
 

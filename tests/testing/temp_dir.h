@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/env.h"
+#include "base/files/env.h"
 
 namespace kvorum {
 

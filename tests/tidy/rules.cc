@@ -96,7 +96,7 @@ struct Corner {
 const std::vector<Corner>& Corners() {
   static const std::vector<Corner> corners = {
       {"RocksDB", {"rocksdb/"}, {"mvcc/backend/"}},
-      {"spdlog", {"spdlog/", "base/log_sink.h"}, {"base/log"}},
+      {"spdlog", {"spdlog/", "base/log/log_sink.h"}, {"base/log"}},
       {"Beast", {"boost/beast"}, {"server/http/"}},
       {"gRPC", {"grpc/", "grpcpp/", "grpc++/"}, {"api/", "server/discovery/"}},
       {"OpenSSL", {"openssl/", "boost/asio/ssl"}, {"server/tls/", "server/auth/", "base/sha"}},
@@ -107,9 +107,9 @@ const std::vector<Corner>& Corners() {
         "server/tls/socket_bio.h"},
        {"server/tls/"}},
       {"OpenSSL", {"server/tls/openssl_ptr.h"}, {"server/tls/", "server/auth/"}},
-      {"nghttp2", {"nghttp2/"}, {"api/http/", "api/grpc/transport/"}},
+      {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
-      {"libsystemd", {"systemd/"}, {"base/log_journal", "server/main/"}},
+      {"libsystemd", {"systemd/"}, {"base/log/log_journal", "server/main/"}},
       {"c-ares", {"ares"}, {"server/discovery/srv_lookup.cc"}},
       {"libyaml", {"yaml.h"}, {"server/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
@@ -253,9 +253,9 @@ Findings CheckRaftIsPure(const SourceFile& file) {
                                                         "absl/synchronization/mutex.h",
                                                         "absl/time/clock.h",
                                                         "base/clock.h",
-                                                        "base/env.h",
-                                                        "base/bounded_queue.h",
-                                                        "base/log.h"};
+                                                        "base/files/env.h",
+                                                        "base/threads/bounded_queue.h",
+                                                        "base/log/log.h"};
   static const std::vector<std::string_view> calls = {
       "time",  "clock", "gettimeofday", "clock_gettime", "rand",      "srand",  "random",
       "fopen", "open",  "sleep",        "usleep",        "nanosleep", "printf", "getenv"};
@@ -361,7 +361,7 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file) {
     std::vector<std::string_view> exempt_files;
   };
   static const std::vector<Ban> bans = {
-      {.why = "waits on the wall clock; use base/cond_var.h or base/notification.h",
+      {.why = "waits on the wall clock; use base/threads/cond_var.h or base/threads/notification.h",
        .words = {"WaitWithTimeout",
                  "WaitWithDeadline",
                  "AwaitWithTimeout",
@@ -389,7 +389,7 @@ Findings CheckNoWallClockTimeouts(const SourceFile& file) {
                  "high_resolution_timer",
                  "NewGenericRateLimiter"},
        .calls = {},
-       .exempt_files = {"base/tsan_absl_mutex.cc"}},
+       .exempt_files = {"base/threads/tsan_absl_mutex.cc"}},
       {.why = "gRPC's timers wait on the wall clock; use server/discovery/rpc_timeout.h",
        .words = {"set_deadline", "WaitForConnected", "WaitForStateChange", "NotifyOnStateChange",
                  "grpc::Alarm"},

@@ -18,7 +18,7 @@ SourceFile File(std::string path, std::string_view text) {
 
 // Returns the findings for `text` placed inside a coroutine.
 Findings Coroutine(std::string_view text) {
-  return CheckCoroutines(File("api/grpc/kv.cc", "Task F() {\n" + std::string(text) + "\n}\n"));
+  return CheckCoroutines(File("api/services/kv.cc", "Task F() {\n" + std::string(text) + "\n}\n"));
 }
 
 TEST(CodeView, BlanksCommentsAndLiteralsAndKeepsLines) {
@@ -33,14 +33,14 @@ TEST(CodeView, BlanksCommentsAndLiteralsAndKeepsLines) {
 TEST(Layers, EachFolderSeesOnlyWhatIsBelow) {
   EXPECT_EQ(CheckLayers(File("raft/log.cc", "#include \"wal/wal.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("wal/wal.h", "#include \"mvcc/mvcc.h\"\n")).size(), 1u);
-  EXPECT_EQ(CheckLayers(File("mvcc/store.cc", "#include \"server/server.h\"\n")).size(), 1u);
-  EXPECT_EQ(CheckLayers(File("base/env.cc", "#include \"proto/rpc.pb.h\"\n")).size(), 1u);
+  EXPECT_EQ(CheckLayers(File("mvcc/store/store.cc", "#include \"server/server.h\"\n")).size(), 1u);
+  EXPECT_EQ(CheckLayers(File("base/files/env.cc", "#include \"proto/rpc.pb.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("server/server.cc", "#include \"api/api.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("server/server.cc", "#include \"tests/testing/x.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("server/server.cc", "\n #  include \"api/api.h\"\n"))[0].line, 2u);
 
   EXPECT_TRUE(CheckLayers(File("raft/log.cc", "#include \"base/status.h\"\n")).empty());
-  EXPECT_TRUE(CheckLayers(File("api/grpc/kv.cc", "#include \"mvcc/mvcc.h\"\n")).empty());
+  EXPECT_TRUE(CheckLayers(File("api/services/kv.cc", "#include \"mvcc/mvcc.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("server/main/main.cc", "#include \"api/api.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("tests/raft/log_test.cc", "#include \"wal/wal.h\"\n")).empty());
   EXPECT_TRUE(CheckLayers(File("raft/log.cc", "// #include \"wal/wal.h\"\n")).empty());
@@ -51,21 +51,21 @@ TEST(LibraryCorners, BigLibrariesStayInTheirCorners) {
     return CheckLibraryCorners(File(std::move(path), "#include <" + std::string(include) + ">\n"))
         .size();
   };
-  EXPECT_EQ(count("mvcc/store.cc", "rocksdb/db.h"), 1u);
+  EXPECT_EQ(count("mvcc/store/store.cc", "rocksdb/db.h"), 1u);
   EXPECT_EQ(count("mvcc/backend/rocksdb_backend.cc", "rocksdb/db.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "boost/beast/core.hpp"), 1u);
   EXPECT_EQ(count("server/http/stream.cc", "boost/beast/core.hpp"), 0u);
   EXPECT_EQ(count("server/server.cc", "grpcpp/grpcpp.h"), 1u);
-  EXPECT_EQ(count("api/grpc/kv.cc", "grpcpp/grpcpp.h"), 0u);
+  EXPECT_EQ(count("api/services/kv.cc", "grpcpp/grpcpp.h"), 0u);
   EXPECT_EQ(count("api/http/health.cc", "openssl/ssl.h"), 1u);
-  EXPECT_EQ(count("base/log.cc", "openssl/evp.h"), 1u);
+  EXPECT_EQ(count("base/log/log.cc", "openssl/evp.h"), 1u);
   EXPECT_EQ(count("server/tls/tls.cc", "openssl/ssl.h"), 0u);
   EXPECT_EQ(count("server/http/port.cc", "server/tls/material.h"), 1u);
   EXPECT_EQ(count("server/http/port.cc", "server/tls/stream.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "prometheus/counter.h"), 1u);
-  EXPECT_EQ(count("base/metrics.cc", "prometheus/counter.h"), 0u);
+  EXPECT_EQ(count("base/metrics/metrics.cc", "prometheus/counter.h"), 0u);
   EXPECT_EQ(count("wal/wal.cc", "systemd/sd-journal.h"), 1u);
-  EXPECT_EQ(count("base/log_journal.cc", "systemd/sd-journal.h"), 0u);
+  EXPECT_EQ(count("base/log/log_journal.cc", "systemd/sd-journal.h"), 0u);
   EXPECT_EQ(CheckLibraryCorners(File("server/a.cc", "#include \"proto/rpc.grpc.pb.h\"\n")).size(),
             1u);
 }
@@ -261,7 +261,7 @@ TEST(NamedByCMake, BySomeListAtOrAboveTheFile) {
       File("CMakeLists.txt", "project(x)"),
       File("mvcc/CMakeLists.txt", "kvorum_library(mvcc SOURCES store.cc backend/schema.cc)"),
       File("proto/CMakeLists.txt", "set(protos rpc kv)"),
-      File("mvcc/store.cc", ""),
+      File("mvcc/store/store.cc", ""),
       File("mvcc/backend/schema.cc", ""),
       File("mvcc/forgotten.cc", ""),
       File("mvcc/my_store.cc", ""),

@@ -1,19 +1,19 @@
 kvorum_test(utl_test
   SOURCES
-    backup_archive_test.cc
-    check_test.cc
-    command_line_test.cc
-    complete_test.cc
-    console_log_test.cc
-    defrag_test.cc
-    export_test.cc
-    file_lock_test.cc
-    history_hash_test.cc
-    log_version_test.cc
-    migrate_test.cc
-    output_test.cc
-    progress_test.cc
-    restore_test.cc
-    rewrite_test.cc
-    status_test.cc
+    cli/command_line_test.cc
+    cli/complete_test.cc
+    cli/console_log_test.cc
+    cli/output_test.cc
+    cli/progress_test.cc
+    commands/check_test.cc
+    commands/defrag_test.cc
+    commands/export_test.cc
+    commands/migrate_test.cc
+    commands/restore_test.cc
+    commands/status_test.cc
+    database/backup_archive_test.cc
+    database/file_lock_test.cc
+    database/history_hash_test.cc
+    database/log_version_test.cc
+    database/rewrite_test.cc
   DEPS kvorum_utl kvorum_testing)

@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
-#include "mvcc/store.h"
+#include "base/log/log.h"
+#include "mvcc/store/store.h"
 #include "server/bootstrap/bootstrap.h"
 #include "tests/testing/temp_dir.h"
 #include "tests/utl/tool_fixture.h"
-#include "utl/member_database.h"
+#include "utl/database/member_database.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {

@@ -1,7 +1,7 @@
 #include "wal/tail_writer.h"
 
+#include "base/files/unsynced_env.h"
 #include "base/random.h"
-#include "base/unsynced_env.h"
 #include "tests/testing/temp_dir.h"
 #include "tests/wal/wal_fixture.h"
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
-#include "base/log.h"
+#include "base/files/env.h"
+#include "base/log/log.h"
 #include "tests/testing/fault_env.h"
 #include "wal/segment.h"
 #include "wal/wal.h"

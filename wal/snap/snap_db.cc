@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "base/check.h"
-#include "base/failpoint.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/failpoint/failpoint.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/strings.h"
 #include "wal/purge.h"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "base/serialize.h"
 #include "proto/snap.pb.h"
 

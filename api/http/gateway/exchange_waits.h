@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "api/grpc/queue.h"
+#include "api/async/event_loop.h"
 #include "api/http/types.h"
 
 namespace kvorum::api {

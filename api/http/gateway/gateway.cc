@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "api/errors.h"
-#include "api/grpc/response_budget.h"
 #include "api/http/gateway/exchange_waits.h"
 #include "api/http/gateway/gateway_stream.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"
 #include "api/http/gateway/websocket.h"
+#include "api/wire/errors.h"
+#include "api/wire/response_budget.h"
 #include "base/strings.h"
 
 namespace kvorum::api {

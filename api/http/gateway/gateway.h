@@ -2,7 +2,7 @@
 // The JSON gateway. POST /v3/<path> with a JSON request calls the gRPC method that routes.h maps it
 // to, and responds in JSON. /v3beta/ is an alias of /v3/.
 //
-// A call takes the same path as a gRPC call, without the socket (grpc/transport/local_call.h).
+// A call takes the same path as a gRPC call, without the socket (transport/local_call.h).
 // Interceptors, limits, errors and streams are therefore the same, and a new gRPC method is
 // available here automatically. A unary call returns one object or {"code":...,"message":...}. A
 // stream returns one line {"result":{...}} per message, and {"error":{...}} if it fails.
@@ -26,16 +26,16 @@
 #include <string>
 #include <unordered_set>
 
-#include "api/grpc/queue.h"
-#include "api/grpc/task.h"
-#include "api/grpc/transport/local_call.h"
+#include "api/async/event_loop.h"
+#include "api/async/task.h"
 #include "api/http/gateway/call_slots.h"
-#include "api/http/gateway/json_cutter.h"
+#include "api/http/gateway/json_framer.h"
 #include "api/http/gateway/json_workers.h"
 #include "api/http/gateway/large_responses.h"
 #include "api/http/gateway/routes.h"
 #include "api/http/router.h"
-#include "base/notification.h"
+#include "api/transport/local_call.h"
+#include "base/threads/notification.h"
 
 namespace kvorum::api {
 

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "api/errors.h"
 #include "api/http/gateway/exchange_waits.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"
+#include "api/wire/errors.h"
 
 namespace kvorum::api {
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cstdint>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 #include "base/utf8.h"
 
 namespace kvorum::api {

@@ -2,7 +2,7 @@
 
 #include <absl/strings/ascii.h>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 
 namespace kvorum::api {
 namespace {

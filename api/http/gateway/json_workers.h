@@ -11,8 +11,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "api/grpc/queue.h"
-#include "api/grpc/task.h"
+#include "api/async/event_loop.h"
+#include "api/async/task.h"
 
 namespace kvorum::api {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "api/grpc/eviction.h"
 #include "api/http/gateway/exchange_waits.h"
+#include "api/rpc/eviction.h"
 
 namespace kvorum::api {
 namespace {

@@ -11,11 +11,11 @@
 #include <memory>
 #include <string>
 
-#include "api/grpc/queue.h"
-#include "api/grpc/response_budget.h"
-#include "api/grpc/task.h"
-#include "api/grpc/transport/local_call.h"
+#include "api/async/event_loop.h"
+#include "api/async/task.h"
 #include "api/http/types.h"
+#include "api/transport/local_call.h"
+#include "api/wire/response_budget.h"
 
 namespace kvorum::api {
 

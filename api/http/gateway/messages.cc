@@ -1,8 +1,8 @@
 #include "api/http/gateway/messages.h"
 
-#include "api/grpc/wire.h"
 #include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/json_printer.h"
+#include "api/wire/wire.h"
 #include "base/check.h"
 #include "base/strings.h"
 

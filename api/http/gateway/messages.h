@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/grpc/byte_buffer.h"
 #include "api/http/types.h"
+#include "api/wire/byte_buffer.h"
 #include "base/status.h"
 
 namespace kvorum::api {

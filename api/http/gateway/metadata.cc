@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
-#include "api/grpc/authenticator.h"
-#include "api/grpc/transport/grpc_head.h"
 #include "api/http/gateway/json_values.h"
+#include "api/rpc/authenticator.h"
+#include "api/transport/grpc_headers.h"
 #include "base/clock.h"
 
 namespace kvorum::api {

@@ -10,8 +10,8 @@
 
 #include <grpcpp/support/status.h>
 
-#include "api/grpc/call_context.h"
 #include "api/http/types.h"
+#include "api/transport/call_context.h"
 
 namespace kvorum::api {
 

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "api/grpc/grpc_front.h"
+#include "api/main/grpc_front.h"
 #include "tests/api/fake_server.h"
 #include "tests/api/http/http2_client.h"
 #include "tests/api/http/http_fixture.h"

@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "base/metrics.h"
+#include "base/metrics/metrics.h"
 #include "tests/testing/trace_collector.h"
 
 namespace kvorum::api {

@@ -18,8 +18,8 @@
 #include <string_view>
 #include <vector>
 
-#include "api/grpc/transport/grpc_session.h"
-#include "api/grpc/transport/http2_frames.h"
+#include "api/transport/grpc_session.h"
+#include "api/transport/http2_frames.h"
 #include "tests/api/raw_http2.h"
 #include "tests/api/transport/take_output.h"
 #include "tests/e2e/rounds.h"

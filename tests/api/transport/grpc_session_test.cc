@@ -1,6 +1,6 @@
 // Connects a session to an HTTP/2 client in memory, without a socket.
 
-#include "api/grpc/transport/grpc_session.h"
+#include "api/transport/grpc_session.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "api/grpc/transport/output_buffer.h"
+#include "api/transport/output_buffer.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <string>
 
-#include "api/grpc/transport/grpc_session.h"
+#include "api/transport/grpc_session.h"
 
 namespace kvorum::api {
 

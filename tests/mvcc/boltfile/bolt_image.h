@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/writer.h"
 

@@ -17,14 +17,14 @@
 #include <string>
 #include <vector>
 
-#include "base/env.h"
-#include "base/log.h"
+#include "base/files/env.h"
+#include "base/log/log.h"
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/export.h"
 #include "mvcc/boltfile/import.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/writer.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::mvcc::boltfile {

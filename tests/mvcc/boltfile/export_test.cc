@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/boltfile/checker.h"
-#include "mvcc/compaction.h"
-#include "mvcc/logical_rows.h"
+#include "mvcc/store/compaction.h"
+#include "mvcc/store/logical_rows.h"
 #include "tests/mvcc/boltfile/database_fixture.h"
 
 namespace kvorum::mvcc::boltfile {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "mvcc/compaction.h"
+#include "mvcc/store/compaction.h"
 #include "tests/mvcc/boltfile/database_fixture.h"
 
 namespace kvorum::mvcc::boltfile {

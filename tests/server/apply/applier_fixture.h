@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "mvcc/store.h"
+#include "mvcc/store/store.h"
 #include "server/alarm/alarm_store.h"
 #include "server/apply/alarm_applier.h"
 #include "server/apply/auth_applier.h"

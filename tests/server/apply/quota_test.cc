@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "tests/server/apply/applier_fixture.h"
 
 namespace kvorum::server {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mvcc/key_value_view.h"
-#include "server/membership/member.h"
+#include "server/member.h"
 #include "tests/mvcc/boltfile/bolt_image.h"
 #include "tests/server/member_harness.h"
 

@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/key_value_view.h"
 #include "proto/lease.pb.h"

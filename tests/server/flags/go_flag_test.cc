@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/flags/go_value.h"
+#include "base/go/go_value.h"
 
 namespace kvorum::server::flags {
 namespace {

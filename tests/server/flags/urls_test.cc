@@ -1,11 +1,11 @@
 // URL lists. The expected texts were taken from an etcd 3.7 binary.
 
-#include "server/flags/urls.h"
+#include "base/go/urls.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/go_quote.h"
+#include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "tests/server/flags/expectations.h"
 

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 

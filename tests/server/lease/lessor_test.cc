@@ -7,7 +7,7 @@
 #include <set>
 #include <thread>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "base/random.h"
 #include "server/lease/spread.h"
 #include "tests/testing/manual_clock.h"

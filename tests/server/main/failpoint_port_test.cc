@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "base/failpoint_registry.h"
+#include "base/failpoint/failpoint_registry.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
 

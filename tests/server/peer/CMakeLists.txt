@@ -4,7 +4,7 @@ kvorum_test(peer_test PROGRAM network_tests
     ../http/client_connection_test.cc
     ../http/io_loop_test.cc
     ../http/listen_test.cc
-    ../http/tls_greeter_test.cc
+    ../http/tls_handshaker_test.cc
     ../main/failpoint_port_test.cc
     cluster.cc
     codec_test.cc

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::server::peer {
 

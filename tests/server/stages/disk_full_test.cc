@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 #include "server/stages/disk_health.h"
-#include "server/stages/disk_room.h"
+#include "server/stages/disk_space_guard.h"
 #include "tests/server/cluster_harness.h"
 
 namespace kvorum::server {

@@ -5,7 +5,7 @@ kvorum_test(tls_test PROGRAM network_tests
     flag_errors_test.cc
     garbage_test.cc
     pem_test.cc
-    pieces_test.cc
+    components_test.cc
     refusal_test.cc
     self_signed_test.cc
     session_test.cc

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "tests/server/tls/fixture.h"
 #include "tests/testing/expect_ok.h"
 

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/env.h"
+#include "base/files/env.h"
 #include "tests/testing/expect_ok.h"
 
 namespace kvorum::server::tls {

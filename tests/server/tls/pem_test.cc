@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "base/env.h"
+#include "base/files/env.h"
 #include "server/tls/pem_blocks.h"
 #include "tests/testing/certificates.h"
 #include "tests/testing/expect_ok.h"

@@ -1,6 +1,6 @@
 #include "wal/snap/snap_db.h"
 
-#include "base/failpoint.h"
+#include "base/failpoint/failpoint.h"
 #include "tests/wal/wal_fixture.h"
 
 namespace kvorum::wal::snap {

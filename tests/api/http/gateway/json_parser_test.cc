@@ -6,7 +6,7 @@
 #include <random>
 #include <string>
 
-#include "api/http/gateway/json_cutter.h"
+#include "api/http/gateway/json_framer.h"
 #include "api/http/gateway/json_printer.h"
 #include "base/strings.h"
 #include "proto/rpc.pb.h"

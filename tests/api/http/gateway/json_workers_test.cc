@@ -5,7 +5,7 @@
 #include <functional>
 #include <thread>
 
-#include "base/notification.h"
+#include "base/threads/notification.h"
 
 namespace kvorum::api {
 namespace {

@@ -1,0 +1,162 @@
+#include "api/rpc/admission.h"
+
+#include <algorithm>
+
+#include "api/rpc/await_server.h"
+#include "api/rpc/read_size.h"
+#include "api/wire/splice.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+// A request reserves this much while the read pool measures it, so that a client's share also
+// bounds its part of the pool's queue.
+constexpr int64_t kMeasuringBytes = 1 << 20;
+// Reads up to this size bypass the memory limit, so that paged range reads continue.
+constexpr int64_t kLargestPageBytes = 4 << 20;
+// Memory per row beside its bytes: the handle, the allocation and the sort key or parsed message.
+constexpr int64_t kRowOverheadBytes = 256;
+// Bytes per row in the response beside its own: the field's tag and length.
+constexpr int64_t kRowFramingBytes = 5;
+// The gateway parses a response and prints it as JSON, which takes this many times its size.
+constexpr int64_t kJsonCopies = 3;
+// This is half of the raft loop's queue.
+constexpr uint64_t kProposalBudgetBytes = 32 << 20;
+constexpr int64_t kLargestPieceBytes = 16 << 20;
+// Interval at which a waiting request checks whether it has been cancelled.
+constexpr Duration kCancelCheckInterval = std::chrono::milliseconds(250);
+// The allocator returns the memory of earlier reads to the kernel with a delay of about 100 ms.
+constexpr Duration kMemoryGracePeriod = std::chrono::seconds(1);
+constexpr Duration kMemoryCheckInterval = std::chrono::milliseconds(20);
+
+bool IsShortRead(const mvcc::RangeSize& size) {
+  return size.rows <= 1 || size.bytes <= kSmallResponseBytes;
+}
+
+int64_t ResponseBytes(const mvcc::RangeSize& size) {
+  return size.bytes + size.rows * kRowFramingBytes;
+}
+
+int64_t PeakBytes(const mvcc::RangeSize& size, Admission::Encoding encoding) {
+  using Encoding = Admission::Encoding;
+  // There is at most one short read per thread, so its temporary copy is not reserved. The minimum
+  // makes a client's share also bound its part of the pool's queue.
+  if (IsShortRead(size)) return std::max(ResponseBytes(size), kSmallResponseBytes);
+  const bool shares_rows =
+      encoding != Encoding::kMessage && size.bytes / size.rows >= int64_t{kSharedRowBytes};
+  int64_t temporary = size.rows * kRowOverheadBytes + (shares_rows ? 0 : size.bytes);
+  if (encoding == Encoding::kPieces) temporary = std::min(temporary, kLargestPieceBytes);
+  return ResponseBytes(size) + temporary;
+}
+
+}  // namespace
+
+AdmissionBudgets::AdmissionBudgets(int64_t range_bytes, const server::Config& config,
+                                   MemoryLimit* memory)
+    : short_reads(range_bytes / 2),
+      range_reads(range_bytes),
+      large_writes(static_cast<int64_t>(
+          std::min(kProposalBudgetBytes, config.log_bounds.uncommitted_bytes / 2))),
+      memory(*memory) {}
+
+Admission::Admission(server::Server* server, AdmissionBudgets* budgets, UnaryCall* call)
+    : server_(*server),
+      budgets_(*budgets),
+      queue_(call->queue()),
+      deadline_(call->deadline()),
+      is_json_(call->context.client->is_gateway),
+      cancelled_([call] { return call->stream != nullptr && call->stream->cancelled(); }),
+      reservation_(call->context.client.get()) {}
+
+Admission::Admission(server::Server* server, AdmissionBudgets* budgets, StreamCall* call)
+    : server_(*server),
+      budgets_(*budgets),
+      queue_(call->queue()),
+      deadline_(call->deadline()),
+      is_json_(call->context.client->is_gateway),
+      cancelled_([call] { return call->over(); }),
+      reservation_(call->context.client.get()) {}
+
+bool Admission::TryReserve(const mvcc::RangeSize& size) {
+  is_short_ = IsShortRead(size);
+  if (reservation_.Request(budget(), ResponseBytes(size))) return true;
+  reservation_.Release();
+  return false;
+}
+
+Task<Error> Admission::Reserve(const Measure& measure, Encoding encoding, TimePoint reject_at) {
+  std::optional<mvcc::RangeSize> size = measure(kInlineMeasureKeys);
+  is_short_ = size && IsShortRead(*size);
+  if (is_short_) reject_at = TimePoint::max();
+  if (!size) {
+    Error error = co_await WaitForBudget(budget(), kMeasuringBytes, reject_at);
+    if (error == Error::kOk) error = co_await EnterPool();
+    if (error != Error::kOk) co_return error;
+    size = measure(mvcc::kAllKeys);
+  }
+  const int64_t bytes = PeakBytes(*size, encoding);
+  const Error error = co_await WaitForBudget(budget(), bytes, reject_at);
+  const bool exempt = is_short_ || encoding == Encoding::kChunk || size->bytes <= kLargestPageBytes;
+  if (error != Error::kOk || exempt) co_return error;
+  co_return co_await WaitForMemoryLimit(bytes + (is_json_ ? kJsonCopies * size->bytes : 0));
+}
+
+Task<Error> Admission::EnterPool() {
+  if (on_read_pool_) co_return Error::kOk;
+  Error error = Error::kOk;
+  if (is_short_) {
+    error = co_await EnterShortReadPool(server_);
+  } else {
+    error = co_await EnterReadPool(server_);
+  }
+  if (error != Error::kOk) co_return error;
+  on_read_pool_ = true;
+  co_return SystemClock().Now() < deadline_ ? Error::kOk : Error::kDeadlineExceeded;
+}
+
+Task<Error> Admission::Admit(const Measure& measure, Encoding encoding) {
+  const Error error = co_await Reserve(measure, encoding);
+  if (error != Error::kOk) co_return error;
+  co_return co_await EnterPool();
+}
+
+Task<Error> Admission::ReserveProposal(int64_t bytes) {
+  const TimePoint reject_at = SystemClock().Now() + server_.config().request_timeout();
+  return WaitForBudget(&budgets_.large_writes, bytes, reject_at);
+}
+
+Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, TimePoint reject_at) {
+  if (reservation_.Request(budget, bytes)) co_return Error::kOk;
+  on_read_pool_ = false;
+  co_await queue_.Switch();
+  for (;;) {
+    const TimePoint now = SystemClock().Now();
+    if (now >= deadline_) co_return Error::kDeadlineExceeded;
+    if (now >= reject_at) co_return Error::kTooManyRequests;
+    const TimePoint until = std::min(deadline_, now + kCancelCheckInterval);
+    const bool granted = co_await reservation_.Wait(&queue_, until);
+    if (cancelled_()) co_return Error::kContextCanceled;
+    if (granted) co_return Error::kOk;
+  }
+}
+
+Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
+  MemoryLimit& memory = budgets_.memory;
+  if (memory.HasRoomFor(bytes)) co_return Error::kOk;
+  const TimePoint begin = SystemClock().Now();
+  if (begin >= budgets_.overloaded_until.load()) {
+    on_read_pool_ = false;
+    while (SystemClock().Now() < begin + kMemoryGracePeriod) {
+      co_await Sleep(queue_, kMemoryCheckInterval);
+      if (memory.HasRoomFor(bytes)) co_return Error::kOk;
+    }
+    budgets_.overloaded_until = SystemClock().Now() + kMemoryGracePeriod;
+  }
+  memory.CountRefusal();
+  co_return Error::kTooManyRequests;
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,87 @@
+#include "api/rpc/authenticator.h"
+
+#include "api/rpc/await_server.h"
+#include "base/go/urls.h"
+#include "base/log/log.h"
+
+namespace kvorum::api {
+
+using server::AuthInfo;
+using server::Error;
+
+std::optional<std::string_view> TokenOf(const CallContext& context) {
+  for (const std::string_view key : kTokenKeys) {
+    if (const auto token = context.Find(key)) return token;
+  }
+  return std::nullopt;
+}
+
+// Trusts kForwardedFor only from the built-in gateway, because other clients could forge it.
+std::string Authenticator::HostOf(const CallContext& context) const {
+  if (context.client->is_gateway) return std::string(context.Find(kForwardedFor).value_or(""));
+  const auto parts = server::flags::SplitHostPort(context.client->remote_address);
+  return parts.ok() ? parts->host : "";
+}
+
+AuthInfo Authenticator::CertifiedUser(const CallContext& context) const {
+  const server::tls::PeerIdentity& certificate = context.client->certificate;
+  if (!by_certificate_ || !certificate.verified) return {};
+  // An external grpc-gateway marks the requests that it proxies. The certificate is then the
+  // proxy's, and says nothing about the caller.
+  if (context.Find("grpcgateway-accept")) return {};
+  return {.username = certificate.common_name, .revision = auth().revision()};
+}
+
+AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
+  const std::optional<std::string_view> token = TokenOf(context);
+  if (!token) return CertifiedUser(context);
+  AuthInfo user;
+  auth().FindToken(*token, &user);
+  return user;
+}
+
+// A token that another member just issued may come from an entry that is not applied here yet.
+Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
+  if (!enabled()) co_return Error::kOk;
+  const std::optional<std::string_view> token = TokenOf(call.context);
+  if (!token) {
+    *user = CertifiedUser(call.context);
+    co_return Error::kOk;
+  }
+  Error error = auth().FindToken(*token, user);
+  if (error != Error::kOk && auth().EntryOfToken(*token) != Index(0) && !server_.ReadIndexNow()) {
+    error = co_await WaitLinearizable(server_, call.queue, call.deadline);
+    if (error == Error::kOk) error = auth().FindToken(*token, user);
+  }
+  if (error == Error::kInvalidAuthToken) {
+    LOG_WARN("invalid auth token", {"token-fingerprint", server::TokenFingerprint(*token)});
+  }
+  co_return error;
+}
+
+Task<Error> Authenticator::Admit(Source call, Audience audience) {
+  AuthInfo user;
+  const Error error = co_await Identify(call, &user);
+  if (error != Error::kOk || audience == Audience::kAnybody || !enabled()) co_return error;
+  if (audience == Audience::kRoot) co_return auth().MayAdminister(user);
+  co_return user.revision == 0 ? Error::kUserEmpty : Error::kOk;
+}
+
+Task<Error> Authenticator::AdmitRead(Source call, std::string_view key, std::string_view end,
+                                     AuthInfo* user) {
+  const Error error = co_await Identify(call, user);
+  if (error != Error::kOk) co_return error;
+  co_return auth().MayRead(*user, key, end);
+}
+
+Task<Error> Authenticator::Sign(Source call, etcdserverpb::InternalRaftRequest* request) {
+  AuthInfo user;
+  const Error error = co_await Identify(call, &user);
+  if (error == Error::kOk && user.revision != 0) {
+    request->mutable_header()->set_username(std::move(user.username));
+    request->mutable_header()->set_auth_revision(user.revision);
+  }
+  co_return error;
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,113 @@
+#pragma once
+// Authenticator identifies the user of an RPC and checks that user's permissions.
+//
+// While authentication is enabled, an RPC carries a login token in the metadata `token` or
+// `authorization`. If client certificates are required, an RPC without a token runs as the
+// certificate's CommonName. That does not apply to gateway requests, which carry no certificate.
+//
+// A read is authorized after its read index, because permissions may have changed by then, and is
+// checked again when it finishes (IsStale). A write carries its user in the Raft entry (Sign) and
+// is authorized when it is applied.
+//
+// Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
+// server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "api/async/event_loop.h"
+#include "api/async/task.h"
+#include "api/transport/call_context.h"
+#include "base/clock.h"
+#include "proto/raft_internal.pb.h"
+#include "server/auth/auth_store.h"
+#include "server/server.h"
+
+namespace kvorum::api {
+
+// The role that a method requires while authentication is enabled, checked before its request is
+// parsed.
+enum class Audience {
+  kAnybody,  // No requirement, or the handler checks for itself.
+  kUsers,    // Any authenticated user.
+  kRoot,
+};
+
+// The metadata key under which the gateway passes its client's host.
+inline constexpr char kForwardedFor[] = "x-forwarded-for";
+
+// Metadata keys for the token, in order of precedence. etcd clients send the first, HTTP clients
+// the second.
+inline constexpr std::string_view kTokenKeys[] = {"token", "authorization"};
+
+// Returns the RPC's token as it was sent, or nullopt if there is none.
+std::optional<std::string_view> TokenOf(const CallContext& context);
+
+class Authenticator {
+ public:
+  // `server` must outlive this object. If `by_certificate` is set, a client certificate can
+  // identify the user.
+  Authenticator(server::Server* server, bool by_certificate)
+      : server_(*server), by_certificate_(by_certificate) {}
+
+  bool enabled() const { return auth().enabled(); }
+
+  // Sets `*user`, which stays empty if the RPC names no user or authentication is disabled. Returns
+  // kInvalidAuthToken for an invalid token. `Call` is a UnaryCall or a StreamCall, and a StreamCall
+  // resumes on its own thread.
+  template <typename Call>
+  Task<server::Error> Identify(Call& call, server::AuthInfo* user) {
+    return Identify({call.context, call.queue(), call.deadline()}, user);
+  }
+  // Like Identify, without waiting for Raft. Returns an empty user if the token is unknown here.
+  server::AuthInfo IdentifyNow(const CallContext& context) const;
+  // Calls Identify, then fails with an error such as kUserEmpty or kPermissionDenied if the user
+  // does not belong to `audience`.
+  template <typename Call>
+  Task<server::Error> Admit(Call& call, Audience audience) {
+    return Admit({call.context, call.queue(), call.deadline()}, audience);
+  }
+  // Identifies the user and checks read permission for the range, which is given as in KeyRanges.
+  template <typename Call>
+  Task<server::Error> AdmitRead(Call& call, std::string_view key, std::string_view end,
+                                server::AuthInfo* user) {
+    return AdmitRead({call.context, call.queue(), call.deadline()}, key, end, user);
+  }
+  // Identifies the user and records it in the header of `request`.
+  template <typename Call>
+  Task<server::Error> Sign(Call& call, etcdserverpb::InternalRaftRequest* request) {
+    return Sign({call.context, call.queue(), call.deadline()}, request);
+  }
+
+  // Returns the client's host, also for gateway requests. All Unix socket clients share one value.
+  std::string HostOf(const CallContext& context) const;
+
+  // Returns true if users or roles have changed since `user` was identified, which invalidates the
+  // permission check of a read.
+  bool IsStale(const server::AuthInfo& user) const {
+    return user.revision != 0 && user.revision != auth().revision();
+  }
+
+ private:
+  struct Source {
+    const CallContext& context;
+    CallQueue& queue;
+    TimePoint deadline;
+  };
+
+  Task<server::Error> Identify(Source call, server::AuthInfo* user);
+  Task<server::Error> Admit(Source call, Audience audience);
+  Task<server::Error> AdmitRead(Source call, std::string_view key, std::string_view end,
+                                server::AuthInfo* user);
+  Task<server::Error> Sign(Source call, etcdserverpb::InternalRaftRequest* request);
+
+  const server::AuthStore& auth() const { return server_.auth(); }
+  // Returns the user named by a verified client certificate, or an empty user.
+  server::AuthInfo CertifiedUser(const CallContext& context) const;
+
+  server::Server& server_;
+  const bool by_certificate_;
+};
+
+}  // namespace kvorum::api

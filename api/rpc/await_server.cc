@@ -1,0 +1,140 @@
+#include "api/rpc/await_server.h"
+
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "api/tracing/operation_spans.h"
+#include "base/check.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+Reply ToReply(const Interceptors& interceptors, server::ApplyResponse& response) {
+  return std::visit(
+      [&](auto& message) -> Reply {
+        if constexpr (std::is_same_v<std::decay_t<decltype(message)>, std::monostate>) {
+          return Error::kInternal;
+        } else {
+          interceptors.FillHeader(message.mutable_header());
+          return message;
+        }
+      },
+      response);
+}
+
+// A write's response with more records is encoded on the read pool, not on an event loop.
+constexpr int64_t kMaxInlineRecords = 1000;
+
+int64_t CountRecords(const etcdserverpb::TxnResponse& txn) {
+  int64_t records = 0;
+  for (const etcdserverpb::ResponseOp& op : txn.responses()) {
+    records += op.response_range().kvs_size() + op.response_delete_range().prev_kvs_size();
+    if (op.has_response_txn()) records += CountRecords(op.response_txn());
+  }
+  return records;
+}
+
+int64_t CountRecords(const server::ApplyResponse& response) {
+  const auto* txn = std::get_if<etcdserverpb::TxnResponse>(&response);
+  if (txn != nullptr) return CountRecords(*txn);
+  const auto* deleted = std::get_if<etcdserverpb::DeleteRangeResponse>(&response);
+  return deleted == nullptr ? 0 : deleted->prev_kvs_size();
+}
+
+// Resumes the awaiting coroutine on a pool. `run` submits work, and returns false if the pool is
+// full.
+template <typename Run>
+class PoolSwitch {
+ public:
+  explicit PoolSwitch(Run run) : run_(run) {}
+  bool await_ready() const noexcept { return false; }
+  // The coroutine frame may be destroyed once the pool has the work, so `entered_` is written only
+  // on failure.
+  bool await_suspend(std::coroutine_handle<> self) {
+    if (run_([self] { self.resume(); })) return true;
+    entered_ = false;
+    return false;
+  }
+  Error await_resume() const noexcept { return entered_ ? Error::kOk : Error::kTooManyRequests; }
+
+ private:
+  Run run_;
+  bool entered_ = true;
+};
+
+}  // namespace
+
+Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
+                    RaftRequest request) {
+  WaitFor<server::ProposalWaiter> wait(call.queue());
+  const TimePoint deadline = call.deadline();
+  const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
+  if (span != nullptr) wait.times = &span->times;
+  co_await wait.Until([&] { server.Propose(std::move(request), deadline, &wait); });
+  if (wait.error != Error::kOk) co_return wait.error;
+  // The write is applied, so a full pool must not fail it: the response is then encoded here.
+  if (CountRecords(wait.response) > kMaxInlineRecords) co_await EnterReadPool(server);
+  co_return ToReply(interceptors, wait.response);
+}
+
+Task<Reply> Refuse(server::Server& server, UnaryCall& call, RaftRequest request, Error malformed) {
+  WaitFor<server::ProposalWaiter> wait(call.queue());
+  const TimePoint deadline = call.deadline();
+  co_await wait.Until([&] { server.Refuse(*request, malformed, deadline, &wait); });
+  co_return wait.error;
+}
+
+Task<Error> WaitLinearizable(server::Server& server, CallQueue& queue, TimePoint deadline) {
+  if (server.ReadIndexNow()) co_return Error::kOk;
+  WaitFor<server::Waiter> wait(queue);
+  co_await wait.Until([&] { server.ReadIndex(deadline, &wait); });
+  co_return wait.error;
+}
+
+Task<Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)> start,
+                           std::function<bool(server::Waiter*)> abandon) {
+  WaitFor<server::Waiter> wait(call.queue());
+  // The coroutine is not resumed before this lambda has returned.
+  co_await wait.Until([&] {
+    start(&wait);
+    call.client->OnGone([&] { return abandon(&wait); },
+                        [&](Error reason) {
+                          wait.error = reason;
+                          server::Waiter* const one[] = {&wait};
+                          wait.resumer().Resume(one);
+                        });
+  });
+  call.client->Clear();
+  co_return wait.error;
+}
+
+Task<bool> Sleep(CallQueue& queue, Duration duration) {
+  Alarm alarm;
+  co_return co_await Ring(&alarm, &queue, SystemClock().Now() + duration);
+}
+
+Task<Error> EnterReadPool(server::Server& server) {
+  const auto run = [&server](auto work) { return server.RunOnReadPool(work); };
+  co_return co_await PoolSwitch(run);
+}
+
+Task<Error> EnterShortReadPool(server::Server& server) {
+  const auto run = [&server](auto work) { return server.RunOnShortReadPool(work); };
+  co_return co_await PoolSwitch(run);
+}
+
+Task<Error> EnterYieldingPool(server::Server& server) {
+  const auto run = [&server](auto work) { return server.RunYielding(work); };
+  co_return co_await PoolSwitch(run);
+}
+
+Task<Error> EnterPool(WorkerPool& pool) {
+  const auto run = [&pool](auto work) { return pool.Run(work); };
+  co_return co_await PoolSwitch(run);
+}
+
+}  // namespace kvorum::api

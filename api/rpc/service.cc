@@ -1,0 +1,185 @@
+#include "api/rpc/service.h"
+
+#include <google/protobuf/descriptor.h>
+
+#include <utility>
+
+#include "api/rpc/admission.h"
+#include "api/rpc/request_stats.h"
+#include "api/rpc/response_compressor.h"
+#include "api/tracing/tracer.h"
+#include "api/transport/grpc_headers.h"
+#include "api/wire/message_budget.h"
+
+namespace kvorum::api {
+namespace {
+
+// Returns whether clients of the method send any number of requests instead of exactly one.
+bool IsClientStreaming(const std::string& service, const std::string& method) {
+  const google::protobuf::MethodDescriptor* const found =
+      google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(service + "." + method);
+  return found != nullptr && found->client_streaming();
+}
+
+}  // namespace
+
+Service::Service(const ServiceContext& context, std::string full_name)
+    : context_(context), full_name_(std::move(full_name)) {}
+
+void Service::Add(UnaryMethod method) {
+  unary_metrics_.emplace_back(full_name_, method.name);
+  unary_.push_back(std::move(method));
+}
+
+void Service::Add(StreamMethod method) {
+  stream_metrics_.emplace_back();
+  streams_.push_back(std::move(method));
+}
+
+void Service::AddTo(Routes* routes) {
+  for (size_t method = 0; method < unary_.size(); ++method) {
+    routes->Add(PathOf(unary_[method].name), {.service = this, .method = method});
+  }
+  for (size_t method = 0; method < streams_.size(); ++method) {
+    routes->Add(PathOf(streams_[method].name),
+                {.service = this, .method = method, .is_stream = true});
+  }
+}
+
+Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream,
+                             ReceivedMessage request) {
+  const CallQueue::Hold hold(context_.calls);
+  Expand(stream->context().encoding, context_.max_request_bytes, &request);
+  const grpc::Status received = request.refusal;
+  UnaryCall call(context_.calls, &stream->context(), std::move(request));
+  call.stream = stream.get();
+  const WholeMessage message(context_.messages, call.request.size());
+  if (unary_[method].may_wait_long) {
+    stream->Bind(context_.calls);
+    stream->NotifyWhenOver(&call.client.emplace());
+    call.client->WatchDeadline(context_.calls, call.deadline());
+  }
+  const TimePoint begin = SystemClock().Now();
+  if (context_.tracer != nullptr) {
+    const std::string path = PathOf(unary_[method].name);
+    call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/false);
+  }
+  Reply reply = co_await Serve(method, call, received);
+  const TimePoint answered = SystemClock().Now();
+  LogIfSlow(method, call, reply, answered - begin);
+  if (!reply.charged && reply.bytes.size() > size_t{kUnchargedBytes}) {
+    // The size of this response was not known in advance. The session charges smaller ones.
+    ResponseBudget::Reservation reservation(call.context.client.get());
+    reservation.Force(&budgets().range_reads);
+    reply.bytes = reservation.Attach(std::move(reply.bytes));
+  }
+  if (reply.status.ok()) {
+    if (RespondsWithGzip(call.context)) {
+      reply.bytes = co_await context_.compressor->Compress(std::move(reply.bytes), *stream);
+    }
+    stream->Answer(std::move(reply.bytes));
+  } else {
+    stream->Finish(reply.status);
+  }
+  if (call.trace != nullptr) call.trace->End(reply.status, answered);
+  if (!call.client) co_return;
+  co_await context_.calls->Switch();
+  co_await call.client->End();
+}
+
+// As in etcd, the method's metrics do not count RPCs that the interceptors reject, or whose message
+// was rejected earlier with the status `received`.
+Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& received) {
+  if (!received.ok()) co_return received;
+  const UnaryMethod& served = unary_[method];
+  if (call.request.size() > served.long_request_bytes) {
+    co_await EnterShortReadPool(server());  // If the pool is full, the request is decoded here.
+  }
+  if (call.deadline() != TimePoint::max() && SystemClock().Now() >= call.deadline()) {
+    co_return server::Error::kDeadlineExceeded;
+  }
+  const server::Error refused =
+      context_.interceptors->Check(call.context, CallKind::kUnary, served.on_learner);
+  if (refused != server::Error::kOk) co_return refused;
+  const MethodMetrics& counts = unary_metrics_[method];
+  const TimePoint began = counts.Begin();
+  counts.OnReceived(call.request.size());
+  Reply reply;
+  if (served.audience != Audience::kAnybody && authenticator().enabled()) {
+    reply = co_await authenticator().Admit(call, served.audience);
+  }
+  if (reply.status.ok()) reply = co_await served.handle(call);
+  counts.OnSent(reply.status.ok() ? reply.bytes.size() : 0);
+  counts.OnHandled(reply.status.error_code(), began);
+  co_return reply;
+}
+
+// This is not a coroutine, which saves a frame per write while authentication is disabled.
+Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request) {
+  if (authenticator().enabled()) return ProposeSigned(call, std::move(request));
+  return api::Propose(server(), interceptors(), call, std::move(request));
+}
+
+Task<Reply> Service::ProposeSigned(UnaryCall& call, RaftRequest request) {
+  const server::Error error = co_await authenticator().Sign(call, request.get());
+  if (error != server::Error::kOk) co_return error;
+  co_return co_await api::Propose(server(), interceptors(), call, std::move(request));
+}
+
+void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply,
+                        Duration spent) const {
+  if (!WantsCallStats(spent, server().config().warning_unary_request_duration)) return;
+  const std::string path = PathOf(unary_[method].name);
+  LogCallStats({.method = path,
+                .remote = call.context.client->remote_address,
+                .started = SystemClock().WallNow() - spent,
+                .spent = spent,
+                .request = &call.request,
+                .put = call.put.get(),
+                .response = &reply.bytes,
+                .range_count = reply.count});
+}
+
+Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> stream) {
+  const StreamMethod& served = streams_[method];
+  CallQueue* const own = served.is_short ? context_.calls : context_.streams;
+  const CallQueue::Hold hold(own);
+  if (own != context_.calls) co_await own->Switch();
+  StreamCall call(own, std::move(stream), context_.max_request_bytes);
+  if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
+  call.StopAtDeadline();
+  if (context_.tracer != nullptr) {
+    const std::string path = PathOf(served.name);
+    call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/true);
+  }
+
+  const server::Error refused =
+      context_.interceptors->Check(call.context, served.kind, served.on_learner);
+  grpc::Status status = ToStatus(refused);
+  TimePoint began;
+  if (status.ok()) {
+    call.is_finite = served.is_finite;
+    call.requires_leader = RequiresLeader(call.context);
+    StreamRegistry* const registry = served.is_short ? context_.short_registry : context_.registry;
+    const StreamRegistry::Entry entry(registry, &call);
+    std::unique_ptr<MethodMetrics>& counts = stream_metrics_[method];
+    if (counts == nullptr) counts = std::make_unique<MethodMetrics>(full_name_, served.name);
+    call.counts = counts.get();
+    began = call.counts->Begin();
+    if (served.audience != Audience::kAnybody && authenticator().enabled()) {
+      status = ToStatus(co_await authenticator().Admit(call, served.audience));
+      co_await own->Switch();
+    }
+    if (status.ok()) status = co_await served.handle(call);
+    if (call.closed_without_request() && !IsClientStreaming(full_name_, served.name)) {
+      status = MissingRequest(served.kind == CallKind::kUnary);
+    }
+    if (served.kind == CallKind::kUnary && !status.ok()) call.counts->OnSent(0);
+  }
+  co_await call.End(status);
+  if (call.counts != nullptr) call.counts->OnHandled(call.Outcome(status), began);
+  if (call.trace != nullptr)
+    call.trace->End(grpc::Status(call.Outcome(status), status.error_message()), {});
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,128 @@
+#pragma once
+// Service is the base of the gRPC services: a table from method names to handlers, and the code
+// that runs around every handler.
+//
+// Handlers receive and return serialized bytes, so that a put is decoded directly into its Raft
+// request and a range response is spliced together without decoding. No generated service class is
+// needed.
+//
+// A unary RPC passes the interceptors, the role check (Audience) and the handler, and then its
+// response is sent. A stream does the same on its event loop, and is listed in that loop's
+// StreamRegistry meanwhile.
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "api/rpc/authenticator.h"
+#include "api/rpc/await_server.h"
+#include "api/rpc/call.h"
+#include "api/rpc/call_metrics.h"
+#include "api/rpc/interceptors.h"
+#include "api/rpc/stream_registry.h"
+#include "api/transport/routes.h"
+#include "api/transport/server_stream.h"
+#include "server/server.h"
+
+namespace kvorum::api {
+
+class MessageBudget;
+class Tracer;
+struct AdmissionBudgets;
+
+// Dependencies that all services share. All pointers must outlive the services.
+struct ServiceContext {
+  server::Server* server = nullptr;
+  Interceptors* interceptors = nullptr;
+  Authenticator* authenticator = nullptr;
+  CallQueue* calls = nullptr;                // Event loop for unary methods and short streams.
+  CallQueue* streams = nullptr;              // Event loop for all other streams.
+  StreamRegistry* registry = nullptr;        // The streams on `streams`.
+  StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
+  AdmissionBudgets* responses = nullptr;     // Memory budgets for responses.
+  MessageBudget* messages = nullptr;         // Memory budget for requests.
+  MemoryLimit* memory = nullptr;             // Memory limit of the process.
+  ResponseCompressor* compressor = nullptr;
+  Tracer* tracer = nullptr;  // Null if tracing is disabled.
+  // Maximum size of a client message. As in etcd, it is --max-request-bytes plus 512 KiB.
+  size_t max_request_bytes = 0;
+};
+
+struct UnaryMethod {
+  std::string name;  // Without the service name.
+  std::function<Task<Reply>(UnaryCall&)> handle;
+  OnLearner on_learner = OnLearner::kRefused;
+  size_t long_request_bytes = SIZE_MAX;  // Larger requests are decoded on a pool thread.
+  bool may_wait_long = false;            // If set, the handler gets a UnaryCall::client.
+  // Checked before the handler runs. The default requires the root role.
+  Audience audience = Audience::kRoot;
+};
+
+struct StreamMethod {
+  std::string name;
+  // Returns the stream's final status.
+  std::function<Task<grpc::Status>(StreamCall&)> handle;
+  OnLearner on_learner = OnLearner::kRefused;
+  // Set if clients often open the stream for a single request and get only one response per
+  // request. It is then served on the unary event loop, because a thread switch would cost more
+  // than the request.
+  bool is_short = false;
+  // How the client sees the method. A unary RPC that may wait long can be served as a one-message
+  // stream.
+  CallKind kind = CallKind::kStream;
+  Audience audience = Audience::kRoot;  // As in UnaryMethod.
+  // The stream carries one response in chunks. Like a unary call, it may finish during a shutdown.
+  bool is_finite = false;
+};
+
+class Service {
+ public:
+  // `full_name` is the name in the proto file, such as "etcdserverpb.KV".
+  Service(const ServiceContext& context, std::string full_name);
+  virtual ~Service() = default;
+
+  void AddTo(Routes* routes);
+
+  // Serve one RPC of the method with the index from its Route. Called on the `calls` event loop.
+  Detached ServeUnary(size_t method, std::shared_ptr<ServerStream> stream, ReceivedMessage request);
+  Detached ServeStream(size_t method, std::shared_ptr<ServerStream> stream);
+
+ protected:
+  // Register a method. Called by the derived class's constructor.
+  void Add(UnaryMethod method);
+  void Add(StreamMethod method);
+  // Binds a member function of the derived class as a handler.
+  template <typename Derived, typename Result, typename Call>
+  std::function<Task<Result>(Call&)> Handler(Task<Result> (Derived::*method)(Call&)) {
+    return
+        [self = static_cast<Derived*>(this), method](Call& call) { return (self->*method)(call); };
+  }
+
+  server::Server& server() const { return *context_.server; }
+  Interceptors& interceptors() const { return *context_.interceptors; }
+  Authenticator& authenticator() const { return *context_.authenticator; }
+  AdmissionBudgets& budgets() const { return *context_.responses; }
+  MemoryLimit& memory() const { return *context_.memory; }
+  size_t max_request_bytes() const { return context_.max_request_bytes; }
+
+  // Proposes `request` as the RPC's user; see api::Propose.
+  Task<Reply> Propose(UnaryCall& call, RaftRequest request);
+
+ private:
+  Task<Reply> ProposeSigned(UnaryCall& call, RaftRequest request);
+  std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
+  Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);
+  void LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply, Duration spent) const;
+
+  const ServiceContext context_;
+  const std::string full_name_;
+  std::vector<UnaryMethod> unary_;
+  std::vector<StreamMethod> streams_;
+  std::vector<MethodMetrics> unary_metrics_;
+  // Each element is null until the method's first RPC, because etcd exports the lock and election
+  // series only from then on. Each is used only by the thread that serves its method.
+  std::vector<std::unique_ptr<MethodMetrics>> stream_metrics_;
+};
+
+}  // namespace kvorum::api

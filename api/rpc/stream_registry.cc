@@ -1,0 +1,62 @@
+#include "api/rpc/stream_registry.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/auth/auth_store.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+StreamRegistry::Entry::Entry(StreamRegistry* registry, StreamCall* call) : call_(call) {
+  registry->streams_.push_back(*this);
+  registry->StopIfRequired(*call_);
+}
+
+void StreamRegistry::StopIfRequired(StreamCall& call) const {
+  if (stopped_ != Error::kOk && (!call.is_finite || finite_ == Finite::kStop)) call.Stop(stopped_);
+}
+
+Detached StreamRegistry::StopAll(Error error, Finite finite) {
+  const CallQueue::Hold hold(queue_);
+  co_await queue_->Switch();
+  stopped_ = error;
+  finite_ = finite;
+  // Stop resumes no coroutine inline, so the list does not change during the loop.
+  for (Entry& entry : streams_) StopIfRequired(entry.call());
+  monitor_alarm_.Cancel();
+}
+
+Detached StreamRegistry::StartMonitor(Duration election_timeout) {
+  const CallQueue::Hold hold(queue_);
+  co_await queue_->Switch();
+  const Duration tick = std::min(election_timeout, kTickMax);
+  TimePoint led = SystemClock().Now();
+  while (stopped_ == Error::kOk) {
+    const bool ticked = co_await Ring(&monitor_alarm_, queue_, SystemClock().Now() + tick);
+    if (!ticked) break;
+    const TimePoint now = SystemClock().Now();
+    if (server_->has_leader()) led = now;
+    if (now - led >= kLeaderlessTimeouts * election_timeout) StopLeaderless();
+    TellOfUsers();
+  }
+}
+
+void StreamRegistry::StopLeaderless() {
+  for (Entry& entry : streams_) {
+    if (entry.call().requires_leader) entry.call().Stop(Error::kNoLeader);
+  }
+}
+
+void StreamRegistry::TellOfUsers() {
+  const server::AuthStore& auth = server_->auth();
+  // Enabling authentication does not increment the revision, but affects the open streams.
+  const uint64_t now = auth.enabled() ? auth.revision() : 0;
+  if (std::exchange(users_seen_, now) == now || now == 0) return;
+  for (Entry& entry : streams_) {
+    if (entry.call().on_users_changed) entry.call().on_users_changed();
+  }
+}
+
+}  // namespace kvorum::api

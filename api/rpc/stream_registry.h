@@ -1,0 +1,63 @@
+#pragma once
+// StreamRegistry tracks the open streams of one event loop, so that the member can close them. It
+// closes all of them at shutdown, and those that require a leader ("hasleader") after three
+// election timeouts without one. It also notifies streams of auth changes within kTickMax.
+//
+// The list belongs to the event loop's thread. StopAll and StartMonitor may be called on any thread
+// and switch to it. Follows the stream side of etcd server/etcdserver/api/v3rpc/interceptor.go
+// (monitorLeader).
+
+#include <boost/intrusive/list.hpp>
+
+#include "api/async/event_loop.h"
+#include "api/async/task.h"
+#include "api/rpc/call.h"
+#include "base/clock.h"
+#include "server/server.h"
+
+namespace kvorum::api {
+
+// Number of election timeouts without a leader before streams are closed.
+inline constexpr int kLeaderlessTimeouts = 3;
+// Maximum interval between checks of the leader and the auth revision.
+inline constexpr Duration kTickMax = std::chrono::milliseconds(500);
+
+class StreamRegistry {
+ public:
+  // Registers a stream for the lifetime of this object.
+  class Entry : public boost::intrusive::list_base_hook<
+                    boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+   public:
+    Entry(StreamRegistry* registry, StreamCall* call);
+    Entry(const Entry&) = delete;
+    StreamCall& call() { return *call_; }
+
+   private:
+    StreamCall* call_;
+  };
+
+  // Both arguments must outlive this object.
+  StreamRegistry(CallQueue* queue, server::Server* server) : queue_(queue), server_(server) {}
+
+  enum class Finite { kContinue, kStop };
+  // Stops all current and future streams with `error`, and stops the monitor. `finite` selects
+  // whether that includes streams that finish by themselves (StreamCall::is_finite).
+  Detached StopAll(server::Error error, Finite finite = Finite::kStop);
+
+  Detached StartMonitor(Duration election_timeout);
+
+ private:
+  void StopIfRequired(StreamCall& call) const;
+  void StopLeaderless();
+  void TellOfUsers();
+
+  CallQueue* const queue_;
+  server::Server* const server_;
+  boost::intrusive::list<Entry, boost::intrusive::constant_time_size<false>> streams_;
+  server::Error stopped_ = server::Error::kOk;
+  Finite finite_ = Finite::kContinue;
+  uint64_t users_seen_ = 0;  // The auth revision that the streams were last told of.
+  Alarm monitor_alarm_;
+};
+
+}  // namespace kvorum::api

@@ -1,0 +1,269 @@
+#include "api/services/kv_service.h"
+
+#include <optional>
+#include <utility>
+
+#include "api/rpc/read_size.h"
+#include "api/tracing/operation_spans.h"
+#include "api/wire/validate.h"
+#include "server/auth/permissions.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+// Larger requests are decoded off the event loop. The limit is lower for a txn, because 2 MiB can
+// hold a million operations before they are counted. The other requests have no nested messages.
+constexpr size_t kLongTxnBytes = 64 << 10;
+constexpr size_t kLongFlatRequestBytes = 128 << 10;
+// A put with a value this large releases its request bytes while it waits for Raft. The entry can
+// then reuse that memory while it is still in the CPU cache.
+constexpr size_t kLargeValueBytes = 32 << 10;
+// Writes of at least this size wait for their share of the raft loop's queue.
+constexpr size_t kLargeWriteBytes = 16 << 10;
+
+// Measures the rows that the response to a Put, DeleteRange or Txn can contain.
+std::optional<mvcc::RangeSize> MeasureWrite(server::Server& server,
+                                            const etcdserverpb::InternalRaftRequest& request,
+                                            int64_t max_keys) {
+  if (request.has_put()) return MeasureRead(server, request.put(), max_keys);
+  if (request.has_txn()) return MeasureRead(server, request.txn(), max_keys);
+  return MeasureRead(server, request.delete_range(), max_keys);
+}
+
+Error CheckWritePermission(const server::Permissions& permissions,
+                           const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_put()) return permissions.MayPut(request.put());
+  if (request.has_txn()) return permissions.MayTxn(request.txn());
+  return permissions.MayDelete(request.delete_range());
+}
+
+Reply Charged(Reply reply, Admission& admission) {
+  reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
+  reply.charged = true;
+  return reply;
+}
+
+}  // namespace
+
+KvService::KvService(const ServiceContext& context)
+    : Service(context, "etcdserverpb.KV"),
+      ranges_(context.server, context.interceptors, context.responses) {
+  // These handlers check permissions themselves, by key.
+  Add(UnaryMethod{.name = "Range",
+                  .handle = Handler(&KvService::Range),
+                  .on_learner = OnLearner::kHandlerDecides,
+                  .long_request_bytes = kLongFlatRequestBytes,
+                  .audience = Audience::kAnybody});
+  Add(UnaryMethod{.name = "Put",
+                  .handle = Handler(&KvService::Put),
+                  .long_request_bytes = kLongFlatRequestBytes,
+                  .audience = Audience::kAnybody});
+  Add(UnaryMethod{.name = "DeleteRange",
+                  .handle = Handler(&KvService::DeleteRange),
+                  .long_request_bytes = kLongFlatRequestBytes,
+                  .audience = Audience::kAnybody});
+  Add(UnaryMethod{.name = "Txn",
+                  .handle = Handler(&KvService::Txn),
+                  .long_request_bytes = kLongTxnBytes,
+                  .audience = Audience::kAnybody});
+  Add(UnaryMethod{
+      .name = "Compact", .handle = Handler(&KvService::Compact), .may_wait_long = true});
+  Add(StreamMethod{.name = "RangeStream",
+                   .handle = Handler(&KvService::RangeStream),
+                   .audience = Audience::kAnybody,
+                   .is_finite = true});
+}
+
+ReadTime KvService::TimeOf(const server::RequestMeter& meter) {
+  return {.took = meter.elapsed(), .limit = server().config().warning_apply_duration};
+}
+
+Task<Reply> KvService::Range(UnaryCall& call) {
+  etcdserverpb::RangeRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  if (!request.serializable() && server().is_learner()) co_return Error::kNotSupportedForLearner;
+  if (const Error error = CheckRange(request); error != Error::kOk) co_return error;
+
+  const OpenSpan span = OpenRange(call.trace.get(), request);
+  server::RequestMeter meter(server::Operation::kRange);
+  Error error = Error::kOk;
+  if (!request.serializable()) {
+    const OpenSpan wait(call.trace.get(), "read index", span.id());
+    error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  }
+  server::AuthInfo user;
+  if (error == Error::kOk && authenticator().enabled()) {
+    error = co_await authenticator().AdmitRead(call, request.key(), request.range_end(), &user);
+  }
+  Reply reply = error;
+  if (error == Error::kOk) {
+    const OpenSpan read(call.trace.get(), "read", span.id());
+    reply = co_await ranges_.Range(call, request);
+  }
+  if (authenticator().IsStale(user)) reply = Error::kAuthOldRevision;
+  if (reply.status.ok()) meter.Succeeded();
+  WarnIfSlowRange(request, reply, interceptors(), TimeOf(meter));
+  co_return reply;
+}
+
+Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
+  ByteBuffer bytes;
+  const bool received = co_await call.Read(&bytes);
+  if (!received) co_return ToStatus(Error::kContextCanceled);
+  etcdserverpb::RangeRequest request;
+  grpc::Status status = call.Parse(bytes, &request);
+  if (status.ok()) status = ToStatus(CheckRange(request));
+  if (status.ok()) status = CheckRangeStream(request);
+  if (!status.ok()) co_return status;
+  const OpenSpan span = OpenRangeStream(call.trace.get(), request);
+  if (!request.serializable()) {
+    const OpenSpan wait(call.trace.get(), "read index", span.id());
+    const Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    if (error != Error::kOk) co_return ToStatus(error);
+  }
+  if (!authenticator().enabled()) co_return co_await ranges_.RangeStream(call, std::move(request));
+  server::AuthInfo user;
+  const Error denied =
+      co_await authenticator().AdmitRead(call, request.key(), request.range_end(), &user);
+  if (denied != Error::kOk) co_return ToStatus(denied);
+  status = co_await ranges_.RangeStream(call, std::move(request));
+  co_return authenticator().IsStale(user) ? ToStatus(Error::kAuthOldRevision) : status;
+}
+
+Task<Reply> KvService::Put(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_put());
+  if (!parsed.ok()) co_return parsed;
+  if (request->put().value().size() >= kLargeValueBytes) {
+    call.put = std::make_unique<PutSummary>(Summarize(request->put(), call.request.size()));
+    call.request = ByteBuffer();
+  }
+  const Error error = CheckPut(request->put());
+  if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
+  co_return co_await Write(call, std::move(request));
+}
+
+Task<Reply> KvService::DeleteRange(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_delete_range());
+  if (!parsed.ok()) co_return parsed;
+  const Error error = CheckDeleteRange(request->delete_range());
+  if (error != Error::kOk) co_return error;
+  co_return co_await Write(call, std::move(request));
+}
+
+Task<Reply> KvService::Txn(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_txn());
+  if (!parsed.ok()) co_return parsed;
+  const Error error = CheckTxn(request->txn(), server().config().max_txn_ops);
+  if (error != Error::kOk) co_return co_await Refuse(server(), call, std::move(request), error);
+  if (IsReadOnly(request->txn())) co_return co_await ReadOnlyTxn(call, request->txn());
+  co_return co_await Write(call, std::move(request));
+}
+
+// This is not a coroutine, which saves an ordinary write an allocation.
+Task<Reply> KvService::Write(UnaryCall& call, RaftRequest request) {
+  const auto size = MeasureWrite(server(), *request, kInlineMeasureKeys);
+  if (size && size->bytes <= kUnchargedBytes) return ProposeInTurn(call, std::move(request));
+  return WriteWithLargeResponse(call, std::move(request));
+}
+
+Task<Reply> KvService::ProposeInTurn(UnaryCall& call, RaftRequest request) {
+  const bool large = call.put != nullptr || call.request.size() >= kLargeWriteBytes;
+  return large ? ProposeLarge(call, std::move(request)) : Propose(call, std::move(request));
+}
+
+Task<Reply> KvService::ProposeLarge(UnaryCall& call, RaftRequest request) {
+  Admission admission(&server(), &budgets(), &call);
+  const auto bytes = static_cast<int64_t>(request->ByteSizeLong());
+  const Error error = co_await admission.ReserveProposal(bytes);
+  if (error != Error::kOk) co_return error;
+  co_return co_await Propose(call, std::move(request));
+}
+
+// The memory is reserved before the proposal, because an applied write cannot be rejected.
+Task<Reply> KvService::WriteWithLargeResponse(UnaryCall& call, RaftRequest request) {
+  if (authenticator().enabled()) {
+    server::AuthInfo user;
+    Error denied = co_await authenticator().Identify(call, &user);
+    const server::Permissions permissions(server().auth(), server().lessor(), user);
+    if (denied == Error::kOk) denied = CheckWritePermission(permissions, *request);
+    // An unauthorized request must not hold memory. The apply stage still decides its result.
+    if (denied != Error::kOk) co_return co_await Propose(call, std::move(request));
+  }
+  Admission admission(&server(), &budgets(), &call);
+  const Admission::Measure measure = [&](int64_t keys) {
+    return MeasureWrite(server(), *request, keys);
+  };
+  const Error error = co_await admission.Reserve(measure, Admission::Encoding::kMessage);
+  if (error != Error::kOk) co_return error;
+  Reply reply = co_await ProposeInTurn(call, std::move(request));
+  co_return Charged(std::move(reply), admission);
+}
+
+Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request) {
+  const OpenSpan span = OpenTxn(call.trace.get(), request, /*read_only=*/true);
+  if (!IsSerializable(request)) {
+    const OpenSpan wait(call.trace.get(), "read index", span.id());
+    const Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    if (error != Error::kOk) co_return error;
+  }
+  server::AuthInfo user;
+  if (authenticator().enabled()) {
+    Error error = co_await authenticator().Identify(call, &user);
+    const server::Permissions permissions(server().auth(), server().lessor(), user);
+    if (error == Error::kOk) error = permissions.MayTxn(request);
+    if (error != Error::kOk) co_return error;
+  }
+  const OpenSpan read(call.trace.get(), "read", span.id());
+  // Unlike in Range, the latency excludes the read index wait.
+  server::RequestMeter meter(server::Operation::kReadonlyTxn);
+  etcdserverpb::TxnResponse response;
+  std::optional<Error> error = server().ReadOnlyTxnInMemory(request, &response);
+  Admission admission(&server(), &budgets(), &call);
+  const int64_t cached_bytes = error ? static_cast<int64_t>(response.ByteSizeLong()) : 0;
+  bool reserved = cached_bytes > kUnreservedBytes;
+  if (reserved && !admission.TryReserve({.rows = 1, .bytes = cached_bytes})) error.reset();
+  if (!error) {
+    reserved = true;
+    response = etcdserverpb::TxnResponse();  // A request must not hold rows while it waits.
+    const Admission::Measure measure = [&](int64_t keys) {
+      return MeasureRead(server(), request, keys);
+    };
+    error = co_await admission.Admit(measure, Admission::Encoding::kMessage);
+    if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
+  }
+  WarnIfSlowTxn(request, *error, response, TimeOf(meter));
+  if (authenticator().IsStale(user)) error = Error::kAuthOldRevision;
+  if (*error != Error::kOk) co_return *error;
+  meter.Succeeded();
+  interceptors().FillHeader(response.mutable_header());
+  if (!reserved) co_return response;
+  co_return Charged(response, admission);
+}
+
+// With physical = true, the response waits until all compactions so far are physically complete.
+// That also applies to an error about the revision.
+Task<Reply> KvService::Compact(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_compaction());
+  if (!parsed.ok()) co_return parsed;
+  const bool physical = request->compaction().physical();
+  Reply reply = co_await Propose(call, std::move(request));
+  const bool about_revision = reply.status.error_code() == grpc::StatusCode::OUT_OF_RANGE;
+  if (physical && (reply.status.ok() || about_revision)) {
+    const OpenSpan span(call.trace.get(), "physical compaction");
+    const auto start = [this](server::Waiter* waiter) { server().WaitCompacted(waiter); };
+    const auto abandon = [this](server::Waiter* waiter) { return server().Abandon(waiter); };
+    const Error error = co_await WaitWithClient(call, start, abandon);
+    if (error != Error::kOk) co_return error;
+  }
+  co_return reply;
+}
+
+}  // namespace kvorum::api

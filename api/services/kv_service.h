@@ -1,0 +1,37 @@
+#pragma once
+// etcdserverpb.KV: Range, RangeStream, Put, DeleteRange, Txn, Compact. Follows etcd
+// server/etcdserver/api/v3rpc/key.go and the read paths of server/etcdserver/v3_server.go.
+
+#include "api/rpc/service.h"
+#include "api/services/range_calls.h"
+#include "api/services/slow_read.h"
+#include "server/metrics.h"
+
+namespace kvorum::api {
+
+class KvService final : public Service {
+ public:
+  explicit KvService(const ServiceContext& context);
+
+ private:
+  Task<Reply> Range(UnaryCall& call);
+  Task<grpc::Status> RangeStream(StreamCall& call);
+  Task<Reply> Put(UnaryCall& call);
+  Task<Reply> DeleteRange(UnaryCall& call);
+  Task<Reply> Txn(UnaryCall& call);
+  Task<Reply> Compact(UnaryCall& call);
+
+  // Proposes a valid Put, DeleteRange or Txn.
+  Task<Reply> Write(UnaryCall& call, RaftRequest request);
+  Task<Reply> WriteWithLargeResponse(UnaryCall& call, RaftRequest request);
+  // Like Propose, but applies backpressure to large requests.
+  Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
+  Task<Reply> ProposeLarge(UnaryCall& call, RaftRequest request);
+  Task<Reply> ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request);
+  // Returns the elapsed time of a read and the threshold for the slow-read warning.
+  ReadTime TimeOf(const server::RequestMeter& meter);
+
+  RangeCalls ranges_;
+};
+
+}  // namespace kvorum::api

@@ -1,0 +1,189 @@
+#include "api/services/lease_service.h"
+
+#include <utility>
+
+#include "api/tracing/operation_spans.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+Task<Error> CheckReadableKeys(const server::Permissions& permissions,
+                              std::span<const LeaseId> leases) {
+  for (const LeaseId lease : leases) {
+    if (const Error error = permissions.MayReadKeysOf(lease); error != Error::kOk) co_return error;
+  }
+  co_return Error::kOk;
+}
+
+// Yields between steps, so that a lease with many keys does not delay other clients. The read pool
+// is not used, because the renewal would wait there behind range reads.
+Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId lease,
+                              CallQueue& queue) {
+  for (server::KeyCursor cursor;;) {
+    const Error error = permissions.MayWriteNextKeysOf(lease, &cursor);
+    if (error != Error::kOk || cursor.done) co_return error;
+    co_await queue.Switch();
+  }
+}
+
+}  // namespace
+
+LeaseService::LeaseService(const ServiceContext& context) : Service(context, "etcdserverpb.Lease") {
+  Add(UnaryMethod{
+      .name = "LeaseGrant", .handle = Handler(&LeaseService::Grant), .audience = Audience::kUsers});
+  Add(UnaryMethod{.name = "LeaseRevoke",
+                  .handle = Handler(&LeaseService::Revoke),
+                  .audience = Audience::kUsers});
+  Add(UnaryMethod{.name = "LeaseTimeToLive",
+                  .handle = Handler(&LeaseService::TimeToLive),
+                  .audience = Audience::kUsers});
+  Add(UnaryMethod{.name = "LeaseLeases",
+                  .handle = Handler(&LeaseService::Leases),
+                  .audience = Audience::kUsers});
+  // Each renewal is authorized separately.
+  Add(StreamMethod{.name = "LeaseKeepAlive",
+                   .handle = Handler(&LeaseService::KeepAlive),
+                   .is_short = true,
+                   .audience = Audience::kAnybody});
+}
+
+// A check of many keys is valid only if the auth revision did not change during it.
+template <typename Call, typename Check>
+Task<Error> LeaseService::Admit(Call& call, const Check& check) {
+  const server::AuthStore& auth = server().auth();
+  const uint64_t revision = auth.revision();
+  server::AuthInfo user;
+  const Error identified = co_await authenticator().Identify(call, &user);
+  if (identified != Error::kOk || !auth.enabled()) co_return identified;
+  if (user.revision == 0) co_return Error::kUserEmpty;
+  const server::Permissions permissions(auth, server().lessor(), user);
+  const Error denied = co_await check(permissions);
+  if (denied != Error::kOk) co_return denied;
+  co_return auth.revision() == revision ? Error::kOk : Error::kAuthOldRevision;
+}
+
+Task<Error> LeaseService::AdmitRead(UnaryCall& call, std::span<const LeaseId> leases) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckReadableKeys(permissions, leases);
+  };
+  co_return co_await Admit(call, check);
+}
+
+Task<Error> LeaseService::AdmitRenewal(StreamCall& call, LeaseId lease) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckWritableKeys(permissions, lease, call.queue());
+  };
+  co_return co_await Admit(call, check);
+}
+
+Task<Reply> LeaseService::Grant(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_lease_grant());
+  if (!parsed.ok()) co_return parsed;
+  if (request->lease_grant().id() == 0) {
+    request->mutable_lease_grant()->set_id(server().NewLeaseId().value());
+  }
+  co_return co_await Propose(call, std::move(request));
+}
+
+Task<Reply> LeaseService::Revoke(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_lease_revoke());
+  if (!parsed.ok()) co_return parsed;
+  co_return co_await Propose(call, std::move(request));
+}
+
+// An unknown lease is not an error: its TTL is -1. A lease can have any number of keys.
+Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
+  etcdserverpb::LeaseTimeToLiveRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  const uint64_t auth_revision = server().auth().revision();
+  if (request.keys()) {
+    const Error entered = co_await EnterReadPool(server());
+    if (entered != Error::kOk) co_return entered;
+    const LeaseId lease(request.id());
+    const Error denied = co_await AdmitRead(call, std::span(&lease, 1));
+    if (denied != Error::kOk) co_return denied;
+  }
+  WaitFor<server::LeaseTimeToLiveWaiter> wait(call.queue());
+  const TimePoint deadline = call.deadline();
+  co_await wait.Until(
+      [&] { server().LeaseTimeToLive(LeaseId(request.id()), request.keys(), deadline, &wait); });
+  const Error error = wait.error;
+  if (error != Error::kOk && error != Error::kLeaseNotFound) co_return error;
+  if (request.keys() && authenticator().enabled() && server().auth().revision() != auth_revision) {
+    co_return Error::kAuthOldRevision;
+  }
+  server::LeaseTimeToLiveResult& result = wait.result;
+  // If the pool is full, the response is encoded on this thread.
+  if (result.keys.size() > server::kLeaseKeysPerStep) co_await EnterReadPool(server());
+  etcdserverpb::LeaseTimeToLiveResponse response;
+  interceptors().FillHeader(response.mutable_header());
+  response.set_id(request.id());
+  response.set_ttl(error == Error::kOk ? result.ttl_seconds : -1);
+  response.set_grantedttl(error == Error::kOk ? result.granted_ttl_seconds : 0);
+  for (std::string& key : result.keys) response.add_keys(std::move(key));
+  co_return response;
+}
+
+Task<Reply> LeaseService::Leases(UnaryCall& call) {
+  etcdserverpb::LeaseLeasesRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  const Error entered = co_await EnterReadPool(server());  // May sort a million leases.
+  if (entered != Error::kOk) co_return entered;
+  const std::vector<LeaseId> leases = server().Leases();
+  if (authenticator().enabled()) {
+    const Error denied = co_await AdmitRead(call, leases);
+    if (denied != Error::kOk) co_return denied;
+  }
+  etcdserverpb::LeaseLeasesResponse response;
+  interceptors().FillHeader(response.mutable_header());
+  for (const LeaseId id : leases) response.add_leases()->set_id(id.value());
+  co_return response;
+}
+
+// Sends one response per request, in order. The header is filled before the renewal, so that its
+// revision is not newer than the state that the renewal saw.
+Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
+  ByteBuffer bytes;
+  for (;;) {
+    const bool received = co_await call.Read(&bytes);
+    if (!received) co_return grpc::Status::OK;
+    etcdserverpb::LeaseKeepAliveRequest request;
+    const grpc::Status parsed = call.Parse(bytes, &request);
+    if (!parsed.ok()) {
+      OnReceiveFailure("lease-keepalive", parsed);
+      co_return parsed;
+    }
+
+    if (authenticator().enabled()) {
+      const Error denied = co_await AdmitRenewal(call, LeaseId(request.id()));
+      co_await call.queue().Switch();
+      if (denied != Error::kOk) co_return ToStatus(denied);
+    }
+
+    etcdserverpb::LeaseKeepAliveResponse response;
+    interceptors().FillHeader(response.mutable_header());
+    WaitFor<server::LeaseRenewWaiter> wait(call.executor());
+    const TimePoint deadline = call.deadline();
+    {
+      const OpenSpan span = OpenLeaseRenewal(call.trace.get(), request.id());
+      co_await wait.Until([&] { server().LeaseRenew(LeaseId(request.id()), deadline, &wait); });
+    }
+    if (wait.error != Error::kOk && wait.error != Error::kLeaseNotFound) {
+      co_return ToStatus(wait.error);
+    }
+    response.set_id(request.id());
+    response.set_ttl(wait.error == Error::kOk ? wait.ttl_seconds : 0);
+    ByteBuffer answer = Encode(response);
+    const bool sent = co_await call.Write(&answer);
+    if (!sent) co_return grpc::Status::OK;
+  }
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,241 @@
+#include "api/services/maintenance_service.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/services/backup_stream.h"
+#include "api/services/downgrade_target.h"
+#include "base/log/log.h"
+#include "server/version.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+MaintenanceService::MaintenanceService(const ServiceContext& context,
+                                       std::function<void(bool)> set_serving)
+    : Service(context, "etcdserverpb.Maintenance"), set_serving_(std::move(set_serving)) {
+  Add(UnaryMethod{.name = "Alarm",
+                  .handle = Handler(&MaintenanceService::Alarm),
+                  .audience = Audience::kUsers});
+  Add(UnaryMethod{.name = "Status",
+                  .handle = Handler(&MaintenanceService::Status),
+                  .on_learner = OnLearner::kServed,
+                  .audience = Audience::kUsers});
+  // The other methods require the root role.
+  Add(UnaryMethod{"HashKV", Handler(&MaintenanceService::HashKv)});
+  Add(UnaryMethod{"Hash", Handler(&MaintenanceService::Hash)});
+  Add(UnaryMethod{.name = "Defragment",
+                  .handle = Handler(&MaintenanceService::Defragment),
+                  .may_wait_long = true});
+  Add(UnaryMethod{.name = "MoveLeader",
+                  .handle = Handler(&MaintenanceService::MoveLeader),
+                  .may_wait_long = true});
+  Add(UnaryMethod{"Downgrade", Handler(&MaintenanceService::Downgrade)});
+  Add(StreamMethod{.name = "Snapshot",
+                   .handle = Handler(&MaintenanceService::Snapshot),
+                   .on_learner = OnLearner::kServed,
+                   .is_finite = true});
+}
+
+// Every action goes through Raft, including GET. Unknown actions are rejected because they would
+// have no effect, and unknown alarm types because they would persist unnoticed. A newer member may
+// know such a type, so it can still be listed and disarmed.
+Task<Reply> MaintenanceService::Alarm(UnaryCall& call) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  const grpc::Status parsed = call.Parse(request->mutable_alarm());
+  if (!parsed.ok()) co_return parsed;
+  if (request->alarm().action() != etcdserverpb::AlarmRequest::GET && authenticator().enabled()) {
+    const Error denied = co_await authenticator().Admit(call, Audience::kRoot);
+    if (denied != Error::kOk) co_return denied;
+  }
+  if (!etcdserverpb::AlarmRequest::AlarmAction_IsValid(request->alarm().action())) {
+    co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: unknown alarm action");
+  }
+  if (request->alarm().action() == etcdserverpb::AlarmRequest::ACTIVATE &&
+      !etcdserverpb::AlarmType_IsValid(request->alarm().alarm())) {
+    co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: unknown alarm type");
+  }
+  co_return co_await Propose(call, std::move(request));
+}
+
+// Responds from local state, without contacting other members.
+Task<Reply> MaintenanceService::Status(UnaryCall& call) {
+  etcdserverpb::StatusRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  const server::ServerStatus status = server().status();
+  etcdserverpb::StatusResponse response;
+  interceptors().FillHeader(response.mutable_header());
+  response.set_version(server::kServerVersion);
+  response.set_dbsize(status.db_size_bytes);
+  response.set_leader(status.leader.value());
+  response.set_raftindex(status.raft_index.value());
+  response.set_raftterm(response.header().raft_term());
+  response.set_raftappliedindex(status.raft_applied_index.value());
+  response.set_dbsizeinuse(status.db_size_in_use_bytes);
+  response.set_islearner(status.is_learner);
+  response.set_storageversion(status.storage_version);
+  response.set_dbsizequota(status.db_size_quota_bytes);
+  response.mutable_downgradeinfo()->set_enabled(!status.downgrade_target.empty());
+  response.mutable_downgradeinfo()->set_targetversion(status.downgrade_target);
+  for (const std::string& error : status.errors) response.add_errors(error);
+  co_return response;
+}
+
+// Reads every record up to the revision, so it always runs on the read pool.
+Task<Reply> MaintenanceService::HashKv(UnaryCall& call) {
+  etcdserverpb::HashKVRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  const Error entered = co_await EnterReadPool(server());
+  if (entered != Error::kOk) co_return entered;
+  etcdserverpb::HashKVResponse response;
+  const Error error = server().HashKv(Revision(request.revision()), &response);
+  if (error != Error::kOk) co_return error;
+  interceptors().FillHeader(response.mutable_header());
+  co_return response;
+}
+
+// Hashes every record of the store.
+Task<Reply> MaintenanceService::Hash(UnaryCall& /*call*/) {
+  const Error entered = co_await EnterReadPool(server());
+  if (entered != Error::kOk) co_return entered;
+  etcdserverpb::HashResponse response;
+  const Error error = server().Hash(&response);
+  if (error != Error::kOk) co_return error;
+  interceptors().FillHeader(response.mutable_header());
+  co_return response;
+}
+
+// Like MoveLeader's, this response has no header.
+Task<Reply> MaintenanceService::Defragment(UnaryCall& call) {
+  DefragmentStarted();
+  const Error error = co_await WaitDefragmented(call);
+  DefragmentEnded();
+  if (error != Error::kOk) co_return error;
+  co_return etcdserverpb::DefragmentResponse();
+}
+
+// The defragmentation continues if the client cancels.
+Task<Error> MaintenanceService::WaitDefragmented(UnaryCall& call) {
+  const auto start = [this](server::Waiter* waiter) { server().Defragment(waiter); };
+  const auto abandon = [this](server::Waiter* waiter) {
+    return server().AbandonDefragment(waiter);
+  };
+  co_return co_await WaitWithClient(call, start, abandon);
+}
+
+// The transfer continues if the client cancels.
+Task<Reply> MaintenanceService::MoveLeader(UnaryCall& call) {
+  etcdserverpb::MoveLeaderRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  const auto start = [&](server::Waiter* waiter) {
+    server().MoveLeader(MemberId(request.targetid()), call.deadline(), waiter);
+  };
+  const auto abandon = [this](server::Waiter* waiter) {
+    return server().AbandonMoveLeader(waiter);
+  };
+  const Error error = co_await WaitWithClient(call, start, abandon);
+  if (error != Error::kOk) co_return error;
+  co_return etcdserverpb::MoveLeaderResponse();
+}
+
+Task<Reply> MaintenanceService::Downgrade(UnaryCall& call) {
+  etcdserverpb::DowngradeRequest request;
+  const grpc::Status parsed = call.Parse(&request);
+  if (!parsed.ok()) co_return parsed;
+  grpc::Status status;
+  switch (request.action()) {
+    case etcdserverpb::DowngradeRequest::VALIDATE:
+    case etcdserverpb::DowngradeRequest::ENABLE:
+      status = co_await BeginDowngrade(call, request);
+      break;
+    case etcdserverpb::DowngradeRequest::CANCEL: {
+      const Error ended = co_await EndDowngrade(call);
+      status = ToStatus(ended);
+      break;
+    }
+    default:
+      status = grpc::Status(grpc::StatusCode::UNKNOWN, "etcdserver: unknown method");
+  }
+  if (!status.ok()) {
+    LOG_WARN("reject downgrade request", {"error", status.error_message()});
+    co_return status;
+  }
+  etcdserverpb::DowngradeResponse response;
+  interceptors().FillHeader(response.mutable_header());
+  const std::string version = server().cluster_version();
+  response.set_version(version.substr(0, version.rfind('.')));
+  co_return response;
+}
+
+// Handles both VALIDATE and ENABLE. VALIDATE stops before the proposal.
+Task<grpc::Status> MaintenanceService::BeginDowngrade(
+    UnaryCall& call, const etcdserverpb::DowngradeRequest& request) {
+  const std::optional<DowngradeTarget> target = ParseDowngradeTarget(request.version());
+  if (!target) {
+    co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
+                           "etcdserver: wrong downgrade target version format");
+  }
+  // Another member may have just enabled a downgrade.
+  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  if (current != Error::kOk) co_return ToStatus(current);
+  const grpc::Status checked = CheckDowngrade(*target, server().cluster_version(),
+                                              !server().status().downgrade_target.empty());
+  if (!checked.ok() || request.action() == etcdserverpb::DowngradeRequest::VALIDATE) {
+    co_return checked;
+  }
+  const std::string version = target->cluster_version();
+  const Error announced = co_await ProposeDowngrade(call, version);
+  co_return ToStatus(announced);
+}
+
+// Succeeds without effect if no downgrade is in progress. etcd also reports success if it cannot
+// reach a quorum, whereas kvorum returns the error.
+Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
+  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  if (current != Error::kOk || server().status().downgrade_target.empty()) co_return current;
+  const std::string none;
+  co_return co_await ProposeDowngrade(call, none);
+}
+
+// An empty target cancels the downgrade in progress.
+Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::string& target) {
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  request->mutable_downgrade_info_set()->set_enabled(!target.empty());
+  request->mutable_downgrade_info_set()->set_ver(target);
+  WaitFor<server::ProposalWaiter> wait(call.queue());
+  co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
+  co_return wait.error;
+}
+
+// All streams run on one event loop, so `snapshots_` needs no lock.
+Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
+  ByteBuffer bytes;
+  const bool received = co_await call.Read(&bytes);
+  if (!received) co_return ToStatus(Error::kContextCanceled);
+  etcdserverpb::SnapshotRequest request;
+  const grpc::Status parsed = call.Parse(bytes, &request);
+  if (!parsed.ok()) co_return parsed;
+  if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
+  ++snapshots_;
+  BackupStream backup(&server(), &call);
+  const grpc::Status status = co_await backup.Run();
+  --snapshots_;
+  co_return status;
+}
+
+void MaintenanceService::DefragmentStarted() {
+  if (!server().config().stop_grpc_service_on_defrag) return;
+  if (++defragmenting_ == 1) set_serving_(false);
+}
+
+void MaintenanceService::DefragmentEnded() {
+  if (!server().config().stop_grpc_service_on_defrag) return;
+  if (--defragmenting_ == 0) set_serving_(true);
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,326 @@
+#include "api/services/waiter_queue.h"
+
+#include <absl/strings/str_cat.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "api/wire/errors.h"
+#include "api/wire/validate.h"
+#include "base/serialize.h"
+#include "server/lease/lessor.h"
+
+namespace kvorum::api {
+
+using etcdserverpb::InternalRaftRequest;
+using etcdserverpb::RangeRequest;
+using server::Error;
+
+namespace {
+
+constexpr int64_t kLeaseSeconds = 60;
+// The server chooses the number of operations in these txns, so --max-txn-ops does not apply.
+constexpr int64_t kMaxContestTxnOps = 2;
+constexpr Duration kMaxContestRetryDelay = std::chrono::milliseconds(500);
+
+}  // namespace
+
+grpc::Status ContestStatus(Error error) {
+  const grpc::Status status = ToStatus(error);
+  const bool ended = error == Error::kContextCanceled || error == Error::kDeadlineExceeded;
+  if (status.ok() || ended) return status;
+  return {grpc::StatusCode::UNKNOWN, status.error_message()};
+}
+
+grpc::Status ContestStatus(const char* text) { return {grpc::StatusCode::UNKNOWN, text}; }
+
+Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* request) {
+  ByteBuffer bytes;
+  const bool received = co_await call.Read(&bytes);
+  if (!received) co_return ToStatus(Error::kContextCanceled);
+  if (call.deadline() <= SystemClock().Now()) co_return ToStatus(Error::kDeadlineExceeded);
+  co_return call.Parse(bytes, request);
+}
+
+Task<grpc::Status> Answer(StreamCall& call, const google::protobuf::MessageLite& response) {
+  ByteBuffer bytes = Encode(response);
+  const bool sent = co_await call.Write(&bytes);
+  co_return sent ? grpc::Status::OK : ToStatus(Error::kContextCanceled);
+}
+
+etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision) {
+  etcdserverpb::Compare compare;
+  compare.set_key(key);
+  compare.set_target(etcdserverpb::Compare::CREATE);
+  compare.set_result(etcdserverpb::Compare::EQUAL);
+  compare.set_create_revision(revision);
+  return compare;
+}
+
+etcdserverpb::TxnRequest DeleteIf(etcdserverpb::Compare condition, const std::string& key) {
+  etcdserverpb::TxnRequest txn;
+  *txn.add_compare() = std::move(condition);
+  txn.add_success()->mutable_request_delete_range()->set_key(key);
+  return txn;
+}
+
+bool IsTimeout(Error error) {
+  return error == Error::kTimeout || error == Error::kTimeoutDueToLeaderFail ||
+         error == Error::kTimeoutDueToConnectionLost || error == Error::kDeadlineExceeded;
+}
+
+bool IsTransient(Error error) {
+  return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
+         error == Error::kLeaderChanged || error == Error::kProposalDropped ||
+         error == Error::kRebuilding;
+}
+
+Task<bool> RetryDelay::Wait() {
+  return Sleep(queue_, std::exchange(delay_, std::min(2 * delay_, kMaxContestRetryDelay)));
+}
+
+Contest::Contest(StreamCall* call, ContestState* state, std::string_view name)
+    : call_(*call),
+      state_(*state),
+      server_(*state->services.server),
+      authenticator_(*state->services.authenticator),
+      prefix_(std::string(name) + "/"),
+      prefix_end_(std::string(name) + "0") {}  // '0' follows '/'.
+
+// Formats the lease ID as signed hexadecimal, as Go does.
+std::string Contest::KeyOf(int64_t lease) const {
+  const uint64_t size = lease < 0 ? -static_cast<uint64_t>(lease) : static_cast<uint64_t>(lease);
+  return absl::StrCat(prefix_, lease < 0 ? "-" : "", absl::Hex(size));
+}
+
+RangeRequest Contest::FirstInOrder(RangeRequest::SortOrder order) const {
+  RangeRequest request;
+  request.set_key(prefix_);
+  request.set_range_end(prefix_end_);
+  request.set_sort_target(RangeRequest::CREATE);
+  request.set_sort_order(order);
+  request.set_limit(1);
+  request.set_keys_only(true);  // The index answers this without reading any value.
+  return request;
+}
+
+etcdserverpb::ResponseHeader Contest::HeaderAt(int64_t revision) const {
+  etcdserverpb::ResponseHeader header;
+  header.set_revision(revision);
+  state_.services.interceptors->FillHeader(&header);
+  return header;
+}
+
+// ---- Authentication -----------------------------------------------------------------------------
+
+void Contest::BeginWaiting(std::string own_key) {
+  waiting_ = true;
+  own_key_ = std::move(own_key);
+  call_.on_users_changed = [this] { CheckStillPermitted(); };
+  CheckStillPermitted();  // The notification may have preceded the callback.
+}
+
+Error Contest::CheckStillPermitted() {
+  Error error = Error::kOk;
+  do {
+    error = CheckCurrentPermissions();
+  } while (error == Error::kAuthOldRevision);
+  if (error != Error::kOk) call_.Stop(error);
+  return error;
+}
+
+Error Contest::CheckCurrentPermissions() {
+  const server::AuthStore& auth = server_.auth();
+  if (!auth.enabled()) return Error::kOk;
+  if (user_.revision == 0) {  // The RPC began before authentication was enabled.
+    const server::AuthInfo user = authenticator_.IdentifyNow(call_.context);
+    const bool has_stale_token = TokenOf(call_.context) && authenticator_.IsStale(user);
+    if (user.revision == 0 || has_stale_token) return Error::kPermissionDenied;
+    user_ = user;
+  }
+  user_.revision = auth.revision();
+  const Error error = auth.MayRead(user_, prefix_, prefix_end_);
+  return error != Error::kOk || own_key_.empty() ? error : auth.MayWrite(user_, own_key_, {});
+}
+
+Task<Error> Contest::Identify() {
+  if (waiting_) co_return CheckStillPermitted();
+  if (!authenticator_.enabled()) co_return Error::kOk;
+  const Error error = co_await authenticator_.Identify(call_, &user_);
+  co_await call_.queue().Switch();
+  co_return error;
+}
+
+// ---- Writes -------------------------------------------------------------------------------------
+
+Task<Error> Contest::ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
+                                     std::shared_ptr<server::TxnReceipt> receipt) {
+  const Error identified = co_await Identify();
+  if (identified != Error::kOk) co_return identified;
+  if (call_.over()) co_return Error::kContextCanceled;
+  request->mutable_header()->set_username(user_.username);
+  request->mutable_header()->set_auth_revision(user_.revision);
+  WaitFor<server::ProposalWaiter> wait(call_.executor());
+  wait.receipt = receipt;
+  co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
+  *response = std::move(wait.response);
+  co_return wait.error;
+}
+
+// Signs the request as the leader signs the revocation of an expired lease.
+Task<Error> Contest::ProposeAsRoot(RaftRequest request) {
+  if (server_.auth().enabled()) {
+    request->mutable_header()->set_username(std::string(server::kRootName));
+    request->mutable_header()->set_auth_revision(server_.auth().revision());
+  }
+  WaitFor<server::ProposalWaiter> wait(call_.executor());
+  co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
+  co_return wait.error;
+}
+
+Task<Error> Contest::EnsureLease(int64_t* lease) {
+  if (*lease != 0) co_return Error::kOk;
+  Error error = co_await Identify();
+  if (error != Error::kOk) co_return error;
+  if (authenticator_.enabled() && user_.revision == 0) co_return Error::kUserEmpty;
+  const int64_t id = server_.NewLeaseId().value();
+  auto request = std::make_unique<InternalRaftRequest>();
+  request->mutable_lease_grant()->set_id(id);
+  request->mutable_lease_grant()->set_ttl(kLeaseSeconds);
+  server::ApplyResponse granted;
+  error = co_await ProposeAsClient(std::move(request), &granted, nullptr);
+  if (error == Error::kOk) *lease = granted_lease_ = id;
+  co_return error;
+}
+
+Task<Error> Contest::RevokeUnusedLease() {
+  const LeaseId lease(granted_lease_);
+  if (granted_lease_ == 0 || !server_.lessor().Keys(lease).empty()) co_return Error::kOk;
+  auto request = std::make_unique<InternalRaftRequest>();
+  request->mutable_lease_revoke()->set_id(granted_lease_);
+  const Error error = co_await ProposeAsRoot(std::move(request));
+  co_return error == Error::kLeaseNotFound ? Error::kOk : error;
+}
+
+Task<Error> Contest::Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
+                         std::shared_ptr<server::TxnReceipt> receipt) {
+  Error error = CheckTxn(request, kMaxContestTxnOps);
+  if (error != Error::kOk) co_return error;
+  auto proposal = std::make_unique<InternalRaftRequest>();
+  *proposal->mutable_txn() = std::move(request);
+  server::ApplyResponse applied;
+  error = co_await ProposeAsClient(std::move(proposal), &applied, std::move(receipt));
+  if (error != Error::kOk) co_return error;
+  *response = std::get<etcdserverpb::TxnResponse>(std::move(applied));
+  state_.services.interceptors->FillHeader(response->mutable_header());
+  co_return Error::kOk;
+}
+
+Task<Error> Contest::CleanupTxn(etcdserverpb::TxnRequest request) {
+  auto proposal = std::make_unique<InternalRaftRequest>();
+  *proposal->mutable_txn() = std::move(request);
+  return ProposeAsRoot(std::move(proposal));
+}
+
+Task<Error> Contest::Delete(std::string key, etcdserverpb::ResponseHeader* header) {
+  auto proposal = std::make_unique<InternalRaftRequest>();
+  proposal->mutable_delete_range()->set_key(std::move(key));
+  Error error = CheckDeleteRange(proposal->delete_range());
+  if (error != Error::kOk) co_return error;
+  server::ApplyResponse applied;
+  error = co_await ProposeAsClient(std::move(proposal), &applied, nullptr);
+  if (error != Error::kOk) co_return error;
+  *header = HeaderAt(std::get<etcdserverpb::DeleteRangeResponse>(applied).header().revision());
+  co_return Error::kOk;
+}
+
+// ---- Reads --------------------------------------------------------------------------------------
+
+Task<Error> Contest::BeginLinearizableRead() {
+  Error error = co_await WaitLinearizable(server_, call_.queue(), call_.deadline());
+  if (error == Error::kOk) error = co_await Identify();
+  if (error != Error::kOk || waiting_) co_return error;
+  co_return server_.auth().MayRead(user_, prefix_, prefix_end_);
+}
+
+Task<Error> Contest::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
+  const std::optional<Error> in_memory = server_.RangeInMemory(request, result);
+  if (in_memory) co_return *in_memory;
+  const auto enter_pool = request.range_end().empty() ? &EnterShortReadPool : &EnterReadPool;
+  const Error entered = co_await enter_pool(server_);
+  if (entered != Error::kOk) co_return entered;
+  const Error error = server_.Range(request, result);
+  co_await call_.queue().Switch();
+  co_return error;
+}
+
+// An RPC that waits retries for as long as it lasts, and any other for the request timeout.
+Task<Error> Contest::Read(RangeRequest request, FoundKey* found) {
+  const TimePoint last_retry = SystemClock().Now() + server_.config().request_timeout();
+  RetryDelay delay(&call_.queue());
+  server::RangeResult result;
+  for (;;) {
+    if (call_.over()) co_return Error::kContextCanceled;
+    const Error error = co_await ReadOnce(request, &result);
+    if (error == Error::kOk) break;
+    const bool retries = waiting_
+                             ? IsTransient(error)
+                             : error == Error::kTooManyRequests && SystemClock().Now() < last_retry;
+    if (!retries) co_return error;
+    co_await delay.Wait();
+  }
+  found->revision = result.revision.value();
+  found->kv.reset();
+  if (!result.kvs.empty()) {
+    const std::string_view bytes = result.kvs.front().bytes.view();
+    if (!ParseMessage(bytes, &found->kv.emplace())) co_return Error::kInternal;
+  }
+  co_return Error::kOk;
+}
+
+Task<Error> Contest::ReadKey(std::string key, FoundKey* found) {
+  RangeRequest request;
+  request.set_key(std::move(key));
+  return Read(std::move(request), found);
+}
+
+Task<Error> Contest::ReadPredecessor(int64_t create_revision, FoundKey* found) {
+  KeyedLock::Guard guard(state_.predecessor_scans, prefix_, call_.queue());
+  co_await guard.Lock();
+  RangeRequest request = FirstInOrder(RangeRequest::DESCEND);
+  request.set_max_create_revision(create_revision - 1);
+  co_return co_await Read(std::move(request), found);
+}
+
+Task<Error> Contest::ScanForLeader(FoundKey* found) {
+  for (;;) {
+    Error error = co_await Read(FirstInOrder(RangeRequest::ASCEND), found);
+    if (error != Error::kOk || !found->kv) co_return error;
+    const int64_t revision = found->revision;
+    RangeRequest with_value;
+    with_value.set_key(found->kv->key());
+    with_value.set_revision(revision);
+    error = co_await Read(std::move(with_value), found);
+    found->revision = revision;
+    if (error != Error::kCompacted) co_return error;
+  }
+}
+
+Task<Error> Contest::ReadLeader(int64_t min_revision, FoundKey* found) {
+  if (shared_leader_ == nullptr) shared_leader_ = state_.leaders.Get(prefix_);
+  const auto is_fresh = [&] {
+    return shared_leader_->revision >= std::max<int64_t>(min_revision, 1);
+  };
+  KeyedLock::Guard guard(state_.leader_scans, prefix_, call_.queue());
+  if (!is_fresh()) co_await guard.Lock();
+  if (!is_fresh()) {
+    const Error error = co_await ScanForLeader(found);
+    if (error == Error::kOk) *shared_leader_ = *found;
+    co_return error;
+  }
+  *found = *shared_leader_;
+  co_return Error::kOk;
+}
+
+}  // namespace kvorum::api

@@ -1,0 +1,135 @@
+#pragma once
+// Contest: the requests that a lock or election RPC makes on behalf of its client.
+//
+// Each contender has a key under "<name>/" that is named after its lease and attached to it. The
+// key with the lowest create revision holds the lock or leads the election. Clients that manage
+// such keys themselves, like etcd's Go package `concurrency`, join the same queue.
+//
+// Lock and Campaign are unary RPCs, but they can wait for hours and watch keys meanwhile, so all
+// RPCs of both services are served as streams on the streams' queue. etcd serves them through an
+// in-process client, so their errors have the code `Unknown` and the usual text.
+//
+// Every request passes the validation and the permission checks of the KV service. An RPC that
+// waits is authenticated once (see BeginWaiting). Only cleanup runs as root, because the user may
+// have lost the permission by then.
+//
+// Threads: the streams' queue. Follows etcd client/v3/concurrency (session.go, mutex.go,
+// election.go, key.go).
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "api/async/task.h"
+#include "api/rpc/await_server.h"
+#include "api/rpc/call.h"
+#include "api/services/waiter_queue_state.h"
+#include "proto/rpc.pb.h"
+#include "server/server.h"
+
+namespace kvorum::api {
+
+// Returns the status with which these RPCs report a server error or an error text.
+grpc::Status ContestStatus(server::Error error);
+grpc::Status ContestStatus(const char* text);
+
+// Reads the only request of an RPC. Fails if the deadline has already passed.
+Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* request);
+Task<grpc::Status> Answer(StreamCall& call, const google::protobuf::MessageLite& response);
+
+// Returns a comparison that holds if `key` was created at `revision`, or is absent if that is 0.
+etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision);
+// Returns a txn that deletes `key` if `condition` holds.
+etcdserverpb::TxnRequest DeleteIf(etcdserverpb::Compare condition, const std::string& key);
+
+// Returns true if `error` leaves open whether a proposal will still be applied.
+bool IsTimeout(server::Error error);
+// Returns true if `error` is caused by overload, a leader change or a snapshot install.
+bool IsTransient(server::Error error);
+
+// Exponential backoff between the attempts of one operation.
+class RetryDelay {
+ public:
+  explicit RetryDelay(CallQueue* queue) : queue_(*queue) {}
+  Task<bool> Wait();
+
+ private:
+  CallQueue& queue_;
+  Duration delay_ = std::chrono::milliseconds(5);
+};
+
+class Contest {
+ public:
+  // `call` and `state` must outlive this object. `name` is the name of the lock or election.
+  Contest(StreamCall* call, ContestState* state, std::string_view name);
+  ~Contest() { call_.on_users_changed = nullptr; }
+  Contest(const Contest&) = delete;
+
+  StreamCall& call() const { return call_; }
+  ContestState& state() const { return state_; }
+  const std::string& prefix() const { return prefix_; }
+  const std::string& prefix_end() const { return prefix_end_; }
+  std::string KeyOf(int64_t lease) const;
+  // Returns a request for the contender that is first in `order` of creation, without its value.
+  etcdserverpb::RangeRequest FirstInOrder(etcdserverpb::RangeRequest::SortOrder order) const;
+  etcdserverpb::ResponseHeader HeaderAt(int64_t revision) const;
+
+  // Stops checking the token, which has authorized an earlier request. From now on only the user's
+  // current permissions count: the RPC is stopped when the user may no longer read the contenders,
+  // or write `own_key` if that is not empty.
+  void BeginWaiting(std::string own_key);
+  // Returns kPermissionDenied, and stops the RPC, if the user has lost those permissions.
+  // REQUIRES: BeginWaiting has been called.
+  server::Error CheckStillPermitted();
+
+  // --- Writes as the client ---
+
+  // Grants a lease of 60 seconds if `*lease` is 0.
+  Task<server::Error> EnsureLease(int64_t* lease);
+  Task<server::Error> Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
+                          std::shared_ptr<server::TxnReceipt> receipt = nullptr);
+  Task<server::Error> Delete(std::string key, etcdserverpb::ResponseHeader* header);
+
+  // --- Cleanup, which also runs after the RPC has ended ---
+
+  Task<server::Error> CleanupTxn(etcdserverpb::TxnRequest request);
+  // Revokes the lease that EnsureLease has granted, unless a key is attached to it.
+  Task<server::Error> RevokeUnusedLease();
+
+  // --- Reads of the local store ---
+
+  // Waits until reads are linearizable, and checks that the user may read the contenders.
+  Task<server::Error> BeginLinearizableRead();
+  // Returns true if users or roles have changed since the last permission check.
+  bool IsAuthStale() const { return authenticator_.IsStale(user_); }
+  Task<server::Error> ReadKey(std::string key, FoundKey* found);
+  // Reads the last contender that was created before `create_revision`, without its value.
+  Task<server::Error> ReadPredecessor(int64_t create_revision, FoundKey* found);
+  // Reads the first contender at `min_revision` or later. RPCs for the same name share one read.
+  Task<server::Error> ReadLeader(int64_t min_revision, FoundKey* found);
+
+ private:
+  Task<server::Error> Identify();
+  server::Error CheckCurrentPermissions();
+  Task<server::Error> ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
+                                      std::shared_ptr<server::TxnReceipt> receipt);
+  Task<server::Error> ProposeAsRoot(RaftRequest request);
+  Task<server::Error> ScanForLeader(FoundKey* found);
+  Task<server::Error> Read(etcdserverpb::RangeRequest request, FoundKey* found);
+  Task<server::Error> ReadOnce(const etcdserverpb::RangeRequest& request,
+                               server::RangeResult* result);
+
+  StreamCall& call_;
+  ContestState& state_;
+  server::Server& server_;
+  Authenticator& authenticator_;
+  const std::string prefix_;
+  const std::string prefix_end_;
+  server::AuthInfo user_;
+  bool waiting_ = false;
+  std::string own_key_;
+  int64_t granted_lease_ = 0;
+  std::shared_ptr<FoundKey> shared_leader_;
+};
+
+}  // namespace kvorum::api

@@ -1,0 +1,632 @@
+#include "api/transport/grpc_connection.h"
+
+#include <linux/sockios.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <list>
+#include <utility>
+
+#include "api/wire/errors.h"
+#include "api/wire/wire.h"
+#include "base/log/log.h"
+
+namespace kvorum::api {
+
+using TlsProgress = server::tls::Progress;
+
+namespace {
+
+constexpr size_t kReadBytes = 64 << 10;
+// Maximum bytes read from one client before other connections are served.
+constexpr size_t kTurnBytes = 512 << 10;
+// Maximum bytes framed ahead of the socket. Beyond it, a message and its sender wait.
+constexpr size_t kAheadBytes = 256 << 10;
+constexpr size_t kRecordBytes = 16 << 10;
+constexpr size_t kMostParts = 64;
+// A closing connection waits this many times longer for its client after a large response. A TCP
+// proxy may have acknowledged megabytes that it is still forwarding, and a reset would abort it.
+constexpr int kBulkQuietFactor = 8;
+
+}  // namespace
+
+// ---- Calls --------------------------------------------------------------------------------------
+
+// All fields are guarded by the connection's lock.
+class GrpcConnection::Call final : public ServerStream, public GrpcStream {
+ public:
+  explicit Call(std::shared_ptr<GrpcConnection> connection)
+      : GrpcStream(&context_), connection_(std::move(connection)) {
+    context_.client = connection_->client_;
+  }
+
+  Progress Read(ReceivedMessage* message, Tag* tag) override {
+    absl::MutexLock lock(&connection_->mutex_);
+    if (!received_.empty()) {
+      *message = std::move(received_.front());
+      received_.pop_front();
+      connection_->session_.LetGo(message->bytes.size());
+      connection_->session_.ResumeReading(this);
+      if (connection_->session_.wants_to_send()) connection_->SendSoon();
+      return Progress::kDone;
+    }
+    if (half_closed_ || over_) return Progress::kFailed;
+    read_into_ = message;
+    reader_ = tag;
+    return Progress::kPending;
+  }
+
+  Progress Write(ByteBuffer message, bool more_follows, Tag* tag) override {
+    absl::MutexLock lock(&connection_->mutex_);
+    if (over_) return Progress::kFailed;
+    connection_->session_.SendMessage(this, std::move(message));
+    connection_->session_.Frame(kAheadBytes, &connection_->out_);
+    const bool written = GrpcSession::IsWritten(*this);
+    if (!written) writer_ = tag;
+    if (!written || !more_follows) connection_->SendSoon();
+    return written ? Progress::kDone : Progress::kPending;
+  }
+
+  void Finish(const grpc::Status& status) override { End(nullptr, status); }
+  void Answer(ByteBuffer message) override { End(&message, grpc::Status::OK); }
+
+  void NotifyWhenOver(Tag* tag) override {
+    absl::MutexLock lock(&connection_->mutex_);
+    if (over_) {
+      queue_->Post(tag, true);
+    } else {
+      on_over_ = tag;
+    }
+  }
+
+  bool cancelled() const override {
+    absl::MutexLock lock(&connection_->mutex_);
+    return over_ && !ended_;
+  }
+
+ private:
+  friend class GrpcConnection;
+
+  void End(ByteBuffer* message, const grpc::Status& status) {
+    absl::MutexLock lock(&connection_->mutex_);
+    if (over_) return;
+    ended_ = true;
+    if (message != nullptr) connection_->session_.SendMessage(this, std::move(*message));
+    connection_->session_.SendStatus(this, status);
+    connection_->SendSoon();
+  }
+  void CompleteRead(bool ok) {
+    if (reader_ == nullptr) return;
+    queue_->Post(std::exchange(reader_, nullptr), ok);
+  }
+
+  const std::shared_ptr<GrpcConnection> connection_;
+  const Route* route_ = nullptr;
+  bool begun_ = false;
+  std::list<ReceivedMessage> received_;  // Messages that the handler has not read yet.
+  ReceivedMessage* read_into_ = nullptr;
+  Tag* reader_ = nullptr;
+  Tag* writer_ = nullptr;
+  Tag* on_over_ = nullptr;
+  bool half_closed_ = false;
+  bool ended_ = false;  // The service has set a status.
+  bool over_ = false;
+};
+
+// ---- Events of the session ----------------------------------------------------------------------
+
+std::shared_ptr<GrpcStream> GrpcConnection::NewStream() {
+  return std::make_shared<Call>(shared_from_this());
+}
+
+void GrpcConnection::OnCall(GrpcStream* stream, std::string_view path) {
+  Call& call = static_cast<Call&>(*stream);
+  call.route_ = settings_.routes->Find(path);
+  if (call.route_ != nullptr && !call.route_->is_stream) return;  // Waits for the request.
+  call.begun_ = true;
+  Begun begun;
+  begun.stream = std::static_pointer_cast<Call>(call.self());
+  begun.route = call.route_;
+  if (begun.route == nullptr) begun.path = path;
+  begun_.push_back(std::move(begun));
+}
+
+// Messages after a unary RPC's first are ignored.
+void GrpcConnection::OnMessage(GrpcStream* stream, ReceivedMessage message) {
+  Call& call = static_cast<Call&>(*stream);
+  if (call.route_ == nullptr) return;
+  if (!call.route_->is_stream) {
+    BeginUnary(&call, std::move(message));
+  } else if (call.reader_ != nullptr) {
+    *call.read_into_ = std::move(message);
+    call.CompleteRead(true);
+    session_.ResumeReading(stream);
+  } else {
+    if (!session_.Hold(message.bytes.size())) {
+      message = ReceivedMessage();
+      message.refusal = ToStatus(server::Error::kTooManyRequests);
+    }
+    call.received_.push_back(std::move(message));
+  }
+}
+
+void GrpcConnection::OnHalfClosed(GrpcStream* stream) {
+  Call& call = static_cast<Call&>(*stream);
+  call.half_closed_ = true;
+  if (call.route_ != nullptr && !call.route_->is_stream && !call.begun_) {
+    ReceivedMessage missing;
+    missing.refusal = MissingRequest(/*is_unary=*/true);
+    BeginUnary(&call, std::move(missing));
+  }
+  call.CompleteRead(false);
+}
+
+void GrpcConnection::BeginUnary(Call* call, ReceivedMessage request) {
+  if (std::exchange(call->begun_, true)) return;
+  Begun begun;
+  begun.stream = std::static_pointer_cast<Call>(call->self());
+  begun.route = call->route_;
+  begun.request = std::move(request);
+  begun_.push_back(std::move(begun));
+}
+
+void GrpcConnection::OnWritten(GrpcStream* stream) {
+  Call& call = static_cast<Call&>(*stream);
+  if (call.writer_ == nullptr) return;
+  call.queue_->Post(std::exchange(call.writer_, nullptr), true);
+}
+
+void GrpcConnection::OnOver(GrpcStream* stream) {
+  Call& call = static_cast<Call&>(*stream);
+  call.over_ = true;
+  for (const ReceivedMessage& unread : std::exchange(call.received_, {})) {
+    session_.LetGo(unread.bytes.size());
+  }
+  call.CompleteRead(false);
+  for (Tag** const tag : {&call.writer_, &call.on_over_}) {
+    if (*tag != nullptr) call.queue_->Post(std::exchange(*tag, nullptr), false);
+  }
+}
+
+// ---- Socket input -------------------------------------------------------------------------------
+
+GrpcConnection::GrpcConnection(const Settings* settings, int fd,
+                               std::unique_ptr<server::tls::Session> tls,
+                               std::shared_ptr<const ClientIdentity> client,
+                               std::shared_ptr<HttpStreams> http)
+    : settings_(*settings),
+      fd_(fd),
+      client_(std::move(client)),
+      http_(std::move(http)),
+      tls_(std::move(tls)),
+      session_(&settings->session, this, http_.get()) {}
+
+GrpcConnection::~GrpcConnection() {
+  if (!closed_) close(fd_);  // never started
+}
+
+void GrpcConnection::Start(std::string_view read) {
+  if (!settings_.queue->Watch(fd_, shared_from_this())) {
+    LOG_WARN("closed a connection that cannot be watched", {"error", std::strerror(errno)});
+    settings_.on_end(this);
+    return;
+  }
+  end_of_greeting_ = SystemClock().Now() + kGreetingTimeout;
+  SetTimer(std::min(kGreetingTimeout, settings_.keepalive_interval));
+  Take(read);
+  Flush();
+}
+
+void GrpcConnection::OnEvents(uint32_t events) {
+  if (closed_) return;
+  const bool ends = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+  if (!stopped_reading_) {
+    Receive(ends);
+  } else if ((events & (EPOLLHUP | EPOLLERR)) != 0) {
+    Close();
+  }
+  bool blocked = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    blocked = blocked_;
+  }
+  if (blocked) Flush();
+}
+
+// A short read has drained the socket, and later input raises a new event. An EOF that is already
+// pending does not, so `to_the_end` keeps reading.
+void GrpcConnection::Receive(bool to_the_end) {
+  static thread_local std::array<char, kReadBytes> buffer;
+  for (size_t received = 0; received < kTurnBytes && !closed_;) {
+    size_t n = 0;
+    switch (Read(buffer.data(), buffer.size(), &n)) {
+      case Reading::kNothing:
+        return;
+      case Reading::kEnd:
+        OnEndOfInput();
+        return;
+      case Reading::kSome:
+        heard_ = true;
+        received += n;
+        if (linger_) {
+          linger_->OnInput(n, SystemClock().Now());
+          stopped_reading_ = linger_->is_flooded();
+          if (stopped_reading_) return;
+        } else {
+          Take({buffer.data(), n});
+        }
+        if (!to_the_end && tls_ == nullptr && n < buffer.size()) return;
+    }
+  }
+  if (closed_) return;
+  absl::MutexLock lock(&mutex_);
+  PostTurn();  // More input may be pending, which raises no new event.
+}
+
+GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n) {
+  if (tls_ != nullptr) {
+    absl::MutexLock lock(&mutex_);
+    switch (tls_->Read(bytes, size, n)) {
+      case TlsProgress::kDone:
+        return Reading::kSome;
+      case TlsProgress::kWantRead:
+      case TlsProgress::kWantWrite:
+        return Reading::kNothing;
+      default:
+        return Reading::kEnd;
+    }
+  }
+  ssize_t received = 0;
+  do {
+    received = recv(fd_, bytes, size, MSG_DONTWAIT);
+  } while (received < 0 && errno == EINTR);
+  if (received < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return Reading::kNothing;
+  if (received <= 0) return Reading::kEnd;
+  *n = static_cast<size_t>(received);
+  return Reading::kSome;
+}
+
+void GrpcConnection::Take(std::string_view bytes) {
+  std::vector<Begun> begun;
+  bool goes_on = true;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (said_all_ || broken_) return;
+    goes_on = session_.Receive(bytes);
+    begun.swap(begun_);
+    // An RPC whose reset has already arrived, typically after its deadline, is not executed.
+    std::erase_if(begun, [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
+    if (!goes_on && !session_.end_reason().empty()) {
+      LOG_WARN("closing the connection of a client", {"remote-addr", client_->remote_address},
+               {"reason", session_.end_reason()});
+    }
+    if (!goes_on) {
+      StartClosing();
+    } else if (session_.wants_to_send() || (session_.owes_ping() && begun.empty())) {
+      SendSoon();
+    } else if (session_.owes_ping()) {
+      SetPingTimer();
+    }
+  }
+  if (!goes_on) StartLinger();
+  for (Begun& call : begun) settings_.begin(std::move(call));
+}
+
+// ---- Socket output ------------------------------------------------------------------------------
+
+void GrpcConnection::SendSoon() {
+  if (in_batch_) return;
+  in_batch_ = AddToOutputBatch(shared_from_this());
+  if (!in_batch_) Send();
+}
+
+void GrpcConnection::RunLocked(absl::FunctionRef<void()> work) {
+  absl::MutexLock lock(&mutex_);
+  work();
+  if (session_.wants_to_send()) SendSoon();
+}
+
+void GrpcConnection::Flush() {
+  absl::MutexLock lock(&mutex_);
+  in_batch_ = false;
+  Send();
+}
+
+void GrpcConnection::Send() {
+  blocked_ = false;
+  while (!broken_ && !said_all_) {
+    session_.Frame(kAheadBytes, &out_);
+    // Behind the rest: a client that still waits for this answer sends no ping for these bytes.
+    if (session_.owes_ping()) {
+      session_.AnswerPing();
+      session_.Frame(kAheadBytes, &out_);
+    }
+    if (out_.empty() && record_.empty()) break;
+    if (!(tls_ != nullptr ? WriteTls() : WritePlain())) {
+      blocked_ = !broken_;
+      return;
+    }
+  }
+  if (broken_ || said_all_ || !(closing_ || session_.over())) return;
+  SayEnd();
+  PostTurn();
+}
+
+void GrpcConnection::SayEnd() {
+  said_all_ = true;
+  if (tls_ != nullptr && record_.empty()) tls_->SendEnd();
+  shutdown(fd_, SHUT_WR);
+}
+
+TransferSample GrpcConnection::SampleTransfers() {
+  absl::MutexLock lock(&mutex_);
+  TransferSample sample = session_.SampleTransfers();
+  int in_socket = 0;
+  if (ioctl(fd_, SIOCOUTQ, &in_socket) != 0) in_socket = 0;
+  sample.unacknowledged_bytes = out_.size() + record_.size() + static_cast<size_t>(in_socket);
+  sample.acknowledged_bytes = written_bytes_ - in_socket;
+  return sample;
+}
+
+bool GrpcConnection::WritePlain() {
+  std::array<iovec, kMostParts> parts;
+  msghdr message = {};
+  message.msg_iov = parts.data();
+  message.msg_iovlen = out_.Front(parts);
+  const ssize_t n = sendmsg(fd_, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (n >= 0) {
+    out_.Consume(static_cast<size_t>(n));
+    CountWritten(static_cast<size_t>(n));
+    return true;
+  }
+  if (errno == EINTR) return true;
+  if (errno != EAGAIN && errno != EWOULDBLOCK) Break();
+  return false;
+}
+
+bool GrpcConnection::WriteTls() {
+  if (record_.empty()) {
+    std::array<iovec, kMostParts> parts;
+    const size_t count = out_.Front(parts);
+    for (size_t i = 0; i < count && record_.size() < kRecordBytes; ++i) {
+      const std::string_view part(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
+      record_ += part.substr(0, kRecordBytes - record_.size());
+    }
+    out_.Consume(record_.size());
+  }
+  size_t n = 0;
+  switch (tls_->Write(record_.data(), record_.size(), &n)) {
+    case TlsProgress::kDone:
+      record_.erase(0, n);
+      CountWritten(n);
+      return true;
+    case TlsProgress::kWantRead:
+    case TlsProgress::kWantWrite:
+      return false;
+    default:
+      Break();
+      return false;
+  }
+}
+
+void GrpcConnection::CountWritten(size_t bytes) {
+  written_bytes_ += static_cast<int64_t>(bytes);
+  if (bytes >= kRecordBytes) last_bulk_write_ = SystemClock().Now();
+}
+
+// The shutdown raises a socket event, on which the event loop closes the connection.
+void GrpcConnection::Break() {
+  broken_ = true;
+  shutdown(fd_, SHUT_RDWR);
+}
+
+// ---- Closing ------------------------------------------------------------------------------------
+
+void GrpcConnection::Drain(Duration ping_timeout) {
+  if (closed_ || linger_ || drain_ping_timeout_) return;
+  drain_ping_timeout_ = ping_timeout;
+  heard_ = asked_ = false;
+  SetTimer(ping_timeout);
+  absl::MutexLock lock(&mutex_);
+  idle_at_drain_ =
+      session_.open_streams() == 0 && !pending_output().has_backlog() && !SentBulkRecently();
+  session_.AnnounceShutdown();
+  SendSoon();
+}
+
+// Some idle clients, such as those of gRPC's C++ library, do not read their sockets at all.
+void GrpcConnection::OnDrainTimeout() {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!IsReadingBacklog()) session_.GoAway();
+    Send();
+  }
+  if (idle_at_drain_ && !heard_) {
+    Close();
+  } else {
+    SetTimer(accepts_calls() ? *drain_ping_timeout_ : settings_.keepalive_interval);
+  }
+}
+
+bool GrpcConnection::accepts_calls() {
+  absl::MutexLock lock(&mutex_);
+  return !closing_ && !said_all_ && session_.accepts_calls();
+}
+
+bool GrpcConnection::needs_server() {
+  if (accepts_calls()) return true;
+  absl::MutexLock lock(&mutex_);
+  return !closing_ && session_.has_unfinished_calls();
+}
+
+void GrpcConnection::StartClosing() {
+  closing_ = true;
+  session_.AbandonUnfinishedCalls();
+  Send();
+}
+
+// A half-close cannot be told from a close, except by writing to the socket.
+void GrpcConnection::OnEndOfInput() {
+  stopped_reading_ = true;
+  bool flushing = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    StartClosing();
+    flushing = !said_all_ && !broken_;
+  }
+  flushing ? StartLinger() : Close();
+}
+
+void GrpcConnection::StartLinger() {
+  if (linger_) return;
+  absl::MutexLock lock(&mutex_);
+  linger_.emplace(quiet_period() * (SentBulkRecently() ? kBulkQuietFactor : 1),
+                  SystemClock().Now());
+  SetTimer(linger_->check_interval());
+}
+
+Duration GrpcConnection::quiet_period() const {
+  return std::min(kLingering, drain_ping_timeout_.value_or(kLingering));
+}
+
+bool GrpcConnection::SentBulkRecently() const {
+  return last_bulk_write_ > SystemClock().Now() - quiet_period() * kBulkQuietFactor;
+}
+
+void GrpcConnection::CheckLinger() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const server::http::PendingOutput pending = pending_output();
+  lock.Release();
+  if (linger_->ShouldClose(pending, SystemClock().Now())) {
+    Close();
+  } else {
+    SetTimer(linger_->check_interval());
+  }
+}
+
+server::http::PendingOutput GrpcConnection::pending_output() const {
+  return server::http::PendingOutput::Of(fd_, out_.size() + record_.size());
+}
+
+bool GrpcConnection::IsReadingBacklog() {
+  const server::http::PendingOutput pending = pending_output();
+  const int64_t delivered = written_bytes_ - static_cast<int64_t>(pending.unacknowledged_bytes);
+  const bool advanced = delivered > std::exchange(delivered_bytes_, delivered);
+  return advanced && pending.has_backlog();
+}
+
+void GrpcConnection::CutOffSlowReaders() {
+  absl::MutexLock lock(&mutex_);
+  session_.CutOffSlowReaders();
+  SendSoon();
+}
+
+void GrpcConnection::Close() {
+  if (std::exchange(closed_, true)) return;
+  const std::shared_ptr<GrpcConnection> self = shared_from_this();
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!broken_ && !said_all_) SayEnd();
+    broken_ = true;
+    session_.EndAll();
+    settings_.queue->Unwatch(fd_);
+    close(fd_);
+  }
+  StopTimer();
+  settings_.on_end(this);
+}
+
+void GrpcConnection::PostTurn() {
+  if (turn_.connection != nullptr) return;
+  turn_.connection = shared_from_this();
+  settings_.queue->Post(&turn_, true);
+}
+
+void GrpcConnection::Turn::Complete(bool /*ok*/) {
+  std::shared_ptr<GrpcConnection> self;
+  bool said_all = false;
+  {
+    // The connection's lock also guards this object.
+    GrpcConnection& of = *connection;
+    absl::MutexLock lock(&of.mutex_);
+    self = std::exchange(connection, nullptr);
+    said_all = of.said_all_;
+  }
+  if (self->closed_) return;
+  if (said_all) self->StartLinger();
+  self->OnEvents(EPOLLRDHUP);
+}
+
+// A one-shot timer that deletes itself when it fires or is cancelled.
+class GrpcConnection::Timer final : public Tag {
+ public:
+  Timer(std::shared_ptr<GrpcConnection> connection, Duration duration)
+      : connection_(std::move(connection)) {
+    alarm_.Set(connection_->settings_.queue, SystemClock().Now() + duration, this);
+  }
+  void Cancel() { alarm_.Cancel(); }
+  void Complete(bool ok) override {
+    const std::unique_ptr<Timer> self(this);
+    // A timer that was stopped after it had expired still completes with `ok`.
+    if (!ok || connection_->timer_ != this) return;
+    connection_->timer_ = nullptr;
+    connection_->OnTimer();
+  }
+
+ private:
+  const std::shared_ptr<GrpcConnection> connection_;
+  Alarm alarm_;
+};
+
+void GrpcConnection::SetTimer(Duration duration) {
+  StopTimer();
+  timer_ = new Timer(shared_from_this(), duration);
+}
+
+void GrpcConnection::StopTimer() {
+  if (timer_ != nullptr) std::exchange(timer_, nullptr)->Cancel();
+}
+
+void GrpcConnection::SetPingTimer() {
+  if (ping_timer_.connection != nullptr) return;
+  ping_timer_.connection = shared_from_this();
+  ping_timer_.alarm.Set(settings_.queue, SystemClock().Now() + kPingDelay, &ping_timer_);
+}
+
+void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
+  const std::shared_ptr<GrpcConnection> self = std::exchange(connection, nullptr);
+  absl::MutexLock lock(&self->mutex_);
+  if (self->session_.owes_ping()) self->SendSoon();
+}
+
+void GrpcConnection::OnTimer() {
+  if (linger_) return CheckLinger();
+  if (drain_ping_timeout_ && accepts_calls()) return OnDrainTimeout();
+  bool greeted = false;
+  bool heard = std::exchange(heard_, false);
+  {
+    absl::MutexLock lock(&mutex_);
+    greeted = session_.greeted();
+    if (IsReadingBacklog()) heard = true;
+  }
+  const bool late = !greeted && SystemClock().Now() >= end_of_greeting_;
+  if (late || (asked_ && !heard)) {
+    Close();
+    return;
+  }
+  asked_ = greeted && !heard;
+  if (asked_) {
+    absl::MutexLock lock(&mutex_);
+    session_.SendPing();
+    SendSoon();
+  }
+  SetTimer(asked_ ? settings_.keepalive_timeout : settings_.keepalive_interval);
+}
+
+}  // namespace kvorum::api

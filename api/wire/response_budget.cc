@@ -1,0 +1,288 @@
+#include "api/wire/response_budget.h"
+
+#include <absl/base/thread_annotations.h>
+#include <absl/container/node_hash_map.h>
+#include <absl/synchronization/mutex.h>
+
+#include <algorithm>
+#include <list>
+#include <utility>
+
+#include "api/wire/page_blocks.h"
+
+namespace kvorum::api {
+namespace {
+
+// Slices of at least this size are allocated from PageBlocks.
+constexpr size_t kBlockFromBytes = 128 << 10;
+constexpr int64_t kSharesPerBudget = 4;
+
+bool IsBlock(size_t size) { return size >= kBlockFromBytes && size <= PageBlocks::kBlockBytes; }
+
+}  // namespace
+
+// The state of a budget. Slices are released under their connection's lock, so this class calls
+// nothing but Alarm, whose lock is a leaf.
+class ResponseBudget::Ledger {
+ public:
+  explicit Ledger(int64_t capacity) : capacity_(capacity), share_(capacity / kSharesPerBudget) {}
+
+  PageBlocks& blocks() { return blocks_; }
+
+  bool Request(Reservation* reservation, int64_t bytes) {
+    absl::MutexLock lock(&mutex_);
+    Account& account = accounts_[reservation->client_];
+    const bool replaces = reservation->granted_;
+    Withdraw(account, reservation);
+    reservation->bytes_ = bytes;
+    const bool first = replaces || account.waiting.empty();
+    if (!first || !TryGrant(account, reservation)) {
+      if (account.waiting.empty()) account.turn = turns_.insert(turns_.end(), &account);
+      const auto place = first ? account.waiting.begin() : account.waiting.end();
+      reservation->place_ = account.waiting.insert(place, reservation);
+    }
+    if (replaces) GrantWaiting();
+    EraseIfIdle(reservation->client_);
+    return reservation->granted_;
+  }
+
+  void Release(Reservation* reservation) {
+    absl::MutexLock lock(&mutex_);
+    Withdraw(accounts_[reservation->client_], reservation);
+    GrantWaiting();
+    EraseIfIdle(reservation->client_);
+  }
+
+  // Charges `bytes` without waiting, or releases them if they are negative.
+  void Adjust(const ClientIdentity* client, bool overdraft, int64_t bytes) {
+    absl::MutexLock lock(&mutex_);
+    Book(accounts_[client], overdraft, bytes);
+    if (bytes < 0) GrantWaiting();
+    EraseIfIdle(client);
+  }
+
+  bool IsGranted(const Reservation& reservation) {
+    absl::MutexLock lock(&mutex_);
+    return reservation.granted_;
+  }
+
+  // Returns false, and sets no alarm, if the reservation is granted.
+  bool SetAlarm(Reservation* reservation, CallQueue* queue, TimePoint until, Tag* tag) {
+    absl::MutexLock lock(&mutex_);
+    if (reservation->granted_) return false;
+    reservation->alarm_.Set(queue, until, tag);
+    return true;
+  }
+
+  int64_t held_bytes() {
+    absl::MutexLock lock(&mutex_);
+    return pooled_ + overdrawn_;
+  }
+
+  Holders holders() {
+    absl::MutexLock lock(&mutex_);
+    const bool contended = IsContended();
+    Holders holders;
+    for (const auto& [client, account] : accounts_) {
+      if (account.held <= kSmallResponseBytes) continue;
+      holders[client] = {
+          .bytes = account.held, .at_share = account.held >= share_, .contended = contended};
+    }
+    return holders;
+  }
+
+  bool IsBlocking(const ClientIdentity* client) {
+    absl::MutexLock lock(&mutex_);
+    const auto found = accounts_.find(client);
+    if (found == accounts_.end() || found->second.held <= kSmallResponseBytes) return false;
+    return !found->second.waiting.empty() || IsContended();
+  }
+
+ private:
+  struct Account {
+    int64_t held = 0;
+    std::list<Reservation*> waiting;
+    std::list<Account*>::iterator turn;  // valid while `waiting` is not empty
+  };
+
+  bool IsContended() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const auto below_share = [this](const Account* account) { return account->held < share_; };
+    return pooled_ > capacity_ || std::any_of(turns_.begin(), turns_.end(), below_share);
+  }
+
+  void Book(Account& account, bool overdraft, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    account.held += bytes;
+    (overdraft ? overdrawn_ : pooled_) += bytes;
+  }
+
+  // Applies the rules in the header.
+  bool TryGrant(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const int64_t bytes = reservation->bytes_;
+    const bool guaranteed = account.held < kSmallResponseBytes && bytes <= kSmallResponseBytes;
+    if (!guaranteed && account.held > 0 && account.held >= share_) return false;
+    const bool fits = guaranteed || pooled_ + bytes <= capacity_ - (bytes > share_ ? share_ : 0);
+    // The remainder of an overdraft is too small to evict its client for, so it must not block.
+    if (!fits && overdrawn_ > kSmallResponseBytes) return false;
+    reservation->granted_ = true;
+    reservation->overdraft_ = !fits;
+    Book(account, !fits, bytes);
+    return true;
+  }
+
+  void GrantWaiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    for (auto turn = turns_.begin(); turn != turns_.end();) {
+      Account& account = **turn;
+      Reservation* const next = account.waiting.front();
+      if (!TryGrant(account, next)) {
+        ++turn;
+        continue;
+      }
+      account.waiting.pop_front();
+      next->place_.reset();
+      next->alarm_.Cancel();
+      if (!account.waiting.empty()) account.turn = turns_.insert(turns_.end(), &account);
+      turn = turns_.erase(turn);
+    }
+  }
+
+  void Withdraw(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (reservation->granted_) Book(account, reservation->overdraft_, -reservation->bytes_);
+    if (reservation->place_) {
+      account.waiting.erase(*std::exchange(reservation->place_, std::nullopt));
+      if (account.waiting.empty()) turns_.erase(account.turn);
+    }
+    reservation->bytes_ = 0;
+    reservation->granted_ = false;
+    reservation->overdraft_ = false;
+  }
+
+  void EraseIfIdle(const ClientIdentity* client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const auto found = accounts_.find(client);
+    if (found->second.held == 0 && found->second.waiting.empty()) accounts_.erase(found);
+  }
+
+  const int64_t capacity_;
+  const int64_t share_;
+  PageBlocks blocks_;
+  absl::Mutex mutex_;
+  int64_t pooled_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes that count against the capacity
+  int64_t overdrawn_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::node_hash_map<const ClientIdentity*, Account> accounts_ ABSL_GUARDED_BY(mutex_);
+  std::list<Account*> turns_ ABSL_GUARDED_BY(mutex_);  // accounts with waiting reservations
+};
+
+// Takes bytes over from a reservation, and releases them when it is destroyed.
+class ResponseBudget::Charge {
+ public:
+  Charge(Reservation* from, size_t bytes)
+      : ledger_(from->ledger_),
+        client_(from->client_),
+        overdraft_(from->overdraft_),
+        bytes_(static_cast<int64_t>(bytes)) {
+    const int64_t reserved = std::min(from->bytes_, bytes_);
+    from->bytes_ -= reserved;
+    if (reserved < bytes_) ledger_->Adjust(client_, overdraft_, bytes_ - reserved);
+  }
+  Charge(const Charge&) = delete;
+  ~Charge() { ledger_->Adjust(client_, overdraft_, -bytes_); }
+
+  PageBlocks& blocks() const { return ledger_->blocks(); }
+
+ private:
+  const std::shared_ptr<Ledger> ledger_;
+  const ClientIdentity* const client_;
+  const bool overdraft_;
+  const int64_t bytes_;
+};
+
+struct ResponseBudget::OwnedSlice {
+  OwnedSlice(Reservation* from, size_t size)
+      : charge(from, size),
+        size(size),
+        bytes(IsBlock(size) ? charge.blocks().Take() : new char[size]) {}
+  ~OwnedSlice() {
+    if (IsBlock(size)) {
+      charge.blocks().Give(bytes);
+    } else {
+      delete[] bytes;
+    }
+  }
+
+  const Charge charge;
+  const size_t size;
+  char* const bytes;
+};
+
+template <typename Bytes>
+struct ResponseBudget::ChargedBytes {
+  ChargedBytes(Reservation* from, Bytes held) : charge(from, held.size()), bytes(std::move(held)) {}
+
+  static Slice MakeSlice(Reservation* from, Bytes held) {
+    auto owner = std::make_shared<const ChargedBytes>(from, std::move(held));
+    const std::string_view view = owner->bytes.view();
+    return Slice(view, std::move(owner));
+  }
+
+  const Charge charge;
+  const Bytes bytes;
+};
+
+ResponseBudget::ResponseBudget(int64_t capacity_bytes)
+    : ledger_(std::make_shared<Ledger>(capacity_bytes)) {}
+
+int64_t ResponseBudget::held_bytes() const { return ledger_->held_bytes(); }
+
+ResponseBudget::Holders ResponseBudget::holders() const { return ledger_->holders(); }
+
+bool ResponseBudget::IsBlocking(const ClientIdentity* client) const {
+  return ledger_->IsBlocking(client);
+}
+
+bool ResponseBudget::Reservation::Request(ResponseBudget* budget, int64_t bytes) {
+  if (ledger_ != budget->ledger_) {
+    Release();
+    ledger_ = budget->ledger_;
+  }
+  return ledger_->Request(this, bytes);
+}
+
+void ResponseBudget::Reservation::Force(ResponseBudget* budget) {
+  Release();
+  ledger_ = budget->ledger_;
+  granted_ = true;
+}
+
+void ResponseBudget::Reservation::Release() {
+  if (ledger_ != nullptr) std::exchange(ledger_, nullptr)->Release(this);
+}
+
+bool ResponseBudget::Reservation::granted() const {
+  return ledger_ != nullptr && ledger_->IsGranted(*this);
+}
+
+// The coroutine may resume as soon as the alarm is set, but await_resume waits for the lock.
+bool ResponseBudget::Reservation::Awaiter::await_suspend(std::coroutine_handle<> self) {
+  self_ = self;
+  return reservation_.ledger_->SetAlarm(&reservation_, queue_, until_, this);
+}
+
+Slice ResponseBudget::Reservation::NewSlice(size_t size, char** bytes) {
+  auto owned = std::make_shared<const OwnedSlice>(this, size);
+  *bytes = owned->bytes;
+  const std::string_view view(owned->bytes, size);
+  return Slice(view, std::move(owned));
+}
+
+Slice ResponseBudget::Reservation::ShareSlice(SharedBytes bytes) {
+  return ChargedBytes<SharedBytes>::MakeSlice(this, std::move(bytes));
+}
+
+ByteBuffer ResponseBudget::Reservation::Attach(ByteBuffer message) {
+  ByteBuffer charged;
+  for (Slice& slice : message.TakeSlices()) {
+    charged.Append(ChargedBytes<Slice>::MakeSlice(this, std::move(slice)));
+  }
+  return charged;
+}
+
+}  // namespace kvorum::api

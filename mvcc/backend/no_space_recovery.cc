@@ -1,0 +1,119 @@
+#include "mvcc/backend/no_space_recovery.h"
+
+#include "base/log/log.h"
+#include "base/strings.h"
+#include "mvcc/backend/reserving_file_system.h"
+#include "mvcc/backend/status_convert.h"
+
+namespace kvorum::mvcc {
+
+namespace {
+
+// Free space that a RocksDB compaction must leave for flushes and the WAL.
+constexpr uint64_t kMergeReserveBytes = 16 << 20;
+constexpr Duration kReportInterval = std::chrono::minutes(1);
+
+bool IsNoRoom(const rocksdb::Status& status) {
+  return absl::IsResourceExhausted(FromRocksDb(status));
+}
+
+uint64_t BytesInMemory(rocksdb::DB& db) {
+  uint64_t bytes = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+  return bytes;
+}
+
+}  // namespace
+
+StatusOr<int64_t> FullDisk::BytesLeft(rocksdb::DB& db) const {
+  ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
+  return static_cast<int64_t>(free - BytesInMemory(db));
+}
+
+// If another background job fails during a resume, RocksDB aborts it and leaves a queued flush that
+// it wrongly considers scheduled. The next resume would wait for that flush forever, so no other
+// job may be running.
+Status FullDisk::Resume(rocksdb::DB& db) {
+  if (!work_mutex_.TryLock()) {
+    return absl::ResourceExhaustedError("no space left for the state store; rewriting a file");
+  }
+  const Status resumed = ResumeAlone(db);
+  work_mutex_.Unlock();
+  return resumed;
+}
+
+Status FullDisk::ResumeAlone(rocksdb::DB& db) {
+  const uint64_t in_memory = BytesInMemory(db);
+  ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
+  // A memtable is smaller on disk, but only a flush shows by how much.
+  const bool fits = free >= in_memory || free >= tried_with_ + in_memory / 8;
+  uint64_t flushes = 0;
+  uint64_t merges = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
+  db.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &merges);
+  if (!fits || flushes + merges > 0) {
+    return absl::ResourceExhaustedError(StrCat("no space left to write out the state store: ", free,
+                                               " bytes are free, ", in_memory, " are needed"));
+  }
+  // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not
+  // disable them itself. Resume enables them again.
+  db.DisableFileDeletions();
+  const rocksdb::Status status = db.Resume();
+  db.EnableFileDeletions(/*force=*/false);
+  if (!status.ok()) {
+    tried_with_ = free;
+    return WithContext(FromRocksDb(status), "writing out the state store");
+  }
+  tried_with_ = 0;
+  if (stopped_.exchange(false)) LOG_INFO("there is space again for the state store");
+  return absl::OkStatus();
+}
+
+void FullDisk::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
+  if (!IsNoRoom(*error)) {
+    LOG_WARN("state store background error", {"reason", static_cast<int>(reason)},
+             {"severity", static_cast<int>(error->severity())}, {"error", error->ToString()});
+    return;
+  }
+  // A failed compaction is retried and is harmless, unless writes are stalled on it. Without an
+  // error, those would wait forever.
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    if (!writes_held_up_) *error = rocksdb::Status::OK();
+    return;
+  }
+  if (!stopped_.exchange(true)) {
+    LOG_WARN("no space left for the state store; it takes no writes until there is",
+             {"error", error->ToString()});
+  }
+}
+
+void FullDisk::OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) {
+  writes_held_up_ = info.condition.cur == rocksdb::WriteStallCondition::kStopped;
+}
+
+void FullDisk::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {
+  uint64_t needed = kMergeReserveBytes;
+  for (const auto& [path, table] : job.table_properties) {
+    needed += table->data_size + table->index_size;
+  }
+  const StatusOr<uint64_t> free = env_.FreeBytes(directory_);
+  const bool refuse = free.ok() && *free < needed;
+  RefuseTablesHere(refuse);
+  RemoveTablesInStepsHere();
+  if (refuse) ReportRefusedMerge(needed, *free);
+}
+
+void FullDisk::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) {
+  RefuseTablesHere(false);
+}
+
+void FullDisk::ReportRefusedMerge(uint64_t needed, uint64_t free) {
+  const TimePoint now = SystemClock().Now();
+  absl::MutexLock lock(&report_mutex_);
+  if (now < next_report_) return;
+  next_report_ = now + kReportInterval;
+  LOG_WARN("too little space to merge files of the state store; trying again",
+           {"needed-bytes", needed}, {"free-bytes", free});
+}
+
+}  // namespace kvorum::mvcc

@@ -1,0 +1,153 @@
+#include "mvcc/backend/reserving_file_system.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace kvorum::mvcc {
+
+namespace {
+
+using rocksdb::FileOptions;
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+constexpr size_t kTableStepBytes = 1 << 20;
+constexpr Duration kRemovalStepInterval = std::chrono::milliseconds(1);
+
+thread_local bool tables_refused_here = false;
+thread_local bool tables_removed_in_steps_here = false;
+
+bool IsTable(const std::string& path) { return path.ends_with(".sst"); }
+
+// RocksDB's FileSystem has no lstat, and only the real file system has symbolic links.
+bool IsSymlink(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_symlink(path, ignored);
+}
+
+// Converts EDQUOT to NoSpace. The status has no errno, but its message ends with the errno's text.
+IOStatus WithQuota(IOStatus status) {
+  if (!status.IsIOError() || status.subcode() != IOStatus::kNone) return status;
+  const std::string text = status.ToString();
+  return text.ends_with(std::strerror(EDQUOT)) ? IOStatus::NoSpace(text) : status;
+}
+
+class RoomWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  RoomWritableFile(std::unique_ptr<rocksdb::FSWritableFile> target, bool table)
+      : FSWritableFileOwnerWrapper(std::move(target)), table_(table) {}
+
+  using FSWritableFileOwnerWrapper::Append;
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  IODebugContext* context) override {
+    return WithQuota(target()->Append(data, options, context));
+  }
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  const rocksdb::DataVerificationInfo& verification,
+                  IODebugContext* context) override {
+    return WithQuota(target()->Append(data, options, verification, context));
+  }
+  IOStatus Truncate(uint64_t size, const IOOptions& options, IODebugContext* context) override {
+    return WithQuota(target()->Truncate(size, options, context));
+  }
+  IOStatus Flush(const IOOptions& options, IODebugContext* context) override {
+    return WithQuota(target()->Flush(options, context));
+  }
+  IOStatus Sync(const IOOptions& options, IODebugContext* context) override {
+    return WithQuota(target()->Sync(options, context));
+  }
+  IOStatus Fsync(const IOOptions& options, IODebugContext* context) override {
+    return WithQuota(target()->Fsync(options, context));
+  }
+  IOStatus Close(const IOOptions& options, IODebugContext* context) override {
+    return WithQuota(target()->Close(options, context));
+  }
+  void SetPreallocationBlockSize(size_t size) override {
+    target()->SetPreallocationBlockSize(table_ ? std::min(size, kTableStepBytes) : size);
+  }
+
+ private:
+  const bool table_;
+};
+
+class RoomFileSystem : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "KvorumRoomFileSystem"; }
+
+  IOStatus NewWritableFile(const std::string& path, const FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* result,
+                           IODebugContext* context) override {
+    if (tables_refused_here && IsTable(path)) return IOStatus::NoSpace(path);
+    // Opening a symbolic link would truncate its target.
+    if (IsSymlink(path)) {
+      if (IOStatus removed = target()->DeleteFile(path, {}, context); !removed.ok()) return removed;
+    }
+    return Wrap(path, target()->NewWritableFile(path, options, result, context), result);
+  }
+  IOStatus ReopenWritableFile(const std::string& path, const FileOptions& options,
+                              std::unique_ptr<rocksdb::FSWritableFile>* result,
+                              IODebugContext* context) override {
+    return Wrap(path, target()->ReopenWritableFile(path, options, result, context), result);
+  }
+  IOStatus CreateDirIfMissing(const std::string& directory, const IOOptions& options,
+                              IODebugContext* context) override {
+    return WithQuota(target()->CreateDirIfMissing(directory, options, context));
+  }
+  IOStatus DeleteFile(const std::string& path, const IOOptions& options,
+                      IODebugContext* context) override {
+    if (tables_removed_in_steps_here && IsTable(path) && !IsSymlink(path))
+      Shrink(path, options, context);
+    return target()->DeleteFile(path, options, context);
+  }
+  IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
+                      IODebugContext* context) override {
+    return WithQuota(target()->RenameFile(from, to, options, context));
+  }
+
+ private:
+  // Truncates the file in steps. It is no longer live, so RocksDB deletes any remainder after a
+  // crash.
+  void Shrink(const std::string& path, const IOOptions& options, IODebugContext* context) {
+    uint64_t size = 0;
+    uint64_t names = 0;
+    if (!target()->GetFileSize(path, options, &size, context).ok()) return;
+    if (!target()->NumFileLinks(path, options, &names, context).ok() || names != 1) return;
+    // RocksDB's default file system lacks FileSystem::Truncate, so the file is reopened.
+    std::unique_ptr<rocksdb::FSWritableFile> file;
+    if (!target()->ReopenWritableFile(path, {}, &file, context).ok()) return;
+    while (size > kTableStepBytes) {
+      size -= kTableStepBytes;
+      if (!file->Truncate(size, options, context).ok()) return;
+      std::this_thread::sleep_for(kRemovalStepInterval);
+    }
+  }
+
+  static IOStatus Wrap(const std::string& path, IOStatus opened,
+                       std::unique_ptr<rocksdb::FSWritableFile>* file) {
+    if (!opened.ok()) return WithQuota(std::move(opened));
+    *file = std::make_unique<RoomWritableFile>(std::move(*file), IsTable(path));
+    return opened;
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> NewRoomFileSystem(
+    std::shared_ptr<rocksdb::FileSystem> target) {
+  return std::make_shared<RoomFileSystem>(target);
+}
+
+void RefuseTablesHere(bool refuse) { tables_refused_here = refuse; }
+
+void RemoveTablesInStepsHere() { tables_removed_in_steps_here = true; }
+
+}  // namespace kvorum::mvcc

@@ -1,0 +1,62 @@
+#pragma once
+// ValueCache caches the newest row of each key, up to a capacity in bytes.
+//
+// A row is stored in its key's KeyIndex::CacheSlot, so a hit needs no second lookup and only copies
+// a pointer. Eviction uses the CLOCK algorithm: readers mark the rows that they use, and the hand
+// clears marks until it finds an unmarked row. A put replaces the key's row and a deletion removes
+// it. ForgetUnread also evicts unread rows while the cache is below capacity, so a burst of writes
+// or a large range read does not hold memory permanently.
+//
+// Guarded by the store's lock: shared for Get (marking is an atomic store), exclusive for the rest.
+
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+#include "mvcc/index/key_index.h"
+
+namespace kvorum::mvcc {
+
+class ValueCache {
+ public:
+  // Overhead per cached row: the slot, the string and the control block.
+  static constexpr int64_t kEntryOverheadBytes = 96;
+  static constexpr size_t kWrittenRowBytes = 64 << 10;
+
+  explicit ValueCache(int64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
+
+  // Returns the key's newest row, or empty bytes on a miss.
+  static SharedBytes Get(const KeyIndex& key);
+  // Caches `row`, evicting others if necessary. Rows over 1/64 of the capacity are not cached.
+  void Put(KeyIndex& key, SharedBytes row);
+  // Like Put, for a row that was just written. A large row is not cached until it is read: fetching
+  // it costs little compared with sending it, and it would evict many others.
+  void PutWritten(KeyIndex& key, const SharedBytes& row) {
+    Put(key, row.size() <= kWrittenRowBytes ? row : SharedBytes());
+  }
+  // Like Put, but never evicts, so that a large scan does not displace hot rows.
+  void PutIfRoom(KeyIndex& key, SharedBytes row);
+  void Remove(KeyIndex& key);
+  // Continues a sweep over the cache by up to `most` rows, evicting those not read since the
+  // previous sweep. Returns false when the sweep is complete.
+  bool ForgetUnread(size_t most);
+  // Returns false if the cache is nearly full.
+  bool HasRoom() const { return bytes_ + capacity_bytes_ / 64 < capacity_bytes_; }
+
+  int64_t bytes() const { return bytes_; }
+  int64_t entries() const { return static_cast<int64_t>(clock_.size()); }
+
+ private:
+  void MakeRoom(int64_t bytes);
+  static int64_t Cost(const SharedBytes& row) {
+    return static_cast<int64_t>(row.size()) + kEntryOverheadBytes;
+  }
+
+  const int64_t capacity_bytes_;
+  int64_t bytes_ = 0;
+  std::vector<KeyIndex*> clock_;
+  size_t hand_ = 0;
+  size_t forgetting_ = 0;  // The position at which ForgetUnread resumes.
+};
+
+}  // namespace kvorum::mvcc

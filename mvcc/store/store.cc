@@ -1,0 +1,205 @@
+#include "mvcc/store/store.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/failpoint/failpoint.h"
+#include "mvcc/store/metrics.h"
+
+namespace kvorum::mvcc {
+namespace {
+
+// Only the write phase of a bbolt commit has an equivalent here.
+metrics::Histogram& commit_write_seconds = metrics::Default().AddHistogram(
+    "etcd_debugging_disk_backend_commit_write_duration_seconds",
+    "The latency distributions of commit.write called by bboltdb backend.",
+    metrics::ExponentialBounds(.001, 2, 14));
+
+}  // namespace
+
+Store::Store(std::unique_ptr<Backend> backend, const StoreOptions& options)
+    : options_(options),
+      backend_(std::move(backend)),
+      cache_(options.value_cache_bytes),
+      dead_(std::make_shared<RevisionSet>()) {}
+
+Store::~Store() = default;
+
+Revision Store::compacted_revision() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return compacted_;
+}
+
+int64_t Store::key_count() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return index_.live_keys();
+}
+
+int64_t Store::index_bytes() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return index_.memory_bytes();
+}
+
+// A large transaction enters the index in slices. Readers run in between and ignore its entries,
+// which are above the current revision until the last slice.
+void Store::Publish(WriteTxn& txn) {
+  CHECK_EQ(txn.base_revision(), current_revision());
+  EventBatch events{.revision = txn.revision()};
+  if (options_.events != nullptr) events.events.reserve(txn.changes_.size());
+  for (Changes left = txn.changes_; !left.empty();) {
+    const Changes slice = left.first(std::min(left.size(), kPublishSliceChanges));
+    left = left.subspan(slice.size());
+    // The mutex is not fair: this work between two holds gives waiting readers time to acquire it.
+    AddToBatch(slice);
+    absl::MutexLock lock(&mutex_);
+    FAILPOINT(beforeWritebackBuf);
+    ApplyToIndex(slice, &events);
+    index_ahead_ = !left.empty();
+    if (!index_ahead_) current_revision_.store(txn.revision().value(), std::memory_order_release);
+    FAILPOINT(afterWritebackBuf);
+  }
+  TellLeases(txn);
+  // After the change is visible: a watch that starts at current_revision() + 1 misses nothing.
+  if (options_.events != nullptr) options_.events->Publish(std::move(events));
+}
+
+void Store::AddToBatch(Changes changes) {
+  for (const WriteTxn::Change& change : changes) {
+    const std::string key = EncodeRowKey(change.revision, change.tombstone);
+    backend_->batch().Put(Bucket::kKey, key, change.row.view());
+    size_in_use_.fetch_add(LogicalRowBytes(key.size(), change.row.size()),
+                           std::memory_order_relaxed);
+  }
+}
+
+void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
+  for (const WriteTxn::Change& change : changes) {
+    if (options_.events != nullptr) {
+      Event event{.type = change.tombstone ? EventType::kDelete : EventType::kPut,
+                  .revision = change.revision,
+                  .row = change.row};
+      if (change.previous) {
+        event.previous = change.previous->modified;
+        if (const KeyIndex* key = index_.Find(change.key))
+          event.previous_row = ValueCache::Get(*key);
+      }
+      batch->events.push_back(std::move(event));
+    }
+    if (change.tombstone) {
+      cache_.Remove(index_.Tombstone(change.key, change.revision));
+    } else {
+      KeyIndex& key =
+          index_.Put(change.key, {.revision = change.revision,
+                                  .created = change.created,
+                                  .version = change.version,
+                                  .lease = change.lease,
+                                  .row_bytes = static_cast<uint32_t>(change.row.size())});
+      cache_.PutWritten(key, change.row);
+    }
+    pending_.Append({change.revision, change.tombstone, change.row});
+  }
+}
+
+void Store::TellLeases(const WriteTxn& txn) {
+  if (options_.leases == nullptr) return;
+  for (const WriteTxn::Change& change : txn.changes_) {
+    const LeaseId before = change.previous ? change.previous->lease : LeaseId(0);
+    if (before == change.lease) continue;
+    if (before != LeaseId(0)) options_.leases->Detach(before, change.key);
+    if (change.lease != LeaseId(0)) options_.leases->Attach(change.lease, change.key);
+  }
+}
+
+Counters Store::MakeCounters() {
+  size_in_use_.fetch_add(backend_->TakeSizeDelta(), std::memory_order_relaxed);
+  const int64_t high_water = defragmented_.exchange(false) ? 0 : size_bytes();
+  size_.store(std::max(high_water, size_in_use_bytes()), std::memory_order_relaxed);
+  absl::ReaderMutexLock lock(&mutex_);
+  return Counters{.current_revision = current_revision(),
+                  .key_rows = index_.revisions(),
+                  .size_in_use_bytes = size_in_use_bytes(),
+                  .size_bytes = size_bytes()};
+}
+
+// Adds the finished compaction and the changes of the dead set to the batch.
+void Store::NoteFinishedCompaction() {
+  std::optional<Revision> finished;
+  std::shared_ptr<const RevisionSet> dead;
+  std::set<int64_t> stale;
+  std::set<int64_t> unsaved;
+  {
+    absl::MutexLock lock(&mutex_);
+    dead = dead_;
+    stale.swap(stale_dead_);
+    if (finish_wanted_) {
+      finished = std::exchange(finish_wanted_, std::nullopt);
+      finished_ = *finished;
+      unsaved.swap(unsaved_dead_);
+    }
+  }
+  if (!stale.empty() || !unsaved.empty()) PutDead(*dead, stale, unsaved);
+  if (finished) {
+    backend_->batch().Put(Bucket::kMeta, kFinishedCompactKey, EncodeRowKey({.main = *finished}));
+  }
+}
+
+void Store::PutDead(const RevisionSet& dead, const std::set<int64_t>& stale,
+                    const std::set<int64_t>& unsaved) {
+  const auto row_key = [](int64_t chunk) {
+    std::string key(kDeadKeyPrefix);
+    AppendBigEndian64(&key, static_cast<uint64_t>(chunk));
+    return key;
+  };
+  Batch& batch = backend_->batch();
+  for (const int64_t chunk : stale) batch.Delete(Bucket::kLocal, row_key(chunk));
+  for (const int64_t chunk : unsaved) {
+    batch.Put(Bucket::kLocal, row_key(chunk), dead.EncodeChunk(chunk));
+  }
+  std::string generation;
+  AppendBigEndian64(&generation, static_cast<uint64_t>(dead.generation()));
+  batch.Put(Bucket::kLocal, kDeadGenerationKey, generation);
+}
+
+Status Store::Commit(const CommitPosition& position) {
+  NoteFinishedCompaction();
+  const TimePoint begin = std::chrono::steady_clock::now();
+  FAILPOINT(beforeCommit);
+  RETURN_IF_ERROR(backend_->Commit(position, MakeCounters()));
+  const Duration took = std::chrono::steady_clock::now() - begin;
+  FAILPOINT(afterCommit);
+  commit_seconds.Observe(took);
+  commit_write_seconds.Observe(took);
+  std::vector<PendingRow> written;  // Freeing the rows is slow, so it happens outside the lock.
+  {
+    absl::MutexLock lock(&mutex_);
+    written = pending_.TakeAll();
+  }
+  if (options_.events != nullptr) options_.events->Flush();
+  return absl::OkStatus();
+}
+
+Error Store::Compact(Revision revision) {
+  ScheduledCompaction job{.revision = revision, .previous = compacted_revision()};
+  if (revision <= job.previous) return Error::kCompacted;
+  if (revision > current_revision()) return Error::kFutureRevision;
+  backend_->batch().Put(Bucket::kMeta, kScheduledCompactKey, EncodeRowKey({.main = revision}));
+  FAILPOINT(compactBeforeCommitScheduledCompact);
+  {
+    absl::MutexLock lock(&mutex_);
+    job.hash_wanted = finished_ == compacted_;
+    compacted_ = revision;
+  }
+  // Reads in the new epoch see the compaction. Older reads may still need what it removes.
+  job.epoch = epochs_.Advance();
+  {
+    absl::MutexLock lock(&mutex_);
+    scheduled_.push_back(job);
+  }
+  if (options_.events != nullptr) {
+    options_.events->Publish({.revision = current_revision(), .compacted = revision});
+  }
+  return Error::kNone;
+}
+
+}  // namespace kvorum::mvcc

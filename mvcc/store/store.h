@@ -1,0 +1,232 @@
+#pragma once
+// Store is the multi-version key space. See mvcc.h for the contract and store_txn.h for writes.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "mvcc/backend/backend.h"
+#include "mvcc/index/tree_index.h"
+#include "mvcc/index/value_cache.h"
+#include "mvcc/mvcc.h"
+#include "mvcc/revision_set.h"
+#include "mvcc/store/hash.h"
+#include "mvcc/store/pending_rows.h"
+#include "mvcc/store/read_epochs.h"
+#include "mvcc/store/row_reader.h"
+#include "mvcc/store/store_txn.h"
+
+namespace kvorum::mvcc {
+
+class LogicalRows;
+
+struct StoreOptions {
+  int64_t value_cache_bytes = 32 << 20;
+  // Both may be null; they must outlive the store.
+  LeaseAttacher* leases = nullptr;
+  EventSink* events = nullptr;
+};
+
+struct HashKvResult {
+  Error error = Error::kNone;
+  uint32_t hash = 0;
+  Revision hashed;     // The revision that was hashed.
+  Revision compacted;  // The compacted revision at that time, or -1.
+  Revision current;
+};
+
+struct HashResult {
+  uint32_t hash = 0;
+  Revision current;  // The revision of the hashed state.
+};
+
+struct ReadEventsResult {
+  Error error = Error::kNone;  // kCompacted if `first` is below the compacted revision.
+  // Complete revisions, in ascending order.
+  std::vector<EventBatch> batches;
+  // The revision to continue from, or last + 1 if everything was read.
+  Revision next;
+};
+
+class Store {
+ public:
+  // Rebuilds the index from the rows (about 1 us per row) and reports leased keys to the lease
+  // attacher. Returns DataLoss if the row count differs from the one stored by the last commit.
+  static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
+                                               const StoreOptions& options);
+  ~Store();
+
+  // --- Apply thread ---
+
+  WriteTxn Begin() { return WriteTxn(*this); }
+  // Atomically writes all changes since the last Commit. See mvcc.h for errors.
+  Status Commit(const CommitPosition& position);
+  // Rejects reads below `revision` from now on. The Compactor removes the data later.
+  Error Compact(Revision revision);
+  // Returns the backend, for writes to other buckets and for flushes.
+  Backend& backend() { return *backend_; }
+
+  // --- Any thread ---
+
+  StatusOr<RangeResult> Range(const KeyRange& range, const RangeOptions& options = {}) const;
+  // Like Range, but returns nullopt if the read needs the backend or more than about `max_rows`
+  // rows. It blocks only on the store's lock.
+  std::optional<RangeResult> TryRangeInMemory(const KeyRange& range, const RangeOptions& options,
+                                              int64_t max_rows = 64) const;
+  // Returns the size of Range's result from the index alone, or nullopt if that takes more than
+  // `max_keys` keys. If `max_keys` is at most 1,000, a result also means that Range visits no more
+  // keys. The size is an estimate if the store changes meanwhile, and for
+  // keys_only. It is zero if Range would fail.
+  std::optional<RangeSize> MeasureRange(const KeyRange& range, const RangeOptions& options,
+                                        int64_t max_keys) const;
+  // Prevents later compactions from removing anything while the guard exists. This is for reads
+  // that span several calls; a single call protects itself. Release the guard promptly.
+  ReadEpochs::Guard HoldRemovals() const { return epochs_.Enter(); }
+  // Returns the row at exactly `revision`, or nullopt if it was compacted or is a deletion.
+  StatusOr<std::optional<Row>> ReadRow(const RowRevision& revision) const;
+
+  // Returns the events of revisions [first, last], for watchers that are catching up. It reads at
+  // least one revision and stops after about `max_bytes` of rows. `first` must be >= 1, and `last`
+  // is capped at the current revision. `as_of` replaces the compacted revision with an earlier one;
+  // the caller must then hold back the purge of later compactions.
+  StatusOr<ReadEventsResult> ReadEvents(Revision first, Revision last, int64_t max_bytes,
+                                        std::optional<Revision> as_of = std::nullopt) const;
+
+  // Returns the CRC-32C of the history up to `revision` (0 for current). All members agree on it.
+  StatusOr<HashKvResult> HashKv(Revision revision) const;
+  // Returns the hashes of the last ten compactions in order. HashKv serves these from memory.
+  std::vector<CompactionHash> compaction_hashes() const;
+  // Returns the CRC-32C of the committed rows of all buckets.
+  StatusOr<HashResult> Hash() const;
+  // Returns an iterator over the contents of a snapshot: all committed rows of etcd's buckets, in
+  // bucket order, without logically dead rows. They include the index, term and ConfState. At the
+  // end, status() is DataLoss if rows were missing. In the first pass, values in bucket `key` have
+  // the right length but arbitrary content, which avoids reading them twice. Seek("") starts the
+  // second pass over the same rows.
+  std::unique_ptr<Iterator> NewTwoPassIterator() const;
+
+  Revision current_revision() const {
+    return Revision(current_revision_.load(std::memory_order_acquire));
+  }
+  // Returns kNeverCompacted before the first compaction.
+  Revision compacted_revision() const;
+  // The logical bytes in use, and their high-water mark since the last defragmentation. Never 0.
+  int64_t size_in_use_bytes() const { return size_in_use_.load(std::memory_order_relaxed); }
+  int64_t size_bytes() const { return size_.load(std::memory_order_relaxed); }
+  // Returns the position of the last commit before Open, where replay begins; 0 for a new store.
+  CommitPosition opened_at() const { return opened_at_; }
+  // Returns the number of reads in progress.
+  int64_t open_reads() const { return epochs_.open(); }
+  // Evicts cached rows that have not been read since the last call. Call it periodically.
+  void ForgetUnread();
+  // Returns the number of live keys at the current revision.
+  int64_t key_count() const;
+  // Returns the memory used by the index. The store's other memory use is bounded.
+  int64_t index_bytes() const;
+
+ private:
+  friend class WriteTxn;
+  friend class Compactor;
+  struct MissingRow;
+  struct Scan;
+  struct Loader;
+  class HistoryHash;
+
+  // Maximum number of index keys visited per lock acquisition: about 100 us of work.
+  static constexpr int64_t kSliceKeys = 1000;
+  // Maximum number of changes that enter the index under one exclusive hold of the lock.
+  static constexpr size_t kPublishSliceChanges = 256;
+
+  // A compaction whose removal has not begun.
+  struct ScheduledCompaction {
+    Revision revision;
+    Revision previous;         // The revision of the previous compaction.
+    bool hash_wanted = false;  // True if the previous one had finished when this one was applied.
+    int64_t epoch = 0;         // Reads of earlier epochs must end first.
+  };
+
+  Store(std::unique_ptr<Backend> backend, const StoreOptions& options);
+
+  // store_read.cc
+  void StartScan(Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void ScanSlice(Scan* scan, int64_t max_keys) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void Visit(const KeyIndex& key, Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  SharedBytes RowInMemory(const KeyIndex& key, const RowRevision& revision) const
+      ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  Status FetchMissing(Scan* scan) const;
+  Status FetchSome(std::span<const MissingRow> missing, bool in_runs, std::vector<Row>* rows) const;
+  Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
+  StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
+  void FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const;
+  StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;
+
+  // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
+  // must hold a read epoch.
+  std::unique_ptr<RowReader> ReadRows(Revision first, Revision last, Reading reading) const;
+
+  // store_hash.cc
+  using NewRows = std::unique_ptr<Iterator> (Backend::*)();
+  std::unique_ptr<LogicalRows> NewLogicalRows(NewRows new_rows) const;
+
+  // store.cc
+  using Changes = std::span<const WriteTxn::Change>;
+  void Publish(WriteTxn& txn);
+  void AddToBatch(Changes changes);
+  void ApplyToIndex(Changes changes, EventBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void TellLeases(const WriteTxn& txn);
+  Counters MakeCounters();
+  void NoteFinishedCompaction();
+  void PutDead(const RevisionSet& dead, const std::set<int64_t>& stale,
+               const std::set<int64_t>& unsaved);
+
+  // Constant after Open.
+  const StoreOptions options_;
+  const std::unique_ptr<Backend> backend_;
+  CommitPosition opened_at_;
+
+  // Written by the apply thread, read by any; in-use bytes are also lowered by the compactor.
+  std::atomic<int64_t> current_revision_{kFirstRevision.value()};
+  std::atomic<int64_t> size_in_use_{kEmptyStoreBytes};
+  std::atomic<int64_t> size_{kEmptyStoreBytes};
+  // If set, the next commit resets the high-water mark.
+  std::atomic<bool> defragmented_{false};
+
+  // Internally synchronized.
+  mutable ReadEpochs epochs_;
+
+  // Lock order: no other lock of this module is taken while this one is held.
+  mutable absl::Mutex mutex_;
+  TreeIndex index_ ABSL_GUARDED_BY(mutex_);
+  // True while the index holds a part of the next revision. Its counters of live keys then match no
+  // revision.
+  bool index_ahead_ ABSL_GUARDED_BY(mutex_) = false;
+  mutable ValueCache cache_ ABSL_GUARDED_BY(mutex_);
+  PendingRows pending_ ABSL_GUARDED_BY(mutex_);
+  Revision compacted_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;
+  std::deque<ScheduledCompaction> scheduled_ ABSL_GUARDED_BY(mutex_);
+  // The last compaction that the apply thread recorded as finished, and the next one that the
+  // compactor needs recorded.
+  Revision finished_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;
+  std::optional<Revision> finish_wanted_ ABSL_GUARDED_BY(mutex_);
+  CompactionHashes compaction_hashes_ ABSL_GUARDED_BY(mutex_);
+  // The dead set: rows that are compacted but may still be in the backend. Never null.
+  std::shared_ptr<const RevisionSet> dead_ ABSL_GUARDED_BY(mutex_);
+  // Chunks of the dead set's previous generation, to be deleted from the backend.
+  std::set<int64_t> stale_dead_ ABSL_GUARDED_BY(mutex_);
+  // Chunks of the dead set that changed since they were last persisted.
+  std::set<int64_t> unsaved_dead_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::mvcc

@@ -1,0 +1,56 @@
+#pragma once
+// Computes the hash of the store's history incrementally. Internal to the store.
+
+#include <memory>
+#include <string>
+
+#include "mvcc/store/hash.h"
+#include "mvcc/store/row_reader.h"
+#include "mvcc/store/store.h"
+
+namespace kvorum::mvcc {
+
+// Makes two passes, both in bounded steps: over the index to decide which revisions are included,
+// and then over the rows. The index slices form a consistent view, because writers only add entries
+// above `revision` and nothing that a concurrent compaction drops is included. A concurrent purge
+// is harmless too, because the RowReader is created first and pins its rows.
+class Store::HistoryHash {
+ public:
+  // The modes differ only if no key is live at the hashed revision. A compaction keeps tombstones
+  // at exactly that revision, so its keep set (hash.h) is not empty and other rows are excluded.
+  // For HashKV the keep set is then empty, and no row is excluded.
+  enum class Of { kHistory, kCompaction };
+  // Prepares a CRC-32C of the history up to `revision`, for a store last compacted at `compacted`.
+  // The caller must be the compactor, or have entered a read epoch before loading `compacted`.
+  HistoryHash(const Store& store, Of of, Revision revision, Revision compacted);
+
+  // Does a few milliseconds of work. Returns true when hash() is final, or DataLoss if rows are
+  // missing.
+  StatusOr<bool> Step();
+  uint32_t hash() const { return hasher_->hash(); }
+
+ private:
+  void PlanSlice();
+  void PlanKey(const KeyIndex& key);
+  Status HashSlice();
+
+  const Store& store_;
+  const Of of_;
+  const Revision revision_;
+  const Revision compacted_;
+  const std::unique_ptr<RowReader> rows_;
+
+  // State of the first pass, which finds the revisions that belong to the history.
+  bool planned_ = false;
+  std::string resume_;
+  KeyHashOptions options_;
+  // The revisions <= compacted_ that logically exist. Other rows up to compacted_ are dead.
+  RevisionSet present_;
+  // The number of revisions <= revision_ that logically exist.
+  int64_t expected_rows_ = 0;
+
+  std::optional<KeyHasher> hasher_;
+  int64_t rows_found_ = 0;
+};
+
+}  // namespace kvorum::mvcc

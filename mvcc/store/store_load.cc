@@ -1,0 +1,241 @@
+// Implements Store::Open, which rebuilds the index from the backend's rows.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/log/log.h"
+#include "mvcc/store/store.h"
+
+namespace kvorum::mvcc {
+
+namespace {
+
+StatusOr<std::optional<Revision>> ReadMetaRevision(Backend& backend, std::string_view key) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
+  if (!row) return std::optional<Revision>();
+  const std::optional<RowKey> parsed = ParseRowKey(*row);
+  if (!parsed) return absl::DataLossError("meta row " + std::string(key) + " is no revision");
+  return std::optional<Revision>(parsed->revision.main);
+}
+
+StatusOr<uint64_t> ReadMetaNumber(Backend& backend, std::string_view key) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
+  if (!row) return uint64_t{0};
+  if (row->size() != 8) return absl::DataLossError("meta row " + std::string(key));
+  return ReadBigEndian64(*row);
+}
+
+}  // namespace
+
+// Loads a backend into a store that no other thread can access yet.
+//
+// The purge proceeds file by file, so any subset of the compacted rows may still exist. Up to the
+// compacted revision C, nothing is therefore derived from a row's predecessors. A key's newest row
+// up to C represents its whole history, because it carries its own create_revision and version. If
+// that row is a tombstone below C, the key does not exist.
+struct Store::Loader {
+  explicit Loader(Store& s) : store(s) {}
+
+  Status Run();
+  Status ReadMeta() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status ReadDead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status ReadRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status AddKeyRow(const RowHead& head, std::string_view value)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void DropOld(KeyIndex& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  Status CheckCounters() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void AttachLeases() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+
+  Store& store;
+  Backend& backend = *store.backend_;
+  Revision finished = kNeverCompacted;
+  Revision current = kFirstRevision;
+  int64_t other_bytes = 0;
+  int64_t key_bytes = 0;
+  bool leased = false;     // True if any row has a lease.
+  RevisionSet known_dead;  // The persisted dead set.
+  RevisionSet found_dead;  // Further dead rows found while loading.
+  // Keys that had a tombstone below C during loading.
+  std::vector<std::string> tombstones;
+  std::optional<Counters> counters;
+};
+
+StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
+                                             const StoreOptions& options) {
+  std::unique_ptr<Store> store(new Store(std::move(backend), options));
+  RETURN_IF_ERROR(Loader(*store).Run(), "reading the state store");
+  return store;
+}
+
+Status Store::Loader::Run() {
+  absl::MutexLock lock(&store.mutex_);
+  RETURN_IF_ERROR(ReadMeta());
+  RETURN_IF_ERROR(ReadDead());
+  RETURN_IF_ERROR(ReadRows());
+  EraseCompactedTombstones();
+  RETURN_IF_ERROR(CheckCounters());
+  AttachLeases();
+
+  store.unsaved_dead_ = found_dead.ChunkNumbers();
+  known_dead.Merge(found_dead);
+  store.dead_ = std::make_shared<RevisionSet>(std::move(known_dead));
+  store.finished_ = finished;
+  store.current_revision_.store(current.value(), std::memory_order_release);
+  const int64_t in_use = kEmptyStoreBytes + other_bytes + key_bytes;
+  store.size_in_use_.store(in_use, std::memory_order_relaxed);
+  const int64_t high_water = counters ? counters->size_bytes : 0;
+  store.size_.store(std::max(in_use, high_water), std::memory_order_relaxed);
+  if (counters && counters->size_in_use_bytes != in_use && finished == store.compacted_) {
+    LOG_WARN("state store size differs from what was recorded", {"size", in_use},
+             {"recorded", counters->size_in_use_bytes});
+  }
+  if (finished < store.compacted_ || !store.unsaved_dead_.empty()) {
+    LOG_INFO("resume scheduled compaction",
+             {"scheduled-compact-revision", store.compacted_.value()});
+    store.scheduled_.push_back({.revision = store.compacted_, .previous = finished});
+  }
+  LOG_INFO("kvstore restored", {"current-rev", current.value()});
+  return absl::OkStatus();
+}
+
+Status Store::Loader::ReadMeta() {
+  ASSIGN_OR_RETURN(const std::optional<Revision> done,
+                   ReadMetaRevision(backend, kFinishedCompactKey));
+  ASSIGN_OR_RETURN(const std::optional<Revision> scheduled,
+                   ReadMetaRevision(backend, kScheduledCompactKey));
+  finished = done.value_or(kNeverCompacted);
+  store.compacted_ = std::max(finished, scheduled.value_or(kNeverCompacted));
+  if (done) {
+    LOG_INFO("restored last compact revision", {"meta-bucket-name-key", kFinishedCompactKey},
+             {"restored-compact-revision", finished.value()});
+  }
+  current = std::max(current, store.compacted_);
+
+  ASSIGN_OR_RETURN(const uint64_t index, ReadMetaNumber(backend, kConsistentIndexKey));
+  ASSIGN_OR_RETURN(const uint64_t term, ReadMetaNumber(backend, kTermKey));
+  store.opened_at_ = {.index = Index(index), .term = Term(term)};
+  ASSIGN_OR_RETURN(store.opened_at_.conf_state, backend.Get(Bucket::kMeta, kConfStateKey));
+
+  ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kLocal, kCountersKey));
+  if (row) {
+    counters = Counters::Parse(*row);
+    if (!counters) return absl::DataLossError("counters");
+    current = std::max(current, counters->current_revision);
+  }
+  return absl::OkStatus();
+}
+
+Status Store::Loader::ReadDead() {
+  ASSIGN_OR_RETURN(const std::optional<std::string> generation,
+                   backend.Get(Bucket::kLocal, kDeadGenerationKey));
+  if (generation && generation->size() == 8) {
+    known_dead = RevisionSet(static_cast<int64_t>(ReadBigEndian64(*generation)));
+  }
+  const std::unique_ptr<Iterator> it = backend.NewIterator(Bucket::kLocal, kDeadKeyPrefix);
+  for (; it->Valid() && it->key().starts_with(kDeadKeyPrefix); it->Next()) {
+    const std::string_view number = it->key().substr(kDeadKeyPrefix.size());
+    if (number.size() != 8 ||
+        !known_dead.InsertChunk(static_cast<int64_t>(ReadBigEndian64(number)), it->value())) {
+      return absl::DataLossError("damaged set of dead revisions");
+    }
+  }
+  return it->status();
+}
+
+Status Store::Loader::ReadRows() {
+  for (const Bucket bucket : kEtcdBuckets) {
+    if (bucket == Bucket::kKey || !CountsForSize(bucket)) continue;
+    const std::unique_ptr<Iterator> it = backend.NewIterator(bucket);
+    for (; it->Valid(); it->Next()) {
+      other_bytes += LogicalRowBytes(it->key().size(), it->value().size());
+    }
+    RETURN_IF_ERROR(it->status());
+  }
+  return backend.VisitHistory(
+      [this](const RowHead& head, std::string_view value)
+          ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_) { return AddKeyRow(head, value); });
+}
+
+Status Store::Loader::AddKeyRow(const RowHead& row, std::string_view value) {
+  const RowRevision& revision = row.row.revision;
+  current = std::max(current, revision.main);
+  if (known_dead.Contains(revision)) return absl::OkStatus();
+
+  if (revision.main <= store.compacted_) {
+    KeyIndex* known = store.index_.Find(row.key);
+    if (known != nullptr && !known->empty()) {
+      // A tombstone exactly at C is kept, with what follows it in the same transaction.
+      const KeyIndex::Entry& last = known->entries().back();
+      if (!last.tombstone || last.main != store.compacted_.value()) DropOld(*known);
+    }
+    if (row.row.tombstone && revision.main < store.compacted_) {
+      tombstones.emplace_back(row.key);
+    }
+  }
+  if (row.row.tombstone) {
+    KeyIndex& key = store.index_.Tombstone(row.key, revision);
+    key_bytes += key.RowBytes(key.entries().back());
+    store.cache_.Remove(key);
+    return absl::OkStatus();
+  }
+  KeyIndex& key = store.index_.Put(row.key, {.revision = revision,
+                                             .created = row.created,
+                                             .version = row.version,
+                                             .lease = row.lease,
+                                             .row_bytes = row.row_bytes});
+  key_bytes += key.RowBytes(key.entries().back());
+  leased |= row.lease != LeaseId(0);
+  // Warm the cache with rows that were read anyway, for the first range reads after a restart.
+  store.cache_.Remove(key);
+  if (!value.empty() && store.cache_.HasRoom()) {
+    store.cache_.PutIfRoom(key, SharedBytes(std::string(value)));
+  }
+  return absl::OkStatus();
+}
+
+void Store::Loader::DropOld(KeyIndex& key) {
+  store.index_.DropHistory(key, [&](const KeyIndex::Entry& entry) {
+    key_bytes -= key.RowBytes(entry);
+    found_dead.Insert(entry.revision());
+  });
+}
+
+void Store::Loader::EraseCompactedTombstones() {
+  for (const std::string& name : tombstones) {
+    KeyIndex* key = store.index_.Find(name);
+    if (key == nullptr || key->empty()) continue;
+    // If later rows follow the tombstone, only the tombstone is dropped.
+    store.index_.Compact(*key, store.compacted_, [&](const KeyIndex::Entry& entry) {
+      key_bytes -= key->RowBytes(entry);
+      found_dead.Insert(entry.revision());
+    });
+    if (key->empty()) store.index_.Erase(name);
+  }
+}
+
+// Detects a scan that ended early without an error, which would otherwise look like a smaller
+// store.
+Status Store::Loader::CheckCounters() const {
+  if (!counters) return absl::OkStatus();
+  const int64_t found = store.index_.revisions();
+  const bool compacting = finished < store.compacted_;
+  if (compacting ? found <= counters->key_rows : found == counters->key_rows) {
+    return absl::OkStatus();
+  }
+  // An import counts all rows of the file, which may include dead rows that are not in the dead
+  // set.
+  if (found + found_dead.size() == counters->key_rows) return absl::OkStatus();
+  return absl::DataLossError("found " + std::to_string(found) + " revisions, expected " +
+                             std::to_string(counters->key_rows));
+}
+
+void Store::Loader::AttachLeases() {
+  if (store.options_.leases == nullptr || !leased) return;
+  for (TreeIndex::Cursor it = store.index_.Seek(""); it.valid(); it.Next()) {
+    const std::optional<KeyMeta> meta = it->Latest();
+    if (meta && meta->lease != LeaseId(0)) store.options_.leases->Attach(meta->lease, it->key());
+  }
+}
+
+}  // namespace kvorum::mvcc

@@ -1,0 +1,335 @@
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/metrics/metrics.h"
+#include "mvcc/store/store.h"
+#include "mvcc/store/store_scan.h"
+
+namespace kvorum::mvcc {
+
+namespace {
+
+// A read that fetches up to this many rows may evict cached rows. Larger reads only fill free
+// capacity.
+constexpr size_t kCachedFetches = 64;
+// Up to this many rows are fetched by point lookups, without an iterator.
+constexpr size_t kSingleFetches = 32;
+// Maximum number of rows requested from the disk at once. Their blocks wait in the page cache.
+constexpr size_t kFetchesAtOnce = 1024;
+// Rows less than this far apart count as adjacent: one or two blocks, if rows are small.
+constexpr int64_t kNearRows = 32;
+constexpr int kStepsBeforeSeek = 8;
+// Prefetch distance of a scan. Keys are scattered in memory, so each would be a CPU cache miss.
+constexpr int kKeysAhead = 6;
+
+metrics::Counter& rows_fetched_total = metrics::Default().AddCounter(
+    "kvorum_mvcc_rows_fetched_total",
+    "Total number of rows that ranges read from the store, because none were in memory.");
+
+bool BeyondEnd(const KeyRange& range, std::string_view key) {
+  return !range.unbounded() && key >= range.end;
+}
+
+// Decides by the minimum number of rows that can lie between the two revisions.
+bool AreNear(const RowRevision& before, const RowRevision& behind) {
+  const int64_t revisions = behind.main - before.main;
+  return (revisions == 0 ? behind.sub - before.sub : revisions + behind.sub) < kNearRows;
+}
+
+// Returns nullopt at the end of the iterator, or if its key is not a row key.
+std::optional<RowKey> KeyAt(const Iterator& it) {
+  return it.Valid() ? ParseRowKey(it.key()) : std::nullopt;
+}
+
+// Adds the row of `key` at revision `at` to `size`, if the key existed then.
+void AddRowSize(const KeyIndex& key, Revision at, bool keys_only, RangeSize* size) {
+  constexpr int64_t kKeyOnlyFieldBytes = 16;  // typical, for the revisions and the version
+  const size_t count = key.CountUpTo(at);
+  if (count == 0 || key.entries()[count - 1].tombstone) return;
+  ++size->rows;
+  size->bytes += keys_only ? std::ssize(key.key()) + kKeyOnlyFieldBytes
+                           : int64_t{key.entries()[count - 1].row_bytes};
+}
+
+}  // namespace
+
+// Validates and pins the revision, and counts the keys. Finishes the scan if no rows are needed.
+void Store::StartScan(Scan* scan) const {
+  scan->result.current = current_revision();
+  scan->at = scan->options.revision.value() > 0 ? scan->options.revision : scan->result.current;
+  scan->done = true;
+  if (scan->at > scan->result.current) {
+    scan->result.error = Error::kFutureRevision;
+    return;
+  }
+  if (scan->at < compacted_) {
+    scan->result.error = Error::kCompacted;
+    return;
+  }
+  scan->counted = scan->options.uncounted;
+  if (scan->range.single()) {
+    const KeyIndex* key = index_.Find(scan->range.key);
+    if (key != nullptr) Visit(*key, scan);
+    return;
+  }
+  if (!scan->counted && scan->at == scan->result.current && !index_ahead_) {
+    scan->result.count = index_.CountLive(scan->range);
+    scan->counted = true;
+    if (scan->options.count_only || scan->result.count == 0) return;
+  }
+  if (scan->counted) {
+    const int64_t limit = scan->options.limit;
+    scan->result.rows.reserve(limit > 0 ? std::min(limit, scan->result.count) : scan->result.count);
+  }
+  scan->done = false;
+  scan->resume = scan->range.key;
+}
+
+// Adds the key to the result if it exists at the scan's revision.
+void Store::Visit(const KeyIndex& key, Scan* scan) const {
+  const std::optional<KeyMeta> meta = key.Find(scan->at);
+  if (!meta) return;
+  if (!scan->counted) ++scan->result.count;
+  if (scan->options.count_only || scan->full()) return;
+  if (scan->options.keys_only) {
+    const KeyValueView kv{.key = key.key(),
+                          .create_revision = meta->created,
+                          .mod_revision = meta->modified.main,
+                          .version = meta->version};
+    scan->result.rows.push_back({meta->modified, SharedBytes(kv.Encode())});
+    return;
+  }
+  SharedBytes bytes = RowInMemory(key, meta->modified);
+  if (bytes.empty()) scan->missing.push_back({meta->modified, scan->result.rows.size()});
+  scan->result.rows.push_back({meta->modified, std::move(bytes)});
+}
+
+SharedBytes Store::RowInMemory(const KeyIndex& key, const RowRevision& revision) const {
+  if (revision == key.modified()) {
+    SharedBytes cached = ValueCache::Get(key);
+    if (!cached.empty()) return cached;
+  }
+  const PendingRow* pending = pending_.Find(revision);
+  return pending != nullptr ? pending->bytes : SharedBytes();
+}
+
+void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
+  TreeIndex::Cursor cursor = index_.Seek(scan->resume);
+  TreeIndex::Cursor ahead = cursor;
+  for (int n = 0; n < kKeysAhead && ahead.valid(); ++n) ahead.Next();
+  for (int64_t n = 0; n < max_keys; ++n, cursor.Next()) {
+    if (!cursor.valid() || BeyondEnd(scan->range, cursor->key()) ||
+        (scan->counted && scan->full())) {
+      scan->done = true;
+      return;
+    }
+    if (ahead.valid()) {
+      ahead->Prefetch();
+      ahead.Next();
+    }
+    Visit(*cursor, scan);
+  }
+  if (cursor.valid()) {
+    scan->resume = cursor->key();
+  } else {
+    scan->done = true;
+  }
+}
+
+StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& options) const {
+  // Enter the epoch before loading the compacted revision; see ReadEpochs.
+  const ReadEpochs::Guard guard = epochs_.Enter();
+  Scan scan{.range = range, .options = options};
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    StartScan(&scan);
+    if (!scan.done) ScanSlice(&scan, kSliceKeys);
+  }
+  while (!scan.done) {
+    absl::ReaderMutexLock lock(&mutex_);
+    ScanSlice(&scan, kSliceKeys);
+  }
+  RETURN_IF_ERROR(FetchMissing(&scan));
+  return std::move(scan.result);
+}
+
+std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
+                                                   const RangeOptions& options,
+                                                   int64_t max_rows) const {
+  const ReadEpochs::Guard guard = epochs_.Enter();
+  Scan scan{.range = range, .options = options};
+  absl::ReaderMutexLock lock(&mutex_);
+  StartScan(&scan);
+  const int64_t rows =
+      options.limit > 0 ? std::min(options.limit, scan.result.count) : scan.result.count;
+  if (!scan.done && rows > max_rows + 1) return std::nullopt;
+  // Visit one more key to detect the end of the range.
+  if (!scan.done) ScanSlice(&scan, max_rows + 1);
+  if (!scan.done || !scan.missing.empty()) return std::nullopt;
+  return std::move(scan.result);
+}
+
+std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeOptions& options,
+                                             int64_t max_keys) const {
+  RangeSize size;
+  const auto full = [&] {
+    return options.count_only || (options.limit > 0 && size.rows >= options.limit);
+  };
+  std::string resume;
+  for (std::string_view from = range.key;; from = resume) {
+    absl::ReaderMutexLock lock(&mutex_);
+    const Revision current = current_revision();
+    const Revision at = options.revision.value() > 0 ? options.revision : current;
+    if (at > current || at < compacted_) return RangeSize();
+    if (range.single()) {
+      const KeyIndex* key = index_.Find(range.key);
+      if (key != nullptr && !full()) AddRowSize(*key, at, options.keys_only, &size);
+      return size;
+    }
+    // At a past revision, Range visits every key to count them. This is measured only for a small
+    // bound.
+    const bool visits_all =
+        (at != current || index_ahead_) && !options.uncounted && max_keys <= kSliceKeys;
+    TreeIndex::Cursor cursor = index_.Seek(from);
+    for (int64_t n = 0;; ++n, cursor.Next()) {
+      if (!cursor.valid() || BeyondEnd(range, cursor->key()) || (full() && !visits_all))
+        return size;
+      if (n == kSliceKeys) break;
+      if (++size.keys_visited > max_keys) return std::nullopt;
+      if (!full()) AddRowSize(*cursor, at, options.keys_only, &size);
+    }
+    resume = cursor->key();
+  }
+}
+
+// Reads the missing rows from the backend, outside the lock, and offers them to the cache. Reading
+// in revision order means that each block is read and decompressed once, instead of once per row.
+Status Store::FetchMissing(Scan* scan) const {
+  std::vector<MissingRow> missing = std::exchange(scan->missing, {});
+  if (missing.empty()) return absl::OkStatus();
+  rows_fetched_total.Add(missing.size());
+  std::vector<Row>& rows = scan->result.rows;
+  std::sort(missing.begin(), missing.end());
+  for (std::span<const MissingRow> left = missing; !left.empty();) {
+    const size_t count = std::min(left.size(), kFetchesAtOnce);
+    RETURN_IF_ERROR(FetchSome(left.first(count), missing.size() > kSingleFetches, &rows));
+    left = left.subspan(count);
+  }
+  FillCache(rows, missing);
+  return absl::OkStatus();
+}
+
+// `missing` is ordered by revision. With `in_runs`, adjacent rows are read through one iterator,
+// which is cheap per row but searches every level and newer file at each seek. The other rows use
+// point lookups, and readahead is started for all of them before the first blocking read.
+Status Store::FetchSome(std::span<const MissingRow> missing, bool in_runs,
+                        std::vector<Row>* rows) const {
+  const auto near = [&](size_t n) {  // True if rows n - 1 and n are adjacent.
+    return in_runs && n > 0 && n < missing.size() &&
+           AreNear(missing[n - 1].revision, missing[n].revision);
+  };
+  std::vector<MissingRow> together;
+  for (size_t n = 0; n < missing.size(); ++n) {
+    Row& row = (*rows)[missing[n].index];
+    if (near(n) || near(n + 1)) {
+      together.push_back(missing[n]);
+    } else if (missing.size() > 1) {
+      row.bytes =
+          SharedBytes(backend_->TryGet(Bucket::kKey, EncodeRowKey(row.revision)).value_or(""));
+    }
+  }
+  if (!together.empty()) RETURN_IF_ERROR(FetchRuns(together, rows));
+  // Look up the remaining rows. This also covers a scan that ended early without an error.
+  for (const MissingRow& wanted : missing) {
+    Row& row = (*rows)[wanted.index];
+    if (!row.bytes.empty()) continue;
+    ASSIGN_OR_RETURN(row.bytes, FetchRow(row.revision));
+  }
+  return absl::OkStatus();
+}
+
+Status Store::FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const {
+  const std::unique_ptr<Iterator> it = backend_->NewIterator(
+      Bucket::kKey, EncodeRowKey(missing.front().revision),
+      EncodeRowKey({.main = missing.back().revision.main + 1}), Reading::kScan);
+  RowRevision before = missing.front().revision;
+  for (const MissingRow& wanted : missing) {
+    const bool step = AreNear(std::exchange(before, wanted.revision), wanted.revision);
+    ASSIGN_OR_RETURN((*rows)[wanted.index].bytes, FetchFrom(*it, wanted.revision, step));
+  }
+  return absl::OkStatus();
+}
+
+// Advances `it` to `revision` and returns that row, or empty bytes if it is not found. The iterator
+// must not be past it. `step` means that a few Next calls may be cheaper than a Seek.
+StatusOr<SharedBytes> Store::FetchFrom(Iterator& it, const RowRevision& revision, bool step) const {
+  std::optional<RowKey> at = KeyAt(it);
+  for (int n = 0; step && n < kStepsBeforeSeek && at && at->revision < revision; ++n) {
+    it.Next();
+    at = KeyAt(it);
+  }
+  if (at && at->revision < revision) {
+    it.Seek(EncodeRowKey(revision));
+    at = KeyAt(it);
+  }
+  if (!at) RETURN_IF_ERROR(it.status());
+  if (!at || at->tombstone || at->revision != revision) return SharedBytes();
+  return SharedBytes(std::string(it.value()));
+}
+
+StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision) const {
+  ASSIGN_OR_RETURN(std::optional<std::string> value,
+                   backend_->Get(Bucket::kKey, EncodeRowKey(revision)));
+  if (!value) {
+    return absl::DataLossError("revision " + RevisionText(revision) +
+                               " is in the index but not in the state store");
+  }
+  return SharedBytes(*std::move(value));
+}
+
+void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const {
+  const bool evict = fetched.size() <= kCachedFetches;
+  for (size_t begin = 0; begin < fetched.size(); begin += kCachedFetches) {
+    absl::MutexLock lock(&mutex_);
+    for (size_t i = begin; i < std::min(begin + kCachedFetches, fetched.size()); ++i) {
+      if (!evict && !cache_.HasRoom()) return;
+      const Row& row = rows[fetched[i].index];
+      const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
+      if (!kv) continue;
+      // The cast is safe because the cache is not part of the observable state.
+      auto* key = const_cast<KeyIndex*>(index_.Find(kv->key));
+      if (key == nullptr || key->empty() || key->modified() != row.revision) continue;
+      if (evict) {
+        cache_.Put(*key, row.bytes);
+      } else {
+        cache_.PutIfRoom(*key, row.bytes);
+      }
+    }
+  }
+}
+
+void Store::ForgetUnread() {
+  for (bool more = true; more;) {
+    absl::MutexLock lock(&mutex_);
+    more = cache_.ForgetUnread(kSliceKeys);
+  }
+}
+
+StatusOr<std::optional<Row>> Store::ReadRow(const RowRevision& revision) const {
+  const ReadEpochs::Guard guard = epochs_.Enter();
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    if (const PendingRow* pending = pending_.Find(revision)) {
+      if (pending->tombstone) return std::optional<Row>();
+      return std::optional<Row>(Row{revision, pending->bytes});
+    }
+    if (dead_->Contains(revision)) return std::optional<Row>();
+  }
+  ASSIGN_OR_RETURN(std::optional<std::string> value,
+                   backend_->Get(Bucket::kKey, EncodeRowKey(revision)));
+  if (!value) return std::optional<Row>();
+  return std::optional<Row>(Row{revision, SharedBytes(*std::move(value))});
+}
+
+}  // namespace kvorum::mvcc

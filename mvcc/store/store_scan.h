@@ -1,0 +1,40 @@
+#pragma once
+// The state of one range read. Internal to the store.
+
+#include <string>
+#include <vector>
+
+#include "mvcc/mvcc.h"
+#include "mvcc/store/store.h"
+
+namespace kvorum::mvcc {
+
+// A row that must be fetched from the backend. Sorts in the backend's order.
+struct Store::MissingRow {
+  RowRevision revision;
+  size_t index = 0;  // Position in result.rows.
+
+  friend auto operator<=>(const MissingRow&, const MissingRow&) = default;
+};
+
+// A large range read neither blocks writers nor sees partial writes. It is pinned to revision `at`
+// and reads the index in slices, releasing the lock between them. Later writes do not change a
+// key's entry for `at`, and compactions wait for the read, so the slices together are exactly the
+// state at `at`. Only the count at the current revision, which comes from the tree's counters, must
+// be taken in the first slice.
+struct Store::Scan {
+  KeyRange range;
+  RangeOptions options;
+  Revision at;
+  bool counted = false;  // True once result.count is final.
+  bool done = false;
+  std::string resume;  // The first key of the next slice.
+  std::vector<MissingRow> missing;
+  RangeResult result;
+
+  bool full() const {
+    return options.limit > 0 && static_cast<int64_t>(result.rows.size()) >= options.limit;
+  }
+};
+
+}  // namespace kvorum::mvcc

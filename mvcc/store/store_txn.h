@@ -1,0 +1,95 @@
+#pragma once
+// WriteTxn collects the changes that one Raft entry makes to the key space.
+//
+// The apply thread creates it with Store::Begin, reads and writes through it, and calls End once.
+// Reads in the transaction see its own changes; other threads see none before End. Destroying it
+// without End discards the changes.
+//
+//   WriteTxn txn = store.Begin();
+//   if (!txn.Find("lock")) txn.Put("lock", "me", lease);
+//   Revision r = txn.End();     // base + 1 if something changed, else base
+//
+// All changes share the main revision base + 1; sub revisions are 0, 1, 2... in the order of the
+// calls. A transaction that changed nothing consumes no revision.
+// Follows etcd server/storage/mvcc/kvstore_txn.go.
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "mvcc/mvcc.h"
+#include "mvcc/store/metrics.h"
+
+namespace kvorum::mvcc {
+
+class Store;
+
+// Apply thread only; at most one at a time for a store, which must outlive it.
+class WriteTxn {
+ public:
+  explicit WriteTxn(Store& store);
+  WriteTxn(const WriteTxn&) = delete;
+  WriteTxn& operator=(const WriteTxn&) = delete;
+  WriteTxn(WriteTxn&&) = default;
+
+  // Returns the store's revision before this transaction.
+  Revision base_revision() const { return base_; }
+  bool changed() const { return !changes_.empty(); }
+  // Returns the revision for a response header: base, or base + 1 once something has changed.
+  Revision revision() const { return changed() ? base_ + 1 : base_; }
+
+  // Returns the key's metadata as this transaction sees it, or nullopt if the key does not exist.
+  std::optional<KeyMeta> Find(std::string_view key);
+  // Like Find, but returns the key's row (a canonical KeyValue).
+  StatusOr<std::optional<Row>> Get(std::string_view key);
+
+  // As Store::Range, but with this transaction's changes visible when options.revision is 0 or
+  // base + 1. An older revision reads history.
+  StatusOr<RangeResult> Range(const KeyRange& range, const RangeOptions& options);
+
+  // Writes `key`; the caller has checked that a lease other than 0 exists. `lease` 0 detaches.
+  void Put(std::string_view key, std::string_view value, LeaseId lease);
+
+  // Deletes every live key in the range and returns their number. If `previous` is not null,
+  // appends their rows to it in key order, which can fail with a storage error.
+  StatusOr<int64_t> DeleteRange(const KeyRange& range, std::vector<Row>* previous = nullptr);
+
+  // Makes the changes visible and notifies the lease attacher and event sink. Returns revision().
+  Revision End();
+
+ private:
+  struct Change {
+    RowRevision revision;
+    bool tombstone = false;
+    std::string key;
+    SharedBytes row;
+    Revision created;                 // The key's create revision. Puts only.
+    int64_t version = 0;              // Puts only.
+    LeaseId lease;                    // Puts only.
+    std::optional<KeyMeta> previous;  // The key's state before this change.
+  };
+  friend class Store;
+
+  RowRevision NextRevision() const;
+  std::optional<KeyMeta> Lookup(std::string_view key) const;
+  StatusOr<RangeResult> Read(const KeyRange& range, const RangeOptions& options) const;
+  void Delete(std::string_view key, const KeyMeta& previous);
+  const Change* FindChange(std::string_view key) const;
+  void Remember(Change change);
+  void MergeOwnChanges(const KeyRange& range, const RangeOptions& options,
+                       RangeResult* result) const;
+
+  Store* store_;
+  Revision base_;
+  std::vector<Change> changes_;
+  // Maps each key to its latest change, for later reads. Empty until the second change.
+  std::map<std::string, size_t, std::less<>> latest_;
+  OperationCounts counts_;
+};
+
+}  // namespace kvorum::mvcc

@@ -1,0 +1,458 @@
+#include "server/etcdserver/etcd_server.h"
+
+#include <absl/synchronization/notification.h>
+
+#include <algorithm>
+#include <functional>
+#include <thread>
+#include <utility>
+
+#include "base/check.h"
+#include "base/log/log.h"
+#include "base/strings.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/fatal.h"
+#include "server/jobs/auto_compactor.h"
+#include "server/wait/internal_call.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr size_t kRaftThread = 2;  // Index in threads_.
+
+void TraceRaft(raft::TraceLevel trace_level, std::string_view text) {
+  const log::Level level = trace_level == raft::TraceLevel::kDebug  ? log::Level::kDebug
+                           : trace_level == raft::TraceLevel::kInfo ? log::Level::kInfo
+                                                                    : log::Level::kWarn;
+  if (log::Enabled(level)) log::WriteNamed("raft", level, text, {});
+}
+
+StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
+                                     const Dependencies& deps) {
+  RaftLoop::Options options;
+  options.storage = std::move(recovered.storage);
+  options.random = deps.new_random();
+  raft::Config raft;
+  raft.id = recovered.identity.member;
+  raft.election_timeout_ticks = static_cast<int>(config.election_ticks());
+  raft.pre_vote = config.pre_vote;
+  raft.storage = options.storage.get();
+  raft.applied = recovered.applied;
+  raft.random = options.random.get();
+  raft.trace = TraceRaft;
+  raft.max_uncommitted_bytes = config.log_bounds.uncommitted_bytes;
+  raft.max_inflight_bytes = config.log_bounds.inflight_bytes;
+  ASSIGN_OR_RETURN(options.node, raft::RawNode::Create(raft));
+  options.clock = deps.clock;
+  options.tick_interval = std::chrono::milliseconds(config.heartbeat_interval_ms);
+  options.election_timeout_ticks = raft.election_timeout_ticks;
+  options.catchup_entries = config.snapshot_catchup_entries;
+  // A low --snapshot-count also shortens the in-memory Raft log.
+  options.compact_every = std::min(RaftLoop::kCompactEvery, config.snapshot_count);
+  options.log_bounds = config.log_bounds;
+  return options;
+}
+
+}  // namespace
+
+// ---- Lifecycle ----------------------------------------------------------------------------------
+
+StatusOr<std::unique_ptr<Server>> Server::Open(const Config& config, const Dependencies& deps) {
+  return EtcdServer::OpenStepped(config, deps);
+}
+
+StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::OpenStepped(const Config& config,
+                                                              const Dependencies& deps) {
+  bool fresh = false;
+  auto server = Recover(config, deps, &fresh);
+  if (!server.ok()) {
+    LOG_ERROR("bootstrap failed", {"error", server.status()});
+    return server.status();
+  }
+  // A new member has nothing to compare yet.
+  const Status same = fresh ? absl::OkStatus() : (*server)->corruption_.CheckAtStart();
+  if (same.ok()) return server;
+  LOG_ERROR("checkInitialHashKV failed", {"error", same});
+  return same;
+}
+
+StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
+                                                          const Dependencies& deps, bool* fresh) {
+  RETURN_IF_ERROR(
+      ParseCompactionRetention(config.auto_compaction_mode, config.auto_compaction_retention)
+          .status());
+  ASSIGN_OR_RETURN(Recovered recovered, Bootstrap(config, *deps.env, *deps.clock, deps.peers));
+  *fresh = recovered.fresh;
+  if (deps.peers != nullptr) {
+    RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
+  }
+  auto state = ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random());
+  RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
+  ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
+  return std::unique_ptr<EtcdServer>(
+      new EtcdServer(config, deps, std::move(recovered), *std::move(state), std::move(raft)));
+}
+
+EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
+                       std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft)
+    : config_(config),
+      deps_(deps),
+      identity_(recovered.identity),
+      state_(std::move(state)),
+      request_ids_(identity_.member, deps.clock->WallNow()),
+      wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
+      read_index_(config.request_timeout()),
+      wal_(std::move(recovered.wal), wal::snap::Snapshotter(*deps.env, DataPaths::Of(config).snap),
+           recovered.written, *deps.clock, WalOutput(), wait_list_.timeline()),
+      log_reads_(*deps.env, *deps.clock, DataPaths::Of(config).wal,
+                 [this](uint64_t number, std::optional<std::vector<LogEntry>> entries) {
+                   raft_.Run([number, entries = std::move(entries)](raft::RawNode& node) mutable {
+                     node.OnLogRead(number, std::move(entries));
+                   });
+                 }),
+      raft_(std::move(raft),
+            {.wait_list = &wait_list_, .read_index = &read_index_, .request_ids = &request_ids_},
+            RaftOutput()),
+      snapshots_({.entries = config.snapshot_count,
+                  .bytes = config.log_bounds.snapshot_bytes,
+                  .last = recovered.snapshot_index,
+                  .bytes_since_last = recovered.log_bytes},
+                 state_->store(), state_->membership(),
+                 [this](WalStage::LocalSnapshot own) {
+                   // Releases only WAL segments that neither the store nor a follower needs.
+                   own.release_to = std::min(own.release_to, raft_.first_index());
+                   downgrade_files_.Take(std::move(own));
+                 }),
+      applier_(*state_, config.quota_backend_bytes, [this] { corruption_.OnDivergentEntry(); }),
+      apply_({.store = &state_->store(),
+              .applier = &applier_,
+              .membership = &state_->membership(),
+              .snapshots = &snapshots_,
+              .wait_list = &wait_list_,
+              .read_index = &read_index_,
+              .clock = deps.clock,
+              .expected_duration = config_.warning_apply_duration},
+             ApplyOutput()),
+      watch_(state_->watches(), *deps.clock),
+      timers_(*deps.clock),
+      maintenance_(*deps.clock),
+      room_({.env = deps.env,
+             .paths = DataPaths::Of(config),
+             .store = &state_->store(),
+             .clock = deps.clock,
+             .log = &wal_,
+             .flush = [this] { flush_job_->RunSoon(); }}),
+      proposer_({.config = &config_,
+                 .self = identity_.member,
+                 .clock = deps.clock,
+                 .quota = &applier_.quota(),
+                 .alarms = &state_->alarms(),
+                 .auth = &state_->auth(),
+                 .lessor = &state_->lessor(),
+                 .request_ids = &request_ids_,
+                 .wait_list = &wait_list_,
+                 .raft = &raft_,
+                 .apply = &apply_,
+                 .room = &room_,
+                 .memory = deps.memory}),
+      // Entries have no timestamp, so the token of a replayed login may have expired long ago.
+      publisher_(config_, identity_.cluster, state_->membership(), proposer_,
+                 [this] { state_->auth().tokens().InvalidateAll(); }),
+      versions_({.membership = &state_->membership(),
+                 .raft = &raft_,
+                 .proposer = &proposer_,
+                 .peers = deps.peers}),
+      downgrade_files_({.env = deps.env,
+                        .clock = deps.clock,
+                        .paths = DataPaths::Of(config),
+                        .membership = &state_->membership(),
+                        .store = &state_->store(),
+                        .snapshots = &snapshots_,
+                        .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
+                        .request_commit = [this] { apply_.RequestCommit(); }}),
+      delayed_(*deps.clock),
+      leases_({.clock = deps.clock,
+               .lessor = &state_->lessor(),
+               .raft = &raft_,
+               .apply = &apply_,
+               .proposer = &proposer_,
+               .join_read_round = std::bind_front(&EtcdServer::JoinReadRound, this),
+               .run_on_read_pool = std::bind_front(&EtcdServer::RunOnReadPool, this),
+               .fast_keep_alive = config.fast_lease_keep_alive,
+               .membership = &state_->membership(),
+               .peers = deps.peers,
+               .delayed = &delayed_}),
+      members_({.config = &config_,
+                .clock = deps.clock,
+                .membership = &state_->membership(),
+                .request_ids = &request_ids_,
+                .wait_list = &wait_list_,
+                .raft = &raft_,
+                .wait_read_index = [this](TimePoint deadline,
+                                          Waiter* waiter) { ReadIndex(deadline, waiter); },
+                .peers = deps.peers}),
+      peers_({.config = &config_,
+              .env = deps.env,
+              .clock = deps.clock,
+              .snap_dir = DataPaths::Of(config).snap,
+              .membership = &state_->membership(),
+              .store = &state_->store(),
+              .raft = &raft_,
+              .peers = deps.peers,
+              .server = this,
+              .leases = &leases_,
+              .transfers = &transfers_,
+              .delayed = &delayed_,
+              .remotes = std::move(recovered.remotes),
+              .on_removed = [this] { OnRemoved(); }}),
+      transfers_({.self = identity_.member,
+                  .clock = deps.clock,
+                  .interval = std::chrono::milliseconds(config.heartbeat_interval_ms),
+                  .leader = [this] { return raft_.leader(); },
+                  .is_voter =
+                      [this](MemberId id) {
+                        const std::optional<MemberInfo> member = state_->membership().Find(id);
+                        return member && !member->is_learner;
+                      },
+                  .transfer =
+                      [this](MemberId target) {
+                        raft_.Run([target](raft::RawNode& node) { node.TransferLeader(target); });
+                      }}),
+      lease_scheduler_({.self = identity_.member,
+                        .lessor = &state_->lessor(),
+                        .raft = &raft_,
+                        .proposer = &proposer_}),
+      corruption_({.config = &config_,
+                   .clock = deps.clock,
+                   .membership = &state_->membership(),
+                   .store = &state_->store(),
+                   .raft = &raft_,
+                   .proposer = &proposer_,
+                   .peers = deps.peers,
+                   .server = this,
+                   .timers = &timers_}),
+      compactions_(
+          state_->store(), state_->watches(), *deps.clock,
+          {.batch_limit = config_.compaction_batch_limit,
+           .rest = config_.compaction_sleep_interval},
+          [this] {
+            apply_.RequestCommit();
+            return !apply_.disk_full();
+          },
+          [this] { room_.MakeRoom(); }),
+      defragmenter_({.store = &state_->store(),
+                     .compactor = &compactions_.compactor(),
+                     .clock = deps.clock,
+                     .path = DataPaths::Of(config).member,
+                     .request_commit = [this] { apply_.RequestCommit(); }}),
+      exchange_({.env = deps.env,
+                 .clock = deps.clock,
+                 .paths = DataPaths::Of(config),
+                 .identity = identity_,
+                 .reserve_bytes = config_.log_bounds.segment_bytes,
+                 .state = state_.get(),
+                 .let_go = [this] { compactions_.RunSoon(); },
+                 .on_read_fault = [this](const Status& fault) { return OnReadFault(fault); }}) {
+  AddJobs();
+  AddIdleMetrics();
+  state_->SetFlushListener([this] {
+    apply_.OnFlushed();
+    compactions_.RunSoon();
+  });
+  const uint64_t threshold_bytes = config_.bootstrap_defrag_threshold_bytes;
+  if (threshold_bytes > 0) defragmenter_.WantAtStart(threshold_bytes);
+}
+
+EtcdServer::~EtcdServer() {
+  if (!threads_.empty()) Stop();
+  peers_.Stop();
+  EndCalls();
+  state_->SetFlushListener({});
+}
+
+void EtcdServer::EndCalls() {
+  publisher_.Stop();
+  delayed_.Close();
+  wait_list_.Close(Error::kStopped);
+  read_index_.Close(Error::kStopped);
+  transfers_.Close(Error::kStopped);
+  compactions_.Close(Error::kStopped);
+  defragmenter_.Close(Error::kStopped);
+}
+
+WalStage::Output EtcdServer::WalOutput() {
+  return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); }};
+}
+
+TimeoutReason::Parts EtcdServer::TimeoutParts() {
+  return {.self = identity_.member,
+          .election_timeout = std::chrono::milliseconds(config_.election_timeout_ms),
+          .leader = [this] { return raft_.leader(); },
+          .members = [this] { return state_->membership().Members(); },
+          .active_since =
+              [peers = deps_.peers](MemberId id) {
+                return peers == nullptr ? std::nullopt : peers->ActiveSince(id);
+              }};
+}
+
+RaftLoop::Output EtcdServer::RaftOutput() {
+  const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutParts());
+  return {
+      .append =
+          [this](WalStage::Append append, Wakeup wakeup) {
+            // Only a single voter writes the WAL inline. With several voters, doing so raised the
+            // cost of puts under load.
+            const bool sole = raft_.sole_voter_read_point().has_value();
+            wal_.Push(std::move(append), sole ? wakeup : Wakeup::kNow);
+          },
+      .log_congested = [this] { return wal_.congested(); },
+      .apply =
+          [this](std::vector<LogEntry> entries) {
+            // Only a single voter applies inline. Otherwise the other voters would wait for this
+            // member's Raft log while its thread applies an entry.
+            const bool sole = raft_.sole_voter_read_point().has_value();
+            apply_.Push(std::move(entries), sole ? Wakeup::kMayWait : Wakeup::kNow);
+          },
+      .disk_full = [this] { return apply_.disk_full(); },
+      .install = [this](raft::SnapshotPtr snapshot) { apply_.Push(std::move(snapshot)); },
+      .send = [this](std::vector<raft::Message> messages) { peers_.Send(std::move(messages)); },
+      .read_log = [this](const raft::LogRead& read) { log_reads_.Push(read); },
+      .on_leadership =
+          [this, timeout_reason](bool leads) {
+            if (!leads) state_->lessor().Demote();
+            if (leads) timeout_reason->OnElected(deps_.clock->Now());
+          },
+      .timeout_reason = [timeout_reason](TimePoint began) { return timeout_reason->Of(began); },
+  };
+}
+
+ApplyStage::Output EtcdServer::ApplyOutput() {
+  return {
+      .on_conf_change =
+          [this](Index index, raftpb::ConfChange change) {
+            peers_.OnConfChange(change);
+            raft_.OnConfChange(index, std::move(change));
+          },
+      .on_applied = [this](Index index) { raft_.OnApplied(index); },
+      .on_term_started = [this](Term term) { OnTermStarted(term); },
+      .on_compaction = [this] { compactions_.RunSoon(); },
+      .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
+      .make_room = [this] { room_.MakeRoom(); },
+      .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
+  };
+}
+
+bool EtcdServer::WatchShell::Step(Wait wait) {
+  const TimePoint now = clock_.Now();
+  const StatusOr<TimePoint> next = watches_.Step(now);
+  if (!next.ok()) Fatal("failed to read the store for watches", {{"error", next.status()}});
+  if (*next <= now) return true;
+  if (wait == Wait::kYes) watches_.Wait(*next);
+  return false;
+}
+
+bool EtcdServer::StepStage(size_t stage) {
+  Stage* const stages[kStages] = {&timers_, &raft_,        &wal_,      &apply_,
+                                  &watch_,  &maintenance_, &log_reads_};
+  return stages[stage]->Step(Wait::kNo);
+}
+
+bool EtcdServer::Step() {
+  bool any = false;
+  for (size_t stage = 0; stage < kStages; ++stage) any |= StepStage(stage);
+  return any;
+}
+
+void EtcdServer::Start() {
+  StartPeers();  // Must precede the first applied configuration change.
+  read_pool_.Start();
+  const auto start = [this](Stage& stage, const char* name) {
+    threads_.push_back(std::make_unique<StageThread>(stage, name));
+  };
+  start(timers_, "timers");
+  start(maintenance_, "maintenance");
+  static_assert(kRaftThread == 2);
+  start(raft_, "raft");
+  start(wal_, "wal");
+  start(apply_, "apply");
+  start(watch_, "watch");
+  start(log_reads_, "log-reads");
+}
+
+// Returns the voter that has been connected the longest, or nullopt if none is connected.
+std::optional<MemberId> EtcdServer::LongestConnectedVoter() const {
+  std::optional<TimePoint> oldest;
+  std::optional<MemberId> found;
+  if (deps_.peers == nullptr) return found;
+  for (const MemberInfo& member : state_->membership().Members()) {
+    if (member.is_learner || member.id == identity_.member) continue;
+    const std::optional<TimePoint> since = deps_.peers->ActiveSince(member.id);
+    if (since && (!oldest || *since < *oldest)) {
+      oldest = since;
+      found = member.id;
+    }
+  }
+  return found;
+}
+
+void EtcdServer::TransferLeadership() {
+  const std::string self = HexId(identity_.member);
+  const std::string current = HexId(raft_.leader());
+  if (!raft_.is_leader()) {
+    LOG_INFO("skipped leadership transfer; local server is not leader", {"local-member-id", self},
+             {"current-leader-member-id", current});
+    return;
+  }
+  if (state_->membership().conf_state().voters_size() <= 1) {
+    LOG_INFO("skipped leadership transfer for single voting member cluster",
+             {"local-member-id", self}, {"current-leader-member-id", current});
+    return;
+  }
+  const std::optional<MemberId> target = LongestConnectedVoter();
+  Error error = target ? Error::kOk : Error::kUnhealthy;
+  if (target && !threads_.empty()) {  // Without threads, waiting would block the stages.
+    absl::Notification done;
+    transfers_.Begin(*target, deps_.clock->Now() + config_.request_timeout(),
+                     NewOwnWait([&](Error outcome) {
+                       error = outcome;
+                       done.Notify();
+                     }));
+    done.WaitForNotification();
+  }
+  if (error != Error::kOk) {
+    LOG_WARN("leadership transfer failed", {"local-member-id", self}, {"error", TextOf(error)});
+  }
+}
+
+void EtcdServer::Stop() {
+  if (stopped_.exchange(true)) return;
+  TransferLeadership();
+  EndCalls();
+  peers_.Stop();
+  wal_.StopWaitingForSpace();
+  // Stops the threads in pipeline order, so that each stage drains its predecessor's output.
+  for (size_t i = 0; i < threads_.size(); ++i) {
+    threads_[i]->Stop();
+    if (i == kRaftThread) raft_.Close();
+  }
+  threads_.clear();
+  read_pool_.Stop();
+  state_->lessor().Demote();  // Fails renewals that wait for a revocation.
+  // The flush only saves the next start a WAL replay; the data is already durable.
+  const Status flushed = state_->store()->backend().Flush();
+  if (!flushed.ok()) LOG_WARN("failed to flush the store", {"error", flushed});
+  wal_.Close();
+  // This comes last because it can be slow. A kill during it loses only that file.
+  if (config_.snap_db_on_stop) LeaveEtcdDatabase();
+}
+
+void EtcdServer::LeaveEtcdDatabase() {
+  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
+  const Status written = store == nullptr
+                             ? absl::UnavailableError("the state store is being rebuilt")
+                             : WriteEtcdDatabase(*deps_.env, DataPaths::Of(config_), *store);
+  if (!written.ok()) LOG_ERROR("failed to write etcd's database", {"error", written});
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,239 @@
+#pragma once
+// EtcdServer is the only implementation of Server. It owns the pipeline stages, connects their
+// inputs and outputs, and serves the requests that need no stage.
+//
+// In etcd_server.cc, the constructor shows the wiring, Step shows how a test drives a member on one
+// thread, and Stop shows the shutdown order. etcd_server_jobs.cc contains the background jobs and
+// etcd_server_calls.cc the request handlers.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/apply/uber_applier.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/replicated_state.h"
+#include "server/calls/lease_calls.h"
+#include "server/calls/member_calls.h"
+#include "server/calls/peer_service.h"
+#include "server/calls/proposer.h"
+#include "server/corruption/corruption_checks.h"
+#include "server/etcdserver/store_exchange.h"
+#include "server/jobs/compaction_runner.h"
+#include "server/jobs/defragmenter.h"
+#include "server/jobs/downgrade_files.h"
+#include "server/jobs/lease_scheduler.h"
+#include "server/jobs/publisher.h"
+#include "server/jobs/version_monitor.h"
+#include "server/server.h"
+#include "server/stages/apply_stage.h"
+#include "server/stages/delayed_calls.h"
+#include "server/stages/disk_space_guard.h"
+#include "server/stages/job_stage.h"
+#include "server/stages/leader_transfers.h"
+#include "server/stages/local_snapshot.h"
+#include "server/stages/log_read_stage.h"
+#include "server/stages/raft_loop.h"
+#include "server/stages/read_pool.h"
+#include "server/stages/timeout_reason.h"
+#include "server/stages/wal_stage.h"
+#include "server/wait/read_index.h"
+#include "server/wait/request_id.h"
+#include "server/wait/wait_list.h"
+
+namespace kvorum::server {
+
+class EtcdServer final : public Server {
+ public:
+  // Like Server::Open, for callers that step the stages themselves.
+  static StatusOr<std::unique_ptr<EtcdServer>> OpenStepped(const Config& config,
+                                                           const Dependencies& deps);
+  // If the stages are stepped and Stop() was not called, nothing is synced or flushed, as in a
+  // crash. If Start() was called, the destructor calls Stop().
+  ~EtcdServer() override;
+
+  // Steps every stage once, as an alternative to Start(). Returns false if no stage had work. Time
+  // advances only through `deps.clock`.
+  bool Step();
+  // StepStage steps a single stage, identified by a number below kStages.
+  static constexpr size_t kStages = 7;
+  static constexpr size_t kWalStage = 2;
+  bool StepStage(size_t stage);
+  // Starts serving peers. Start() calls this.
+  void StartPeers() { peers_.Start(); }
+  // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.
+  bool ready() const { return publisher_.ready(); }
+  ReplicatedState& state() { return *state_; }
+
+  void Start() override;
+  bool WaitReady() override { return publisher_.WaitReady(); }
+  void Stop() override;
+
+  void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request, TimePoint deadline,
+               ProposalWaiter* waiter) override;
+  void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed, TimePoint deadline,
+              ProposalWaiter* waiter) override;
+  bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
+  void WaitCompacted(Waiter* waiter) override { compactions_.Wait(waiter); }
+
+  bool ReadIndexNow() override;
+  void ReadIndex(TimePoint deadline, Waiter* waiter) override;
+  bool Abandon(Waiter* read_waiter) override;
+  Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override;
+  std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
+                                     RangeResult* result) override;
+  Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+                   RangeResult* result) override;
+  std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
+                                              const mvcc::RangeOptions& options,
+                                              int64_t max_keys) override;
+  Error ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+                    etcdserverpb::TxnResponse* response) override;
+  std::optional<Error> ReadOnlyTxnInMemory(const etcdserverpb::TxnRequest& request,
+                                           etcdserverpb::TxnResponse* response) override;
+  Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override;
+  Error Hash(etcdserverpb::HashResponse* response) override;
+  bool RunOnReadPool(std::function<void()> work) override {
+    return read_pool_.Run(std::move(work));
+  }
+  bool RunOnShortReadPool(std::function<void()> work) override {
+    return read_pool_.RunShort(std::move(work));
+  }
+  bool RunYielding(std::function<void()> work) override {
+    return read_pool_.RunYielding(std::move(work));
+  }
+
+  std::unique_ptr<DatabaseExport> NewDatabaseExport() override;
+  void Defragment(Waiter* waiter) override { defragmenter_.Wait(waiter); }
+  bool AbandonDefragment(Waiter* waiter) override { return defragmenter_.Abandon(waiter); }
+
+  void MoveLeader(MemberId target, TimePoint deadline, Waiter* waiter) override {
+    transfers_.Begin(target, deadline, waiter);
+  }
+  bool AbandonMoveLeader(Waiter* waiter) override { return transfers_.Abandon(waiter); }
+
+  mvcc::WatchableStore& watchable_store() override { return state_->watches(); }
+  LeaseId NewLeaseId() override { return request_ids_.NextLeaseId(); }
+  void LeaseRenew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter) override;
+  void LeaseTimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
+                       LeaseTimeToLiveWaiter* waiter) override;
+  std::vector<LeaseId> Leases() override { return state_->lessor().Leases(); }
+  std::vector<MemberInfo> Members() override { return state_->membership().Members(); }
+  void ChangeMember(const MemberChange& change, TimePoint deadline,
+                    ProposalWaiter* waiter) override {
+    members_.Change(change, deadline, waiter);
+  }
+  std::vector<etcdserverpb::AlarmMember> Alarms() override;
+  const AuthStore& auth() const override { return state_->auth(); }
+  const Lessor& lessor() const override { return state_->lessor(); }
+
+  ServerStatus status() override;
+  MemberId member_id() const override { return identity_.member; }
+  ClusterId cluster_id() const override { return identity_.cluster; }
+  Term term() const override { return apply_.term(); }
+  Revision revision() const override { return state_->store()->current_revision(); }
+  bool has_leader() const override { return raft_.leader() != raft::kNone; }
+  bool is_learner() const override { return state_->membership().IsLearner(identity_.member); }
+  std::string cluster_version() const override { return state_->membership().cluster_version(); }
+  const Config& config() const override { return config_; }
+  void CollectMetrics(metrics::Samples* samples) override;
+
+ private:
+  // Adapts WatchableStore to the Stage interface.
+  class WatchShell : public Stage {
+   public:
+    WatchShell(mvcc::WatchableStore& watches, const Clock& clock)
+        : watches_(watches), clock_(clock) {}
+    bool Step(Wait wait) override;
+    void Wake() override { watches_.Wake(); }
+
+   private:
+    mvcc::WatchableStore& watches_;
+    const Clock& clock_;
+  };
+
+  // Recovers or creates the data directory. Sets `*fresh` if no WAL existed.
+  static StatusOr<std::unique_ptr<EtcdServer>> Recover(const Config& config,
+                                                       const Dependencies& deps, bool* fresh);
+  EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
+             std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft);
+
+  TimeoutReason::Parts TimeoutParts();
+  RaftLoop::Output RaftOutput();
+  WalStage::Output WalOutput();
+  ApplyStage::Output ApplyOutput();
+  void AddJobs();
+  void CollectIdentity(metrics::Samples* samples);
+  void AddAutoCompaction();
+  // Fails all pending requests with kStopped.
+  void EndCalls();
+  void OnTermStarted(Term term);
+  // Replaces the current store with a snapshot from the leader; see StoreExchange.
+  Status Install(const raft::Snapshot& snapshot);
+  // Called when this member has been removed from the cluster.
+  void OnRemoved();
+  std::optional<MemberId> LongestConnectedVoter() const;
+  // Writes the bbolt file for --snap-db-on-stop.
+  void LeaveEtcdDatabase();
+  // Transfers leadership to another voter, if there is one. Blocks until the transfer finishes.
+  void TransferLeadership();
+  // Fast-forwards election ticks so that a starting member does not wait a full election timeout.
+  // `*until` is the end of the startup window; the first call sets it.
+  TimePoint AdvanceTicks(TimePoint now, TimePoint* until);
+  TimePoint PurgeFiles(TimePoint now);
+  TimePoint FlushStore(TimePoint now);
+  void JoinReadRound(TimePoint deadline, Waiter* waiter, ReadIndexQueue::Until until);
+  // Handles a failed read of the store. Exits if the store is damaged, else returns kInternal.
+  Error OnReadFault(const Status& status);
+
+  // Constant after construction.
+  const Config config_;
+  const Dependencies deps_;
+  const mvcc::StoreIdentity identity_;
+
+  // These are thread-safe and shared by the stages.
+  const std::unique_ptr<ReplicatedState> state_;
+  RequestIdGenerator request_ids_;
+  WaitList wait_list_;
+  ReadIndexQueue read_index_;
+
+  // The stages, and objects that only they use.
+  WalStage wal_;
+  LogReadStage log_reads_;
+  RaftLoop raft_;
+  LocalSnapshots snapshots_;
+  UberApplier applier_;
+  ApplyStage apply_;
+  WatchShell watch_;
+  JobStage timers_;
+  JobStage maintenance_;
+
+  // Request handlers and background jobs, which build on the stages.
+  DiskRoom room_;
+  Job* flush_job_ = nullptr;  // Runs FlushStore. Owned by maintenance_.
+  Proposer proposer_;
+  Publisher publisher_;
+  VersionMonitor versions_;
+  DowngradeFiles downgrade_files_;
+  DelayedCalls delayed_;
+  LeaseCalls leases_;
+  MemberCalls members_;
+  PeerService peers_;
+  LeaderTransfers transfers_;
+  LeaseScheduler lease_scheduler_;
+  CorruptionChecks corruption_;
+  CompactionRunner compactions_;
+  Defragmenter defragmenter_;
+  StoreExchange exchange_;
+  ReadPool read_pool_;
+
+  std::atomic<bool> stopped_ = false;
+  // In shutdown order. Empty if the stages are stepped.
+  std::vector<std::unique_ptr<StageThread>> threads_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,185 @@
+// EtcdServer's background work: timer and maintenance jobs, and the handling of a new leader, a
+// received snapshot and this member's removal.
+
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
+#include "server/etcdserver/etcd_server.h"
+#include "server/fatal.h"
+#include "server/jobs/auto_compactor.h"
+#include "server/jobs/downgrade_monitor.h"
+#include "wal/snap/snap_db.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Duration kPurgeInterval = std::chrono::seconds(30);
+// Periodic flushes keep the WAL replay short even if snapshots are rare.
+constexpr Duration kFlushInterval = std::chrono::seconds(30);
+// Unread cached records are evicted within twice this interval. The allocator keeps their pages for
+// another 10 s, and the goal is to return the memory of a range read within 30 s.
+constexpr Duration kForgetInterval = std::chrono::seconds(7);
+constexpr Duration kExpireInterval = std::chrono::seconds(1);
+constexpr Duration kRemovedGrace = std::chrono::seconds(1);
+// How long and how often a starting member checks for connected peers.
+constexpr Duration kAdvanceWindow = std::chrono::seconds(5);
+constexpr Duration kAdvancePoll = std::chrono::milliseconds(50);
+
+metrics::Gauge& snapshot_in_progress =
+    metrics::Default().AddGauge("etcd_server_snapshot_apply_in_progress_total",
+                                "1 if the server is applying the incoming snapshot. 0 if none.");
+
+}  // namespace
+
+void EtcdServer::AddJobs() {
+  timers_.Add(publisher_);
+  timers_.Add(versions_);
+  const VersionMonitor::Parts of_members{.membership = &state_->membership(),
+                                         .raft = &raft_,
+                                         .proposer = &proposer_,
+                                         .peers = deps_.peers};
+  timers_.Add(std::make_unique<DowngradeMonitor>(of_members, config_.downgrade_check_time));
+  timers_.Add(
+      [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
+  timers_.Add(delayed_);
+  timers_.Add(lease_scheduler_);
+  timers_.Add(transfers_);
+  // While the raft loop is active, it expires the reads itself.
+  timers_.Add([this](TimePoint now) {
+    if (!raft_.active(now)) read_index_.Expire(now);
+    return now + kExpireInterval;
+  });
+  AddAutoCompaction();
+  corruption_.AddJobs();
+  maintenance_.Add(compactions_);
+  maintenance_.Add(defragmenter_);
+  maintenance_.Add(downgrade_files_);
+  maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
+  maintenance_.Add(exchange_);
+  maintenance_.Add([this](TimePoint now) { return room_.Step(now); });
+  maintenance_.Add([this](TimePoint now) {
+    state_->store()->ForgetUnread();
+    return now + kForgetInterval;
+  });
+  flush_job_ = &maintenance_.Add([this](TimePoint now) { return FlushStore(now); });
+}
+
+void EtcdServer::AddAutoCompaction() {
+  const auto retention =
+      ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
+  CHECK(retention.ok()) << retention.status();  // Already validated by OpenStepped.
+  auto compactor = AutoCompactor::New(
+      *retention, {.revision = [this] { return state_->store()->current_revision(); },
+                   .leads = [this] { return raft_.is_leader(); },
+                   .compact =
+                       [this](Revision revision, OnDone done) {
+                         etcdserverpb::InternalRaftRequest request;
+                         request.mutable_compaction()->set_revision(revision.value());
+                         proposer_.ProposeOwn(std::move(request), std::move(done));
+                       }});
+  if (compactor != nullptr) timers_.Add(std::move(compactor));
+}
+
+// A new leader knows all leases only at this point, when it has applied everything that its
+// predecessors committed.
+void EtcdServer::OnTermStarted(Term term) {
+  if (!raft_.is_leader() || raft_.term() != term) return;
+  state_->lessor().Promote(std::chrono::milliseconds(config_.election_timeout_ms));
+  // The raft loop may have lost leadership meanwhile, and its Demote may have run before Promote.
+  if (!raft_.is_leader()) state_->lessor().Demote();
+  lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
+  versions_.RunSoon();
+}
+
+Status EtcdServer::Install(const raft::Snapshot& snapshot) {
+  const Index index = snapshot.metadata.index;
+  snapshot_in_progress.Set(1);
+  if (exchange_.IsNew(index)) {
+    LOG_INFO("applying snapshot", {"current-applied-index", apply_.applied().value()},
+             {"incoming-leader-snapshot-index", index.value()},
+             {"incoming-leader-snapshot-term", snapshot.metadata.term.value()});
+  }
+  downgrade_files_.OnReplaced();
+  const Status installed = exchange_.Install(index);
+  if (absl::IsResourceExhausted(installed) || absl::IsUnavailable(installed)) return installed;
+  if (!installed.ok()) {
+    Fatal("failed to build the store from a received snapshot", {{"error", installed}});
+  }
+  peers_.OnMembersReplaced();
+  compactions_.RunSoon();
+  exchange_.RunSoon();
+  snapshot_in_progress.Set(0);
+  LOG_INFO("applied snapshot", {"current-applied-index", index.value()},
+           {"incoming-leader-snapshot-index", index.value()},
+           {"incoming-leader-snapshot-term", snapshot.metadata.term.value()});
+  return installed;
+}
+
+// Exits after a grace period, so that peers can learn that the change was applied here.
+void EtcdServer::OnRemoved() {
+  LOG_WARN("server error", {"error", "the member has been permanently removed from the cluster"});
+  LOG_WARN("data-dir used by this member must be removed");
+  delayed_.After(kRemovedGrace, [this] {
+    if (delayed_.closed()) return;  // The server is already stopping.
+    publisher_.Stop();
+    if (deps_.on_end) deps_.on_end();
+  });
+}
+
+// Shortens the leaderless period of members that start together. A member with fewer than two
+// connected peers does not fast-forward, because its election would only be disruptive.
+TimePoint EtcdServer::AdvanceTicks(TimePoint now, TimePoint* until) {
+  if (deps_.peers == nullptr || !config_.initial_election_tick_advance) return TimePoint::max();
+  if (*until == TimePoint()) *until = now + kAdvanceWindow;
+  int active = 0;
+  for (const MemberInfo& member : state_->membership().Members()) {
+    if (member.id != identity_.member && deps_.peers->ActiveSince(member.id)) ++active;
+  }
+  if (active <= 1) return now < *until ? now + kAdvancePoll : TimePoint::max();
+  const int ticks = static_cast<int>(config_.election_ticks()) - 2;
+  LOG_INFO("initialized peer connections; fast-forwarding election ticks",
+           {"local-member-id", HexId(identity_.member)}, {"forward-ticks", ticks},
+           {"active-remote-members", active});
+  raft_.Run([ticks](raft::RawNode& node) {
+    if (node.leader() != raft::kNone) return;
+    for (int i = 0; i < ticks; ++i) node.Tick();
+  });
+  return TimePoint::max();
+}
+
+TimePoint EtcdServer::PurgeFiles(TimePoint now) {
+  Env& env = *deps_.env;
+  const DataPaths paths = DataPaths::Of(config_);
+  const auto report = [](const StatusOr<std::vector<std::string>>& purged) {
+    if (!purged.ok()) {
+      LOG_WARN("failed to purge files", {"error", purged.status()});
+      return;
+    }
+    for (const std::string& name : *purged) LOG_INFO("purged", {"path", name});
+  };
+  report(wal::PurgeSegments(env, paths.wal, config_.max_wals));
+  report(wal::snap::PurgeSnapFiles(env, paths.snap, config_.max_snapshots));
+  // Removes received snapshot files that Raft did not use, once the flushed store covers them.
+  const StatusOr<Index> flushed = state_->store()->backend().FlushedIndex();
+  if (flushed.ok()) {
+    const Status removed = wal::snap::RemoveSnapDbs(
+        env, paths.snap, [&flushed](Index index) { return index <= *flushed; });
+    if (!removed.ok()) LOG_WARN("failed to purge files", {"error", removed});
+  }
+  return now + kPurgeInterval;
+}
+
+TimePoint EtcdServer::FlushStore(TimePoint now) {
+  const std::shared_ptr<mvcc::Store> store = state_->store().Get();
+  mvcc::Backend& backend = store->backend();
+  const StatusOr<Index> flushed = backend.FlushedIndex();
+  Status status = flushed.status();
+  if (flushed.ok() && *flushed < apply_.applied()) status = backend.RequestFlush();
+  if (!status.ok()) LOG_WARN("failed to flush the store", {"error", status});
+  return now + kFlushInterval;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,122 @@
+#include "server/http/tls_handshaker.h"
+
+#include <utility>
+
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/post.hpp>
+
+#include "base/strings.h"
+#include "server/tls/rejection.h"
+
+namespace kvorum::server::http {
+
+TlsGreeter::TlsGreeter(Stream::Socket socket, const Options& options)
+    : stream_(std::move(socket)),
+      options_(options),
+      remote_(RemoteAddress(stream_.socket().native_handle())),
+      timer_(stream_.get_executor()) {}
+
+void TlsGreeter::Start(Done done) {
+  done_ = std::move(done);
+  auto session = tls::Session::NewServer(options_.context, stream_.socket().native_handle());
+  if (!session.ok()) {
+    tls::LogRejected(options_.port, remote_.text, nullptr, ToStd(session.status().message()));
+    End(false);
+    return;
+  }
+  StartTimer(options_.timeout, &TlsGreeter::OnTimeout);
+  stream_.Handshake(*std::move(session), [self = shared_from_this()](Stream::Error error) {
+    self->OnHandshake(!error);
+  });
+}
+
+void TlsGreeter::StartTimer(Duration timeout, void (TlsGreeter::*on_timeout)()) {
+  timer_.expires_after(timeout);
+  timer_.async_wait([weak = weak_from_this(), on_timeout](Stream::Error error) {
+    const auto self = weak.lock();
+    if (!error && self) (self.get()->*on_timeout)();
+  });
+}
+
+void TlsGreeter::Close() {
+  done_ = nullptr;
+  closed_ = true;
+  timer_.cancel();
+  stream_.Close();
+}
+
+void TlsGreeter::OnTimeout() { Reject(stream_.session()->TimeoutError()); }
+
+void TlsGreeter::OnHandshake(bool good) {
+  if (!done_ || rejected_) return;
+  timer_.cancel();
+  if (!good) {
+    Reject(stream_.session()->error());
+  } else if (options_.context->options().verify_client_san && !remote_.ip.empty()) {
+    VerifyAddress();  // A Unix socket has no address to compare.
+  } else {
+    End(true);
+  }
+}
+
+void TlsGreeter::VerifyAddress() {
+  const tls::PeerIdentity& peer = stream_.session()->peer();
+  Status outcome;
+  if (tls::VerifyAddressWithoutLookup(peer, remote_.text, &outcome)) {
+    OnVerified(outcome);
+    return;
+  }
+  const auto look_up = [self = shared_from_this(), peer] {
+    if (self->closed_) return;
+    boost::asio::post(self->stream_.get_executor(),
+                      [self, status = self->options_.look_up(peer, self->remote_.text)] {
+                        self->OnVerified(status);
+                      });
+  };
+  if (!options_.lookups->Run(look_up))
+    OnVerified(absl::UnavailableError("too many lookups of names"));
+}
+
+void TlsGreeter::OnVerified(const Status& status) {
+  if (!done_) return;
+  if (status.ok()) {
+    End(true);
+  } else {
+    Reject(std::string(status.message()));
+  }
+}
+
+void TlsGreeter::Reject(const std::string& error) {
+  if (!done_ || std::exchange(rejected_, true)) return;
+  tls::LogRejected(options_.port, remote_.text, stream_.session(), error);
+  Stream::Error ignored;
+  stream_.socket().cancel(ignored);
+  stream_.session()->SendEnd();
+  stream_.socket().shutdown(Stream::Socket::shutdown_send, ignored);
+  StartTimer(kTlsRefusedLinger, &TlsGreeter::Drop);
+  ReadAway();
+}
+
+void TlsGreeter::ReadAway() {
+  stream_.socket().async_read_some(boost::asio::buffer(read_away_),
+                                   [self = shared_from_this()](Stream::Error error, size_t) {
+                                     if (!self->done_) return;
+                                     error ? self->Drop() : self->ReadAway();
+                                   });
+}
+
+void TlsGreeter::Drop() { End(false); }
+
+void TlsGreeter::End(bool good) {
+  if (!done_) return;
+  timer_.cancel();
+  const Done done = std::exchange(done_, nullptr);
+  if (good) {
+    done(std::move(stream_));
+  } else {
+    stream_.Close();
+    done(std::nullopt);
+  }
+}
+
+}  // namespace kvorum::server::http

@@ -1,0 +1,78 @@
+#include "server/memory_limit.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <utility>
+
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
+
+namespace kvorum {
+namespace {
+
+// The remaining tenth is headroom for requests in progress.
+constexpr double kReached = 0.9;
+constexpr double kLeft = 0.87;
+// Rate-limits the warning, because the threshold can be crossed many times per second.
+constexpr Duration kSayInterval = std::chrono::minutes(1);
+
+metrics::Counter& refused = metrics::Default().AddCounter(
+    "kvorum_memory_limit_refused_total", "Requests refused because of --memory-limit-bytes.");
+
+}  // namespace
+
+int64_t ResidentBytes() {
+  static const int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  static const long page = sysconf(_SC_PAGESIZE);
+  char text[128] = {};
+  long long pages = 0;
+  if (pread(file, text, sizeof(text) - 1, 0) <= 0) return 0;
+  return std::sscanf(text, "%*s %lld", &pages) == 1 ? pages * page : 0;
+}
+
+MemoryLimit::MemoryLimit(int64_t bytes, const Clock* clock, std::function<int64_t()> resident)
+    : bytes_(bytes), clock_(*clock), resident_(std::move(resident)) {}
+
+bool MemoryLimit::Reached() {
+  if (bytes_ == 0) return false;
+  const int64_t now = clock_.Now().time_since_epoch().count();
+  int64_t look_at = look_at_.load(std::memory_order_relaxed);
+  if (now >= look_at && look_at_.compare_exchange_strong(look_at, now + kInterval.count())) Look();
+  return reached_.load(std::memory_order_relaxed);
+}
+
+bool MemoryLimit::Refuses() {
+  if (!Reached()) return false;
+  CountRefusal();
+  return true;
+}
+
+bool MemoryLimit::HasRoomFor(int64_t bytes) {
+  if (bytes_ == 0) return true;
+  return !Reached() &&
+         static_cast<double>(resident_() + bytes) < static_cast<double>(bytes_) * kReached;
+}
+
+void MemoryLimit::CountRefusal() { refused.Add(); }
+
+void MemoryLimit::Look() {
+  const int64_t resident = resident_();
+  const bool before = reached_.load(std::memory_order_relaxed);
+  const bool reached =
+      static_cast<double>(resident) >= static_cast<double>(bytes_) * (before ? kLeft : kReached);
+  reached_.store(reached, std::memory_order_relaxed);
+  const int64_t now = clock_.Now().time_since_epoch().count();
+  if (before || !reached || now < say_at_.load(std::memory_order_relaxed)) return;
+  say_at_ = now + kSayInterval.count();
+  LOG_WARN("little is left of the memory limit; refusing requests that need more memory",
+           {"resident-bytes", resident}, {"memory-limit-bytes", bytes_});
+}
+
+MemoryLimit& NoMemoryLimit() {
+  static MemoryLimit* const none = new MemoryLimit(0, &SystemClock());
+  return *none;
+}
+
+}  // namespace kvorum

@@ -1,0 +1,94 @@
+#include "server/stages/disk_space_guard.h"
+
+#include <algorithm>
+
+#include "base/log/log.h"
+#include "base/strings.h"
+
+namespace kvorum::server {
+
+bool DiskRoom::Refuses(int64_t cost) {
+  if (cost == 0) return false;
+  // A fast disk can fill up before the next periodic check.
+  if (unseen_.fetch_add(cost, std::memory_order_relaxed) + cost > kLookBytes) {
+    Look();
+  } else {
+    Refresh();
+  }
+  return low_.load(std::memory_order_relaxed);
+}
+
+void DiskRoom::Refresh() {
+  const int64_t now = options_.clock->Now().time_since_epoch().count();
+  int64_t look_at = look_at_.load(std::memory_order_relaxed);
+  if (now >= look_at && look_at_.compare_exchange_strong(look_at, now + kInterval.count())) Look();
+}
+
+TimePoint DiskRoom::Step(TimePoint now) {
+  Refresh();
+  return usage_.Step(now);
+}
+
+void DiskRoom::MakeRoom() {
+  if (log_shares_disk_) options_.log->YieldSpareBytes();
+}
+
+DiskRoom::Lack DiskRoom::Measure(int64_t left) {
+  const WalStage& log = *options_.log;
+  const bool shared = log_shares_disk_;
+  // The store can use the spare segment's space only until the WAL starts writing to it.
+  const uint64_t spare = log.spare_bytes();
+  const bool lends = shared && log.room_bytes() >= spare + kKeptLogBytes;
+  int64_t lacking = kKeptBytes - left - (lends ? static_cast<int64_t>(spare) : 0);
+  // The WAL allocates its next segment on demand, so there must be space for one.
+  const bool log_ends = log.room_bytes() < kKeptLogBytes;
+  if (log_ends && shared) lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
+  const bool of_log = log_ends && !shared && lacking <= 0;
+  Lack lack{.low = lacking > 0 || of_log,
+            .directory = of_log ? options_.paths.wal : store_directory_};
+  if (!lack.low) return !shared && log.writes_need_space() ? MeasureWalDisk() : lack;
+  lack.free_bytes = options_.env->FreeBytes(lack.directory).value_or(0);
+  lack.needed_bytes =
+      of_log ? wal::kSegmentBytes : lack.free_bytes + static_cast<uint64_t>(lacking);
+  return lack;
+}
+
+DiskRoom::Lack DiskRoom::MeasureWalDisk() {
+  const uint64_t free = options_.env->FreeBytes(options_.paths.wal).value_or(Env::kUnlimitedBytes);
+  const bool low = free + options_.log->spare_bytes() < uint64_t{kKeptBytes};
+  return {.low = low,
+          .directory = low ? options_.paths.wal : store_directory_,
+          .free_bytes = free,
+          .needed_bytes = kKeptBytes};
+}
+
+void DiskRoom::Look() {
+  unseen_.store(0, std::memory_order_relaxed);
+  const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
+  if (!left.ok()) return;
+  if (*left < 0) MakeRoom();  // The memtables would not fit.
+  const Lack lack = Measure(*left);
+  {
+    absl::MutexLock lock(&mutex_);
+    lack_ = lack;
+  }
+  if (low_.exchange(lack.low) == lack.low) return;
+  if (lack.low) {
+    LOG_WARN("little space left on the disk; refusing requests that need more of it",
+             {"directory", lack.directory}, {"free-bytes", lack.free_bytes},
+             {"needed-bytes", lack.needed_bytes});
+    options_.flush();  // Much of the shortage may be space reserved for the memtables.
+  } else {
+    LOG_INFO("there is space again on the disk; taking all requests", {"directory", lack.directory},
+             {"free-bytes", options_.env->FreeBytes(lack.directory).value_or(0)});
+  }
+}
+
+std::string DiskRoom::Shortage() const {
+  if (!low_.load(std::memory_order_relaxed)) return "";
+  absl::MutexLock lock(&mutex_);
+  return StrCat("etcdserver: little space left on the disk of ", lack_.directory, ": ",
+                lack_.free_bytes, " bytes are free, writes need ", lack_.needed_bytes);
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,99 @@
+#pragma once
+// DiskRoom reserves enough disk space to run a compaction.
+//
+// A compaction must be written to the WAL, applied and flushed before it frees anything. None of
+// that works on a completely full disk, and an operator could then recover only by deleting files.
+// So while free space is low, requests that grow the store are rejected, as when the quota is
+// exceeded; compactions and deletions continue. If another program fills the disk anyway, the WAL
+// releases its preallocated next segment for the store to use.
+//
+// The server log reports when rejections start and stop and how much space is needed, and
+// Maintenance.Status reports the shortage while it lasts. Rejected requests get etcd's error for a
+// full database, which clients recognize.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "server/bootstrap/data_paths.h"
+#include "server/stages/disk_usage.h"
+#include "server/stages/wal_stage.h"
+#include "server/store_slot.h"
+
+namespace kvorum::server {
+
+class DiskRoom {
+ public:
+  // kKeptBytes is the free space required in addition to the unflushed memtables. kKeptLogBytes is
+  // the space required in the current WAL segment.
+  static constexpr int64_t kKeptBytes = 16 << 20;
+  static constexpr uint64_t kKeptLogBytes = 4 << 20;
+  static constexpr Duration kInterval = std::chrono::milliseconds(100);
+  // Free space is rechecked after admitting this many bytes, even within kInterval.
+  static constexpr int64_t kLookBytes = 1 << 20;
+
+  struct Options {
+    Env* env = nullptr;
+    DataPaths paths;
+    const StoreSlot* store = nullptr;
+    const Clock* clock = nullptr;
+    WalStage* log = nullptr;
+    // Requests a flush of the store's memtables.
+    std::function<void()> flush;
+  };
+  // Everything that the options point to must outlive this.
+  explicit DiskRoom(Options options) : options_(std::move(options)) {}
+
+  // Returns true if a client request with this SpaceCost must be rejected for lack of disk space.
+  // Rechecks the free space when due. Thread-safe.
+  bool Refuses(int64_t cost);
+  // Rechecks the free space if kInterval has passed, for periods without writes. Thread-safe.
+  void Refresh();
+  // Returns a message with the free and the required space, or "" if requests are being accepted.
+  // Thread-safe.
+  std::string Shortage() const;
+  // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
+  void MakeRoom();
+  // The periodic job that checks the disk for the server log and for metrics. It may block.
+  TimePoint Step(TimePoint now);
+  const DiskUsage& usage() const { return usage_; }
+
+ private:
+  // Describes the disk that is short of space.
+  struct Lack {
+    bool low = false;
+    std::string directory;
+    uint64_t free_bytes = 0;
+    uint64_t needed_bytes = 0;
+  };
+  void Look();
+  Lack Measure(int64_t left);
+  // For a WAL that has a file system of its own, on which preallocation does not cover writes.
+  Lack MeasureWalDisk();
+
+  const Options options_;
+  // This cannot be derived from the flags: --wal-dir may be on the backend's file system, and
+  // member/wal may be a mount point or a symbolic link.
+  const bool log_shares_disk_ =
+      OnSameFileSystem(*options_.env, options_.paths.wal, options_.paths.member);
+  // The directory that messages name for the backend's file system.
+  const std::string store_directory_ =
+      OnSameFileSystem(*options_.env, options_.paths.data, options_.paths.member)
+          ? options_.paths.data
+          : options_.paths.member;
+  std::atomic<int64_t> look_at_ = 0;  // Earliest time of the next periodic check.
+  std::atomic<int64_t> unseen_ = 0;   // Bytes admitted since the last check.
+  std::atomic<bool> low_ = false;
+  mutable absl::Mutex mutex_;
+  Lack lack_ ABSL_GUARDED_BY(mutex_);
+  DiskUsage usage_{*options_.env, options_.paths};
+};
+
+}  // namespace kvorum::server

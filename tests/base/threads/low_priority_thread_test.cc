@@ -1,0 +1,30 @@
+#include "base/threads/low_priority_thread.h"
+
+#include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <thread>
+
+namespace kvorum {
+namespace {
+
+int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); }
+
+// This must also hold for a server that was started with `nice`.
+TEST(YieldingThreadTest, IsNicerThanItWas) {
+  static constexpr int kMost = 19;
+  for (const int before : {0, 12, kMost}) {
+    std::thread thread([before] {
+      const int nice = std::max(before, Niceness());
+      ASSERT_EQ(setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), nice), 0);
+      YieldToOtherThreads();
+      EXPECT_EQ(Niceness(), std::min(nice + 10, kMost));
+    });
+    thread.join();
+  }
+}
+
+}  // namespace
+}  // namespace kvorum

@@ -1,0 +1,205 @@
+#include "base/threads/wakeup_batch.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <functional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/threads/bounded_queue.h"
+
+namespace kvorum {
+namespace {
+
+struct CountingTarget final : public WakeupBatch::Target {
+  void WakeIfFilled(Help) override { ++woken; }
+  int woken = 0;
+};
+
+TEST(WakeupBatchTest, WakesEachTargetOnceForMany) {
+  CountingTarget first, second;
+  WakeupBatch batch;
+  EXPECT_TRUE(batch.empty());
+  EXPECT_TRUE(WakeupBatch::Add(&first));
+  EXPECT_TRUE(WakeupBatch::Add(&second));
+  EXPECT_TRUE(WakeupBatch::Add(&first));
+  EXPECT_FALSE(batch.empty());
+  EXPECT_EQ(first.woken, 0);
+  batch.Flush();
+  EXPECT_TRUE(batch.empty());
+  batch.Flush();
+  EXPECT_EQ(first.woken, 1);
+  EXPECT_EQ(second.woken, 1);
+}
+
+TEST(WakeupBatchTest, EndOfABatchWakesWhatItHolds) {
+  CountingTarget target;
+  {
+    WakeupBatch batch;
+    EXPECT_TRUE(WakeupBatch::Add(&target));
+  }
+  EXPECT_EQ(target.woken, 1);
+}
+
+TEST(WakeupBatchTest, WithoutABatchNothingIsPutOff) {
+  CountingTarget target;
+  EXPECT_FALSE(WakeupBatch::Add(&target));
+  { WakeupBatch batch; }
+  EXPECT_FALSE(WakeupBatch::Add(&target));
+  WakeupBatch batch;
+  std::thread([&] { EXPECT_FALSE(WakeupBatch::Add(&target)); }).join();
+}
+
+// This test hangs if an immediate push after a deferred one does not wake the consumer.
+TEST(WakeupBatchTest, ConsumerIsWokenByTheFirstPushThatMayNotWait) {
+  BoundedQueue<int> queue(10);
+  int taken = 0;
+  std::thread consumer([&] {
+    while (taken < 2) taken += static_cast<int>(queue.PopAll().size());
+  });
+  {
+    WakeupBatch batch;
+    EXPECT_TRUE(queue.TryPush(1, 1, Wakeup::kMayWait));
+    EXPECT_TRUE(queue.TryPush(2));
+    consumer.join();
+  }
+}
+
+TEST(WakeupBatchTest, ConsumerIsWokenByTheFlush) {
+  BoundedQueue<int> queue(10);
+  std::thread consumer([&] {
+    while (queue.PopAll().empty()) {
+    }
+  });
+  WakeupBatch batch;
+  EXPECT_TRUE(queue.TryPush(1, 1, Wakeup::kMayWait));
+  batch.Flush();
+  consumer.join();
+}
+
+TEST(WakeupBatchTest, PushWithoutABatchWakesTheConsumerWhateverItAllows) {
+  BoundedQueue<int> queue(10);
+  std::thread consumer([&] {
+    while (queue.PopAll().empty()) {
+    }
+  });
+  EXPECT_TRUE(queue.TryPush(1, 1, Wakeup::kMayWait));
+  consumer.join();
+}
+
+TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
+  struct Twice final : public WakeupBatch::Target {
+    void WakeIfFilled(Help) override {
+      if (++woken == 1) WakeupBatch::Add(this);
+    }
+    int woken = 0;
+  } target;
+  WakeupBatch batch;
+  WakeupBatch::Add(&target);
+  batch.Flush();
+  EXPECT_EQ(target.woken, 2);
+}
+
+TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
+  struct Doing final : public WakeupBatch::Target {
+    void WakeIfFilled(Help) override { work(); }
+    std::function<void()> work;
+  } first, second, last;
+  std::string order;
+  first.work = [&] { order += WakeupBatch::Add(&second) ? "first " : "no batch "; };
+  second.work = [&] { order += "second "; };
+  last.work = [&] { order += "last"; };
+  EXPECT_FALSE(WakeupBatch::AddLast(&last));
+  {
+    const WakeupBatch batch;
+    EXPECT_TRUE(WakeupBatch::AddLast(&last));
+    WakeupBatch::Add(&first);
+  }
+  EXPECT_EQ(order, "first second last");
+}
+
+TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
+  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
+  WakeupBatch batch;
+  queue.Push(1, 1, Wakeup::kMayWait);
+  batch.Flush();
+  EXPECT_EQ(queue.PopAll().size(), 1);
+}
+
+TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
+  int stood_in = 0;
+  std::atomic<size_t> handled = 0;
+  BoundedQueue<int> queue(10, {.most_items = 1, .needs = Help::kAny, .handle = [&](const auto&) {
+                                 ++stood_in;
+                                 ++handled;
+                               }});
+  std::thread consumer([&] {
+    while (!queue.closed()) handled += queue.PopAll().size();
+  });
+  const auto push = [&](Help help) {
+    const size_t before = handled;
+    WakeupBatch batch(help);
+    queue.Push(0, 1, Wakeup::kMayWait);
+    batch.Flush();
+    while (handled == before) std::this_thread::yield();
+  };
+  while (stood_in < 20) {
+    const int before = stood_in;
+    push(Help::kNone);
+    push(Help::kWithoutBlocking);
+    EXPECT_EQ(stood_in, before);
+    push(Help::kAny);
+  }
+  queue.Close();
+  consumer.join();
+}
+
+TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
+  struct Blocking final : public WakeupBatch::Target {
+    void WakeIfFilled(Help) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
+    int woken = 0;
+  } first, second;
+  EXPECT_FALSE(WakeupBatch::HandBack(&first));
+  WakeupBatch batch;
+  WakeupBatch::Add(&first);
+  WakeupBatch::Add(&second);
+  EXPECT_EQ(batch.FlushButOne(), &first);
+  EXPECT_EQ(first.woken, 0);
+  EXPECT_EQ(second.woken, 1);
+  EXPECT_EQ(batch.FlushButOne(), nullptr);
+  WakeupBatch::Add(&first);
+  batch.Flush();
+  EXPECT_EQ(first.woken, 1);
+}
+
+// The inline handler itself pushes an item that wakes the consumer, and then yields the CPU.
+TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
+  int pushed = 0;
+  int stood_in = 0;
+  std::atomic<int> handled = 0;
+  const auto handle = [&](const std::vector<int>& items) {
+    for (const int item : items) EXPECT_EQ(item, handled++);
+  };
+  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [&](const std::vector<int>& items) {
+                                 ++stood_in;
+                                 queue.Push(pushed++);
+                                 std::this_thread::yield();
+                                 handle(items);
+                               }});
+  std::thread consumer([&] {
+    while (!queue.closed()) handle(queue.PopAll());
+  });
+  WakeupBatch batch;
+  while (stood_in < 200) {
+    queue.Push(pushed++, 1, Wakeup::kMayWait);
+    batch.Flush();
+    while (handled < pushed) std::this_thread::yield();
+  }
+  queue.Close();
+  consumer.join();
+}
+
+}  // namespace
+}  // namespace kvorum

@@ -1,0 +1,109 @@
+// Tests inline delivery of events on the store's thread while the stage is idle.
+
+#include <absl/synchronization/notification.h>
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "base/threads/wakeup_batch.h"
+#include "tests/mvcc/watch/watch_fixture.h"
+
+namespace kvorum::mvcc {
+namespace {
+
+class WatchStandInTest : public WatchTest {
+ protected:
+  static constexpr int kTries = 100;  // the stage may not be asleep yet
+
+  // Publishes the batch while another thread is in Wait. Returns true if it was delivered inline.
+  bool StandsInFor(EventBatch batch, Help help = Help::kAny) {
+    const Revision revision = batch.revision;
+    absl::Notification begun;
+    std::thread stage([&] {
+      begun.Notify();
+      stage_->Wait(TimePoint::max());
+    });
+    begun.WaitForNotification();
+    {
+      const WakeupBatch wakeups(help);
+      stage_->Publish(std::move(batch));
+      stage_->Flush();
+    }
+    const bool delivered = stage_->delivered_revision() == revision;
+    if (delivered) stage_->Wake();  // Otherwise Flush must have woken it.
+    stage.join();
+    Run();
+    stage_->Wait(TimePoint::min());  // Consumes a late Wake.
+    return delivered;
+  }
+  // Returns true if any of kTries attempts is delivered inline. Each attempt must deliver all
+  // changes to `watches` watches.
+  bool EverStandsIn(const std::vector<Change>& changes, size_t watches, Help help = Help::kAny) {
+    for (int i = 0; i < kTries; ++i) {
+      const bool stood_in = StandsInFor(store_->Write(changes), help);
+      const std::vector<WatchResponse> responses = Take();
+      EXPECT_EQ(responses.size(), watches);
+      for (const WatchResponse& response : responses) {
+        EXPECT_EQ(response.revision, store_->current_revision());
+        EXPECT_EQ(response.events.size(), changes.size());
+      }
+      if (stood_in) return true;
+    }
+    return false;
+  }
+  // A busy host may need many more attempts, so retry for up to 30 seconds.
+  bool HasPatience() const { return SystemClock().Now() - began_ < std::chrono::seconds(30); }
+
+  const TimePoint began_ = SystemClock().Now();
+};
+
+TEST_F(WatchStandInTest, OneEventForAFewWatches) {
+  for (int i = 0; i < 3; ++i) Watch({.key = "a"});
+  bool stood_in = false;
+  while (!stood_in && HasPatience()) stood_in = EverStandsIn({{"a", "1"}}, 3);
+  EXPECT_TRUE(stood_in);
+}
+
+TEST_F(WatchStandInTest, NotOnAThreadThatOffersNoHelp) {
+  Watch({.key = "a"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1, Help::kNone));
+}
+
+TEST_F(WatchStandInTest, NotForManyWatches) {
+  for (int i = 0; i < 50; ++i) Watch({.key = "a"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 50));
+}
+
+TEST_F(WatchStandInTest, NotForSeveralEvents) {
+  Watch({.key = "a", .range_end = "c"});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}, {"b", "1"}}, 1));
+}
+
+// The model's events never include their previous row.
+TEST_F(WatchStandInTest, NotIfThePreviousRowHasToBeRead) {
+  Put("a", "0");
+  Watch({.key = "a", .prev_kv = true});
+  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1));
+}
+
+TEST_F(WatchStandInTest, AWatchWhoseSinkIsFullMissesNothing) {
+  Watch({.key = "a"});
+  sink_.set_capacity(0);
+  std::vector<std::string> expected;
+  for (bool stood_in = false; !stood_in;) {
+    ASSERT_TRUE(HasPatience());
+    stood_in = StandsInFor(store_->Write({{"a", "1"}}));
+    expected.push_back("put a=1 @" + std::to_string(store_->current_revision().value()));
+  }
+  EXPECT_EQ(stage_->stats().slow_watchers, 1);
+  sink_.set_capacity(10);
+  stream_->OnRoom();
+  std::vector<std::string> heard;
+  for (const WatchResponse& response : Take()) {
+    for (const WatchEvent& event : response.events) heard.push_back(Describe(event));
+  }
+  EXPECT_EQ(heard, expected);
+}
+
+}  // namespace
+}  // namespace kvorum::mvcc

@@ -1,0 +1,42 @@
+#include "utl/cli/output.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/utl/tool_fixture.h"
+
+namespace kvorum::utl {
+namespace {
+
+class OutputTest : public ToolTest {
+ protected:
+  const Report report_{.columns = {{"hash", "1a", "Hash", "26"}, {"total keys", "7", "Keys", "7"}},
+                       .json = R"({"hash":26})"};
+};
+
+TEST_F(OutputTest, EachFormIsPrinted) {
+  EXPECT_EQ(Print(report_, "simple", around()).code, 0);
+  EXPECT_EQ(Print(report_, "json", around()).code, 0);
+  EXPECT_EQ(Print(report_, "fields", around()).code, 0);
+  EXPECT_EQ(out(), "1a, 7\n{\"hash\":26}\n\"Hash\" : 26\n\"Keys\" : 7\n");
+}
+
+TEST_F(OutputTest, ATableHasTitlesInTheMiddleAndCellsToTheRight) {
+  EXPECT_EQ(TableText({{"hash", "1"}, {"rev", "123456"}}),
+            "┌──────┬────────┐\n"
+            "│ HASH │  REV   │\n"
+            "├──────┼────────┤\n"
+            "│    1 │ 123456 │\n"
+            "└──────┴────────┘\n");
+}
+
+TEST_F(OutputTest, OtherFormsEndWithFour) {
+  EXPECT_EQ(CheckFormat("protobuf").code, 0);
+  EXPECT_EQ(Print(report_, "protobuf", around()).code, 4);
+  EXPECT_EQ(Print(report_, "protobuf", around()).error, "protobuf not supported as output format");
+  EXPECT_EQ(CheckFormat("yaml").code, 4);
+  EXPECT_EQ(CheckFormat("yaml").error, "unsupported output format");
+  EXPECT_EQ(out(), "");
+}
+
+}  // namespace
+}  // namespace kvorum::utl

@@ -1,0 +1,169 @@
+#include "utl/commands/export.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "server/bootstrap/data_lock.h"
+#include "tests/testing/tree_state.h"
+#include "tests/utl/member_fixture.h"
+#include "utl/database/export_source.h"
+#include "wal/wal.h"
+
+namespace kvorum::utl {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+
+class ExportTest : public MemberTest {
+ protected:
+  int RunExport() { return RunOurs({"export", out_dir_, "--data-dir", data_, "--timeout=1ns"}); }
+  int RunSave(const std::string& wal_dir = "") {
+    return RunOurs({"snapshot", "save", backup_, "--data-dir", data_, "--wal-dir=" + wal_dir,
+                    "--timeout=1ns"});
+  }
+  void ExpectBothRefuse(const std::string& reason) {
+    EXPECT_EQ(RunExport(), 1);
+    EXPECT_THAT(err(), HasSubstr(reason));
+    EXPECT_EQ(RunSave(), 1);
+    EXPECT_THAT(err(), HasSubstr(reason));
+    EXPECT_THAT(*PosixEnv().List(dir_.path()), ElementsAre("data", "saved"));
+  }
+  static auto KeysOf(const std::string& image) { return ReadImage(image)->at("key"); }
+
+  const std::string backup_ = dir_ / "backup.db";
+  const std::string out_dir_ = dir_ / "out";
+};
+
+TEST_F(ExportTest, ADirectoryHasLogAndDatabase) {
+  Start();
+  ASSERT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 0) << err();
+  EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(out_dir_ + "/member/snap/db")), SmallDatabase().at("key"));
+  const auto records = wal::ValidSnapshotEntries(PosixEnv(), out_dir_ + "/member/wal");
+  ASSERT_OK(records);
+  EXPECT_EQ(records->back().index, Index(1));
+  EXPECT_EQ(PosixEnv().List(out_dir_ + "/member/snap")->size(), 2u);
+  EXPECT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 1);
+  EXPECT_THAT(err(), HasSubstr(out_dir_ + " exists"));
+}
+
+TEST_F(ExportTest, ASnapshotHasItsSum) {
+  Start();
+  ASSERT_EQ(RunOurs({"snapshot", "save", out_dir_, "--data-dir", data_}), 0) << err();
+  EXPECT_THAT(out(), EndsWith("Snapshot saved at " + out_dir_ + "\n"));
+  EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(out_dir_)), SmallDatabase().at("key"));
+  EXPECT_EQ(Run("snapshot restore " + out_dir_ + " --data-dir " + (dir_ / "again")), 0) << err();
+}
+
+TEST_F(ExportTest, ADirectoryOfNoKvorumIsTold) {
+  EXPECT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 1);
+  EXPECT_THAT(err(), HasSubstr("no store of kvorum below " + data_));
+  EXPECT_FALSE(PosixEnv().Exists(out_dir_));
+}
+
+TEST_F(ExportTest, ReadingCommandsLeaveTheSourceUntouched) {
+  Write(40);
+  const auto before = TreeState(data_);
+  EXPECT_EQ(RunExport(), 0) << err();
+  EXPECT_EQ(TreeState(data_), before);
+  EXPECT_EQ(RunSave(), 0) << err();
+  EXPECT_EQ(err(), "");
+  EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(backup_)).size(), 43u);
+  EXPECT_EQ(Run("migrate --target-version 3.7 --data-dir " + data_), 0) << err();
+  EXPECT_EQ(TreeState(data_), before);
+}
+
+TEST_F(ExportTest, AServerAndAnExportExcludeEachOther) {
+  Start();
+  {
+    ASSERT_OK_AND_ASSIGN(const auto server_lock, server::LockData(PosixEnv(), paths_));
+    ExpectBothRefuse("is running on " + data_);
+  }
+  ASSERT_OK_AND_ASSIGN(const auto source, OpenForExport(PosixEnv(), paths_, Duration(1)));
+  ASSERT_OK_AND_ASSIGN(const auto lock,
+                       PosixEnv().Open(paths_.member + "/LOCK", OpenMode::kReadWrite));
+  EXPECT_CODE(kFailedPrecondition, lock->TryLock());
+}
+
+TEST_F(ExportTest, RefusesADirectoryThatEtcdHasServedSince) {
+  Write(3, Stage::kCommitted);
+  WriteEtcdDatabase(4);
+  ExpectBothRefuse("etcd or its tools have changed " + paths_.etcd_database());
+  FlipBit(Segments().front(), 30);
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("etcd or its tools have changed"));
+}
+
+TEST_F(ExportTest, RefusesABackendThatIsOlderThanTheWal) {
+  Write(3, Stage::kCommitted);
+  ASSERT_OK(Start().wal->SaveSnapshot(
+      {.index = Index(4), .term = Term(1), .conf_state = raftpb::ConfState()}));
+  ExpectBothRefuse("begins");
+}
+
+TEST_F(ExportTest, SaveRefusesWritesThatOnlyTheWalOfASingleVoterHas) {
+  Write(1, Stage::kLogged);
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("ends at entry 1, but the raft log goes on to 2"));
+  EXPECT_EQ(RunExport(), 0) << err();
+}
+
+TEST_F(ExportTest, SaveRescuesTheBackendOfADamagedWal) {
+  Write(2);
+  Write(2, Stage::kCommitted);
+  const std::string segment = Segments().back();
+  FlipBit(segment, PosixEnv().ReadFile(segment)->find("eeeeeeee"));
+  EXPECT_EQ(RunExport(), 1);
+  EXPECT_THAT(err(), HasSubstr(segment));
+  ASSERT_EQ(RunSave(), 0) << err();
+  EXPECT_THAT(err(),
+              HasSubstr("Warning: the snapshot holds only the RocksDB backend, up to index 3 "
+                        "(revision 6). All later writes are missing"));
+  EXPECT_THAT(err(), HasSubstr(segment));
+  EXPECT_EQ(RunOurs({"snapshot", "status", "--require-hash", backup_}), 0) << err();
+}
+
+TEST_F(ExportTest, SaveDoesNotMistakeAForgottenWalDirForALostWal) {
+  Write(2);
+  ASSERT_OK(PosixEnv().Rename(paths_.wal, dir_ / "wal"));
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("--wal-dir"));
+  ASSERT_OK(PosixEnv().CreateDir(dir_ / "empty"));
+  EXPECT_EQ(RunSave(dir_ / "empty"), 0) << err();
+  EXPECT_THAT(err(), HasSubstr("All later writes are missing"));
+}
+
+TEST_F(ExportTest, SaveDoesNotMistakeAnUnreadableWalForADamagedOne) {
+  Write(2, Stage::kCommitted);
+  // A symbolic link loop makes open() fail for root too, unlike missing permissions.
+  const std::string segment = Segments().back();
+  ASSERT_OK(PosixEnv().RemoveFile(segment));
+  std::filesystem::create_symlink(segment, segment);
+  ExpectBothRefuse(segment);
+}
+
+TEST_F(ExportTest, AcceptsANewVolume) {
+  Start();
+  ASSERT_OK(PosixEnv().CreateDirs(out_dir_ + "/lost+found"));
+  ASSERT_EQ(RunExport(), 0) << err();
+  EXPECT_THAT(*PosixEnv().List(out_dir_), ElementsAre("lost+found", "member"));
+  EXPECT_EQ(RunOurs({"check", out_dir_}), 0) << out();
+}
+
+TEST_F(ExportTest, KeepsFilesThatItDidNotCreate) {
+  Start();
+  ASSERT_OK(PosixEnv().WriteFile(out_dir_ + ".part", "data"));
+  EXPECT_EQ(RunExport(), 0) << err();
+  EXPECT_TRUE(PosixEnv().Exists(out_dir_ + ".part"));
+  std::filesystem::create_symlink(dir_ / "unmounted/file", backup_);
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_TRUE(std::filesystem::is_symlink(backup_));
+}
+
+TEST_F(ExportTest, EtcdutlHasNoSuchCommand) { EXPECT_NE(Run("export x --data-dir y"), 0); }
+
+}  // namespace
+}  // namespace kvorum::utl

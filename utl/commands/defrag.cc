@@ -1,0 +1,88 @@
+#include "utl/commands/defrag.h"
+
+#include "base/files/durable_dirs.h"
+#include "base/files/env.h"
+#include "base/go/human_bytes.h"
+#include "base/strings.h"
+#include "mvcc/backend/store_dir.h"
+#include "utl/cli/console_log.h"
+#include "utl/commands/commands.h"
+#include "utl/database/database_file.h"
+#include "utl/database/file_owner.h"
+#include "utl/database/member_database.h"
+#include "utl/database/store_defrag.h"
+
+namespace kvorum::utl {
+namespace {
+
+void LogFinished(const std::string& path, uint64_t before, uint64_t after, Duration took,
+                 ConsoleLog& log) {
+  log.Info("finished defragmenting directory",
+           {{"path", path},
+            {"current-db-size-bytes-diff", static_cast<int64_t>(after - before)},
+            {"current-db-size-bytes", after},
+            {"current-db-size", HumanBytes(after)},
+            {"took", took}});
+}
+
+Status DefragFile(const std::string& path, const Invocation& invocation, const Surroundings& around,
+                  ConsoleLog& log) {
+  const TimePoint began = around.clock->Now();
+  ASSIGN_OR_RETURN(const FileInfo before, around.env->Stat(path));
+  log.Info("defragmenting", {{"path", path},
+                             {"current-db-size-bytes", before.size},
+                             {"current-db-size", HumanBytes(before.size)}});
+  RETURN_IF_ERROR(ReplaceDatabase(path, {}, "defragmenting " + path, invocation, around));
+  ASSIGN_OR_RETURN(const FileInfo after, around.env->Stat(path));
+  LogFinished(path, before.size, after.size, around.clock->Now() - began, log);
+  return absl::OkStatus();
+}
+
+Status DefragOurs(const std::string& member_dir, const Invocation& invocation,
+                  const Surroundings& around, ConsoleLog& log) {
+  const TimePoint began = around.clock->Now();
+  ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*around.env, member_dir));
+  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
+  ASSIGN_OR_RETURN(auto store, OpenOfflineStore(path, invocation.flags.Time("timeout"), around));
+  const auto before = static_cast<uint64_t>(store->size_bytes());
+  log.Info(
+      "defragmenting",
+      {{"path", path}, {"current-db-size-bytes", before}, {"current-db-size", HumanBytes(before)}});
+  RETURN_IF_ERROR(DefragmentStore(*store, around));
+  LogFinished(path, before, static_cast<uint64_t>(store->size_bytes()), around.clock->Now() - began,
+              log);
+  return absl::OkStatus();
+}
+
+Status Defrag(const std::string& data_dir, const Invocation& invocation,
+              const Surroundings& around) {
+  ConsoleLog log(*around.err, *around.clock);
+  const MemberDatabase place = FindMemberDatabase(data_dir, around);
+  if (place.ours) return DefragOurs(place.member_dir, invocation, around, log);
+  RETURN_IF_ERROR(CheckExists(place.database, around));
+  return DefragFile(place.database, invocation, around, log);
+}
+
+Ending RunDefrag(const Invocation& invocation, const Surroundings& around) {
+  const std::string& data_dir = invocation.flags.Text("data-dir");
+  const Status status = AsGoSays(Defrag(data_dir, invocation, around));
+  if (status.ok()) return {};
+  return {.code = absl::IsFailedPrecondition(status) ? kExitPanic : kExitError,
+          .error = StrCat("Failed to defragment etcd data[", data_dir, "] (",
+                          ToStd(status.message()), ")")};
+}
+
+}  // namespace
+
+Command DefragCommand() {
+  return {.name = "defrag",
+          .use = "defrag",
+          .summary = "Defragments the storage of the etcd",
+          .flags = {{.name = "data-dir",
+                     .help = "Required. Defragments a data directory not in use by etcd.",
+                     .required = true,
+                     .directory = true}},
+          .run = RunDefrag};
+}
+
+}  // namespace kvorum::utl

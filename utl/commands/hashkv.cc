@@ -1,0 +1,62 @@
+#include "utl/commands/hashkv.h"
+
+#include "base/strings.h"
+#include "utl/cli/output.h"
+#include "utl/cli/progress.h"
+#include "utl/commands/commands.h"
+#include "utl/database/database_file.h"
+#include "utl/database/history_hash.h"
+
+namespace kvorum::utl {
+namespace {
+
+Report ReportOf(const HistoryHash& history) {
+  const std::string hash = StrCat(history.hash);
+  const std::string hashed = StrCat(history.hashed.value());
+  const std::string compacted = StrCat(history.compacted.value());
+  return {.columns = {{"hash", hash, "Hash", hash},
+                      {"hash revision", hashed, "Hash revision", hashed},
+                      {"compact revision", compacted, "Compact revision", compacted}},
+          .json = StrCat("{\"hash\":", hash, ",\"hashRevision\":", hashed,
+                         ",\"compactRevision\":", compacted, "}")};
+}
+
+StatusOr<HistoryHash> HashFile(const std::string& path, const Invocation& invocation,
+                               const Surroundings& around) {
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, around));
+  ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
+  constexpr uint64_t kPasses = 2;
+  Progress progress(around, "hashing " + path, bytes * kPasses);
+  const std::unique_ptr<File> watched = WatchReads(*database.file, progress);
+  return HashHistory(*watched, Revision(invocation.flags.Int("rev")));
+}
+
+Ending RunHashKv(const Invocation& invocation, const Surroundings& around) {
+  const std::string& path = invocation.args[0];
+  const std::string& format = invocation.flags.Text("write-out");
+  if (Ending bad = CheckFormat(format); bad.code != 0) return bad;
+  if (const Status status = CheckExists(path, around); !status.ok()) return ErrorEnding(status);
+  const StatusOr<HistoryHash> history = HashFile(path, invocation, around);
+  if (absl::IsOutOfRange(history.status())) return ErrorEnding(history.status());
+  if (!history.ok()) {
+    return ErrorEnding(WithContext(AsGoSays(history.status()), "failed to open database"),
+                       kExitPanic);
+  }
+  return Print(ReportOf(*history), format, around);
+}
+
+}  // namespace
+
+Command HashKvCommand() {
+  return {.name = "hashkv",
+          .use = "hashkv <filename>",
+          .summary = "Prints the KV history hash of a given file",
+          .flags = {{.name = "rev",
+                     .kind = FlagKind::kInt,
+                     .initial = "0",
+                     .help = "maximum revision to hash (default: latest revision)"}},
+          .exact_args = 1,
+          .run = RunHashKv};
+}
+
+}  // namespace kvorum::utl

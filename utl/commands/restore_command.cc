@@ -1,0 +1,82 @@
+#include "utl/commands/restore_command.h"
+
+#include "utl/commands/commands.h"
+#include "utl/commands/restore.h"
+#include "utl/database/member_database.h"
+
+namespace kvorum::utl {
+namespace {
+
+RestoreOptions OptionsOf(const Invocation& invocation) {
+  const FlagValues& flags = invocation.flags;
+  RestoreOptions options;
+  options.snapshot = invocation.args[0];
+  options.cluster = {.name = flags.Text("name"),
+                     .initial_cluster = flags.Text("initial-cluster"),
+                     .initial_cluster_token = flags.Text("initial-cluster-token"),
+                     .initial_advertise_peer_urls = flags.Text("initial-advertise-peer-urls")};
+  options.data_dir = flags.Text("data-dir");
+  if (options.data_dir.empty()) options.data_dir = options.cluster.name + ".etcd";
+  options.wal_dir = MemberPaths(options.data_dir, flags.Text("wal-dir")).wal;
+  options.skip_hash_check = flags.Bool("skip-hash-check");
+  options.initial_memory_map_size = flags.Uint("initial-memory-map-size");
+  options.bump_revision = flags.Uint("bump-revision");
+  return options;
+}
+
+Ending RunRestore(const Invocation& invocation, const Surroundings& around) {
+  if (invocation.args.size() != 1) {
+    return {.code = kExitBadArgs, .error = "snapshot restore requires exactly one argument"};
+  }
+  if (invocation.flags.Bool("mark-compacted") != (invocation.flags.Uint("bump-revision") > 0)) {
+    return {.code = kExitBadArgs, .error = "--mark-compacted required if --revision-bump > 0"};
+  }
+  const Status restored = Restore(OptionsOf(invocation), around);
+  if (restored.ok()) return {};
+  return ErrorEnding(restored, absl::IsFailedPrecondition(restored) ? kExitPanic : kExitError);
+}
+
+std::vector<FlagSpec> RestoreFlags() {
+  return {{.name = "bump-revision",
+           .kind = FlagKind::kUint,
+           .initial = "0",
+           .help = "How much to increase the latest revision after restore"},
+          {.name = "data-dir", .help = "Path to the output data directory", .directory = true},
+          {.name = "initial-advertise-peer-urls",
+           .initial = "http://localhost:2380",
+           .help = "List of this member's peer URLs to advertise to the rest of the cluster"},
+          {.name = "initial-cluster",
+           .initial = "default=http://localhost:2380",
+           .help = "Initial cluster configuration for restore bootstrap"},
+          {.name = "initial-cluster-token",
+           .initial = "etcd-cluster",
+           .help = "Initial cluster token for the etcd cluster during restore bootstrap"},
+          {.name = "initial-memory-map-size",
+           .kind = FlagKind::kUint,
+           .initial = "10737418240",
+           .help = "Initial memory map size of the database in bytes. It uses the default value "
+                   "if not defined or defined to 0"},
+          {.name = "mark-compacted",
+           .kind = FlagKind::kBool,
+           .initial = "false",
+           .help = "Mark the latest revision after restore as the point of scheduled compaction "
+                   "(required if --bump-revision > 0, disallowed otherwise)"},
+          {.name = "name", .initial = "default", .help = "Human-readable name for this member"},
+          {.name = "skip-hash-check",
+           .kind = FlagKind::kBool,
+           .initial = "false",
+           .help = "Ignore snapshot integrity hash value (required if copied from data directory)"},
+          WalDirFlag()};
+}
+
+}  // namespace
+
+Command RestoreCommand() {
+  return {.name = "restore",
+          .use = "restore <filename> --data-dir {output dir} [options]",
+          .summary = "Restores an etcd member snapshot to an etcd directory",
+          .flags = RestoreFlags(),
+          .run = RunRestore};
+}
+
+}  // namespace kvorum::utl

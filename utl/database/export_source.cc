@@ -1,0 +1,163 @@
+#include "utl/database/export_source.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/strings.h"
+#include "mvcc/backend/store_dir.h"
+#include "mvcc/boltfile/import.h"
+#include "server/bootstrap/returned_directory.h"
+#include "server/bootstrap/verify_directory.h"
+#include "server/membership/membership.h"
+#include "utl/database/wal_contents.h"
+
+namespace kvorum::utl {
+namespace {
+
+Status SupersededByEtcd(const server::DataPaths& paths) {
+  return absl::FailedPreconditionError(StrCat(
+      "etcd or its tools have changed ", paths.etcd_database(),
+      " since kvorum last ran, so kvorum's backend is out of date. etcd can run on ", paths.data,
+      " as it is. To continue with kvorum's tools, start kvorum there once and stop it. To "
+      "use that file as a snapshot, restore it with --skip-hash-check"));
+}
+
+// Fails if startup would replace the backend with member/snap/db or with a received snapshot.
+Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
+                             const mvcc::CommitPosition& applied, const WalContents& wal) {
+  const StatusOr<bool> replaced = server::DatabaseReplacesStore(
+      env, paths, wal.replay.metadata.node, {.term = applied.term, .index = applied.index},
+      wal.start, wal.replay.entries);
+  // ResourceExhausted means that the replacement is due, but that the disk is too full for it.
+  if (replaced.value_or(false) || absl::IsResourceExhausted(replaced.status())) {
+    return SupersededByEtcd(paths);
+  }
+  RETURN_IF_ERROR(replaced.status());
+  if (applied.index >= wal.start.index) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      StrCat("the backend in ", paths.member, " is out of date: it ends at index ",
+             applied.index.value(), ", but the WAL begins after index ", wal.start.index.value(),
+             ". Start kvorum there once and stop it, so that it installs a received snapshot or "
+             "reports what is missing"));
+}
+
+// Without a readable WAL, only the applied indexes can show that etcd has run since.
+Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied) {
+  const auto head = mvcc::boltfile::ReadDatabaseHead(env, paths.etcd_database());
+  if (!head.ok() || head->position.index <= applied) return absl::OkStatus();
+  return SupersededByEtcd(paths);
+}
+
+StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Duration timeout) {
+  StatusOr<DirectoryLock> lock = LockForReading(env, paths, timeout);
+  if (absl::IsFailedPrecondition(lock.status())) {
+    return WithContext(lock.status(), "failed to open database: timeout");
+  }
+  RETURN_IF_ERROR(lock.status());
+  if (absl::IsNotFound(mvcc::CurrentStoreDir(env, paths.member).status())) {
+    return absl::NotFoundError(StrCat("no store of kvorum below ", paths.member));
+  }
+  return lock;
+}
+
+// Opens the backend, and checks it against the WAL if that is readable.
+StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(Env& env, const server::DataPaths& paths,
+                                                       const StatusOr<WalContents>& wal) {
+  mvcc::BackendOptions options{.env = &env, .read_only = true};
+  std::unique_ptr<mvcc::Backend> backend;
+  if (wal.ok()) {
+    const wal::Metadata& owner = wal->replay.metadata;
+    ASSIGN_OR_RETURN(
+        backend, mvcc::OpenStoreDir({.env = &env,
+                                     .member_dir = paths.member,
+                                     .identity = {.cluster = owner.cluster, .member = owner.node},
+                                     .backend = options}));
+  } else {
+    ASSIGN_OR_RETURN(options.directory, mvcc::CurrentStoreDir(env, paths.member));
+    ASSIGN_OR_RETURN(backend, mvcc::OpenBackend(options));
+  }
+  ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Store> store, mvcc::Store::Open(std::move(backend), {}));
+  const mvcc::CommitPosition& applied = store->opened_at();
+  RETURN_IF_ERROR(wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal)
+                           : CheckNoLaterEtcdDatabase(env, paths, applied.index));
+  return store;
+}
+
+bool HasSingleVoter(const mvcc::CommitPosition& applied) {
+  const StatusOr<raftpb::ConfState> members =
+      server::ParseConfStateJson(applied.conf_state.value_or(""));
+  return members.ok() && members->voters_size() == 1;
+}
+
+// Compares the backend with an intact WAL. Returns a warning, or "" if the WAL has nothing more.
+StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
+                                             const mvcc::CommitPosition& applied,
+                                             const wal::Replay& wal) {
+  Index last_request = applied.index;
+  for (const LogEntry& entry : wal.entries) {
+    if (!entry.data.view().empty()) last_request = std::max(last_request, entry.index);
+  }
+  // The recorded commit index can lag. A single voter has committed every entry that it synced.
+  const Index committed =
+      std::max(wal.hard_state.commit, HasSingleVoter(applied) ? last_request : Index(0));
+  if (applied.index < committed) {
+    return absl::FailedPreconditionError(
+        StrCat("the store below ", paths.member, " ends at entry ", applied.index.value(),
+               ", but the raft log goes on to ", committed.value(),
+               ", as the server was killed. Start it there once more and stop it, or export the "
+               "directory for an etcd"));
+  }
+  if (last_request == applied.index) return std::string();
+  return StrCat("the snapshot ends at index ", applied.index.value(),
+                ". It lacks the WAL entries up to index ", last_request.value(),
+                ", which the other members may have committed.");
+}
+
+}  // namespace
+
+StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {
+  ExportSource source;
+  ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
+  RETURN_IF_ERROR(server::VerifyDataDirectory(env, paths).status());
+  const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
+  RETURN_IF_ERROR(wal.status(), paths.wal);
+  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal));
+  return source;
+}
+
+StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout) {
+  ExportSource source;
+  ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
+  // A forgotten --wal-dir must not be mistaken for a lost WAL.
+  if (const Status listed = env.List(paths.wal).status(); !listed.ok()) {
+    return Status(
+        listed.code(),
+        StrCat("cannot read the WAL directory: ", ToStd(listed.message()),
+               ". Pass the member's --wal-dir or, if the WAL is lost, an empty directory"));
+  }
+  const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
+  // An error such as EACCES says nothing about the contents, so it does not count as damage either.
+  if (absl::IsInternal(wal.status())) {
+    return absl::InternalError(
+        StrCat("cannot read the WAL: ", ToStd(wal.status().message()),
+               ". Check the file's permissions or, if the WAL is lost, pass an empty directory as "
+               "--wal-dir"));
+  }
+  Status damage = server::VerifyDataDirectory(env, paths).status();
+  damage.Update(wal.status());
+  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal));
+  const mvcc::CommitPosition& applied = source.store->opened_at();
+  if (damage.ok()) {
+    ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));
+  } else {
+    source.warning =
+        StrCat("the snapshot holds only the RocksDB backend, up to index ", applied.index.value(),
+               " (revision ", source.store->current_revision().value(),
+               "). All later writes are missing, even acknowledged ones, because the WAL cannot be "
+               "used: ",
+               ToStd(damage.message()));
+  }
+  return source;
+}
+
+}  // namespace kvorum::utl

@@ -1,0 +1,32 @@
+#pragma once
+// Opens the data directory that `export` and `snapshot save` read, without modifying it, and
+// decides whether its RocksDB backend is the member's current state.
+
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/status.h"
+#include "mvcc/store/store.h"
+#include "server/bootstrap/data_paths.h"
+#include "utl/database/directory_lock.h"
+
+namespace kvorum::utl {
+
+struct ExportSource {
+  DirectoryLock lock;
+  std::unique_ptr<mvcc::Store> store;  // Opened read-only.
+  // Describes writes that a snapshot of `store` lacks or may lack. Empty if there are none.
+  std::string warning;
+};
+
+// Opens a source whose backend and WAL together hold everything that the member has acknowledged.
+// Fails if startup would refuse the directory, or would replace its backend.
+StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout);
+
+// Opens a source whose backend alone is to be saved. Fails if an intact WAL, or etcd's database,
+// has later writes. A damaged WAL only results in a warning, so that the backend can be rescued.
+StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths, Duration timeout);
+
+}  // namespace kvorum::utl
