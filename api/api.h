@@ -29,7 +29,7 @@
 //   3. The memory held for a client is bounded. RPCs, headers and messages are bounded by
 //      transport/grpc_session.h, watch streams by watch_queue.h, range reads by
 //      response_budget.h, snapshots by backup_stream.h and kMaxSnapshots, silent connections by
-//      kSniffTimeout, kTlsHandshakeTimeout and kGreetingTimeout, and HTTP/2 requests by
+//      kSniffTimeout, kTlsHandshakeTimeout and kPrefaceTimeout, and HTTP/2 requests by
 //      http/http2_requests.h.
 //
 // Threads: one reads the HTTP/2 sockets and runs unary RPCs, one runs streams, one runs the

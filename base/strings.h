@@ -17,24 +17,24 @@ inline std::string_view ToStd(absl::string_view s) { return {s.data(), s.size()}
 
 namespace strings_internal {
 template <typename T>
-decltype(auto) Piece(const T& piece) {
+decltype(auto) Chunk(const T& chunk) {
   if constexpr (std::is_same_v<T, std::string_view>) {
-    return ToAbsl(piece);
+    return ToAbsl(chunk);
   } else {
-    return piece;
+    return chunk;
   }
 }
 }  // namespace strings_internal
 
 // Concatenates strings, numbers and formatters such as absl::Hex(n) or absl::Dec(n,
 // absl::kZeroPad6).
-template <typename... Pieces>
-[[nodiscard]] std::string StrCat(const Pieces&... pieces) {
-  return absl::StrCat(strings_internal::Piece(pieces)...);
+template <typename... Chunks>
+[[nodiscard]] std::string StrCat(const Chunks&... chunks) {
+  return absl::StrCat(strings_internal::Chunk(chunks)...);
 }
-template <typename... Pieces>
-void StrAppend(std::string* out, const Pieces&... pieces) {
-  absl::StrAppend(out, strings_internal::Piece(pieces)...);
+template <typename... Chunks>
+void StrAppend(std::string* out, const Chunks&... chunks) {
+  absl::StrAppend(out, strings_internal::Chunk(chunks)...);
 }
 
 }  // namespace kvorum

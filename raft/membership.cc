@@ -65,7 +65,7 @@ ConfState RaftCore::SwitchTo(confchange::Result to) {
       if (id != config_.id) MaybeSendAppend(id, /*send_if_empty=*/false);
     }
   }
-  AnswerConfirmedReads();
+  RespondToConfirmedReads();
   if (lead().transferee != kNone && !membership_.voters.Contains(lead().transferee)) {
     AbortTransfer();
   }

@@ -130,7 +130,7 @@ class RaftCore {
   // ---- step.cc ----
   // Handles a message with a higher term. Returns false if the message must be dropped.
   bool AdmitHigherTerm(const Message& m);
-  void AnswerLowerTerm(const Message& m);
+  void RespondToLowerTerm(const Message& m);
   void HandleVoteRequest(const Message& m);
 
   // ---- step_follower.cc ----
@@ -156,8 +156,8 @@ class RaftCore {
   bool AppendEntries(std::vector<Entry> entries);
   void HandleReadIndex(Message m);
   void StartRead(Message m);
-  void AnswerRead(const Message& request, Index index);
-  void AnswerConfirmedReads();
+  void RespondToRead(const Message& request, Index index);
+  void RespondToConfirmedReads();
   void ReleasePendingReadIndex();
 
   // ---- step_down.cc ----

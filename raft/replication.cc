@@ -180,7 +180,7 @@ void RaftCore::HandleHeartbeatResponse(const Message& m, Progress* pr) {
   if (pr->match() < log_.LastIndex() || pr->state() == ProgressState::kProbe) SendAppend(m.from);
   if (m.context.empty()) return;
   lead().reads.ReceiveAck(m.from, m.context);
-  AnswerConfirmedReads();
+  RespondToConfirmedReads();
 }
 
 void RaftCore::HandleSnapshotStatus(const Message& m, Progress* pr) {

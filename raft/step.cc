@@ -26,7 +26,7 @@ void RaftCore::Step(Message m) {
   if (m.term > term_) {
     if (!AdmitHigherTerm(m)) return;
   } else if (m.term != Term(0) && m.term < term_) {
-    AnswerLowerTerm(m);
+    RespondToLowerTerm(m);
     return;
   }
   if (m.type == MessageType::kHup) {
@@ -63,7 +63,7 @@ bool RaftCore::AdmitHigherTerm(const Message& m) {
   return true;
 }
 
-void RaftCore::AnswerLowerTerm(const Message& m) {
+void RaftCore::RespondToLowerTerm(const Message& m) {
   const bool from_old_leader = m.type == MessageType::kHeartbeat || m.type == MessageType::kApp;
   if (from_old_leader && (config_.check_quorum || config_.pre_vote)) {
     // Informs a stale leader of the higher term. Otherwise a member that raised its term during a

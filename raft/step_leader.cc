@@ -193,7 +193,7 @@ void RaftCore::HandleReadIndex(Message m) {
 
 void RaftCore::StartRead(Message m) {
   if (IsSoleVoter()) {
-    AnswerRead(m, log_.committed());
+    RespondToRead(m, log_.committed());
     return;
   }
   ReadOnly& reads = lead().reads;
@@ -202,7 +202,7 @@ void RaftCore::StartRead(Message m) {
   BroadcastHeartbeat();
 }
 
-void RaftCore::AnswerRead(const Message& request, Index index) {
+void RaftCore::RespondToRead(const Message& request, Index index) {
   if (request.from == kNone || request.from == config_.id) {
     read_states_.push_back({.index = index, .context = request.entries[0].data});
     return;
@@ -213,9 +213,9 @@ void RaftCore::AnswerRead(const Message& request, Index index) {
         .entries = request.entries});
 }
 
-void RaftCore::AnswerConfirmedReads() {
+void RaftCore::RespondToConfirmedReads() {
   for (const ReadOnly::Request& read : lead().reads.Advance(membership_.voters)) {
-    AnswerRead(read.message, read.index);
+    RespondToRead(read.message, read.index);
   }
 }
 

@@ -100,17 +100,17 @@ std::string GoJsonString(std::string_view text) {
   std::string out = "\"";
   while (!text.empty()) {
     const Rune rune = TakeRune(text);
-    const std::string_view piece = text.substr(0, rune.bytes);
+    const std::string_view chunk = text.substr(0, rune.bytes);
     if (!rune.valid) {
       out.append("\\ufffd");
     } else if (rune.bytes == 1) {
-      AppendEscapedAscii(&out, piece[0]);
-    } else if (piece == "\u2028" || piece == "\u2029") {  // JavaScript line terminators.
-      out.append(piece == "\u2028" ? "\\u2028" : "\\u2029");
+      AppendEscapedAscii(&out, chunk[0]);
+    } else if (chunk == "\u2028" || chunk == "\u2029") {  // JavaScript line terminators.
+      out.append(chunk == "\u2028" ? "\\u2028" : "\\u2029");
     } else {
-      out.append(piece);
+      out.append(chunk);
     }
-    text.remove_prefix(piece.size());
+    text.remove_prefix(chunk.size());
   }
   out.push_back('"');
   return out;

@@ -16,7 +16,7 @@ namespace {
 constexpr double kReached = 0.9;
 constexpr double kLeft = 0.87;
 // Rate-limits the warning, because the threshold can be crossed many times per second.
-constexpr Duration kSayInterval = std::chrono::minutes(1);
+constexpr Duration kLogInterval = std::chrono::minutes(1);
 
 metrics::Counter& refused = metrics::Default().AddCounter(
     "kvorum_memory_limit_refused_total", "Requests refused because of --memory-limit-bytes.");
@@ -38,8 +38,9 @@ MemoryLimit::MemoryLimit(int64_t bytes, const Clock* clock, std::function<int64_
 bool MemoryLimit::Reached() {
   if (bytes_ == 0) return false;
   const int64_t now = clock_.Now().time_since_epoch().count();
-  int64_t look_at = look_at_.load(std::memory_order_relaxed);
-  if (now >= look_at && look_at_.compare_exchange_strong(look_at, now + kInterval.count())) Look();
+  int64_t next_check = next_check_.load(std::memory_order_relaxed);
+  if (now >= next_check && next_check_.compare_exchange_strong(next_check, now + kInterval.count()))
+    Look();
   return reached_.load(std::memory_order_relaxed);
 }
 
@@ -49,7 +50,7 @@ bool MemoryLimit::Refuses() {
   return true;
 }
 
-bool MemoryLimit::HasRoomFor(int64_t bytes) {
+bool MemoryLimit::HasCapacityFor(int64_t bytes) {
   if (bytes_ == 0) return true;
   return !Reached() &&
          static_cast<double>(resident_() + bytes) < static_cast<double>(bytes_) * kReached;
@@ -64,8 +65,8 @@ void MemoryLimit::Look() {
       static_cast<double>(resident) >= static_cast<double>(bytes_) * (before ? kLeft : kReached);
   reached_.store(reached, std::memory_order_relaxed);
   const int64_t now = clock_.Now().time_since_epoch().count();
-  if (before || !reached || now < say_at_.load(std::memory_order_relaxed)) return;
-  say_at_ = now + kSayInterval.count();
+  if (before || !reached || now < next_log_.load(std::memory_order_relaxed)) return;
+  next_log_ = now + kLogInterval.count();
   LOG_WARN("little is left of the memory limit; refusing requests that need more memory",
            {"resident-bytes", resident}, {"memory-limit-bytes", bytes_});
 }

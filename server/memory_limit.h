@@ -33,7 +33,7 @@ class MemoryLimit {
   // Like Reached(), but also counts a rejection. The caller rejects its request if this is true.
   bool Refuses();
   // Returns false if Reached(), or if it would be true with `bytes` more.
-  bool HasRoomFor(int64_t bytes);
+  bool HasCapacityFor(int64_t bytes);
   // Counts a request that the caller rejects because of the limit.
   void CountRefusal();
 
@@ -43,9 +43,9 @@ class MemoryLimit {
   const int64_t bytes_;
   const Clock& clock_;
   const std::function<int64_t()> resident_;
-  std::atomic<int64_t> look_at_ = 0;  // The earliest time of the next sample.
+  std::atomic<int64_t> next_check_ = 0;  // The earliest time of the next sample.
   std::atomic<bool> reached_ = false;
-  std::atomic<int64_t> say_at_ = 0;  // The earliest time of the next warning.
+  std::atomic<int64_t> next_log_ = 0;  // The earliest time of the next warning.
 };
 
 // Returns a shared instance without a limit.

@@ -209,7 +209,7 @@ class Server {
   // Reads one chunk of a long range. Without `with_count` the count stays 0, and the cost is
   // proportional to the data returned. Unlike the two methods above, it updates no metric; see
   // CountRange in server/metrics.h.
-  virtual Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+  virtual Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                            RangeResult* result) = 0;
   // Predicts the size of a range read from the index: see mvcc::Store::MeasureRange.
   virtual std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
@@ -230,7 +230,7 @@ class Server {
   // The same on threads that are reserved for short work, such as reading one key from disk.
   [[nodiscard]] virtual bool RunOnShortReadPool(std::function<void()> work) = 0;
   // The same on low-priority threads. `work` must not hold a lock that other threads need.
-  [[nodiscard]] virtual bool RunYielding(std::function<void()> work) = 0;
+  [[nodiscard]] virtual bool RunLowPriority(std::function<void()> work) = 0;
 
   // -- maintenance -------------------------------------------------------------------------------
   // Returns an export of the currently applied state, never null. Its methods return kRebuilding if

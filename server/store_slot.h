@@ -33,9 +33,9 @@ class StoreSlot {
     store_.store(store, std::memory_order_release);
     readable_.store(std::move(store), std::memory_order_release);
   }
-  void SetStandIn(std::shared_ptr<mvcc::Store> stand_in) {
+  void SetPlaceholder(std::shared_ptr<mvcc::Store> placeholder) {
     readable_.store(nullptr, std::memory_order_release);
-    store_.store(std::move(stand_in), std::memory_order_release);
+    store_.store(std::move(placeholder), std::memory_order_release);
   }
 
  private:

@@ -37,7 +37,7 @@
 namespace kvorum::utl {
 
 // Runs a command line whose first word is the program's name, and returns the exit code. All output
-// has been written to `around` by then.
-int Run(const std::vector<std::string>& words, const Surroundings& around);
+// has been written to `context` by then.
+int Run(const std::vector<std::string>& words, const CommandContext& context);
 
 }  // namespace kvorum::utl

@@ -80,16 +80,16 @@ Encoder::Frame Encoder::RecordFrame(RecordType type, std::string_view fields,
                                     std::string_view payload, std::string_view extension) {
   crc_ = Crc32c(Crc32c(crc_, fields), payload);
 
-  Fields record_head;
-  record_head.Add(kRecordType, static_cast<uint64_t>(type));
-  record_head.Add(kRecordCrc, crc_);
+  Fields record_header;
+  record_header.Add(kRecordType, static_cast<uint64_t>(type));
+  record_header.Add(kRecordCrc, crc_);
   const size_t data_bytes = fields.size() + payload.size();
-  if (data_bytes > 0) record_head.Add(kRecordData, data_bytes);
+  if (data_bytes > 0) record_header.Add(kRecordData, data_bytes);
 
-  const FrameSize size = FrameSizeFor(record_head.view().size() + data_bytes + extension.size());
+  const FrameSize size = FrameSizeFor(record_header.view().size() + data_bytes + extension.size());
   head_.clear();
   AppendLittleEndian64(&head_, EncodeFrameWord(size));
-  head_ += record_head.view();
+  head_ += record_header.view();
   head_ += fields;
   head_ += extension;
   return {head_, payload, std::string_view(kPadding, size.padding_bytes)};

@@ -104,12 +104,12 @@ Status LogReader::PassEnd() {
     segment_ = *std::exchange(behind_, std::nullopt);
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(behind_, OpenBehind(segment_.name.seq));
+  ASSIGN_OR_RETURN(behind_, OpenAfter(segment_.name.seq));
   // The segment was complete before its successor was named, but may have grown since it was read.
   return Refresh();
 }
 
-StatusOr<Segment> LogReader::OpenBehind(uint64_t seq) {
+StatusOr<Segment> LogReader::OpenAfter(uint64_t seq) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.List(dir_));
   for (const std::string& text : names) {
     const auto name = SegmentName::Parse(text);

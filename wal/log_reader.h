@@ -60,7 +60,7 @@ class LogReader {
   // Handles the end of the data in the current segment. Returns OK if there may be more to read.
   Status PassEnd();
   Status Refresh();
-  StatusOr<Segment> OpenBehind(uint64_t seq);
+  StatusOr<Segment> OpenAfter(uint64_t seq);
   void Close();
 
   Env& env_;

@@ -59,7 +59,7 @@ StatusOr<std::string> SaveCopy(Env& env, const std::string& path, const DecoderI
   }
   if (!saved.ok()) {
     env.RemoveFile(copy).IgnoreError();
-    return WithMissingRoom(saved, env, dir, tail.data_bytes - tail.valid_bytes);
+    return WithMissingSpace(saved, env, dir, tail.data_bytes - tail.valid_bytes);
   }
   RETURN_IF_ERROR(env.SyncDir(dir));
   return copy;

@@ -31,13 +31,13 @@ Status TailWriter::Begin(File* file, uint64_t end) {
   return absl::OkStatus();
 }
 
-Status TailWriter::Add(std::span<const std::string_view> pieces) {
-  for (std::string_view piece : pieces) {
-    while (!piece.empty()) {
+Status TailWriter::Add(std::span<const std::string_view> chunks) {
+  for (std::string_view chunk : chunks) {
+    while (!chunk.empty()) {
       if (size_ == kBufferBytes) RETURN_IF_ERROR(Write());
-      const size_t copied = piece.copy(buffer_->bytes + size_, kBufferBytes - size_);
+      const size_t copied = chunk.copy(buffer_->bytes + size_, kBufferBytes - size_);
       size_ += copied;
-      piece.remove_prefix(copied);
+      chunk.remove_prefix(copied);
     }
   }
   return absl::OkStatus();
@@ -66,11 +66,11 @@ Status TailWriter::WriteZeros(uint64_t begin, uint64_t end) {
   CHECK_GE(begin, this->end());
   begin = UpToBlock(begin);
   end -= end % File::kBlockBytes;
-  std::vector<std::string_view> pieces;
-  for (uint64_t at = begin; at < end; at += pieces.back().size()) {
-    pieces.emplace_back(zeros, std::min<uint64_t>(sizeof(zeros), end - at));
+  std::vector<std::string_view> chunks;
+  for (uint64_t at = begin; at < end; at += chunks.back().size()) {
+    chunks.emplace_back(zeros, std::min<uint64_t>(sizeof(zeros), end - at));
   }
-  return pieces.empty() ? absl::OkStatus() : file_->WriteAt(begin, pieces);
+  return chunks.empty() ? absl::OkStatus() : file_->WriteAt(begin, chunks);
 }
 
 }  // namespace kvorum::wal

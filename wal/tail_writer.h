@@ -40,8 +40,8 @@ class TailWriter {
   // Starts appending to `file`, whose records end at `end`. `file` may then accept only whole
   // blocks, so readers must open their own File. REQUIRES: all added data has been written.
   Status Begin(File* file, uint64_t end);
-  // Copies `pieces` into the buffer, which is written when it is full or when Write() is called.
-  Status Add(std::span<const std::string_view> pieces);
+  // Copies `chunks` into the buffer, which is written when it is full or when Write() is called.
+  Status Add(std::span<const std::string_view> chunks);
   Status Write();
   // Fills the whole blocks within [begin, end) with zeros. REQUIRES: begin >= end().
   Status WriteZeros(uint64_t begin, uint64_t end);

@@ -234,12 +234,12 @@ Status Wal::Reserve(uint64_t bytes) {
   if (end > reserved_bytes_) {
     ASSIGN_OR_RETURN(reserved_bytes_, tail().Size());
     if (end > reserved_bytes_) {
-      RETURN_IF_ERROR(WithMissingRoom(tail().Preallocate(end), env_, dir_, end - reserved_bytes_));
+      RETURN_IF_ERROR(WithMissingSpace(tail().Preallocate(end), env_, dir_, end - reserved_bytes_));
     }
     reserved_bytes_ = std::max(reserved_bytes_, end);
   }
   if (tail_bytes() + bytes < options_.segment_bytes) return absl::OkStatus();
-  return WithMissingRoom(pipeline_->Prepare(), env_, dir_, options_.segment_bytes);
+  return WithMissingSpace(pipeline_->Prepare(), env_, dir_, options_.segment_bytes);
 }
 
 Status Wal::Close() {

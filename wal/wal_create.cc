@@ -101,8 +101,8 @@ Status Wal::CreateInPlace(const Metadata& metadata) {
 Status Wal::WriteFirstSegment(const std::string& path, const Metadata& metadata) {
   ASSIGN_OR_RETURN(auto file, env_.Open(path, OpenMode::kCreateNew));
   RETURN_IF_ERROR(file->TryLock());
-  RETURN_IF_ERROR(WithMissingRoom(file->Preallocate(options_.segment_bytes), env_, ParentDir(path),
-                                  options_.segment_bytes));
+  RETURN_IF_ERROR(WithMissingSpace(file->Preallocate(options_.segment_bytes), env_, ParentDir(path),
+                                   options_.segment_bytes));
   segments_.push_back({.name = kFirstSegmentName, .file = std::move(file)});
   RETURN_IF_ERROR(writer_.Begin(&tail(), 0));
   metadata_ = EncodeMetadata(metadata);

@@ -68,7 +68,7 @@ Status Wal::Adopt(std::vector<Segment> segments, uint64_t valid_bytes) {
   // Preallocates the space again only if some remains for the backend, which is opened next.
   // Otherwise Reserve() allocates smaller amounts as they are needed.
   if (old_size > valid_bytes &&
-      CheckRoom(env_, dir_, old_size - valid_bytes + kLeftToStoreBytes).ok()) {
+      CheckFreeSpace(env_, dir_, old_size - valid_bytes + kLeftToStoreBytes).ok()) {
     const Status reserved = tail().Preallocate(old_size);
     if (!absl::IsResourceExhausted(reserved)) RETURN_IF_ERROR(reserved);
   }

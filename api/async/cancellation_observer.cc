@@ -2,7 +2,7 @@
 
 namespace kvorum::api {
 
-void ClientWatch::OnGone(std::function<bool()> leave, Resume resume) {
+void CancellationObserver::OnGone(std::function<bool()> leave, Resume resume) {
   server::Error reason = server::Error::kOk;
   {
     absl::MutexLock lock(&mutex_);
@@ -13,29 +13,29 @@ void ClientWatch::OnGone(std::function<bool()> leave, Resume resume) {
   if (reason != server::Error::kOk) Leave(reason);
 }
 
-Detached ClientWatch::WatchDeadline(CallQueue* queue, TimePoint deadline) {
-  const CallQueue::Hold hold(queue);
+Detached CancellationObserver::WatchDeadline(EventLoop* loop, TimePoint deadline) {
+  const EventLoop::Hold hold(loop);
   if (deadline != TimePoint::max()) {
-    const bool passed = co_await Ring(&deadline_, queue, deadline);
+    const bool passed = co_await TimerAwaiter(&deadline_, loop, deadline);
     if (passed) Leave(server::Error::kDeadlineExceeded);
   }
   deadline_over_.Set();  // May destroy *this.
 }
 
-Task<bool> ClientWatch::End() {
+Task<bool> CancellationObserver::End() {
   deadline_.Cancel();
   co_await deadline_over_.Wait();
   co_await over_.Wait();
   co_return true;
 }
 
-void ClientWatch::Complete(bool /*ok*/) {
+void CancellationObserver::Complete(bool /*ok*/) {
   Leave(server::Error::kContextCanceled);
   over_.Set();  // May destroy *this.
 }
 
 // A handler that resumes concurrently blocks in Clear() until `leave` has decided who resumes it.
-void ClientWatch::Leave(server::Error reason) {
+void CancellationObserver::Leave(server::Error reason) {
   Resume resume;
   {
     absl::MutexLock lock(&mutex_);

@@ -1,5 +1,5 @@
 #pragma once
-// ClientWatch, which detects the cancellation of long unary RPCs, and Signal.
+// CancellationObserver, which detects the cancellation of long unary RPCs, and Signal.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -45,7 +45,7 @@ class Signal {
 
 // Detects that the client of a unary RPC has cancelled or that its deadline has passed, for
 // handlers that may wait for minutes. Thread-safe, except for WatchDeadline and End.
-class ClientWatch final : public Tag {
+class CancellationObserver final : public Tag {
  public:
   using Resume = std::function<void(server::Error)>;
 
@@ -63,7 +63,7 @@ class ClientWatch final : public Tag {
 
   // Call WatchDeadline when the RPC starts and End before it finishes, both on the event loop's
   // thread.
-  Detached WatchDeadline(CallQueue* queue, TimePoint deadline);
+  Detached WatchDeadline(EventLoop* loop, TimePoint deadline);
   Task<bool> End();
 
   void Complete(bool ok) override;
@@ -76,7 +76,7 @@ class ClientWatch final : public Tag {
   std::function<bool()> leave_ ABSL_GUARDED_BY(mutex_);
   Resume resume_ ABSL_GUARDED_BY(mutex_);
   Signal over_;
-  Alarm deadline_;
+  Timer deadline_;
   Signal deadline_over_;
 };
 

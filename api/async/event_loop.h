@@ -1,5 +1,5 @@
 #pragma once
-// CallQueue is an epoll event loop for sockets, timers (Alarm) and coroutines.
+// EventLoop is an epoll event loop for sockets, timers (Timer) and coroutines.
 //
 // An awaited operation finishes either by completing a Tag on the loop's thread or by resuming a
 // coroutine handle. RPCs that wait for the server (server/waiter.h) resume in one of two ways. A
@@ -8,7 +8,7 @@
 // completing thread does not pay for serializing and sending. With direct_resumes == 0, coroutines
 // run only on the loop's thread and need no locks.
 //
-// A loop without sockets may allow inline execution (Options::stand_in). While its thread sleeps,
+// A loop without sockets may allow inline execution (Options::run_inline). While its thread sleeps,
 // coroutines from PostInBatch run on the thread that flushes their WakeupBatch. The loop's own
 // thread is held back meanwhile, so they still need no locks. "The loop's thread" below means
 // either one.
@@ -98,50 +98,50 @@ class Operation final : public Tag {
 };
 
 // The handler of a socket's I/O events.
-class Watched {
+class IoHandler {
  public:
-  virtual ~Watched() = default;
+  virtual ~IoHandler() = default;
   // Called on the loop's thread with the epoll event mask. Events are edge-triggered, so the
   // handler must read until the socket would block.
   virtual void OnEvents(uint32_t events) = 0;
 };
 
-class Alarm;
+class Timer;
 
-class CallQueue final : public Executor, private WakeupBatch::Target {
+class EventLoop final : public Executor, private WakeupBatch::Target {
  public:
   struct Options {
     std::string thread_name;
     size_t direct_resumes = 0;
     // Bounds the delay of batched work to about 0.2 ms while the loop is never idle.
     int completions_between_flushes = 16;
-    bool stand_in = false;
+    bool run_inline = false;
     bool second_thread = false;
   };
   // Keeps the queue alive for the coroutine that holds it.
   class Hold {
    public:
-    explicit Hold(CallQueue* queue) : queue_(queue) { queue_->Acquire(); }
+    explicit Hold(EventLoop* loop) : loop_(loop) { loop_->Acquire(); }
     Hold(const Hold&) = delete;
-    ~Hold() { queue_->Release(); }
+    ~Hold() { loop_->Release(); }
 
    private:
-    CallQueue* queue_;
+    EventLoop* loop_;
   };
 
-  explicit CallQueue(Options options);
-  ~CallQueue() override;
+  explicit EventLoop(Options options);
+  ~EventLoop() override;
 
   void Start();
-  // Blocks for up to `patience` until every Hold is released. Returns false on timeout.
-  bool AwaitIdle(Duration patience);
+  // Blocks for up to `timeout` until every Hold is released. Returns false on timeout.
+  bool AwaitIdle(Duration timeout);
   // Blocks until no hold, socket or timer is left, and then stops the threads.
   void Finish();
 
-  // Delivers the events of `fd` to `watched`, starting with its current state, until Unwatch.
-  // `watched` is kept alive until the current round of events is dispatched. Returns false and sets
+  // Delivers the events of `fd` to `handler`, starting with its current state, until Unwatch.
+  // `handler` is kept alive until the current round of events is dispatched. Returns false and sets
   // errno if the kernel's limit (fs.epoll.max_user_watches) is reached.
-  bool Watch(int fd, std::shared_ptr<Watched> watched);
+  bool Watch(int fd, std::shared_ptr<IoHandler> handler);
   void Unwatch(int fd);
 
   // Implements Executor. Resumes a small batch inline, and a larger one on the loop's thread.
@@ -158,25 +158,25 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   auto Switch() { return SwitchAwaiter(this); }
 
  private:
-  friend class Alarm;
+  friend class Timer;
 
   class Poster final : public Executor {
    public:
-    explicit Poster(CallQueue* queue) : queue_(queue) {}
-    void Resume(std::span<const std::coroutine_handle<>> batch) override { queue_->Post(batch); }
+    explicit Poster(EventLoop* loop) : loop_(loop) {}
+    void Resume(std::span<const std::coroutine_handle<>> batch) override { loop_->Post(batch); }
 
    private:
-    CallQueue* queue_;
+    EventLoop* loop_;
   };
   class SwitchAwaiter {
    public:
-    explicit SwitchAwaiter(CallQueue* queue) : queue_(queue) {}
+    explicit SwitchAwaiter(EventLoop* loop) : loop_(loop) {}
     bool await_ready() const noexcept { return false; }
-    void await_suspend(std::coroutine_handle<> self) { queue_->Post({&self, 1}); }
+    void await_suspend(std::coroutine_handle<> self) { loop_->Post({&self, 1}); }
     void await_resume() const noexcept {}
 
    private:
-    CallQueue* queue_;
+    EventLoop* loop_;
   };
   // A coroutine or a tag.
   struct Ready {
@@ -191,16 +191,16 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   WakeupBatch::Target* Poll();
   // Leaves the turn to run `target` inline. If that is not possible, wakes the target's own thread
   // and returns false.
-  bool LeaveFor(WakeupBatch::Target* target, int patience);
+  bool LeaveFor(WakeupBatch::Target* target, int timeout);
   // Moves the ready work to `batch`. Returns the epoll timeout in milliseconds, or nullopt when the
   // loop is finished.
   std::optional<int> Take(std::vector<Ready>* batch);
   void MarkAwake();
-  void RingAlarms() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void FireTimers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Counts one completion, and flushes `wakeups` after every completions_between_flushes.
   void Count(WakeupBatch& wakeups);
-  void WakeIfFilled(Help help) override;
-  void StandIn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void WakeIfFilled(InlinePolicy policy) override;
+  void RunInline() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WakeIfAsleep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Acquire();
   void Release();
@@ -214,8 +214,9 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
 
   // Used only on the loop's thread.
   int since_flush_ = 0;  // Completions since the last flush.
-  absl::flat_hash_map<int, std::shared_ptr<Watched>> watched_;
-  std::vector<std::shared_ptr<Watched>> unwatched_;  // Kept alive until this round of events ends.
+  absl::flat_hash_map<int, std::shared_ptr<IoHandler>> handlers_;
+  std::vector<std::shared_ptr<IoHandler>>
+      removed_handlers_;  // Kept alive until this round of events ends.
 
   absl::Mutex mutex_;
   CondVar idle_;  // signalled when holds_ drops to zero
@@ -224,44 +225,44 @@ class CallQueue final : public Executor, private WakeupBatch::Target {
   bool asleep_ ABSL_GUARDED_BY(mutex_) = false;  // Sleeping or about to sleep.
   // Registered with a WakeupBatch, which counts as a hold.
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;
-  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
+  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Ready> ready_ ABSL_GUARDED_BY(mutex_);
-  absl::btree_set<std::pair<TimePoint, Alarm*>> alarms_ ABSL_GUARDED_BY(mutex_);
+  absl::btree_set<std::pair<TimePoint, Timer*>> timers_ ABSL_GUARDED_BY(mutex_);
 };
 
 // A one-shot timer that completes a tag. Thread-safe. It may be set again after it has fired.
-class Alarm {
+class Timer {
  public:
-  Alarm() = default;
-  Alarm(const Alarm&) = delete;
+  Timer() = default;
+  Timer(const Timer&) = delete;
 
   // Completes `tag` with true at `time`, or with false if Cancel is called first.
-  void Set(CallQueue* queue, TimePoint time, Tag* tag);
+  void Set(EventLoop* loop, TimePoint time, Tag* tag);
   // Does nothing if the timer is not set.
   void Cancel();
 
  private:
-  friend class CallQueue;
+  friend class EventLoop;
 
-  // `queue_` is written before the first Set returns. The other fields are guarded by the loop's
+  // `loop_` is written before the first Set returns. The other fields are guarded by the loop's
   // lock.
-  CallQueue* queue_ = nullptr;
+  EventLoop* loop_ = nullptr;
   TimePoint time_;
   Tag* tag_ = nullptr;  // Non-null while the timer is set.
 };
 
-// Awaits a timer. co_await Ring(&alarm, &queue, time) yields true at `time`, or false if cancelled.
-class Ring final : public Tag {
+// Awaits a timer. co_await TimerAwaiter(&alarm, &queue, time) yields true at `time`, or false if cancelled.
+class TimerAwaiter final : public Tag {
  public:
-  Ring(Alarm* alarm, CallQueue* queue, TimePoint time)
-      : alarm_(alarm), queue_(queue), time_(time) {}
-  Ring(const Ring&) = delete;
+  TimerAwaiter(Timer* timer, EventLoop* loop, TimePoint time)
+      : timer_(timer), loop_(loop), time_(time) {}
+  TimerAwaiter(const TimerAwaiter&) = delete;
 
   bool await_ready() const noexcept { return false; }
   // After Set, the timer may already have fired and destroyed the frame, so nothing may follow it.
   void await_suspend(std::coroutine_handle<> self) {
     self_ = self;
-    alarm_->Set(queue_, time_, this);
+    timer_->Set(loop_, time_, this);
   }
   bool await_resume() const noexcept { return ok_; }
 
@@ -271,8 +272,8 @@ class Ring final : public Tag {
   }
 
  private:
-  Alarm* alarm_;
-  CallQueue* queue_;
+  Timer* timer_;
+  EventLoop* loop_;
   TimePoint time_;
   std::coroutine_handle<> self_;
   bool ok_ = false;

@@ -34,7 +34,7 @@ KeyedLock::Guard::~Guard() {
   }
   // Resuming inline would nest one stack frame per waiter.
   const std::coroutine_handle<> handle[] = {next->handle_};
-  next->queue_.Post(handle);
+  next->loop_.Post(handle);
 }
 
 }  // namespace kvorum::api

@@ -24,8 +24,8 @@ class KeyedLock {
   // Holds the lock for `name`, from Lock or a successful TryLock until its destruction.
   class Guard {
    public:
-    Guard(KeyedLock& lock, std::string name, CallQueue& queue)
-        : lock_(lock), name_(std::move(name)), queue_(queue) {}
+    Guard(KeyedLock& lock, std::string name, EventLoop& loop)
+        : lock_(lock), name_(std::move(name)), loop_(loop) {}
     Guard(const Guard&) = delete;
     Guard& operator=(const Guard&) = delete;
     ~Guard();
@@ -48,7 +48,7 @@ class KeyedLock {
 
     KeyedLock& lock_;
     const std::string name_;
-    CallQueue& queue_;
+    EventLoop& loop_;
     std::coroutine_handle<> handle_;
   };
 

@@ -10,7 +10,7 @@ namespace {
 
 struct OutputBatch final : WakeupBatch::Target {
   // Uses an index, because Flush may add more outputs.
-  void WakeIfFilled(Help /*help*/) override {
+  void WakeIfFilled(InlinePolicy /*help*/) override {
     for (size_t i = 0; i < outputs.size(); ++i) std::exchange(outputs[i], nullptr)->Flush();
     outputs.clear();
   }

@@ -60,12 +60,12 @@ bool PollTurn::Take() {
   return true;
 }
 
-bool PollTurn::Leave(std::optional<Duration> patience) {
+bool PollTurn::Leave(std::optional<Duration> timeout) {
   absl::MutexLock lock(&mutex_);
   if (!other_waits_ || HasEvents(polled_)) return false;
   taken_ = false;
   WakeOtherOn(EPOLLIN);
-  if (patience) WakeOtherAfter(*patience);
+  if (timeout) WakeOtherAfter(*timeout);
   return true;
 }
 
@@ -78,9 +78,9 @@ void PollTurn::End() {
 void PollTurn::WakeOtherOn(uint32_t events) { Control(standby_, EPOLL_CTL_MOD, polled_, events); }
 
 void PollTurn::WakeOtherAfter(Duration delay) {
-  constexpr Duration kLeast = std::chrono::nanoseconds(1);  // Zero would disarm the timer.
+  constexpr Duration kMin = std::chrono::nanoseconds(1);  // Zero would disarm the timer.
   const itimerspec once = {.it_interval = {},
-                           .it_value = absl::ToTimespec(absl::FromChrono(std::max(delay, kLeast)))};
+                           .it_value = absl::ToTimespec(absl::FromChrono(std::max(delay, kMin)))};
   CHECK(timerfd_settime(timer_, 0, &once, nullptr) == 0) << strerror(errno);
 }
 

@@ -27,9 +27,9 @@ class PollTurn {
 
   // Blocks until this thread has the turn. Returns false after End.
   [[nodiscard]] bool Take();
-  // Gives up the turn. The other thread takes over at the next event or after `patience`. Returns
+  // Gives up the turn. The other thread takes over at the next event or after `timeout`. Returns
   // false, and keeps the turn, if that thread is not waiting or events are already pending.
-  [[nodiscard]] bool Leave(std::optional<Duration> patience);
+  [[nodiscard]] bool Leave(std::optional<Duration> timeout);
   // Makes all current and future calls of Take return false.
   void End();
 

@@ -4,7 +4,7 @@
 //   Task<T>   Lazy. It runs when awaited, on the awaiter's thread, and yields a T. The Task object
 //             owns the coroutine frame.
 //   Detached  Eager. It runs up to its first suspension when called, and destroys itself when it
-//             ends. Whatever it refers to must outlive it (see CallQueue::Hold).
+//             ends. Whatever it refers to must outlive it (see EventLoop::Hold).
 //
 // Follow these rules, because g++ 12.2 miscompiles the alternatives. tests/tidy checks them.
 //   1. Do not use co_await inside a condition. Write `const bool ok = co_await ...; if (ok)`.

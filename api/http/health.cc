@@ -63,8 +63,8 @@ std::string AlarmReason(const std::vector<etcdserverpb::AlarmMember>& alarms,
 }
 
 // Performs the read check, after the alarm and leader checks have passed.
-Detached AnswerByRead(server::Server* server, Executor* executor, ReadKind kind,
-                      HttpRouter::Respond respond) {
+Detached RespondAfterRead(server::Server* server, Executor* executor, ReadKind kind,
+                          HttpRouter::Respond respond) {
   const TimePoint deadline = std::chrono::steady_clock::now() + server->config().request_timeout();
   const Error error = co_await CheckRead(*server, *executor, kind, deadline);
   if (error == Error::kOk) {
@@ -77,7 +77,7 @@ Detached AnswerByRead(server::Server* server, Executor* executor, ReadKind kind,
   }
 }
 
-void Answer(server::Server* server, Executor* executor, const http::Request& request,
+void Handle(server::Server* server, Executor* executor, const http::Request& request,
             HttpRouter::Respond respond) {
   const std::string alarm = AlarmReason(server->Alarms(), QueryValues(request.query, "exclude"));
   const std::vector<std::string> values = QueryValues(request.query, "serializable");
@@ -88,8 +88,9 @@ void Answer(server::Server* server, Executor* executor, const http::Request& req
     LOG_WARN("serving /health false; no leader");
     respond(Unhealthy("RAFT NO LEADER"));
   } else {
-    AnswerByRead(server, executor, serializable ? ReadKind::kSerializable : ReadKind::kLinearizable,
-                 std::move(respond));
+    RespondAfterRead(server, executor,
+                     serializable ? ReadKind::kSerializable : ReadKind::kLinearizable,
+                     std::move(respond));
   }
 }
 
@@ -99,7 +100,7 @@ void AddHealth(HttpRouter* router, server::Server* server, Executor* executor) {
   router->Any("/health",
               [server, executor](const http::Request& request, HttpRouter::Respond respond) {
                 if (request.method == "GET") {
-                  Answer(server, executor, request, std::move(respond));
+                  Handle(server, executor, request, std::move(respond));
                   return;
                 }
                 LOG_WARN("/health error", {"status-code", 405});

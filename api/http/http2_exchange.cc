@@ -127,10 +127,10 @@ void Http2Exchange::Poll() {
   if (ended_) Finish();
 }
 
-void Http2Exchange::ReadBody(std::function<void(http::BodyPiece)> done) {
+void Http2Exchange::ReadBody(std::function<void(http::BodyChunk)> done) {
   OnHttpThread([this, done = std::move(done)]() mutable {
-    CHECK(!on_piece_) << "one read at a time";
-    on_piece_ = std::move(done);
+    CHECK(!on_chunk_) << "one read at a time";
+    on_chunk_ = std::move(done);
     if (std::exchange(expects_continue_, false) && !headers_sent_) {
       requests_->WithSession(stream_, [this](nghttp2_session* session) {
         const nghttp2_nv status = HeaderField(":status", "100");
@@ -142,26 +142,26 @@ void Http2Exchange::ReadBody(std::function<void(http::BodyPiece)> done) {
 }
 
 void Http2Exchange::DeliverBody() {
-  using State = http::BodyPiece::State;
-  if (!on_piece_) return;
-  http::BodyPiece piece;
+  using State = http::BodyChunk::State;
+  if (!on_chunk_) return;
+  http::BodyChunk chunk;
   if (!ended_) {
     absl::MutexLock lock(&mutex_);
     if (body_.empty() && !body_end_ && !closed_) return;
-    piece.bytes = body_.substr(0, http::kPieceBytes);
-    body_.erase(0, piece.bytes.size());
-    piece.state = State::kMore;
+    chunk.bytes = body_.substr(0, http::kChunkBytes);
+    body_.erase(0, chunk.bytes.size());
+    chunk.state = State::kMore;
     if (body_.empty()) {
       body_.shrink_to_fit();
-      if (body_end_ || closed_) piece.state = body_end_ ? State::kEnd : State::kBroken;
+      if (body_end_ || closed_) chunk.state = body_end_ ? State::kEnd : State::kBroken;
     }
   }
-  requests_->budget().GiveBack(piece.bytes.size());
-  if (!piece.bytes.empty()) {
+  requests_->budget().GiveBack(chunk.bytes.size());
+  if (!chunk.bytes.empty()) {
     requests_->WithSession(
-        stream_, [&](nghttp2_session*) { requests_->OnBodyRead(stream_, piece.bytes.size()); });
+        stream_, [&](nghttp2_session*) { requests_->OnBodyRead(stream_, chunk.bytes.size()); });
   }
-  std::exchange(on_piece_, nullptr)(std::move(piece));
+  std::exchange(on_chunk_, nullptr)(std::move(chunk));
 }
 
 void Http2Exchange::OnGone(std::function<void()> gone) {
@@ -197,7 +197,7 @@ void Http2Exchange::Respond(http::Reply reply) {
   });
 }
 
-void Http2Exchange::StartAnswer(int status, http::Headers headers) {
+void Http2Exchange::StartResponse(int status, http::Headers headers) {
   OnHttpThread([this, status, headers = std::move(headers)]() mutable {
     status_ = status;
     headers_ = std::move(headers);

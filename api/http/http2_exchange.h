@@ -27,11 +27,11 @@ class Http2Exchange final : public http::Exchange,
   ~Http2Exchange() override;
 
   const http::Request& request() const override { return request_; }
-  void ReadBody(std::function<void(http::BodyPiece)> done) override;
+  void ReadBody(std::function<void(http::BodyChunk)> done) override;
   void OnGone(std::function<void()> gone) override;
   void AddHeaders(const http::Headers& headers) override;
   void Respond(http::Reply reply) override;
-  void StartAnswer(int status, http::Headers headers) override;
+  void StartResponse(int status, http::Headers headers) override;
   void Write(std::string bytes, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<http::Exchange> OpenWebSocket(http::Request, const http::Headers&) override {
@@ -66,7 +66,7 @@ class Http2Exchange final : public http::Exchange,
   bool expects_continue_;
   size_t charged_;                      // to the connection's budget, in addition to body_
   std::shared_ptr<const void> charge_;  // from Respond
-  std::function<void(http::BodyPiece)> on_piece_;
+  std::function<void(http::BodyChunk)> on_chunk_;
   std::function<void()> on_gone_;
   std::function<void(Status)> on_sent_;
   http::Headers common_headers_;

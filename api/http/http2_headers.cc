@@ -45,12 +45,12 @@ bool Http2Headers::Parse(http::Request* request) const {
   if (!authority.empty() && request->Header("host") == nullptr) {
     request->headers.emplace(request->headers.begin(), "Host", authority);
   }
-  const size_t question = std::min(target.find('?'), target.size());
-  request->query = target.substr(std::min(question + 1, target.size()));
+  const size_t query_start = std::min(target.find('?'), target.size());
+  request->query = target.substr(std::min(query_start + 1, target.size()));
   const bool valid_target =
       target.starts_with('/') || (target == "*" && request->method == "OPTIONS");
   return !request->method.empty() && valid_target &&
-         http::PercentDecode(target.substr(0, question), &request->path);
+         http::PercentDecode(target.substr(0, query_start), &request->path);
 }
 
 }  // namespace kvorum::api

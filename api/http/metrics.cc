@@ -13,7 +13,7 @@ namespace {
 
 constexpr char kContentType[] = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
-metrics::Counter& AnsweredWith(const char* code) {
+metrics::Counter& ResponsesWithCode(const char* code) {
   return metrics::Default().AddCounter("promhttp_metric_handler_requests_total",
                                        "Total number of scrapes by HTTP status code.",
                                        {{"code", code}});
@@ -43,16 +43,16 @@ http::Reply Scrape(const http::Request& request, std::span<const metrics::Collec
 }  // namespace
 
 void AddMetrics(HttpRouter* router, server::Server* server) {
-  metrics::Counter& answered = AnsweredWith("200");
-  AnsweredWith("500");  // Never incremented, but dashboards expect the series.
-  AnsweredWith("503");
+  metrics::Counter& responded = ResponsesWithCode("200");
+  ResponsesWithCode("500");  // Never incremented, but dashboards expect the series.
+  ResponsesWithCode("503");
   const std::vector<metrics::Collector> collectors = {
       metrics::CollectProcess, CollectOwn,
       [server](metrics::Samples* samples) { server->CollectMetrics(samples); }};
-  router->Any("/metrics", [&answered, collectors](const http::Request& request,
-                                                  const HttpRouter::Respond& respond) {
+  router->Any("/metrics", [&responded, collectors](const http::Request& request,
+                                                   const HttpRouter::Respond& respond) {
     respond(Scrape(request, collectors));
-    answered.Add();
+    responded.Add();
   });
 }
 

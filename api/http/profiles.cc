@@ -17,10 +17,10 @@ namespace {
 constexpr char kFolder[] = "/debug/pprof/";
 constexpr char kCpuProfile[] = "/debug/pprof/profile";
 constexpr int64_t kDefaultSeconds = 30;
-constexpr int64_t kMostSeconds = 24 * 60 * 60;
+constexpr int64_t kMaxSeconds = 24 * 60 * 60;
 // A profile ends early when it reaches this size.
-constexpr uint64_t kMostBytes = 64 << 20;
-constexpr Duration kLookInterval = std::chrono::seconds(1);
+constexpr uint64_t kMaxBytes = 64 << 20;
+constexpr Duration kCheckInterval = std::chrono::seconds(1);
 
 http::Reply ProfileError(int status, std::string_view text) {
   http::Reply reply = http::TextReply(status, text);
@@ -46,7 +46,7 @@ Duration ProfileTime(const http::Request& request) {
   const std::vector<std::string> values = QueryValues(request.query, "seconds");
   int64_t seconds = 0;
   const bool given = !values.empty() && absl::SimpleAtoi(values.front(), &seconds) && seconds > 0;
-  return std::chrono::seconds(given ? std::min(seconds, kMostSeconds) : kDefaultSeconds);
+  return std::chrono::seconds(given ? std::min(seconds, kMaxSeconds) : kDefaultSeconds);
 }
 
 StatusOr<std::unique_ptr<Profiles>> Profiles::New() {
@@ -96,9 +96,9 @@ StatusOr<std::string> Profiles::Record(Duration time, const End& end) {
   const TimePoint begin = SystemClock().Now();
   const WallTime begin_wall = SystemClock().WallNow();
   const TimePoint last = begin + time;
-  for (Duration left = time; left > Duration::zero() && profile->size_bytes() < kMostBytes;
+  for (Duration left = time; left > Duration::zero() && profile->size_bytes() < kMaxBytes;
        left = last - SystemClock().Now()) {
-    if (end.CalledWithin(std::min(left, kLookInterval))) break;
+    if (end.CalledWithin(std::min(left, kCheckInterval))) break;
   }
   ASSIGN_OR_RETURN(const std::string recorded, profile->End());
   return ToPprofFile(recorded, begin_wall, SystemClock().Now() - begin);

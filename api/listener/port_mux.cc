@@ -32,14 +32,14 @@ constexpr std::string_view kPrefaceStart = "PRI";
 constexpr char kTlsHandshakeByte = 0x16;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr int kAcceptsPerWake = 64;
-constexpr rlim_t kMostDescriptors = 1 << 20;
+constexpr rlim_t kMaxDescriptors = 1 << 20;
 
 }  // namespace
 
 int DescriptorLimit() {
   rlimit limit = {};
   getrlimit(RLIMIT_NOFILE, &limit);
-  return static_cast<int>(std::min(limit.rlim_cur, kMostDescriptors)) - kReservedDescriptors;
+  return static_cast<int>(std::min(limit.rlim_cur, kMaxDescriptors)) - kReservedDescriptors;
 }
 
 Protocol Sniff(std::string_view first_bytes) {
@@ -58,23 +58,23 @@ struct PortMux::State {
   std::vector<std::unique_ptr<Listener>> listeners;
   std::set<std::shared_ptr<Sniffer>> sniffers;
   // Handshakes in progress.
-  std::map<uint64_t, std::shared_ptr<server::http::TlsGreeter>> greeters;
-  uint64_t next_greeter = 0;
+  std::map<uint64_t, std::shared_ptr<server::http::TlsHandshaker>> handshakers;
+  uint64_t next_handshaker = 0;
 
-  void Greet(int fd, const ListenOptions& options);
+  void StartHandshake(int fd, const ListenOptions& options);
   void Route(Stream stream, const ListenOptions& options);
 };
 
-void PortMux::State::Greet(int fd, const ListenOptions& options) {
+void PortMux::State::StartHandshake(int fd, const ListenOptions& options) {
   StatusOr<Stream::Socket> socket = server::http::AdoptSocket(*io, fd);
   if (!socket.ok()) return;
-  const uint64_t id = next_greeter++;
-  const auto greeter = std::make_shared<server::http::TlsGreeter>(
-      *std::move(socket),
-      server::http::TlsGreeter::Options{.context = options.tls.get(), .lookups = options.lookups});
-  greeters.emplace(id, greeter);
-  greeter->Start([this, id, options](std::optional<Stream> stream) {
-    greeters.erase(id);
+  const uint64_t id = next_handshaker++;
+  const auto handshaker = std::make_shared<server::http::TlsHandshaker>(
+      *std::move(socket), server::http::TlsHandshaker::Options{.context = options.tls.get(),
+                                                               .lookups = options.lookups});
+  handshakers.emplace(id, handshaker);
+  handshaker->Start([this, id, options](std::optional<Stream> stream) {
+    handshakers.erase(id);
     if (stream) Route(*std::move(stream), options);
   });
 }
@@ -127,7 +127,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
       const ssize_t n = recv(fd, bytes, 1, MSG_DONTWAIT | MSG_PEEK);
       if (n == 1 && Sniff({bytes, 1}) == Protocol::kTls) {
         timer_.cancel();
-        state_->Greet(socket_.release(), options_);
+        state_->StartHandshake(socket_.release(), options_);
         return true;
       }
     }
@@ -203,7 +203,7 @@ class PortMux::Listener {
         return;
       }
       if (!options_.plain) {
-        state->Greet(fd, options_);
+        state->StartHandshake(fd, options_);
         continue;
       }
       auto sniffer = std::make_shared<Sniffer>(state, options_);
@@ -236,7 +236,7 @@ PortMux::~PortMux() {
   // These own the I/O objects, whose pending handlers keep the state alive.
   state_->listeners.clear();
   state_->sniffers.clear();
-  state_->greeters.clear();
+  state_->handshakers.clear();
 }
 
 Status PortMux::Open(const std::string& url, const ListenOptions& options) {
@@ -262,7 +262,7 @@ void PortMux::Stop() {
   if (std::exchange(state_->stopped, true)) return;
   for (const auto& listener : state_->listeners) listener->Close();
   for (const auto& sniffer : state_->sniffers) sniffer->Close();
-  for (const auto& [id, greeter] : std::exchange(state_->greeters, {})) greeter->Close();
+  for (const auto& [id, handshaker] : std::exchange(state_->handshakers, {})) handshaker->Close();
 }
 
 }  // namespace kvorum::api

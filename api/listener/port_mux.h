@@ -59,7 +59,7 @@ class PortMux {
     bool http = true;
     bool plain = true;
     std::shared_ptr<server::tls::Context> tls;  // Null if TLS is not served.
-    WorkerPool* lookups = nullptr;              // see TlsGreeter
+    WorkerPool* lookups = nullptr;              // see TlsHandshaker
     bool reuse_port = false;
   };
   // Binds and listens on "http://host:port" or "unix://path", without accepting yet. https and

@@ -38,7 +38,7 @@ namespace asio = boost::asio;
 namespace {
 
 // Minimum time for the last responses to be delivered, even if the grace period has expired.
-constexpr Duration kLastAnswers = std::chrono::seconds(1);
+constexpr Duration kFinalResponseGrace = std::chrono::seconds(1);
 constexpr size_t kLookupThreads = 2;
 
 // Owns the thread that runs the listeners and HTTP, and the components on it.
@@ -135,7 +135,7 @@ class FrontEndImpl final : public FrontEnd {
   void Join() override {
     if (!thread_.joinable()) return;
     CHECK(shut_down_) << "Shutdown comes before Join";
-    const TimePoint deadline = std::max(grace_end_, SystemClock().Now() + kLastAnswers);
+    const TimePoint deadline = std::max(grace_end_, SystemClock().Now() + kFinalResponseGrace);
     if (grpc_ != nullptr) grpc_->Join(deadline);
     if (tracer_ != nullptr) tracer_->Stop();
     for (http::Server* const server : {&http_, &metrics_http_}) CloseHttp(server, deadline);

@@ -47,14 +47,14 @@ class GrpcFrontImpl final : public GrpcFront {
         call_budget_(options.grpc_memory_bytes - options.grpc_memory_bytes / kMessagesPart),
         calls_(
             {.thread_name = "grpc-calls", .direct_resumes = kDirectResumes, .second_thread = true}),
-        streams_({"grpc-streams", 0, kStreamsBetweenFlushes, /*stand_in=*/true}),
+        streams_({"grpc-streams", 0, kStreamsBetweenFlushes, /*run_inline=*/true}),
         interceptors_(server),
         authenticator_(server, options.tls.client_cert_auth),
         registry_(&streams_, server),
         short_registry_(&calls_, server),
         responses_(static_cast<int64_t>(options.list_memory_bytes), server->config(),
                    options.memory),
-        evictor_({.queue = &calls_,
+        evictor_({.loop = &calls_,
                   .connections = &connections_,
                   .responses = &responses_,
                   .requests = &message_budget_,
@@ -73,7 +73,7 @@ class GrpcFrontImpl final : public GrpcFront {
                  .compressor = &compressor_,
                  .tracer = tracer,
                  .max_request_bytes = server->config().max_request_bytes + kGrpcOverheadBytes},
-        settings_{.queue = &calls_,
+        settings_{.loop = &calls_,
                   .routes = &routes_,
                   .session = {.max_message_bytes = context_.max_request_bytes,
                               .max_concurrent_streams = options.max_concurrent_streams,
@@ -154,12 +154,12 @@ class GrpcFrontImpl final : public GrpcFront {
     StopStreams(StreamRegistry::Finite::kStop);
     if (no_calls && no_streams) return;
     streams_.AwaitIdle(kGoAwayLead);  // for the streams that were just stopped
-    TellConnections(&GrpcConnection::CutOffSlowReaders);
+    NotifyConnections(&GrpcConnection::CutOffSlowReaders);
   }
 
   void Join(TimePoint deadline) override {
     if (std::exchange(joined_, true)) return;
-    contests_.stopped = true;
+    waiter_queues_.stopped = true;
     Notification closed;
     CloseConnections(deadline, &closed);
     closed.Wait();
@@ -177,7 +177,7 @@ class GrpcFrontImpl final : public GrpcFront {
 
   // These run on the thread of calls_, where the connections live.
   Detached StartConnection(std::shared_ptr<GrpcConnection> connection, std::string read) {
-    const CallQueue::Hold hold(&calls_);
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     if (closed_) co_return;
     connections_.emplace(connection.get(), connection);
@@ -186,12 +186,12 @@ class GrpcFrontImpl final : public GrpcFront {
     if (started && drain_ping_timeout_) connection->Drain(*drain_ping_timeout_);
   }
   Detached BeginLocal(GrpcConnection::Begun call) {
-    const CallQueue::Hold hold(&calls_);
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     BeginCall(std::move(call));
   }
-  Detached TellConnections(void (GrpcConnection::*what)()) {
-    const CallQueue::Hold hold(&calls_);
+  Detached NotifyConnections(void (GrpcConnection::*what)()) {
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     for (const auto& [key, connection] : connections_) (connection.get()->*what)();
   }
@@ -209,7 +209,7 @@ class GrpcFrontImpl final : public GrpcFront {
     co_return true;
   }
   Detached DrainConnections(Duration ping_timeout, Notification* done) {
-    const CallQueue::Hold hold(&calls_);
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     drain_ping_timeout_ = ping_timeout;
     for (const auto& [key, connection] : connections_) connection->Drain(ping_timeout);
@@ -218,13 +218,13 @@ class GrpcFrontImpl final : public GrpcFront {
   }
   // Keeps calls_ from being idle while a request is still being received.
   Detached HoldWhileConnectionsNeedServer(TimePoint deadline) {
-    const CallQueue::Hold hold(&calls_);
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     co_await AwaitNoConnection(&GrpcConnection::needs_server, deadline);
   }
   // Drained connections close themselves. This closes those that are left at `deadline`.
   Detached CloseConnections(TimePoint deadline, Notification* done) {
-    const CallQueue::Hold hold(&calls_);
+    const EventLoop::Hold hold(&calls_);
     co_await calls_.Switch();
     closed_ = true;
     const auto any = [](GrpcConnection*) { return true; };
@@ -249,8 +249,8 @@ class GrpcFrontImpl final : public GrpcFront {
 
   MessageBudget message_budget_;
   MessageBudget call_budget_;
-  CallQueue calls_;
-  CallQueue streams_;
+  EventLoop calls_;
+  EventLoop streams_;
   Interceptors interceptors_;
   Authenticator authenticator_;
   StreamRegistry registry_;
@@ -266,9 +266,9 @@ class GrpcFrontImpl final : public GrpcFront {
   HealthService health_{context_};
   MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
   AuthService auth_{context_};
-  ContestState contests_{context_};
-  LockService lock_{&contests_};
-  ElectionService election_{&contests_};
+  WaiterQueueState waiter_queues_{context_};
+  LockService lock_{&waiter_queues_};
+  ElectionService election_{&waiter_queues_};
   Service* const services_[9] = {&kv_,     &watch_, &lease_, &cluster_, &maintenance_,
                                  &health_, &auth_,  &lock_,  &election_};
   Routes routes_;

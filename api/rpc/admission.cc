@@ -25,7 +25,7 @@ constexpr int64_t kRowFramingBytes = 5;
 constexpr int64_t kJsonCopies = 3;
 // This is half of the raft loop's queue.
 constexpr uint64_t kProposalBudgetBytes = 32 << 20;
-constexpr int64_t kLargestPieceBytes = 16 << 20;
+constexpr int64_t kLargestChunkBytes = 16 << 20;
 // Interval at which a waiting request checks whether it has been cancelled.
 constexpr Duration kCancelCheckInterval = std::chrono::milliseconds(250);
 // The allocator returns the memory of earlier reads to the kernel with a delay of about 100 ms.
@@ -48,7 +48,7 @@ int64_t PeakBytes(const mvcc::RangeSize& size, Admission::Encoding encoding) {
   const bool shares_rows =
       encoding != Encoding::kMessage && size.bytes / size.rows >= int64_t{kSharedRowBytes};
   int64_t temporary = size.rows * kRowOverheadBytes + (shares_rows ? 0 : size.bytes);
-  if (encoding == Encoding::kPieces) temporary = std::min(temporary, kLargestPieceBytes);
+  if (encoding == Encoding::kChunks) temporary = std::min(temporary, kLargestChunkBytes);
   return ResponseBytes(size) + temporary;
 }
 
@@ -65,7 +65,7 @@ AdmissionBudgets::AdmissionBudgets(int64_t range_bytes, const server::Config& co
 Admission::Admission(server::Server* server, AdmissionBudgets* budgets, UnaryCall* call)
     : server_(*server),
       budgets_(*budgets),
-      queue_(call->queue()),
+      loop_(call->loop()),
       deadline_(call->deadline()),
       is_json_(call->context.client->is_gateway),
       cancelled_([call] { return call->stream != nullptr && call->stream->cancelled(); }),
@@ -74,7 +74,7 @@ Admission::Admission(server::Server* server, AdmissionBudgets* budgets, UnaryCal
 Admission::Admission(server::Server* server, AdmissionBudgets* budgets, StreamCall* call)
     : server_(*server),
       budgets_(*budgets),
-      queue_(call->queue()),
+      loop_(call->loop()),
       deadline_(call->deadline()),
       is_json_(call->context.client->is_gateway),
       cancelled_([call] { return call->over(); }),
@@ -131,13 +131,13 @@ Task<Error> Admission::ReserveProposal(int64_t bytes) {
 Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, TimePoint reject_at) {
   if (reservation_.Request(budget, bytes)) co_return Error::kOk;
   on_read_pool_ = false;
-  co_await queue_.Switch();
+  co_await loop_.Switch();
   for (;;) {
     const TimePoint now = SystemClock().Now();
     if (now >= deadline_) co_return Error::kDeadlineExceeded;
     if (now >= reject_at) co_return Error::kTooManyRequests;
     const TimePoint until = std::min(deadline_, now + kCancelCheckInterval);
-    const bool granted = co_await reservation_.Wait(&queue_, until);
+    const bool granted = co_await reservation_.Wait(&loop_, until);
     if (cancelled_()) co_return Error::kContextCanceled;
     if (granted) co_return Error::kOk;
   }
@@ -145,13 +145,13 @@ Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, Time
 
 Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
   MemoryLimit& memory = budgets_.memory;
-  if (memory.HasRoomFor(bytes)) co_return Error::kOk;
+  if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
   const TimePoint begin = SystemClock().Now();
   if (begin >= budgets_.overloaded_until.load()) {
     on_read_pool_ = false;
     while (SystemClock().Now() < begin + kMemoryGracePeriod) {
-      co_await Sleep(queue_, kMemoryCheckInterval);
-      if (memory.HasRoomFor(bytes)) co_return Error::kOk;
+      co_await Sleep(loop_, kMemoryCheckInterval);
+      if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
     }
     budgets_.overloaded_until = SystemClock().Now() + kMemoryGracePeriod;
   }

@@ -46,7 +46,7 @@ class Admission {
   // How the rows become a response, which determines the peak memory.
   enum class Encoding {
     kChunk,    // The rows are one message of a stream. The memory limit does not reject it.
-    kPieces,   // The rows are read and spliced piece by piece.
+    kChunks,   // The rows are read and spliced piece by piece.
     kWhole,    // All rows are read, and then spliced.
     kMessage,  // The rows are parsed into a protobuf message, which is then serialized.
   };
@@ -83,10 +83,10 @@ class Admission {
 
   server::Server& server_;
   AdmissionBudgets& budgets_;
-  CallQueue& queue_;
+  EventLoop& loop_;
   const TimePoint deadline_;
   const bool is_json_;
-  const std::function<bool()> cancelled_;  // may only be called on the thread of queue_
+  const std::function<bool()> cancelled_;  // may only be called on the thread of loop_
   ResponseBudget::Reservation reservation_;
   bool is_short_ = false;
   bool on_read_pool_ = false;

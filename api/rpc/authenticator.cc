@@ -50,7 +50,7 @@ Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   }
   Error error = auth().FindToken(*token, user);
   if (error != Error::kOk && auth().EntryOfToken(*token) != Index(0) && !server_.ReadIndexNow()) {
-    error = co_await WaitLinearizable(server_, call.queue, call.deadline);
+    error = co_await WaitLinearizable(server_, call.loop, call.deadline);
     if (error == Error::kOk) error = auth().FindToken(*token, user);
   }
   if (error == Error::kInvalidAuthToken) {
@@ -59,11 +59,11 @@ Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   co_return error;
 }
 
-Task<Error> Authenticator::Admit(Source call, Audience audience) {
+Task<Error> Authenticator::Admit(Source call, RequiredRole required_role) {
   AuthInfo user;
   const Error error = co_await Identify(call, &user);
-  if (error != Error::kOk || audience == Audience::kAnybody || !enabled()) co_return error;
-  if (audience == Audience::kRoot) co_return auth().MayAdminister(user);
+  if (error != Error::kOk || required_role == RequiredRole::kNone || !enabled()) co_return error;
+  if (required_role == RequiredRole::kRoot) co_return auth().MayAdminister(user);
   co_return user.revision == 0 ? Error::kUserEmpty : Error::kOk;
 }
 

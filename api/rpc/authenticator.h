@@ -28,9 +28,9 @@ namespace kvorum::api {
 
 // The role that a method requires while authentication is enabled, checked before its request is
 // parsed.
-enum class Audience {
-  kAnybody,  // No requirement, or the handler checks for itself.
-  kUsers,    // Any authenticated user.
+enum class RequiredRole {
+  kNone,   // No requirement, or the handler checks for itself.
+  kUsers,  // Any authenticated user.
   kRoot,
 };
 
@@ -58,26 +58,26 @@ class Authenticator {
   // resumes on its own thread.
   template <typename Call>
   Task<server::Error> Identify(Call& call, server::AuthInfo* user) {
-    return Identify({call.context, call.queue(), call.deadline()}, user);
+    return Identify({call.context, call.loop(), call.deadline()}, user);
   }
   // Like Identify, without waiting for Raft. Returns an empty user if the token is unknown here.
   server::AuthInfo IdentifyNow(const CallContext& context) const;
   // Calls Identify, then fails with an error such as kUserEmpty or kPermissionDenied if the user
-  // does not belong to `audience`.
+  // does not belong to `required_role`.
   template <typename Call>
-  Task<server::Error> Admit(Call& call, Audience audience) {
-    return Admit({call.context, call.queue(), call.deadline()}, audience);
+  Task<server::Error> Admit(Call& call, RequiredRole required_role) {
+    return Admit({call.context, call.loop(), call.deadline()}, required_role);
   }
   // Identifies the user and checks read permission for the range, which is given as in KeyRanges.
   template <typename Call>
   Task<server::Error> AdmitRead(Call& call, std::string_view key, std::string_view end,
                                 server::AuthInfo* user) {
-    return AdmitRead({call.context, call.queue(), call.deadline()}, key, end, user);
+    return AdmitRead({call.context, call.loop(), call.deadline()}, key, end, user);
   }
   // Identifies the user and records it in the header of `request`.
   template <typename Call>
   Task<server::Error> Sign(Call& call, etcdserverpb::InternalRaftRequest* request) {
-    return Sign({call.context, call.queue(), call.deadline()}, request);
+    return Sign({call.context, call.loop(), call.deadline()}, request);
   }
 
   // Returns the client's host, also for gateway requests. All Unix socket clients share one value.
@@ -92,12 +92,12 @@ class Authenticator {
  private:
   struct Source {
     const CallContext& context;
-    CallQueue& queue;
+    EventLoop& loop;
     TimePoint deadline;
   };
 
   Task<server::Error> Identify(Source call, server::AuthInfo* user);
-  Task<server::Error> Admit(Source call, Audience audience);
+  Task<server::Error> Admit(Source call, RequiredRole required_role);
   Task<server::Error> AdmitRead(Source call, std::string_view key, std::string_view end,
                                 server::AuthInfo* user);
   Task<server::Error> Sign(Source call, etcdserverpb::InternalRaftRequest* request);

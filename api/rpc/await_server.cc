@@ -70,7 +70,7 @@ class PoolSwitch {
 
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request) {
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;
@@ -82,22 +82,22 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
 }
 
 Task<Reply> Refuse(server::Server& server, UnaryCall& call, RaftRequest request, Error malformed) {
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server.Refuse(*request, malformed, deadline, &wait); });
   co_return wait.error;
 }
 
-Task<Error> WaitLinearizable(server::Server& server, CallQueue& queue, TimePoint deadline) {
+Task<Error> WaitLinearizable(server::Server& server, EventLoop& loop, TimePoint deadline) {
   if (server.ReadIndexNow()) co_return Error::kOk;
-  WaitFor<server::Waiter> wait(queue);
+  WaitFor<server::Waiter> wait(loop);
   co_await wait.Until([&] { server.ReadIndex(deadline, &wait); });
   co_return wait.error;
 }
 
 Task<Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)> start,
                            std::function<bool(server::Waiter*)> abandon) {
-  WaitFor<server::Waiter> wait(call.queue());
+  WaitFor<server::Waiter> wait(call.loop());
   // The coroutine is not resumed before this lambda has returned.
   co_await wait.Until([&] {
     start(&wait);
@@ -112,9 +112,9 @@ Task<Error> WaitWithClient(UnaryCall& call, std::function<void(server::Waiter*)>
   co_return wait.error;
 }
 
-Task<bool> Sleep(CallQueue& queue, Duration duration) {
-  Alarm alarm;
-  co_return co_await Ring(&alarm, &queue, SystemClock().Now() + duration);
+Task<bool> Sleep(EventLoop& loop, Duration duration) {
+  Timer timer;
+  co_return co_await TimerAwaiter(&timer, &loop, SystemClock().Now() + duration);
 }
 
 Task<Error> EnterReadPool(server::Server& server) {
@@ -127,8 +127,8 @@ Task<Error> EnterShortReadPool(server::Server& server) {
   co_return co_await PoolSwitch(run);
 }
 
-Task<Error> EnterYieldingPool(server::Server& server) {
-  const auto run = [&server](auto work) { return server.RunYielding(work); };
+Task<Error> EnterLowPriorityPool(server::Server& server) {
+  const auto run = [&server](auto work) { return server.RunLowPriority(work); };
   co_return co_await PoolSwitch(run);
 }
 

@@ -23,8 +23,8 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
 Task<Reply> Refuse(server::Server& server, UnaryCall& call, RaftRequest request,
                    server::Error malformed);
 
-// Waits for a read index, after which a read is linearizable. Resumes through `queue`.
-Task<server::Error> WaitLinearizable(server::Server& server, CallQueue& queue, TimePoint deadline);
+// Waits for a read index, after which a read is linearizable. Resumes through `loop`.
+Task<server::Error> WaitLinearizable(server::Server& server, EventLoop& loop, TimePoint deadline);
 
 // Waits for the operation that `start` begins with a waiter. If the client cancels or its deadline
 // passes, calls `abandon` to withdraw the waiter and returns kContextCanceled or kDeadlineExceeded.
@@ -32,14 +32,14 @@ Task<server::Error> WaitWithClient(UnaryCall& call, std::function<void(server::W
                                    std::function<bool(server::Waiter*)> abandon);
 
 // Sleeps and resumes on the event loop's thread. Returns false if the sleep was cut short.
-Task<bool> Sleep(CallQueue& queue, Duration duration);
+Task<bool> Sleep(EventLoop& loop, Duration duration);
 
 // Resumes on a read pool thread. If the pool is full, returns kTooManyRequests on the same thread.
 Task<server::Error> EnterReadPool(server::Server& server);
 // The same for the short-read pool; see Server::RunOnShortReadPool.
 Task<server::Error> EnterShortReadPool(server::Server& server);
-// The same for the low-priority pool; see Server::RunYielding.
-Task<server::Error> EnterYieldingPool(server::Server& server);
+// The same for the low-priority pool; see Server::RunLowPriority.
+Task<server::Error> EnterLowPriorityPool(server::Server& server);
 // The same for the given pool.
 Task<server::Error> EnterPool(WorkerPool& pool);
 

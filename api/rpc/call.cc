@@ -5,13 +5,13 @@
 
 namespace kvorum::api {
 
-StreamCall::StreamCall(CallQueue* queue, std::shared_ptr<ServerStream> stream,
+StreamCall::StreamCall(EventLoop* loop, std::shared_ptr<ServerStream> stream,
                        size_t max_request_bytes)
     : context(stream->context()),
-      queue_(queue),
+      loop_(loop),
       stream_(std::move(stream)),
       max_request_bytes_(max_request_bytes) {
-  stream_->Bind(queue);
+  stream_->Bind(loop);
   stream_->NotifyWhenOver(&done_);
 }
 
@@ -38,9 +38,9 @@ Progress StreamCall::StartWrite(ByteBuffer message, bool more_follows, Tag* tag)
 
 // The handler waits for `tag`, which keeps this object alive.
 Detached StreamCall::CompressAndWrite(ByteBuffer message, bool more_follows, Tag* tag) {
-  const CallQueue::Hold hold(queue_);
+  const EventLoop::Hold hold(loop_);
   ByteBuffer compressed = co_await compressor->Compress(std::move(message), *stream_);
-  co_await queue_->Switch();
+  co_await loop_->Switch();
   const Progress progress =
       finished_ ? Progress::kFailed : stream_->Write(std::move(compressed), more_follows, tag);
   if (progress != Progress::kPending) tag->Complete(progress == Progress::kDone);
@@ -61,11 +61,11 @@ void StreamCall::Stop(grpc::Status status) {
 }
 
 Detached StreamCall::StopAtDeadline() {
-  const CallQueue::Hold hold(queue_);
+  const EventLoop::Hold hold(loop_);
   if (deadline() != TimePoint::max()) {
     // An RPC that has already expired stops before its handler can read a request.
     bool passed = SystemClock().Now() >= deadline();
-    if (!passed) passed = co_await Ring(&deadline_, queue_, deadline());
+    if (!passed) passed = co_await TimerAwaiter(&deadline_, loop_, deadline());
     if (passed) Stop(server::Error::kDeadlineExceeded);
   }
   deadline_over_.Set();  // May destroy *this.

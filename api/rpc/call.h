@@ -5,7 +5,7 @@
 // used only on the thread of its event loop, so its state needs no lock.
 //
 // A unary handler enforces its own deadline by passing it to the operations that it awaits.
-// Handlers that may wait for minutes are notified by ClientWatch. A StreamCall stops itself at its
+// Handlers that may wait for minutes are notified by CancellationObserver. A StreamCall stops itself at its
 // deadline.
 
 #include <coroutine>
@@ -53,8 +53,8 @@ class Reply {
 
 class UnaryCall {
  public:
-  UnaryCall(CallQueue* queue, const CallContext* context, ReceivedMessage request)
-      : context(*context), request(std::move(request.bytes)), queue_(queue) {}
+  UnaryCall(EventLoop* loop, const CallContext* context, ReceivedMessage request)
+      : context(*context), request(std::move(request.bytes)), loop_(loop) {}
   UnaryCall(const UnaryCall&) = delete;
 
   // Parses the request. On failure, returns the status with which to finish the RPC.
@@ -62,24 +62,24 @@ class UnaryCall {
     return Decode(request, message);
   }
   TimePoint deadline() const { return context.deadline; }
-  CallQueue& queue() { return *queue_; }
+  EventLoop& loop() { return *loop_; }
 
   const CallContext& context;
   const ServerStream* stream = nullptr;  // Null for an internal call.
   ByteBuffer request;
-  std::unique_ptr<PutSummary> put;    // Set for a large put, which releases `request` early.
-  std::optional<ClientWatch> client;  // Set for methods that may wait long.
-  std::unique_ptr<CallTrace> trace;   // null: not sampled
+  std::unique_ptr<PutSummary> put;  // Set for a large put, which releases `request` early.
+  std::optional<CancellationObserver> client;  // Set for methods that may wait long.
+  std::unique_ptr<CallTrace> trace;            // null: not sampled
 
  private:
-  CallQueue* const queue_;
+  EventLoop* const loop_;
 };
 
 // A bidirectional stream. At most one Read and one Write may be pending. After Stop, both fail
 // immediately and the handler should return.
 class StreamCall {
  public:
-  StreamCall(CallQueue* queue, std::shared_ptr<ServerStream> stream, size_t max_request_bytes);
+  StreamCall(EventLoop* loop, std::shared_ptr<ServerStream> stream, size_t max_request_bytes);
   StreamCall(const StreamCall&) = delete;
 
   // Reads the next request. Yields false if the client has half-closed the stream or disconnected.
@@ -111,9 +111,9 @@ class StreamCall {
   // Completes when the client is gone or the final status has been sent.
   Signal::Awaiter Done() { return done_.signal.Wait(); }
   TimePoint deadline() const { return context.deadline; }
-  CallQueue& queue() { return *queue_; }
+  EventLoop& loop() { return *loop_; }
   // Returns the executor for WaitFor, which resumes the stream on its own thread.
-  Executor& executor() { return queue_->poster(); }
+  Executor& executor() { return loop_->poster(); }
 
   // Runs `work` when the stream is over, before a coroutine that awaits Done resumes.
   void OnDone(std::function<void()> work) { done_.work = std::move(work); }
@@ -216,12 +216,12 @@ class StreamCall {
     bool more_follows_;
   };
 
-  CallQueue* const queue_;
+  EventLoop* const loop_;
   const std::shared_ptr<ServerStream> stream_;
   const size_t max_request_bytes_;
   ReceivedMessage received_;  // The last message read.
   DoneTag done_;
-  Alarm deadline_;
+  Timer deadline_;
   Signal deadline_over_;
   bool stopped_ = false;
   bool finished_ = false;

@@ -142,8 +142,9 @@ class ClientVersions {
     const std::lock_guard lock(mutex_);
     auto it = known_.find(version);
     if (it == known_.end()) {
-      const bool room = known_.size() < kClientVersionsMax && version.size() <= kClientVersionBytes;
-      const std::string name(room ? version : kOtherVersions);
+      const bool has_capacity =
+          known_.size() < kClientVersionsMax && version.size() <= kClientVersionBytes;
+      const std::string name(has_capacity ? version : kOtherVersions);
       it = known_.find(name);
       if (it == known_.end()) it = known_.emplace(name, Make(name)).first;
     }

@@ -10,7 +10,7 @@ namespace {
 
 constexpr int kSamplesPerTimeout = 10;
 // A connection is not evicted for less than this part of the budgets of requests and of calls.
-constexpr size_t kLeastEvictedBytes = 1 << 20;
+constexpr size_t kMinEvictedBytes = 1 << 20;
 
 // Adds the client's part of one budget to `total`.
 void AddHolding(const ResponseBudget::Holders& holders, const ClientIdentity* client,
@@ -25,20 +25,21 @@ void AddHolding(const ResponseBudget::Holders& holders, const ClientIdentity* cl
 }  // namespace
 
 Detached ClientEvictor::Start() {
-  const CallQueue::Hold hold(options_.queue);
-  co_await options_.queue->Switch();
+  const EventLoop::Hold hold(options_.loop);
+  co_await options_.loop->Switch();
   const Duration interval = options_.stall_timeout / kSamplesPerTimeout;
   while (!stopped_) {
-    const bool rang = co_await Ring(&alarm_, options_.queue, SystemClock().Now() + interval);
-    if (rang) Check();
+    const bool fired =
+        co_await TimerAwaiter(&timer_, options_.loop, SystemClock().Now() + interval);
+    if (fired) Check();
   }
 }
 
 Detached ClientEvictor::Stop() {
-  const CallQueue::Hold hold(options_.queue);
-  co_await options_.queue->Switch();
+  const EventLoop::Hold hold(options_.loop);
+  co_await options_.loop->Switch();
   stopped_ = true;
-  alarm_.Cancel();
+  timer_.Cancel();
 }
 
 void ClientEvictor::Check() {
@@ -62,9 +63,8 @@ void ClientEvictor::Check() {
     StallDetector& detector = detectors_[key] = previous[key];
     detector.Add(sample);
     const bool blocks_calls =
-        calls_scarce && sample.call_budget_bytes + sample.unframed_bytes >= kLeastEvictedBytes;
-    const bool blocks_requests =
-        requests_scarce && sample.request_budget_bytes >= kLeastEvictedBytes;
+        calls_scarce && sample.call_budget_bytes + sample.unframed_bytes >= kMinEvictedBytes;
+    const bool blocks_requests = requests_scarce && sample.request_budget_bytes >= kMinEvictedBytes;
     const bool blocks_others = responses.contended || blocks_calls || blocks_requests;
     const int limit = kSamplesPerTimeout * (blocks_others ? 1 : kStallTimeoutsAtShare);
     const bool not_reading =

@@ -27,7 +27,7 @@ class ClientEvictor {
 
   // Everything pointed to must outlive the end of the queue.
   struct Options {
-    CallQueue* queue = nullptr;
+    EventLoop* loop = nullptr;
     const Connections* connections = nullptr;
     AdmissionBudgets* responses = nullptr;
     const MessageBudget* requests = nullptr;
@@ -45,7 +45,7 @@ class ClientEvictor {
   void Check();
 
   const Options options_;
-  Alarm alarm_;
+  Timer timer_;
   bool stopped_ = false;
   // Has an entry for each connection that the last check sampled.
   absl::flat_hash_map<GrpcConnection*, StallDetector> detectors_;

@@ -48,7 +48,7 @@ void Service::AddTo(Routes* routes) {
 
 Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream,
                              ReceivedMessage request) {
-  const CallQueue::Hold hold(context_.calls);
+  const EventLoop::Hold hold(context_.calls);
   Expand(stream->context().encoding, context_.max_request_bytes, &request);
   const grpc::Status received = request.refusal;
   UnaryCall call(context_.calls, &stream->context(), std::move(request));
@@ -65,8 +65,8 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
     call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/false);
   }
   Reply reply = co_await Serve(method, call, received);
-  const TimePoint answered = SystemClock().Now();
-  LogIfSlow(method, call, reply, answered - begin);
+  const TimePoint responded = SystemClock().Now();
+  LogIfSlow(method, call, reply, responded - begin);
   if (!reply.charged && reply.bytes.size() > size_t{kUnchargedBytes}) {
     // The size of this response was not known in advance. The session charges smaller ones.
     ResponseBudget::Reservation reservation(call.context.client.get());
@@ -77,11 +77,11 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
     if (RespondsWithGzip(call.context)) {
       reply.bytes = co_await context_.compressor->Compress(std::move(reply.bytes), *stream);
     }
-    stream->Answer(std::move(reply.bytes));
+    stream->Respond(std::move(reply.bytes));
   } else {
     stream->Finish(reply.status);
   }
-  if (call.trace != nullptr) call.trace->End(reply.status, answered);
+  if (call.trace != nullptr) call.trace->End(reply.status, responded);
   if (!call.client) co_return;
   co_await context_.calls->Switch();
   co_await call.client->End();
@@ -105,8 +105,8 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
   const TimePoint began = counts.Begin();
   counts.OnReceived(call.request.size());
   Reply reply;
-  if (served.audience != Audience::kAnybody && authenticator().enabled()) {
-    reply = co_await authenticator().Admit(call, served.audience);
+  if (served.required_role != RequiredRole::kNone && authenticator().enabled()) {
+    reply = co_await authenticator().Admit(call, served.required_role);
   }
   if (reply.status.ok()) reply = co_await served.handle(call);
   counts.OnSent(reply.status.ok() ? reply.bytes.size() : 0);
@@ -142,8 +142,8 @@ void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply
 
 Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> stream) {
   const StreamMethod& served = streams_[method];
-  CallQueue* const own = served.is_short ? context_.calls : context_.streams;
-  const CallQueue::Hold hold(own);
+  EventLoop* const own = served.is_short ? context_.calls : context_.streams;
+  const EventLoop::Hold hold(own);
   if (own != context_.calls) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
   if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
@@ -166,8 +166,8 @@ Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> strea
     if (counts == nullptr) counts = std::make_unique<MethodMetrics>(full_name_, served.name);
     call.counts = counts.get();
     began = call.counts->Begin();
-    if (served.audience != Audience::kAnybody && authenticator().enabled()) {
-      status = ToStatus(co_await authenticator().Admit(call, served.audience));
+    if (served.required_role != RequiredRole::kNone && authenticator().enabled()) {
+      status = ToStatus(co_await authenticator().Admit(call, served.required_role));
       co_await own->Switch();
     }
     if (status.ok()) status = co_await served.handle(call);

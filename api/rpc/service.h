@@ -6,7 +6,7 @@
 // request and a range response is spliced together without decoding. No generated service class is
 // needed.
 //
-// A unary RPC passes the interceptors, the role check (Audience) and the handler, and then its
+// A unary RPC passes the interceptors, the role check (RequiredRole) and the handler, and then its
 // response is sent. A stream does the same on its event loop, and is listed in that loop's
 // StreamRegistry meanwhile.
 
@@ -36,8 +36,8 @@ struct ServiceContext {
   server::Server* server = nullptr;
   Interceptors* interceptors = nullptr;
   Authenticator* authenticator = nullptr;
-  CallQueue* calls = nullptr;                // Event loop for unary methods and short streams.
-  CallQueue* streams = nullptr;              // Event loop for all other streams.
+  EventLoop* calls = nullptr;                // Event loop for unary methods and short streams.
+  EventLoop* streams = nullptr;              // Event loop for all other streams.
   StreamRegistry* registry = nullptr;        // The streams on `streams`.
   StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
   AdmissionBudgets* responses = nullptr;     // Memory budgets for responses.
@@ -56,7 +56,7 @@ struct UnaryMethod {
   size_t long_request_bytes = SIZE_MAX;  // Larger requests are decoded on a pool thread.
   bool may_wait_long = false;            // If set, the handler gets a UnaryCall::client.
   // Checked before the handler runs. The default requires the root role.
-  Audience audience = Audience::kRoot;
+  RequiredRole required_role = RequiredRole::kRoot;
 };
 
 struct StreamMethod {
@@ -71,7 +71,7 @@ struct StreamMethod {
   // How the client sees the method. A unary RPC that may wait long can be served as a one-message
   // stream.
   CallKind kind = CallKind::kStream;
-  Audience audience = Audience::kRoot;  // As in UnaryMethod.
+  RequiredRole required_role = RequiredRole::kRoot;  // As in UnaryMethod.
   // The stream carries one response in chunks. Like a unary call, it may finish during a shutdown.
   bool is_finite = false;
 };

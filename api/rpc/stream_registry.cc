@@ -19,27 +19,27 @@ void StreamRegistry::StopIfRequired(StreamCall& call) const {
 }
 
 Detached StreamRegistry::StopAll(Error error, Finite finite) {
-  const CallQueue::Hold hold(queue_);
-  co_await queue_->Switch();
+  const EventLoop::Hold hold(loop_);
+  co_await loop_->Switch();
   stopped_ = error;
   finite_ = finite;
   // Stop resumes no coroutine inline, so the list does not change during the loop.
   for (Entry& entry : streams_) StopIfRequired(entry.call());
-  monitor_alarm_.Cancel();
+  monitor_timer_.Cancel();
 }
 
 Detached StreamRegistry::StartMonitor(Duration election_timeout) {
-  const CallQueue::Hold hold(queue_);
-  co_await queue_->Switch();
+  const EventLoop::Hold hold(loop_);
+  co_await loop_->Switch();
   const Duration tick = std::min(election_timeout, kTickMax);
   TimePoint led = SystemClock().Now();
   while (stopped_ == Error::kOk) {
-    const bool ticked = co_await Ring(&monitor_alarm_, queue_, SystemClock().Now() + tick);
+    const bool ticked = co_await TimerAwaiter(&monitor_timer_, loop_, SystemClock().Now() + tick);
     if (!ticked) break;
     const TimePoint now = SystemClock().Now();
     if (server_->has_leader()) led = now;
     if (now - led >= kLeaderlessTimeouts * election_timeout) StopLeaderless();
-    TellOfUsers();
+    NotifyAuthChange();
   }
 }
 
@@ -49,7 +49,7 @@ void StreamRegistry::StopLeaderless() {
   }
 }
 
-void StreamRegistry::TellOfUsers() {
+void StreamRegistry::NotifyAuthChange() {
   const server::AuthStore& auth = server_->auth();
   // Enabling authentication does not increment the revision, but affects the open streams.
   const uint64_t now = auth.enabled() ? auth.revision() : 0;

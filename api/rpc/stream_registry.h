@@ -37,7 +37,7 @@ class StreamRegistry {
   };
 
   // Both arguments must outlive this object.
-  StreamRegistry(CallQueue* queue, server::Server* server) : queue_(queue), server_(server) {}
+  StreamRegistry(EventLoop* loop, server::Server* server) : loop_(loop), server_(server) {}
 
   enum class Finite { kContinue, kStop };
   // Stops all current and future streams with `error`, and stops the monitor. `finite` selects
@@ -49,15 +49,15 @@ class StreamRegistry {
  private:
   void StopIfRequired(StreamCall& call) const;
   void StopLeaderless();
-  void TellOfUsers();
+  void NotifyAuthChange();
 
-  CallQueue* const queue_;
+  EventLoop* const loop_;
   server::Server* const server_;
   boost::intrusive::list<Entry, boost::intrusive::constant_time_size<false>> streams_;
   server::Error stopped_ = server::Error::kOk;
   Finite finite_ = Finite::kContinue;
   uint64_t users_seen_ = 0;  // The auth revision that the streams were last told of.
-  Alarm monitor_alarm_;
+  Timer monitor_timer_;
 };
 
 }  // namespace kvorum::api

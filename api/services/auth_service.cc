@@ -21,7 +21,7 @@ using server::Error;
 namespace {
 
 // Returns a valid bcrypt hash that matches no password.
-std::string HashOfNobody(int cost) {
+std::string DummyPasswordHash(int cost) {
   return StrCat("$2a$", cost < 10 ? "0" : "", cost, "$", std::string(53, '.'));
 }
 
@@ -57,21 +57,23 @@ AuthService::AuthService(const ServiceContext& context)
   Add(UnaryMethod{.name = "Authenticate",
                   .handle = Handler(&AuthService::Authenticate),
                   .may_wait_long = true,
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "AuthStatus",
                   .handle = Handler(&AuthService::AuthStatus),
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   // These handlers authorize the caller themselves, after their read index.
-  Add(UnaryMethod{
-      .name = "UserGet", .handle = Handler(&AuthService::UserGet), .audience = Audience::kAnybody});
+  Add(UnaryMethod{.name = "UserGet",
+                  .handle = Handler(&AuthService::UserGet),
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "UserList",
                   .handle = Handler(&AuthService::UserList),
-                  .audience = Audience::kAnybody});
-  Add(UnaryMethod{
-      .name = "RoleGet", .handle = Handler(&AuthService::RoleGet), .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
+  Add(UnaryMethod{.name = "RoleGet",
+                  .handle = Handler(&AuthService::RoleGet),
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "RoleList",
                   .handle = Handler(&AuthService::RoleList),
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "UserAdd", .handle = Handler(&AuthService::UserAdd)});
   Add(UnaryMethod{.name = "UserChangePassword",
                   .handle = Handler(&AuthService::UserChangePassword)});
@@ -99,7 +101,7 @@ Task<Reply> AuthService::Authenticate(UnaryCall& call) {
   etcdserverpb::AuthenticateRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (current != Error::kOk) co_return current;
   for (;;) {
     AuthInfo user{.username = request.name()};
@@ -121,9 +123,9 @@ Task<Error> AuthService::AwaitHashTurn(UnaryCall& call, const std::string& user,
     const Error entered = co_await EnterPool(passwords_);
     if (entered != Error::kOk || !limiter_.IsThrottled(user, host)) co_return entered;
   }
-  co_await Sleep(call.queue(), limiter_.DelayOf(user, host));
+  co_await Sleep(call.loop(), limiter_.DelayOf(user, host));
   if (const Error gone = AbandonmentOf(call); gone != Error::kOk) co_return gone;
-  KeyedLock::Guard& guard = turn->emplace(guess_lock_, StrCat(host, " ", user), call.queue());
+  KeyedLock::Guard& guard = turn->emplace(guess_lock_, StrCat(host, " ", user), call.loop());
   if (!guard.TryLock()) {
     const bool admitted = ++queued_guesses_ <= WorkerPool::kQueueLength;
     if (admitted) co_await guard.Lock();
@@ -152,7 +154,7 @@ Task<Error> AuthService::CheckPassword(UnaryCall& call,
     error = Error::kNoPasswordUser;
   } else {
     const std::string hash =
-        known ? known->password() : HashOfNobody(server().config().bcrypt_cost);
+        known ? known->password() : DummyPasswordHash(server().config().bcrypt_cost);
     if (limiter_.Verify(request.name(), request.password(), hash)) {
       limiter_.OnSuccess(request.name(), host);
       co_return Error::kOk;
@@ -192,7 +194,7 @@ template <typename Response>
 Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   // The entry is applied even if its token was revoked, so a lagging member must catch up first.
   if (authenticator().enabled()) {
-    const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (current != Error::kOk) co_return current;
   }
   const Error known = co_await authenticator().Sign(call, request.get());
@@ -206,7 +208,7 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
     co_return NewResponse<Response>();
   }
   if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().Propose(std::move(request), deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;
@@ -218,7 +220,7 @@ void AuthService::AddChange(const char* name, Request* (InternalRaftRequest::*fi
   Add(UnaryMethod{
       .name = name,
       .handle = [this, field](UnaryCall& call) { return Change<Response>(call, field); },
-      .audience = Audience::kRoot});
+      .required_role = RequiredRole::kRoot});
 }
 
 template <typename Response, typename Request>
@@ -272,9 +274,9 @@ Task<Reply> AuthService::RoleGrantPermission(UnaryCall& call) {
   auto request = std::make_unique<InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_auth_role_grant_permission());
   if (!parsed.ok()) co_return parsed;
-  KeyedLock::Guard guard(role_lock_, request->auth_role_grant_permission().name(), call.queue());
+  KeyedLock::Guard guard(role_lock_, request->auth_role_grant_permission().name(), call.loop());
   co_await guard.Lock();
-  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (current != Error::kOk) co_return current;
   co_return co_await Log<etcdserverpb::AuthRoleGrantPermissionResponse>(call, std::move(request));
 }
@@ -283,7 +285,7 @@ Task<Reply> AuthService::RoleRevokePermission(UnaryCall& call) {
   auto request = std::make_unique<InternalRaftRequest>();
   const grpc::Status parsed = call.Parse(request->mutable_auth_role_revoke_permission());
   if (!parsed.ok()) co_return parsed;
-  KeyedLock::Guard guard(role_lock_, request->auth_role_revoke_permission().role(), call.queue());
+  KeyedLock::Guard guard(role_lock_, request->auth_role_revoke_permission().role(), call.loop());
   co_await guard.Lock();
   co_return co_await Log<etcdserverpb::AuthRoleRevokePermissionResponse>(call, std::move(request));
 }
@@ -294,7 +296,7 @@ Task<grpc::Status> AuthService::Begin(UnaryCall& call, google::protobuf::Message
                                       AuthInfo* user) {
   const grpc::Status parsed = call.Parse(request);
   if (!parsed.ok()) co_return parsed;
-  Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (error == Error::kOk) error = co_await authenticator().Identify(call, user);
   co_return ToStatus(error);
 }

@@ -29,11 +29,11 @@ Status CheckNamesFit(const server::AuthStore& auth) {
 
 }  // namespace
 
-Duration SnapshotPatience(uint64_t bytes) {
+Duration SnapshotTimeout(uint64_t bytes) {
   constexpr double kBytesPerSecond = 100 << 20;  // Throughput of a 1 Gbit/s link.
-  constexpr Duration kLeast = std::chrono::seconds(30);
+  constexpr Duration kMin = std::chrono::seconds(30);
   const std::chrono::duration<double> transfer(static_cast<double>(bytes) / kBytesPerSecond);
-  return std::max(kLeast, std::chrono::duration_cast<Duration>(transfer));
+  return std::max(kMin, std::chrono::duration_cast<Duration>(transfer));
 }
 
 Task<grpc::Status> BackupStream::Run() {
@@ -54,17 +54,17 @@ Task<Error> BackupStream::OpenFile() {
   const Error entered = co_await EnterReadPool(server_);
   if (entered != Error::kOk) co_return entered;
   file_ = server_.NewDatabaseExport();
-  co_await queue_.Switch();
+  co_await loop_.Switch();
   co_return Error::kOk;
 }
 
 // Runs `work` on the low-priority pool and returns to the event loop. Fails with kTooManyRequests
 // if the pool is full.
-Task<Error> BackupStream::OnYieldingPool(std::function<Error()> work) {
-  const Error entered = co_await EnterYieldingPool(server_);
+Task<Error> BackupStream::OnLowPriorityPool(std::function<Error()> work) {
+  const Error entered = co_await EnterLowPriorityPool(server_);
   if (entered != Error::kOk) co_return entered;
   const Error error = work();
-  co_await queue_.Switch();
+  co_await loop_.Switch();
   co_return error;
 }
 
@@ -74,7 +74,7 @@ Task<Error> BackupStream::PlanFile() {
   const std::function<Error()> plan = [&] { return file_->Plan(&planned); };
   while (!planned) {
     if (call_.over()) co_return Error::kContextCanceled;
-    const Error error = co_await OnYieldingPool(plan);
+    const Error error = co_await OnLowPriorityPool(plan);
     if (error != Error::kOk) co_return error;
   }
   total_bytes_ = file_->bytes();
@@ -96,7 +96,7 @@ Task<Error> BackupStream::SendFile() {
     if (!sent) error = Error::kContextCanceled;
   }
   transfer_over_ = true;
-  patience_.Cancel();
+  stall_timer_.Cancel();
   co_await warner_over_.Wait();
   if (error != Error::kOk) co_return error;
   LOG_INFO("successfully sent database snapshot to client", {"total-bytes", total_bytes_},
@@ -126,10 +126,10 @@ Task<Error> BackupStream::SendBatches() {
 // REQUIRES: no batch is being generated. The caller must await batch_ready_ before it uses or
 // destroys this object.
 Detached BackupStream::StartBatch() {
-  const CallQueue::Hold hold(&queue_);
+  const EventLoop::Hold hold(&loop_);
   batch_ready_.emplace();
   const std::function<Error()> fill = [this] { return FillBatch(); };
-  batch_.error = co_await OnYieldingPool(fill);
+  batch_.error = co_await OnLowPriorityPool(fill);
   batch_ready_->Set();  // May destroy *this.
 }
 
@@ -140,10 +140,10 @@ Error BackupStream::FillBatch() {
   // The export must yield exactly the size that it announced.
   if (bytes->empty() || bytes->size() > total_bytes_ - read_bytes_) return Error::kInternal;
   sum_.Update(*bytes);
-  for (size_t at = 0; at < bytes->size(); at += kSnapshotPieceBytes) {
-    Slice piece(std::string_view(*bytes).substr(at, kSnapshotPieceBytes), bytes);
-    read_bytes_ += piece.size();
-    batch_.messages.push_back(Message(std::move(piece)));
+  for (size_t at = 0; at < bytes->size(); at += kSnapshotChunkBytes) {
+    Slice chunk(std::string_view(*bytes).substr(at, kSnapshotChunkBytes), bytes);
+    read_bytes_ += chunk.size();
+    batch_.messages.push_back(Message(std::move(chunk)));
   }
   batch_.last = read_bytes_ == total_bytes_;
   return Error::kOk;
@@ -156,10 +156,10 @@ ByteBuffer BackupStream::Message(Slice blob) const {
 
 // Warns because a slow client pins the old state on disk.
 Detached BackupStream::WarnWhileSlow() {
-  const CallQueue::Hold hold(&queue_);
-  const Duration patience = SnapshotPatience(total_bytes_);
+  const EventLoop::Hold hold(&loop_);
+  const Duration timeout = SnapshotTimeout(total_bytes_);
   while (!transfer_over_) {
-    const bool passed = co_await Ring(&patience_, &queue_, SystemClock().Now() + patience);
+    const bool passed = co_await TimerAwaiter(&stall_timer_, &loop_, SystemClock().Now() + timeout);
     if (!passed || transfer_over_) break;
     LOG_WARN("snapshotting taking too long to transfer", {"taking", SystemClock().Now() - began_},
              {"bytes", total_bytes_}, {"size", HumanBytes(total_bytes_)});
@@ -172,7 +172,7 @@ Task<bool> BackupStream::CloseFile() {
   if (file_ == nullptr) co_return true;
   const Error entered = co_await EnterReadPool(server_);
   file_.reset();  // Runs on this thread if the pool is full.
-  if (entered == Error::kOk) co_await queue_.Switch();
+  if (entered == Error::kOk) co_await loop_.Switch();
   co_return entered == Error::kOk;
 }
 

@@ -21,17 +21,17 @@
 
 namespace kvorum::api {
 
-inline constexpr size_t kSnapshotPieceBytes = 32 << 10;  // Payload of one message.
-inline constexpr size_t kSnapshotBatchBytes = 16 * kSnapshotPieceBytes;
+inline constexpr size_t kSnapshotChunkBytes = 32 << 10;  // Payload of one message.
+inline constexpr size_t kSnapshotBatchBytes = 16 * kSnapshotChunkBytes;
 
 // Returns the interval between "taking too long" warnings for a transfer of `bytes`.
-Duration SnapshotPatience(uint64_t bytes);
+Duration SnapshotTimeout(uint64_t bytes);
 
 class BackupStream {
  public:
   // Both arguments must outlive this object.
   BackupStream(server::Server* server, StreamCall* call)
-      : server_(*server), call_(*call), queue_(call->queue()) {}
+      : server_(*server), call_(*call), loop_(call->loop()) {}
   BackupStream(const BackupStream&) = delete;
 
   // Sends the snapshot and returns the stream's final status. Call it only once.
@@ -44,7 +44,7 @@ class BackupStream {
     bool last = false;  // True for the file's final batch.
   };
 
-  Task<server::Error> OnYieldingPool(std::function<server::Error()> work);
+  Task<server::Error> OnLowPriorityPool(std::function<server::Error()> work);
   Task<server::Error> OpenFile();
   Task<server::Error> PlanFile();
   Task<server::Error> SendFile();
@@ -57,7 +57,7 @@ class BackupStream {
 
   server::Server& server_;
   StreamCall& call_;
-  CallQueue& queue_;
+  EventLoop& loop_;
   std::unique_ptr<server::DatabaseExport> file_;
   uint64_t total_bytes_ = 0;
   TimePoint began_;  // Start of the transfer.
@@ -68,7 +68,7 @@ class BackupStream {
   Batch batch_;
   std::optional<Signal> batch_ready_;
 
-  Alarm patience_;
+  Timer stall_timer_;
   bool transfer_over_ = false;
   Signal warner_over_;
 };

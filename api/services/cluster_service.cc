@@ -14,7 +14,7 @@ ClusterService::ClusterService(const ServiceContext& context)
     : Service(context, "etcdserverpb.Cluster") {
   Add(UnaryMethod{.name = "MemberList",
                   .handle = Handler(&ClusterService::MemberList),
-                  .audience = Audience::kAnybody});  // Checked after the read index.
+                  .required_role = RequiredRole::kNone});  // Checked after the read index.
   // The other methods require the root role.
   Add(UnaryMethod{.name = "MemberAdd", .handle = Handler(&ClusterService::MemberAdd)});
   Add(UnaryMethod{.name = "MemberRemove", .handle = Handler(&ClusterService::MemberRemove)});
@@ -39,12 +39,12 @@ Task<Reply> ClusterService::MemberList(UnaryCall& call) {
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
   if (request.linearizable()) {
-    const Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (error != Error::kOk) co_return error;
   }
   // After the wait: authentication may have been enabled meanwhile.
   if (authenticator().enabled()) {
-    const Error denied = co_await authenticator().Admit(call, Audience::kUsers);
+    const Error denied = co_await authenticator().Admit(call, RequiredRole::kUsers);
     if (denied != Error::kOk) co_return denied;
   }
   etcdserverpb::MemberListResponse response;
@@ -63,7 +63,7 @@ void ClusterService::ListMembers(Response* response) {
 
 template <typename Response>
 Task<Reply> ClusterService::Change(UnaryCall& call, const server::MemberChange& change) {
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().ChangeMember(change, deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;
@@ -84,7 +84,7 @@ Task<Reply> ClusterService::MemberAdd(UnaryCall& call) {
                                     : server::MemberChange::Kind::kAdd;
   change.peer_urls = server::flags::Texts(*urls);
   change.id = server::ComputeMemberId(change.peer_urls, "", SystemClock().WallNow());
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().ChangeMember(change, deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;

@@ -40,23 +40,23 @@ mvcc::WatchCreate DeletionsOf(const std::string& key, int64_t start_revision) {
 
 Task<grpc::Status> Contender::Acquire(int64_t lease, std::optional<std::string> value) {
   lease_ = lease;
-  Error error = co_await contest_.EnsureLease(&lease_);
-  if (error != Error::kOk) co_return ContestStatus(error);
-  key_ = contest_.KeyOf(lease_);
+  Error error = co_await waiters_.EnsureLease(&lease_);
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
+  key_ = waiters_.KeyOf(lease_);
   shared_ = state_.keys.Get(key_);
   bool is_first = false;
   error = co_await Enter(std::move(value), &is_first);
   if (error == Error::kOk && !is_first) error = co_await AwaitTurn();
   timed_out_ = IsTimeout(error);
-  if (error != Error::kKeyNotFound) co_return ContestStatus(error);
+  if (error != Error::kKeyNotFound) co_return WaiterQueueStatus(error);
   if (IsCurrentGeneration()) shared_->removable = false;
-  co_return ContestStatus(key_lost_text_);
+  co_return WaiterQueueStatus(key_lost_text_);
 }
 
 // ---- Joining the queue --------------------------------------------------------------------------
 
 Task<Error> Contender::Enter(std::optional<std::string> value, bool* is_first) {
-  KeyedLock::Guard guard(state_.key_locks, key_, call_.queue());
+  KeyedLock::Guard guard(state_.key_locks, key_, call_.loop());
   co_await guard.Lock();
   for (;;) {
     etcdserverpb::PutRequest put;
@@ -110,13 +110,13 @@ TxnRequest Contender::PutIfCreatedAt(int64_t create_revision, etcdserverpb::PutR
   put.set_key(key_);
   *txn.add_success()->mutable_request_put() = std::move(put);
   *txn.add_success()->mutable_request_range() =
-      contest_.FirstInOrder(etcdserverpb::RangeRequest::ASCEND);
+      waiters_.FirstInOrder(etcdserverpb::RangeRequest::ASCEND);
   return txn;
 }
 
 Task<Error> Contender::Write(TxnRequest txn, TxnResponse* response) {
   const auto receipt = std::make_shared<server::TxnReceipt>();
-  const Error error = co_await contest_.Txn(std::move(txn), response, receipt);
+  const Error error = co_await waiters_.Txn(std::move(txn), response, receipt);
   if (error == Error::kOk && response->succeeded()) RecordWrite(*response);
   if (IsTimeout(error) || error == Error::kNoSpace) unresolved_write_ = receipt;
   co_return error;
@@ -156,8 +156,8 @@ bool Contender::IsCurrentGeneration() const {
 // ---- Waiting ------------------------------------------------------------------------------------
 
 Task<Error> Contender::AwaitTurn() {
-  contest_.BeginWaiting(key_);
-  RetryDelay delay(&call_.queue());
+  waiters_.BeginWaiting(key_);
+  RetryDelay delay(&call_.loop());
   for (;;) {
     FoundKey predecessor;
     Error error = co_await TryTakeTurn(&predecessor);
@@ -179,15 +179,15 @@ Task<Error> Contender::AwaitTurn() {
 // Returns kOk with an empty `predecessor` if the RPC has acquired. A predecessor cannot reappear,
 // so only the read of the own key has to be linearizable.
 Task<Error> Contender::TryTakeTurn(FoundKey* predecessor) {
-  Error error = co_await contest_.ReadPredecessor(create_revision_, predecessor);
-  if (error == Error::kOk && !predecessor->kv) error = co_await contest_.BeginLinearizableRead();
+  Error error = co_await waiters_.ReadPredecessor(create_revision_, predecessor);
+  if (error == Error::kOk && !predecessor->kv) error = co_await waiters_.BeginLinearizableRead();
   FoundKey own;
-  if (error == Error::kOk) error = co_await contest_.ReadKey(key_, &own);
+  if (error == Error::kOk) error = co_await waiters_.ReadKey(key_, &own);
   if (error != Error::kOk) co_return error;
   if (!own.kv || own.kv->create_revision() != create_revision_) co_return Error::kKeyNotFound;
   if (predecessor->kv) co_return Error::kOk;
-  turn_header_ = contest_.HeaderAt(own.revision);
-  KeyedLock::Guard guard(state_.key_locks, key_, call_.queue());
+  turn_header_ = waiters_.HeaderAt(own.revision);
+  KeyedLock::Guard guard(state_.key_locks, key_, call_.loop());
   co_await guard.Lock();
   if (!IsCurrentGeneration()) co_return Error::kKeyNotFound;
   const std::optional<std::string> same_value;
@@ -206,7 +206,7 @@ Task<grpc::Status> Contender::Finish(grpc::Status status) {
   if (timed_out_) call_.Stop(status);
   const size_t bytes = kCleanupOverheadBytes + kKeyCopiesPerCleanup * key_.size();
   state_.cleanup_bytes += bytes;
-  RetryDelay delay(&call_.queue());
+  RetryDelay delay(&call_.loop());
   Error error = co_await TryCleanUp();
   while (DelaysCleanup(error) && !state_.stopped && state_.cleanup_bytes <= kMaxCleanupBytes) {
     call_.Stop(status);
@@ -225,16 +225,16 @@ Task<grpc::Status> Contender::Finish(grpc::Status status) {
 Task<Error> Contender::TryCleanUp() {
   if (unresolved_write_ != nullptr) {
     // Once this txn, which deletes nothing, is applied, the earlier write is applied or lost.
-    const Error error = co_await contest_.CleanupTxn(DeleteIf(CreatedAt(key_, -1), key_));
+    const Error error = co_await waiters_.CleanupTxn(DeleteIf(CreatedAt(key_, -1), key_));
     if (error != Error::kOk) co_return error;
   }
   const Error error = co_await TryRemoveKey();
   if (error != Error::kOk) co_return error;
-  co_return co_await contest_.RevokeUnusedLease();
+  co_return co_await waiters_.RevokeUnusedLease();
 }
 
 Task<Error> Contender::TryRemoveKey() {
-  KeyedLock::Guard guard(state_.key_locks, key_, call_.queue());
+  KeyedLock::Guard guard(state_.key_locks, key_, call_.loop());
   co_await guard.Lock();
   if (const auto receipt = std::exchange(unresolved_write_, nullptr)) {
     if (const std::optional<TxnResponse> response = receipt->response()) RecordWrite(*response);
@@ -248,7 +248,7 @@ Task<Error> Contender::TryRemoveKey() {
     condition.set_mod_revision(shared_->written_revision);
   }
   shared_->removal_proposed = true;
-  co_return co_await contest_.CleanupTxn(DeleteIf(std::move(condition), key_));
+  co_return co_await waiters_.CleanupTxn(DeleteIf(std::move(condition), key_));
 }
 
 }  // namespace kvorum::api

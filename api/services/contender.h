@@ -27,11 +27,11 @@ namespace kvorum::api {
 
 class Contender {
  public:
-  // `contest` must outlive this object. `key_lost_text` is the error if the key is deleted.
-  Contender(Contest* contest, const char* key_lost_text)
-      : contest_(*contest),
-        call_(contest->call()),
-        state_(contest->state()),
+  // `waiters` must outlive this object. `key_lost_text` is the error if the key is deleted.
+  Contender(WaiterQueue* waiters, const char* key_lost_text)
+      : waiters_(*waiters),
+        call_(waiters->call()),
+        state_(waiters->state()),
         key_lost_text_(key_lost_text) {}
   Contender(const Contender&) = delete;
 
@@ -76,9 +76,9 @@ class Contender {
   Task<server::Error> TryCleanUp();
   Task<server::Error> TryRemoveKey();
 
-  Contest& contest_;
+  WaiterQueue& waiters_;
   StreamCall& call_;
-  ContestState& state_;
+  WaiterQueueState& state_;
   const char* const key_lost_text_;
   int64_t lease_ = 0;
   std::string key_;

@@ -24,9 +24,9 @@ constexpr char kCandidateKeyLost[] = "election: session is expired";
 class ElectionObserver {
  public:
   // REQUIRES: the client has been authorized, and reads are linearizable.
-  explicit ElectionObserver(Contest* contest)
-      : contest_(*contest),
-        services_(contest->state().services),
+  explicit ElectionObserver(WaiterQueue* waiters)
+      : waiters_(*waiters),
+        services_(waiters->state().services),
         revision_(services_.server->revision().value()) {}
 
   // Returns the error that ends the stream.
@@ -46,7 +46,7 @@ class ElectionObserver {
  private:
   Task<Error> SendCurrentLeader() {
     FoundKey leader;
-    const Error error = co_await contest_.ReadLeader(revision_, &leader);
+    const Error error = co_await waiters_.ReadLeader(revision_, &leader);
     if (error != Error::kOk) co_return error;
     revision_ = leader.revision;
     leader_key_.clear();
@@ -66,17 +66,17 @@ class ElectionObserver {
   }
 
   Task<Error> AwaitPuts(mvcc::WatchResponse* puts) {
-    mvcc::WatchCreate create = WatchAfterRevision(contest_.prefix());
-    create.range_end = contest_.prefix_end();
+    mvcc::WatchCreate create = WatchAfterRevision(waiters_.prefix());
+    create.range_end = waiters_.prefix_end();
     create.no_delete = true;
-    KeyWatch watch(&contest_.call(), services_);
+    KeyWatch watch(&waiters_.call(), services_);
     watch.Add(std::move(create));
     co_return co_await watch.Next(puts);
   }
 
   // Sends each new value of the leader. Returns kOk when its key is deleted.
   Task<Error> SendProclamations() {
-    KeyWatch watch(&contest_.call(), services_);
+    KeyWatch watch(&waiters_.call(), services_);
     watch.Add(WatchAfterRevision(leader_key_));
     for (;;) {
       mvcc::WatchResponse changes;
@@ -99,12 +99,12 @@ class ElectionObserver {
     if (kv.key() == sent_key_ && kv.mod_revision() == sent_revision_) co_return Error::kOk;
     sent_key_ = kv.key();
     sent_revision_ = kv.mod_revision();
-    const Error error = contest_.CheckStillPermitted();
+    const Error error = waiters_.CheckStillPermitted();
     if (error != Error::kOk) co_return error;
     v3electionpb::LeaderResponse response;
-    *response.mutable_header() = contest_.HeaderAt(header_revision);
+    *response.mutable_header() = waiters_.HeaderAt(header_revision);
     *response.mutable_kv() = std::move(kv);
-    const grpc::Status status = co_await Answer(contest_.call(), response);
+    const grpc::Status status = co_await Respond(waiters_.call(), response);
     co_return status.ok() ? Error::kOk : Error::kContextCanceled;
   }
 
@@ -115,7 +115,7 @@ class ElectionObserver {
     return create;
   }
 
-  Contest& contest_;
+  WaiterQueue& waiters_;
   const ServiceContext& services_;
   int64_t revision_;        // Changes up to this revision need no further response.
   std::string leader_key_;  // Empty while the election has no candidate.
@@ -125,7 +125,7 @@ class ElectionObserver {
 
 }  // namespace
 
-ElectionService::ElectionService(ContestState* state)
+ElectionService::ElectionService(WaiterQueueState* state)
     : Service(state->services, "v3electionpb.Election"), state_(*state) {
   const auto add = [this](const char* name,
                           Task<grpc::Status> (ElectionService::*method)(StreamCall&),
@@ -133,7 +133,7 @@ ElectionService::ElectionService(ContestState* state)
     Add(StreamMethod{.name = name,
                      .handle = Handler(method),
                      .kind = kind,
-                     .audience = Audience::kAnybody});  // Permissions depend on the name.
+                     .required_role = RequiredRole::kNone});  // Permissions depend on the name.
   };
   add("Campaign", &ElectionService::Campaign, CallKind::kUnary);
   add("Proclaim", &ElectionService::Proclaim, CallKind::kUnary);
@@ -147,8 +147,8 @@ Task<grpc::Status> ElectionService::Campaign(StreamCall& call) {
   v3electionpb::CampaignRequest request;
   grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &state_, request.name());
-  Contender contender(&contest, kCandidateKeyLost);
+  WaiterQueue waiters(&call, &state_, request.name());
+  Contender contender(&waiters, kCandidateKeyLost);
   std::optional<std::string> value = std::move(*request.mutable_value());
   status = co_await contender.Acquire(request.lease(), std::move(value));
   if (status.ok()) {
@@ -159,7 +159,7 @@ Task<grpc::Status> ElectionService::Campaign(StreamCall& call) {
     leader.set_key(contender.key());
     leader.set_rev(contender.create_revision());
     leader.set_lease(contender.lease());
-    status = co_await Answer(call, response);
+    status = co_await Respond(call, response);
   }
   co_return co_await contender.Finish(status);
 }
@@ -168,12 +168,12 @@ Task<grpc::Status> ElectionService::Proclaim(StreamCall& call) {
   v3electionpb::ProclaimRequest request;
   const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  if (!request.has_leader()) co_return ContestStatus(kMissingLeader);
+  if (!request.has_leader()) co_return WaiterQueueStatus(kMissingLeader);
   const v3electionpb::LeaderKey& leader = request.leader();
-  Contest contest(&call, &state_, leader.name());
+  WaiterQueue waiters(&call, &state_, leader.name());
   int64_t lease = leader.lease();
-  Error error = co_await contest.EnsureLease(&lease);
-  if (error != Error::kOk) co_return ContestStatus(error);
+  Error error = co_await waiters.EnsureLease(&lease);
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
   etcdserverpb::TxnRequest txn;
   *txn.add_compare() = CreatedAt(leader.key(), leader.rev());
   etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
@@ -181,50 +181,50 @@ Task<grpc::Status> ElectionService::Proclaim(StreamCall& call) {
   put->set_value(request.value());
   put->set_lease(lease);
   etcdserverpb::TxnResponse applied;
-  error = co_await contest.Txn(std::move(txn), &applied);
+  error = co_await waiters.Txn(std::move(txn), &applied);
   if (error != Error::kOk || !applied.succeeded()) {
     // The put may still be applied after these errors, and then it needs the lease.
-    if (!IsTimeout(error) && error != Error::kNoSpace) co_await contest.RevokeUnusedLease();
-    co_return error != Error::kOk ? ContestStatus(error) : ContestStatus(kNotLeader);
+    if (!IsTimeout(error) && error != Error::kNoSpace) co_await waiters.RevokeUnusedLease();
+    co_return error != Error::kOk ? WaiterQueueStatus(error) : WaiterQueueStatus(kNotLeader);
   }
   v3electionpb::ProclaimResponse response;
   *response.mutable_header() = applied.header();
-  co_return co_await Answer(call, response);
+  co_return co_await Respond(call, response);
 }
 
 Task<grpc::Status> ElectionService::Leader(StreamCall& call) {
   v3electionpb::LeaderRequest request;
   const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &state_, request.name());
-  Error error = co_await contest.BeginLinearizableRead();
-  if (error != Error::kOk) co_return ContestStatus(error);
+  WaiterQueue waiters(&call, &state_, request.name());
+  Error error = co_await waiters.BeginLinearizableRead();
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
   FoundKey leader;
   const int64_t revision = server().revision().value();
-  error = co_await contest.ReadLeader(revision, &leader);
-  if (contest.IsAuthStale()) error = Error::kAuthOldRevision;
-  if (error != Error::kOk) co_return ContestStatus(error);
-  if (!leader.kv) co_return ContestStatus(kNoLeader);
+  error = co_await waiters.ReadLeader(revision, &leader);
+  if (waiters.IsAuthStale()) error = Error::kAuthOldRevision;
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
+  if (!leader.kv) co_return WaiterQueueStatus(kNoLeader);
   v3electionpb::LeaderResponse response;
-  *response.mutable_header() = contest.HeaderAt(leader.revision);
+  *response.mutable_header() = waiters.HeaderAt(leader.revision);
   *response.mutable_kv() = *std::move(leader.kv);
-  co_return co_await Answer(call, response);
+  co_return co_await Respond(call, response);
 }
 
 Task<grpc::Status> ElectionService::Resign(StreamCall& call) {
   v3electionpb::ResignRequest request;
   const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  if (!request.has_leader()) co_return ContestStatus(kMissingLeader);
+  if (!request.has_leader()) co_return WaiterQueueStatus(kMissingLeader);
   const v3electionpb::LeaderKey& leader = request.leader();
-  Contest contest(&call, &state_, leader.name());
+  WaiterQueue waiters(&call, &state_, leader.name());
   etcdserverpb::TxnRequest txn = DeleteIf(CreatedAt(leader.key(), leader.rev()), leader.key());
   etcdserverpb::TxnResponse applied;
-  const Error error = co_await contest.Txn(std::move(txn), &applied);
-  if (error != Error::kOk) co_return ContestStatus(error);
+  const Error error = co_await waiters.Txn(std::move(txn), &applied);
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
   v3electionpb::ResignResponse response;
   *response.mutable_header() = applied.header();
-  co_return co_await Answer(call, response);
+  co_return co_await Respond(call, response);
 }
 
 // When leaders change quickly, an observer can miss a leader whose key is already deleted.
@@ -232,13 +232,13 @@ Task<grpc::Status> ElectionService::Observe(StreamCall& call) {
   v3electionpb::LeaderRequest request;
   const grpc::Status status = co_await ReadRequest(call, &request);
   if (!status.ok()) co_return status;
-  Contest contest(&call, &state_, request.name());
-  Error error = co_await contest.BeginLinearizableRead();
-  if (error != Error::kOk) co_return ContestStatus(error);
-  contest.BeginWaiting(/*own_key=*/"");
-  ElectionObserver observer(&contest);
+  WaiterQueue waiters(&call, &state_, request.name());
+  Error error = co_await waiters.BeginLinearizableRead();
+  if (error != Error::kOk) co_return WaiterQueueStatus(error);
+  waiters.BeginWaiting(/*own_key=*/"");
+  ElectionObserver observer(&waiters);
   error = co_await observer.Run();
-  co_return ContestStatus(error);
+  co_return WaiterQueueStatus(error);
 }
 
 }  // namespace kvorum::api

@@ -11,7 +11,7 @@ namespace kvorum::api {
 class ElectionService final : public Service {
  public:
   // `state` must outlive this object.
-  explicit ElectionService(ContestState* state);
+  explicit ElectionService(WaiterQueueState* state);
 
  private:
   Task<grpc::Status> Campaign(StreamCall& call);
@@ -20,7 +20,7 @@ class ElectionService final : public Service {
   Task<grpc::Status> Observe(StreamCall& call);
   Task<grpc::Status> Resign(StreamCall& call);
 
-  ContestState& state_;
+  WaiterQueueState& state_;
 };
 
 }  // namespace kvorum::api

@@ -23,7 +23,7 @@ class HealthService::Watcher {
     Watcher* watcher_;
   };
 
-  Watcher(CallQueue* queue, std::unordered_set<Watcher*>* all) : queue_(*queue), all_(*all) {
+  Watcher(EventLoop* loop, std::unordered_set<Watcher*>* all) : loop_(*loop), all_(*all) {
     all_.insert(this);
   }
   Watcher(const Watcher&) = delete;
@@ -35,11 +35,11 @@ class HealthService::Watcher {
     woken_ = true;
     if (!waiting_) return;
     const std::coroutine_handle<> handle = std::exchange(waiting_, nullptr);
-    queue_.Post({&handle, 1});
+    loop_.Post({&handle, 1});
   }
 
  private:
-  CallQueue& queue_;
+  EventLoop& loop_;
   std::unordered_set<Watcher*>& all_;
   bool woken_ = false;
   std::coroutine_handle<> waiting_;
@@ -47,12 +47,15 @@ class HealthService::Watcher {
 
 HealthService::HealthService(const ServiceContext& context)
     : Service(context, "grpc.health.v1.Health"), streams_(context.streams) {
-  Add(UnaryMethod{
-      .name = "Check", .handle = Handler(&HealthService::Check), .audience = Audience::kAnybody});
-  Add(UnaryMethod{
-      .name = "List", .handle = Handler(&HealthService::List), .audience = Audience::kAnybody});
-  Add(StreamMethod{
-      .name = "Watch", .handle = Handler(&HealthService::Watch), .audience = Audience::kAnybody});
+  Add(UnaryMethod{.name = "Check",
+                  .handle = Handler(&HealthService::Check),
+                  .required_role = RequiredRole::kNone});
+  Add(UnaryMethod{.name = "List",
+                  .handle = Handler(&HealthService::List),
+                  .required_role = RequiredRole::kNone});
+  Add(StreamMethod{.name = "Watch",
+                   .handle = Handler(&HealthService::Watch),
+                   .required_role = RequiredRole::kNone});
 }
 
 HealthCheckResponse HealthService::Response() const {
@@ -68,11 +71,11 @@ void HealthService::SetServing(bool serving) {
     LOG_WARN("grpc service status changed", {"service", ""}, {"status", "NOT_SERVING"},
              {"reason", "defrag is active"});
   }
-  if (serving_.exchange(serving) != serving) TellWatchers();
+  if (serving_.exchange(serving) != serving) NotifyWatchers();
 }
 
-Detached HealthService::TellWatchers() {
-  const CallQueue::Hold hold(streams_);
+Detached HealthService::NotifyWatchers() {
+  const EventLoop::Hold hold(streams_);
   co_await streams_->Switch();
   for (Watcher* watcher : watchers_) watcher->Wake();
 }
@@ -118,8 +121,8 @@ Task<grpc::Status> HealthService::Watch(StreamCall& call) {
   while (!over) {
     const HealthCheckResponse response = known ? Response() : unknown;
     if (response.status() != std::exchange(sent, response.status())) {
-      ByteBuffer answer = Encode(response);
-      const bool written = co_await call.Write(&answer);
+      ByteBuffer encoded = Encode(response);
+      const bool written = co_await call.Write(&encoded);
       if (!written) break;
     }
     co_await watcher.Changed();

@@ -26,10 +26,10 @@ class HealthService final : public Service {
   Task<Reply> Check(UnaryCall& call);
   Task<Reply> List(UnaryCall& call);
   Task<grpc::Status> Watch(StreamCall& call);
-  Detached TellWatchers();
+  Detached NotifyWatchers();
   grpc::health::v1::HealthCheckResponse Response() const;
 
-  CallQueue* const streams_;
+  EventLoop* const streams_;
   std::atomic<bool> serving_{true};
   std::unordered_set<Watcher*> watchers_;  // Used only on the streams' event loop.
 };

@@ -8,14 +8,14 @@ using server::Error;
 
 KeyWatch::KeyWatch(StreamCall* call, const ServiceContext& services)
     : call_(*call),
-      queue_(&call->queue(), services.memory),
+      queue_(&call->loop(), services.memory),
       stream_(services.server->watchable_store().NewStream(&queue_)) {
   call_.OnDone([this] { queue_.Close(); });
   if (call_.over()) queue_.Close();
 }
 
 void KeyWatch::Add(mvcc::WatchCreate create) {
-  queue_.ExpectAnswer();
+  queue_.ExpectResponse();
   stream_->Create(std::move(create));
 }
 
@@ -26,7 +26,7 @@ Task<Error> KeyWatch::Next(mvcc::WatchResponse* response) {
     co_await queue_.Filled();
     bool more = false;
     if (!queue_.Pop(response, &more)) co_return Error::kContextCanceled;
-    if (queue_.TakeRoomWanted()) stream_->OnRoom();
+    if (queue_.TakeCapacityWanted()) stream_->OnCapacityAvailable();
     if (response->canceled) co_return Error::kCompacted;
     if (!response->events.empty()) co_return Error::kOk;
   }

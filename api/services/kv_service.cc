@@ -56,24 +56,24 @@ KvService::KvService(const ServiceContext& context)
                   .handle = Handler(&KvService::Range),
                   .on_learner = OnLearner::kHandlerDecides,
                   .long_request_bytes = kLongFlatRequestBytes,
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "Put",
                   .handle = Handler(&KvService::Put),
                   .long_request_bytes = kLongFlatRequestBytes,
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "DeleteRange",
                   .handle = Handler(&KvService::DeleteRange),
                   .long_request_bytes = kLongFlatRequestBytes,
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{.name = "Txn",
                   .handle = Handler(&KvService::Txn),
                   .long_request_bytes = kLongTxnBytes,
-                  .audience = Audience::kAnybody});
+                  .required_role = RequiredRole::kNone});
   Add(UnaryMethod{
       .name = "Compact", .handle = Handler(&KvService::Compact), .may_wait_long = true});
   Add(StreamMethod{.name = "RangeStream",
                    .handle = Handler(&KvService::RangeStream),
-                   .audience = Audience::kAnybody,
+                   .required_role = RequiredRole::kNone,
                    .is_finite = true});
 }
 
@@ -93,7 +93,7 @@ Task<Reply> KvService::Range(UnaryCall& call) {
   Error error = Error::kOk;
   if (!request.serializable()) {
     const OpenSpan wait(call.trace.get(), "read index", span.id());
-    error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   }
   server::AuthInfo user;
   if (error == Error::kOk && authenticator().enabled()) {
@@ -122,7 +122,7 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   const OpenSpan span = OpenRangeStream(call.trace.get(), request);
   if (!request.serializable()) {
     const OpenSpan wait(call.trace.get(), "read index", span.id());
-    const Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (error != Error::kOk) co_return ToStatus(error);
   }
   if (!authenticator().enabled()) co_return co_await ranges_.RangeStream(call, std::move(request));
@@ -210,7 +210,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   const OpenSpan span = OpenTxn(call.trace.get(), request, /*read_only=*/true);
   if (!IsSerializable(request)) {
     const OpenSpan wait(call.trace.get(), "read index", span.id());
-    const Error error = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (error != Error::kOk) co_return error;
   }
   server::AuthInfo user;

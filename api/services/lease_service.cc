@@ -21,33 +21,34 @@ Task<Error> CheckReadableKeys(const server::Permissions& permissions,
 // Yields between steps, so that a lease with many keys does not delay other clients. The read pool
 // is not used, because the renewal would wait there behind range reads.
 Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId lease,
-                              CallQueue& queue) {
+                              EventLoop& loop) {
   for (server::KeyCursor cursor;;) {
     const Error error = permissions.MayWriteNextKeysOf(lease, &cursor);
     if (error != Error::kOk || cursor.done) co_return error;
-    co_await queue.Switch();
+    co_await loop.Switch();
   }
 }
 
 }  // namespace
 
 LeaseService::LeaseService(const ServiceContext& context) : Service(context, "etcdserverpb.Lease") {
-  Add(UnaryMethod{
-      .name = "LeaseGrant", .handle = Handler(&LeaseService::Grant), .audience = Audience::kUsers});
+  Add(UnaryMethod{.name = "LeaseGrant",
+                  .handle = Handler(&LeaseService::Grant),
+                  .required_role = RequiredRole::kUsers});
   Add(UnaryMethod{.name = "LeaseRevoke",
                   .handle = Handler(&LeaseService::Revoke),
-                  .audience = Audience::kUsers});
+                  .required_role = RequiredRole::kUsers});
   Add(UnaryMethod{.name = "LeaseTimeToLive",
                   .handle = Handler(&LeaseService::TimeToLive),
-                  .audience = Audience::kUsers});
+                  .required_role = RequiredRole::kUsers});
   Add(UnaryMethod{.name = "LeaseLeases",
                   .handle = Handler(&LeaseService::Leases),
-                  .audience = Audience::kUsers});
+                  .required_role = RequiredRole::kUsers});
   // Each renewal is authorized separately.
   Add(StreamMethod{.name = "LeaseKeepAlive",
                    .handle = Handler(&LeaseService::KeepAlive),
                    .is_short = true,
-                   .audience = Audience::kAnybody});
+                   .required_role = RequiredRole::kNone});
 }
 
 // A check of many keys is valid only if the auth revision did not change during it.
@@ -74,7 +75,7 @@ Task<Error> LeaseService::AdmitRead(UnaryCall& call, std::span<const LeaseId> le
 
 Task<Error> LeaseService::AdmitRenewal(StreamCall& call, LeaseId lease) {
   const auto check = [&](const server::Permissions& permissions) {
-    return CheckWritableKeys(permissions, lease, call.queue());
+    return CheckWritableKeys(permissions, lease, call.loop());
   };
   co_return co_await Admit(call, check);
 }
@@ -109,7 +110,7 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
     const Error denied = co_await AdmitRead(call, std::span(&lease, 1));
     if (denied != Error::kOk) co_return denied;
   }
-  WaitFor<server::LeaseTimeToLiveWaiter> wait(call.queue());
+  WaitFor<server::LeaseTimeToLiveWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();
   co_await wait.Until(
       [&] { server().LeaseTimeToLive(LeaseId(request.id()), request.keys(), deadline, &wait); });
@@ -163,7 +164,7 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
 
     if (authenticator().enabled()) {
       const Error denied = co_await AdmitRenewal(call, LeaseId(request.id()));
-      co_await call.queue().Switch();
+      co_await call.loop().Switch();
       if (denied != Error::kOk) co_return ToStatus(denied);
     }
 
@@ -180,8 +181,8 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
     }
     response.set_id(request.id());
     response.set_ttl(wait.error == Error::kOk ? wait.ttl_seconds : 0);
-    ByteBuffer answer = Encode(response);
-    const bool sent = co_await call.Write(&answer);
+    ByteBuffer encoded = Encode(response);
+    const bool sent = co_await call.Write(&encoded);
     if (!sent) co_return grpc::Status::OK;
   }
 }

@@ -11,13 +11,13 @@ namespace kvorum::api {
 class LockService final : public Service {
  public:
   // `state` must outlive this object.
-  explicit LockService(ContestState* state);
+  explicit LockService(WaiterQueueState* state);
 
  private:
   Task<grpc::Status> Lock(StreamCall& call);
   Task<grpc::Status> Unlock(StreamCall& call);
 
-  ContestState& state_;
+  WaiterQueueState& state_;
 };
 
 }  // namespace kvorum::api

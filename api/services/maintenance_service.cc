@@ -18,11 +18,11 @@ MaintenanceService::MaintenanceService(const ServiceContext& context,
     : Service(context, "etcdserverpb.Maintenance"), set_serving_(std::move(set_serving)) {
   Add(UnaryMethod{.name = "Alarm",
                   .handle = Handler(&MaintenanceService::Alarm),
-                  .audience = Audience::kUsers});
+                  .required_role = RequiredRole::kUsers});
   Add(UnaryMethod{.name = "Status",
                   .handle = Handler(&MaintenanceService::Status),
                   .on_learner = OnLearner::kServed,
-                  .audience = Audience::kUsers});
+                  .required_role = RequiredRole::kUsers});
   // The other methods require the root role.
   Add(UnaryMethod{"HashKV", Handler(&MaintenanceService::HashKv)});
   Add(UnaryMethod{"Hash", Handler(&MaintenanceService::Hash)});
@@ -47,7 +47,7 @@ Task<Reply> MaintenanceService::Alarm(UnaryCall& call) {
   const grpc::Status parsed = call.Parse(request->mutable_alarm());
   if (!parsed.ok()) co_return parsed;
   if (request->alarm().action() != etcdserverpb::AlarmRequest::GET && authenticator().enabled()) {
-    const Error denied = co_await authenticator().Admit(call, Audience::kRoot);
+    const Error denied = co_await authenticator().Admit(call, RequiredRole::kRoot);
     if (denied != Error::kOk) co_return denied;
   }
   if (!etcdserverpb::AlarmRequest::AlarmAction_IsValid(request->alarm().action())) {
@@ -181,7 +181,7 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
                            "etcdserver: wrong downgrade target version format");
   }
   // Another member may have just enabled a downgrade.
-  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (current != Error::kOk) co_return ToStatus(current);
   const grpc::Status checked = CheckDowngrade(*target, server().cluster_version(),
                                               !server().status().downgrade_target.empty());
@@ -196,7 +196,7 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
 // Succeeds without effect if no downgrade is in progress. etcd also reports success if it cannot
 // reach a quorum, whereas kvorum returns the error.
 Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
-  const Error current = co_await WaitLinearizable(server(), call.queue(), call.deadline());
+  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
   if (current != Error::kOk || server().status().downgrade_target.empty()) co_return current;
   const std::string none;
   co_return co_await ProposeDowngrade(call, none);
@@ -207,7 +207,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
-  WaitFor<server::ProposalWaiter> wait(call.queue());
+  WaitFor<server::ProposalWaiter> wait(call.loop());
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }

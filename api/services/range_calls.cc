@@ -18,12 +18,12 @@ namespace {
 
 // Chunk size of a unary range read. It is small relative to a large response, yet large enough to
 // read records that are not stored in key order at the cost of a scan.
-constexpr size_t kPieceBytes = 16 << 20;
+constexpr size_t kChunkBytes = 16 << 20;
 // Contiguous records do not need a large chunk, and a small one stays in the CPU cache.
-constexpr size_t kOrderedPieceBytes = 1 << 20;
-constexpr int64_t kFirstPieceRows = 256;
-constexpr int64_t kMaxPieceRows = 32 << 10;
-constexpr int64_t kPieceGrowth = 4;
+constexpr size_t kOrderedChunkBytes = 1 << 20;
+constexpr int64_t kFirstReadRows = 256;
+constexpr int64_t kMaxReadRows = 32 << 10;
+constexpr int64_t kReadGrowth = 4;
 // Record limit of a stream's first message.
 constexpr int64_t kFirstChunkRows = 10;
 
@@ -42,21 +42,21 @@ bool LieTogether(const std::vector<mvcc::Row>& rows) {
   return jumps * kRunRows <= rows.size();
 }
 
-int64_t NextPieceRows(const std::vector<mvcc::Row>& piece, size_t bytes) {
-  const int64_t rows = std::ssize(piece);
-  const size_t target = LieTogether(piece) ? kOrderedPieceBytes : kPieceBytes;
-  if (bytes < target / kPieceGrowth) return std::min(rows * kPieceGrowth, kMaxPieceRows);
-  return bytes > 2 * target ? std::max<int64_t>(rows / kPieceGrowth, 1) : rows;
+int64_t NextReadRows(const std::vector<mvcc::Row>& chunk, size_t bytes) {
+  const int64_t rows = std::ssize(chunk);
+  const size_t target = LieTogether(chunk) ? kOrderedChunkBytes : kChunkBytes;
+  if (bytes < target / kReadGrowth) return std::min(rows * kReadGrowth, kMaxReadRows);
+  return bytes > 2 * target ? std::max<int64_t>(rows / kReadGrowth, 1) : rows;
 }
 
 // The size that etcd compares with the target: the message of a read with the live revision,
 // `more`, and as count the rows fetched, which is one more than those sent if there are more.
-size_t ChunkBytes(const server::RangeResult& piece) {
+size_t ChunkBytes(const server::RangeResult& chunk) {
   RangeResponse head;
-  head.mutable_header()->set_revision(piece.revision.value());
-  head.set_more(piece.more);
-  head.set_count(static_cast<int64_t>(piece.kvs.size()) + (piece.more ? 1 : 0));
-  return head.ByteSizeLong() + RowBytes(piece.kvs);
+  head.mutable_header()->set_revision(chunk.revision.value());
+  head.set_more(chunk.more);
+  head.set_count(static_cast<int64_t>(chunk.kvs.size()) + (chunk.more ? 1 : 0));
+  return head.ByteSizeLong() + RowBytes(chunk.kvs);
 }
 
 }  // namespace
@@ -83,7 +83,7 @@ void RangeCalls::FillHeader(RangeResponse* response) const {
 }
 
 // Returns the fields other than the records, which only the last chunk carries.
-RangeResponse RangeCalls::RestOf(const ListReader& list) const {
+RangeResponse RangeCalls::RestOf(const RangeReader& list) const {
   RangeResponse rest;
   if (!list.done()) return rest;
   rest = list.Summary();
@@ -127,14 +127,14 @@ Task<Reply> RangeCalls::Range(UnaryCall& call, const RangeRequest& request) {
     result.kvs.clear();  // A request must not pin rows while it waits.
   }
   const bool plain = IsPlainList(request);
-  const auto form = plain ? ListReader::Form::kPieces : ListReader::Form::kWhole;
+  const auto form = plain ? RangeReader::Form::kChunks : RangeReader::Form::kWhole;
   Reply reply = co_await RangeOnPool(call, request, form);
   // A compaction overtook the chunked read. A read of the current revision must not fail that way,
   // so it is repeated in one chunk.
   const bool overtaken = plain && request.revision() <= 0 &&
                          reply.status.error_code() == grpc::StatusCode::OUT_OF_RANGE;
   if (!overtaken) co_return reply;
-  co_return co_await RangeOnPool(call, request, ListReader::Form::kWhole);
+  co_return co_await RangeOnPool(call, request, RangeReader::Form::kWhole);
 }
 
 // Returns nullopt if the budget has no memory for the rows now.
@@ -154,26 +154,26 @@ Task<std::optional<Reply>> RangeCalls::EncodeCachedRows(UnaryCall& call,
 }
 
 Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request,
-                                    ListReader::Form form) {
-  ListReader list(&server_, request, form);
+                                    RangeReader::Form form) {
+  RangeReader list(&server_, request, form);
   Admission admission(&server_, &budgets_, &call);
   const Admission::Measure measure = [&list](int64_t keys) { return list.Measure(0, keys); };
-  const auto encoding = form == ListReader::Form::kPieces ? Admission::Encoding::kPieces
-                                                          : Admission::Encoding::kWhole;
+  const auto encoding = form == RangeReader::Form::kChunks ? Admission::Encoding::kChunks
+                                                           : Admission::Encoding::kWhole;
   const Error admitted = co_await admission.Admit(measure, encoding);
   if (admitted != Error::kOk) co_return admitted;
   RangeEncoder encoder(&admission.reservation());
-  int64_t rows = kFirstPieceRows;
+  int64_t rows = kFirstReadRows;
   while (!list.done()) {
-    server::RangeResult piece;
-    const Error error = list.Next(rows, &piece);
+    server::RangeResult chunk;
+    const Error error = list.Next(rows, &chunk);
     if (error != Error::kOk) co_return error;
-    const size_t bytes = RowBytes(piece.kvs);
+    const size_t bytes = RowBytes(chunk.kvs);
     if (bytes + encoder.row_bytes() > kMaxProtobufBytes) {
       co_return CheckSendSize(bytes + encoder.row_bytes());
     }
-    rows = NextPieceRows(piece.kvs, bytes);
-    encoder.Add(std::move(piece.kvs));
+    rows = NextReadRows(chunk.kvs, bytes);
+    encoder.Add(std::move(chunk.kvs));
   }
   const RangeResponse rest = RestOf(list);
   Reply reply = encoder.RangeResponse(rest);
@@ -190,7 +190,7 @@ class RangeCalls::ChunkReader {
   ChunkReader(RangeCalls* calls, StreamCall* call, RangeRequest request)
       : calls_(*calls),
         call_(*call),
-        queue_(call->queue()),
+        loop_(call->loop()),
         list_(&calls->server_, request, FormOf(request)),
         target_bytes_(calls->server_.config().max_request_bytes) {}
   ChunkReader(const ChunkReader&) = delete;
@@ -198,10 +198,10 @@ class RangeCalls::ChunkReader {
   // Starts reading the next message. REQUIRES: !done(). The caller must await Ready() before it
   // uses or destroys this object.
   Detached Start() {
-    const CallQueue::Hold hold(&queue_);
+    const EventLoop::Hold hold(&loop_);
     ready_.emplace();
     status_ = co_await AdmitAndRead();
-    co_await queue_.Switch();
+    co_await loop_.Switch();
     ready_->Set();  // May destroy *this.
   }
   Signal::Awaiter Ready() { return ready_->Wait(); }
@@ -214,14 +214,14 @@ class RangeCalls::ChunkReader {
  private:
   // A sort target without an order means ascending, which needs the whole range and so a single
   // message. etcd sorts each message separately and then sends some records twice.
-  static ListReader::Form FormOf(const RangeRequest& request) {
-    return IsPlainList(request) ? ListReader::Form::kStream : ListReader::Form::kWhole;
+  static RangeReader::Form FormOf(const RangeRequest& request) {
+    return IsPlainList(request) ? RangeReader::Form::kStream : RangeReader::Form::kWhole;
   }
   // Reserves memory for the next message. A chunk shrinks until it fits or is a short read, instead
   // of waiting: the client's share may be held by streams that it reads only after this one.
   Task<Error> ReserveChunk(Admission& admission) {
     const Admission::Measure measure = [this](int64_t keys) { return list_.Measure(rows_, keys); };
-    if (list_.form() != ListReader::Form::kStream) {
+    if (list_.form() != RangeReader::Form::kStream) {
       co_return co_await admission.Reserve(measure, Admission::Encoding::kWhole);
     }
     for (; rows_ > 1; rows_ /= 2) {
@@ -237,22 +237,22 @@ class RangeCalls::ChunkReader {
     Admission admission(&calls_.server_, &calls_.budgets_, &call_);
     Error error = co_await ReserveChunk(admission);
     if (error == Error::kOk) error = co_await admission.EnterPool();
-    server::RangeResult piece;
-    if (error == Error::kOk) error = list_.Next(rows_, &piece);
+    server::RangeResult chunk;
+    if (error == Error::kOk) error = list_.Next(rows_, &chunk);
     if (error != Error::kOk) co_return ToStatus(error);
-    const size_t bytes = RowBytes(piece.kvs);
+    const size_t bytes = RowBytes(chunk.kvs);
     if (bytes > kMaxProtobufBytes) co_return CheckSendSize(bytes);
-    rows_ = NextChunkRows(rows_, ChunkBytes(piece), target_bytes_);
+    rows_ = NextChunkRows(rows_, ChunkBytes(chunk), target_bytes_);
     RangeEncoder encoder(&admission.reservation());
-    encoder.Add(std::move(piece.kvs));
+    encoder.Add(std::move(chunk.kvs));
     chunk_ = encoder.RangeStreamResponse(calls_.RestOf(list_));
     co_return grpc::Status::OK;
   }
 
   RangeCalls& calls_;
   StreamCall& call_;
-  CallQueue& queue_;
-  ListReader list_;
+  EventLoop& loop_;
+  RangeReader list_;
   const size_t target_bytes_;
   int64_t rows_ = kFirstChunkRows;
   grpc::Status status_;

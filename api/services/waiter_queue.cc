@@ -21,19 +21,19 @@ namespace {
 
 constexpr int64_t kLeaseSeconds = 60;
 // The server chooses the number of operations in these txns, so --max-txn-ops does not apply.
-constexpr int64_t kMaxContestTxnOps = 2;
-constexpr Duration kMaxContestRetryDelay = std::chrono::milliseconds(500);
+constexpr int64_t kMaxWaiterTxnOps = 2;
+constexpr Duration kMaxWaiterRetryDelay = std::chrono::milliseconds(500);
 
 }  // namespace
 
-grpc::Status ContestStatus(Error error) {
+grpc::Status WaiterQueueStatus(Error error) {
   const grpc::Status status = ToStatus(error);
   const bool ended = error == Error::kContextCanceled || error == Error::kDeadlineExceeded;
   if (status.ok() || ended) return status;
   return {grpc::StatusCode::UNKNOWN, status.error_message()};
 }
 
-grpc::Status ContestStatus(const char* text) { return {grpc::StatusCode::UNKNOWN, text}; }
+grpc::Status WaiterQueueStatus(const char* text) { return {grpc::StatusCode::UNKNOWN, text}; }
 
 Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* request) {
   ByteBuffer bytes;
@@ -43,7 +43,7 @@ Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* 
   co_return call.Parse(bytes, request);
 }
 
-Task<grpc::Status> Answer(StreamCall& call, const google::protobuf::MessageLite& response) {
+Task<grpc::Status> Respond(StreamCall& call, const google::protobuf::MessageLite& response) {
   ByteBuffer bytes = Encode(response);
   const bool sent = co_await call.Write(&bytes);
   co_return sent ? grpc::Status::OK : ToStatus(Error::kContextCanceled);
@@ -77,10 +77,10 @@ bool IsTransient(Error error) {
 }
 
 Task<bool> RetryDelay::Wait() {
-  return Sleep(queue_, std::exchange(delay_, std::min(2 * delay_, kMaxContestRetryDelay)));
+  return Sleep(loop_, std::exchange(delay_, std::min(2 * delay_, kMaxWaiterRetryDelay)));
 }
 
-Contest::Contest(StreamCall* call, ContestState* state, std::string_view name)
+WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_view name)
     : call_(*call),
       state_(*state),
       server_(*state->services.server),
@@ -89,12 +89,12 @@ Contest::Contest(StreamCall* call, ContestState* state, std::string_view name)
       prefix_end_(std::string(name) + "0") {}  // '0' follows '/'.
 
 // Formats the lease ID as signed hexadecimal, as Go does.
-std::string Contest::KeyOf(int64_t lease) const {
+std::string WaiterQueue::KeyOf(int64_t lease) const {
   const uint64_t size = lease < 0 ? -static_cast<uint64_t>(lease) : static_cast<uint64_t>(lease);
   return absl::StrCat(prefix_, lease < 0 ? "-" : "", absl::Hex(size));
 }
 
-RangeRequest Contest::FirstInOrder(RangeRequest::SortOrder order) const {
+RangeRequest WaiterQueue::FirstInOrder(RangeRequest::SortOrder order) const {
   RangeRequest request;
   request.set_key(prefix_);
   request.set_range_end(prefix_end_);
@@ -105,7 +105,7 @@ RangeRequest Contest::FirstInOrder(RangeRequest::SortOrder order) const {
   return request;
 }
 
-etcdserverpb::ResponseHeader Contest::HeaderAt(int64_t revision) const {
+etcdserverpb::ResponseHeader WaiterQueue::HeaderAt(int64_t revision) const {
   etcdserverpb::ResponseHeader header;
   header.set_revision(revision);
   state_.services.interceptors->FillHeader(&header);
@@ -114,14 +114,14 @@ etcdserverpb::ResponseHeader Contest::HeaderAt(int64_t revision) const {
 
 // ---- Authentication -----------------------------------------------------------------------------
 
-void Contest::BeginWaiting(std::string own_key) {
+void WaiterQueue::BeginWaiting(std::string own_key) {
   waiting_ = true;
   own_key_ = std::move(own_key);
   call_.on_users_changed = [this] { CheckStillPermitted(); };
   CheckStillPermitted();  // The notification may have preceded the callback.
 }
 
-Error Contest::CheckStillPermitted() {
+Error WaiterQueue::CheckStillPermitted() {
   Error error = Error::kOk;
   do {
     error = CheckCurrentPermissions();
@@ -130,7 +130,7 @@ Error Contest::CheckStillPermitted() {
   return error;
 }
 
-Error Contest::CheckCurrentPermissions() {
+Error WaiterQueue::CheckCurrentPermissions() {
   const server::AuthStore& auth = server_.auth();
   if (!auth.enabled()) return Error::kOk;
   if (user_.revision == 0) {  // The RPC began before authentication was enabled.
@@ -144,18 +144,18 @@ Error Contest::CheckCurrentPermissions() {
   return error != Error::kOk || own_key_.empty() ? error : auth.MayWrite(user_, own_key_, {});
 }
 
-Task<Error> Contest::Identify() {
+Task<Error> WaiterQueue::Identify() {
   if (waiting_) co_return CheckStillPermitted();
   if (!authenticator_.enabled()) co_return Error::kOk;
   const Error error = co_await authenticator_.Identify(call_, &user_);
-  co_await call_.queue().Switch();
+  co_await call_.loop().Switch();
   co_return error;
 }
 
 // ---- Writes -------------------------------------------------------------------------------------
 
-Task<Error> Contest::ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
-                                     std::shared_ptr<server::TxnReceipt> receipt) {
+Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyResponse* response,
+                                         std::shared_ptr<server::TxnReceipt> receipt) {
   const Error identified = co_await Identify();
   if (identified != Error::kOk) co_return identified;
   if (call_.over()) co_return Error::kContextCanceled;
@@ -169,7 +169,7 @@ Task<Error> Contest::ProposeAsClient(RaftRequest request, server::ApplyResponse*
 }
 
 // Signs the request as the leader signs the revocation of an expired lease.
-Task<Error> Contest::ProposeAsRoot(RaftRequest request) {
+Task<Error> WaiterQueue::ProposeAsRoot(RaftRequest request) {
   if (server_.auth().enabled()) {
     request->mutable_header()->set_username(std::string(server::kRootName));
     request->mutable_header()->set_auth_revision(server_.auth().revision());
@@ -179,7 +179,7 @@ Task<Error> Contest::ProposeAsRoot(RaftRequest request) {
   co_return wait.error;
 }
 
-Task<Error> Contest::EnsureLease(int64_t* lease) {
+Task<Error> WaiterQueue::EnsureLease(int64_t* lease) {
   if (*lease != 0) co_return Error::kOk;
   Error error = co_await Identify();
   if (error != Error::kOk) co_return error;
@@ -194,7 +194,7 @@ Task<Error> Contest::EnsureLease(int64_t* lease) {
   co_return error;
 }
 
-Task<Error> Contest::RevokeUnusedLease() {
+Task<Error> WaiterQueue::RevokeUnusedLease() {
   const LeaseId lease(granted_lease_);
   if (granted_lease_ == 0 || !server_.lessor().Keys(lease).empty()) co_return Error::kOk;
   auto request = std::make_unique<InternalRaftRequest>();
@@ -203,9 +203,9 @@ Task<Error> Contest::RevokeUnusedLease() {
   co_return error == Error::kLeaseNotFound ? Error::kOk : error;
 }
 
-Task<Error> Contest::Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
-                         std::shared_ptr<server::TxnReceipt> receipt) {
-  Error error = CheckTxn(request, kMaxContestTxnOps);
+Task<Error> WaiterQueue::Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResponse* response,
+                             std::shared_ptr<server::TxnReceipt> receipt) {
+  Error error = CheckTxn(request, kMaxWaiterTxnOps);
   if (error != Error::kOk) co_return error;
   auto proposal = std::make_unique<InternalRaftRequest>();
   *proposal->mutable_txn() = std::move(request);
@@ -217,13 +217,13 @@ Task<Error> Contest::Txn(etcdserverpb::TxnRequest request, etcdserverpb::TxnResp
   co_return Error::kOk;
 }
 
-Task<Error> Contest::CleanupTxn(etcdserverpb::TxnRequest request) {
+Task<Error> WaiterQueue::CleanupTxn(etcdserverpb::TxnRequest request) {
   auto proposal = std::make_unique<InternalRaftRequest>();
   *proposal->mutable_txn() = std::move(request);
   return ProposeAsRoot(std::move(proposal));
 }
 
-Task<Error> Contest::Delete(std::string key, etcdserverpb::ResponseHeader* header) {
+Task<Error> WaiterQueue::Delete(std::string key, etcdserverpb::ResponseHeader* header) {
   auto proposal = std::make_unique<InternalRaftRequest>();
   proposal->mutable_delete_range()->set_key(std::move(key));
   Error error = CheckDeleteRange(proposal->delete_range());
@@ -237,28 +237,28 @@ Task<Error> Contest::Delete(std::string key, etcdserverpb::ResponseHeader* heade
 
 // ---- Reads --------------------------------------------------------------------------------------
 
-Task<Error> Contest::BeginLinearizableRead() {
-  Error error = co_await WaitLinearizable(server_, call_.queue(), call_.deadline());
+Task<Error> WaiterQueue::BeginLinearizableRead() {
+  Error error = co_await WaitLinearizable(server_, call_.loop(), call_.deadline());
   if (error == Error::kOk) error = co_await Identify();
   if (error != Error::kOk || waiting_) co_return error;
   co_return server_.auth().MayRead(user_, prefix_, prefix_end_);
 }
 
-Task<Error> Contest::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
+Task<Error> WaiterQueue::ReadOnce(const RangeRequest& request, server::RangeResult* result) {
   const std::optional<Error> in_memory = server_.RangeInMemory(request, result);
   if (in_memory) co_return *in_memory;
   const auto enter_pool = request.range_end().empty() ? &EnterShortReadPool : &EnterReadPool;
   const Error entered = co_await enter_pool(server_);
   if (entered != Error::kOk) co_return entered;
   const Error error = server_.Range(request, result);
-  co_await call_.queue().Switch();
+  co_await call_.loop().Switch();
   co_return error;
 }
 
 // An RPC that waits retries for as long as it lasts, and any other for the request timeout.
-Task<Error> Contest::Read(RangeRequest request, FoundKey* found) {
+Task<Error> WaiterQueue::Read(RangeRequest request, FoundKey* found) {
   const TimePoint last_retry = SystemClock().Now() + server_.config().request_timeout();
-  RetryDelay delay(&call_.queue());
+  RetryDelay delay(&call_.loop());
   server::RangeResult result;
   for (;;) {
     if (call_.over()) co_return Error::kContextCanceled;
@@ -279,21 +279,21 @@ Task<Error> Contest::Read(RangeRequest request, FoundKey* found) {
   co_return Error::kOk;
 }
 
-Task<Error> Contest::ReadKey(std::string key, FoundKey* found) {
+Task<Error> WaiterQueue::ReadKey(std::string key, FoundKey* found) {
   RangeRequest request;
   request.set_key(std::move(key));
   return Read(std::move(request), found);
 }
 
-Task<Error> Contest::ReadPredecessor(int64_t create_revision, FoundKey* found) {
-  KeyedLock::Guard guard(state_.predecessor_scans, prefix_, call_.queue());
+Task<Error> WaiterQueue::ReadPredecessor(int64_t create_revision, FoundKey* found) {
+  KeyedLock::Guard guard(state_.predecessor_scans, prefix_, call_.loop());
   co_await guard.Lock();
   RangeRequest request = FirstInOrder(RangeRequest::DESCEND);
   request.set_max_create_revision(create_revision - 1);
   co_return co_await Read(std::move(request), found);
 }
 
-Task<Error> Contest::ScanForLeader(FoundKey* found) {
+Task<Error> WaiterQueue::ScanForLeader(FoundKey* found) {
   for (;;) {
     Error error = co_await Read(FirstInOrder(RangeRequest::ASCEND), found);
     if (error != Error::kOk || !found->kv) co_return error;
@@ -307,12 +307,12 @@ Task<Error> Contest::ScanForLeader(FoundKey* found) {
   }
 }
 
-Task<Error> Contest::ReadLeader(int64_t min_revision, FoundKey* found) {
+Task<Error> WaiterQueue::ReadLeader(int64_t min_revision, FoundKey* found) {
   if (shared_leader_ == nullptr) shared_leader_ = state_.leaders.Get(prefix_);
   const auto is_fresh = [&] {
     return shared_leader_->revision >= std::max<int64_t>(min_revision, 1);
   };
-  KeyedLock::Guard guard(state_.leader_scans, prefix_, call_.queue());
+  KeyedLock::Guard guard(state_.leader_scans, prefix_, call_.loop());
   if (!is_fresh()) co_await guard.Lock();
   if (!is_fresh()) {
     const Error error = co_await ScanForLeader(found);

@@ -1,5 +1,5 @@
 #pragma once
-// Contest: the requests that a lock or election RPC makes on behalf of its client.
+// WaiterQueue: the requests that a lock or election RPC makes on behalf of its client.
 //
 // Each contender has a key under "<name>/" that is named after its lease and attached to it. The
 // key with the lowest create revision holds the lock or leads the election. Clients that manage
@@ -30,12 +30,12 @@
 namespace kvorum::api {
 
 // Returns the status with which these RPCs report a server error or an error text.
-grpc::Status ContestStatus(server::Error error);
-grpc::Status ContestStatus(const char* text);
+grpc::Status WaiterQueueStatus(server::Error error);
+grpc::Status WaiterQueueStatus(const char* text);
 
 // Reads the only request of an RPC. Fails if the deadline has already passed.
 Task<grpc::Status> ReadRequest(StreamCall& call, google::protobuf::MessageLite* request);
-Task<grpc::Status> Answer(StreamCall& call, const google::protobuf::MessageLite& response);
+Task<grpc::Status> Respond(StreamCall& call, const google::protobuf::MessageLite& response);
 
 // Returns a comparison that holds if `key` was created at `revision`, or is absent if that is 0.
 etcdserverpb::Compare CreatedAt(const std::string& key, int64_t revision);
@@ -50,23 +50,23 @@ bool IsTransient(server::Error error);
 // Exponential backoff between the attempts of one operation.
 class RetryDelay {
  public:
-  explicit RetryDelay(CallQueue* queue) : queue_(*queue) {}
+  explicit RetryDelay(EventLoop* loop) : loop_(*loop) {}
   Task<bool> Wait();
 
  private:
-  CallQueue& queue_;
+  EventLoop& loop_;
   Duration delay_ = std::chrono::milliseconds(5);
 };
 
-class Contest {
+class WaiterQueue {
  public:
   // `call` and `state` must outlive this object. `name` is the name of the lock or election.
-  Contest(StreamCall* call, ContestState* state, std::string_view name);
-  ~Contest() { call_.on_users_changed = nullptr; }
-  Contest(const Contest&) = delete;
+  WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_view name);
+  ~WaiterQueue() { call_.on_users_changed = nullptr; }
+  WaiterQueue(const WaiterQueue&) = delete;
 
   StreamCall& call() const { return call_; }
-  ContestState& state() const { return state_; }
+  WaiterQueueState& state() const { return state_; }
   const std::string& prefix() const { return prefix_; }
   const std::string& prefix_end() const { return prefix_end_; }
   std::string KeyOf(int64_t lease) const;
@@ -120,7 +120,7 @@ class Contest {
                                server::RangeResult* result);
 
   StreamCall& call_;
-  ContestState& state_;
+  WaiterQueueState& state_;
   server::Server& server_;
   Authenticator& authenticator_;
   const std::string prefix_;

@@ -1,5 +1,5 @@
 #pragma once
-// ContestState: the state that all lock and election RPCs of one member share.
+// WaiterQueueState: the state that all lock and election RPCs of one member share.
 //
 // Threads: the streams' queue, except `stopped`.
 
@@ -57,8 +57,8 @@ struct ContenderKey {
   bool removal_proposed = false;
 };
 
-struct ContestState {
-  explicit ContestState(const ServiceContext& services) : services(services) {}
+struct WaiterQueueState {
+  explicit WaiterQueueState(const ServiceContext& services) : services(services) {}
 
   const ServiceContext services;
 

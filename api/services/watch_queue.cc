@@ -25,28 +25,28 @@ bool WatchQueue::TrySend(mvcc::WatchResponse&& response) {
   const bool full = static_cast<int64_t>(items_.size()) >= kWatchQueueResponses ||
                     bytes_ + response.ByteSize() > kWatchQueueBytes || memory_.Reached();
   if (full && !items_.empty()) {
-    room_wanted_ = true;
+    capacity_wanted_ = true;
     return false;
   }
-  Append(std::move(response), /*is_answer=*/false);
+  Append(std::move(response), /*is_response=*/false);
   return true;
 }
 
-void WatchQueue::Answer(std::optional<mvcc::WatchResponse> response) {
+void WatchQueue::Respond(std::optional<mvcc::WatchResponse> response) {
   absl::MutexLock lock(&mutex_);
   if (response) {
-    Append(*std::move(response), /*is_answer=*/true);
+    Append(*std::move(response), /*is_response=*/true);
   } else {
-    --answers_pending_;
+    --responses_pending_;
     WakeReady();
   }
 }
 
-void WatchQueue::Append(mvcc::WatchResponse response, bool is_answer) {
+void WatchQueue::Append(mvcc::WatchResponse response, bool is_response) {
   const int64_t bytes = response.ByteSize();
   bytes_ += bytes;
   pending_events.Add(EventsOf(response));
-  items_.push_back(Item{std::move(response), bytes, is_answer});
+  items_.push_back(Item{std::move(response), bytes, is_response});
   if (writer_.handle) call_queue_->PostInBatch(std::exchange(writer_.handle, nullptr));
 }
 
@@ -61,9 +61,9 @@ void WatchQueue::WakeReady() {
   }
 }
 
-void WatchQueue::ExpectAnswer() {
+void WatchQueue::ExpectResponse() {
   absl::MutexLock lock(&mutex_);
-  ++answers_pending_;
+  ++responses_pending_;
 }
 
 bool WatchQueue::Pop(mvcc::WatchResponse* response, bool* more) {
@@ -73,18 +73,18 @@ bool WatchQueue::Pop(mvcc::WatchResponse* response, bool* more) {
   *response = std::move(item.response);
   pending_events.Add(-EventsOf(*response));
   bytes_ -= item.bytes;
-  if (item.is_answer) --answers_pending_;
+  if (item.is_response) --responses_pending_;
   items_.pop_front();
   *more = !items_.empty();
   WakeReady();
   return true;
 }
 
-bool WatchQueue::TakeRoomWanted() {
+bool WatchQueue::TakeCapacityWanted() {
   absl::MutexLock lock(&mutex_);
   const bool half_empty = static_cast<int64_t>(items_.size()) <= kWatchQueueResponses / 2 &&
                           bytes_ <= kWatchQueueBytes / 2;
-  return half_empty && std::exchange(room_wanted_, false);
+  return half_empty && std::exchange(capacity_wanted_, false);
 }
 
 void WatchQueue::Close() {
@@ -95,7 +95,7 @@ void WatchQueue::Close() {
 
 WatchQueue::Awaiter WatchQueue::Filled() { return Awaiter(this, &writer_, &WatchQueue::IsFilled); }
 
-WatchQueue::Awaiter WatchQueue::AnswersBelowLimit() {
+WatchQueue::Awaiter WatchQueue::ResponsesBelowLimit() {
   return Awaiter(this, &reader_, &WatchQueue::IsBelowLimit);
 }
 

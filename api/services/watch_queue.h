@@ -5,10 +5,10 @@
 // The queue is full at kWatchQueueResponses responses or kWatchQueueBytes bytes, or at one response
 // while the process is at its memory limit. It then rejects events until it is half empty, and the
 // stage treats the affected watches as slow watchers. Answers are never rejected. Instead the
-// reader awaits AnswersBelowLimit, which applies backpressure to a client that sends requests
+// reader awaits ResponsesBelowLimit, which applies backpressure to a client that sends requests
 // without reading.
 //
-// Threads: TrySend and Answer run on the watch stage, and the rest on the streams' event loop.
+// Threads: TrySend and Respond run on the watch stage, and the rest on the streams' event loop.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -26,41 +26,41 @@ namespace kvorum::api {
 inline constexpr int64_t kWatchQueueResponses = 128;
 inline constexpr int64_t kWatchQueueBytes = 8 << 20;
 // Maximum number of requests per stream whose response has not been written yet.
-inline constexpr int64_t kWatchAnswersPending = 16;
+inline constexpr int64_t kWatchResponsesPending = 16;
 
 class WatchQueue final : public mvcc::WatchSink {
   class Awaiter;
 
  public:
   // Both arguments must outlive this object.
-  explicit WatchQueue(CallQueue* queue, MemoryLimit* memory = &NoMemoryLimit())
+  explicit WatchQueue(EventLoop* queue, MemoryLimit* memory = &NoMemoryLimit())
       : call_queue_(queue), memory_(*memory) {}
 
   ~WatchQueue() override;
 
   bool TrySend(mvcc::WatchResponse&& response) override;
-  void Answer(std::optional<mvcc::WatchResponse> response) override;
+  void Respond(std::optional<mvcc::WatchResponse> response) override;
 
   // Call this before passing each request to the watch stage.
-  void ExpectAnswer();
+  void ExpectResponse();
   // Dequeues the next response, and sets `*more` if another is queued. Returns false if the queue
   // is empty or closed.
   bool Pop(mvcc::WatchResponse* response, bool* more);
   // Returns true once after a rejected TrySend, when the queue has drained to half.
-  bool TakeRoomWanted();
+  bool TakeCapacityWanted();
   // Wakes the reader and the writer. Pop returns false from now on.
   void Close();
 
   // Completes when a response is queued or the queue is closed. For the writer.
   Awaiter Filled();
   // Completes when another request may be read or the queue is closed. For the reader.
-  Awaiter AnswersBelowLimit();
+  Awaiter ResponsesBelowLimit();
 
  private:
   struct Item {
     mvcc::WatchResponse response;
     int64_t bytes;
-    bool is_answer;
+    bool is_response;
   };
   // A coroutine waiting for `ready`.
   struct Waiting {
@@ -82,18 +82,18 @@ class WatchQueue final : public mvcc::WatchSink {
 
   bool IsFilled() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return closed_ || !items_.empty(); }
   bool IsBelowLimit() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
-    return closed_ || answers_pending_ < kWatchAnswersPending;
+    return closed_ || responses_pending_ < kWatchResponsesPending;
   }
-  void Append(mvcc::WatchResponse response, bool is_answer) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Append(mvcc::WatchResponse response, bool is_response) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WakeReady() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  CallQueue* const call_queue_;
+  EventLoop* const call_queue_;
   MemoryLimit& memory_;
   absl::Mutex mutex_;
   std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
   int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  int64_t answers_pending_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool room_wanted_ ABSL_GUARDED_BY(mutex_) = false;
+  int64_t responses_pending_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool capacity_wanted_ ABSL_GUARDED_BY(mutex_) = false;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   Waiting writer_ ABSL_GUARDED_BY(mutex_);
   Waiting reader_ ABSL_GUARDED_BY(mutex_);

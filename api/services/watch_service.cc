@@ -79,7 +79,7 @@ class WatchSession {
         predates_auth_(!authenticator->enabled()),
         fragment_bytes_(fragment_bytes),
         spans_(call->trace.get()),
-        queue_(&call->queue(), memory),
+        queue_(&call->loop(), memory),
         stream_(server->watchable_store().NewStream(&queue_)) {}
 
   // Closing the queue wakes a reader that is waiting for responses from a stopped stage.
@@ -101,7 +101,7 @@ class WatchSession {
   Task<grpc::Status> ReadLoop() {
     ByteBuffer bytes;
     for (;;) {
-      co_await queue_.AnswersBelowLimit();
+      co_await queue_.ResponsesBelowLimit();
       const bool received = co_await call_.Read(&bytes);
       if (!received) co_return grpc::Status::OK;
       WatchRequest request;
@@ -118,7 +118,7 @@ class WatchSession {
         } else {
           predates_auth_ = true;
         }
-        queue_.ExpectAnswer();
+        queue_.ExpectResponse();
         stream_->Create(std::move(create));
       } else {
         Handle(request);
@@ -131,7 +131,7 @@ class WatchSession {
     const std::string_view first_key("\0", 1);
     const std::string_view key = create->key.empty() ? first_key : create->key;
     const Error error = co_await authenticator_.AdmitRead(call_, key, create->range_end, &user_);
-    co_await call_.queue().Switch();
+    co_await call_.loop().Switch();
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;
   }
@@ -150,11 +150,11 @@ class WatchSession {
   void Handle(const WatchRequest& request) {
     switch (request.request_union_case()) {
       case WatchRequest::kCancelRequest:
-        queue_.ExpectAnswer();
+        queue_.ExpectResponse();
         stream_->Cancel(request.cancel_request().watch_id());
         break;
       case WatchRequest::kProgressRequest:
-        queue_.ExpectAnswer();
+        queue_.ExpectResponse();
         stream_->RequestProgress();
         break;
       case WatchRequest::kCreateRequest:  // Handled in ReadLoop.
@@ -164,7 +164,7 @@ class WatchSession {
   }
 
   Detached WriteLoop() {
-    const CallQueue::Hold hold(&call_.queue());
+    const EventLoop::Hold hold(&call_.loop());
     for (bool alive = true; alive;) {
       co_await queue_.Filled();
       mvcc::WatchResponse response;
@@ -179,7 +179,7 @@ class WatchSession {
       const TimePoint begin = std::chrono::steady_clock::now();
       alive = co_await Write(response, more);
       CountSent(response, std::chrono::steady_clock::now() - begin);
-      if (queue_.TakeRoomWanted()) stream_->OnRoom();
+      if (queue_.TakeCapacityWanted()) stream_->OnCapacityAvailable();
     }
     queue_.Close();
     writer_done_.Set();  // May destroy *this.
@@ -190,10 +190,10 @@ class WatchSession {
     etcdserverpb::ResponseHeader header;
     interceptors_.FillHeaderWithoutRevision(&header);
     header.set_revision(response.revision.value());
-    std::vector<ByteBuffer> pieces = EncodeWatchResponse(header, response, fragment_bytes_);
-    for (size_t i = 0; i < pieces.size(); ++i) {
-      const bool more_follows = more || i + 1 < pieces.size();
-      const bool written = co_await call_.Write(&pieces[i], more_follows);
+    std::vector<ByteBuffer> chunks = EncodeWatchResponse(header, response, fragment_bytes_);
+    for (size_t i = 0; i < chunks.size(); ++i) {
+      const bool more_follows = more || i + 1 < chunks.size();
+      const bool written = co_await call_.Write(&chunks[i], more_follows);
       if (!written) co_return false;
     }
     co_return true;
@@ -220,7 +220,7 @@ class WatchSession {
 WatchService::WatchService(const ServiceContext& context) : Service(context, "etcdserverpb.Watch") {
   Add(StreamMethod{.name = "Watch",
                    .handle = Handler(&WatchService::Watch),
-                   .audience = Audience::kAnybody});  // Each watch is authorized separately.
+                   .required_role = RequiredRole::kNone});  // Each watch is authorized separately.
 }
 
 Task<grpc::Status> WatchService::Watch(StreamCall& call) {

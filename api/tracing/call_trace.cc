@@ -90,13 +90,13 @@ void CallTrace::Add(Span span) {
   sink_->Take({.trace = ended_.trace, .spans = std::exchange(ended_.spans, {})});
 }
 
-void CallTrace::End(const grpc::Status& status, TimePoint answered) {
+void CallTrace::End(const grpc::Status& status, TimePoint responded) {
   call_.end = SystemClock().Now();
   const grpc::StatusCode code = status.error_code();
   call_.Set("rpc.response.status_code", std::string(ConventionalName(code)));
   if (IsServerFault(code)) call_.error = Shortened(status.error_message());
   if (!is_stream_) {
-    Add({.name = "send", .id = NewSpanId(), .begin = answered, .end = call_.end});
+    Add({.name = "send", .id = NewSpanId(), .begin = responded, .end = call_.end});
   }
   ended_.spans.push_back(std::move(call_));
   sink_->Take(std::move(ended_));

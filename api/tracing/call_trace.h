@@ -39,9 +39,9 @@ class CallTrace {
 
   // Adds a finished span. If it has no parent, it becomes a child of the RPC's span.
   void Add(Span span);
-  // Finishes the trace and must be the last call. `answered` is the time at which the handler
+  // Finishes the trace and must be the last call. `responded` is the time at which the handler
   // returned.
-  void End(const grpc::Status& status, TimePoint answered);
+  void End(const grpc::Status& status, TimePoint responded);
 
  private:
   SpanSink* const sink_;

@@ -21,7 +21,7 @@ namespace kvorum::api {
 namespace {
 
 constexpr char kExportMethod[] = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
-constexpr size_t kMaxAnswerBytes = 1 << 20;
+constexpr size_t kMaxResponseBytes = 1 << 20;
 constexpr size_t kMaxLogBytes = 1 << 10;  // Limit for a log line from gRPC.
 // Bounds the time to reconnect to a restarted collector.
 constexpr int kMaxReconnectBackoffMs = 5000;
@@ -62,7 +62,7 @@ int64_t BytesInQueue(const EndedSpans& spans) {
 
 bool Parse(const grpc::ByteBuffer& bytes, google::protobuf::MessageLite* message) {
   grpc::Slice slice;
-  if (bytes.Length() > kMaxAnswerBytes || !bytes.DumpToSingleSlice(&slice).ok()) return false;
+  if (bytes.Length() > kMaxResponseBytes || !bytes.DumpToSingleSlice(&slice).ok()) return false;
   return ParseMessage({reinterpret_cast<const char*>(slice.begin()), slice.size()}, message);
 }
 
@@ -99,7 +99,7 @@ void SpanExporter::Take(EndedSpans spans) {
 
 void SpanExporter::Drop(size_t spans) {
   spans_dropped_total.Add(spans);
-  untold_.fetch_add(spans, std::memory_order_relaxed);
+  unreported_.fetch_add(spans, std::memory_order_relaxed);
 }
 
 void SpanExporter::Run() {
@@ -134,11 +134,11 @@ std::vector<EndedSpans> SpanExporter::NextBatch() {
 // Waits for the collector to become reachable, except during shutdown.
 Duration SpanExporter::Begin(grpc::ClientContext* context) {
   absl::MutexLock lock(&mutex_);
-  Duration patience = options_.timeout;
-  if (stopping_) patience = std::min(patience, stop_at_ - SystemClock().Now());
+  Duration wait = options_.timeout;
+  if (stopping_) wait = std::min(wait, stop_at_ - SystemClock().Now());
   context->set_wait_for_ready(!stopping_);
   running_ = context;
-  return patience;
+  return wait;
 }
 
 void SpanExporter::End() {
@@ -164,13 +164,13 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   completions_.Next(&tag, &ok);
   End();
 
-  otlp::ExportTraceServiceResponse answer;
+  otlp::ExportTraceServiceResponse parsed;
   if (!status.ok()) {
     Drop(CountSpans(batch));
-  } else if (Parse(response, &answer)) {
-    Drop(static_cast<size_t>(std::max<int64_t>(answer.partial_success().rejected_spans(), 0)));
+  } else if (Parse(response, &parsed)) {
+    Drop(static_cast<size_t>(std::max<int64_t>(parsed.partial_success().rejected_spans(), 0)));
   }
-  if (untold_ == 0) return;
+  if (unreported_ == 0) return;
   LogDropped(status.ok() ? "more spans than the collector takes" : GoErrorText(status));
 }
 
@@ -179,7 +179,7 @@ void SpanExporter::LogDropped(const std::string& error) {
   if (now < next_line_) return;
   next_line_ = now + kLogInterval;
   LOG_WARN("dropped spans of traces", {"address", options_.settings.address},
-           {"dropped-spans", untold_.exchange(0)}, {"error", error});
+           {"dropped-spans", unreported_.exchange(0)}, {"error", error});
 }
 
 void SpanExporter::Stop() {

@@ -79,8 +79,8 @@ class SpanExporter final : public SpanSink {
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   TimePoint stop_at_ ABSL_GUARDED_BY(mutex_);
 
-  std::atomic<uint64_t> untold_{0};  // Spans dropped since the last log line.
-  TimePoint next_line_;              // Used only by the export thread.
+  std::atomic<uint64_t> unreported_{0};  // Spans dropped since the last log line.
+  TimePoint next_line_;                  // Used only by the export thread.
   grpc::CompletionQueue completions_;
   Notification ended_;
   std::thread thread_;

@@ -29,7 +29,7 @@ constexpr size_t kTurnBytes = 512 << 10;
 // Maximum bytes framed ahead of the socket. Beyond it, a message and its sender wait.
 constexpr size_t kAheadBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
-constexpr size_t kMostParts = 64;
+constexpr size_t kMaxIovecs = 64;
 // A closing connection waits this many times longer for its client after a large response. A TCP
 // proxy may have acknowledged megabytes that it is still forwarding, and a reset would abort it.
 constexpr int kBulkQuietFactor = 8;
@@ -74,12 +74,12 @@ class GrpcConnection::Call final : public ServerStream, public GrpcStream {
   }
 
   void Finish(const grpc::Status& status) override { End(nullptr, status); }
-  void Answer(ByteBuffer message) override { End(&message, grpc::Status::OK); }
+  void Respond(ByteBuffer message) override { End(&message, grpc::Status::OK); }
 
   void NotifyWhenOver(Tag* tag) override {
     absl::MutexLock lock(&connection_->mutex_);
     if (over_) {
-      queue_->Post(tag, true);
+      loop_->Post(tag, true);
     } else {
       on_over_ = tag;
     }
@@ -103,7 +103,7 @@ class GrpcConnection::Call final : public ServerStream, public GrpcStream {
   }
   void CompleteRead(bool ok) {
     if (reader_ == nullptr) return;
-    queue_->Post(std::exchange(reader_, nullptr), ok);
+    loop_->Post(std::exchange(reader_, nullptr), ok);
   }
 
   const std::shared_ptr<GrpcConnection> connection_;
@@ -179,7 +179,7 @@ void GrpcConnection::BeginUnary(Call* call, ReceivedMessage request) {
 void GrpcConnection::OnWritten(GrpcStream* stream) {
   Call& call = static_cast<Call&>(*stream);
   if (call.writer_ == nullptr) return;
-  call.queue_->Post(std::exchange(call.writer_, nullptr), true);
+  call.loop_->Post(std::exchange(call.writer_, nullptr), true);
 }
 
 void GrpcConnection::OnOver(GrpcStream* stream) {
@@ -190,7 +190,7 @@ void GrpcConnection::OnOver(GrpcStream* stream) {
   }
   call.CompleteRead(false);
   for (Tag** const tag : {&call.writer_, &call.on_over_}) {
-    if (*tag != nullptr) call.queue_->Post(std::exchange(*tag, nullptr), false);
+    if (*tag != nullptr) call.loop_->Post(std::exchange(*tag, nullptr), false);
   }
 }
 
@@ -212,13 +212,13 @@ GrpcConnection::~GrpcConnection() {
 }
 
 void GrpcConnection::Start(std::string_view read) {
-  if (!settings_.queue->Watch(fd_, shared_from_this())) {
+  if (!settings_.loop->Watch(fd_, shared_from_this())) {
     LOG_WARN("closed a connection that cannot be watched", {"error", std::strerror(errno)});
     settings_.on_end(this);
     return;
   }
-  end_of_greeting_ = SystemClock().Now() + kGreetingTimeout;
-  SetTimer(std::min(kGreetingTimeout, settings_.keepalive_interval));
+  preface_deadline_ = SystemClock().Now() + kPrefaceTimeout;
+  SetTimer(std::min(kPrefaceTimeout, settings_.keepalive_interval));
   Take(read);
   Flush();
 }
@@ -294,19 +294,19 @@ GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n
 
 void GrpcConnection::Take(std::string_view bytes) {
   std::vector<Begun> begun;
-  bool goes_on = true;
+  bool continues = true;
   {
     absl::MutexLock lock(&mutex_);
-    if (said_all_ || broken_) return;
-    goes_on = session_.Receive(bytes);
+    if (close_sent_ || broken_) return;
+    continues = session_.Receive(bytes);
     begun.swap(begun_);
     // An RPC whose reset has already arrived, typically after its deadline, is not executed.
     std::erase_if(begun, [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
-    if (!goes_on && !session_.end_reason().empty()) {
+    if (!continues && !session_.end_reason().empty()) {
       LOG_WARN("closing the connection of a client", {"remote-addr", client_->remote_address},
                {"reason", session_.end_reason()});
     }
-    if (!goes_on) {
+    if (!continues) {
       StartClosing();
     } else if (session_.wants_to_send() || (session_.owes_ping() && begun.empty())) {
       SendSoon();
@@ -314,7 +314,7 @@ void GrpcConnection::Take(std::string_view bytes) {
       SetPingTimer();
     }
   }
-  if (!goes_on) StartLinger();
+  if (!continues) StartLinger();
   for (Begun& call : begun) settings_.begin(std::move(call));
 }
 
@@ -340,11 +340,11 @@ void GrpcConnection::Flush() {
 
 void GrpcConnection::Send() {
   blocked_ = false;
-  while (!broken_ && !said_all_) {
+  while (!broken_ && !close_sent_) {
     session_.Frame(kAheadBytes, &out_);
     // Behind the rest: a client that still waits for this answer sends no ping for these bytes.
     if (session_.owes_ping()) {
-      session_.AnswerPing();
+      session_.AckPing();
       session_.Frame(kAheadBytes, &out_);
     }
     if (out_.empty() && record_.empty()) break;
@@ -353,13 +353,13 @@ void GrpcConnection::Send() {
       return;
     }
   }
-  if (broken_ || said_all_ || !(closing_ || session_.over())) return;
-  SayEnd();
+  if (broken_ || close_sent_ || !(closing_ || session_.over())) return;
+  SendCloseNotify();
   PostTurn();
 }
 
-void GrpcConnection::SayEnd() {
-  said_all_ = true;
+void GrpcConnection::SendCloseNotify() {
+  close_sent_ = true;
   if (tls_ != nullptr && record_.empty()) tls_->SendEnd();
   shutdown(fd_, SHUT_WR);
 }
@@ -375,7 +375,7 @@ TransferSample GrpcConnection::SampleTransfers() {
 }
 
 bool GrpcConnection::WritePlain() {
-  std::array<iovec, kMostParts> parts;
+  std::array<iovec, kMaxIovecs> parts;
   msghdr message = {};
   message.msg_iov = parts.data();
   message.msg_iovlen = out_.Front(parts);
@@ -392,7 +392,7 @@ bool GrpcConnection::WritePlain() {
 
 bool GrpcConnection::WriteTls() {
   if (record_.empty()) {
-    std::array<iovec, kMostParts> parts;
+    std::array<iovec, kMaxIovecs> parts;
     const size_t count = out_.Front(parts);
     for (size_t i = 0; i < count && record_.size() < kRecordBytes; ++i) {
       const std::string_view part(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
@@ -456,7 +456,7 @@ void GrpcConnection::OnDrainTimeout() {
 
 bool GrpcConnection::accepts_calls() {
   absl::MutexLock lock(&mutex_);
-  return !closing_ && !said_all_ && session_.accepts_calls();
+  return !closing_ && !close_sent_ && session_.accepts_calls();
 }
 
 bool GrpcConnection::needs_server() {
@@ -478,7 +478,7 @@ void GrpcConnection::OnEndOfInput() {
   {
     absl::MutexLock lock(&mutex_);
     StartClosing();
-    flushing = !said_all_ && !broken_;
+    flushing = !close_sent_ && !broken_;
   }
   flushing ? StartLinger() : Close();
 }
@@ -532,10 +532,10 @@ void GrpcConnection::Close() {
   const std::shared_ptr<GrpcConnection> self = shared_from_this();
   {
     absl::MutexLock lock(&mutex_);
-    if (!broken_ && !said_all_) SayEnd();
+    if (!broken_ && !close_sent_) SendCloseNotify();
     broken_ = true;
     session_.EndAll();
-    settings_.queue->Unwatch(fd_);
+    settings_.loop->Unwatch(fd_);
     close(fd_);
   }
   StopTimer();
@@ -545,34 +545,34 @@ void GrpcConnection::Close() {
 void GrpcConnection::PostTurn() {
   if (turn_.connection != nullptr) return;
   turn_.connection = shared_from_this();
-  settings_.queue->Post(&turn_, true);
+  settings_.loop->Post(&turn_, true);
 }
 
 void GrpcConnection::Turn::Complete(bool /*ok*/) {
   std::shared_ptr<GrpcConnection> self;
-  bool said_all = false;
+  bool close_sent = false;
   {
     // The connection's lock also guards this object.
     GrpcConnection& of = *connection;
     absl::MutexLock lock(&of.mutex_);
     self = std::exchange(connection, nullptr);
-    said_all = of.said_all_;
+    close_sent = of.close_sent_;
   }
   if (self->closed_) return;
-  if (said_all) self->StartLinger();
+  if (close_sent) self->StartLinger();
   self->OnEvents(EPOLLRDHUP);
 }
 
 // A one-shot timer that deletes itself when it fires or is cancelled.
-class GrpcConnection::Timer final : public Tag {
+class GrpcConnection::IdleTimer final : public Tag {
  public:
-  Timer(std::shared_ptr<GrpcConnection> connection, Duration duration)
+  IdleTimer(std::shared_ptr<GrpcConnection> connection, Duration duration)
       : connection_(std::move(connection)) {
-    alarm_.Set(connection_->settings_.queue, SystemClock().Now() + duration, this);
+    timer_.Set(connection_->settings_.loop, SystemClock().Now() + duration, this);
   }
-  void Cancel() { alarm_.Cancel(); }
+  void Cancel() { timer_.Cancel(); }
   void Complete(bool ok) override {
-    const std::unique_ptr<Timer> self(this);
+    const std::unique_ptr<IdleTimer> self(this);
     // A timer that was stopped after it had expired still completes with `ok`.
     if (!ok || connection_->timer_ != this) return;
     connection_->timer_ = nullptr;
@@ -581,12 +581,12 @@ class GrpcConnection::Timer final : public Tag {
 
  private:
   const std::shared_ptr<GrpcConnection> connection_;
-  Alarm alarm_;
+  Timer timer_;
 };
 
 void GrpcConnection::SetTimer(Duration duration) {
   StopTimer();
-  timer_ = new Timer(shared_from_this(), duration);
+  timer_ = new IdleTimer(shared_from_this(), duration);
 }
 
 void GrpcConnection::StopTimer() {
@@ -596,7 +596,7 @@ void GrpcConnection::StopTimer() {
 void GrpcConnection::SetPingTimer() {
   if (ping_timer_.connection != nullptr) return;
   ping_timer_.connection = shared_from_this();
-  ping_timer_.alarm.Set(settings_.queue, SystemClock().Now() + kPingDelay, &ping_timer_);
+  ping_timer_.timer.Set(settings_.loop, SystemClock().Now() + kPingDelay, &ping_timer_);
 }
 
 void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
@@ -608,19 +608,19 @@ void GrpcConnection::PingTimer::Complete(bool /*ok*/) {
 void GrpcConnection::OnTimer() {
   if (linger_) return CheckLinger();
   if (drain_ping_timeout_ && accepts_calls()) return OnDrainTimeout();
-  bool greeted = false;
+  bool preface_received = false;
   bool heard = std::exchange(heard_, false);
   {
     absl::MutexLock lock(&mutex_);
-    greeted = session_.greeted();
+    preface_received = session_.preface_received();
     if (IsReadingBacklog()) heard = true;
   }
-  const bool late = !greeted && SystemClock().Now() >= end_of_greeting_;
+  const bool late = !preface_received && SystemClock().Now() >= preface_deadline_;
   if (late || (asked_ && !heard)) {
     Close();
     return;
   }
-  asked_ = greeted && !heard;
+  asked_ = preface_received && !heard;
   if (asked_) {
     absl::MutexLock lock(&mutex_);
     session_.SendPing();

@@ -5,7 +5,7 @@
 // that thread's output batch (output_batch.h) or immediately. One lock therefore guards all shared
 // state, above all the session. It is never held while a handler runs.
 //
-// A client that does not send its connection preface within kGreetingTimeout is closed. A client
+// A client that does not send its connection preface within kPrefaceTimeout is closed. A client
 // that is silent for one to two keepalive intervals is pinged, and closed if it does not respond.
 //
 // A connection starts closing when its session is over, after a protocol error, or when the client
@@ -39,12 +39,12 @@
 
 namespace kvorum::api {
 
-class GrpcConnection final : public Watched,
+class GrpcConnection final : public IoHandler,
                              public Output,
                              public std::enable_shared_from_this<GrpcConnection>,
                              private GrpcEvents {
  public:
-  static constexpr Duration kGreetingTimeout = std::chrono::seconds(20);
+  static constexpr Duration kPrefaceTimeout = std::chrono::seconds(20);
   static constexpr Duration kLingering = std::chrono::seconds(1);
   static constexpr Duration kPingDelay = std::chrono::milliseconds(10);
 
@@ -57,7 +57,7 @@ class GrpcConnection final : public Watched,
   };
   // Shared by all connections, and must outlive them.
   struct Settings {
-    CallQueue* queue = nullptr;
+    EventLoop* loop = nullptr;
     const Routes* routes = nullptr;
     GrpcSession::Options session;
     Duration keepalive_interval{};
@@ -95,7 +95,7 @@ class GrpcConnection final : public Watched,
  private:
   class Call;
   enum class Reading { kNothing, kSome, kEnd };
-  class Timer;
+  class IdleTimer;
   // A posted task that keeps the connection alive until it has run.
   class Turn final : public Tag {
    public:
@@ -106,7 +106,7 @@ class GrpcConnection final : public Watched,
   class PingTimer final : public Tag {
    public:
     void Complete(bool ok) override;
-    Alarm alarm;
+    Timer timer;
     std::shared_ptr<GrpcConnection> connection;  // Non-null while the timer is set.
   };
 
@@ -154,7 +154,7 @@ class GrpcConnection final : public Watched,
   // then alive, and a PING is delayed by that output.
   bool IsReadingBacklog() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Shuts down the sending side.
-  void SayEnd() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void SendCloseNotify() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Settings& settings_;
   const int fd_;
@@ -167,22 +167,22 @@ class GrpcConnection final : public Watched,
   std::optional<server::http::Linger> linger_;  // set while the connection is closing
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool idle_at_drain_ = false;
-  TimePoint end_of_greeting_;
-  bool heard_ = false;      // Input has arrived since the timer was set.
-  bool asked_ = false;      // A keepalive ping is outstanding.
-  Timer* timer_ = nullptr;  // owns itself
+  TimePoint preface_deadline_;
+  bool heard_ = false;          // Input has arrived since the timer was set.
+  bool asked_ = false;          // A keepalive ping is outstanding.
+  IdleTimer* timer_ = nullptr;  // owns itself
   PingTimer ping_timer_;
 
   absl::Mutex mutex_;
   const std::unique_ptr<server::tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);
   GrpcSession session_ ABSL_GUARDED_BY(mutex_);
   OutputBuffer out_ ABSL_GUARDED_BY(mutex_);
-  std::string record_ ABSL_GUARDED_BY(mutex_);     // TLS plaintext that must be retried unchanged.
-  bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // Nothing can be sent any more.
-  bool said_all_ ABSL_GUARDED_BY(mutex_) = false;  // The sending side is shut down.
-  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;  // Registered in an output batch.
-  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;   // The socket's buffer is full.
-  bool closing_ ABSL_GUARDED_BY(mutex_) = false;   // see StartClosing
+  std::string record_ ABSL_GUARDED_BY(mutex_);   // TLS plaintext that must be retried unchanged.
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;  // Nothing can be sent any more.
+  bool close_sent_ ABSL_GUARDED_BY(mutex_) = false;  // The sending side is shut down.
+  bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;    // Registered in an output batch.
+  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;     // The socket's buffer is full.
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;     // see StartClosing
   int64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t delivered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last IsReadingBacklog
   TimePoint last_bulk_write_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();

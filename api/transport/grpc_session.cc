@@ -26,8 +26,8 @@ namespace {
 
 constexpr size_t kFieldOverheadBytes = 32;  // as RFC 9113 counts them
 constexpr size_t kSettingsInFrame = 32;
-constexpr size_t kContinuations = kMostHeadBytes >> 14;  // Frames of the default size.
-constexpr size_t kAnswersWaiting = 1000;                 // Queued ACKs of pings and settings.
+constexpr size_t kContinuations = kMaxHeaderListBytes >> 14;  // Frames of the default size.
+constexpr size_t kMaxQueuedAcks = 1000;                       // Queued ACKs of pings and settings.
 // The window for all streams together. Each stream is also bounded by its own window.
 constexpr int32_t kConnectionWindowBytes = 1 << 30;
 constexpr size_t kFirstStreamWindowBytes = NGHTTP2_INITIAL_WINDOW_SIZE;
@@ -40,7 +40,7 @@ constexpr size_t kMaxQueuedRejections = 10000;
 constexpr int kFaults = 100;
 // The least that a stream is charged to the budget of calls. It covers headers up to this size.
 constexpr size_t kStreamCostBytes = 4 << 10;
-constexpr int kMostPingStrikes = 2;
+constexpr int kMaxPingStrikes = 2;
 constexpr Duration kPingIntervalWithoutCalls = std::chrono::hours(2);
 constexpr uint8_t kPrefixBytes = 5;
 
@@ -102,7 +102,7 @@ GrpcStream* StreamOf(nghttp2_session* session, int32_t id) {
 
 // Returns whether a complete HEADERS frame is a valid start or end of a request (RFC 9113, 8.1).
 bool IsWellFormed(const nghttp2_frame* frame, const HeaderValidator& fields) {
-  if (IsRequestHead(frame)) return fields.IsValidRequest();
+  if (IsRequestHeaders(frame)) return fields.IsValidRequest();
   return EndsStream(frame) && fields.IsValidTrailers();
 }
 
@@ -116,7 +116,7 @@ nghttp2_option* NewOptions() {
   nghttp2_option_set_no_auto_ping_ack(options, 1);
   nghttp2_option_set_no_closed_streams(options, 1);
   nghttp2_option_set_no_http_messaging(options, 1);
-  nghttp2_option_set_max_outbound_ack(options, kAnswersWaiting);
+  nghttp2_option_set_max_outbound_ack(options, kMaxQueuedAcks);
   nghttp2_option_set_max_settings(options, kSettingsInFrame);
   nghttp2_option_set_max_continuations(options, kContinuations);
   nghttp2_option_set_stream_reset_rate_limit(options, std::numeric_limits<uint64_t>::max(), 1);
@@ -129,10 +129,10 @@ nghttp2_option* NewOptions() {
 struct GrpcSession::Callbacks {
   static GrpcSession& Self(void* self) { return *static_cast<GrpcSession*>(self); }
 
-  static int OnBeginHead(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
+  static int OnBeginHeaders(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
     GrpcSession& session = Self(self);
-    session.head_ = Head();
-    if (!IsRequestHead(frame)) return 0;
+    session.head_ = RequestHeaders();
+    if (!IsRequestHeaders(frame)) return 0;
     const int32_t id = frame->hd.stream_id;
     const uint32_t limit = session.options_.max_concurrent_streams;
     if (id > session.last_stream_ || (limit > 0 && session.open_streams_ >= limit) ||
@@ -158,14 +158,14 @@ struct GrpcSession::Callbacks {
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
     if (stream == nullptr) return 0;
     Self(self).head_.validator.Add(ViewOf(name, name_size), ViewOf(value, value_size));
-    if (!IsRequestHead(frame)) return 0;  // Trailers are only validated.
-    const bool goes_on =
+    if (!IsRequestHeaders(frame)) return 0;  // Trailers are only validated.
+    const bool continues =
         Self(self).AddField(stream, ViewOf(name, name_size), ViewOf(value, value_size));
-    return goes_on ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
+    return continues ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
   }
   static int OnFrame(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
     GrpcSession& session = Self(self);
-    if (frame->hd.type == NGHTTP2_SETTINGS) session.greeted_ = true;
+    if (frame->hd.type == NGHTTP2_SETTINGS) session.preface_received_ = true;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
       session.ReceivePing(frame->ping.opaque_data);
     }
@@ -173,7 +173,7 @@ struct GrpcSession::Callbacks {
     if (frame->hd.stream_id == 0) return 0;
     GrpcStream* const stream = StreamOf(nghttp2, frame->hd.stream_id);
     if (stream == nullptr) return 0;
-    if (IsRequestHead(frame) && !session.ChargeHeaders(stream)) {
+    if (IsRequestHeaders(frame) && !session.ChargeHeaders(stream)) {
       session.RejectStream(stream->id_, NGHTTP2_REFUSED_STREAM);
       session.Close(stream);  // frees the headers, even if the client does not read the reset
       return 0;
@@ -183,7 +183,7 @@ struct GrpcSession::Callbacks {
       session.RejectStream(frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
       return 0;
     }
-    if (IsRequestHead(frame)) session.FinishHead(stream);
+    if (IsRequestHeaders(frame)) session.FinishHeaders(stream);
     if (EndsStream(frame)) session.HalfClose(stream);
     return 0;
   }
@@ -212,12 +212,12 @@ struct GrpcSession::Callbacks {
     return 0;
   }
   // Returns the size of the next DATA frame. WriteData then appends its payload.
-  static ssize_t SizeData(nghttp2_session* nghttp2, int32_t id, uint8_t*, size_t most,
+  static ssize_t SizeData(nghttp2_session* nghttp2, int32_t id, uint8_t*, size_t max_bytes,
                           uint32_t* flags, nghttp2_data_source*, void* self) {
     GrpcStream* const found = StreamOf(nghttp2, id);
     if (found == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     GrpcStream& stream = *found;
-    const size_t size = std::min(most, stream.outgoing_bytes_);
+    const size_t size = std::min(max_bytes, stream.outgoing_bytes_);
     if (size == 0) {
       stream.deferred_ = true;
       return NGHTTP2_ERR_DEFERRED;
@@ -231,22 +231,22 @@ struct GrpcSession::Callbacks {
   }
   static int WriteData(nghttp2_session* nghttp2, nghttp2_frame* frame, const uint8_t* head,
                        size_t size, nghttp2_data_source*, void* self) {
-    constexpr size_t kFrameHeadBytes = 9;
+    constexpr size_t kFrameHeaderBytes = 9;
     GrpcSession& session = Self(self);
-    session.out_->Append(ViewOf(head, kFrameHeadBytes));
+    session.out_->Append(ViewOf(head, kFrameHeaderBytes));
     session.TakeOutgoing(StreamOf(nghttp2, frame->hd.stream_id), size);
     return 0;
   }
   static nghttp2_session_callbacks* New() {
     nghttp2_session_callbacks* callbacks = nullptr;
     CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
-    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, OnBeginHead);
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, OnBeginHeaders);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, OnField);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, OnFrame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, OnData);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, OnClose);
     nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, OnSent);
-    nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, ResetUnsentHead);
+    nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, ResetUnsentHeaders);
     nghttp2_session_callbacks_set_send_data_callback(callbacks, WriteData);
     return callbacks;
   }
@@ -297,9 +297,9 @@ bool GrpcSession::Receive(std::string_view bytes) {
 bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::string_view value) {
   const size_t size = name.size() + value.size() + kFieldOverheadBytes;
   head_.bytes += size;
-  if (++head_.fields > kMostHeadFields || head_.bytes > kMostHeadBytes) {
-    End(head_.fields > kMostHeadFields ? "the head of a request has too many fields"
-                                       : "the head of a request is too large",
+  if (++head_.fields > kMaxHeaderFields || head_.bytes > kMaxHeaderListBytes) {
+    End(head_.fields > kMaxHeaderFields ? "the head of a request has too many fields"
+                                        : "the head of a request is too large",
         NGHTTP2_ENHANCE_YOUR_CALM);
     return false;
   }
@@ -343,22 +343,22 @@ bool GrpcSession::ChargeHeaders(GrpcStream* stream) {
   return true;
 }
 
-void GrpcSession::FinishHead(GrpcStream* stream) {
+void GrpcSession::FinishHeaders(GrpcStream* stream) {
   stream->is_http_ = http_ != nullptr && http_->OnHeadersEnd(session_, stream->id_);
   if (stream->is_http_) return;
   if (!IsGrpcContentType(head_.content_type)) {
-    RefuseHead(stream, kUnsupportedMediaType,
-               {StatusCode::INVALID_ARGUMENT,
-                StrCat("invalid gRPC request content-type ", GoQuote(head_.content_type))});
+    RejectHeaders(stream, kUnsupportedMediaType,
+                  {StatusCode::INVALID_ARGUMENT,
+                   StrCat("invalid gRPC request content-type ", GoQuote(head_.content_type))});
     return;
   }
   if (head_.error.ok()) head_.error = ResolveAuthority(&stream->head_);
   if (!head_.error.ok()) {
-    RefuseHead(stream, kBadRequest, head_.error);
+    RejectHeaders(stream, kBadRequest, head_.error);
   } else if (head_.method != "POST") {
-    RefuseHead(stream, kMethodNotAllowed,
-               {StatusCode::INTERNAL, StrCat("Received a HEADERS frame with :method ",
-                                             GoQuote(head_.method), " which should be POST")});
+    RejectHeaders(stream, kMethodNotAllowed,
+                  {StatusCode::INTERNAL, StrCat("Received a HEADERS frame with :method ",
+                                                GoQuote(head_.method), " which should be POST")});
   } else {
     stream->began_ = true;
     events_.OnCall(stream, head_.path);
@@ -392,7 +392,7 @@ void GrpcSession::RejectStream(int32_t id, uint32_t code) {
 }
 
 // Responds with an error without raising any event for the stream.
-void GrpcSession::RefuseHead(GrpcStream* stream, int http_status, const grpc::Status& status) {
+void GrpcSession::RejectHeaders(GrpcStream* stream, int http_status, const grpc::Status& status) {
   stream->ignores_rest_ = true;
   const std::string number = std::to_string(http_status);
   const std::string text = EncodeGrpcMessage(status.error_message());
@@ -546,7 +546,7 @@ void GrpcSession::SendStatus(GrpcStream* stream, const grpc::Status& status) {
   stream->status_ = status;
   DecodeBacklog(stream);  // discards it
   if (stream->outgoing_bytes_ > 0) {
-    ChargeAnswer(stream);  // SizeData submits the trailers with the last DATA frame.
+    ChargeResponse(stream);  // SizeData submits the trailers with the last DATA frame.
   } else {
     SubmitTrailers(stream);
   }
@@ -556,11 +556,11 @@ void GrpcSession::SendStatus(GrpcStream* stream, const grpc::Status& status) {
 // frames are not flow controlled, so the status is sent even if the client's windows are closed.
 void GrpcSession::SubmitTrailers(GrpcStream* stream) {
   absl::InlinedVector<nghttp2_nv, 5> fields;
-  if (!stream->head_sent_) fields = ResponseHeaders(stream->head_);
+  if (!stream->headers_sent_) fields = ResponseHeaders(stream->head_);
   fields.push_back(StatusField(stream->status_.error_code()));
   const std::string text = EncodeGrpcMessage(stream->status_.error_message());
   if (!text.empty()) fields.push_back(Field("grpc-message", text, /*copied=*/true));
-  if (stream->head_sent_) {
+  if (stream->headers_sent_) {
     nghttp2_submit_trailer(session_, stream->id_, fields.data(), fields.size());
   } else {
     nghttp2_submit_response(session_, stream->id_, fields.data(), fields.size(), nullptr);
@@ -568,7 +568,7 @@ void GrpcSession::SubmitTrailers(GrpcStream* stream) {
 }
 
 // Large responses are charged to the response budget where they are created.
-void GrpcSession::ChargeAnswer(GrpcStream* stream) {
+void GrpcSession::ChargeResponse(GrpcStream* stream) {
   if (stream->outgoing_bytes_ > size_t{kUnchargedBytes}) return;
   stream->unread_ = stream->outgoing_bytes_;
   unread_ += stream->unread_;
@@ -577,7 +577,7 @@ void GrpcSession::ChargeAnswer(GrpcStream* stream) {
 }
 
 void GrpcSession::Respond(GrpcStream* stream) {
-  if (std::exchange(stream->head_sent_, true)) {
+  if (std::exchange(stream->headers_sent_, true)) {
     if (std::exchange(stream->deferred_, false)) nghttp2_session_resume_data(session_, stream->id_);
     return;
   }
@@ -612,10 +612,10 @@ void GrpcSession::TakeOutgoing(GrpcStream* stream, size_t bytes) {
   events_.OnWritten(stream);
 }
 
-void GrpcSession::Frame(size_t most, OutputBuffer* out) {
+void GrpcSession::Frame(size_t max_bytes, OutputBuffer* out) {
   out_ = out;
   if (!preface_.empty()) out->Append(std::exchange(preface_, std::string()));
-  while (out->size() < most) {
+  while (out->size() < max_bytes) {
     const uint8_t* bytes = nullptr;
     const size_t before = out->size();
     const ssize_t n = nghttp2_session_mem_send(session_, &bytes);
@@ -651,13 +651,13 @@ bool GrpcSession::over() const {
 // ---- The connection -----------------------------------------------------------------------------
 
 void GrpcSession::ReceivePing(const uint8_t* payload) {
-  AnswerPing();
+  AckPing();
   std::array<uint8_t, 8>& owed = owed_ping_.emplace();
   std::copy_n(payload, owed.size(), owed.begin());
   if (http_ == nullptr) CountPing();
 }
 
-void GrpcSession::AnswerPing() {
+void GrpcSession::AckPing() {
   if (!owed_ping_) return;
   if (nghttp2_submit_ping(session_, NGHTTP2_FLAG_ACK, owed_ping_->data()) != 0) {
     End("it does not read the answers to its pings", NGHTTP2_ENHANCE_YOUR_CALM);
@@ -677,9 +677,9 @@ void GrpcSession::CountPing() {
   const Duration interval =
       open_streams_ == 0 ? kPingIntervalWithoutCalls : options_.keepalive_min_time;
   if (last == TimePoint::min() || now - last >= interval) return;
-  if (++ping_strikes_ <= kMostPingStrikes) return;
+  if (++ping_strikes_ <= kMaxPingStrikes) return;
   constexpr std::string_view kReason = "too_many_pings";
-  SayGoodbye(session_, &last_stream_, NGHTTP2_ENHANCE_YOUR_CALM, kReason);
+  SendGoAway(session_, &last_stream_, NGHTTP2_ENHANCE_YOUR_CALM, kReason);
   end_reason_ = kReason;
 }
 
@@ -693,7 +693,7 @@ void GrpcSession::SendPing() { nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, 
 void GrpcSession::AnnounceShutdown() { nghttp2_submit_shutdown_notice(session_); }
 
 void GrpcSession::GoAway() {
-  if (accepts_calls()) SayGoodbye(session_, &last_stream_);
+  if (accepts_calls()) SendGoAway(session_, &last_stream_);
 }
 
 bool GrpcSession::accepts_calls() const { return last_stream_ == kAnyStream; }

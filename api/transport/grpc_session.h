@@ -4,7 +4,7 @@
 // user of nghttp2 in this folder.
 //
 // These limits apply to each client, which is told why it exceeded one:
-//   - Headers: kMostHeadBytes and kMostHeadFields. The connection is closed.
+//   - Headers: kMaxHeaderListBytes and kMaxHeaderFields. The connection is closed.
 //   - One message: max_message_bytes. The RPC fails as soon as the length prefix arrives.
 //   - All incomplete messages and all calls: the budgets shared by all connections.
 //   - Pings: the rate that keepalive_min_time allows. The client gets a GOAWAY.
@@ -50,8 +50,8 @@ struct nghttp2_session;
 namespace kvorum::api {
 
 // Limits of one RPC's headers, after HPACK decoding.
-inline constexpr size_t kMostHeadBytes = 256 << 10;
-inline constexpr size_t kMostHeadFields = 1000;
+inline constexpr size_t kMaxHeaderListBytes = 256 << 10;
+inline constexpr size_t kMaxHeaderFields = 1000;
 
 // The session's state of one RPC. The owner derives from it to add its own.
 class GrpcStream : public boost::intrusive::list_base_hook<> {
@@ -93,7 +93,7 @@ class GrpcStream : public boost::intrusive::list_base_hook<> {
   size_t next_ = 0;   // Index in outgoing_.
   size_t begin_ = 0;  // Offset in that slice.
   size_t outgoing_bytes_ = 0;
-  bool head_sent_ = false;
+  bool headers_sent_ = false;
   bool deferred_ = false;  // nghttp2 waits for nghttp2_session_resume_data.
   bool has_status_ = false;
   grpc::Status status_;
@@ -140,14 +140,14 @@ class GrpcSession {
   // Processes input. Returns false if the caller must stop reading, and close the connection after
   // sending what Frame still yields.
   bool Receive(std::string_view bytes);
-  // Appends pending frames to `out` until it holds about `most` bytes.
-  void Frame(size_t most, OutputBuffer* out);
+  // Appends pending frames to `out` until it holds about `max_bytes` bytes.
+  void Frame(size_t max_bytes, OutputBuffer* out);
   // Whether Frame would give something.
   bool wants_to_send() const;
   // Returns true if the session is finished and the connection can be closed.
   bool over() const;
   // Returns true once the client's connection preface has arrived.
-  bool greeted() const { return greeted_; }
+  bool preface_received() const { return preface_received_; }
   // Returns why the server is aborting the connection, or "" if it is not.
   std::string_view end_reason() const { return end_reason_; }
   size_t open_streams() const { return open_streams_; }
@@ -167,7 +167,7 @@ class GrpcSession {
   void ResumeReading(GrpcStream* stream);
 
   // Submits the ACK of the client's last ping, which is otherwise held until its next ping.
-  void AnswerPing();
+  void AckPing();
   bool owes_ping() const { return owed_ping_.has_value(); }
   // Sends a keepalive ping to detect a dead connection.
   void SendPing();
@@ -193,7 +193,7 @@ class GrpcSession {
   friend struct Callbacks;
 
   // The request headers being received.
-  struct Head {
+  struct RequestHeaders {
     std::string path;
     std::string content_type;
     std::string method;
@@ -207,10 +207,10 @@ class GrpcSession {
 
   bool AddField(GrpcStream* stream, std::string_view name, std::string_view value);
   bool ChargeHeaders(GrpcStream* stream);
-  void FinishHead(GrpcStream* stream);
+  void FinishHeaders(GrpcStream* stream);
   grpc::Status ResolveAuthority(CallContext* call) const;
   void RejectStream(int32_t id, uint32_t code);
-  void RefuseHead(GrpcStream* stream, int http_status, const grpc::Status& status);
+  void RejectHeaders(GrpcStream* stream, int http_status, const grpc::Status& status);
   void ReceiveData(GrpcStream* stream, std::string_view bytes);
   size_t DecodeMessages(GrpcStream* stream, std::string_view bytes, size_t following);
   void DecodeBacklog(GrpcStream* stream);
@@ -226,7 +226,7 @@ class GrpcSession {
   void CountPing();
   void End(std::string_view reason, uint32_t code);
   void Close(GrpcStream* stream);
-  void ChargeAnswer(GrpcStream* stream);
+  void ChargeResponse(GrpcStream* stream);
   size_t call_budget_bytes() const;
 
   const Options& options_;
@@ -235,7 +235,7 @@ class GrpcSession {
   nghttp2_session* session_ = nullptr;
   ConnectionMessages messages_;
   OutputBuffer* out_ = nullptr;  // Set while Frame is running.
-  Head head_;
+  RequestHeaders head_;
   std::string_view end_reason_;
   boost::intrusive::list<GrpcStream> streams_;
   size_t open_streams_ = 0;
@@ -243,8 +243,8 @@ class GrpcSession {
   size_t header_charges_ = 0;  // of all streams
   bool framed_sampled_stream_ = false;
   int faults_ = 0;
-  int32_t last_stream_;  // see SayGoodbye
-  bool greeted_ = false;
+  int32_t last_stream_;  // see SendGoAway
+  bool preface_received_ = false;
   bool decoding_ = false;         // DecodeMessages is running.
   size_t stream_window_bytes_;    // the last SETTINGS_INITIAL_WINDOW_SIZE submitted
   size_t queued_rejections_ = 0;  // upper bound; see RejectStream

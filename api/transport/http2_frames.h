@@ -15,7 +15,7 @@ inline std::string_view ViewOf(const uint8_t* bytes, size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-inline bool IsRequestHead(const nghttp2_frame* frame) {
+inline bool IsRequestHeaders(const nghttp2_frame* frame) {
   return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
 }
 
@@ -45,7 +45,7 @@ inline constexpr int32_t kAnyStream = std::numeric_limits<int32_t>::max();
 // Submits a GOAWAY that refuses all later streams, which the client retries on another connection.
 // No such stream may start, even before the frame is sent. `*last` is the last allowed stream ID,
 // initially kAnyStream.
-inline void SayGoodbye(nghttp2_session* session, int32_t* last, uint32_t code = NGHTTP2_NO_ERROR,
+inline void SendGoAway(nghttp2_session* session, int32_t* last, uint32_t code = NGHTTP2_NO_ERROR,
                        std::string_view reason = {}) {
   *last = std::min(*last, nghttp2_session_get_last_proc_stream_id(session));
   nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, *last, code,
@@ -70,7 +70,7 @@ inline bool AcknowledgesShutdownPing(const nghttp2_frame* frame) {
 
 // nghttp2's callback for an unsent frame. Resets a stream whose headers were too large for the
 // client.
-inline int ResetUnsentHead(nghttp2_session* session, const nghttp2_frame* frame, int, void*) {
+inline int ResetUnsentHeaders(nghttp2_session* session, const nghttp2_frame* frame, int, void*) {
   if (frame->hd.type != NGHTTP2_HEADERS) return 0;
   // The client has reset the stream, and RFC 9113, 5.4.2 forbids a reset in response.
   if (nghttp2_session_find_stream(session, frame->hd.stream_id) == nullptr) return 0;

@@ -15,8 +15,8 @@ namespace kvorum::api {
 namespace {
 
 constexpr int kWindowBits = 15 + 32;  // Adding 32 detects a gzip or zlib header.
-constexpr size_t kGzipHeadBytes = 10;
-constexpr size_t kZlibHeadBytes = 2;
+constexpr size_t kGzipHeaderBytes = 10;
+constexpr size_t kZlibHeaderBytes = 2;
 constexpr size_t kFirstBytes = 4 << 10;  // Initial size of the output buffer.
 
 class Inflation {
@@ -33,12 +33,12 @@ class Inflation {
   // Inflates into `*out` after its first `*size` bytes, and advances `*size`. Returns Z_STREAM_END
   // at the end, Z_OK if more may follow, and any other value on error.
   int Run(std::string* out, size_t* size) {
-    constexpr size_t kMost = std::numeric_limits<uInt>::max();
-    const auto room = static_cast<uInt>(std::min(out->size() - *size, kMost));
+    constexpr size_t kMax = std::numeric_limits<uInt>::max();
+    const auto capacity = static_cast<uInt>(std::min(out->size() - *size, kMax));
     stream_.next_out = reinterpret_cast<Bytef*>(out->data() + *size);
-    stream_.avail_out = room;
+    stream_.avail_out = capacity;
     const int result = inflate(&stream_, Z_NO_FLUSH);
-    *size += room - stream_.avail_out;
+    *size += capacity - stream_.avail_out;
     const bool more_parts = result == Z_STREAM_END && stream_.avail_in > 0;
     return more_parts ? inflateReset(&stream_) : result;
   }
@@ -52,7 +52,7 @@ class Inflation {
 
  private:
   bool head_read() const {
-    return head_.done == 1 || (head_.done == -1 && stream_.total_in > kZlibHeadBytes);
+    return head_.done == 1 || (head_.done == -1 && stream_.total_in > kZlibHeaderBytes);
   }
 
   // Returns the error text that Go's compress packages give for such data.
@@ -63,7 +63,7 @@ class Inflation {
     if (message == "incorrect data check" || message == "incorrect length check") {
       return "gzip: invalid checksum";
     }
-    const size_t head_bytes = head_.done == 1 ? kGzipHeadBytes : kZlibHeadBytes;
+    const size_t head_bytes = head_.done == 1 ? kGzipHeaderBytes : kZlibHeaderBytes;
     return StrCat("flate: corrupt input before offset ", stream_.total_in - head_bytes);
   }
 

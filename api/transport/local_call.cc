@@ -20,13 +20,13 @@ std::shared_ptr<const ClientIdentity> GatewayIdentity(std::string_view remote_ho
   return {identities, &(*identities)[index]};
 }
 
-void Complete(CallQueue* queue, Tag** tag, bool ok) {
-  if (*tag != nullptr) queue->Post(std::exchange(*tag, nullptr), ok);
+void Complete(EventLoop* loop, Tag** tag, bool ok) {
+  if (*tag != nullptr) loop->Post(std::exchange(*tag, nullptr), ok);
 }
 
 }  // namespace
 
-LocalCall::LocalCall(CallQueue* caller, std::string_view remote_host) : caller_(caller) {
+LocalCall::LocalCall(EventLoop* caller, std::string_view remote_host) : caller_(caller) {
   context_.client = GatewayIdentity(remote_host);
 }
 
@@ -49,7 +49,7 @@ Progress LocalCall::Send(ByteBuffer message, Tag* tag) {
   if (request_.receiver != nullptr) {
     *read_into_ = ReceivedMessage();
     read_into_->bytes = std::move(message);
-    Complete(queue_, &request_.receiver, true);
+    Complete(loop_, &request_.receiver, true);
     return Progress::kDone;
   }
   request_.message = std::move(message);
@@ -60,19 +60,19 @@ Progress LocalCall::Send(ByteBuffer message, Tag* tag) {
 void LocalCall::HalfClose() {
   absl::MutexLock lock(&mutex_);
   half_closed_ = true;
-  Complete(queue_, &request_.receiver, false);
+  Complete(loop_, &request_.receiver, false);
 }
 
 Progress LocalCall::Receive(ByteBuffer* message, Tag* tag) {
   absl::MutexLock lock(&mutex_);
-  if (answer_.message) {
-    *message = *std::exchange(answer_.message, std::nullopt);
-    Complete(queue_, &answer_.sender, true);
+  if (response_.message) {
+    *message = *std::exchange(response_.message, std::nullopt);
+    Complete(loop_, &response_.sender, true);
     return Progress::kDone;
   }
   if (status_) return Progress::kFailed;
   receive_into_ = message;
-  answer_.receiver = tag;
+  response_.receiver = tag;
   return Progress::kPending;
 }
 
@@ -107,13 +107,13 @@ Progress LocalCall::Read(ReceivedMessage* message, Tag* tag) {
 Progress LocalCall::Write(ByteBuffer message, bool /*more_follows*/, Tag* tag) {
   absl::MutexLock lock(&mutex_);
   if (status_) return Progress::kFailed;
-  if (answer_.receiver != nullptr) {
+  if (response_.receiver != nullptr) {
     *receive_into_ = std::move(message);
-    Complete(caller_, &answer_.receiver, true);
+    Complete(caller_, &response_.receiver, true);
     return Progress::kDone;
   }
-  answer_.message = std::move(message);
-  answer_.sender = tag;
+  response_.message = std::move(message);
+  response_.sender = tag;
   return Progress::kPending;
 }
 
@@ -122,14 +122,14 @@ void LocalCall::Finish(const grpc::Status& status) {
   if (!status_) End(status);
 }
 
-void LocalCall::Answer(ByteBuffer message) {
+void LocalCall::Respond(ByteBuffer message) {
   absl::MutexLock lock(&mutex_);
   if (status_) return;
-  if (answer_.receiver != nullptr) {
+  if (response_.receiver != nullptr) {
     *receive_into_ = std::move(message);
-    Complete(caller_, &answer_.receiver, true);
+    Complete(caller_, &response_.receiver, true);
   } else {
-    answer_.message = std::move(message);
+    response_.message = std::move(message);
   }
   End(grpc::Status::OK);
 }
@@ -137,7 +137,7 @@ void LocalCall::Answer(ByteBuffer message) {
 void LocalCall::NotifyWhenOver(Tag* tag) {
   absl::MutexLock lock(&mutex_);
   on_over_ = tag;
-  if (status_) Complete(queue_, &on_over_, true);
+  if (status_) Complete(loop_, &on_over_, true);
 }
 
 bool LocalCall::cancelled() const {
@@ -148,13 +148,13 @@ bool LocalCall::cancelled() const {
 // A response that is already written can still be received, unless the RPC was cancelled.
 void LocalCall::End(const grpc::Status& status) {
   status_ = status;
-  if (cancelled_) answer_.message.reset();
+  if (cancelled_) response_.message.reset();
   request_.message.reset();
-  Complete(queue_, &request_.receiver, false);
+  Complete(loop_, &request_.receiver, false);
   Complete(caller_, &request_.sender, false);
-  Complete(caller_, &answer_.receiver, false);
-  Complete(queue_, &answer_.sender, false);
-  Complete(queue_, &on_over_, true);
+  Complete(caller_, &response_.receiver, false);
+  Complete(loop_, &response_.sender, false);
+  Complete(loop_, &on_over_, true);
 }
 
 }  // namespace kvorum::api

@@ -19,7 +19,7 @@ namespace kvorum::api {
 class LocalCall final : public ServerStream {
  public:
   // The caller's tags complete on `caller`. Calls from one `remote_host` share their budgets.
-  explicit LocalCall(CallQueue* caller, std::string_view remote_host = "");
+  explicit LocalCall(EventLoop* caller, std::string_view remote_host = "");
 
   // ---- For the caller. At most one Send and one Receive may be pending.
   // These two must be called before the RPC starts.
@@ -41,7 +41,7 @@ class LocalCall final : public ServerStream {
   Progress Read(ReceivedMessage* message, Tag* tag) override;
   Progress Write(ByteBuffer message, bool more_follows, Tag* tag) override;
   void Finish(const grpc::Status& status) override;
-  void Answer(ByteBuffer message) override;
+  void Respond(ByteBuffer message) override;
   void NotifyWhenOver(Tag* tag) override;
   bool cancelled() const override;
 
@@ -55,11 +55,11 @@ class LocalCall final : public ServerStream {
 
   void End(const grpc::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  CallQueue* const caller_;
+  EventLoop* const caller_;
   mutable absl::Mutex mutex_;
   Way request_ ABSL_GUARDED_BY(mutex_);
   ReceivedMessage* read_into_ ABSL_GUARDED_BY(mutex_) = nullptr;
-  Way answer_ ABSL_GUARDED_BY(mutex_);
+  Way response_ ABSL_GUARDED_BY(mutex_);
   ByteBuffer* receive_into_ ABSL_GUARDED_BY(mutex_) = nullptr;
   Tag* on_over_ ABSL_GUARDED_BY(mutex_) = nullptr;
   bool half_closed_ ABSL_GUARDED_BY(mutex_) = false;

@@ -12,10 +12,10 @@ constexpr size_t kFirstBytes = 512;  // Enough for one or two small responses.
 
 void OutputBuffer::Append(std::string_view bytes) {
   if (bytes.empty()) return;
-  if (pieces_.empty() || pieces_.back().copied.empty()) {
-    pieces_.emplace_back().copied.reserve(std::max(bytes.size(), kFirstBytes));
+  if (chunks_.empty() || chunks_.back().copied.empty()) {
+    chunks_.emplace_back().copied.reserve(std::max(bytes.size(), kFirstBytes));
   }
-  pieces_.back().copied += bytes;
+  chunks_.back().copied += bytes;
   size_ += bytes.size();
 }
 
@@ -25,14 +25,14 @@ void OutputBuffer::Append(Slice slice) {
     return;
   }
   size_ += slice.size();
-  pieces_.emplace_back().shown = std::move(slice);
+  chunks_.emplace_back().shown = std::move(slice);
 }
 
 size_t OutputBuffer::Front(std::span<iovec> parts) const {
-  const size_t count = std::min(parts.size(), pieces_.size());
+  const size_t count = std::min(parts.size(), chunks_.size());
   size_t skipped = begin_;
   for (size_t i = 0; i < count; ++i) {
-    const std::string_view rest = pieces_[i].view().substr(std::exchange(skipped, 0));
+    const std::string_view rest = chunks_[i].view().substr(std::exchange(skipped, 0));
     parts[i] = {.iov_base = const_cast<char*>(rest.data()), .iov_len = rest.size()};
   }
   return count;
@@ -41,9 +41,9 @@ size_t OutputBuffer::Front(std::span<iovec> parts) const {
 void OutputBuffer::Consume(size_t bytes) {
   size_ -= bytes;
   begin_ += bytes;
-  while (!pieces_.empty() && begin_ >= pieces_.front().view().size()) {
-    begin_ -= pieces_.front().view().size();
-    pieces_.pop_front();
+  while (!chunks_.empty() && begin_ >= chunks_.front().view().size()) {
+    begin_ -= chunks_.front().view().size();
+    chunks_.pop_front();
   }
 }
 

@@ -28,13 +28,13 @@ class OutputBuffer {
   void Consume(size_t bytes);
 
  private:
-  struct Piece {
+  struct Chunk {
     Slice shown;         // Used if `copied` is empty.
     std::string copied;  // May still grow.
     std::string_view view() const { return copied.empty() ? shown.view() : copied; }
   };
 
-  std::deque<Piece> pieces_;
+  std::deque<Chunk> chunks_;
   size_t begin_ = 0;  // Offset in the first chunk.
   size_t size_ = 0;
 };

@@ -27,7 +27,7 @@ class ServerStream {
 
   const CallContext& context() const { return context_; }
   // Sets the event loop on which tags complete. Must precede any method that takes a tag.
-  void Bind(CallQueue* queue) { queue_ = queue; }
+  void Bind(EventLoop* loop) { loop_ = loop; }
 
   // Reads the next message. Returns kFailed if the client has half-closed the stream or is gone,
   // and kPending if `tag` will report the result.
@@ -38,7 +38,7 @@ class ServerStream {
   // Call exactly one of these to finish the RPC after the messages already written. Answer sends
   // the only response and an OK status.
   virtual void Finish(const grpc::Status& status) = 0;
-  virtual void Answer(ByteBuffer message) = 0;
+  virtual void Respond(ByteBuffer message) = 0;
   // Completes `tag` when the status has been sent or the client is gone.
   virtual void NotifyWhenOver(Tag* tag) = 0;
   // Returns true if the RPC ended before the server set a status.
@@ -46,7 +46,7 @@ class ServerStream {
 
  protected:
   CallContext context_;
-  CallQueue* queue_ = nullptr;
+  EventLoop* loop_ = nullptr;
 };
 
 }  // namespace kvorum::api

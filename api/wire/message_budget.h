@@ -46,7 +46,7 @@ class MessageBudget {
 class WholeMessage {
  public:
   WholeMessage(MessageBudget* budget, size_t bytes)
-      : budget_(*budget), bytes_(bytes < kLeastCounted ? 0 : bytes) {
+      : budget_(*budget), bytes_(bytes < kMinCounted ? 0 : bytes) {
     if (bytes_ > 0) budget_.Add(bytes_);
   }
   ~WholeMessage() {
@@ -56,7 +56,7 @@ class WholeMessage {
   WholeMessage& operator=(const WholeMessage&) = delete;
 
  private:
-  static constexpr size_t kLeastCounted = 16 << 10;
+  static constexpr size_t kMinCounted = 16 << 10;
 
   MessageBudget& budget_;
   const size_t bytes_;

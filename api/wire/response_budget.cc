@@ -22,7 +22,7 @@ bool IsBlock(size_t size) { return size >= kBlockFromBytes && size <= PageBlocks
 }  // namespace
 
 // The state of a budget. Slices are released under their connection's lock, so this class calls
-// nothing but Alarm, whose lock is a leaf.
+// nothing but Timer, whose lock is a leaf.
 class ResponseBudget::Ledger {
  public:
   explicit Ledger(int64_t capacity) : capacity_(capacity), share_(capacity / kSharesPerBudget) {}
@@ -67,10 +67,10 @@ class ResponseBudget::Ledger {
   }
 
   // Returns false, and sets no alarm, if the reservation is granted.
-  bool SetAlarm(Reservation* reservation, CallQueue* queue, TimePoint until, Tag* tag) {
+  bool SetTimer(Reservation* reservation, EventLoop* loop, TimePoint until, Tag* tag) {
     absl::MutexLock lock(&mutex_);
     if (reservation->granted_) return false;
-    reservation->alarm_.Set(queue, until, tag);
+    reservation->timer_.Set(loop, until, tag);
     return true;
   }
 
@@ -139,7 +139,7 @@ class ResponseBudget::Ledger {
       }
       account.waiting.pop_front();
       next->place_.reset();
-      next->alarm_.Cancel();
+      next->timer_.Cancel();
       if (!account.waiting.empty()) account.turn = turns_.insert(turns_.end(), &account);
       turn = turns_.erase(turn);
     }
@@ -263,7 +263,7 @@ bool ResponseBudget::Reservation::granted() const {
 // The coroutine may resume as soon as the alarm is set, but await_resume waits for the lock.
 bool ResponseBudget::Reservation::Awaiter::await_suspend(std::coroutine_handle<> self) {
   self_ = self;
-  return reservation_.ledger_->SetAlarm(&reservation_, queue_, until_, this);
+  return reservation_.ledger_->SetTimer(&reservation_, loop_, until_, this);
 }
 
 Slice ResponseBudget::Reservation::NewSlice(size_t size, char** bytes) {

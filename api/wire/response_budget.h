@@ -88,9 +88,9 @@ class ResponseBudget::Reservation {
 
   bool granted() const;
   // REQUIRES: a preceding Request.
-  // Suspends until the reservation is granted or `until` has passed, and then resumes on `queue`.
+  // Suspends until the reservation is granted or `until` has passed, and then resumes on `loop`.
   // Does not suspend if it is granted already. The result of co_await is granted().
-  auto Wait(CallQueue* queue, TimePoint until) { return Awaiter(this, queue, until); }
+  auto Wait(EventLoop* loop, TimePoint until) { return Awaiter(this, loop, until); }
 
   // These three require granted(). They charge bytes beyond the reservation without waiting.
   // Returns a charged slice of `size` bytes, which the caller fills through *bytes.
@@ -106,8 +106,8 @@ class ResponseBudget::Reservation {
 
   class Awaiter final : public Tag {
    public:
-    Awaiter(Reservation* reservation, CallQueue* queue, TimePoint until)
-        : reservation_(*reservation), queue_(queue), until_(until) {}
+    Awaiter(Reservation* reservation, EventLoop* loop, TimePoint until)
+        : reservation_(*reservation), loop_(loop), until_(until) {}
     Awaiter(const Awaiter&) = delete;
 
     bool await_ready() const noexcept { return false; }
@@ -117,7 +117,7 @@ class ResponseBudget::Reservation {
 
    private:
     Reservation& reservation_;
-    CallQueue* const queue_;
+    EventLoop* const loop_;
     const TimePoint until_;
     std::coroutine_handle<> self_;
   };
@@ -130,7 +130,7 @@ class ResponseBudget::Reservation {
   bool granted_ = false;
   bool overdraft_ = false;
   std::optional<std::list<Reservation*>::iterator> place_;  // in the client's queue
-  Alarm alarm_;                                             // cancelled to wake the waiter
+  Timer timer_;                                             // cancelled to wake the waiter
 };
 
 }  // namespace kvorum::api

@@ -74,7 +74,7 @@ uint8_t* WriteEvent(const WatchEvent& event, uint8_t* out) {
   return event.prev_kv.empty() ? out : WriteField(kEventPrevKv, event.prev_kv.view(), out);
 }
 
-ByteBuffer EncodePiece(const etcdserverpb::WatchResponse& head,
+ByteBuffer EncodeChunk(const etcdserverpb::WatchResponse& head,
                        std::span<const WatchEvent> events) {
   size_t size = head.ByteSizeLong();
   for (const WatchEvent& event : events) size += FieldBytes(EventBytes(event));
@@ -149,12 +149,12 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
 class RangeEncoder::Writer {
  public:
   Writer(RangeEncoder* encoder, size_t bytes) : encoder_(*encoder), left_(bytes) {}
-  ~Writer() { CHECK(left_ == 0 && room_ == 0) << "rows are shorter than they were"; }
+  ~Writer() { CHECK(left_ == 0 && slice_free_ == 0) << "rows are shorter than they were"; }
 
   void WriteField(std::string_view bytes) {
     WriteHead(bytes.size());
     // The destination is as unlikely to be in the CPU cache as the records are.
-    if (room_ > kAheadBytes + bytes.size()) Prefetch({out_ + kAheadBytes, bytes.size()});
+    if (slice_free_ > kAheadBytes + bytes.size()) Prefetch({out_ + kAheadBytes, bytes.size()});
     Write(bytes);
   }
   void WriteHead(size_t length) {
@@ -168,24 +168,24 @@ class RangeEncoder::Writer {
 
   void Write(std::string_view bytes) {
     while (!bytes.empty()) {
-      if (room_ == 0) NewSlice();
-      const size_t n = std::min(room_, bytes.size());
+      if (slice_free_ == 0) NewSlice();
+      const size_t n = std::min(slice_free_, bytes.size());
       out_ = std::copy_n(bytes.data(), n, out_);
-      room_ -= n;
+      slice_free_ -= n;
       bytes.remove_prefix(n);
     }
   }
   void NewSlice() {
-    room_ = std::min(left_, kSliceBytes);
-    CHECK(room_ > 0) << "rows are longer than they were";
-    left_ -= room_;
-    encoder_.slices_.push_back(encoder_.reservation_.NewSlice(room_, &out_));
+    slice_free_ = std::min(left_, kSliceBytes);
+    CHECK(slice_free_ > 0) << "rows are longer than they were";
+    left_ -= slice_free_;
+    encoder_.slices_.push_back(encoder_.reservation_.NewSlice(slice_free_, &out_));
   }
 
   RangeEncoder& encoder_;
   size_t left_;  // Bytes to write after the current slice.
   char* out_ = nullptr;
-  size_t room_ = 0;  // Free bytes in the current slice.
+  size_t slice_free_ = 0;  // Free bytes in the current slice.
 };
 
 void RangeEncoder::Add(std::vector<mvcc::Row> rows) {
@@ -255,10 +255,10 @@ std::vector<ByteBuffer> EncodeWatchResponse(const etcdserverpb::ResponseHeader& 
   std::span<const WatchEvent> events = response.events;
   size_t whole = head.ByteSizeLong();
   for (const WatchEvent& event : events) whole += FieldBytes(EventBytes(event));
-  std::vector<ByteBuffer> pieces;
+  std::vector<ByteBuffer> chunks;
   if (!response.may_fragment || whole < fragment_bytes || events.size() < 2) {
-    pieces.push_back(EncodePiece(head, events));
-    return pieces;
+    chunks.push_back(EncodeChunk(head, events));
+    return chunks;
   }
   head.set_fragment(true);
   const size_t head_bytes = head.ByteSizeLong();
@@ -271,10 +271,10 @@ std::vector<ByteBuffer> EncodeWatchResponse(const etcdserverpb::ResponseHeader& 
       ++count;
     }
     if (count == events.size()) head.set_fragment(false);
-    pieces.push_back(EncodePiece(head, events.first(count)));
+    chunks.push_back(EncodeChunk(head, events.first(count)));
     events = events.subspan(count);
   }
-  return pieces;
+  return chunks;
 }
 
 }  // namespace kvorum::api

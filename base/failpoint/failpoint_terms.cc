@@ -19,7 +19,7 @@ namespace kvorum::failpoint {
 namespace {
 
 constexpr int kPanicExitCode = 2;  // The exit code of a Go panic.
-constexpr Duration kDebuggerPatience = std::chrono::seconds(3);
+constexpr Duration kDebuggerTimeout = std::chrono::seconds(3);
 
 // ---- Parsing: each function consumes a prefix of *text ----
 
@@ -130,7 +130,7 @@ void StartDebugger(const std::string& name) {
     return;
   }
   prctl(PR_SET_PTRACER, debugger);
-  std::this_thread::sleep_for(kDebuggerPatience);
+  std::this_thread::sleep_for(kDebuggerTimeout);
 }
 
 }  // namespace

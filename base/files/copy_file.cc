@@ -9,7 +9,7 @@
 namespace kvorum {
 namespace {
 
-constexpr uint64_t kPieceBytes = 1 << 20;
+constexpr uint64_t kChunkBytes = 1 << 20;
 
 Status CopyWholeFile(Env& env, const std::string& from, const std::string& to) {
   ASSIGN_OR_RETURN(const auto file, env.Open(from, OpenMode::kRead));
@@ -21,11 +21,11 @@ Status CopyWholeFile(Env& env, const std::string& from, const std::string& to) {
 
 Status CopyFile(Env& env, File& from, uint64_t size, const std::string& to) {
   ASSIGN_OR_RETURN(const auto copy, env.Open(to, OpenMode::kTruncate));
-  std::vector<char> buffer(std::min(size, kPieceBytes));
+  std::vector<char> buffer(std::min(size, kChunkBytes));
   uint64_t offset = 0;
   while (offset < size) {
-    const std::span<char> piece(buffer.data(), std::min<uint64_t>(buffer.size(), size - offset));
-    ASSIGN_OR_RETURN(const size_t n, from.ReadAt(offset, piece));
+    const std::span<char> chunk(buffer.data(), std::min<uint64_t>(buffer.size(), size - offset));
+    ASSIGN_OR_RETURN(const size_t n, from.ReadAt(offset, chunk));
     if (n == 0) break;
     const std::string_view bytes(buffer.data(), n);
     if (bytes.find_first_not_of('\0') != std::string_view::npos) {

@@ -57,8 +57,8 @@ class File {
   }
   // Writes all bytes or fails. There is no user-space buffering.
   virtual Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
-  // Writes `pieces` consecutively, in one system call if possible.
-  virtual Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) = 0;
+  // Writes `chunks` consecutively, in one system call if possible.
+  virtual Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) = 0;
 
   virtual StatusOr<uint64_t> Size() = 0;
   // Shrinks the file, or extends it with zeros.

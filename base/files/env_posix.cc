@@ -91,11 +91,11 @@ class PosixFile : public File {
     return absl::OkStatus();
   }
 
-  Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
+  Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) override {
     std::vector<iovec> vector;
-    vector.reserve(pieces.size());
-    for (std::string_view piece : pieces) {
-      if (!piece.empty()) vector.push_back({const_cast<char*>(piece.data()), piece.size()});
+    vector.reserve(chunks.size());
+    for (std::string_view chunk : chunks) {
+      if (!chunk.empty()) vector.push_back({const_cast<char*>(chunk.data()), chunk.size()});
     }
     for (std::span<iovec> rest(vector); !rest.empty();) {
       const int count = static_cast<int>(std::min<size_t>(rest.size(), IOV_MAX));

@@ -4,8 +4,8 @@
 
 namespace kvorum {
 
-Status WithMissingRoom(const Status& status, Env& env, const std::string& dir,
-                       uint64_t needed_bytes) {
+Status WithMissingSpace(const Status& status, Env& env, const std::string& dir,
+                        uint64_t needed_bytes) {
   if (!absl::IsResourceExhausted(status)) return status;
   const StatusOr<uint64_t> free = env.FreeBytes(dir);
   if (!free.ok() || *free >= Env::kUnlimitedBytes) return status;
@@ -13,11 +13,11 @@ Status WithMissingRoom(const Status& status, Env& env, const std::string& dir,
                                              " bytes are free, ", needed_bytes, " are needed)"));
 }
 
-Status CheckRoom(Env& env, const std::string& dir, uint64_t needed_bytes) {
+Status CheckFreeSpace(Env& env, const std::string& dir, uint64_t needed_bytes) {
   const StatusOr<uint64_t> free = env.FreeBytes(dir);
   if (!free.ok() || *free >= needed_bytes) return absl::OkStatus();
-  return WithMissingRoom(absl::ResourceExhaustedError("no space left on the disk of " + dir), env,
-                         dir, needed_bytes);
+  return WithMissingSpace(absl::ResourceExhaustedError("no space left on the disk of " + dir), env,
+                          dir, needed_bytes);
 }
 
 }  // namespace kvorum

@@ -11,11 +11,11 @@ namespace kvorum {
 
 // If `status` is ResourceExhausted, appends the free bytes on the file system of `dir` and
 // `needed_bytes` to its message. Returns any other status unchanged.
-Status WithMissingRoom(const Status& status, Env& env, const std::string& dir,
-                       uint64_t needed_bytes);
+Status WithMissingSpace(const Status& status, Env& env, const std::string& dir,
+                        uint64_t needed_bytes);
 
 // Returns such a ResourceExhausted error if fewer than `needed_bytes` are free. Returns OK if the
 // free space cannot be determined.
-Status CheckRoom(Env& env, const std::string& dir, uint64_t needed_bytes);
+Status CheckFreeSpace(Env& env, const std::string& dir, uint64_t needed_bytes);
 
 }  // namespace kvorum

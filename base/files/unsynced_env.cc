@@ -21,8 +21,8 @@ class UnsyncedFile : public File {
   Status WriteAt(uint64_t offset, std::string_view bytes) override {
     return file_->WriteAt(offset, bytes);
   }
-  Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
-    return file_->WriteAt(offset, pieces);
+  Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) override {
+    return file_->WriteAt(offset, chunks);
   }
   StatusOr<uint64_t> Size() override { return file_->Size(); }
   Status Truncate(uint64_t size) override { return file_->Truncate(size); }

@@ -207,9 +207,9 @@ StatusOr<Url> ParseUrl(std::string_view text) {
 
 StatusOr<std::vector<Url>> ParseUrls(std::string_view list) {
   std::vector<Url> urls;
-  for (Cut piece{.after = list, .found = true}; piece.found;) {
-    piece = CutAt(piece.after, ',');
-    ASSIGN_OR_RETURN(Url url, ParseServerUrl(Trim(piece.before)));
+  for (Cut chunk{.after = list, .found = true}; chunk.found;) {
+    chunk = CutAt(chunk.after, ',');
+    ASSIGN_OR_RETURN(Url url, ParseServerUrl(Trim(chunk.before)));
     urls.push_back(std::move(url));
   }
   std::sort(urls.begin(), urls.end(), [](const Url& a, const Url& b) { return a.text < b.text; });

@@ -16,7 +16,7 @@ namespace kvorum::check_internal {
 namespace {
 
 // Limits the wait for a blocked stderr, because the other threads keep running until the abort.
-constexpr Duration kPatience = std::chrono::seconds(1);
+constexpr Duration kWaitTimeout = std::chrono::seconds(1);
 
 void WriteStack(TimePoint deadline) {
   constexpr size_t kFramesMax = 64;
@@ -36,7 +36,7 @@ Failure::~Failure() {
   std::string msg = stream_.str();
   while (msg.ends_with(' ')) msg.pop_back();
   log::Flush();  // Writes the earlier log lines first.
-  const TimePoint deadline = SystemClock().Now() + kPatience;
+  const TimePoint deadline = SystemClock().Now() + kWaitTimeout;
   log::WriteToStderrBefore(
       deadline, log::Format(log::Level::kFatal, SystemClock().WallNow(),
                             log::Caller(file_, static_cast<uint_least32_t>(line_)), msg, {}) +

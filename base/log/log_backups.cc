@@ -88,11 +88,11 @@ StatusOr<std::vector<BackupFile>> FindBackups(const std::filesystem::path& path,
 }
 
 Status CopyCompressed(int from, gzFile to) {
-  std::vector<char> piece(size_t{64} << 10);
+  std::vector<char> chunk(size_t{64} << 10);
   for (;;) {
-    const ssize_t n = read(from, piece.data(), piece.size());
+    const ssize_t n = read(from, chunk.data(), chunk.size());
     if (n == 0) return absl::OkStatus();
-    if (n < 0 || gzwrite(to, piece.data(), static_cast<unsigned>(n)) != n) {
+    if (n < 0 || gzwrite(to, chunk.data(), static_cast<unsigned>(n)) != n) {
       return absl::InternalError(GoErrno(errno));
     }
   }
@@ -139,18 +139,18 @@ std::string BackupPath(const std::string& path, WallTime time, bool local_time) 
   return (whole.parent_path() / StrCat(parts.before, text, parts.after)).string();
 }
 
-Status TidyBackups(const std::string& path, const Rotation& rotation, WallTime now) {
+Status PruneBackups(const std::string& path, const Rotation& rotation, WallTime now) {
   if (rotation.backups_max == 0 && rotation.age_days_max == 0 && !rotation.compress) {
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const std::vector<BackupFile> files, FindBackups(path, rotation.local_time));
   const absl::Time oldest = absl::FromChrono(now) - absl::Hours(24) * rotation.age_days_max;
-  const auto most = static_cast<size_t>(rotation.backups_max);
+  const auto limit = static_cast<size_t>(rotation.backups_max);
   Status first = absl::OkStatus();
   std::set<absl::Time> kept;  // A file and its compressed form count once.
   for (const BackupFile& file : files) {
     const bool too_old = rotation.age_days_max > 0 && file.time < oldest;
-    const bool too_many = most > 0 && kept.size() == most && !kept.contains(file.time);
+    const bool too_many = limit > 0 && kept.size() == limit && !kept.contains(file.time);
     if (too_old || too_many) {
       first.Update(PosixEnv().RemoveFile(file.path));
       continue;

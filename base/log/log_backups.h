@@ -23,6 +23,6 @@ std::string BackupPath(const std::string& path, WallTime time, bool local_time);
 
 // Deletes the backups of the log file `path` that exceed the age or count limit, and compresses the
 // others if `rotation` says so. Continues after an error, and returns the first one.
-Status TidyBackups(const std::string& path, const Rotation& rotation, WallTime now);
+Status PruneBackups(const std::string& path, const Rotation& rotation, WallTime now);
 
 }  // namespace kvorum::log

@@ -29,7 +29,7 @@ class RotatingOutput final : public Output {
  public:
   RotatingOutput(std::string path, const Rotation& rotation, const Clock& clock, int fd)
       : path_(std::move(path)), rotation_(rotation), clock_(clock), fd_(fd) {
-    tidier_.Start(1, WorkerPool::Urgency::kYielding);
+    pruner_.Start(1, WorkerPool::Priority::kLow);
     struct stat info = {};
     if (fstat(fd_, &info) == 0 && S_ISREG(info.st_mode)) {
       bytes_ = info.st_size;
@@ -39,7 +39,7 @@ class RotatingOutput final : public Output {
     Tidy();
   }
   ~RotatingOutput() override {
-    tidier_.Stop();
+    pruner_.Stop();
     close(fd_);
   }
 
@@ -58,7 +58,7 @@ class RotatingOutput final : public Output {
     if (status.ok()) return Tidy();
     // An oversized file is better than no log. Logging the warning here would deadlock.
     bytes_max_ = bytes_ + rotation_.file_bytes_max;
-    (void)tidier_.Run([status] {
+    (void)pruner_.Run([status] {
       LOG_WARN("failed to rotate the log file; will retry when it has grown by the size limit",
                {"error", status});
     });
@@ -83,9 +83,9 @@ class RotatingOutput final : public Output {
   }
 
   void Tidy() {
-    (void)tidier_.Run([this] {
+    (void)pruner_.Run([this] {
       pthread_setname_np(pthread_self(), "log-backups");
-      const Status status = TidyBackups(path_, rotation_, clock_.WallNow());
+      const Status status = PruneBackups(path_, rotation_, clock_.WallNow());
       if (!status.ok())
         LOG_WARN("failed to remove or compress rotated log files", {"error", status});
     });
@@ -94,7 +94,7 @@ class RotatingOutput final : public Output {
   const std::string path_;
   const Rotation rotation_;
   const Clock& clock_;
-  WorkerPool tidier_;
+  WorkerPool pruner_;
 
   // These change only in WriteLine(), which base_sink serializes. The crash handler reads `fd_`.
   std::atomic<int> fd_;

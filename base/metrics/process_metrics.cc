@@ -173,11 +173,11 @@ void CollectProcess(Samples* samples) {
   thread_times.Collect(samples);
   CollectAllocator(samples);
   const auto open = static_cast<double>(NamesIn("/proc/self/fd").size());
-  const double most = SoftLimit(RLIMIT_NOFILE);
+  const double limit = SoftLimit(RLIMIT_NOFILE);
   samples->AddGauge("process_open_fds", "Number of open file descriptors.", open);
-  samples->AddGauge("process_max_fds", "Maximum number of open file descriptors.", most);
+  samples->AddGauge("process_max_fds", "Maximum number of open file descriptors.", limit);
   samples->AddGauge("os_fd_used", "The number of used file descriptors.", open);
-  samples->AddGauge("os_fd_limit", "The file descriptor limit.", most);
+  samples->AddGauge("os_fd_limit", "The file descriptor limit.", limit);
   samples->AddGauge("process_virtual_memory_max_bytes",
                     "Maximum amount of virtual memory available in bytes.", SoftLimit(RLIMIT_AS));
   if (const auto received = IpTraffic("InOctets")) {

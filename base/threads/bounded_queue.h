@@ -9,8 +9,8 @@
 // The first push after a pop wakes the consumer. With Wakeup::kMayWait, the wake-up is deferred
 // until the producer flushes its WakeupBatch or another push requests Wakeup::kNow.
 //
-// StandIn enables inline execution. If a WakeupBatch would wake an idle consumer for at most
-// `most_items` items, and the batch's Help level is at least `needs`, the flushing thread calls
+// InlineHandler enables inline execution. If a WakeupBatch would wake an idle consumer for at most
+// `max_items` items, and the batch's InlinePolicy level is at least `needs`, the flushing thread calls
 // `handle` itself. The consumer stays blocked in PopAll meanwhile, so the two never run
 // concurrently and the consumer's state needs no lock.
 
@@ -31,15 +31,15 @@ namespace kvorum {
 template <typename T>
 class BoundedQueue final : public WakeupBatch::Target {
  public:
-  struct StandIn {
-    size_t most_items = 0;
-    Help needs = Help::kWithoutBlocking;
+  struct InlineHandler {
+    size_t max_items = 0;
+    InlinePolicy needs = InlinePolicy::kWithoutBlocking;
     std::function<void(std::vector<T>)> handle;
   };
 
   // `capacity` has the same unit as the costs passed to TryPush and Push.
-  explicit BoundedQueue(int64_t capacity, StandIn stand_in = {})
-      : capacity_(capacity), stand_in_(std::move(stand_in)) {}
+  explicit BoundedQueue(int64_t capacity, InlineHandler inline_handler = {})
+      : capacity_(capacity), inline_handler_(std::move(inline_handler)) {}
   BoundedQueue(const BoundedQueue&) = delete;
   BoundedQueue& operator=(const BoundedQueue&) = delete;
 
@@ -75,7 +75,7 @@ class BoundedQueue final : public WakeupBatch::Target {
     while (items_.empty() && !closed_ && !woken_ && not_empty_.WaitUntil(mutex_, deadline)) {
     }
     idle_ = false;
-    while (standing_in_) not_empty_.Wait(mutex_);
+    while (running_inline_) not_empty_.Wait(mutex_);
     return Take();
   }
   // Returns all queued items without waiting.
@@ -91,11 +91,11 @@ class BoundedQueue final : public WakeupBatch::Target {
     not_empty_.SignalAll();
   }
   // Called by WakeupBatch. Wakes the consumer or handles its items inline.
-  void WakeIfFilled(Help help) override {
+  void WakeIfFilled(InlinePolicy policy) override {
     absl::ReleasableMutexLock lock(&mutex_);
     if (items_.empty() || signalled_) return;
-    if (items_.size() <= stand_in_.most_items && idle_ && !woken_ && !standing_in_) {
-      if (help >= stand_in_.needs) return RunStandIn();
+    if (items_.size() <= inline_handler_.max_items && idle_ && !woken_ && !running_inline_) {
+      if (policy >= inline_handler_.needs) return RunInline();
       if (WakeupBatch::HandBack(this)) return;
     }
     signalled_ = true;
@@ -127,13 +127,13 @@ class BoundedQueue final : public WakeupBatch::Target {
     signalled_ = true;
     return true;
   }
-  void RunStandIn() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    standing_in_ = true;
+  void RunInline() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    running_inline_ = true;
     std::vector<T> items = Take();
     mutex_.Unlock();
-    stand_in_.handle(std::move(items));
+    inline_handler_.handle(std::move(items));
     mutex_.Lock();
-    standing_in_ = false;
+    running_inline_ = false;
     if (!idle_) not_empty_.SignalAll();  // The consumer woke meanwhile and waits for this call.
   }
   std::vector<T> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -146,7 +146,7 @@ class BoundedQueue final : public WakeupBatch::Target {
   }
 
   const int64_t capacity_;
-  const StandIn stand_in_;
+  const InlineHandler inline_handler_;
   mutable absl::Mutex mutex_;
   CondVar not_empty_;
   std::vector<T> items_ ABSL_GUARDED_BY(mutex_);
@@ -155,7 +155,7 @@ class BoundedQueue final : public WakeupBatch::Target {
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
   bool signalled_ ABSL_GUARDED_BY(mutex_) = false;  // Already signalled for the queued items.
   bool idle_ ABSL_GUARDED_BY(mutex_) = false;       // The consumer is waiting for items.
-  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
+  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum

@@ -5,7 +5,7 @@
 
 namespace kvorum {
 
-void YieldToOtherThreads() {
+void LowerThreadPriority() {
   constexpr int kNicer = 10;  // Relative, since the process may already be niced.
   const auto self = static_cast<id_t>(gettid());  // On Linux, each thread has its own nice value.
   setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + kNicer);

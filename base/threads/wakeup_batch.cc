@@ -12,7 +12,7 @@ thread_local WakeupBatch* batch_of_thread = nullptr;
 
 }  // namespace
 
-WakeupBatch::WakeupBatch(Help help) : help_(help) {
+WakeupBatch::WakeupBatch(InlinePolicy policy) : policy_(policy) {
   CHECK(batch_of_thread == nullptr) << "the thread has a batch already";
   batch_of_thread = this;
 }
@@ -56,10 +56,10 @@ WakeupBatch::Target* WakeupBatch::FlushButOne() {
 void WakeupBatch::Flush() {
   while (!empty()) {
     for (size_t i = 0; i < targets_.size(); ++i) {
-      std::exchange(targets_[i], nullptr)->WakeIfFilled(help_);
+      std::exchange(targets_[i], nullptr)->WakeIfFilled(policy_);
     }
     targets_.clear();
-    if (last_ != nullptr) std::exchange(last_, nullptr)->WakeIfFilled(help_);
+    if (last_ != nullptr) std::exchange(last_, nullptr)->WakeIfFilled(policy_);
   }
 }
 

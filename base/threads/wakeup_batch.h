@@ -25,7 +25,7 @@ enum class Wakeup : bool { kNow, kMayWait };
 
 // Which work a thread may run inline instead of waking an idle consumer: none, only work that never
 // blocks, or any work.
-enum class Help { kNone, kWithoutBlocking, kAny };
+enum class InlinePolicy { kNone, kWithoutBlocking, kAny };
 
 class WakeupBatch {
  public:
@@ -34,12 +34,12 @@ class WakeupBatch {
   class Target {
    public:
     virtual ~Target() = default;
-    // If there is pending work, wakes the consumer or, if `help` allows, runs the work inline.
+    // If there is pending work, wakes the consumer or, if `policy` allows, runs the work inline.
     // Thread-safe.
-    virtual void WakeIfFilled(Help help) = 0;
+    virtual void WakeIfFilled(InlinePolicy policy) = 0;
   };
 
-  explicit WakeupBatch(Help help = Help::kWithoutBlocking);
+  explicit WakeupBatch(InlinePolicy policy = InlinePolicy::kWithoutBlocking);
   ~WakeupBatch();  // Calls Flush().
   WakeupBatch(const WakeupBatch&) = delete;
   WakeupBatch& operator=(const WakeupBatch&) = delete;
@@ -62,7 +62,7 @@ class WakeupBatch {
   [[nodiscard]] Target* FlushButOne();
 
  private:
-  const Help help_;
+  const InlinePolicy policy_;
   std::vector<Target*> targets_;  // Has no duplicates.
   Target* last_ = nullptr;
   bool takes_back_ = false;

@@ -8,12 +8,12 @@
 
 namespace kvorum {
 
-void WorkerPool::Start(size_t threads, Urgency urgency) {
+void WorkerPool::Start(size_t threads, Priority priority) {
   {
     absl::MutexLock lock(&mutex_);
     running_ = true;
   }
-  for (size_t i = 0; i < threads; ++i) threads_.emplace_back([this, urgency] { Loop(urgency); });
+  for (size_t i = 0; i < threads; ++i) threads_.emplace_back([this, priority] { Loop(priority); });
 }
 
 bool WorkerPool::Run(std::function<void()> work) {
@@ -34,9 +34,9 @@ void WorkerPool::Stop() {
   threads_.clear();
 }
 
-void WorkerPool::Loop(Urgency urgency) {
-  pthread_setname_np(pthread_self(), urgency == Urgency::kClient ? "read" : "read-yielding");
-  if (urgency == Urgency::kYielding) YieldToOtherThreads();
+void WorkerPool::Loop(Priority priority) {
+  pthread_setname_np(pthread_self(), priority == Priority::kClient ? "read" : "read-yielding");
+  if (priority == Priority::kLow) LowerThreadPriority();
   while (true) {
     std::function<void()> work;
     {

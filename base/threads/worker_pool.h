@@ -2,7 +2,7 @@
 // WorkerPool is a thread pool for work that blocks on the disk or takes long, such as large reads.
 // It has one bounded queue, and rejects new work when that is full.
 //
-// A pool started with Urgency::kYielding runs at low CPU priority, for bulk work that is not
+// A pool started with Priority::kLow runs at low CPU priority, for bulk work that is not
 // latency-sensitive. Such work must not hold contended locks, which would cause priority inversion.
 
 #include <absl/base/thread_annotations.h>
@@ -25,15 +25,15 @@ class WorkerPool {
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
 
-  enum class Urgency { kClient, kYielding };
-  void Start(size_t threads, Urgency urgency = Urgency::kClient);
+  enum class Priority { kClient, kLow };
+  void Start(size_t threads, Priority priority = Priority::kClient);
   // Queues `work`. Returns false if the queue is full or the pool is not running.
   [[nodiscard]] bool Run(std::function<void()> work);
   // Finishes the queued work and joins the threads. Idempotent.
   void Stop();
 
  private:
-  void Loop(Urgency urgency);
+  void Loop(Priority priority);
 
   const size_t queue_length_ = kQueueLength;
   absl::Mutex mutex_;

@@ -97,7 +97,7 @@ enum class PurgeResult {
 
 // Receives each row of bucket `key`. `value` is empty unless the row itself had to be read. An
 // error stops the scan.
-using HistoryVisitor = std::function<Status(const RowHead& head, std::string_view value)>;
+using HistoryVisitor = std::function<Status(const RowSummary& summary, std::string_view value)>;
 
 class Backend {
  public:

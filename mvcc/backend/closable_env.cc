@@ -39,7 +39,7 @@ ClosableEnv::ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clo
 }
 
 std::unique_ptr<ClosableEnv> ClosableEnv::New(kvorum::Env& env) {
-  auto base = rocksdb::NewCompositeEnv(NewRoomFileSystem(NewEnvFileSystem(env)));
+  auto base = rocksdb::NewCompositeEnv(NewReservingFileSystem(NewEnvFileSystem(env)));
   auto clock = std::make_shared<Clock>(base->GetSystemClock());
   std::unique_ptr<ClosableEnv> closable(new ClosableEnv(std::move(base), std::move(clock)));
   closable->file_system_ = WithTableReadsFrom(env, closable->file_system_);

@@ -106,11 +106,11 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
 }
 
 // Requires twice the estimated output, because rows vary in size and the disk has other users.
-uint64_t FilePurger::RoomFor(const Candidate& candidate) const {
+uint64_t FilePurger::SpaceNeededFor(const Candidate& candidate) const {
   if (candidate.live_bytes == 0) return 0;
-  const bool fell_short = candidate.files.front() == fell_short_;
+  const bool lacked_space = candidate.files.front() == lacked_space_;
   return kFileOverheadBytes +
-         (fell_short ? candidate.bytes : std::min(candidate.bytes, 2 * candidate.live_bytes));
+         (lacked_space ? candidate.bytes : std::min(candidate.bytes, 2 * candidate.live_bytes));
 }
 
 StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
@@ -120,7 +120,7 @@ StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
   // Another compaction is rewriting the files or has already done so.
   if (status.IsAborted() || status.IsInvalidArgument()) return PurgeResult::kBusy;
   const Status rewritten = FromRocksDb(status);
-  if (absl::IsResourceExhausted(rewritten)) fell_short_ = candidate.files.front();
+  if (absl::IsResourceExhausted(rewritten)) lacked_space_ = candidate.files.front();
   RETURN_IF_ERROR(rewritten, "purging state store");
   return PurgeResult::kRewrote;
 }
@@ -142,14 +142,14 @@ StatusOr<PurgeResult> FilePurger::PurgeOne(double dead_share) {
   std::sort(candidates.begin(), candidates.end(),
             [](const Candidate& a, const Candidate& b) { return a.share() > b.share(); });
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
-  uint64_t least = UINT64_MAX;
+  uint64_t minimum = UINT64_MAX;
   for (const Candidate& candidate : candidates) {
-    const uint64_t needed = RoomFor(candidate);
+    const uint64_t needed = SpaceNeededFor(candidate);
     if (needed <= free) return Rewrite(candidate);
-    least = std::min(least, needed);
+    minimum = std::min(minimum, needed);
   }
   return absl::ResourceExhaustedError(StrCat("no space left to rewrite a file of the state store: ",
-                                             least, " bytes are needed, free are ", free));
+                                             minimum, " bytes are needed, free are ", free));
 }
 
 }  // namespace kvorum::mvcc

@@ -54,7 +54,7 @@ class FilePurger {
   // Returns all candidates. The level-0 files form a single candidate.
   std::vector<Candidate> WeighAll(const std::vector<rocksdb::LiveFileMetaData>& files,
                                   const RevisionSet& dead) const;
-  uint64_t RoomFor(const Candidate& candidate) const;
+  uint64_t SpaceNeededFor(const Candidate& candidate) const;
   StatusOr<PurgeResult> Rewrite(const Candidate& candidate);
 
   rocksdb::DB& db_;
@@ -62,7 +62,7 @@ class FilePurger {
   Env& env_;
   const std::string directory_;
   std::map<std::string, FileRows> rows_;  // The live SST files, by name.
-  std::string fell_short_;  // The first file of the last rewrite that ran out of space.
+  std::string lacked_space_;  // The first file of the last rewrite that ran out of space.
 };
 
 }  // namespace kvorum::mvcc

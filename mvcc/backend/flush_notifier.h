@@ -15,7 +15,7 @@
 namespace kvorum::mvcc {
 
 // The callbacks run on RocksDB's threads and must not call the database. Register this listener
-// after FullDisk, which clears some errors.
+// after NoSpaceRecovery, which clears some errors.
 class FlushNotifier : public rocksdb::EventListener {
  public:
   // Returns true if a flush has completed since the last call.

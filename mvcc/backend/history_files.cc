@@ -13,7 +13,7 @@ namespace {
 // One SST file's rows of bucket `key`.
 struct FileRows {
   HistoryFiles::Stretch rows;
-  RowHeadsReader heads;
+  RowSummariesReader summaries;
   bool shared = false;  // True if the range overlaps that of another file.
 };
 
@@ -39,21 +39,21 @@ StatusOr<HistoryFiles> HistoryFiles::Of(rocksdb::DB& db) {
   for (const auto& [path, properties] : all.properties_) {
     const std::optional<FileHistory> history = ReadFileHistory(*properties);
     if (!history) continue;
-    RowHeadsReader heads(RowHeadsOf(*properties));
+    RowSummariesReader summaries(RowSummariesOf(*properties));
     // Without summaries, the sub revisions of the first and last rows are unknown.
-    const bool exact = heads.valid();
-    const RowRevision first = exact ? heads.first() : RowRevision{history->first_main, 0};
-    const RowRevision last = exact ? heads.last() : RowRevision{history->last_main, INT64_MAX};
-    files.push_back({.rows = {.first = first, .last = last}, .heads = std::move(heads)});
+    const bool exact = summaries.valid();
+    const RowRevision first = exact ? summaries.first() : RowRevision{history->first_main, 0};
+    const RowRevision last = exact ? summaries.last() : RowRevision{history->last_main, INT64_MAX};
+    files.push_back({.rows = {.first = first, .last = last}, .summaries = std::move(summaries)});
   }
   std::sort(files.begin(), files.end(),
             [](const FileRows& a, const FileRows& b) { return a.rows.first < b.rows.first; });
   MarkShared(&files);
   for (FileRows& file : files) {
-    if (file.heads.valid() && !file.shared) {
-      all.headed_.push_back(std::move(file.heads));
+    if (file.summaries.valid() && !file.shared) {
+      all.summarized_.push_back(std::move(file.summaries));
     } else {
-      all.headless_.push_back(file.rows);
+      all.unsummarized_.push_back(file.rows);
     }
   }
   return all;

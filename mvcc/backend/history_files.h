@@ -25,15 +25,15 @@ class HistoryFiles {
 
   // Returns the summaries in revision order. No other file has rows within the range of any of
   // them.
-  std::vector<RowHeadsReader>& headed() { return headed_; }
+  std::vector<RowSummariesReader>& summarized() { return summarized_; }
   // Returns the ranges of files that have no summaries or overlap another file, in no particular
   // order.
-  const std::vector<Stretch>& headless() const { return headless_; }
+  const std::vector<Stretch>& unsummarized() const { return unsummarized_; }
 
  private:
-  rocksdb::TablePropertiesCollection properties_;  // Owns the bytes that `headed_` reads.
-  std::vector<RowHeadsReader> headed_;
-  std::vector<Stretch> headless_;
+  rocksdb::TablePropertiesCollection properties_;  // Owns the bytes that `summarized_` reads.
+  std::vector<RowSummariesReader> summarized_;
+  std::vector<Stretch> unsummarized_;
 };
 
 }  // namespace kvorum::mvcc

@@ -14,7 +14,7 @@ namespace kvorum::mvcc {
 namespace {
 
 constexpr RowRevision kBeforeAll{Revision(0), 0};
-constexpr RowRevision kBehindAll{Revision(INT64_MAX), 0};
+constexpr RowRevision kAfterAll{Revision(INT64_MAX), 0};
 
 class HistoryScan {
  public:
@@ -23,28 +23,29 @@ class HistoryScan {
   Status Run() {
     ASSIGN_OR_RETURN(files_, HistoryFiles::Of(db_));
     RowRevision done = kBeforeAll;
-    for (RowHeadsReader& heads : files_.headed()) {
-      RETURN_IF_ERROR(ReadBetween(done, heads.first()));
-      RETURN_IF_ERROR(ReadHeads(heads));
-      done = heads.last();
+    for (RowSummariesReader& summaries : files_.summarized()) {
+      RETURN_IF_ERROR(ReadBetween(done, summaries.first()));
+      RETURN_IF_ERROR(ReadSummaries(summaries));
+      done = summaries.last();
     }
-    return ReadBetween(done, kBehindAll);
+    return ReadBetween(done, kAfterAll);
   }
 
  private:
-  Status ReadHeads(RowHeadsReader& heads) {
-    while (heads.Next()) RETURN_IF_ERROR(visit_(heads.head(), std::string_view()));
-    if (heads.complete()) return absl::OkStatus();
+  Status ReadSummaries(RowSummariesReader& summaries) {
+    while (summaries.Next()) RETURN_IF_ERROR(visit_(summaries.summary(), std::string_view()));
+    if (summaries.complete()) return absl::OkStatus();
     return absl::DataLossError("damaged heads of rows behind revision " +
-                               RevisionText(heads.first()));
+                               RevisionText(summaries.first()));
   }
 
   // Visits the rows strictly between `after` and `end`, if a file without summaries may hold any.
   Status ReadBetween(const RowRevision& after, const RowRevision& end) {
-    const auto& headless = files_.headless();
-    if (std::none_of(headless.begin(), headless.end(), [&](const HistoryFiles::Stretch& rows) {
-          return rows.first < end && rows.last > after;
-        })) {
+    const auto& unsummarized = files_.unsummarized();
+    if (std::none_of(unsummarized.begin(), unsummarized.end(),
+                     [&](const HistoryFiles::Stretch& rows) {
+                       return rows.first < end && rows.last > after;
+                     })) {
       return absl::OkStatus();
     }
     const RowRevision first{after.main, after.sub + 1};
@@ -54,9 +55,9 @@ class HistoryScan {
                         .seek_bucket = Bucket::kKey,
                         .reading = Reading::kScan});
     for (; rows->Valid(); rows->Next()) {
-      const std::optional<RowHead> head = ParseRowHead(rows->key(), rows->value());
-      if (!head) return absl::DataLossError("damaged row in bucket key");
-      RETURN_IF_ERROR(visit_(*head, rows->value()));
+      const std::optional<RowSummary> summary = ParseRowSummary(rows->key(), rows->value());
+      if (!summary) return absl::DataLossError("damaged row in bucket key");
+      RETURN_IF_ERROR(visit_(*summary, rows->value()));
     }
     return rows->status();
   }

@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kMergeReserveBytes = 16 << 20;
 constexpr Duration kReportInterval = std::chrono::minutes(1);
 
-bool IsNoRoom(const rocksdb::Status& status) {
+bool IsNoSpace(const rocksdb::Status& status) {
   return absl::IsResourceExhausted(FromRocksDb(status));
 }
 
@@ -25,7 +25,7 @@ uint64_t BytesInMemory(rocksdb::DB& db) {
 
 }  // namespace
 
-StatusOr<int64_t> FullDisk::BytesLeft(rocksdb::DB& db) const {
+StatusOr<int64_t> NoSpaceRecovery::BytesLeft(rocksdb::DB& db) const {
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
   return static_cast<int64_t>(free - BytesInMemory(db));
 }
@@ -33,16 +33,16 @@ StatusOr<int64_t> FullDisk::BytesLeft(rocksdb::DB& db) const {
 // If another background job fails during a resume, RocksDB aborts it and leaves a queued flush that
 // it wrongly considers scheduled. The next resume would wait for that flush forever, so no other
 // job may be running.
-Status FullDisk::Resume(rocksdb::DB& db) {
+Status NoSpaceRecovery::Resume(rocksdb::DB& db) {
   if (!work_mutex_.TryLock()) {
     return absl::ResourceExhaustedError("no space left for the state store; rewriting a file");
   }
-  const Status resumed = ResumeAlone(db);
+  const Status resumed = ResumeExclusively(db);
   work_mutex_.Unlock();
   return resumed;
 }
 
-Status FullDisk::ResumeAlone(rocksdb::DB& db) {
+Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
   const uint64_t in_memory = BytesInMemory(db);
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
   // A memtable is smaller on disk, but only a flush shows by how much.
@@ -69,8 +69,9 @@ Status FullDisk::ResumeAlone(rocksdb::DB& db) {
   return absl::OkStatus();
 }
 
-void FullDisk::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
-  if (!IsNoRoom(*error)) {
+void NoSpaceRecovery::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
+                                        rocksdb::Status* error) {
+  if (!IsNoSpace(*error)) {
     LOG_WARN("state store background error", {"reason", static_cast<int>(reason)},
              {"severity", static_cast<int>(error->severity())}, {"error", error->ToString()});
     return;
@@ -87,11 +88,11 @@ void FullDisk::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb:
   }
 }
 
-void FullDisk::OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) {
+void NoSpaceRecovery::OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) {
   writes_held_up_ = info.condition.cur == rocksdb::WriteStallCondition::kStopped;
 }
 
-void FullDisk::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {
+void NoSpaceRecovery::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {
   uint64_t needed = kMergeReserveBytes;
   for (const auto& [path, table] : job.table_properties) {
     needed += table->data_size + table->index_size;
@@ -103,11 +104,11 @@ void FullDisk::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&
   if (refuse) ReportRefusedMerge(needed, *free);
 }
 
-void FullDisk::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) {
+void NoSpaceRecovery::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) {
   RefuseTablesHere(false);
 }
 
-void FullDisk::ReportRefusedMerge(uint64_t needed, uint64_t free) {
+void NoSpaceRecovery::ReportRefusedMerge(uint64_t needed, uint64_t free) {
   const TimePoint now = SystemClock().Now();
   absl::MutexLock lock(&report_mutex_);
   if (now < next_report_) return;

@@ -1,5 +1,5 @@
 #pragma once
-// FullDisk recovers RocksDB from a full disk, and keeps RocksDB from filling the disk further.
+// NoSpaceRecovery recovers RocksDB from a full disk, and keeps RocksDB from filling the disk further.
 //
 // RocksDB stops accepting writes when a memtable flush fails. Its automatic recovery waits until 64
 // MiB are free, and after one failed compaction it requires twice the input size for every
@@ -25,10 +25,10 @@
 
 namespace kvorum::mvcc {
 
-class FullDisk : public rocksdb::EventListener {
+class NoSpaceRecovery : public rocksdb::EventListener {
  public:
   // `env` must outlive this.
-  FullDisk(Env& env, std::string directory) : env_(env), directory_(std::move(directory)) {}
+  NoSpaceRecovery(Env& env, std::string directory) : env_(env), directory_(std::move(directory)) {}
 
   // Returns true if RocksDB has stopped for lack of disk space.
   bool stopped() const { return stopped_.load(std::memory_order_acquire); }
@@ -52,7 +52,7 @@ class FullDisk : public rocksdb::EventListener {
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override;
 
  private:
-  Status ResumeAlone(rocksdb::DB& db) ABSL_EXCLUSIVE_LOCKS_REQUIRED(work_mutex_);
+  Status ResumeExclusively(rocksdb::DB& db) ABSL_EXCLUSIVE_LOCKS_REQUIRED(work_mutex_);
   // Logs a warning, at most once per minute.
   void ReportRefusedMerge(uint64_t needed, uint64_t free);
 

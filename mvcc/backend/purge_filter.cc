@@ -12,7 +12,7 @@ namespace kvorum::mvcc {
 namespace {
 
 constexpr char kHistoryProperty[] = "kvorum.history";
-constexpr char kHeadsProperty[] = "kvorum.heads";
+constexpr char kSummariesProperty[] = "kvorum.heads";
 
 std::optional<RowKey> ParseBackendKey(const rocksdb::Slice& key) {
   if (key.empty() || key[0] != static_cast<char>(Bucket::kKey)) return std::nullopt;
@@ -56,7 +56,7 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
       const Revision main = row->revision.main;
       if (history_.rows++ == 0) history_.first_main = main;  // Keys arrive in order.
       history_.last_main = main;
-      AddHead(key, value);
+      AddSummary(key, value);
     }
     return rocksdb::Status::OK();
   }
@@ -74,27 +74,27 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
     properties->insert({kHistoryProperty, value});
     // The first call writes the file. RocksDB calls again for its listeners, which need no
     // summaries.
-    if (std::optional<std::string> heads = heads_.Finish()) {
-      properties->insert({kHeadsProperty, *std::move(heads)});
+    if (std::optional<std::string> summaries = summaries_.Finish()) {
+      properties->insert({kSummariesProperty, *std::move(summaries)});
     }
     return rocksdb::Status::OK();
   }
   rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
 
  private:
-  void AddHead(const rocksdb::Slice& key, const rocksdb::Slice& value) {
-    const std::optional<RowHead> head =
-        ParseRowHead({key.data() + 1, key.size() - 1}, {value.data(), value.size()});
-    if (head) {
-      heads_.Add(*head);
+  void AddSummary(const rocksdb::Slice& key, const rocksdb::Slice& value) {
+    const std::optional<RowSummary> summary =
+        ParseRowSummary({key.data() + 1, key.size() - 1}, {value.data(), value.size()});
+    if (summary) {
+      summaries_.Add(*summary);
     } else {
-      heads_.Spoil();  // The file is then read in full, which reports the corruption.
+      summaries_.Spoil();  // The file is then read in full, which reports the corruption.
     }
   }
 
   const std::shared_ptr<const RevisionSet> left_out_;
   FileHistory history_;
-  RowHeadsBuilder heads_;
+  RowSummariesBuilder summaries_;
 };
 
 class HistoryCollectorFactory : public rocksdb::TablePropertiesCollectorFactory {
@@ -143,8 +143,8 @@ std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& prope
                      .left_out = number(4)};
 }
 
-std::string_view RowHeadsOf(const rocksdb::TableProperties& properties) {
-  const auto it = properties.user_collected_properties.find(kHeadsProperty);
+std::string_view RowSummariesOf(const rocksdb::TableProperties& properties) {
+  const auto it = properties.user_collected_properties.find(kSummariesProperty);
   if (it == properties.user_collected_properties.end()) return {};
   return it->second;
 }

@@ -49,6 +49,6 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewHistoryCollectorFac
 // Returns nullopt if the file has no rows of bucket `key`.
 std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& properties);
 // Returns the file's row summaries (row_summaries.h), or an empty view. It points into `properties`.
-std::string_view RowHeadsOf(const rocksdb::TableProperties& properties);
+std::string_view RowSummariesOf(const rocksdb::TableProperties& properties);
 
 }  // namespace kvorum::mvcc

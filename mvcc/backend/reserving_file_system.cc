@@ -40,9 +40,9 @@ IOStatus WithQuota(IOStatus status) {
   return text.ends_with(std::strerror(EDQUOT)) ? IOStatus::NoSpace(text) : status;
 }
 
-class RoomWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
+class ReservingWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  RoomWritableFile(std::unique_ptr<rocksdb::FSWritableFile> target, bool table)
+  ReservingWritableFile(std::unique_ptr<rocksdb::FSWritableFile> target, bool table)
       : FSWritableFileOwnerWrapper(std::move(target)), table_(table) {}
 
   using FSWritableFileOwnerWrapper::Append;
@@ -78,7 +78,7 @@ class RoomWritableFile : public rocksdb::FSWritableFileOwnerWrapper {
   const bool table_;
 };
 
-class RoomFileSystem : public rocksdb::FileSystemWrapper {
+class ReservingFileSystem : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
   const char* Name() const override { return "KvorumRoomFileSystem"; }
@@ -134,16 +134,16 @@ class RoomFileSystem : public rocksdb::FileSystemWrapper {
   static IOStatus Wrap(const std::string& path, IOStatus opened,
                        std::unique_ptr<rocksdb::FSWritableFile>* file) {
     if (!opened.ok()) return WithQuota(std::move(opened));
-    *file = std::make_unique<RoomWritableFile>(std::move(*file), IsTable(path));
+    *file = std::make_unique<ReservingWritableFile>(std::move(*file), IsTable(path));
     return opened;
   }
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> NewRoomFileSystem(
+std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
     std::shared_ptr<rocksdb::FileSystem> target) {
-  return std::make_shared<RoomFileSystem>(target);
+  return std::make_shared<ReservingFileSystem>(target);
 }
 
 void RefuseTablesHere(bool refuse) { tables_refused_here = refuse; }

@@ -1,5 +1,5 @@
 #pragma once
-// RoomFileSystem wraps RocksDB's file system to improve how it allocates and frees disk space.
+// ReservingFileSystem wraps RocksDB's file system to improve how it allocates and frees disk space.
 //
 // It reports an exceeded quota (EDQUOT) as a full disk. RocksDB recognizes only ENOSPC and would
 // treat EDQUOT as a broken disk. It also preallocates SST files in small steps. RocksDB would
@@ -16,7 +16,8 @@
 
 namespace kvorum::mvcc {
 
-std::shared_ptr<rocksdb::FileSystem> NewRoomFileSystem(std::shared_ptr<rocksdb::FileSystem> target);
+std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
+    std::shared_ptr<rocksdb::FileSystem> target);
 
 // While set, creating an SST file on this thread fails with NoSpace.
 void RefuseTablesHere(bool refuse);

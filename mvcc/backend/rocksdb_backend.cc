@@ -41,7 +41,8 @@ class RocksDbBackend : public Backend {
  public:
   RocksDbBackend(const BackendOptions& options, std::unique_ptr<ClosableEnv> env,
                  std::unique_ptr<rocksdb::DB> db, std::shared_ptr<FlushNotifier> notifier,
-                 std::shared_ptr<FullDisk> full_disk, std::shared_ptr<PurgeFilterFactory> filter)
+                 std::shared_ptr<NoSpaceRecovery> full_disk,
+                 std::shared_ptr<PurgeFilterFactory> filter)
       : env_(std::move(env)),
         notifier_(std::move(notifier)),
         full_disk_(std::move(full_disk)),
@@ -113,7 +114,7 @@ class RocksDbBackend : public Backend {
 
   const std::unique_ptr<ClosableEnv> env_;
   const std::shared_ptr<FlushNotifier> notifier_;
-  const std::shared_ptr<FullDisk> full_disk_;
+  const std::shared_ptr<NoSpaceRecovery> full_disk_;
   const std::shared_ptr<PurgeFilterFactory> filter_;
   const std::unique_ptr<rocksdb::DB> db_;
   RocksDbBatch batch_;  // Apply thread only.
@@ -182,7 +183,7 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
   std::unique_ptr<ClosableEnv> env = ClosableEnv::New(*options.env);
   rocksdb::Options rocksdb_options = MakeRocksDbOptions(options, env.get());
   auto notifier = std::make_shared<FlushNotifier>();
-  auto full_disk = std::make_shared<FullDisk>(*options.env, options.directory);
+  auto full_disk = std::make_shared<NoSpaceRecovery>(*options.env, options.directory);
   rocksdb_options.listeners = {full_disk, notifier};
   auto filter = std::make_shared<PurgeFilterFactory>();
   rocksdb_options.compaction_filter_factory = filter;

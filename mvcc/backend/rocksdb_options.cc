@@ -32,7 +32,7 @@ class ForwardingLogger : public rocksdb::Logger {
   void Logv(const char* format, va_list args) override {
     char text[1024];
     std::vsnprintf(text, sizeof(text), format, args);
-    if (IsNews(text)) LOG_WARN("rocksdb", {"message", std::string_view(text)});
+    if (IsWorthLogging(text)) LOG_WARN("rocksdb", {"message", std::string_view(text)});
   }
   void LogHeader(const char*, va_list) override {}
 
@@ -40,7 +40,7 @@ class ForwardingLogger : public rocksdb::Logger {
   static constexpr Duration kRepeatInterval = std::chrono::minutes(1);
   static constexpr size_t kTextsMax = 100;
 
-  bool IsNews(std::string text) {
+  bool IsWorthLogging(std::string text) {
     std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
     const TimePoint now = SystemClock().Now();
     absl::MutexLock lock(&mutex_);

@@ -26,7 +26,7 @@
 
 namespace kvorum::mvcc {
 
-struct RowHead {
+struct RowSummary {
   RowKey row;
   std::string_view key;
   // The remaining fields are set only for puts.
@@ -37,23 +37,23 @@ struct RowHead {
 };
 
 // Returns the summary of a stored row, or nullopt if the row is corrupt.
-std::optional<RowHead> ParseRowHead(std::string_view row_key, std::string_view value);
+std::optional<RowSummary> ParseRowSummary(std::string_view row_key, std::string_view value);
 
-class RowHeadsBuilder {
+class RowSummariesBuilder {
  public:
   // Summaries may use 1/kValueShare of the values' size, plus kAlways bytes.
   static constexpr size_t kValueShare = 32;
   static constexpr size_t kAlways = 4096;
 
   // Adds a row. Rows must arrive in ascending order.
-  void Add(const RowHead& head);
+  void Add(const RowSummary& summary);
   // Discards the summaries of this file, for example because a row is corrupt.
   void Spoil();
   // Returns the encoded summaries, or nullopt if there were no rows or they were discarded.
   std::optional<std::string> Finish();
 
  private:
-  bool spoilt_ = false;
+  bool invalid_ = false;
   std::string rows_;
   size_t value_bytes_ = 0;
   RowRevision first_;
@@ -61,10 +61,10 @@ class RowHeadsBuilder {
   std::string key_;  // The previous row's key.
 };
 
-// Decodes the output of RowHeadsBuilder. `bytes` must outlive the reader.
-class RowHeadsReader {
+// Decodes the output of RowSummariesBuilder. `bytes` must outlive the reader.
+class RowSummariesReader {
  public:
-  explicit RowHeadsReader(std::string_view bytes);
+  explicit RowSummariesReader(std::string_view bytes);
 
   // Returns true if the data is well-formed so far. first() and last() require that.
   bool valid() const { return valid_; }
@@ -74,9 +74,9 @@ class RowHeadsReader {
   // Advances to the next row. Returns false at the end or on corrupt data.
   bool Next();
   // Returns the current row. Its key is valid until Next.
-  const RowHead& head() const { return head_; }
+  const RowSummary& summary() const { return summary_; }
   // After Next returns false, returns true if all rows were read and false on corruption.
-  bool complete() const { return valid_ && rest_.empty() && head_.row.revision == last_; }
+  bool complete() const { return valid_ && rest_.empty() && summary_.row.revision == last_; }
 
  private:
   bool ReadRow();
@@ -89,7 +89,7 @@ class RowHeadsReader {
   RowRevision last_;
   Revision main_;  // The previous row's main revision.
   std::string key_;
-  RowHead head_;
+  RowSummary summary_;
 };
 
 }  // namespace kvorum::mvcc

@@ -24,68 +24,69 @@ class TwoPassTx : public Iterator {
   // List the files first, so that rows flushed between the two calls are read rather than missed.
   TwoPassTx(rocksdb::DB& db, ReadTxOptions options)
       : files_(FilesOf(db)), rows_(NewReadTx(db, std::move(options))) {
-    FindHeads();
+    FindSummaries();
   }
 
-  bool Valid() const override { return status_.ok() && (heads_ != nullptr || rows_->Valid()); }
+  bool Valid() const override { return status_.ok() && (summaries_ != nullptr || rows_->Valid()); }
   void Next() override {
-    if (heads_ == nullptr) {
+    if (summaries_ == nullptr) {
       rows_->Next();
-      FindHeads();
-    } else if (!ReadHead()) {
-      EndHeads();
+      FindSummaries();
+    } else if (!ReadSummary()) {
+      EndSummaries();
     }
   }
   void Seek(std::string_view key) override {
-    heads_ = nullptr;
+    summaries_ = nullptr;
     files_ = HistoryFiles();
     rows_->Seek(key);
   }
-  Bucket bucket() const override { return heads_ != nullptr ? Bucket::kKey : rows_->bucket(); }
-  std::string_view key() const override { return heads_ != nullptr ? key_ : rows_->key(); }
+  Bucket bucket() const override { return summaries_ != nullptr ? Bucket::kKey : rows_->bucket(); }
+  std::string_view key() const override { return summaries_ != nullptr ? key_ : rows_->key(); }
   std::string_view value() const override {
-    return heads_ != nullptr ? std::string_view(zeros_).substr(0, value_bytes_) : rows_->value();
+    return summaries_ != nullptr ? std::string_view(zeros_).substr(0, value_bytes_)
+                                 : rows_->value();
   }
   Status status() const override { return status_.ok() ? rows_->status() : status_; }
 
  private:
   // Switches to a file's summaries if they cover the current row.
-  void FindHeads() {
-    std::vector<RowHeadsReader>& headed = files_.headed();
-    if (next_ >= headed.size() || !rows_->Valid() || rows_->bucket() != Bucket::kKey) return;
+  void FindSummaries() {
+    std::vector<RowSummariesReader>& summarized = files_.summarized();
+    if (next_ >= summarized.size() || !rows_->Valid() || rows_->bucket() != Bucket::kKey) return;
     const std::optional<RowKey> row = ParseRowKey(rows_->key());
     if (!row) return;
-    while (next_ < headed.size() && headed[next_].last() < row->revision) ++next_;
-    if (next_ == headed.size() || row->revision < headed[next_].first()) return;
-    heads_ = &headed[next_++];
-    if (!ReadHead()) EndHeads();
+    while (next_ < summarized.size() && summarized[next_].last() < row->revision) ++next_;
+    if (next_ == summarized.size() || row->revision < summarized[next_].first()) return;
+    summaries_ = &summarized[next_++];
+    if (!ReadSummary()) EndSummaries();
   }
 
   // Reads the next summary. Returns false after the last one.
-  bool ReadHead() {
-    if (!heads_->Next()) return false;
-    const RowHead& head = heads_->head();
-    key_ = EncodeRowKey(head.row.revision, head.row.tombstone);
-    value_bytes_ =
-        head.row.tombstone ? KeyValueView{.key = head.key}.Encode().size() : head.row_bytes;
+  bool ReadSummary() {
+    if (!summaries_->Next()) return false;
+    const RowSummary& summary = summaries_->summary();
+    key_ = EncodeRowKey(summary.row.revision, summary.row.tombstone);
+    value_bytes_ = summary.row.tombstone ? KeyValueView{.key = summary.key}.Encode().size()
+                                         : summary.row_bytes;
     if (zeros_.size() < value_bytes_) zeros_.resize(value_bytes_);
     return true;
   }
 
-  void EndHeads() {
-    const RowRevision last = heads_->last();
-    if (!heads_->complete()) {
+  void EndSummaries() {
+    const RowRevision last = summaries_->last();
+    if (!summaries_->complete()) {
       status_ = absl::DataLossError("damaged heads of rows before revision " + RevisionText(last));
     }
-    heads_ = nullptr;
+    summaries_ = nullptr;
     rows_->Seek(EncodeRowKey({last.main, last.sub + 1}));
-    FindHeads();
+    FindSummaries();
   }
 
   HistoryFiles files_;  // Used only in the first pass.
   const std::unique_ptr<Iterator> rows_;
-  size_t next_ = 0;                  // Index of the next file in files_.headed().
-  RowHeadsReader* heads_ = nullptr;  // Supplies the current row, or null if `rows_` does.
+  size_t next_ = 0;                          // Index of the next file in files_.headed().
+  RowSummariesReader* summaries_ = nullptr;  // Supplies the current row, or null if `rows_` does.
   std::string key_;
   size_t value_bytes_ = 0;
   std::string zeros_;

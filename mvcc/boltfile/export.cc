@@ -13,7 +13,7 @@ namespace kvorum::mvcc::boltfile {
 
 namespace {
 
-constexpr size_t kPieceBytes = 1 << 20;
+constexpr size_t kChunkBytes = 1 << 20;
 // The last step of a chunk may overshoot by a whole leaf and its branches.
 constexpr size_t kSurplusBytes = 64 << 10;
 constexpr uint64_t kSyncBytes = 16 << 20;
@@ -113,7 +113,7 @@ Status DatabaseExport::BeginWriting() {
 
 StatusOr<std::string> DatabaseExport::Read(size_t size) {
   if (!writing_) RETURN_IF_ERROR(BeginWriting());
-  ready_.reserve(std::min(size, kPieceBytes) + kSurplusBytes);
+  ready_.reserve(std::min(size, kChunkBytes) + kSurplusBytes);
   while (!finished_ && ready_.size() - taken_ < size) {
     ASSIGN_OR_RETURN(const bool more, Step());
     if (more) continue;
@@ -122,26 +122,26 @@ StatusOr<std::string> DatabaseExport::Read(size_t size) {
   }
   if (taken_ == 0 && ready_.size() / 2 <= size) {  // Copying the remainder is cheaper.
     size = std::min(size, ready_.size());
-    std::string piece = std::exchange(ready_, ready_.substr(size));
-    piece.resize(size);
-    return piece;
+    std::string chunk = std::exchange(ready_, ready_.substr(size));
+    chunk.resize(size);
+    return chunk;
   }
-  std::string piece = ready_.substr(taken_, size);
-  taken_ += piece.size();
+  std::string chunk = ready_.substr(taken_, size);
+  taken_ += chunk.size();
   // Trim the buffer only occasionally, because a large row is read in many chunks.
   if (taken_ >= ready_.size() - taken_) {
     ready_ = ready_.substr(taken_);
     taken_ = 0;
   }
-  return piece;
+  return chunk;
 }
 
-StatusOr<bool> DatabaseExport::WriteNext(File& file, const PieceVisitor& visit) {
+StatusOr<bool> DatabaseExport::WriteNext(File& file, const ChunkVisitor& visit) {
   if (in_file_ == bytes()) return true;
-  ASSIGN_OR_RETURN(const std::string piece, Read(kPieceBytes));
-  RETURN_IF_ERROR(file.WriteAt(in_file_, piece));
-  if (visit) visit(piece);
-  in_file_ += piece.size();
+  ASSIGN_OR_RETURN(const std::string chunk, Read(kChunkBytes));
+  RETURN_IF_ERROR(file.WriteAt(in_file_, chunk));
+  if (visit) visit(chunk);
+  in_file_ += chunk.size();
   if (in_file_ - synced_ >= kSyncBytes) {
     RETURN_IF_ERROR(file.SyncData());
     synced_ = in_file_;
@@ -149,7 +149,7 @@ StatusOr<bool> DatabaseExport::WriteNext(File& file, const PieceVisitor& visit) 
   return false;
 }
 
-Status DatabaseExport::WriteTo(File& file, const PieceVisitor& visit) {
+Status DatabaseExport::WriteTo(File& file, const ChunkVisitor& visit) {
   for (bool written = false; !written;) {
     ASSIGN_OR_RETURN(written, WriteNext(file, visit));
   }

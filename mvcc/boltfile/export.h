@@ -68,13 +68,13 @@ class DatabaseExport {
 
   // Returns the next `size` (> 0) bytes of the file: fewer at the end, and none after it.
   StatusOr<std::string> Read(size_t size);
-  using PieceVisitor = std::function<void(std::string_view piece)>;
+  using ChunkVisitor = std::function<void(std::string_view chunk)>;
   // Writes the next chunk to `file` and passes it to `visit`. Returns true when none is left. It
   // syncs periodically, so that the caller's final sync is small and does not stall other syncs on
   // the same disk.
-  StatusOr<bool> WriteNext(File& file, const PieceVisitor& visit = {});
+  StatusOr<bool> WriteNext(File& file, const ChunkVisitor& visit = {});
   // Writes all chunks, for a caller that may block.
-  Status WriteTo(File& file, const PieceVisitor& visit = {});
+  Status WriteTo(File& file, const ChunkVisitor& visit = {});
 
   // Returns the memory in use, excluding the iterator's.
   size_t memory_bytes() const { return writer_->memory_bytes() + ready_.capacity(); }

@@ -72,13 +72,13 @@ inline constexpr size_t kValueBytesMax = size_t{1} << 30;
 // Decodes a T from the front of `bytes`, which must hold at least sizeof(T) bytes.
 template <typename T>
 T Load(std::string_view bytes) {
-  T piece;
-  std::memcpy(&piece, bytes.data(), sizeof(piece));
-  return piece;
+  T chunk;
+  std::memcpy(&chunk, bytes.data(), sizeof(chunk));
+  return chunk;
 }
 template <typename T>
-void Append(std::string* out, const T& piece) {
-  out->append(reinterpret_cast<const char*>(&piece), sizeof(piece));
+void Append(std::string* out, const T& chunk) {
+  out->append(reinterpret_cast<const char*>(&chunk), sizeof(chunk));
 }
 
 }  // namespace kvorum::mvcc::boltfile

@@ -128,7 +128,7 @@ class Importer {
   Status Commit(const CommitPosition& position = {});
   void WarnOfOtherBuckets() const;
   // Logs the progress of a long import.
-  void TellProgress();
+  void ReportProgress();
 
   const Reader& reader_;
   Backend& backend_;
@@ -180,12 +180,12 @@ Status Importer::Commit(const CommitPosition& position) {
   backend_.TakeSizeDelta();  // Discarded, because the importer counts the sizes itself.
   counters_.size_bytes = counters_.size_in_use_bytes;
   batch_bytes_ = 0;
-  TellProgress();
+  ReportProgress();
   // With an empty position, the index, term and ConfState copied from the file are kept.
   return backend_.Commit(position, counters_);
 }
 
-void Importer::TellProgress() {
+void Importer::ReportProgress() {
   const TimePoint now = SystemClock().Now();
   if (now < next_report_) return;
   next_report_ = now + kReportEvery;
@@ -209,14 +209,14 @@ StatusOr<ImportedStore> Build(const ImportOptions& options, const Reader& reader
 }
 
 // Adds to the error how much space the operator has to provide, and where.
-Status AddNeeds(const ImportOptions& options, File& database, const Status& no_room) {
+Status AddNeeds(const ImportOptions& options, File& database, const Status& no_space) {
   ASSIGN_OR_RETURN(const uint64_t needed_bytes, database.Size());
   ASSIGN_OR_RETURN(const uint64_t free_bytes,
                    options.store.env->FreeBytes(options.store.member_dir));
   return WithContext(
-      no_room, StrCat("no room to build the state store from ", options.database,
-                      ", which is kept: it takes up to ", HumanBytes(needed_bytes), " below ",
-                      options.store.member_dir, ", where ", HumanBytes(free_bytes), " are free"));
+      no_space, StrCat("no room to build the state store from ", options.database,
+                       ", which is kept: it takes up to ", HumanBytes(needed_bytes), " below ",
+                       options.store.member_dir, ", where ", HumanBytes(free_bytes), " are free"));
 }
 
 Status CheckRows(const Reader& reader) {
@@ -248,14 +248,14 @@ Status RemoveEarlierStore(const ImportOptions& options, const Reader& reader) {
 
 }  // namespace
 
-StatusOr<DatabaseHead> ReadDatabaseHead(Env& env, const std::string& path) {
+StatusOr<DatabaseSummary> ReadDatabaseSummary(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
   const StatusOr<Reader> reader = Reader::Open(*file);
   RETURN_IF_ERROR(reader.status(), path);
   MetaRows meta;
   RETURN_IF_ERROR(meta.Read(*reader), path);
-  DatabaseHead head{.position = std::move(meta.position),
-                    .storage_version = std::move(meta.storage_version)};
+  DatabaseSummary head{.position = std::move(meta.position),
+                       .storage_version = std::move(meta.storage_version)};
   if (const BucketInfo* const cluster = reader->FindBucket(BucketName(Bucket::kCluster))) {
     Cursor row = reader->NewCursor(*cluster);
     for (row.SeekToFirst(); row.Valid(); row.Next()) {

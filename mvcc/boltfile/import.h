@@ -50,13 +50,13 @@ struct ImportedStore {
 };
 
 // The metadata of a database. Any field may be missing in a new database.
-struct DatabaseHead {
+struct DatabaseSummary {
   CommitPosition position;
   std::string storage_version;  // The schema version, such as "3.7.0"; empty before etcd 3.6.
   std::string cluster_version;
 };
 // Returns the file's metadata. Reads only the small `meta` and `cluster` buckets.
-StatusOr<DatabaseHead> ReadDatabaseHead(Env& env, const std::string& path);
+StatusOr<DatabaseSummary> ReadDatabaseSummary(Env& env, const std::string& path);
 
 // Reads the whole file, checks that ImportDatabase would accept it, and returns its Raft position.
 // Also verifies the checksum of file_checksum.h, if the file has one.

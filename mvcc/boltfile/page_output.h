@@ -27,8 +27,8 @@ class PageOutput {
 
   // Returns the page ID of the next node.
   PageId next() const { return next_; }
-  // Writes a node: the header, `pieces`, and zero padding to a page boundary. Returns its page ID.
-  StatusOr<PageId> Write(uint16_t flags, size_t count, std::span<const std::string_view> pieces);
+  // Writes a node: the header, `chunks`, and zero padding to a page boundary. Returns its page ID.
+  StatusOr<PageId> Write(uint16_t flags, size_t count, std::span<const std::string_view> chunks);
 
  private:
   const Sink sink_;

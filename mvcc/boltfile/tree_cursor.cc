@@ -42,14 +42,14 @@ Status TreeCursor::DescendOnce() {
   if (frames_.size() == kDepthMax) return absl::DataLossError("tree is too deep, or a circle");
   ASSIGN_OR_RETURN(const Branch branch, top.node.BranchAt(top.at));
   const PageId child = branch.child;
-  if (branch.key < least_ || (top.end && branch.key >= *top.end)) {
+  if (branch.key < min_key_ || (top.end && branch.key >= *top.end)) {
     return absl::DataLossError("keys out of order in the branch to page " + std::to_string(child));
   }
-  least_ = branch.key;
+  min_key_ = branch.key;
   std::optional<std::string> end = top.end;
   if (top.at + 1 < top.node.count()) {
     ASSIGN_OR_RETURN(const Branch next, top.node.BranchAt(top.at + 1));
-    if (next.key <= least_) {
+    if (next.key <= min_key_) {
       return absl::DataLossError("keys out of order behind the branch to page " +
                                  std::to_string(child));
     }
@@ -64,14 +64,14 @@ Status TreeCursor::DescendOnce() {
 Status TreeCursor::ReadRow() {
   Frame& leaf = frames_.back();
   ASSIGN_OR_RETURN(row_, leaf.node.Row(leaf.at));
-  if (row_.key <= last_key_ || row_.key < least_ || (leaf.end && row_.key >= *leaf.end)) {
+  if (row_.key <= last_key_ || row_.key < min_key_ || (leaf.end && row_.key >= *leaf.end)) {
     return absl::DataLossError("keys out of order in a leaf");
   }
   return absl::OkStatus();
 }
 
 size_t TreeCursor::memory_bytes() const {
-  size_t bytes = least_.capacity() + last_key_.capacity();
+  size_t bytes = min_key_.capacity() + last_key_.capacity();
   for (const Frame& frame : frames_) {
     bytes += sizeof(Frame) + frame.node.memory_bytes() + (frame.end ? frame.end->capacity() : 0);
   }

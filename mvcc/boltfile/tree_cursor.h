@@ -71,7 +71,7 @@ class TreeCursor {
   const size_t value_bytes_max_;
   const PageObserver observer_;
   std::vector<Frame> frames_;  // The path from the root to a leaf.
-  std::string least_;          // Inclusive lower bound on all later keys.
+  std::string min_key_;        // Inclusive lower bound on all later keys.
   std::string last_key_;       // The previous row's key, or empty.
   LeafRow row_;
 };

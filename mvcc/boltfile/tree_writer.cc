@@ -18,10 +18,10 @@ constexpr size_t kEmptyShare = 8;
 // Returns true if a leaf of `bytes` should be closed before adding a row of `row_bytes`, where 0
 // stands for a row of any size.
 bool IsFull(size_t bytes, size_t row_bytes) {
-  const size_t room = (bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
-  if (row_bytes > 0 && bytes + row_bytes <= room) return false;
-  return std::max(room, row_bytes) >= TreeWriter::kLeafPagesMax * kPageBytes ||
-         (room - bytes) * kEmptyShare <= room;
+  const size_t capacity = (bytes + kPageBytes - 1) / kPageBytes * kPageBytes;
+  if (row_bytes > 0 && bytes + row_bytes <= capacity) return false;
+  return std::max(capacity, row_bytes) >= TreeWriter::kLeafPagesMax * kPageBytes ||
+         (capacity - bytes) * kEmptyShare <= capacity;
 }
 
 // Returns the offset of element `i`'s data from that element.
@@ -71,8 +71,8 @@ Status TreeWriter::Add(uint32_t flags, std::string_view key, std::string_view va
 
 Status TreeWriter::WriteLeaf() {
   const std::string elements = leaf_.EncodeElements();
-  const std::array<std::string_view, 2> pieces = {elements, leaf_.data};
-  ASSIGN_OR_RETURN(const PageId id, output_.Write(kLeafPage, leaf_.rows.size(), pieces));
+  const std::array<std::string_view, 2> chunks = {elements, leaf_.data};
+  ASSIGN_OR_RETURN(const PageId id, output_.Write(kLeafPage, leaf_.rows.size(), chunks));
   Child child{.first_key = leaf_.first_key, .page = id};
   leaf_.rows.clear();
   leaf_.data.clear();
@@ -85,8 +85,8 @@ Status TreeWriter::WriteLargeRow(uint32_t flags, std::string_view key, std::stri
                                .pos = Position(0, 1, 0),
                                .key_bytes = static_cast<uint32_t>(key.size()),
                                .value_bytes = static_cast<uint32_t>(value.size())});
-  const std::array<std::string_view, 3> pieces = {element, key, value};
-  ASSIGN_OR_RETURN(const PageId id, output_.Write(kLeafPage, 1, pieces));
+  const std::array<std::string_view, 3> chunks = {element, key, value};
+  ASSIGN_OR_RETURN(const PageId id, output_.Write(kLeafPage, 1, chunks));
   return AddChild(0, {.first_key = std::string(key), .page = id});
 }
 
@@ -113,8 +113,8 @@ Status TreeWriter::WriteBranch(size_t level, std::vector<Child> children) {
                                     .child = child.page});
     keys.append(child.first_key);
   }
-  const std::array<std::string_view, 2> pieces = {elements, keys};
-  ASSIGN_OR_RETURN(const PageId id, output_.Write(kBranchPage, children.size(), pieces));
+  const std::array<std::string_view, 2> chunks = {elements, keys};
+  ASSIGN_OR_RETURN(const PageId id, output_.Write(kBranchPage, children.size(), chunks));
   return AddChild(level + 1, {.first_key = std::move(children[0].first_key), .page = id});
 }
 

@@ -28,8 +28,8 @@ Status Writer::WriteHead() {
             .txid = txid_};
   for (; output_.next() < kFirstDataPage; --meta.txid) {
     const std::string bytes = EncodeMeta(meta);
-    const std::array<std::string_view, 1> pieces = {bytes};
-    RETURN_IF_ERROR(output_.Write(kMetaPage, 0, pieces).status());
+    const std::array<std::string_view, 1> chunks = {bytes};
+    RETURN_IF_ERROR(output_.Write(kMetaPage, 0, chunks).status());
   }
   return output_.Write(kFreelistPage, 0, {}).status();
 }

@@ -133,8 +133,8 @@ void JoinWithNext(Node& parent, size_t at) {
 void Rebalance(Node& parent, size_t at) {
   const size_t a = parent.children[at]->size();
   const size_t b = parent.children[at + 1]->size();
-  const size_t least = parent.children[at]->leaf ? 1 : 2;
-  if (a + b > kJoinBelow && std::min(a, b) >= least) return;
+  const size_t minimum = parent.children[at]->leaf ? 1 : 2;
+  if (a + b > kJoinBelow && std::min(a, b) >= minimum) return;
   JoinWithNext(parent, at);
   Node& joined = *parent.children[at];
   if (joined.size() <= kMaxChildren) return;

@@ -14,11 +14,11 @@ void ValueCache::Put(KeyIndex& key, SharedBytes row) {
   Remove(key);
   const int64_t cost = Cost(row);
   if (row.empty() || cost > capacity_bytes_ / 64) return;
-  MakeRoom(cost);
-  PutIfRoom(key, std::move(row));
+  EvictFor(cost);
+  PutIfSpaceIsFree(key, std::move(row));
 }
 
-void ValueCache::PutIfRoom(KeyIndex& key, SharedBytes row) {
+void ValueCache::PutIfSpaceIsFree(KeyIndex& key, SharedBytes row) {
   KeyIndex::CacheSlot& slot = key.cache();
   if (slot.position >= 0 || row.empty()) return;
   const int64_t cost = Cost(row);
@@ -43,8 +43,8 @@ void ValueCache::Remove(KeyIndex& key) {
   slot.position = -1;
 }
 
-bool ValueCache::ForgetUnread(size_t most) {
-  for (; most > 0 && forgetting_ < clock_.size(); --most) {
+bool ValueCache::ForgetUnread(size_t limit) {
+  for (; limit > 0 && forgetting_ < clock_.size(); --limit) {
     KeyIndex& key = *clock_[forgetting_];
     if (key.cache().used.exchange(false, std::memory_order_relaxed)) {
       ++forgetting_;
@@ -58,7 +58,7 @@ bool ValueCache::ForgetUnread(size_t most) {
   return false;
 }
 
-void ValueCache::MakeRoom(int64_t bytes) {
+void ValueCache::EvictFor(int64_t bytes) {
   while (bytes_ + bytes > capacity_bytes_ && !clock_.empty()) {
     if (hand_ >= clock_.size()) hand_ = 0;
     KeyIndex& candidate = *clock_[hand_];

@@ -35,19 +35,19 @@ class ValueCache {
     Put(key, row.size() <= kWrittenRowBytes ? row : SharedBytes());
   }
   // Like Put, but never evicts, so that a large scan does not displace hot rows.
-  void PutIfRoom(KeyIndex& key, SharedBytes row);
+  void PutIfSpaceIsFree(KeyIndex& key, SharedBytes row);
   void Remove(KeyIndex& key);
-  // Continues a sweep over the cache by up to `most` rows, evicting those not read since the
+  // Continues a sweep over the cache by up to `limit` rows, evicting those not read since the
   // previous sweep. Returns false when the sweep is complete.
-  bool ForgetUnread(size_t most);
+  bool ForgetUnread(size_t limit);
   // Returns false if the cache is nearly full.
-  bool HasRoom() const { return bytes_ + capacity_bytes_ / 64 < capacity_bytes_; }
+  bool HasCapacity() const { return bytes_ + capacity_bytes_ / 64 < capacity_bytes_; }
 
   int64_t bytes() const { return bytes_; }
   int64_t entries() const { return static_cast<int64_t>(clock_.size()); }
 
  private:
-  void MakeRoom(int64_t bytes);
+  void EvictFor(int64_t bytes);
   static int64_t Cost(const SharedBytes& row) {
     return static_cast<int64_t>(row.size()) + kEntryOverheadBytes;
   }

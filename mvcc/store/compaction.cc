@@ -57,7 +57,7 @@ Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
 StatusOr<Compactor::Progress> Compactor::Step() {
   ended_batch_ = false;
   StatusOr<Progress> progress = StepPhase();
-  waits_for_room_ = absl::IsResourceExhausted(progress.status());
+  waits_for_space_ = absl::IsResourceExhausted(progress.status());
   return progress;
 }
 

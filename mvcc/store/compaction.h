@@ -77,7 +77,7 @@ class Compactor {
   bool Unfinished() const;
   bool WaitsForReaders() const { return waits_for_readers_; }
   // Returns true if the last Step failed for lack of disk space.
-  bool WaitsForRoom() const { return waits_for_room_; }
+  bool WaitsForSpace() const { return waits_for_space_; }
   // Returns true if the last Step removed a batch and its phase has more work.
   bool EndedBatch() const { return ended_batch_; }
 
@@ -124,7 +124,7 @@ class Compactor {
   RevisionSet dropped_;                       // Revisions dropped by this job so far.
   int64_t dropped_bytes_ = 0;
   bool waits_for_readers_ = false;
-  bool waits_for_room_ = false;
+  bool waits_for_space_ = false;
   bool ended_batch_ = false;
   TimePoint request_flush_at_;  // Earliest time for the next flush request.
   // The revisions that RocksDB compactions currently drop. Null before the first purge.

@@ -35,9 +35,9 @@ class NoBatch final : public Batch {
 constexpr int64_t kManyBytes = int64_t{1} << 40;
 
 // A backend whose only row is the counters.
-class StandInBackend final : public Backend {
+class PlaceholderBackend final : public Backend {
  public:
-  explicit StandInBackend(const Counters& counters) : counters_(counters.Encode()) {}
+  explicit PlaceholderBackend(const Counters& counters) : counters_(counters.Encode()) {}
 
   Batch& batch() override { return batch_; }
   Status Commit(const CommitPosition&, const Counters&) override { return absl::OkStatus(); }
@@ -75,11 +75,11 @@ class StandInBackend final : public Backend {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Store>> NewStandInStore(const Store& former) {
+StatusOr<std::unique_ptr<Store>> NewPlaceholderStore(const Store& former) {
   const Counters counters{.current_revision = former.current_revision(),
                           .size_in_use_bytes = kEmptyStoreBytes,
                           .size_bytes = former.size_bytes()};
-  return Store::Open(std::make_unique<StandInBackend>(counters), {.value_cache_bytes = 0});
+  return Store::Open(std::make_unique<PlaceholderBackend>(counters), {.value_cache_bytes = 0});
 }
 
 }  // namespace kvorum::mvcc

@@ -12,6 +12,6 @@
 
 namespace kvorum::mvcc {
 
-StatusOr<std::unique_ptr<Store>> NewStandInStore(const Store& former);
+StatusOr<std::unique_ptr<Store>> NewPlaceholderStore(const Store& former);
 
 }  // namespace kvorum::mvcc

@@ -59,7 +59,7 @@ void Store::Publish(WriteTxn& txn) {
     if (!index_ahead_) current_revision_.store(txn.revision().value(), std::memory_order_release);
     FAILPOINT(afterWritebackBuf);
   }
-  TellLeases(txn);
+  NotifyLeases(txn);
   // After the change is visible: a watch that starts at current_revision() + 1 misses nothing.
   if (options_.events != nullptr) options_.events->Publish(std::move(events));
 }
@@ -101,7 +101,7 @@ void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
   }
 }
 
-void Store::TellLeases(const WriteTxn& txn) {
+void Store::NotifyLeases(const WriteTxn& txn) {
   if (options_.leases == nullptr) return;
   for (const WriteTxn::Change& change : txn.changes_) {
     const LeaseId before = change.previous ? change.previous->lease : LeaseId(0);

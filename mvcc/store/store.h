@@ -185,7 +185,7 @@ class Store {
   void Publish(WriteTxn& txn);
   void AddToBatch(Changes changes);
   void ApplyToIndex(Changes changes, EventBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void TellLeases(const WriteTxn& txn);
+  void NotifyLeases(const WriteTxn& txn);
   Counters MakeCounters();
   void NoteFinishedCompaction();
   void PutDead(const RevisionSet& dead, const std::set<int64_t>& stale,

@@ -40,7 +40,7 @@ struct Store::Loader {
   Status ReadMeta() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status ReadDead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status ReadRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
-  Status AddKeyRow(const RowHead& head, std::string_view value)
+  Status AddKeyRow(const RowSummary& head, std::string_view value)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void DropOld(KeyIndex& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
@@ -153,11 +153,11 @@ Status Store::Loader::ReadRows() {
     RETURN_IF_ERROR(it->status());
   }
   return backend.VisitHistory(
-      [this](const RowHead& head, std::string_view value)
+      [this](const RowSummary& head, std::string_view value)
           ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_) { return AddKeyRow(head, value); });
 }
 
-Status Store::Loader::AddKeyRow(const RowHead& row, std::string_view value) {
+Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
   const RowRevision& revision = row.row.revision;
   current = std::max(current, revision.main);
   if (known_dead.Contains(revision)) return absl::OkStatus();
@@ -188,8 +188,8 @@ Status Store::Loader::AddKeyRow(const RowHead& row, std::string_view value) {
   leased |= row.lease != LeaseId(0);
   // Warm the cache with rows that were read anyway, for the first range reads after a restart.
   store.cache_.Remove(key);
-  if (!value.empty() && store.cache_.HasRoom()) {
-    store.cache_.PutIfRoom(key, SharedBytes(std::string(value)));
+  if (!value.empty() && store.cache_.HasCapacity()) {
+    store.cache_.PutIfSpaceIsFree(key, SharedBytes(std::string(value)));
   }
   return absl::OkStatus();
 }

@@ -293,7 +293,7 @@ void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow
   for (size_t begin = 0; begin < fetched.size(); begin += kCachedFetches) {
     absl::MutexLock lock(&mutex_);
     for (size_t i = begin; i < std::min(begin + kCachedFetches, fetched.size()); ++i) {
-      if (!evict && !cache_.HasRoom()) return;
+      if (!evict && !cache_.HasCapacity()) return;
       const Row& row = rows[fetched[i].index];
       const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
       if (!kv) continue;
@@ -303,7 +303,7 @@ void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow
       if (evict) {
         cache_.Put(*key, row.bytes);
       } else {
-        cache_.PutIfRoom(*key, row.bytes);
+        cache_.PutIfSpaceIsFree(*key, row.bytes);
       }
     }
   }

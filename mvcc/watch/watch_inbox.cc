@@ -55,22 +55,23 @@ void WatchInbox::Flush(bool watched) {
   if (!WakeupBatch::Add(this)) changed_.SignalAll();
 }
 
-void WatchInbox::WakeIfFilled(Help help) {
+void WatchInbox::WakeIfFilled(InlinePolicy policy) {
   absl::ReleasableMutexLock lock(&mutex_);
-  if (help != Help::kNone && OfferLoneBatch() && idle_) return;
+  if (policy != InlinePolicy::kNone && OfferLoneBatch() && idle_) return;
   lock.Release();
   changed_.SignalAll();
 }
 
 bool WatchInbox::OfferLoneBatch() {
-  if (!idle_ || standing_in_ || contents_.inputs.size() != 1) return false;
+  if (!idle_ || running_inline_ || contents_.inputs.size() != 1) return false;
   const auto* const batch = std::get_if<EventBatch>(&contents_.inputs.front());
   if (batch == nullptr) return false;
-  standing_in_ = true;
+  running_inline_ = true;
   mutex_.Unlock();
-  const bool delivered = stand_in_(*batch);  // `batch` stays valid: other threads only append.
+  const bool delivered =
+      inline_handler_(*batch);  // `batch` stays valid: other threads only append.
   mutex_.Lock();
-  standing_in_ = false;
+  running_inline_ = false;
   if (!delivered) return false;
   event_bytes_ -= CostOf(*batch);
   contents_.inputs.pop_front();
@@ -101,7 +102,7 @@ void WatchInbox::Wait(TimePoint deadline) {
   while (contents_.empty() && !woken_ && changed_.WaitUntil(mutex_, deadline)) {
   }
   idle_ = false;
-  while (standing_in_) changed_.Wait(mutex_);
+  while (running_inline_) changed_.Wait(mutex_);
   woken_ = false;
 }
 

@@ -3,10 +3,10 @@
 //
 // Queued batches are limited in bytes. Over the limit, a batch is dropped and a Spill item records
 // its revision at the same position in the queue. Compactions and attached stores are never
-// dropped. Senders limit the number of requests (see WatchSink::Answer). Thread-safe, with a single
+// dropped. Senders limit the number of requests (see WatchSink::Respond). Thread-safe, with a single
 // consumer.
 //
-// While the consumer is idle, a single batch may be delivered inline through StandIn, on the thread
+// While the consumer is idle, a single batch may be delivered inline through InlineHandler, on the thread
 // whose WakeupBatch would otherwise wake the consumer. The consumer stays in Wait meanwhile, so the
 // two never run concurrently.
 
@@ -46,7 +46,7 @@ struct AttachSource {
 using WatchInput = std::variant<EventBatch, Spill, AttachSource>;
 
 struct WatchRequest {
-  enum class Kind { kOpen, kCreate, kCancel, kCancelIf, kProgress, kRoom, kClose };
+  enum class Kind { kOpen, kCreate, kCancel, kCancelIf, kProgress, kCapacityAvailable, kClose };
   Kind kind;
   std::shared_ptr<WatchStreamCore> stream;
   WatchCreate create;                          // For kCreate.
@@ -57,10 +57,10 @@ struct WatchRequest {
 class WatchInbox final : private WakeupBatch::Target {
  public:
   // Delivers the batch without blocking, or returns false.
-  using StandIn = std::function<bool(const EventBatch&)>;
+  using InlineHandler = std::function<bool(const EventBatch&)>;
 
-  WatchInbox(int64_t event_bytes_max, StandIn stand_in)
-      : event_bytes_max_(event_bytes_max), stand_in_(std::move(stand_in)) {}
+  WatchInbox(int64_t event_bytes_max, InlineHandler inline_handler)
+      : event_bytes_max_(event_bytes_max), inline_handler_(std::move(inline_handler)) {}
 
   // Queues events without waking the stage. Flush wakes it once for many batches.
   void PushBatch(EventBatch batch);
@@ -85,12 +85,12 @@ class WatchInbox final : private WakeupBatch::Target {
 
  private:
   void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.SignalAll(); }
-  void WakeIfFilled(Help help) override;
+  void WakeIfFilled(InlinePolicy policy) override;
   // Tries to deliver the only queued batch inline. Returns false if the consumer must handle it.
   bool OfferLoneBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int64_t event_bytes_max_;
-  const StandIn stand_in_;
+  const InlineHandler inline_handler_;
   mutable absl::Mutex mutex_;
   CondVar changed_;
   Contents contents_ ABSL_GUARDED_BY(mutex_);
@@ -98,7 +98,7 @@ class WatchInbox final : private WakeupBatch::Target {
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
   bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // True while the consumer is in Wait.
-  bool standing_in_ ABSL_GUARDED_BY(mutex_) = false;
+  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::mvcc

@@ -44,20 +44,20 @@ void WatchStage::HandleRequests(TimePoint now) {
         break;
       case WatchRequest::Kind::kCreate: {
         WatchCreate create = request.create;
-        stream.Answer(Create(stream, create));
+        stream.Respond(Create(stream, create));
         break;
       }
       case WatchRequest::Kind::kCancel:
-        stream.Answer(Cancel(stream, request.watch_id));
+        stream.Respond(Cancel(stream, request.watch_id));
         break;
       case WatchRequest::Kind::kCancelIf:
         CancelIf(stream, request.reason);
         break;
       case WatchRequest::Kind::kProgress:
-        stream.Answer(Progress(stream));
+        stream.Respond(Progress(stream));
         break;
-      case WatchRequest::Kind::kRoom:
-        stream.room_signalled.store(false);
+      case WatchRequest::Kind::kCapacityAvailable:
+        stream.capacity_signalled.store(false);
         RetryVictims(stream);
         break;
       case WatchRequest::Kind::kClose:

@@ -12,7 +12,7 @@ namespace {
 constexpr int64_t kEventsPerStep = 2000;
 constexpr int64_t kSpillReadBytes = 1 << 20;
 // Delivering inline to this many watchers costs no more than waking the stage.
-constexpr int kStandInWatchers = 16;
+constexpr int kMaxInlineWatchers = 16;
 
 }  // namespace
 
@@ -96,7 +96,8 @@ StatusOr<int64_t> WatchStage::Handle(EventBatch& batch) {
   CHECK_EQ(batch.revision, delivered_revision() + 1) << "a revision was never published";
   // After the last revision this thread would sleep, so it may as well write the responses itself.
   // Before that, another thread can batch them better.
-  const WakeupBatch sinks(work_.inputs.size() == 1 ? Help::kWithoutBlocking : Help::kNone);
+  const WakeupBatch sinks(work_.inputs.size() == 1 ? InlinePolicy::kWithoutBlocking
+                                                   : InlinePolicy::kNone);
   RETURN_IF_ERROR(Notify(batch));
   return static_cast<int64_t>(batch.events.size());
 }
@@ -114,7 +115,7 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
       source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
   CHECK(read.error == Error::kNone) << "compacted below " << spill.first;
   for (const EventBatch& batch : read.batches) {
-    const WakeupBatch sinks(Help::kNone);
+    const WakeupBatch sinks(InlinePolicy::kNone);
     RETURN_IF_ERROR(Notify(batch));
   }
   set_delivered(read.next - 1);
@@ -158,7 +159,7 @@ bool WatchStage::DeliverIfLight(const EventBatch& batch) {
     ++watchers;
     wants_previous |= watcher.prev_kv;
   });
-  if (watchers > kStandInWatchers || (wants_previous && !event.knows_previous())) return false;
+  if (watchers > kMaxInlineWatchers || (wants_previous && !event.knows_previous())) return false;
   CHECK_OK(Notify(batch));
   CountSlow();
   return true;

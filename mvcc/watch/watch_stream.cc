@@ -9,9 +9,9 @@ bool WatchStreamCore::TrySend(WatchResponse&& response) {
   return sink == nullptr || sink->TrySend(std::move(response));
 }
 
-void WatchStreamCore::Answer(std::optional<WatchResponse> response) {
+void WatchStreamCore::Respond(std::optional<WatchResponse> response) {
   absl::MutexLock lock(&mutex);
-  if (sink != nullptr) sink->Answer(std::move(response));
+  if (sink != nullptr) sink->Respond(std::move(response));
 }
 
 void WatchStreamCore::Close() {
@@ -48,9 +48,10 @@ class StreamHandle final : public WatchStream {
     Push({.kind = WatchRequest::Kind::kCancelIf, .reason = std::move(reason)});
   }
   void RequestProgress() override { Push({.kind = WatchRequest::Kind::kProgress}); }
-  void OnRoom() override {
+  void OnCapacityAvailable() override {
     // The stage clears the flag before it retries the victims, so no signal is lost.
-    if (!core_->room_signalled.exchange(true)) Push({.kind = WatchRequest::Kind::kRoom});
+    if (!core_->capacity_signalled.exchange(true))
+      Push({.kind = WatchRequest::Kind::kCapacityAvailable});
   }
 
  private:

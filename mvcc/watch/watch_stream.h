@@ -25,7 +25,7 @@ struct WatchStreamCore {
 
   // These forward to the WatchSink. A closed stream accepts and discards every response.
   bool TrySend(WatchResponse&& response);
-  void Answer(std::optional<WatchResponse> response);
+  void Respond(std::optional<WatchResponse> response);
   void Close();
 
   // Returns the next unused watch ID from an increasing counter.
@@ -34,8 +34,8 @@ struct WatchStreamCore {
   absl::Mutex mutex;
   WatchSink* sink ABSL_GUARDED_BY(mutex);
 
-  // True while a kRoom request is queued.
-  std::atomic<bool> room_signalled{false};
+  // True while a kCapacityAvailable request is queued.
+  std::atomic<bool> capacity_signalled{false};
 
   // The stage's thread only.
   std::map<int64_t, std::unique_ptr<Watcher>> watchers;

@@ -107,7 +107,7 @@ class WatchSink {
   virtual ~WatchSink() = default;
 
   // Queues an event, progress or cancellation response. If the queue is full, returns false and
-  // leaves `response` unchanged; the sink then calls WatchStream::OnRoom() once it is at most half
+  // leaves `response` unchanged; the sink then calls WatchStream::OnCapacityAvailable() once it is at most half
   // full. An empty queue accepts a response of any size.
   virtual bool TrySend(WatchResponse&& response) = 0;
 
@@ -116,14 +116,14 @@ class WatchSink {
   // progress). The response shares the queue with those of TrySend and is never rejected. The
   // sink's owner applies backpressure instead: it stops reading the client's requests while more
   // than a few (16 in etcd) are outstanding.
-  virtual void Answer(std::optional<WatchResponse> response) = 0;
+  virtual void Respond(std::optional<WatchResponse> response) = 0;
 };
 
 // One client stream, with its own watch IDs and sink. Requests take effect on the stage, in order.
 // Thread-safe.
 //
 // The destructor cancels all watches of the stream, and the sink is not accessed after it returns.
-// It blocks for at most one running TrySend or Answer, because it clears the sink pointer under the
+// It blocks for at most one running TrySend or Respond, because it clears the sink pointer under the
 // mutex that those calls hold.
 class WatchStream {
  public:
@@ -137,7 +137,7 @@ class WatchStream {
   // watch follows it.
   virtual void Cancel(int64_t watch_id) = 0;
   // CancelIf cancels each watch for whose range `reason` returns a non-empty string, which becomes
-  // the cancel_reason. It does not call WatchSink::Answer. `reason` runs on the stage's thread.
+  // the cancel_reason. It does not call WatchSink::Respond. `reason` runs on the stage's thread.
   using CancelReason = std::function<std::string(std::string_view key, std::string_view range_end)>;
   virtual void CancelIf(CancelReason reason) = 0;
   // Responds with watch_id -1 and the delivered revision if the stream has watches and all of them
@@ -145,7 +145,7 @@ class WatchStream {
   virtual void RequestProgress() = 0;
 
   // Called by the sink when it has capacity again after TrySend returned false.
-  virtual void OnRoom() = 0;
+  virtual void OnCapacityAvailable() = 0;
 };
 
 struct WatchOptions {

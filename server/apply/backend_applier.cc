@@ -132,7 +132,7 @@ ApplyResult BackendApplier::Alarm(const etcdserverpb::AlarmRequest& request) {
   etcdserverpb::AlarmResponse response;
   response.mutable_header()->set_revision(store().current_revision().value());
   const MemberId member(request.memberid());
-  const auto answer_with_it = [&] {
+  const auto fill_response = [&] {
     etcdserverpb::AlarmMember* const alarm = response.add_alarms();
     alarm->set_memberid(request.memberid());
     alarm->set_alarm(request.alarm());
@@ -146,10 +146,10 @@ ApplyResult BackendApplier::Alarm(const etcdserverpb::AlarmRequest& request) {
       LOG_WARN("alarm raised", {"alarm", etcdserverpb::AlarmType_Name(request.alarm())},
                {"from", HexId(member)});
       alarms_.Activate(member, request.alarm(), rows());
-      answer_with_it();
+      fill_response();
       break;
     case etcdserverpb::AlarmRequest::DEACTIVATE:
-      if (alarms_.Deactivate(member, request.alarm(), rows())) answer_with_it();
+      if (alarms_.Deactivate(member, request.alarm(), rows())) fill_response();
       break;
     // An action from a later release has no effect on members that do not know it.
     default:

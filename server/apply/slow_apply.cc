@@ -70,10 +70,10 @@ void Warn(const Line& line) {
 void WarnOfSlowApply(const LogEntry& entry, const WaitList::Result* result, Duration took,
                      Duration expected) {
   const bool failed = result != nullptr && result->error != Error::kOk;
-  const bool answered = result != nullptr && !failed;
+  const bool responded = result != nullptr && !failed;
   Warn({.prefix = "",
         .request = TextOf(entry),
-        .response = answered ? TextOf(result->response) : "",
+        .response = responded ? TextOf(result->response) : "",
         .error = failed ? TextOf(result->error) : "",
         .took = took,
         .expected = expected});

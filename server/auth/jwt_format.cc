@@ -58,9 +58,8 @@ StatusOr<std::optional<WallTime>> Time(const Json& claims, const char* name) {
   const double seconds = std::trunc(value.get<double>());
   if (value.get<double>() == 0) return std::nullopt;
   // Clamps times that are outside the clock's range.
-  constexpr double kMost =
-      std::chrono::duration_cast<std::chrono::seconds>(Duration::max()).count();
-  if (std::abs(seconds) >= kMost) {
+  constexpr double kMax = std::chrono::duration_cast<std::chrono::seconds>(Duration::max()).count();
+  if (std::abs(seconds) >= kMax) {
     return seconds < 0 ? WallTime::min() : WallTime::max();
   }
   return WallTime(std::chrono::seconds(static_cast<int64_t>(seconds)));

@@ -36,10 +36,10 @@ struct ParsedOptions {
 
 // Parses "kind,name=value,name=value". As in etcd, a value that contains '=' is invalid.
 StatusOr<ParsedOptions> ParseOptions(const std::string& text) {
-  const std::vector<std::string> pieces = absl::StrSplit(text, ',');
-  ParsedOptions options{.kind = pieces.front()};
-  for (size_t i = 1; i < pieces.size(); ++i) {
-    const std::vector<std::string> pair = absl::StrSplit(pieces[i], '=');
+  const std::vector<std::string> chunks = absl::StrSplit(text, ',');
+  ParsedOptions options{.kind = chunks.front()};
+  for (size_t i = 1; i < chunks.size(); ++i) {
+    const std::vector<std::string> pair = absl::StrSplit(chunks[i], '=');
     if (pair.size() != 2) {
       LOG_ERROR("invalid token option", {"option", text});
       return InvalidOptions();

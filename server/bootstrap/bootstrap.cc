@@ -58,14 +58,14 @@ Status WriteInitialLog(const ClusterPlan& plan, wal::Wal& wal) {
 }
 
 Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
-                 const wal::Options& options, const PlanParts& parts,
+                 const wal::Options& options, const PlanDeps& deps,
                  std::vector<MemberInfo>* remotes) {
   if (const std::vector<std::string> others = FindNearbyData(env, paths.data); !others.empty()) {
     LOG_WARN(
         "no data in this directory, but a member's data right above or below; is --data-dir right?",
         {"data-dir", paths.data}, {"found-data-dirs", others});
   }
-  ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, parts));
+  ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, deps));
   const auto created =
       wal::Wal::Create(env, paths.wal, {.node = plan.self, .cluster = plan.cluster}, options);
   RETURN_IF_ERROR(WithNextStep(created.status(), paths));
@@ -87,8 +87,8 @@ bool IsUnfinished(const Config& config, const wal::Replay& replay, const wal::Wa
          replay.entries.empty() && replay.hard_state.empty();
 }
 
-Status FinishLog(const Config& config, wal::Wal& wal, const PlanParts& parts, wal::Replay* replay) {
-  ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, parts));
+Status FinishLog(const Config& config, wal::Wal& wal, const PlanDeps& deps, wal::Replay* replay) {
+  ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, deps));
   if (replay->metadata != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
     return absl::FailedPreconditionError(
         StrCat("the WAL in ", DataPaths::Of(config).wal,
@@ -145,7 +145,7 @@ void ReserveTail(const wal::Options& options, wal::Wal& wal) {
 
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& paths,
                             const wal::WalSnapshot& start, const wal::Options& options,
-                            const PlanParts& parts, bool fresh) {
+                            const PlanDeps& deps, bool fresh) {
   Recovered result;
   result.fresh = fresh;
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
@@ -157,7 +157,7 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
                                                   ", but no entry in the WAL in ", paths.wal, ". ",
                                                   kRestoreCutShort));
     }
-    RETURN_IF_ERROR(FinishLog(config, *opened.wal, parts, &replay));
+    RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
     RETURN_IF_ERROR(opened.wal->Close());
     opened.wal.reset();
     ASSIGN_OR_RETURN(opened, wal::OpenRepairing(env, paths.wal, start, options));
@@ -174,12 +174,12 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
 
   ASSIGN_OR_RETURN(const raft::EntryId store, AppliedTo(*result.backend));
   if (config.force_new_cluster && !fresh) {
-    const ForceParts force{.self = result.identity.member,
-                           .cluster = result.identity.cluster,
-                           .start = {.term = start.term, .index = start.index},
-                           .applied = store,
-                           .members = result.membership->Table(),
-                           .peer_urls = config.initial_advertise_peer_urls};
+    const ForceDeps force{.self = result.identity.member,
+                          .cluster = result.identity.cluster,
+                          .start = {.term = start.term, .index = start.index},
+                          .applied = store,
+                          .members = result.membership->Table(),
+                          .peer_urls = config.initial_advertise_peer_urls};
     RETURN_IF_ERROR(ForceNewCluster(force, *result.wal, &replay));
   }
   result.written = replay.hard_state;
@@ -219,10 +219,10 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
     wal_write_seconds.Observe(took);
     wal_write_bytes.Add(static_cast<int64_t>(bytes));
   };
-  const PlanParts parts{.peers = peers, .clock = &clock};
+  const PlanDeps deps{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;
-  if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, parts, &remotes));
-  StatusOr<Recovered> recovered = Recover(config, env, paths, start, options, parts, fresh);
+  if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
+  StatusOr<Recovered> recovered = Recover(config, env, paths, start, options, deps, fresh);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);
   return recovered;

@@ -44,11 +44,11 @@ Urls Missing(const Urls& all, const Urls& from) {
   return missing;
 }
 
-Status CheckAdvertised(const Config& config, const Urls& listed, const PlanParts& parts) {
+Status CheckAdvertised(const Config& config, const Urls& listed, const PlanDeps& deps) {
   Urls advertised = config.initial_advertise_peer_urls;
   std::sort(advertised.begin(), advertised.end());
-  const Status same = CheckSameUrls(advertised, listed, UrlMatch::kAnyAddress, parts.resolve,
-                                    *parts.clock, parts.clock->Now() + kResolveTimeout);
+  const Status same = CheckSameUrls(advertised, listed, UrlMatch::kAnyAddress, deps.resolve,
+                                    *deps.clock, deps.clock->Now() + kResolveTimeout);
   if (same.ok()) return same;
   const std::string prefix = config.name + "=";
   const std::string own = StrCat(prefix, absl::StrJoin(advertised, "," + prefix));
@@ -103,13 +103,13 @@ bool WasStartedBefore(const ClusterPlan& plan, const Config& config, Peers* peer
   const Urls urls = UrlsOfOthers(plan.members, config.name);
   if (peers == nullptr || urls.empty()) return false;
   const StatusOr<Peers::Cluster> found =
-      peers->AskMembers(urls, kBootstrapTimeout, Peers::Silence::kExpected);
+      peers->QueryMembers(urls, kBootstrapTimeout, Peers::Silence::kExpected);
   return found.ok() && HasPublished(*found, plan.self);
 }
 
-StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanParts& parts) {
+StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanDeps& deps) {
   ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
-  RETURN_IF_ERROR(CheckAdvertised(config, cluster.at(config.name), parts));
+  RETURN_IF_ERROR(CheckAdvertised(config, cluster.at(config.name), deps));
   ClusterPlan plan;
   ASSIGN_OR_RETURN(plan.members, MembersOf(cluster, config.initial_cluster_token));
   std::vector<MemberId> ids;
@@ -118,18 +118,18 @@ StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanParts& parts) {
     if (member.name == config.name) plan.self = member.id;
   }
   plan.cluster = ComputeClusterId(std::move(ids));
-  if (WasStartedBefore(plan, config, parts.peers)) return DataIsGone(plan.self);
+  if (WasStartedBefore(plan, config, deps.peers)) return DataIsGone(plan.self);
   return plan;
 }
 
 // Gives the ID of `member` to the one of `unpaired` that has the same URLs, and removes that one
 // from the list. Returns NotFound with the last comparison's error if none has them.
-Status TakeId(const MemberInfo& member, UrlMatch match, const PlanParts& parts, TimePoint deadline,
+Status TakeId(const MemberInfo& member, UrlMatch match, const PlanDeps& deps, TimePoint deadline,
               std::vector<MemberInfo*>* unpaired) {
   MemberInfo* found = nullptr;
   Status last;
   for (MemberInfo* mine : *unpaired) {
-    last = CheckSameUrls(member.peer_urls, mine->peer_urls, match, parts.resolve, *parts.clock,
+    last = CheckSameUrls(member.peer_urls, mine->peer_urls, match, deps.resolve, *deps.clock,
                          deadline);
     if (!last.ok()) continue;
     if (found != nullptr) {
@@ -150,7 +150,7 @@ bool IsCompatible(const ClusterPlan& plan, const Config& config, Peers& peers) {
   for (const MemberInfo& member : plan.members) {
     if (member.id == plan.self) continue;
     const StatusOr<peer::Versions> theirs =
-        peers.AskVersions(member.peer_urls, config.request_timeout());
+        peers.QueryVersions(member.peer_urls, config.request_timeout());
     if (!theirs.ok()) {
       LOG_WARN("failed to get version", {"remote-member-id", HexId(member.id)},
                {"error", theirs.status()});
@@ -176,22 +176,22 @@ bool IsCompatible(const ClusterPlan& plan, const Config& config, Peers& peers) {
   return any;
 }
 
-StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanParts& parts) {
+StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
   ClusterPlan plan;
   plan.joins = true;
   ASSIGN_OR_RETURN(plan.members, MembersOf(cluster, config.initial_cluster_token));
   const Urls urls = UrlsOfOthers(plan.members, config.name);
   StatusOr<Peers::Cluster> existing = absl::UnavailableError("no other member is named");
-  if (parts.peers != nullptr && !urls.empty()) {
-    existing = parts.peers->AskMembers(urls, kJoinTimeout, Peers::Silence::kLogged);
+  if (deps.peers != nullptr && !urls.empty()) {
+    existing = deps.peers->QueryMembers(urls, kJoinTimeout, Peers::Silence::kLogged);
   }
   if (!existing.ok()) {
     return absl::UnavailableError(
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the "
         "given URLs");
   }
-  RETURN_IF_ERROR(AssignExistingIds(existing->members, parts, &plan.members),
+  RETURN_IF_ERROR(AssignExistingIds(existing->members, deps, &plan.members),
                   "error validating peerURLs");
   plan.cluster = existing->id;
   for (const MemberInfo& member : plan.members) {
@@ -200,7 +200,7 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanParts& parts) {
   if (HasPublished(*existing, plan.self)) return DataIsGone(plan.self);
   std::sort(plan.members.begin(), plan.members.end(),
             [](const MemberInfo& a, const MemberInfo& b) { return a.id < b.id; });
-  if (!IsCompatible(plan, config, *parts.peers)) {
+  if (!IsCompatible(plan, config, *deps.peers)) {
     return absl::FailedPreconditionError("incompatible with current running cluster");
   }
   const auto learners = std::count_if(existing->members.begin(), existing->members.end(),
@@ -213,19 +213,19 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanParts& parts) {
 
 }  // namespace
 
-Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanParts& parts,
+Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanDeps& deps,
                          std::vector<MemberInfo>* ours) {
   if (existing.size() != ours->size()) {
     return absl::FailedPreconditionError("member count is unequal");
   }
-  const TimePoint deadline = parts.clock->Now() + kResolveTimeout;
+  const TimePoint deadline = deps.clock->Now() + kResolveTimeout;
   std::vector<MemberInfo*> unpaired;
   for (MemberInfo& mine : *ours) unpaired.push_back(&mine);
   // Closer matches are paired first, because the names of two members can share an address.
   for (const UrlMatch match : {UrlMatch::kSameText, UrlMatch::kWithoutLookup,
                                UrlMatch::kFirstAddress, UrlMatch::kAnyAddress}) {
     for (const MemberInfo& member : std::exchange(existing, {})) {
-      const Status status = TakeId(member, match, parts, deadline, &unpaired);
+      const Status status = TakeId(member, match, deps, deadline, &unpaired);
       if (status.ok()) continue;
       if (!absl::IsNotFound(status)) return status;
       if (match == UrlMatch::kAnyAddress) {
@@ -240,9 +240,9 @@ Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanParts& part
   return absl::OkStatus();
 }
 
-StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanParts& parts) {
-  return config.initial_cluster_state == "existing" ? PlanJoin(config, parts)
-                                                    : PlanNew(config, parts);
+StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanDeps& deps) {
+  return config.initial_cluster_state == "existing" ? PlanJoin(config, deps)
+                                                    : PlanNew(config, deps);
 }
 
 }  // namespace kvorum::server

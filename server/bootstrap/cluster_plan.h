@@ -25,7 +25,7 @@ struct ClusterPlan {
 };
 
 // The dependencies of PlanCluster. If `peers` is null, no peer is queried and joining fails.
-struct PlanParts {
+struct PlanDeps {
   Peers* peers = nullptr;
   const Clock* clock = nullptr;
   Resolve resolve = LookUpHost;
@@ -35,11 +35,11 @@ struct PlanParts {
 // the settings contradict each other, FailedPrecondition if the cluster's response contradicts
 // them, and Unavailable if no peer responds to a join. The messages are etcd's. Blocks while it
 // queries the other members.
-StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanParts& parts);
+StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanDeps& deps);
 
 // Gives each member of `ours` the ID and the learner status of the `existing` member at the same
 // peer URLs. Returns FailedPrecondition unless the members pair up unambiguously.
-Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanParts& parts,
+Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanDeps& deps,
                          std::vector<MemberInfo>* ours);
 
 }  // namespace kvorum::server

@@ -13,20 +13,20 @@ namespace {
 // The name of both our lock file in member/ and RocksDB's lock file in the backend's directory.
 constexpr std::string_view kLockFileName = "LOCK";
 constexpr Duration kRetryLockInterval = std::chrono::milliseconds(50);
-constexpr Duration kTellInterval = std::chrono::minutes(1);
+constexpr Duration kLogInterval = std::chrono::minutes(1);
 
 StatusOr<std::unique_ptr<File>> LockFile(Env& env, const DataPaths& paths, const std::string& dir) {
   ASSIGN_OR_RETURN(auto file, env.Open(JoinPath(dir, kLockFileName), OpenMode::kCreate));
   const TimePoint began = SystemClock().Now();
-  for (TimePoint tell_at = began;;) {
+  for (TimePoint next_log = began;;) {
     const Status locked = file->TryLock();
     if (locked.ok()) return file;
     if (!absl::IsFailedPrecondition(locked)) return locked;
     const TimePoint now = SystemClock().Now();
-    if (now >= tell_at) {
+    if (now >= next_log) {
       LOG_WARN("data directory is in use by another process; waiting until that has ended",
                {"data-dir", paths.data}, {"locked", dir}, {"took", now - began});
-      tell_at = now + kTellInterval;
+      next_log = now + kLogInterval;
     }
     std::this_thread::sleep_for(kRetryLockInterval);
   }

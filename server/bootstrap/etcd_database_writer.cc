@@ -53,7 +53,7 @@ StatusOr<bool> EtcdDatabaseWriter::Step() {
 }
 
 Status EtcdDatabaseWriter::Begin() {
-  RETURN_IF_ERROR(CheckRoom(env_, paths_.snap, database_->bytes() + kLeftBytes));
+  RETURN_IF_ERROR(CheckFreeSpace(env_, paths_.snap, database_->bytes() + kLeftBytes));
   ASSIGN_OR_RETURN(file_, env_.Open(part_, OpenMode::kTruncate));
   return absl::OkStatus();
 }

@@ -39,7 +39,7 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
              ", does not hold it: one of them is not this member's latest. ", kRestoreCutShort));
 }
 
-Status CheckRelease(const mvcc::boltfile::DatabaseHead& head, const std::string& database) {
+Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::string& database) {
   // etcd records the storage version a few seconds after the cluster version.
   const std::string& version =
       head.storage_version.empty() ? head.cluster_version : head.storage_version;
@@ -58,7 +58,7 @@ Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(database));
   if (!has_database || !wal::Exists(env, paths.wal)) return absl::OkStatus();
   if (mvcc::CurrentStoreDir(env, paths.member).ok()) return absl::OkStatus();
-  const auto head = mvcc::boltfile::ReadDatabaseHead(env, database);
+  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, database);
   // A later read may succeed, and the takeover would then skip this check.
   if (absl::IsInternal(head.status())) return WithContext(head.status(), "cannot read " + database);
   // Later checks report a damaged file. The file of a restored snapshot may have any version.
@@ -85,7 +85,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = start.index.value();
-  ASSIGN_OR_RETURN(const auto head, mvcc::boltfile::ReadDatabaseHead(env, options.database));
+  ASSIGN_OR_RETURN(const auto head, mvcc::boltfile::ReadDatabaseSummary(env, options.database));
   const raft::EntryId applied{.term = head.position.term, .index = head.position.index};
   ASSIGN_OR_RETURN(const raft::EntryId place,
                    PlaceInLog(options.database, applied, start, entries));

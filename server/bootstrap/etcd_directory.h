@@ -44,7 +44,7 @@ inline constexpr char kRestoreCutShort[] =
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths);
 
 // Performs the same check on a bbolt file whose metadata has already been read.
-Status CheckRelease(const mvcc::boltfile::DatabaseHead& head, const std::string& database);
+Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::string& database);
 
 // Finds the last entry that the bbolt file `database` has applied in the WAL, and returns its term
 // and index. `start` is the WAL's last snapshot record, and `entries` are the entries after it.

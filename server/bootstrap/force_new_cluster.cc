@@ -16,10 +16,10 @@
 namespace kvorum::server {
 namespace {
 
-std::optional<Term> TermAt(const ForceParts& parts, const wal::Replay& replay, Index index) {
-  if (index == parts.start.index) return parts.start.term;
-  if (index < parts.start.index) return std::nullopt;
-  const uint64_t slot = index - parts.start.index - 1;
+std::optional<Term> TermAt(const ForceDeps& deps, const wal::Replay& replay, Index index) {
+  if (index == deps.start.index) return deps.start.term;
+  if (index < deps.start.index) return std::nullopt;
+  const uint64_t slot = index - deps.start.index - 1;
   if (slot >= replay.entries.size()) return std::nullopt;
   return replay.entries[slot].term;
 }
@@ -34,13 +34,13 @@ StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
 }
 
 // Drops an uncommitted removal of this member, together with all later entries.
-Status DropOwnRemoval(const ForceParts& parts, Index commit, std::vector<LogEntry>* entries) {
+Status DropOwnRemoval(const ForceDeps& deps, Index commit, std::vector<LogEntry>* entries) {
   for (size_t i = 0; i < entries->size(); ++i) {
     const LogEntry& entry = (*entries)[i];
     if (entry.index <= commit || entry.type != EntryType::kConfChange) continue;
     ASSIGN_OR_RETURN(const raftpb::ConfChange change, ParseChange(entry));
     if (change.type() != raftpb::ConfChangeRemoveNode) continue;
-    if (change.node_id() != parts.self.value()) continue;
+    if (change.node_id() != deps.self.value()) continue;
     LOG_INFO("discarding uncommitted WAL entries", {"entry-index", entry.index.value()},
              {"commit-index-from-wal", commit.value()},
              {"number-of-discarded-entries", entries->size() - i});
@@ -71,18 +71,18 @@ raftpb::ConfChange AddVoter(MemberId id, std::string context) {
 
 // Returns the changes that leave this member as the only voter. It is added or promoted first, so
 // that there is always a voter.
-std::vector<raftpb::ConfChange> ChangesToBeAlone(const ForceParts& parts) {
+std::vector<raftpb::ConfChange> ChangesToSingleMember(const ForceDeps& deps) {
   std::vector<raftpb::ConfChange> changes;
-  const auto self = parts.members.members.find(parts.self);
-  if (self == parts.members.members.end()) {
+  const auto self = deps.members.members.find(deps.self);
+  if (self == deps.members.members.end()) {
     const MemberInfo member{
-        .id = parts.self, .name = {}, .peer_urls = parts.peer_urls, .client_urls = {}};
-    changes.push_back(AddVoter(parts.self, EncodeMemberJson(member)));
+        .id = deps.self, .name = {}, .peer_urls = deps.peer_urls, .client_urls = {}};
+    changes.push_back(AddVoter(deps.self, EncodeMemberJson(member)));
   } else if (self->second.is_learner) {
-    changes.push_back(AddVoter(parts.self, EncodePromoteContext(parts.self)));
+    changes.push_back(AddVoter(deps.self, EncodePromoteContext(deps.self)));
   }
-  for (const auto& [id, member] : parts.members.members) {
-    if (id == parts.self) continue;
+  for (const auto& [id, member] : deps.members.members) {
+    if (id == deps.self) continue;
     raftpb::ConfChange change;
     change.set_type(raftpb::ConfChangeRemoveNode);
     change.set_node_id(id.value());
@@ -111,10 +111,10 @@ Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable 
 
 // Warns at every start with the flag. If the flag is left in a systemd unit, every restart removes
 // the members that were added since.
-void TellOfRemovals(const ForceParts& parts) {
+void LogRemovals(const ForceDeps& deps) {
   std::vector<std::string> removed;
-  for (const auto& [id, member] : parts.members.members) {
-    if (id == parts.self) continue;
+  for (const auto& [id, member] : deps.members.members) {
+    if (id == deps.self) continue;
     removed.push_back(
         StrCat(HexId(id), " ", member.name, " ", absl::StrJoin(member.peer_urls, ",")));
   }
@@ -122,12 +122,12 @@ void TellOfRemovals(const ForceParts& parts) {
     LOG_WARN(
         "--force-new-cluster is set, and this member is alone already; take the flag away, or the "
         "next start removes all members that are added until then",
-        {"local-member-id", HexId(parts.self)});
+        {"local-member-id", HexId(deps.self)});
   } else {
     LOG_WARN(
         "--force-new-cluster removes all other members from the cluster; take the flag away now, "
         "or each start does so again",
-        {"local-member-id", HexId(parts.self)}, {"removed-members", removed});
+        {"local-member-id", HexId(deps.self)}, {"removed-members", removed});
   }
 }
 
@@ -145,29 +145,29 @@ std::vector<LogEntry> ToEntries(const std::vector<raftpb::ConfChange>& changes, 
 
 }  // namespace
 
-Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay) {
+Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay) {
   std::vector<LogEntry>& log = replay->entries;
   const Index former_commit = replay->hard_state.commit;
-  RETURN_IF_ERROR(DropOwnRemoval(parts, std::max(former_commit, parts.applied.index), &log));
-  const size_t applied = parts.applied.index - parts.start.index;
-  RETURN_IF_ERROR(ApplyChanges(std::span(log).subspan(applied), &parts.members));
-  const std::vector<raftpb::ConfChange> changes = ChangesToBeAlone(parts);
-  RETURN_IF_ERROR(CheckChanges(changes, parts.members));
-  TellOfRemovals(parts);
+  RETURN_IF_ERROR(DropOwnRemoval(deps, std::max(former_commit, deps.applied.index), &log));
+  const size_t applied = deps.applied.index - deps.start.index;
+  RETURN_IF_ERROR(ApplyChanges(std::span(log).subspan(applied), &deps.members));
+  const std::vector<raftpb::ConfChange> changes = ChangesToSingleMember(deps);
+  RETURN_IF_ERROR(CheckChanges(changes, deps.members));
+  LogRemovals(deps);
   if (changes.empty()) return absl::OkStatus();
 
-  const Index last = parts.start.index + log.size();
+  const Index last = deps.start.index + log.size();
   HardState state = replay->hard_state;
   // The term must be at least 1, but a joining member may not have heard from a leader yet.
-  state.term = std::max({state.term, *TermAt(parts, *replay, last), Term(1)});
+  state.term = std::max({state.term, *TermAt(deps, *replay, last), Term(1)});
   std::vector<LogEntry> entries = ToEntries(changes, state.term, last);
   state.commit = entries.back().index;
   RETURN_IF_ERROR(wal.Append(state, entries));
   RETURN_IF_ERROR(wal.Sync());
   std::move(entries.begin(), entries.end(), std::back_inserter(log));
   replay->hard_state = state;
-  LOG_INFO("forcing restart member", {"cluster-id", HexId(parts.cluster)},
-           {"local-member-id", HexId(parts.self)}, {"wal-commit-index", former_commit.value()},
+  LOG_INFO("forcing restart member", {"cluster-id", HexId(deps.cluster)},
+           {"local-member-id", HexId(deps.self)}, {"wal-commit-index", former_commit.value()},
            {"commit-index", state.commit.value()});
   return absl::OkStatus();
 }

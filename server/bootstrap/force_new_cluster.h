@@ -34,7 +34,7 @@
 namespace kvorum::server {
 
 // The inputs of ForceNewCluster, known once the WAL is read and the backend is open.
-struct ForceParts {
+struct ForceDeps {
   MemberId self;
   ClusterId cluster;
   raft::EntryId start;    // The snapshot after which the replayed entries begin.
@@ -48,6 +48,6 @@ struct ForceParts {
 // DataLoss are returned before anything is written. After a WAL error, the state is undefined.
 // REQUIRES: `wal` is open for writing, `replay` was read from it, and VerifyDataDirectory has found
 // the applied and the committed entries in it.
-Status ForceNewCluster(ForceParts parts, wal::Wal& wal, wal::Replay* replay);
+Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay);
 
 }  // namespace kvorum::server

@@ -55,7 +55,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& 
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   // With a received snapshot, a backend that fails to open is removed, which frees disk space.
   if (!received) {
-    RETURN_IF_ERROR(CheckRoom(env, paths.member, kOpenBytes), "cannot open the state store");
+    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes), "cannot open the state store");
   }
   StatusOr<std::unique_ptr<mvcc::Backend>> backend = mvcc::OpenStoreDir(options);
   if (!received) return backend;
@@ -87,7 +87,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   ASSIGN_OR_RETURN(const bool has_snap_db,
                    env.CheckExists(JoinPath(paths.snap, wal::snap::SnapDbName(start.index))));
   const bool received = has_snap_db && start.index > Index(0);
-  RETURN_IF_ERROR(FinishSettingAside(env, paths));
+  RETURN_IF_ERROR(FinishMovingAside(env, paths));
   ASSIGN_OR_RETURN(const bool exists, HasStore(env, paths));
   if (exists) {
     ASSIGN_OR_RETURN(auto backend, OpenCurrent(env, paths, options, start.index, received));
@@ -97,7 +97,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
                        DatabaseReplacesStore(env, paths, identity.member, applied, start, entries));
       if (replaced) {
         backend.reset();
-        RETURN_IF_ERROR(SetStoreAside(env, paths));
+        RETURN_IF_ERROR(MoveStoreAside(env, paths));
         return TakeOverEtcdDirectory(env, paths, identity, start, entries);
       }
       RETURN_IF_ERROR(FinishTakeover(env, paths));
@@ -121,7 +121,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
   if (has_database) {
     ASSIGN_OR_RETURN(const auto additions,
-                     ReadRestoredMembers(env, paths, start, /*goes_on=*/!entries.empty()));
+                     ReadRestoredMembers(env, paths, start, /*continues=*/!entries.empty()));
     if (additions.empty()) return TakeOverEtcdDirectory(env, paths, identity, start, entries);
     return ImportRestoredDatabase(env, paths, identity, start, additions);
   }
@@ -131,7 +131,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
         StrCat("database of the backend is missing below ", paths.member,
                ", and the raft log begins only after index ", start.index.value()));
   }
-  RETURN_IF_ERROR(CheckRoom(env, paths.member, kOpenBytes), "cannot create the state store");
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes), "cannot create the state store");
   ASSIGN_OR_RETURN(auto backend, mvcc::CreateStoreDir(options, 0));
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, 0));
   return backend;

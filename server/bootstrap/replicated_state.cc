@@ -20,7 +20,7 @@ LessorOptions TimesOf(const Config& config) {
 
 // Returns true from cluster version 3.6 on. Older members do not support a persisted remaining TTL
 // in a lease record.
-bool KnowsLeaseRests(const std::string& cluster_version) {
+bool SupportsRemainingTtl(const std::string& cluster_version) {
   const std::vector<std::string> parts = absl::StrSplit(cluster_version, '.');
   int major = 0;
   int minor = 0;
@@ -41,7 +41,7 @@ ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
 LessorOptions ReplicatedState::LeaseOptions(const Config& config) const {
   LessorOptions options = TimesOf(config);
   options.persist_checkpoints = [this, always = config.lease_checkpoint_persist] {
-    return always || KnowsLeaseRests(membership_->cluster_version());
+    return always || SupportsRemainingTtl(membership_->cluster_version());
   };
   return options;
 }
@@ -71,9 +71,10 @@ Status ReplicatedState::Replace(std::unique_ptr<mvcc::Backend> backend) {
 }
 
 Status ReplicatedState::StandIn() {
-  ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> stand_in, mvcc::NewStandInStore(*store_.Get()));
+  ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> placeholder,
+                   mvcc::NewPlaceholderStore(*store_.Get()));
   watches_->Attach(nullptr);
-  store_.SetStandIn(std::move(stand_in));
+  store_.SetPlaceholder(std::move(placeholder));
   return absl::OkStatus();
 }
 

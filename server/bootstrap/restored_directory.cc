@@ -14,7 +14,7 @@ namespace kvorum::server {
 namespace {
 
 // No restore creates more members than this, so a longer WAL need not be read.
-constexpr Index kMostMembers(1000);
+constexpr Index kMaxMembers(1000);
 
 Status ClearBucket(mvcc::Backend& backend, mvcc::Bucket bucket) {
   const std::unique_ptr<mvcc::Iterator> row = backend.NewIterator(bucket);
@@ -57,9 +57,9 @@ Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSn
 
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
-                                                              bool goes_on) {
+                                                              bool continues) {
   const std::vector<raftpb::ConfChange> none;
-  if (start.index == Index(0) || start.index > kMostMembers || goes_on) return none;
+  if (start.index == Index(0) || start.index > kMaxMembers || continues) return none;
   StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, wal::WalSnapshot());
   if (absl::IsNotFound(log.status())) return none;
   RETURN_IF_ERROR(log.status());

@@ -26,10 +26,10 @@ namespace kvorum::server {
 
 // Returns the AddNode changes that a restore wrote to the WAL. The result is empty if the WAL is
 // not fresh from a restore, because a member has run on it. `start` is the WAL's last snapshot
-// record, and `goes_on` is true if entries follow it.
+// record, and `continues` is true if entries follow it.
 StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const DataPaths& paths,
                                                               const wal::WalSnapshot& start,
-                                                              bool goes_on);
+                                                              bool continues);
 
 // Builds the backend, makes it current and returns it, flushed. `additions` is the non-empty result
 // of ReadRestoredMembers. Takes about 2 us per record.

@@ -16,13 +16,13 @@
 namespace kvorum::server {
 namespace {
 
-using mvcc::boltfile::DatabaseHead;
+using mvcc::boltfile::DatabaseSummary;
 
 constexpr std::string_view kReplacedStore = "replaced-store";
 
 // Returns true if the file has no applied entry. An etcd that is started here by mistake creates
 // such a file, finds that the WAL does not match it, and exits.
-bool IsBarelyBegun(const StatusOr<DatabaseHead>& head, const FileInfo& file) {
+bool IsBarelyBegun(const StatusOr<DatabaseSummary>& head, const FileInfo& file) {
   if (head.ok()) return head->position.index == Index(0);
   return file.size == 0 || absl::IsFailedPrecondition(head.status());
 }
@@ -51,7 +51,7 @@ std::string_view EtcdsWords(Index applied, const wal::WalSnapshot& start) {
              : "adjusted commit index is ahead of the last WAL entry";
 }
 
-Status CheckFits(Env& env, const std::string& database, const DatabaseHead& head, MemberId self,
+Status CheckFits(Env& env, const std::string& database, const DatabaseSummary& head, MemberId self,
                  const wal::WalSnapshot& start, std::span<const LogEntry> entries) {
   RETURN_IF_ERROR(CheckRelease(head, database));
   const raft::EntryId applied{.term = head.position.term, .index = head.position.index};
@@ -72,10 +72,10 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
   RETURN_IF_ERROR(file.status());
   ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
   if (own) return false;
-  const StatusOr<DatabaseHead> head = mvcc::boltfile::ReadDatabaseHead(env, database);
+  const StatusOr<DatabaseSummary> head = mvcc::boltfile::ReadDatabaseSummary(env, database);
   if (IsBarelyBegun(head, *file)) return false;
   ASSIGN_OR_RETURN(const auto additions,
-                   ReadRestoredMembers(env, paths, start, /*goes_on=*/!entries.empty()));
+                   ReadRestoredMembers(env, paths, start, /*continues=*/!entries.empty()));
   if (!additions.empty()) return false;
   if (head.ok() && head->position.index == store.index && IsTakeoverUnfinished(env, paths)) {
     return false;
@@ -83,7 +83,7 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
   const Status fits =
       head.ok() ? CheckFits(env, database, *head, self, start, entries) : head.status();
   if (fits.ok()) {
-    RETURN_IF_ERROR(CheckRoom(env, paths.member, file->size),
+    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, file->size),
                     "cannot build the state store from " + database);
     return true;
   }
@@ -94,10 +94,10 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
                    ", move it away"));
 }
 
-Status SetStoreAside(Env& env, const DataPaths& paths) {
+Status MoveStoreAside(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(DisownEtcdDatabase(env, paths));
   ASSIGN_OR_RETURN(const std::string current, mvcc::CurrentStoreDir(env, paths.member));
-  // The bbolt file has been verified. FinishSettingAside relies on there being no other store.
+  // The bbolt file has been verified. FinishMovingAside relies on there being no other store.
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   const std::string aside = FreeName(env, JoinPath(paths.member, kReplacedStore));
   // Rename before clearing STORE. Otherwise a crash would leave a stale directory, which is
@@ -111,19 +111,19 @@ Status SetStoreAside(Env& env, const DataPaths& paths) {
   return mvcc::DisownStoreDir(env, paths.member);
 }
 
-StatusOr<bool> IsSettingAsideUnfinished(Env& env, const DataPaths& paths) {
+StatusOr<bool> IsMoveAsideUnfinished(Env& env, const DataPaths& paths) {
   if (!mvcc::CurrentStoreDir(env, paths.member).ok() || !env.Exists(paths.etcd_database()) ||
       !env.Exists(JoinPath(paths.member, kReplacedStore))) {
     return false;
   }
-  // An interrupted SetStoreAside leaves no store directory. If there is one, STORE either names it
+  // An interrupted MoveStoreAside leaves no store directory. If there is one, STORE either names it
   // or is damaged.
   ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env, paths.member));
   return stores.empty();
 }
 
-Status FinishSettingAside(Env& env, const DataPaths& paths) {
-  ASSIGN_OR_RETURN(const bool unfinished, IsSettingAsideUnfinished(env, paths));
+Status FinishMovingAside(Env& env, const DataPaths& paths) {
+  ASSIGN_OR_RETURN(const bool unfinished, IsMoveAsideUnfinished(env, paths));
   return unfinished ? mvcc::DisownStoreDir(env, paths.member) : absl::OkStatus();
 }
 

@@ -37,10 +37,10 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
                                      std::span<const LogEntry> entries);
 
 // Moves the current backend to `replaced-store`, leaving none current. It must not be open.
-Status SetStoreAside(Env& env, const DataPaths& paths);
-// Returns true if a crash has interrupted SetStoreAside, so that STORE names a missing directory.
-StatusOr<bool> IsSettingAsideUnfinished(Env& env, const DataPaths& paths);
-// Completes a SetStoreAside that a crash has interrupted. Does nothing otherwise.
-Status FinishSettingAside(Env& env, const DataPaths& paths);
+Status MoveStoreAside(Env& env, const DataPaths& paths);
+// Returns true if a crash has interrupted MoveStoreAside, so that STORE names a missing directory.
+StatusOr<bool> IsMoveAsideUnfinished(Env& env, const DataPaths& paths);
+// Completes a MoveStoreAside that a crash has interrupted. Does nothing otherwise.
+Status FinishMovingAside(Env& env, const DataPaths& paths);
 
 }  // namespace kvorum::server

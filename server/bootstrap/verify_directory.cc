@@ -109,7 +109,7 @@ class DirectoryVerifier {
     ASSIGN_OR_RETURN(has_etcd_database_, env_.CheckExists(paths_.etcd_database()));
     const StatusOr<std::string> dir = mvcc::CurrentStoreDir(env_, paths_.member);
     if (!dir.ok() && !absl::IsNotFound(dir.status())) return dir.status();
-    ASSIGN_OR_RETURN(const bool set_aside, IsSettingAsideUnfinished(env_, paths_));
+    ASSIGN_OR_RETURN(const bool set_aside, IsMoveAsideUnfinished(env_, paths_));
     if (dir.ok() && !set_aside) {
       ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, VerifyBackend(*dir));
       if (applied) return applied;
@@ -119,7 +119,7 @@ class DirectoryVerifier {
     } else if (has_etcd_database_) {
       RETURN_IF_ERROR(VerifyEtcdDatabase());
     } else {
-      RETURN_IF_ERROR(VerifyWalIsWhole());
+      RETURN_IF_ERROR(VerifyWalIsComplete());
     }
     return std::nullopt;
   }
@@ -176,7 +176,7 @@ class DirectoryVerifier {
     ASSIGN_OR_RETURN(const auto restored_members,
                      ReadRestoredMembers(env_, paths_, log_.start, !log_.replay.entries.empty()));
     if (restored_members.empty()) {
-      const auto head = mvcc::boltfile::ReadDatabaseHead(env_, database);
+      const auto head = mvcc::boltfile::ReadDatabaseSummary(env_, database);
       RETURN_IF_ERROR(head.status(), "cannot read " + database);
       const raft::EntryId applied{.term = head->position.term, .index = head->position.index};
       RETURN_IF_ERROR(PlaceInLog(database, applied, log_.start, log_.replay.entries).status(),
@@ -187,7 +187,7 @@ class DirectoryVerifier {
   }
 
   // Without a backend or a database file, the start rebuilds the state from the WAL alone.
-  Status VerifyWalIsWhole() {
+  Status VerifyWalIsComplete() {
     if (log_.start.index == Index(0)) return absl::OkStatus();
     return Inconsistent(
         StrCat("database of the backend is missing: none of ", JoinPath(paths_.member, "STORE"),

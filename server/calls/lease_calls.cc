@@ -18,33 +18,33 @@ bool IsLeadershipError(Error error) {
 }  // namespace
 
 Error LeaseCalls::NotLeader() const {
-  return parts_.raft->leader() == raft::kNone ? Error::kNoLeader : Error::kNotPrimaryLessor;
+  return deps_.raft->leader() == raft::kNone ? Error::kNoLeader : Error::kNotPrimaryLessor;
 }
 
 // ---- Forwarding to the leader -------------------------------------------------------------------
 
 void LeaseCalls::Retry(ClientRequest request) {
-  if (parts_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
-  if (parts_.clock->Now() + kForwardInterval >= request.deadline) {
-    const bool leaderless = parts_.raft->leader() == raft::kNone;
+  if (deps_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
+  if (deps_.clock->Now() + kForwardInterval >= request.deadline) {
+    const bool leaderless = deps_.raft->leader() == raft::kNone;
     return ResumeOne(request.waiter, leaderless ? Error::kNoLeader : Error::kTimeout);
   }
-  parts_.delayed->After(kForwardInterval, std::move(request.restart));
+  deps_.delayed->After(kForwardInterval, std::move(request.restart));
 }
 
 template <typename T, typename Send, typename Take>
 void LeaseCalls::Forward(ClientRequest request, Send send, Take take) {
-  if (parts_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
-  const std::optional<MemberInfo> leader = parts_.membership->Find(parts_.raft->leader());
+  if (deps_.delayed->closed()) return ResumeOne(request.waiter, Error::kStopped);
+  const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (!leader) return Retry(std::move(request));
-  const Duration timeout = request.deadline - parts_.clock->Now();
+  const Duration timeout = request.deadline - deps_.clock->Now();
   const uint64_t attempt = Track({.leader = leader->id, .request = std::move(request)});
-  send(leader->peer_urls, timeout, [this, attempt, take](const peer::Answer<T>& answer) {
+  send(leader->peer_urls, timeout, [this, attempt, take](const peer::Response<T>& response) {
     std::optional<ClientRequest> waiting = Untrack(attempt);
     if (!waiting) return;
-    const bool gone = answer.error == Error::kLeaseNotFound;
-    if (answer.error != Error::kOk && !gone) return Retry(*std::move(waiting));
-    if (!gone) take(answer.value);
+    const bool gone = response.error == Error::kLeaseNotFound;
+    if (response.error != Error::kOk && !gone) return Retry(*std::move(waiting));
+    if (!gone) take(response.value);
     ResumeOne(waiting->waiter, Error::kOk);
   });
 }
@@ -55,7 +55,7 @@ uint64_t LeaseCalls::Track(Forwarded forwarded) {
   forwarded_.emplace(attempt, std::move(forwarded));
   const bool scheduled = std::exchange(check_scheduled_, true);
   lock.Release();
-  if (!scheduled) parts_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
+  if (!scheduled) deps_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
   return attempt;
 }
 
@@ -67,8 +67,8 @@ std::optional<LeaseCalls::ClientRequest> LeaseCalls::Untrack(uint64_t attempt) {
 }
 
 void LeaseCalls::CheckForwarded() {
-  if (parts_.delayed->closed()) return;  // Peers::Stop completes the requests.
-  const MemberId leader = parts_.raft->leader();
+  if (deps_.delayed->closed()) return;  // Peers::Stop completes the requests.
+  const MemberId leader = deps_.raft->leader();
   std::vector<ClientRequest> stale;
   absl::ReleasableMutexLock lock(&mutex_);
   std::erase_if(forwarded_, [&](const auto& entry) {
@@ -78,7 +78,7 @@ void LeaseCalls::CheckForwarded() {
   });
   const bool again = check_scheduled_ = !forwarded_.empty();
   lock.Release();
-  if (again) parts_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
+  if (again) deps_.delayed->After(kForwardInterval, [this] { CheckForwarded(); });
   for (const ClientRequest& request : stale) request.restart();
 }
 
@@ -99,7 +99,7 @@ void LeaseCalls::Renew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter)
     return StartRenewal({.id = id, .waiter = waiter, .deadline = deadline, .may_retry = true});
   }
   const auto send = [&](const Peers::Urls& urls, Duration timeout, auto done) {
-    parts_.peers->RenewLease(urls, id, timeout, std::move(done));
+    deps_.peers->RenewLease(urls, id, timeout, std::move(done));
   };
   const auto take = [waiter](int64_t ttl_seconds) { waiter->ttl_seconds = ttl_seconds; };
   Forward<int64_t>(RenewRequest(id, deadline, waiter), send, take);
@@ -112,12 +112,12 @@ void LeaseCalls::TimeToLive(LeaseId id, bool with_keys, TimePoint deadline,
         {.id = id, .with_keys = with_keys, .waiter = waiter, .retry_until = deadline});
   }
   const auto send = [&](const Peers::Urls& urls, Duration timeout, auto done) {
-    parts_.peers->LeaseTimeToLive(urls, id, with_keys, timeout, std::move(done));
+    deps_.peers->LeaseTimeToLive(urls, id, with_keys, timeout, std::move(done));
   };
-  const auto take = [waiter](const peer::LeaseTtl& answer) {
-    waiter->result = {.ttl_seconds = answer.ttl_seconds,
-                      .granted_ttl_seconds = answer.granted_ttl_seconds,
-                      .keys = answer.keys};
+  const auto take = [waiter](const peer::LeaseTtl& response) {
+    waiter->result = {.ttl_seconds = response.ttl_seconds,
+                      .granted_ttl_seconds = response.granted_ttl_seconds,
+                      .keys = response.keys};
   };
   Forward<peer::LeaseTtl>(TimeToLiveRequest(id, with_keys, deadline, waiter), send, take);
 }
@@ -129,9 +129,9 @@ void LeaseCalls::RenewHere(LeaseId id, TimePoint deadline, LeaseRenewWaiter* wai
 }
 
 void LeaseCalls::StartRenewal(const Renewal& renewal) {
-  if (!parts_.raft->is_leader()) return Finish(renewal, NotLeader());
-  const TimePoint now = parts_.clock->Now();
-  if (parts_.raft->active(now) && !parts_.raft->recently_paused(now)) {
+  if (!deps_.raft->is_leader()) return Finish(renewal, NotLeader());
+  const TimePoint now = deps_.clock->Now();
+  if (deps_.raft->active(now) && !deps_.raft->recently_paused(now)) {
     return FAILPOINT_ASIDE(beforeCheckpointInLeaseRenew, [this, renewal] { Continue(renewal); });
   }
   const auto confirmed = [this, renewal](Error error) {
@@ -139,11 +139,11 @@ void LeaseCalls::StartRenewal(const Renewal& renewal) {
     if (error == Error::kDeadlineExceeded || error == Error::kTimeout) {
       return ResumeOne(renewal.waiter, Error::kNotPrimaryLessor);
     }
-    if (error == Error::kOk && parts_.raft->is_leader()) return Continue(renewal);
+    if (error == Error::kOk && deps_.raft->is_leader()) return Continue(renewal);
     Finish(renewal, Error::kNotPrimaryLessor);
   };
-  parts_.join_read_round(renewal.deadline, NewOwnWait(confirmed),
-                         ReadIndexQueue::Until::kConfirmed);
+  deps_.join_read_round(renewal.deadline, NewInternalWait(confirmed),
+                        ReadIndexQueue::Until::kConfirmed);
 }
 
 void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds) {
@@ -156,15 +156,15 @@ void LeaseCalls::Finish(const Renewal& renewal, Error error, int64_t ttl_seconds
 
 void LeaseCalls::Continue(Renewal renewal) {
   using Outcome = LeaseRenewResult::Outcome;
-  if (!parts_.fast_keep_alive && !renewal.applied) return WaitApplied(renewal);
+  if (!deps_.fast_keep_alive && !renewal.applied) return WaitApplied(renewal);
   // A revocation is final, so the retry does not need to wait for pending entries.
   auto when_settled = [this, settled = renewal]() mutable {
     settled.applied = true;
     Continue(settled);
   };
-  const LeaseRenewResult result =
-      renewal.checkpointed ? parts_.lessor->RenewAsIs(renewal.id, std::move(when_settled))
-                           : parts_.lessor->Renew(renewal.id, std::move(when_settled));
+  const LeaseRenewResult result = renewal.checkpointed
+                                      ? deps_.lessor->RenewAsIs(renewal.id, std::move(when_settled))
+                                      : deps_.lessor->Renew(renewal.id, std::move(when_settled));
   switch (result.outcome) {
     case Outcome::kRenewed:
       leases_renewed_total.Add();
@@ -189,11 +189,11 @@ void LeaseCalls::WaitApplied(Renewal renewal) {
 }
 
 void LeaseCalls::WhenApplied(std::function<void(Error)> done) {
-  if (parts_.apply->applied() >= parts_.raft->committed()) return done(Error::kOk);
-  Waiter* const waiter = NewOwnWait([done = std::move(done)](Error error) {
+  if (deps_.apply->applied() >= deps_.raft->committed()) return done(Error::kOk);
+  Waiter* const waiter = NewInternalWait([done = std::move(done)](Error error) {
     done(error == Error::kDeadlineExceeded ? Error::kTimeoutWaitAppliedIndex : error);
   });
-  parts_.join_read_round(parts_.clock->Now() + kApplyWait, waiter, ReadIndexQueue::Until::kApplied);
+  deps_.join_read_round(deps_.clock->Now() + kApplyWait, waiter, ReadIndexQueue::Until::kApplied);
 }
 
 // Clears the checkpoint so that a later leader counts from the full TTL again. If that fails, the
@@ -202,7 +202,8 @@ void LeaseCalls::ClearCheckpoint(Renewal renewal) {
   renewal.checkpointed = true;
   etcdserverpb::InternalRaftRequest request;
   request.mutable_lease_checkpoint()->add_checkpoints()->set_id(renewal.id.value());
-  parts_.proposer->ProposeOwn(std::move(request), [this, renewal](Error) { Continue(renewal); });
+  deps_.proposer->ProposeInternal(std::move(request),
+                                  [this, renewal](Error) { Continue(renewal); });
 }
 
 void LeaseCalls::TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaiter* waiter) {
@@ -211,7 +212,7 @@ void LeaseCalls::TimeToLiveHere(LeaseId id, bool with_keys, LeaseTimeToLiveWaite
 
 // An unknown lease may have been granted by an entry that is committed but not yet applied.
 void LeaseCalls::StartLookup(const Lookup& lookup) {
-  if (!parts_.raft->is_leader()) return Finish(lookup, NotLeader());
+  if (!deps_.raft->is_leader()) return Finish(lookup, NotLeader());
   WhenApplied([this, lookup](Error error) {
     if (error != Error::kOk) return Finish(lookup, error);
     FAILPOINT_ASIDE(beforeLookupWhenLeaseTimeToLive, [this, lookup] { FindLease(lookup); });
@@ -219,10 +220,10 @@ void LeaseCalls::StartLookup(const Lookup& lookup) {
 }
 
 void LeaseCalls::FindLease(const Lookup& lookup) {
-  if (!parts_.raft->is_leader()) return Finish(lookup, NotLeader());
+  if (!deps_.raft->is_leader()) return Finish(lookup, NotLeader());
   // Until its promotion, a new leader may lack a grant that the former leader has acknowledged.
-  if (!parts_.lessor->primary()) return Finish(lookup, Error::kLeaderChanged);
-  const std::optional<LeaseInfo> lease = parts_.lessor->Find(lookup.id, /*with_keys=*/false);
+  if (!deps_.lessor->primary()) return Finish(lookup, Error::kLeaderChanged);
+  const std::optional<LeaseInfo> lease = deps_.lessor->Find(lookup.id, /*with_keys=*/false);
   if (!lease) return Finish(lookup, Error::kOk);
   if (!lease->primary) return Finish(lookup, Error::kLeaderChanged);
   lookup.waiter->result = {.ttl_seconds = lease->remaining_seconds,
@@ -230,12 +231,12 @@ void LeaseCalls::FindLease(const Lookup& lookup) {
                            .keys = {}};
   if (!lookup.with_keys) return Finish(lookup, Error::kOk);
   const auto add_keys = [this, lookup] {
-    lookup.waiter->result.keys = parts_.lessor->Keys(lookup.id);
+    lookup.waiter->result.keys = deps_.lessor->Keys(lookup.id);
     Finish(lookup, Error::kOk);
   };
   // This thread may be the Raft loop, or the one that serves the renewals of other members.
   if (lease->key_count <= kLeaseKeysPerStep) return add_keys();
-  if (!parts_.run_on_read_pool(add_keys)) Finish(lookup, Error::kTooManyRequests);
+  if (!deps_.run_on_read_pool(add_keys)) Finish(lookup, Error::kTooManyRequests);
 }
 
 void LeaseCalls::Finish(const Lookup& lookup, Error error) {

@@ -46,7 +46,7 @@ class LeaseCalls {
   static constexpr Duration kForwardInterval = std::chrono::milliseconds(50);
 
   // All pointers must outlive this object.
-  struct Parts {
+  struct Deps {
     const Clock* clock = nullptr;
     Lessor* lessor = nullptr;
     const RaftLoop* raft = nullptr;
@@ -60,7 +60,7 @@ class LeaseCalls {
     Peers* peers = nullptr;  // Null if there are no peers.
     DelayedCalls* delayed = nullptr;
   };
-  explicit LeaseCalls(Parts parts) : parts_(std::move(parts)) {}
+  explicit LeaseCalls(Deps deps) : deps_(std::move(deps)) {}
 
   // Implement Server::LeaseRenew and Server::LeaseTimeToLive. Thread-safe.
   void Renew(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
@@ -98,7 +98,7 @@ class LeaseCalls {
     ClientRequest request;
   };
 
-  bool ServesLocally() const { return parts_.raft->is_leader() || parts_.peers == nullptr; }
+  bool ServesLocally() const { return deps_.raft->is_leader() || deps_.peers == nullptr; }
   Error NotLeader() const;
   ClientRequest RenewRequest(LeaseId id, TimePoint deadline, LeaseRenewWaiter* waiter);
   ClientRequest TimeToLiveRequest(LeaseId id, bool with_keys, TimePoint deadline,
@@ -130,7 +130,7 @@ class LeaseCalls {
   // Calls `done` once the committed entries are applied, or with an error after kApplyWait.
   void WhenApplied(std::function<void(Error)> done);
 
-  const Parts parts_;
+  const Deps deps_;
 
   absl::Mutex mutex_;
   std::map<uint64_t, Forwarded> forwarded_ ABSL_GUARDED_BY(mutex_);

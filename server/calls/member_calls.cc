@@ -22,7 +22,7 @@ metrics::Counter& promotions_total = metrics::Default().AddCounter(
 
 // Returns a wrapper that counts the promotion's outcome and then resumes `waiter`.
 ProposalWaiter* CountPromotion(ProposalWaiter* waiter) {
-  return NewOwnProposal([waiter](Error error) {
+  return NewInternalProposal([waiter](Error error) {
     if (error == Error::kOk) {
       promotions_total.Add();
     } else {
@@ -70,12 +70,12 @@ raftpb::ConfChange ToConfChange(const MemberChange& change) {
 }  // namespace
 
 ReconfigView MemberCalls::View() const {
-  const TimePoint since = parts_.clock->Now() - kHealthInterval;
-  const auto active_since = [peers = parts_.peers](MemberId id) {
+  const TimePoint since = deps_.clock->Now() - kHealthInterval;
+  const auto active_since = [peers = deps_.peers](MemberId id) {
     return peers == nullptr ? std::nullopt : peers->ActiveSince(id);
   };
-  return {.members = parts_.membership->Members(),
-          .self = parts_.membership->self(),
+  return {.members = deps_.membership->Members(),
+          .self = deps_.membership->self(),
           .connected =
               [active_since, since](MemberId id) {
                 const std::optional<TimePoint> active = active_since(id);
@@ -95,12 +95,12 @@ ReconfigView MemberCalls::View() const {
 // detect a tunnel between the two hosts' loopback addresses, which needs
 // --strict-reconfig-check=false.
 Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
-  const Membership& members = *parts_.membership;
+  const Membership& members = *deps_.membership;
   const std::optional<MemberInfo> self = members.Find(members.self());
   if (!self || !OnlyOnSameMachine(self->peer_urls)) return Error::kOk;
   if (LeadsTo(change.peer_urls, NamesOfThisMachine())) return Error::kOk;
   const bool needed = !IsLearner(change) && members.conf_state().voters_size() == 1;
-  const bool refused = needed && parts_.config->strict_reconfig_check;
+  const bool refused = needed && deps_.config->strict_reconfig_check;
   LOG_WARN(refused ? "rejecting member add request; the new member could not reach this one, whose "
                      "peer URLs are loopback addresses"
                    : "the new member cannot reach this one, whose peer URLs are loopback addresses",
@@ -112,14 +112,14 @@ Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
 
 Error MemberCalls::MayAdd(const MemberChange& change) const {
   if (const Error error = MayBeReachedBy(change); error != Error::kOk) return error;
-  if (!parts_.config->strict_reconfig_check) return Error::kOk;
+  if (!deps_.config->strict_reconfig_check) return Error::kOk;
   const Error error = CheckAdd(View(), IsLearner(change));
   if (error == Error::kOk) return error;
   const bool unhealthy = error == Error::kUnhealthy;
   LOG_WARN(unhealthy ? "rejecting member add request; local member has not been connected to "
                        "majority peers, reconfigure breaks active quorum"
                      : "rejecting member add request; not enough healthy members",
-           {"local-member-id", HexId(parts_.membership->self())},
+           {"local-member-id", HexId(deps_.membership->self())},
            {"requested-member-add", HexId(change.id)}, {"error", TextOf(error)});
   return error;
 }
@@ -129,17 +129,17 @@ Error MemberCalls::MayAdd(const MemberChange& change) const {
 Error MemberCalls::MayRemove(MemberId id) const {
   const ReconfigView view = View();
   const bool last_voter =
-      !parts_.membership->IsLearner(id) &&
+      !deps_.membership->IsLearner(id) &&
       std::none_of(view.members.begin(), view.members.end(),
                    [&](const MemberInfo& member) { return !member.is_learner && member.id != id; });
   Error error = last_voter ? Error::kMemberNotEnoughStarted : Error::kOk;
-  if (parts_.config->strict_reconfig_check) error = CheckRemove(view, id);
+  if (deps_.config->strict_reconfig_check) error = CheckRemove(view, id);
   if (error == Error::kOk) return error;
   const bool unhealthy = error == Error::kUnhealthy;
   LOG_WARN(unhealthy ? "rejecting member remove request; local member has not been connected to "
                        "all peers, reconfigure breaks active quorum"
                      : "rejecting member remove request; not enough healthy members",
-           {"local-member-id", HexId(parts_.membership->self())},
+           {"local-member-id", HexId(deps_.membership->self())},
            {"requested-member-remove-id", HexId(id)}, {"error", TextOf(error)});
   return error;
 }
@@ -155,18 +155,18 @@ Error MemberCalls::MayPromote(const raft::NodeStatus& status, MemberId id) const
               {"learner-ready-percent", match / own}, {"ready-percent-threshold", kReadyFraction});
     return Error::kLearnerNotReady;
   }
-  if (!parts_.config->strict_reconfig_check) return Error::kOk;
+  if (!deps_.config->strict_reconfig_check) return Error::kOk;
   const Error error = CheckPromote(View());
   if (error != Error::kOk) {
     LOG_WARN("rejecting member promote request; not enough healthy members",
-             {"local-member-id", HexId(parts_.membership->self())},
+             {"local-member-id", HexId(deps_.membership->self())},
              {"requested-member-remove-id", HexId(id)}, {"error", TextOf(error)});
   }
   return error;
 }
 
 void MemberCalls::RunOnRaft(ProposalWaiter* waiter, std::function<void(raft::RawNode&)> work) {
-  if (!parts_.raft->Run(std::move(work))) ResumeOne(waiter, Error::kStopped);
+  if (!deps_.raft->Run(std::move(work))) ResumeOne(waiter, Error::kStopped);
 }
 
 // Waits for pending entries first, because Raft tracks a learner only once its addition is applied.
@@ -182,7 +182,7 @@ void MemberCalls::Promote(const MemberChange& change, TimePoint deadline, Propos
       if (error != Error::kOk) return ResumeOne(waiter, error);
       RunOnRaft(waiter, promote);
     };
-    parts_.wait_read_index(parts_.clock->Now() + kApplyWait, NewOwnWait(applied));
+    deps_.wait_read_index(deps_.clock->Now() + kApplyWait, NewInternalWait(applied));
   });
 }
 
@@ -196,10 +196,10 @@ void MemberCalls::PromoteApplied(const raft::RawNode& node, const MemberChange& 
 }
 
 void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter) {
-  const std::optional<MemberInfo> leader = parts_.membership->Find(parts_.raft->leader());
-  if (parts_.peers == nullptr || !leader) return ResumeOne(waiter, Error::kNoLeader);
-  parts_.peers->PromoteMember(leader->peer_urls, change.id, change.token,
-                              [waiter](const auto& answer) { ResumeOne(waiter, answer.error); });
+  const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
+  if (deps_.peers == nullptr || !leader) return ResumeOne(waiter, Error::kNoLeader);
+  deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token,
+                             [waiter](const auto& response) { ResumeOne(waiter, response.error); });
 }
 
 void MemberCalls::Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
@@ -214,7 +214,7 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
       break;
     case MemberChange::Kind::kUpdate:
       // An etcd member panics when it applies invalid URLs of a peer, and again at every restart.
-      if (parts_.membership->Find(change.id) && !flags::ParseUrlList(change.peer_urls).ok()) {
+      if (deps_.membership->Find(change.id) && !flags::ParseUrlList(change.peer_urls).ok()) {
         error = Error::kMemberBadUrls;
       }
       break;
@@ -227,17 +227,17 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
 
 void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
   raftpb::ConfChange proposal = ToConfChange(change);
-  proposal.set_id(parts_.request_ids->Next());
+  proposal.set_id(deps_.request_ids->Next());
   // JSON escapes can multiply the size of a URL by six. The default request limit stays below this.
   constexpr size_t kMaxConfChangeBytes = 16 << 20;
   if (proposal.ByteSizeLong() > kMaxConfChangeBytes) {
     return ResumeOne(waiter, Error::kRequestTooLarge);
   }
-  deadline = std::min(deadline, parts_.clock->Now() + parts_.config->request_timeout());
-  if (!parts_.wait_list->Add(proposal.id(), deadline, waiter)) {
+  deadline = std::min(deadline, deps_.clock->Now() + deps_.config->request_timeout());
+  if (!deps_.wait_list->Add(proposal.id(), deadline, waiter)) {
     return ResumeOne(waiter, Error::kStopped);
   }
-  parts_.raft->ProposeConfChange(std::move(proposal), deadline);
+  deps_.raft->ProposeConfChange(std::move(proposal), deadline);
 }
 
 }  // namespace kvorum::server

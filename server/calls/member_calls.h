@@ -29,7 +29,7 @@ class MemberCalls {
   static constexpr Duration kApplyWait = std::chrono::seconds(1);
 
   // All pointers must outlive this object. `wait_read_index` is Server::ReadIndex.
-  struct Parts {
+  struct Deps {
     const Config* config = nullptr;
     const Clock* clock = nullptr;
     const Membership* membership = nullptr;
@@ -39,7 +39,7 @@ class MemberCalls {
     std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
     Peers* peers = nullptr;  // Null if there are no peers.
   };
-  explicit MemberCalls(Parts parts) : parts_(std::move(parts)) {}
+  explicit MemberCalls(Deps deps) : deps_(std::move(deps)) {}
 
   // See Server::ChangeMember.
   void Change(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
@@ -57,7 +57,7 @@ class MemberCalls {
   void PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter);
   void Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter);
 
-  const Parts parts_;
+  const Deps deps_;
 };
 
 }  // namespace kvorum::server

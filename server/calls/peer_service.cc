@@ -87,22 +87,22 @@ class ForeignTimeToLive final : public LeaseTimeToLiveWaiter, private Resumer {
 }  // namespace
 
 void PeerService::Start() {
-  if (parts_.peers == nullptr) return;
-  parts_.peers->Start(this);
-  std::vector<MemberInfo> members = parts_.membership->Members();
-  members.insert(members.end(), parts_.remotes.begin(), parts_.remotes.end());
+  if (deps_.peers == nullptr) return;
+  deps_.peers->Start(this);
+  std::vector<MemberInfo> members = deps_.membership->Members();
+  members.insert(members.end(), deps_.remotes.begin(), deps_.remotes.end());
   absl::MutexLock lock(&mutex_);
   for (const MemberInfo& member : members) AddPeer(member);
 }
 
 void PeerService::AddPeer(const MemberInfo& member) {
-  if (member.id == parts_.membership->self()) return;
-  parts_.peers->AddPeer(member.id, member.peer_urls);
+  if (member.id == deps_.membership->self()) return;
+  deps_.peers->AddPeer(member.id, member.peer_urls);
   known_.insert(member.id);
 }
 
 void PeerService::Stop() {
-  if (parts_.peers != nullptr) parts_.peers->Stop();
+  if (deps_.peers != nullptr) deps_.peers->Stop();
 }
 
 // ---- Outbound -----------------------------------------------------------------------------------
@@ -113,11 +113,11 @@ void PeerService::Send(std::vector<raft::Message> messages) {
   for (raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) {
       SendSnapshot(std::move(message));
-    } else if (!parts_.membership->IsRemoved(message.to)) {
+    } else if (!deps_.membership->IsRemoved(message.to)) {
       plain.push_back(std::move(message));
     }
   }
-  if (parts_.peers != nullptr) parts_.peers->Send(std::move(plain));
+  if (deps_.peers != nullptr) deps_.peers->Send(std::move(plain));
 }
 
 // Sends the current state, which may be newer than the snapshot that Raft names in `message`.
@@ -125,15 +125,15 @@ void PeerService::SendSnapshot(raft::Message message) {
   const MemberId to = message.to;
   pacer_.OnBegun(to);
   const RunRead run = [this](std::function<void()> work) {
-    return parts_.server->RunOnReadPool(std::move(work));
+    return deps_.server->RunOnReadPool(std::move(work));
   };
   auto take = [this, run, message = std::move(message)] {
-    TakeDatabaseSnapshot(parts_.store->Get(), run,
+    TakeDatabaseSnapshot(deps_.store->Get(), run,
                          [this, message](StatusOr<DatabaseSnapshot> taken) {
                            SendDatabase(message, std::move(taken));
                          });
   };
-  const bool wanted = parts_.peers != nullptr && !parts_.membership->IsRemoved(to);
+  const bool wanted = deps_.peers != nullptr && !deps_.membership->IsRemoved(to);
   if (!wanted || !run(std::move(take))) OnSnapshotSent(to, false);
 }
 
@@ -145,41 +145,41 @@ void PeerService::SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot>
     return OnSnapshotSent(message.to, false);
   }
   message.snapshot = std::move(taken->snapshot);
-  parts_.peers->SendSnapshot(std::move(message), std::move(taken->source));
+  deps_.peers->SendSnapshot(std::move(message), std::move(taken->source));
 }
 
 void PeerService::OnConfChange(const raftpb::ConfChange& change) {
   const MemberId id(change.node_id());
-  if (parts_.peers == nullptr || id == raft::kNone) return;
-  if (id == parts_.membership->self()) {
+  if (deps_.peers == nullptr || id == raft::kNone) return;
+  if (id == deps_.membership->self()) {
     if (change.type() == raftpb::ConfChangeRemoveNode) NoteRemoval();
     return;
   }
   absl::MutexLock lock(&mutex_);
   if (change.type() == raftpb::ConfChangeRemoveNode) {
     known_.erase(id);
-    return parts_.peers->RemovePeer(id);
+    return deps_.peers->RemovePeer(id);
   }
-  const std::optional<MemberInfo> member = parts_.membership->Find(id);
+  const std::optional<MemberInfo> member = deps_.membership->Find(id);
   if (!member) return;  // A later entry of the same batch removed it.
   if (change.type() == raftpb::ConfChangeUpdateNode) {
-    parts_.peers->UpdatePeer(id, member->peer_urls);
+    deps_.peers->UpdatePeer(id, member->peer_urls);
   } else {
     AddPeer(*member);
   }
 }
 
 void PeerService::OnMembersReplaced() {
-  if (parts_.peers == nullptr) return;
-  if (parts_.membership->IsRemoved(parts_.membership->self())) return NoteRemoval();
+  if (deps_.peers == nullptr) return;
+  if (deps_.membership->IsRemoved(deps_.membership->self())) return NoteRemoval();
   absl::MutexLock lock(&mutex_);
   for (const MemberId id : std::set<MemberId>(known_)) {
-    if (parts_.membership->Find(id)) continue;
-    parts_.peers->RemovePeer(id);
+    if (deps_.membership->Find(id)) continue;
+    deps_.peers->RemovePeer(id);
     known_.erase(id);
   }
-  for (const MemberInfo& member : parts_.membership->Members()) {
-    if (known_.contains(member.id)) parts_.peers->UpdatePeer(member.id, member.peer_urls);
+  for (const MemberInfo& member : deps_.membership->Members()) {
+    if (known_.contains(member.id)) deps_.peers->UpdatePeer(member.id, member.peer_urls);
     AddPeer(member);
   }
 }
@@ -202,7 +202,7 @@ bool PeerService::DropWhatIsRefused(raft::Message& message) {
 // etcd and earlier releases of kvorum forward such requests unchecked.
 bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
   if (entry->type != EntryType::kNormal) return true;
-  const AuthStore& auth = parts_.server->auth();
+  const AuthStore& auth = deps_.server->auth();
   const RequestKind kind = KindOfSerialized(entry->data.view());
   if (kind != RequestKind::kAuthChange && (kind != RequestKind::kTxn || !auth.enabled())) {
     return true;
@@ -210,7 +210,7 @@ bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
   etcdserverpb::InternalRaftRequest request;
   if (!ParseLogged(entry->data.view(), &request)) return false;
   if (Normalize(&request)) entry->data = SharedBytes(SerializeBounded(request));
-  const Divergence divergence = FindDivergence(request, auth, parts_.server->lessor());
+  const Divergence divergence = FindDivergence(request, auth, deps_.server->lessor());
   if (divergence == Divergence::kNone) return true;
   LOG_WARN("dropped a forwarded proposal that etcd and kvorum would apply differently",
            {"from", HexId(from)}, {"reason", Explain(divergence)});
@@ -225,13 +225,13 @@ bool PeerService::Receive(raft::Message message) {
     }
     if (message.entries.empty()) return true;
   }
-  return parts_.raft->Receive(std::move(message));
+  return deps_.raft->Receive(std::move(message));
 }
 
-bool PeerService::IsRemoved(MemberId id) { return parts_.membership->IsRemoved(id); }
+bool PeerService::IsRemoved(MemberId id) { return deps_.membership->IsRemoved(id); }
 
 void PeerService::OnUnreachable(MemberId id) {
-  parts_.raft->Run([id](raft::RawNode& node) { node.ReportUnreachable(id); });
+  deps_.raft->Run([id](raft::RawNode& node) { node.ReportUnreachable(id); });
 }
 
 // If the leader's process has exited, the member skips the fixed part of the election timeout. It
@@ -241,10 +241,10 @@ void PeerService::OnUnreachable(MemberId id) {
 // message makes this member follow it again.
 void PeerService::OnProcessEnded(MemberId id) {
   pacer_.OnProcessEnded(id);
-  parts_.transfers->GiveUp(id);
-  if (!parts_.config->pre_vote) return;  // A real vote would disrupt a healthy cluster.
-  const int ticks = static_cast<int>(parts_.config->election_ticks()) - 2;
-  parts_.raft->Run([id, ticks, self = parts_.membership->self()](raft::RawNode& node) {
+  deps_.transfers->GiveUp(id);
+  if (!deps_.config->pre_vote) return;  // A real vote would disrupt a healthy cluster.
+  const int ticks = static_cast<int>(deps_.config->election_ticks()) - 2;
+  deps_.raft->Run([id, ticks, self = deps_.membership->self()](raft::RawNode& node) {
     if (node.leader() != id || id == self) return;
     LOG_INFO("the leader's process has ended; fast-forwarding election ticks",
              {"local-member-id", HexId(self)}, {"leader-id", HexId(id)}, {"forward-ticks", ticks});
@@ -256,13 +256,13 @@ void PeerService::OnProcessEnded(MemberId id) {
 void PeerService::OnSnapshotSent(MemberId to, bool ok) {
   if (!ok) return pacer_.OnFailed(to);
   pacer_.OnTaken(to);
-  parts_.raft->OnSnapshotSent(to, true);
+  deps_.raft->OnSnapshotSent(to, true);
 }
 
 void PeerService::OnRemovedFromCluster() { NoteRemoval(); }
 
 void PeerService::NoteRemoval() {
-  if (!removed_.exchange(true)) parts_.on_removed();
+  if (!removed_.exchange(true)) deps_.on_removed();
 }
 
 StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
@@ -271,46 +271,45 @@ StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
   const Index index = message.snapshot->metadata.index;
   // Reserves one WAL segment, which may be needed before the snapshot frees any disk space.
   ASSIGN_OR_RETURN(auto file,
-                   wal::snap::SnapDbReceiver::Create(*parts_.env, parts_.snap_dir, index,
-                                                     parts_.config->log_bounds.segment_bytes));
-  return std::make_unique<SnapDbWriter>(*parts_.env, index, std::move(file));
+                   wal::snap::SnapDbReceiver::Create(*deps_.env, deps_.snap_dir, index,
+                                                     deps_.config->log_bounds.segment_bytes));
+  return std::make_unique<SnapDbWriter>(*deps_.env, index, std::move(file));
 }
 
 // ---- Peer requests ------------------------------------------------------------------------------
 
-std::vector<MemberInfo> PeerService::Members() { return parts_.membership->Members(); }
+std::vector<MemberInfo> PeerService::Members() { return deps_.membership->Members(); }
 
 peer::Versions PeerService::GetVersions() {
   return {.server = kServerVersion,
-          .cluster = parts_.membership->cluster_version(),
-          .storage = parts_.server->status().storage_version};
+          .cluster = deps_.membership->cluster_version(),
+          .storage = deps_.server->status().storage_version};
 }
 
 void PeerService::DowngradeEnabled(peer::Completion<bool> done) {
-  parts_.server->ReadIndex(
-      Deadline(), NewOwnWait([this, done = std::move(done)](Error error) {
-        done({.error = error, .value = parts_.membership->downgrade().enabled});
-      }));
+  deps_.server->ReadIndex(Deadline(), NewInternalWait([this, done = std::move(done)](Error error) {
+                            done({.error = error, .value = deps_.membership->downgrade().enabled});
+                          }));
 }
 
 // The forwarding member does not resolve the token. This member does, after a read index ensures
 // that it has applied everything that the forwarder has.
 void PeerService::PromoteMember(MemberId id, const std::string& token,
                                 peer::Completion<std::vector<MemberInfo>> done) {
-  if (!parts_.server->auth().enabled()) return Promote(id, token, std::move(done));
-  parts_.server->ReadIndex(Deadline(),
-                           NewOwnWait([this, id, token, done = std::move(done)](Error error) {
-                             if (error == Error::kOk) error = AuthorizeForwarded(token);
-                             if (error != Error::kOk) return done({.error = error, .value = {}});
-                             Promote(id, token, done);
-                           }));
+  if (!deps_.server->auth().enabled()) return Promote(id, token, std::move(done));
+  deps_.server->ReadIndex(Deadline(),
+                          NewInternalWait([this, id, token, done = std::move(done)](Error error) {
+                            if (error == Error::kOk) error = AuthorizeForwarded(token);
+                            if (error != Error::kOk) return done({.error = error, .value = {}});
+                            Promote(id, token, done);
+                          }));
 }
 
 Error PeerService::AuthorizeForwarded(const std::string& credential) const {
-  const AuthStore& auth = parts_.server->auth();
+  const AuthStore& auth = deps_.server->auth();
   AuthInfo user;
   if (std::optional<std::string> name = ForwardedCertificateUser(credential)) {
-    if (!parts_.config->client_tls.client_cert_auth) return Error::kPermissionDenied;
+    if (!deps_.config->client_tls.client_cert_auth) return Error::kPermissionDenied;
     user.username = *std::move(name);
   } else if (!credential.empty()) {
     if (const Error error = auth.FindToken(credential, &user); error != Error::kOk) return error;
@@ -324,27 +323,27 @@ void PeerService::Promote(MemberId id, const std::string& token,
   change.kind = MemberChange::Kind::kPromote;
   change.id = id;
   change.token = token;  // Forwarded again if this member has lost leadership.
-  parts_.server->ChangeMember(change, Deadline(),
-                              NewOwnProposal([this, done = std::move(done)](Error error) {
-                                done({.error = error, .value = Members()});
-                              }));
+  deps_.server->ChangeMember(change, Deadline(),
+                             NewInternalProposal([this, done = std::move(done)](Error error) {
+                               done({.error = error, .value = Members()});
+                             }));
 }
 
 void PeerService::HashKv(Revision revision, peer::Completion<peer::HashKvResult> done) {
-  const bool queued = parts_.server->RunOnReadPool([this, revision, done] {
+  const bool queued = deps_.server->RunOnReadPool([this, revision, done] {
     etcdserverpb::HashKVResponse response;
-    const Error error = parts_.server->HashKv(revision, &response);
+    const Error error = deps_.server->HashKv(revision, &response);
     done({.error = error, .value = ToResult(response)});
   });
   if (!queued) done({.error = Error::kTooManyRequests, .value = {}});
 }
 
 void PeerService::RenewLease(LeaseId id, peer::Completion<int64_t> done) {
-  parts_.leases->RenewHere(id, Deadline(), new ForeignRenewal(std::move(done)));
+  deps_.leases->RenewHere(id, Deadline(), new ForeignRenewal(std::move(done)));
 }
 
 void PeerService::LeaseTimeToLive(LeaseId id, bool keys, peer::Completion<peer::LeaseTtl> done) {
-  parts_.leases->TimeToLiveHere(id, keys, new ForeignTimeToLive(std::move(done)));
+  deps_.leases->TimeToLiveHere(id, keys, new ForeignTimeToLive(std::move(done)));
 }
 
 }  // namespace kvorum::server

@@ -39,7 +39,7 @@ namespace kvorum::server {
 class PeerService final : public peer::Handler {
  public:
   // All pointers must outlive this object. `peers` is null if there are no peers.
-  struct Parts {
+  struct Deps {
     const Config* config = nullptr;
     Env* env = nullptr;
     const Clock* clock = nullptr;
@@ -56,8 +56,8 @@ class PeerService final : public peer::Handler {
     // Called once when this member is permanently removed. The member exits a second later.
     std::function<void()> on_removed;
   };
-  explicit PeerService(const Parts& parts)
-      : parts_(parts), pacer_(*parts.clock, *parts.delayed, [raft = parts.raft](MemberId to) {
+  explicit PeerService(const Deps& deps)
+      : deps_(deps), pacer_(*deps.clock, *deps.delayed, [raft = deps.raft](MemberId to) {
           raft->OnSnapshotSent(to, false);
         }) {}
 
@@ -103,9 +103,9 @@ class PeerService final : public peer::Handler {
   void SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken);
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  TimePoint Deadline() const { return parts_.clock->Now() + parts_.config->request_timeout(); }
+  TimePoint Deadline() const { return deps_.clock->Now() + deps_.config->request_timeout(); }
 
-  const Parts parts_;
+  const Deps deps_;
   std::atomic<bool> removed_ = false;
 
   absl::Mutex mutex_;

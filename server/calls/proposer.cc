@@ -27,24 +27,24 @@ void SignAsRoot(const AuthStore& auth, etcdserverpb::InternalRaftRequest* reques
 }  // namespace
 
 TimePoint Proposer::LatestDeadline() const {
-  return parts_.clock->Now() + parts_.config->request_timeout();
+  return deps_.clock->Now() + deps_.config->request_timeout();
 }
 
 etcdserverpb::InternalRaftRequest Proposer::NoSpaceAlarm() const {
   etcdserverpb::InternalRaftRequest request;
   etcdserverpb::AlarmRequest* const alarm = request.mutable_alarm();
   alarm->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  alarm->set_memberid(parts_.self.value());
+  alarm->set_memberid(deps_.self.value());
   alarm->set_alarm(etcdserverpb::NOSPACE);
   return request;
 }
 
 bool Proposer::RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                                TimePoint deadline, ProposalWaiter* waiter) {
-  if (parts_.quota->Fits(request, kind)) return false;
+  if (deps_.quota->Fits(request, kind)) return false;
   LOG_WARN("message exceeded backend quota; raising alarm");
   etcdserverpb::InternalRaftRequest alarm = NoSpaceAlarm();
-  Submit(alarm, RequestKind::kAlarm, deadline, waiter, {.answer = Error::kNoSpace});
+  Submit(alarm, RequestKind::kAlarm, deadline, waiter, {.error_override = Error::kNoSpace});
   return true;
 }
 
@@ -61,15 +61,15 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
   if (!IsServed(kind)) return ResumeOne(waiter, Error::kUnimplemented);
   // On a full disk nothing can be applied, and the WAL needs the remaining space.
   const int64_t cost = SpaceCost(*request, kind);
-  if (parts_.apply->disk_full() || parts_.room->Refuses(cost)) {
+  if (deps_.apply->disk_full() || deps_.space_guard->Refuses(cost)) {
     return ResumeOne(waiter, Error::kNoSpace);
   }
-  if (Overloaded(*request) || (cost > 0 && parts_.memory->Refuses())) {
+  if (Overloaded(*request) || (cost > 0 && deps_.memory->Refuses())) {
     return ResumeOne(waiter, Error::kTooManyRequests);
   }
   // The normalized txn would be permitted, but the client must get etcd's result.
   if (kind == RequestKind::kTxn &&
-      FindDivergence(*request, *parts_.auth, *parts_.lessor) == Divergence::kReversedRange) {
+      FindDivergence(*request, *deps_.auth, *deps_.lessor) == Divergence::kReversedRange) {
     return ResumeOne(waiter, Error::kPermissionDenied);
   }
   Normalize(request.get());
@@ -77,51 +77,51 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
 }
 
 bool Proposer::Overloaded(const etcdserverpb::InternalRaftRequest& request) const {
-  const bool priority = parts_.config->priority_request && request.has_lease_revoke();
+  const bool priority = deps_.config->priority_request && request.has_lease_revoke();
   const uint64_t lag_max = priority ? kMaxPriorityApplyLag : kMaxApplyLag;
-  return parts_.raft->committed().value() > parts_.apply->applied().value() + lag_max;
+  return deps_.raft->committed().value() > deps_.apply->applied().value() + lag_max;
 }
 
-void Proposer::ProposeOwn(etcdserverpb::InternalRaftRequest request, OnDone done) {
-  SignAsRoot(*parts_.auth, &request);
-  Submit(request, KindOf(request), TimePoint::max(), NewOwnProposal(std::move(done)), {});
+void Proposer::ProposeInternal(etcdserverpb::InternalRaftRequest request, OnDone done) {
+  SignAsRoot(*deps_.auth, &request);
+  Submit(request, KindOf(request), TimePoint::max(), NewInternalProposal(std::move(done)), {});
 }
 
 void Proposer::ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest request, OnDone done) {
-  SignAsRoot(*parts_.auth, &request);
-  Submit(request, KindOf(request), TimePoint::max(), NewOwnProposal(std::move(done)),
+  SignAsRoot(*deps_.auth, &request);
+  Submit(request, KindOf(request), TimePoint::max(), NewInternalProposal(std::move(done)),
          {.leads_in = term});
 }
 
 void Proposer::RaiseNoSpace(const std::vector<uint64_t>& ids) {
-  if (parts_.alarms->Any(etcdserverpb::NOSPACE)) return;
+  if (deps_.alarms->Any(etcdserverpb::NOSPACE)) return;
   LOG_WARN("message exceeded backend quota; raising alarm");
   etcdserverpb::InternalRaftRequest alarm = NoSpaceAlarm();
-  ProposalWaiter* const own = NewOwnProposal([](Error) {});
+  ProposalWaiter* const own = NewInternalProposal([](Error) {});
   Submit(alarm, RequestKind::kAlarm, TimePoint::max(), own, {});
   for (const uint64_t id : ids) {
-    parts_.wait_list->Redirect(id, alarm.header().id(), Error::kNoSpace);
+    deps_.wait_list->Redirect(id, alarm.header().id(), Error::kNoSpace);
   }
 }
 
 void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                       TimePoint deadline, ProposalWaiter* waiter, const How& how) {
-  const uint64_t id = parts_.request_ids->Next();
+  const uint64_t id = deps_.request_ids->Next();
   request.mutable_header()->set_id(id);
   std::optional<std::string> data = TrySerialize(request);
-  if (!data || data->size() > parts_.config->max_request_bytes) {
+  if (!data || data->size() > deps_.config->max_request_bytes) {
     ObserveRequest(OperationOf(kind), /*success=*/false, Duration::zero());
     return ResumeOne(waiter, Error::kRequestTooLarge);
   }
   deadline = std::min(deadline, LatestDeadline());
-  if (!parts_.wait_list->Add(id, deadline, waiter, how.answer, OperationOf(kind))) {
+  if (!deps_.wait_list->Add(id, deadline, waiter, how.error_override, OperationOf(kind))) {
     return ResumeOne(waiter, Error::kStopped);
   }
-  const bool queued = parts_.raft->Propose({.request_id = id,
-                                            .deadline = deadline,
-                                            .data = SharedBytes(*std::move(data)),
-                                            .leads_in = how.leads_in});
-  if (!queued) parts_.wait_list->Fail(id, Error::kTooManyRequests);
+  const bool queued = deps_.raft->Propose({.request_id = id,
+                                           .deadline = deadline,
+                                           .data = SharedBytes(*std::move(data)),
+                                           .leads_in = how.leads_in});
+  if (!queued) deps_.wait_list->Fail(id, Error::kTooManyRequests);
 }
 
 }  // namespace kvorum::server

@@ -33,7 +33,7 @@ inline constexpr uint64_t kMaxPriorityApplyLag = 10000;
 class Proposer {
  public:
   // All pointers must outlive this object.
-  struct Parts {
+  struct Deps {
     const Config* config = nullptr;
     MemberId self;
     const Clock* clock = nullptr;
@@ -45,10 +45,10 @@ class Proposer {
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;
     ApplyStage* apply = nullptr;
-    DiskRoom* room = nullptr;
+    DiskSpaceGuard* space_guard = nullptr;
     MemoryLimit* memory = nullptr;
   };
-  explicit Proposer(const Parts& parts) : parts_(parts) {}
+  explicit Proposer(const Deps& deps) : deps_(deps) {}
 
   // Proposes a client's request; see Server::Propose. Thread-safe.
   void Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request, TimePoint deadline,
@@ -57,8 +57,8 @@ class Proposer {
   void Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed, TimePoint deadline,
               ProposalWaiter* waiter);
   // Proposes an internal request. Only its size is checked. Thread-safe.
-  void ProposeOwn(etcdserverpb::InternalRaftRequest request, OnDone done);
-  // Like ProposeOwn, for a request that only the leader of `term` may propose. If leadership has
+  void ProposeInternal(etcdserverpb::InternalRaftRequest request, OnDone done);
+  // Like ProposeInternal, for a request that only the leader of `term` may propose. If leadership has
   // changed, it fails with kNotLeader instead of being forwarded. Thread-safe.
   void ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest request, OnDone done);
   // Raises this member's NOSPACE alarm, unless a NOSPACE alarm is active, and makes the requests in
@@ -71,8 +71,8 @@ class Proposer {
   bool RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                        TimePoint deadline, ProposalWaiter* waiter);
   struct How {
-    Error answer = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
-    Term leads_in{0};           // See Proposal.
+    Error error_override = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
+    Term leads_in{0};                   // See Proposal.
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
               ProposalWaiter* waiter, const How& how);
@@ -81,7 +81,7 @@ class Proposer {
   TimePoint LatestDeadline() const;
   etcdserverpb::InternalRaftRequest NoSpaceAlarm() const;
 
-  const Parts parts_;
+  const Deps deps_;
 };
 
 }  // namespace kvorum::server

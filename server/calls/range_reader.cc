@@ -21,33 +21,33 @@ bool IsPlainList(const RangeRequest& request) {
          request.min_create_revision() == 0 && request.max_create_revision() == 0;
 }
 
-ListReader::ListReader(server::Server* server, RangeRequest request, Form form)
+RangeReader::RangeReader(server::Server* server, RangeRequest request, Form form)
     : server_(*server),
       request_(std::move(request)),
       form_(form),
       limit_(std::max<int64_t>(request_.limit(), 0)) {}
 
-ListReader::~ListReader() {
-  if (form_ == Form::kPieces && reading_) server::CountRange(done_, *reading_);
+RangeReader::~RangeReader() {
+  if (form_ == Form::kChunks && reading_) server::CountRange(done_, *reading_);
   // In etcd the count of a stream that ends at its limit is a range, too.
   if (form_ == Form::kStream && done_ && more_) server::CountRange(true, Duration(0));
 }
 
-Error ListReader::Next(int64_t max_rows, server::RangeResult* piece) {
+Error RangeReader::Next(int64_t max_rows, server::RangeResult* chunk) {
   CHECK(!done_) << "read beyond the end of a list";
-  if (const Error error = Read(max_rows, piece); error != Error::kOk) return error;
+  if (const Error error = Read(max_rows, chunk); error != Error::kOk) return error;
   if (!std::exchange(started_, true)) {
-    revision_ = piece->revision;
-    count_ = piece->count;
+    revision_ = chunk->revision;
+    count_ = chunk->count;
   }
-  rows_ += static_cast<int64_t>(piece->kvs.size());
-  more_ = piece->more;
+  rows_ += static_cast<int64_t>(chunk->kvs.size());
+  more_ = chunk->more;
   done_ = form_ == Form::kWhole || !more_ || (limited() && rows_ == limit_);
-  if (!done_) GoOnBehind(*piece);
+  if (!done_) ResumeAfter(*chunk);
   return Error::kOk;
 }
 
-std::optional<mvcc::RangeSize> ListReader::Measure(int64_t max_rows, int64_t max_keys) const {
+std::optional<mvcc::RangeSize> RangeReader::Measure(int64_t max_rows, int64_t max_keys) const {
   mvcc::RangeOptions options = server::StoreOptionsOf(request_);
   if (form_ != Form::kWhole) {
     options.limit = limited() ? limit_ - rows_ : 0;
@@ -60,30 +60,30 @@ std::optional<mvcc::RangeSize> ListReader::Measure(int64_t max_rows, int64_t max
 
 // With a limit, the count is computed with the first chunk, where it is cheapest. Without one, it
 // is the number of records read.
-Error ListReader::Read(int64_t max_rows, server::RangeResult* piece) {
-  if (form_ == Form::kWhole) return server_.Range(request_, piece);
+Error RangeReader::Read(int64_t max_rows, server::RangeResult* chunk) {
+  if (form_ == Form::kWhole) return server_.Range(request_, chunk);
   const TimePoint begin = SystemClock().Now();
-  const Error error = ReadPiece(max_rows, piece);
+  const Error error = ReadChunk(max_rows, chunk);
   const Duration took = SystemClock().Now() - begin;
   reading_ = reading_.value_or(Duration(0)) + took;
   if (form_ == Form::kStream) server::CountRange(error == Error::kOk, took);
   return error;
 }
 
-Error ListReader::ReadPiece(int64_t max_rows, server::RangeResult* piece) {
+Error RangeReader::ReadChunk(int64_t max_rows, server::RangeResult* chunk) {
   const int64_t left = limited() ? limit_ - rows_ : std::numeric_limits<int64_t>::max();
   request_.set_limit(std::min(max_rows, left));
-  return server_.RangePiece(request_, limited() && !started_, piece);
+  return server_.RangeChunk(request_, limited() && !started_, chunk);
 }
 
-void ListReader::GoOnBehind(const server::RangeResult& piece) {
-  const auto last = mvcc::KeyValueView::Parse(piece.kvs.back().bytes.view());
+void RangeReader::ResumeAfter(const server::RangeResult& chunk) {
+  const auto last = mvcc::KeyValueView::Parse(chunk.kvs.back().bytes.view());
   CHECK(last.has_value()) << "a row of the store is no KeyValue";
   request_.set_key(std::string(last->key) + '\0');
   if (request_.revision() <= 0) request_.set_revision(revision_.value());
 }
 
-etcdserverpb::RangeResponse ListReader::Summary() const {
+etcdserverpb::RangeResponse RangeReader::Summary() const {
   etcdserverpb::RangeResponse summary;
   summary.mutable_header()->set_revision(revision_.value());
   summary.set_more(more_);

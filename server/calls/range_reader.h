@@ -1,5 +1,5 @@
 #pragma once
-// ListReader reads one Range in chunks that all reflect the revision of the first chunk.
+// RangeReader reads one Range in chunks that all reflect the revision of the first chunk.
 //
 // Only requests in key order without revision filters are chunked, which covers typical large range
 // reads. Any other request is read as a single chunk. Later puts are invisible, because the
@@ -21,24 +21,24 @@ namespace kvorum::api {
 // count_only.
 bool IsPlainList(const etcdserverpb::RangeRequest& request);
 
-class ListReader {
+class RangeReader {
  public:
   enum class Form {
     kWhole,
-    kPieces,  // Chunked, and counted as one range in the metrics.
+    kChunks,  // Chunked, and counted as one range in the metrics.
     kStream,  // Chunked, and each chunk counts as a range, like etcd's stream messages.
   };
 
   // `request` must be valid, and must not be count_only if it is chunked. `server` must outlive
   // this object.
-  ListReader(server::Server* server, etcdserverpb::RangeRequest request, Form form);
-  ListReader(const ListReader&) = delete;
-  ~ListReader();
+  RangeReader(server::Server* server, etcdserverpb::RangeRequest request, Form form);
+  RangeReader(const RangeReader&) = delete;
+  ~RangeReader();
 
   // Reads the next chunk, of at most `max_rows` (at least 1) records if the read is chunked.
-  // `piece->more` is set if further records exist, even beyond the request's limit. REQUIRES:
+  // `chunk->more` is set if further records exist, even beyond the request's limit. REQUIRES:
   // !done().
-  server::Error Next(int64_t max_rows, server::RangeResult* piece);
+  server::Error Next(int64_t max_rows, server::RangeResult* chunk);
 
   // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
   // that is positive and the read is in pieces. See read_size.h for `max_keys`.
@@ -53,9 +53,9 @@ class ListReader {
   etcdserverpb::RangeResponse Summary() const;
 
  private:
-  server::Error Read(int64_t max_rows, server::RangeResult* piece);
-  server::Error ReadPiece(int64_t max_rows, server::RangeResult* piece);
-  void GoOnBehind(const server::RangeResult& piece);
+  server::Error Read(int64_t max_rows, server::RangeResult* chunk);
+  server::Error ReadChunk(int64_t max_rows, server::RangeResult* chunk);
+  void ResumeAfter(const server::RangeResult& chunk);
   bool limited() const { return limit_ > 0; }
 
   server::Server& server_;

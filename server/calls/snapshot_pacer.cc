@@ -20,18 +20,18 @@ void SnapshotPacer::OnFailed(MemberId to) {
   {
     absl::MutexLock lock(&mutex_);
     Member& member = members_[to];
-    rest = RestAfter(member);
+    rest = PauseAfter(member);
     ++member.failures;
     ++member.unreported;
   }
   delayed_.After(rest, [this, to] { ReportOne(to); });
 }
 
-Duration SnapshotPacer::RestAfter(const Member& member) const {
+Duration SnapshotPacer::PauseAfter(const Member& member) const {
   constexpr int kDoublingsMax = 10;
-  const Duration took = std::min<Duration>(clock_.Now() - member.begun, kRestMax);
-  return std::clamp<Duration>(took * (1 << std::min(member.failures, kDoublingsMax)), kRestMin,
-                              kRestMax);
+  const Duration took = std::min<Duration>(clock_.Now() - member.begun, kMaxPause);
+  return std::clamp<Duration>(took * (1 << std::min(member.failures, kDoublingsMax)), kMinPause,
+                              kMaxPause);
 }
 
 void SnapshotPacer::ReportOne(MemberId to) {

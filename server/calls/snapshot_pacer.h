@@ -4,7 +4,7 @@
 // Raft retries at the first heartbeat after it learns of a failure, and each attempt reads the
 // whole store and saturates the network. A member that lacks disk space rejects every attempt. The
 // pacer therefore delays the failure report by the duration of the attempt, and doubles the delay
-// with each consecutive failure, between kRestMin and kRestMax. If the member's process exits, the
+// with each consecutive failure, between kMinPause and kMaxPause. If the member's process exits, the
 // failure is reported immediately, because the restarted process may accept the snapshot. Until the
 // report, Raft sends the member only heartbeats.
 //
@@ -24,8 +24,8 @@ namespace kvorum::server {
 
 class SnapshotPacer {
  public:
-  static constexpr Duration kRestMin = std::chrono::seconds(1);
-  static constexpr Duration kRestMax = std::chrono::minutes(10);
+  static constexpr Duration kMinPause = std::chrono::seconds(1);
+  static constexpr Duration kMaxPause = std::chrono::minutes(10);
 
   // `report` reports a failure to Raft. `clock` and `delayed` must outlive this object, which in
   // turn must outlive the calls that it schedules on `delayed`.
@@ -45,7 +45,7 @@ class SnapshotPacer {
     int failures = 0;    // Consecutive failures.
     int unreported = 0;  // Failures not yet reported to Raft.
   };
-  Duration RestAfter(const Member& member) const;
+  Duration PauseAfter(const Member& member) const;
   void ReportOne(MemberId to);
 
   const Clock& clock_;

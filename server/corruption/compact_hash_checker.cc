@@ -11,48 +11,48 @@ namespace kvorum::server {
 using mvcc::CompactionHash;
 
 TimePoint CompactHashChecker::Step(TimePoint now) {
-  if (asking_) {
+  if (requesting_) {
     // RunSoon will wake us.
-    if (!answered_.load(std::memory_order_acquire)) return TimePoint::max();
-    asking_ = false;
-    const CompactionHash& own = unchecked_[looked_at_++];
-    return Compare(own, std::exchange(answers_, {})) ? End(now) : AskNext(now);
+    if (!responded_.load(std::memory_order_acquire)) return TimePoint::max();
+    requesting_ = false;
+    const CompactionHash& own = unchecked_[checked_at_++];
+    return Compare(own, std::exchange(responses_, {})) ? End(now) : QueryNext(now);
   }
   if (!round_at_) return NextRound(now);
   if (now < *round_at_) return *round_at_;
-  return parts_.leads() ? Begin(now) : NextRound(now);
+  return deps_.leads() ? Begin(now) : NextRound(now);
 }
 
 TimePoint CompactHashChecker::NextRound(TimePoint now) {
-  round_at_ = now + parts_.interval;
+  round_at_ = now + deps_.interval;
   return *round_at_;
 }
 
 TimePoint CompactHashChecker::Begin(TimePoint now) {
-  LOG_INFO("starting compact hash check", {"local-member-id", HexId(parts_.self)},
-           {"timeout", parts_.timeout});
-  unchecked_ = parts_.hashes();
+  LOG_INFO("starting compact hash check", {"local-member-id", HexId(deps_.self)},
+           {"timeout", deps_.timeout});
+  unchecked_ = deps_.hashes();
   std::erase_if(unchecked_, [this](const auto& hash) { return hash.revision <= latest_checked_; });
   std::reverse(unchecked_.begin(), unchecked_.end());
-  looked_at_ = 0;
-  return AskNext(now);
+  checked_at_ = 0;
+  return QueryNext(now);
 }
 
-TimePoint CompactHashChecker::AskNext(TimePoint now) {
-  if (parts_.peers == nullptr) looked_at_ = unchecked_.size();
-  if (looked_at_ == unchecked_.size()) return End(now);
-  asking_ = true;
-  answered_.store(false, std::memory_order_relaxed);
-  parts_.peers->Ask(unchecked_[looked_at_].revision, [this](std::vector<PeerHash> answers) {
-    answers_ = std::move(answers);
-    answered_.store(true, std::memory_order_release);
+TimePoint CompactHashChecker::QueryNext(TimePoint now) {
+  if (deps_.peers == nullptr) checked_at_ = unchecked_.size();
+  if (checked_at_ == unchecked_.size()) return End(now);
+  requesting_ = true;
+  responded_.store(false, std::memory_order_relaxed);
+  deps_.peers->Ask(unchecked_[checked_at_].revision, [this](std::vector<PeerHash> responses) {
+    responses_ = std::move(responses);
+    responded_.store(true, std::memory_order_release);
     RunSoon();
   });
   return TimePoint::max();
 }
 
 TimePoint CompactHashChecker::End(TimePoint now) {
-  LOG_INFO("finished compaction hash check", {"number-of-hashes-checked", looked_at_});
+  LOG_INFO("finished compaction hash check", {"number-of-hashes-checked", checked_at_});
   return NextRound(now);
 }
 
@@ -92,32 +92,33 @@ void LogMismatch(MemberId self, const CompactionHash& own, uint32_t hash,
 
 }  // namespace
 
-bool CompactHashChecker::Compare(const CompactionHash& own, const std::vector<PeerHash>& answers) {
-  if (answers.empty()) return false;
-  MembersByHash by_hash = {{own.hash, {parts_.self}}};
+bool CompactHashChecker::Compare(const CompactionHash& own,
+                                 const std::vector<PeerHash>& responses) {
+  if (responses.empty()) return false;
+  MembersByHash by_hash = {{own.hash, {deps_.self}}};
   size_t compared = 0;
-  for (const PeerHash& peer : answers) {
+  for (const PeerHash& peer : responses) {
     if (const std::string reason = SkipReason(own, peer); !reason.empty()) {
-      LOG_WARN("Skipped peer's hash", {"number-of-peers", answers.size()},
-               {"leader-id", HexId(parts_.self)}, {"peer-id", HexId(peer.id)}, {"reason", reason});
+      LOG_WARN("Skipped peer's hash", {"number-of-peers", responses.size()},
+               {"leader-id", HexId(deps_.self)}, {"peer-id", HexId(peer.id)}, {"reason", reason});
       continue;
     }
     ++compared;
     by_hash[peer.hash->hash].push_back(peer.id);
   }
-  if (by_hash.size() == 1) return OnEqual(own, compared, answers.size());
-  const bool majority = TakeMajority(answers.size() + 1, &by_hash);
+  if (by_hash.size() == 1) return OnEqual(own, compared, responses.size());
+  const bool majority = TakeMajority(responses.size() + 1, &by_hash);
   if (!majority) {
     LOG_ERROR(
         "Detected compaction hash mismatch but cannot identify the corrupted members, so "
         "intentionally set the memberID as 0",
-        {"leader-id", HexId(parts_.self)}, {"leader-revision", own.revision.value()},
+        {"leader-id", HexId(deps_.self)}, {"leader-revision", own.revision.value()},
         {"leader-compact-revision", own.compacted.value()}, {"leader-hash", own.hash});
-    parts_.raise_corrupt(MemberId(0));
+    deps_.raise_corrupt(MemberId(0));
   }
   for (const auto& [hash, ids] : by_hash) {
-    LogMismatch(parts_.self, own, hash, ids, majority);
-    if (majority) std::for_each(ids.begin(), ids.end(), parts_.raise_corrupt);
+    LogMismatch(deps_.self, own, hash, ids, majority);
+    if (majority) std::for_each(ids.begin(), ids.end(), deps_.raise_corrupt);
   }
   return true;
 }

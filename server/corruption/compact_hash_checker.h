@@ -34,7 +34,7 @@ namespace kvorum::server {
 class CompactHashChecker final : public Job {
  public:
   // Everything must outlive the checker, and the checker must outlive pending calls to `peers`.
-  struct Parts {
+  struct Deps {
     MemberId self;
     Duration interval;  // From the end of one round to the start of the next. Must be positive.
     Duration timeout;   // The timeout of a peer request. Only used for logging.
@@ -45,30 +45,30 @@ class CompactHashChecker final : public Job {
     // Proposes the CORRUPT alarm for the given member.
     std::function<void(MemberId)> raise_corrupt;
   };
-  explicit CompactHashChecker(Parts parts) : parts_(std::move(parts)) {}
+  explicit CompactHashChecker(Deps deps) : deps_(std::move(deps)) {}
 
   TimePoint Step(TimePoint now) override;
 
  private:
   TimePoint NextRound(TimePoint now);
   TimePoint Begin(TimePoint now);
-  TimePoint AskNext(TimePoint now);
+  TimePoint QueryNext(TimePoint now);
   TimePoint End(TimePoint now);
   // Returns false if the comparison is inconclusive, so that an older hash should be tried.
-  bool Compare(const mvcc::CompactionHash& own, const std::vector<PeerHash>& answers);
+  bool Compare(const mvcc::CompactionHash& own, const std::vector<PeerHash>& responses);
   bool OnEqual(const mvcc::CompactionHash& own, size_t compared, size_t peers);
 
-  const Parts parts_;
+  const Deps deps_;
 
   // Used only by Step.
   std::optional<TimePoint> round_at_;            // Unset before the first Step.
   std::vector<mvcc::CompactionHash> unchecked_;  // This round's hashes, newest first.
-  size_t looked_at_ = 0;                         // How many of them have been compared.
-  bool asking_ = false;
+  size_t checked_at_ = 0;                        // How many of them have been compared.
+  bool requesting_ = false;
   Revision latest_checked_{0};
 
-  std::vector<PeerHash> answers_;  // Written before `answered_` is set.
-  std::atomic<bool> answered_ = false;
+  std::vector<PeerHash> responses_;  // Written before `responded_` is set.
+  std::atomic<bool> responded_ = false;
 };
 
 }  // namespace kvorum::server

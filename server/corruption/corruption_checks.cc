@@ -17,26 +17,26 @@ bool HasKeys(Server& server, Revision revision) {
   request.set_limit(1);
   request.set_keys_only(true);
   RangeResult result;
-  return server.RangePiece(request, /*with_count=*/false, &result) == Error::kOk &&
+  return server.RangeChunk(request, /*with_count=*/false, &result) == Error::kOk &&
          !result.kvs.empty();
 }
 
 }  // namespace
 
-CorruptionChecks::CorruptionChecks(const Parts& parts) : parts_(parts) {
-  if (parts.peers == nullptr) return;
-  others_ = std::make_unique<MemberHashes>(*parts.membership, *parts.peers);
+CorruptionChecks::CorruptionChecks(const Deps& deps) : deps_(deps) {
+  if (deps.peers == nullptr) return;
+  others_ = std::make_unique<MemberHashes>(*deps.membership, *deps.peers);
 }
 
 Status CorruptionChecks::CheckAtStart() const {
-  if (!parts_.config->initial_corrupt_check) return absl::OkStatus();
-  return InitialCheck(*parts_.store->Get(), *parts_.membership, parts_.peers,
-                      parts_.config->request_timeout());
+  if (!deps_.config->initial_corrupt_check) return absl::OkStatus();
+  return InitialCheck(*deps_.store->Get(), *deps_.membership, deps_.peers,
+                      deps_.config->request_timeout());
 }
 
 void CorruptionChecks::AddJobs() {
-  if (parts_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
-  if (parts_.config->compact_hash_check) AddCompactHashCheck();
+  if (deps_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
+  if (deps_.config->compact_hash_check) AddCompactHashCheck();
   if (others_ != nullptr) AddDivergenceCheck();
 }
 
@@ -45,47 +45,47 @@ void CorruptionChecks::OnDivergentEntry() {
 }
 
 void CorruptionChecks::AddDivergenceCheck() {
-  divergence_ = std::make_unique<DivergenceChecker>(DivergenceChecker::Parts{
+  divergence_ = std::make_unique<DivergenceChecker>(DivergenceChecker::Deps{
       .peers = others_.get(),
       .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
-      .run_on_pool = [this](auto work) { return parts_.server->RunOnReadPool(std::move(work)); },
-      .hash = [this](Revision at, auto* response) { return parts_.server->HashKv(at, response); },
-      .has_keys = [this](Revision at) { return HasKeys(*parts_.server, at); },
-      .raise_corrupt = [this] { RaiseCorrupt(parts_.membership->self()); }});
-  parts_.timers->Add(*divergence_);
+      .run_on_pool = [this](auto work) { return deps_.server->RunOnReadPool(std::move(work)); },
+      .hash = [this](Revision at, auto* response) { return deps_.server->HashKv(at, response); },
+      .has_keys = [this](Revision at) { return HasKeys(*deps_.server, at); },
+      .raise_corrupt = [this] { RaiseCorrupt(deps_.membership->self()); }});
+  deps_.timers->Add(*divergence_);
 }
 
 void CorruptionChecks::CatchUp(OnDone done) {
-  parts_.server->ReadIndex(parts_.clock->Now() + parts_.config->request_timeout(),
-                           NewOwnWait(std::move(done)));
+  deps_.server->ReadIndex(deps_.clock->Now() + deps_.config->request_timeout(),
+                          NewInternalWait(std::move(done)));
 }
 
 void CorruptionChecks::AddPeriodicCheck() {
-  parts_.timers->Add(std::make_unique<PeriodicChecker>(
-      PeriodicChecker::Parts{.self = parts_.membership->self(),
-                             .interval = parts_.config->corrupt_check_time,
-                             .leads = [this] { return parts_.raft->is_leader(); },
-                             .hash = [this](auto done) { Hash(std::move(done)); },
-                             .peers = others_.get(),
-                             .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
-                             .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
+  deps_.timers->Add(std::make_unique<PeriodicChecker>(
+      PeriodicChecker::Deps{.self = deps_.membership->self(),
+                            .interval = deps_.config->corrupt_check_time,
+                            .leads = [this] { return deps_.raft->is_leader(); },
+                            .hash = [this](auto done) { Hash(std::move(done)); },
+                            .peers = others_.get(),
+                            .catch_up = [this](OnDone done) { CatchUp(std::move(done)); },
+                            .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
 }
 
 void CorruptionChecks::AddCompactHashCheck() {
-  parts_.timers->Add(std::make_unique<CompactHashChecker>(CompactHashChecker::Parts{
-      .self = parts_.membership->self(),
-      .interval = parts_.config->compact_hash_check_time,
-      .timeout = parts_.config->request_timeout(),
-      .leads = [this] { return parts_.raft->is_leader(); },
-      .hashes = [this] { return parts_.store->Get()->compaction_hashes(); },
-      .peers = others_.get(),
-      .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
+  deps_.timers->Add(std::make_unique<CompactHashChecker>(
+      CompactHashChecker::Deps{.self = deps_.membership->self(),
+                               .interval = deps_.config->compact_hash_check_time,
+                               .timeout = deps_.config->request_timeout(),
+                               .leads = [this] { return deps_.raft->is_leader(); },
+                               .hashes = [this] { return deps_.store->Get()->compaction_hashes(); },
+                               .peers = others_.get(),
+                               .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
 }
 
 void CorruptionChecks::Hash(std::function<void(PeriodicChecker::OwnHash)> done) {
-  const bool queued = parts_.server->RunOnReadPool([this, done] {
+  const bool queued = deps_.server->RunOnReadPool([this, done] {
     etcdserverpb::HashKVResponse response;
-    const Error error = parts_.server->HashKv(Revision(0), &response);
+    const Error error = deps_.server->HashKv(Revision(0), &response);
     done({.error = error,
           .hash = {.hash = response.hash(),
                    .revision = Revision(response.hash_revision()),
@@ -99,7 +99,7 @@ void CorruptionChecks::RaiseCorrupt(MemberId id) {
   request.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   request.mutable_alarm()->set_memberid(id.value());
   request.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
-  parts_.proposer->ProposeOwn(std::move(request), [](Error) {});
+  deps_.proposer->ProposeInternal(std::move(request), [](Error) {});
 }
 
 }  // namespace kvorum::server

@@ -28,7 +28,7 @@ namespace kvorum::server {
 class CorruptionChecks {
  public:
   // The objects pointed to must outlive CorruptionChecks.
-  struct Parts {
+  struct Deps {
     const Config* config = nullptr;
     const Clock* clock = nullptr;
     const Membership* membership = nullptr;
@@ -39,7 +39,7 @@ class CorruptionChecks {
     Server* server = nullptr;
     JobStage* timers = nullptr;
   };
-  explicit CorruptionChecks(const Parts& parts);
+  explicit CorruptionChecks(const Deps& deps);
 
   // Runs InitialCheck if it is enabled. Blocks.
   Status CheckAtStart() const;
@@ -56,7 +56,7 @@ class CorruptionChecks {
   void Hash(std::function<void(PeriodicChecker::OwnHash)> done);
   void RaiseCorrupt(MemberId id);
 
-  const Parts parts_;
+  const Deps deps_;
   std::unique_ptr<MemberHashes> others_;           // Null if there are no other members.
   std::unique_ptr<DivergenceChecker> divergence_;  // Null if `others_` is null.
 };

@@ -24,22 +24,23 @@ TimePoint DivergenceChecker::Step(TimePoint now) {
   interval_ = std::min(2 * interval_, kMaxInterval);
   checking_.store(true);
   // Peers hash their own latest revision: one that rejected a write never reaches ours.
-  parts_.peers->Ask(Revision(0),
-                    [this](std::vector<PeerHash> answers) { OnPeerHashes(std::move(answers)); });
+  deps_.peers->Ask(Revision(0),
+                   [this](std::vector<PeerHash> responses) { OnPeerHashes(std::move(responses)); });
   return TimePoint::max();
 }
 
-void DivergenceChecker::OnPeerHashes(std::vector<PeerHash> answers) {
-  std::erase_if(answers, [](const PeerHash& peer) { return !peer.hash; });
-  if (answers.empty()) return EndCheck();
-  const auto compare = [this, answers = std::move(answers)] {
-    if (std::ranges::any_of(answers, [this](const PeerHash& peer) { return DiffersFrom(peer); })) {
-      parts_.raise_corrupt();
+void DivergenceChecker::OnPeerHashes(std::vector<PeerHash> responses) {
+  std::erase_if(responses, [](const PeerHash& peer) { return !peer.hash; });
+  if (responses.empty()) return EndCheck();
+  const auto compare = [this, responses = std::move(responses)] {
+    if (std::ranges::any_of(responses,
+                            [this](const PeerHash& peer) { return DiffersFrom(peer); })) {
+      deps_.raise_corrupt();
     }
     EndCheck();
   };
-  parts_.catch_up([this, compare](Error error) {
-    if (error != Error::kOk || !parts_.run_on_pool(compare)) EndCheck();
+  deps_.catch_up([this, compare](Error error) {
+    if (error != Error::kOk || !deps_.run_on_pool(compare)) EndCheck();
   });
 }
 
@@ -47,12 +48,12 @@ bool DivergenceChecker::DiffersFrom(const PeerHash& peer) const {
   // Early releases of etcd 3.5 do not report the revision of the hash.
   const Revision revision = peer.hash->revision > Revision(0) ? peer.hash->revision : peer.current;
   etcdserverpb::HashKVResponse own;
-  const Error error = parts_.hash(revision, &own);
+  const Error error = deps_.hash(revision, &own);
   // If no key exists at the revision, etcd's hash also covers compacted revisions, so it depends on
   // the progress of a compaction. Identical members can then have different hashes.
   const bool other_hash = error == Error::kOk &&
                           Revision(own.compact_revision()) == peer.hash->compacted &&
-                          own.hash() != peer.hash->hash && parts_.has_keys(revision);
+                          own.hash() != peer.hash->hash && deps_.has_keys(revision);
   if (!other_hash && error != Error::kFutureRevision) return false;
   LOG_ERROR("keys differ from a peer's after an entry that etcd applies differently",
             {"remote-peer-id", HexId(peer.id)}, {"revision", revision.value()},

@@ -30,7 +30,7 @@ class DivergenceChecker final : public Job {
   static constexpr Duration kMaxInterval = std::chrono::minutes(10);
 
   // Everything must outlive the checker, and the checker must outlive the calls in progress.
-  struct Parts {
+  struct Deps {
     PeerHashes* peers = nullptr;
     // Waits until everything that is committed now has been applied.
     std::function<void(OnDone)> catch_up;
@@ -43,7 +43,7 @@ class DivergenceChecker final : public Job {
     // Proposes the CORRUPT alarm for this member.
     std::function<void()> raise_corrupt;
   };
-  explicit DivergenceChecker(Parts parts) : parts_(std::move(parts)) {}
+  explicit DivergenceChecker(Deps deps) : deps_(std::move(deps)) {}
 
   // Starts the checks, or restarts them at the shortest interval.
   void Arm();
@@ -51,11 +51,11 @@ class DivergenceChecker final : public Job {
   TimePoint Step(TimePoint now) override;
 
  private:
-  void OnPeerHashes(std::vector<PeerHash> answers);
+  void OnPeerHashes(std::vector<PeerHash> responses);
   bool DiffersFrom(const PeerHash& peer) const;
   void EndCheck();
 
-  const Parts parts_;
+  const Deps deps_;
   std::atomic<bool> armed_ = false;
   std::atomic<bool> checking_ = false;
 

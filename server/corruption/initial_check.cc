@@ -10,7 +10,7 @@
 namespace kvorum::server {
 namespace {
 
-using Answer = peer::Answer<peer::HashKvResult>;
+using Response = peer::Response<peer::HashKvResult>;
 
 // Returns etcd's log message for a peer that could not provide a hash.
 std::string_view ReasonOf(Error error) {
@@ -47,34 +47,34 @@ void LogDifference(std::string_view what, MemberId self, const mvcc::HashKvResul
 
 // Returns true if the response proves that the two members' data differ.
 bool Differs(MemberId self, const mvcc::HashKvResult& own, const MemberInfo& peer,
-             const Answer& answer) {
-  if (answer.error != Error::kOk) {
-    LogUnanswered(self, own, peer, answer.error);
+             const Response& response) {
+  if (response.error != Error::kOk) {
+    LogUnanswered(self, own, peer, response.error);
     return false;
   }
-  if (answer.value.hash == own.hash) return false;
-  const bool comparable = answer.value.compact_revision == own.compacted.value();
+  if (response.value.hash == own.hash) return false;
+  const bool comparable = response.value.compact_revision == own.compacted.value();
   LogDifference(comparable ? "found different hash values from remote peer"
                            : "found different compact revision values from remote peer",
-                self, own, peer, answer.value);
+                self, own, peer, response.value);
   return comparable;
 }
 
 // Queries all peers in parallel. Members that start together do not respond to each other yet, so
 // sequential requests would add up their timeouts.
-std::vector<Answer> AskAll(const std::vector<MemberInfo>& others, Peers& peers, Revision revision,
-                           Duration timeout) {
-  std::vector<Answer> answers(others.size(), Answer{.error = Error::kTimeout, .value = {}});
+std::vector<Response> QueryAll(const std::vector<MemberInfo>& others, Peers& peers,
+                               Revision revision, Duration timeout) {
+  std::vector<Response> responses(others.size(), Response{.error = Error::kTimeout, .value = {}});
   WorkerPool threads;
   threads.Start(others.size());
   for (size_t i = 0; i < others.size(); ++i) {
     const bool queued = threads.Run(
-        [&, i] { answers[i] = peers.AskHashKv(others[i].peer_urls, revision, timeout); });
+        [&, i] { responses[i] = peers.QueryHashKv(others[i].peer_urls, revision, timeout); });
     // The queue is full, which takes an unrealistic number of members. The rest count as timed out.
     if (!queued) break;
   }
   threads.Stop();
-  return answers;
+  return responses;
 }
 
 }  // namespace
@@ -90,9 +90,9 @@ Status InitialCheck(const mvcc::Store& store, const Membership& membership, Peer
   std::erase_if(others, [&](const MemberInfo& m) { return m.id == self || peers == nullptr; });
   bool differs = false;
   if (!others.empty()) {
-    const std::vector<Answer> answers = AskAll(others, *peers, own->hashed, timeout);
+    const std::vector<Response> responses = QueryAll(others, *peers, own->hashed, timeout);
     for (size_t i = 0; i < others.size(); ++i)
-      differs |= Differs(self, *own, others[i], answers[i]);
+      differs |= Differs(self, *own, others[i], responses[i]);
   }
   if (differs) return absl::DataLossError(HexId(self) + " found data inconsistency with peers");
   LOG_INFO("initial corruption checking passed; no corruption", {"local-member-id", HexId(self)});

@@ -15,35 +15,35 @@ namespace {
 // The state of one Ask call, shared by the callbacks of its pending requests.
 struct Round {
   absl::Mutex mutex;
-  std::vector<PeerHash> answers ABSL_GUARDED_BY(mutex);
+  std::vector<PeerHash> responses ABSL_GUARDED_BY(mutex);
   size_t missing ABSL_GUARDED_BY(mutex) = 0;
-  PeerHashes::OnAnswers done;
+  PeerHashes::OnResponses done;
 };
 
-void OnAnswer(Round& round, MemberId id, const peer::Answer<peer::HashKvResult>& answer) {
+void OnResponse(Round& round, MemberId id, const peer::Response<peer::HashKvResult>& response) {
   PeerHash hash{.id = id};
-  if (answer.error == Error::kOk) {
-    hash.hash = {.hash = answer.value.hash,
-                 .revision = Revision(answer.value.hash_revision),
-                 .compacted = Revision(answer.value.compact_revision)};
-    hash.current = Revision(answer.value.revision);
+  if (response.error == Error::kOk) {
+    hash.hash = {.hash = response.value.hash,
+                 .revision = Revision(response.value.hash_revision),
+                 .compacted = Revision(response.value.compact_revision)};
+    hash.current = Revision(response.value.revision);
   } else {
     LOG_WARN("failed hash kv request", {"remote-peer-id", HexId(id)},
-             {"error", TextOf(answer.error)});
+             {"error", TextOf(response.error)});
   }
   std::vector<PeerHash> all;
   {
     absl::MutexLock lock(&round.mutex);
-    round.answers.push_back(std::move(hash));
+    round.responses.push_back(std::move(hash));
     if (--round.missing > 0) return;
-    all.swap(round.answers);
+    all.swap(round.responses);
   }
   round.done(std::move(all));
 }
 
 }  // namespace
 
-void MemberHashes::Ask(Revision revision, OnAnswers done) {
+void MemberHashes::Ask(Revision revision, OnResponses done) {
   std::vector<MemberInfo> others = membership_.Members();
   std::erase_if(others, [&](const MemberInfo& m) { return m.id == membership_.self(); });
   if (others.empty()) return done({});
@@ -55,8 +55,8 @@ void MemberHashes::Ask(Revision revision, OnAnswers done) {
   }
   for (const MemberInfo& member : others) {
     peers_.HashKv(member.peer_urls, revision,
-                  [round, id = member.id](const peer::Answer<peer::HashKvResult>& answer) {
-                    OnAnswer(*round, id, answer);
+                  [round, id = member.id](const peer::Response<peer::HashKvResult>& response) {
+                    OnResponse(*round, id, response);
                   });
   }
 }

@@ -19,11 +19,11 @@ struct PeerHash {
 
 class PeerHashes {
  public:
-  using OnAnswers = std::function<void(std::vector<PeerHash> answers)>;
+  using OnResponses = std::function<void(std::vector<PeerHash> responses)>;
   virtual ~PeerHashes() = default;
   // Requests the hash at `revision` from every other member. Does not block. Calls `done` exactly
   // once, on any thread and within a bounded time, with one element per peer.
-  virtual void Ask(Revision revision, OnAnswers done) = 0;
+  virtual void Ask(Revision revision, OnResponses done) = 0;
 };
 
 }  // namespace kvorum::server

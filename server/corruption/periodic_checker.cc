@@ -14,13 +14,13 @@ TimePoint PeriodicChecker::Step(TimePoint now) {
     running_ = false;
   }
   if (!round_at_) {
-    LOG_INFO("enabled corruption checking", {"local-member-id", HexId(parts_.self)},
-             {"interval", parts_.interval});
-    round_at_ = now + parts_.interval;
+    LOG_INFO("enabled corruption checking", {"local-member-id", HexId(deps_.self)},
+             {"interval", deps_.interval});
+    round_at_ = now + deps_.interval;
   }
   if (now < *round_at_) return *round_at_;
-  round_at_ = now + parts_.interval;
-  if (!parts_.leads()) return *round_at_;
+  round_at_ = now + deps_.interval;
+  if (!deps_.leads()) return *round_at_;
   running_ = true;
   ended_.store(false, std::memory_order_relaxed);
   HashFirst();
@@ -28,31 +28,31 @@ TimePoint PeriodicChecker::Step(TimePoint now) {
 }
 
 void PeriodicChecker::HashFirst() {
-  parts_.hash([this](const OwnHash& own) {
+  deps_.hash([this](const OwnHash& own) {
     if (own.error != Error::kOk) return Fail(own.error);
     first_ = own.hash;
-    AskPeers();
+    QueryPeers();
   });
 }
 
-void PeriodicChecker::AskPeers() {
-  answers_.clear();
-  if (parts_.peers == nullptr) return CatchUp();
-  parts_.peers->Ask(first_.revision, [this](std::vector<PeerHash> answers) {
-    answers_ = std::move(answers);
+void PeriodicChecker::QueryPeers() {
+  responses_.clear();
+  if (deps_.peers == nullptr) return CatchUp();
+  deps_.peers->Ask(first_.revision, [this](std::vector<PeerHash> responses) {
+    responses_ = std::move(responses);
     CatchUp();
   });
 }
 
 void PeriodicChecker::CatchUp() {
-  parts_.catch_up([this](Error error) {
+  deps_.catch_up([this](Error error) {
     if (error != Error::kOk) return Fail(error);
     HashAgain();
   });
 }
 
 void PeriodicChecker::HashAgain() {
-  parts_.hash([this](const OwnHash& own) {
+  deps_.hash([this](const OwnHash& own) {
     if (own.error != Error::kOk) return Fail(own.error);
     Compare(own.hash);
     End();
@@ -117,16 +117,16 @@ bool IsDifferent(const CompactionHash& first, const CompactionHash& second, cons
 
 void PeriodicChecker::Compare(const CompactionHash& second) {
   std::optional<MemberId> corrupt;
-  if (ChangedByItself(first_, second)) corrupt = parts_.self;
+  if (ChangedByItself(first_, second)) corrupt = deps_.self;
   size_t checked = 0;
-  for (const PeerHash& peer : answers_) {
+  for (const PeerHash& peer : responses_) {
     if (!peer.hash) continue;
     ++checked;
     const bool ahead = IsAhead(second, peer);
     const bool different = IsDifferent(first_, second, peer);
     if ((ahead || different) && !corrupt) corrupt = peer.id;
   }
-  if (corrupt) parts_.raise_corrupt(*corrupt);
+  if (corrupt) deps_.raise_corrupt(*corrupt);
   LOG_INFO("finished peer corruption check", {"number-of-peers-checked", checked});
 }
 

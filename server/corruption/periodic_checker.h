@@ -38,7 +38,7 @@ class PeriodicChecker final : public Job {
 
   // Everything must outlive the checker, and the checker must outlive the calls in progress. Each
   // function that takes a callback calls it exactly once, on any thread, within a bounded time.
-  struct Parts {
+  struct Deps {
     MemberId self;
     Duration interval;  // Must be positive.
     std::function<bool()> leads;
@@ -49,21 +49,21 @@ class PeriodicChecker final : public Job {
     // Proposes the CORRUPT alarm for the given member.
     std::function<void(MemberId)> raise_corrupt;
   };
-  explicit PeriodicChecker(Parts parts) : parts_(std::move(parts)) {}
+  explicit PeriodicChecker(Deps deps) : deps_(std::move(deps)) {}
 
   TimePoint Step(TimePoint now) override;
 
  private:
   // The steps of a round, in order. Each one starts the next.
   void HashFirst();
-  void AskPeers();
+  void QueryPeers();
   void CatchUp();
   void HashAgain();
   void Compare(const mvcc::CompactionHash& second);
   void Fail(Error error);
   void End();
 
-  const Parts parts_;
+  const Deps deps_;
 
   // Used only by Step.
   std::optional<TimePoint> round_at_;  // Unset before the first Step.
@@ -71,7 +71,7 @@ class PeriodicChecker final : public Job {
 
   // The state of the current round.
   mvcc::CompactionHash first_;
-  std::vector<PeerHash> answers_;
+  std::vector<PeerHash> responses_;
   std::atomic<bool> ended_ = false;
 };
 

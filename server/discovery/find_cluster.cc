@@ -18,7 +18,7 @@
 namespace kvorum::server::discovery {
 namespace {
 
-StatusOr<std::string> AskService(const Options& options, const Config& config) {
+StatusOr<std::string> QueryService(const Options& options, const Config& config) {
   const Joiner joiner = {.token = options.token,
                          .id = ComputeMemberId(config.initial_advertise_peer_urls, options.token),
                          .peers = TextOf({{config.name, config.initial_advertise_peer_urls}})};
@@ -33,7 +33,7 @@ Status FindByToken(const Options& options, Config* config) {
   }
   LOG_INFO("Bootstrapping cluster using v3 discovery.", {"discovery-token", options.token},
            {"discovery-endpoints", options.service.endpoints});
-  StatusOr<std::string> cluster = AskService(options, *config);
+  StatusOr<std::string> cluster = QueryService(options, *config);
   if (!cluster.ok()) {
     LOG_ERROR("discovery failed to join cluster", {"discovery-token", options.token},
               {"discovery-endpoints", options.service.endpoints}, {"error", cluster.status()});
@@ -52,13 +52,13 @@ Status FindByToken(const Options& options, Config* config) {
 
 Status FindByDomain(const Options& options, Config* config) {
   const tls::Options& peers = config->peer_tls;
-  const DomainQuestion question = {
+  const DomainQuery query = {
       .domain = options.domain,
       .service_suffix = options.service_suffix,
       .name = config->name,
       .advertised_urls = config->initial_advertise_peer_urls,
-      .by_system_authorities = peers.trusted_ca_file.empty() && !peers.skip_server_verification};
-  ASSIGN_OR_RETURN(std::string cluster, ClusterOfDomain(question, NameService()));
+      .by_system_cas = peers.trusted_ca_file.empty() && !peers.skip_server_verification};
+  ASSIGN_OR_RETURN(std::string cluster, ClusterOfDomain(query, NameService()));
   config->initial_cluster = std::move(cluster);
   return absl::OkStatus();
 }

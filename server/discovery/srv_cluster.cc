@@ -32,9 +32,8 @@ std::string CanonicalPlace(const std::string& host, const std::string& port) {
 
 class DomainReader {
  public:
-  DomainReader(const DomainQuestion& question, const NameService& names)
-      : question_(question), names_(names) {
-    for (const std::string& url : question.advertised_urls) {
+  DomainReader(const DomainQuery& query, const NameService& names) : query_(query), names_(names) {
+    for (const std::string& url : query.advertised_urls) {
       const StatusOr<flags::Url> parsed = flags::ParseUrl(url);
       if (!parsed.ok() || parsed->is_unix()) continue;
       own_.push_back({.scheme = parsed->scheme, .places = PlacesOf(parsed->host), .url = url});
@@ -44,20 +43,20 @@ class DomainReader {
   // Adds the members listed in the SRV records of one service.
   Status Read(const std::string& scheme, const std::string& service) {
     std::string full = service;
-    if (!question_.service_suffix.empty()) StrAppend(&full, "-", question_.service_suffix);
+    if (!query_.service_suffix.empty()) StrAppend(&full, "-", query_.service_suffix);
     const size_t before = members_.size();
     Status status = AddAll(scheme, full);
     if (members_.size() > before) {
       LOG_INFO(StrCat("get cluster for ", service, " SRV"), {"service-scheme", scheme},
-               {"service-name", full}, {"server-name", question_.name},
-               {"discovery-srv", question_.domain},
-               {"advertise-peer-urls", question_.advertised_urls}, {"found-cluster", members_});
+               {"service-name", full}, {"server-name", query_.name},
+               {"discovery-srv", query_.domain}, {"advertise-peer-urls", query_.advertised_urls},
+               {"found-cluster", members_});
       return absl::OkStatus();
     }
     status = Status(status.code(), StrCat("error querying DNS SRV records for _", full, " ",
                                           ToStd(status.message())));
     LOG_INFO(StrCat("get cluster for ", service, " SRV"), {"service-scheme", scheme},
-             {"service-name", full}, {"discovery-srv", question_.domain}, {"error", status});
+             {"service-name", full}, {"discovery-srv", query_.domain}, {"error", status});
     return status;
   }
 
@@ -74,7 +73,7 @@ class DomainReader {
   };
 
   bool IsInDomain(const std::string& host) const {
-    const std::string domain = CanonicalName(question_.domain);
+    const std::string domain = CanonicalName(query_.domain);
     const std::string lower = CanonicalName(host);
     return lower == domain || lower.ends_with("." + domain);
   }
@@ -99,7 +98,7 @@ class DomainReader {
   // Adds all records of a service. Returns the status of the last one, or an error if there are
   // none.
   Status AddAll(const std::string& scheme, const std::string& service) {
-    const std::string name = StrCat("_", service, "._tcp.", question_.domain);
+    const std::string name = StrCat("_", service, "._tcp.", query_.domain);
     ASSIGN_OR_RETURN(const std::vector<SrvRecord> records, names_.records(name));
     Status status = absl::NotFoundError(StrCat("lookup ", name, ": no such host"));
     for (const SrvRecord& record : records) status = Add(record, scheme, service);
@@ -108,7 +107,7 @@ class DomainReader {
 
   Status Add(const SrvRecord& record, const std::string& scheme, const std::string& service) {
     const std::string place = JoinHostPort(record.target, std::to_string(record.port));
-    if (question_.by_system_authorities && scheme == "https" && !IsInDomain(record.target)) {
+    if (query_.by_system_cas && scheme == "https" && !IsInDomain(record.target)) {
       stranger_ = place;
     }
     const std::set<std::string> places = PlacesOf(place);
@@ -126,11 +125,11 @@ class DomainReader {
                  " has scheme mismatch with expected peer ", own->url));
     }
     found_self_ = true;
-    members_.push_back(StrCat(question_.name, "=", scheme, "://", place));
+    members_.push_back(StrCat(query_.name, "=", scheme, "://", place));
     return absl::OkStatus();
   }
 
-  const DomainQuestion& question_;
+  const DomainQuery& query_;
   const NameService& names_;
   std::vector<OwnUrl> own_;
   std::vector<std::string> members_;
@@ -141,8 +140,8 @@ class DomainReader {
 
 }  // namespace
 
-StatusOr<std::string> ClusterOfDomain(const DomainQuestion& question, const NameService& names) {
-  DomainReader reader(question, names);
+StatusOr<std::string> ClusterOfDomain(const DomainQuery& query, const NameService& names) {
+  DomainReader reader(query, names);
   const Status secure = reader.Read("https", "etcd-server-ssl");
   const Status plain = reader.Read("http", "etcd-server");
   if (reader.members().empty()) {
@@ -153,12 +152,12 @@ StatusOr<std::string> ClusterOfDomain(const DomainQuestion& question, const Name
   }
   if (!reader.stranger().empty()) {
     return absl::FailedPreconditionError(
-        StrCat(reader.stranger(), " in SRV records is not below --discovery-srv=", question.domain,
+        StrCat(reader.stranger(), " in SRV records is not below --discovery-srv=", query.domain,
                ": that needs --peer-trusted-ca-file"));
   }
   if (!reader.found_self()) {
     return absl::NotFoundError(
-        StrCat("cannot find local etcd member ", GoQuote(question.name), " in SRV records"));
+        StrCat("cannot find local etcd member ", GoQuote(query.name), " in SRV records"));
   }
   return absl::StrJoin(reader.members(), ",");
 }

@@ -19,7 +19,7 @@
 
 namespace kvorum::server::discovery {
 
-struct DomainQuestion {
+struct DomainQuery {
   std::string domain;
   std::string service_suffix;  // "x" selects the service "_etcd-server-x". May be empty.
   // The name and the peer URLs of the local member.
@@ -28,7 +28,7 @@ struct DomainQuestion {
   // True if peer certificates are verified against the system CAs. Hosts that use https must then
   // be within the domain, because an attacker who spoofs DNS can obtain a valid certificate for a
   // host of their own, but not for a host in the domain.
-  bool by_system_authorities = false;
+  bool by_system_cas = false;
 };
 
 struct NameService {
@@ -39,7 +39,7 @@ struct NameService {
 
 // Returns the members in the format of --initial-cluster. Blocks on DNS. Returns the DNS error,
 // with etcd's message, if there are no records, NotFound if no record matches the local member, and
-// FailedPrecondition if a host violates the rule of `by_system_authorities`.
-StatusOr<std::string> ClusterOfDomain(const DomainQuestion& question, const NameService& names);
+// FailedPrecondition if a host violates the rule of `by_system_cas`.
+StatusOr<std::string> ClusterOfDomain(const DomainQuery& query, const NameService& names);
 
 }  // namespace kvorum::server::discovery

@@ -44,7 +44,7 @@ std::vector<SrvRecord> RecordsOf(const ares_srv_reply* first) {
   return records;
 }
 
-void OnAnswer(void* arg, int status, int /*timeouts*/, unsigned char* bytes, int size) {
+void OnResponse(void* arg, int status, int /*timeouts*/, unsigned char* bytes, int size) {
   Answer& answer = *static_cast<Answer*>(arg);
   answer.done = true;
   answer.status = status;
@@ -119,7 +119,7 @@ StatusOr<std::vector<SrvRecord>> LookUpSrv(const std::string& name, const NameSe
   const TimePoint deadline = SystemClock().Now() + servers.timeout;
   Answer answer;  // Must outlive the channel, whose destruction may still invoke the callback.
   ASSIGN_OR_RETURN(const QueriesPtr channel, OpenQueries(servers));
-  ares_search(channel.get(), name.c_str(), kClassIn, kTypeSrv, OnAnswer, &answer);
+  ares_search(channel.get(), name.c_str(), kClassIn, kTypeSrv, OnResponse, &answer);
   while (!answer.done) {
     if (SystemClock().Now() < deadline) {
       Step(channel.get(), deadline);

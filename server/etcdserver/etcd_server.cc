@@ -137,12 +137,12 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       watch_(state_->watches(), *deps.clock),
       timers_(*deps.clock),
       maintenance_(*deps.clock),
-      room_({.env = deps.env,
-             .paths = DataPaths::Of(config),
-             .store = &state_->store(),
-             .clock = deps.clock,
-             .log = &wal_,
-             .flush = [this] { flush_job_->RunSoon(); }}),
+      space_guard_({.env = deps.env,
+                    .paths = DataPaths::Of(config),
+                    .store = &state_->store(),
+                    .clock = deps.clock,
+                    .log = &wal_,
+                    .flush = [this] { flush_job_->RunSoon(); }}),
       proposer_({.config = &config_,
                  .self = identity_.member,
                  .clock = deps.clock,
@@ -154,7 +154,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                  .wait_list = &wait_list_,
                  .raft = &raft_,
                  .apply = &apply_,
-                 .room = &room_,
+                 .space_guard = &space_guard_,
                  .memory = deps.memory}),
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
       publisher_(config_, identity_.cluster, state_->membership(), proposer_,
@@ -240,7 +240,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
             apply_.RequestCommit();
             return !apply_.disk_full();
           },
-          [this] { room_.MakeRoom(); }),
+          [this] { space_guard_.ReclaimSpace(); }),
       defragmenter_({.store = &state_->store(),
                      .compactor = &compactions_.compactor(),
                      .clock = deps.clock,
@@ -285,7 +285,7 @@ WalStage::Output EtcdServer::WalOutput() {
   return {.on_durable = [this](WalStage::Durable done) { raft_.OnDurable(std::move(done)); }};
 }
 
-TimeoutReason::Parts EtcdServer::TimeoutParts() {
+TimeoutReason::Deps EtcdServer::TimeoutDeps() {
   return {.self = identity_.member,
           .election_timeout = std::chrono::milliseconds(config_.election_timeout_ms),
           .leader = [this] { return raft_.leader(); },
@@ -297,7 +297,7 @@ TimeoutReason::Parts EtcdServer::TimeoutParts() {
 }
 
 RaftLoop::Output EtcdServer::RaftOutput() {
-  const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutParts());
+  const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutDeps());
   return {
       .append =
           [this](WalStage::Append append, Wakeup wakeup) {
@@ -338,7 +338,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
       .on_term_started = [this](Term term) { OnTermStarted(term); },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
-      .make_room = [this] { room_.MakeRoom(); },
+      .reclaim_space = [this] { space_guard_.ReclaimSpace(); },
       .raise_no_space = [this](const std::vector<uint64_t>& ids) { proposer_.RaiseNoSpace(ids); },
   };
 }
@@ -414,7 +414,7 @@ void EtcdServer::TransferLeadership() {
   if (target && !threads_.empty()) {  // Without threads, waiting would block the stages.
     absl::Notification done;
     transfers_.Begin(*target, deps_.clock->Now() + config_.request_timeout(),
-                     NewOwnWait([&](Error outcome) {
+                     NewInternalWait([&](Error outcome) {
                        error = outcome;
                        done.Notify();
                      }));

@@ -86,7 +86,7 @@ class EtcdServer final : public Server {
   Error Range(const etcdserverpb::RangeRequest& request, RangeResult* result) override;
   std::optional<Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                      RangeResult* result) override;
-  Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+  Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                    RangeResult* result) override;
   std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
                                               const mvcc::RangeOptions& options,
@@ -103,8 +103,8 @@ class EtcdServer final : public Server {
   bool RunOnShortReadPool(std::function<void()> work) override {
     return read_pool_.RunShort(std::move(work));
   }
-  bool RunYielding(std::function<void()> work) override {
-    return read_pool_.RunYielding(std::move(work));
+  bool RunLowPriority(std::function<void()> work) override {
+    return read_pool_.RunLowPriority(std::move(work));
   }
 
   std::unique_ptr<DatabaseExport> NewDatabaseExport() override;
@@ -162,7 +162,7 @@ class EtcdServer final : public Server {
   EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
              std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft);
 
-  TimeoutReason::Parts TimeoutParts();
+  TimeoutReason::Deps TimeoutDeps();
   RaftLoop::Output RaftOutput();
   WalStage::Output WalOutput();
   ApplyStage::Output ApplyOutput();
@@ -213,7 +213,7 @@ class EtcdServer final : public Server {
   JobStage maintenance_;
 
   // Request handlers and background jobs, which build on the stages.
-  DiskRoom room_;
+  DiskSpaceGuard space_guard_;
   Job* flush_job_ = nullptr;  // Runs FlushStore. Owned by maintenance_.
   Proposer proposer_;
   Publisher publisher_;

@@ -93,7 +93,7 @@ std::optional<Error> EtcdServer::RangeInMemory(const etcdserverpb::RangeRequest&
   return error;
 }
 
-Error EtcdServer::RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+Error EtcdServer::RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                              RangeResult* result) {
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
   if (store == nullptr) return Error::kRebuilding;
@@ -199,8 +199,8 @@ ServerStatus EtcdServer::status() {
   for (const etcdserverpb::AlarmMember& alarm : Alarms()) {
     status.errors.push_back(DescribeAlarm(alarm));
   }
-  room_.Refresh();
-  std::string shortage = room_.Shortage();
+  space_guard_.Refresh();
+  std::string shortage = space_guard_.Shortage();
   if (shortage.empty() && apply_.disk_full()) shortage = "etcdserver: no space left on the disk";
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
   status.storage_version = downgrade_files_.storage_version();

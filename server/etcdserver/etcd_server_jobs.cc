@@ -37,10 +37,10 @@ metrics::Gauge& snapshot_in_progress =
 void EtcdServer::AddJobs() {
   timers_.Add(publisher_);
   timers_.Add(versions_);
-  const VersionMonitor::Parts of_members{.membership = &state_->membership(),
-                                         .raft = &raft_,
-                                         .proposer = &proposer_,
-                                         .peers = deps_.peers};
+  const VersionMonitor::Deps of_members{.membership = &state_->membership(),
+                                        .raft = &raft_,
+                                        .proposer = &proposer_,
+                                        .peers = deps_.peers};
   timers_.Add(std::make_unique<DowngradeMonitor>(of_members, config_.downgrade_check_time));
   timers_.Add(
       [this, until = TimePoint()](TimePoint now) mutable { return AdvanceTicks(now, &until); });
@@ -59,7 +59,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(downgrade_files_);
   maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
   maintenance_.Add(exchange_);
-  maintenance_.Add([this](TimePoint now) { return room_.Step(now); });
+  maintenance_.Add([this](TimePoint now) { return space_guard_.Step(now); });
   maintenance_.Add([this](TimePoint now) {
     state_->store()->ForgetUnread();
     return now + kForgetInterval;
@@ -78,7 +78,7 @@ void EtcdServer::AddAutoCompaction() {
                        [this](Revision revision, OnDone done) {
                          etcdserverpb::InternalRaftRequest request;
                          request.mutable_compaction()->set_revision(revision.value());
-                         proposer_.ProposeOwn(std::move(request), std::move(done));
+                         proposer_.ProposeInternal(std::move(request), std::move(done));
                        }});
   if (compactor != nullptr) timers_.Add(std::move(compactor));
 }

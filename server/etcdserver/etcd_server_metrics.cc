@@ -101,7 +101,7 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   samples->AddGauge("kvorum_watch_queue_length", "Revisions that watches have not been told of.",
                     state_->watches().stats().streams > 0 ? untold : 0);
   WriteSteps::Collect(samples);
-  room_.usage().Collect(samples);
+  space_guard_.usage().Collect(samples);
 }
 
 void EtcdServer::CollectIdentity(metrics::Samples* samples) {

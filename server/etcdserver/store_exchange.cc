@@ -9,85 +9,85 @@
 namespace kvorum::server {
 
 TimePoint StoreExchange::Step(TimePoint now) {
-  return RemoveFormer() ? TimePoint::max() : now + kRemoveInterval;
+  return RemovePrevious() ? TimePoint::max() : now + kRemoveInterval;
 }
 
 Status StoreExchange::Install(Index index) {
   // This snapshot supersedes all earlier ones, which only occupy disk space.
-  RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(*parts_.env, parts_.paths.snap,
+  RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(*deps_.env, deps_.paths.snap,
                                            [index](Index other) { return other < index; }));
-  if (parts_.state->store().GetReadable() == nullptr) return BuildAlone(index);
-  ASSIGN_OR_RETURN(const bool has_room, HasRoomForAnother(index));
-  if (has_room) {
+  if (deps_.state->store().GetReadable() == nullptr) return BuildAlone(index);
+  ASSIGN_OR_RETURN(const bool has_space, HasSpaceForSecondStore(index));
+  if (has_space) {
     const Status built = Build(index);
     if (!absl::IsResourceExhausted(built)) return built;
   }
-  RETURN_IF_ERROR(GiveUpFormer(index));
+  RETURN_IF_ERROR(ReleasePrevious(index));
   return BuildAlone(index);
 }
 
-StatusOr<bool> StoreExchange::HasRoomForAnother(Index index) const {
-  const std::string database = JoinPath(parts_.paths.snap, wal::snap::SnapDbName(index));
-  ASSIGN_OR_RETURN(const FileInfo info, parts_.env->Stat(database));
-  ASSIGN_OR_RETURN(const uint64_t free, parts_.env->FreeBytes(parts_.paths.member));
-  return free >= info.size + parts_.reserve_bytes;
+StatusOr<bool> StoreExchange::HasSpaceForSecondStore(Index index) const {
+  const std::string database = JoinPath(deps_.paths.snap, wal::snap::SnapDbName(index));
+  ASSIGN_OR_RETURN(const FileInfo info, deps_.env->Stat(database));
+  ASSIGN_OR_RETURN(const uint64_t free, deps_.env->FreeBytes(deps_.paths.member));
+  return free >= info.size + deps_.reserve_bytes;
 }
 
 Status StoreExchange::Build(Index index) {
-  const StatusOr<std::string> former = mvcc::CurrentStoreDir(*parts_.env, parts_.paths.member);
+  const StatusOr<std::string> former = mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member);
   if (!former.ok() && !absl::IsNotFound(former.status())) return former.status();
   FAILPOINT(applyBeforeOpenSnapshot);
   ASSIGN_OR_RETURN(auto backend,
-                   InstallReceivedDatabase(*parts_.env, parts_.paths, parts_.identity, index));
+                   InstallReceivedDatabase(*deps_.env, deps_.paths, deps_.identity, index));
   LOG_INFO("applySnapshot: opened snapshot backend");
   FAILPOINT(applyAfterOpenSnapshot);
   // STORE already names the new store if an earlier attempt failed while syncing that file.
-  if (former.ok() && *former != mvcc::StoreDirPath(parts_.paths.member, index.value())) {
+  if (former.ok() && *former != mvcc::StoreDirPath(deps_.paths.member, index.value())) {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(parts_.state->store().Get(), *former);
+    former_.emplace_back(deps_.state->store().Get(), *former);
   }
-  return parts_.state->Replace(std::move(backend));
+  return deps_.state->Replace(std::move(backend));
 }
 
-Status StoreExchange::GiveUpFormer(Index index) {
+Status StoreExchange::ReleasePrevious(Index index) {
   LOG_WARN(
       "no room for a store beside the one in use, which is removed first; reads are refused "
       "until the new one is built",
-      {"path", parts_.paths.member}, {"index", index.value()});
-  ASSIGN_OR_RETURN(std::string former, mvcc::CurrentStoreDir(*parts_.env, parts_.paths.member));
-  RETURN_IF_ERROR(mvcc::DisownStoreDir(*parts_.env, parts_.paths.member));
+      {"path", deps_.paths.member}, {"index", index.value()});
+  ASSIGN_OR_RETURN(std::string former, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
+  RETURN_IF_ERROR(mvcc::DisownStoreDir(*deps_.env, deps_.paths.member));
   {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(parts_.state->store().Get(), std::move(former));
+    former_.emplace_back(deps_.state->store().Get(), std::move(former));
   }
-  RETURN_IF_ERROR(parts_.state->StandIn());
+  RETURN_IF_ERROR(deps_.state->StandIn());
   databases_.EndAll();
-  parts_.let_go();
+  deps_.let_go();
   return absl::OkStatus();
 }
 
 Status StoreExchange::BuildAlone(Index index) {
-  if (!RemoveFormer()) return absl::UnavailableError("the former store is still being read");
-  const TimePoint now = parts_.clock->Now();
-  ASSIGN_OR_RETURN(const uint64_t free, parts_.env->FreeBytes(parts_.paths.member));
+  if (!RemovePrevious()) return absl::UnavailableError("the former store is still being read");
+  const TimePoint now = deps_.clock->Now();
+  ASSIGN_OR_RETURN(const uint64_t free, deps_.env->FreeBytes(deps_.paths.member));
   const bool may_fit = free > refused_with_bytes_ || free >= Env::kUnlimitedBytes;
   if (!refusal_.ok() && (now < retry_at_ || !may_fit)) return refusal_;
   refusal_ = Build(index);
   if (!absl::IsResourceExhausted(refusal_)) return std::exchange(refusal_, absl::OkStatus());
   refused_with_bytes_ = free;
-  retry_at_ = parts_.clock->Now() + kRetryInterval;
+  retry_at_ = deps_.clock->Now() + kRetryInterval;
   return refusal_;
 }
 
 // Removes only the directories of replaced stores, because the apply stage may be building a new
 // store beside them. The lock is held throughout, so that an empty list implies that the space is
 // free.
-bool StoreExchange::RemoveFormer() {
+bool StoreExchange::RemovePrevious() {
   absl::MutexLock lock(&mutex_);
   std::erase_if(former_, [this](const auto& former) {
     const auto& [store, directory] = former;
     if (!store.expired()) return false;
-    const Status removed = mvcc::RemoveStoreTree(*parts_.env, directory);
+    const Status removed = mvcc::RemoveStoreTree(*deps_.env, directory);
     if (removed.ok()) LOG_INFO("removed a former state store", {"path", directory});
     // The next start removes any leftovers.
     if (!removed.ok()) LOG_WARN("failed to remove a former store", {"error", removed});

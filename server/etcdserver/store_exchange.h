@@ -40,7 +40,7 @@ class StoreExchange final : public Job {
   static constexpr Duration kRemoveInterval = std::chrono::seconds(1);
 
   // All pointers must outlive this.
-  struct Parts {
+  struct Deps {
     Env* env = nullptr;
     const Clock* clock = nullptr;
     DataPaths paths;
@@ -52,8 +52,7 @@ class StoreExchange final : public Job {
     // See MemberDatabases.
     std::function<Error(const Status&)> on_read_fault;
   };
-  explicit StoreExchange(Parts parts)
-      : parts_(std::move(parts)), databases_(parts_.on_read_fault) {}
+  explicit StoreExchange(Deps deps) : deps_(std::move(deps)), databases_(deps_.on_read_fault) {}
 
   // Returns the registry of client backups of the current store.
   MemberDatabases& databases() { return databases_; }
@@ -70,14 +69,14 @@ class StoreExchange final : public Job {
 
  private:
   // Removes the files of replaced stores that have no readers. Returns false if any store remains.
-  bool RemoveFormer();
-  StatusOr<bool> HasRoomForAnother(Index index) const;
+  bool RemovePrevious();
+  StatusOr<bool> HasSpaceForSecondStore(Index index) const;
   Status NoteFormer();
-  Status GiveUpFormer(Index index);
+  Status ReleasePrevious(Index index);
   Status Build(Index index);
   Status BuildAlone(Index index);
 
-  const Parts parts_;
+  const Deps deps_;
   MemberDatabases databases_;
 
   // Used only by the apply stage.

@@ -61,8 +61,8 @@ StatusOr<std::string> CanonicalChoices(const FlagDefinition& flag, std::string_v
 }
 
 std::string CanonicalStrings(std::string_view text) {
-  const std::vector<std::string> pieces = Split(text, ',');
-  return absl::StrJoin(std::set<std::string>(pieces.begin(), pieces.end()), ",");
+  const std::vector<std::string> chunks = Split(text, ',');
+  return absl::StrJoin(std::set<std::string>(chunks.begin(), chunks.end()), ",");
 }
 
 }  // namespace

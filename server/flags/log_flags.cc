@@ -60,8 +60,8 @@ Status ReadSetting(const std::string& key, const OrderedJson& value, log::Rotati
   if (field == "maxsize") {
     int64_t megabytes = 0;
     RETURN_IF_ERROR(ReadCount(value, field, &megabytes));
-    constexpr int64_t kMost = std::numeric_limits<int64_t>::max() / kMegabyte;
-    if (megabytes > 0) rotation->file_bytes_max = std::min(megabytes, kMost) * kMegabyte;
+    constexpr int64_t kMax = std::numeric_limits<int64_t>::max() / kMegabyte;
+    if (megabytes > 0) rotation->file_bytes_max = std::min(megabytes, kMax) * kMegabyte;
     return absl::OkStatus();
   }
   if (field == "maxage") return ReadCount(value, field, &rotation->age_days_max);

@@ -69,10 +69,10 @@ Duration RaftTimeout(const FlagValues& values, std::vector<LogLine>* log_lines) 
 
 // A value of 0 selects the default.
 Duration TokenTtl(const FlagValues& values) {
-  constexpr uint64_t kMost = kLongestWait / std::chrono::seconds(1);
+  constexpr uint64_t kMax = kLongestWait / std::chrono::seconds(1);
   const uint64_t seconds = values.Uint("auth-token-ttl");
   if (seconds == 0) return Defaults().auth_token_ttl;
-  return std::chrono::seconds(std::min(seconds, kMost));
+  return std::chrono::seconds(std::min(seconds, kMax));
 }
 
 int BcryptCost(const FlagValues& values, std::vector<LogLine>* log_lines) {

@@ -17,7 +17,7 @@ namespace kvorum::server::flags {
 namespace {
 
 constexpr uint64_t kMaxElectionTimeoutMs = 50000;
-constexpr int64_t kLeastMemoryLimitBytes = 128 << 20;
+constexpr int64_t kMinMemoryLimitBytes = 128 << 20;
 
 Status ValidateUrls(const FlagValues& values) {
   for (std::string_view flag : {"listen-peer-urls", "listen-client-urls", "listen-client-http-urls",
@@ -98,9 +98,9 @@ Status ValidateCompaction(const FlagValues& values) {
 // Below the minimum, even an empty member would reject requests.
 Status ValidateMemory(const FlagValues& values) {
   const int64_t limit = values.Int("memory-limit-bytes");
-  if (limit == 0 || limit >= kLeastMemoryLimitBytes) return absl::OkStatus();
+  if (limit == 0 || limit >= kMinMemoryLimitBytes) return absl::OkStatus();
   return Invalid(
-      StrCat("--memory-limit-bytes[", limit, "] should be 0 or at least ", kLeastMemoryLimitBytes));
+      StrCat("--memory-limit-bytes[", limit, "] should be 0 or at least ", kMinMemoryLimitBytes));
 }
 
 Status ValidateFeatures(const FlagValues& values) {

@@ -19,8 +19,8 @@ using Json = nlohmann::json;
 
 constexpr std::string_view kStandardTag = "tag:yaml.org,2002:";
 // Go's JSON package uses an exponent outside of this range.
-constexpr double kLeastWithExponent = 1e21;
-constexpr double kLeastWithoutExponent = 1e-6;
+constexpr double kMinWithExponent = 1e21;
+constexpr double kMinWithoutExponent = 1e-6;
 
 bool IsAnyOfThese(std::string_view text, std::initializer_list<std::string_view> all) {
   return std::find(all.begin(), all.end(), text) != all.end();
@@ -70,7 +70,7 @@ std::string_view YamlKind(const Json& value) {
 // Returns the number as Go's JSON package prints it: "1.5", "1e+21".
 std::string GoJsonNumber(double value) {
   const double size = std::abs(value);
-  const bool plain = size == 0 || (size >= kLeastWithoutExponent && size < kLeastWithExponent);
+  const bool plain = size == 0 || (size >= kMinWithoutExponent && size < kMinWithExponent);
   char digits[64];
   const auto format = plain ? std::chars_format::fixed : std::chars_format::scientific;
   std::string text(digits, std::to_chars(digits, digits + sizeof(digits), value, format).ptr);

@@ -69,14 +69,15 @@ class Acceptor::Listener final : public Closable, public std::enable_shared_from
   Timer pause_;
 };
 
-Acceptor::Acceptor(std::shared_ptr<IoLoop> loop, Server* server, TlsGreeter::Options greeting)
-    : loop_(std::move(loop)), server_(*server), greeting_(std::move(greeting)) {}
+Acceptor::Acceptor(std::shared_ptr<IoLoop> loop, Server* server,
+                   TlsHandshaker::Options handshake_options)
+    : loop_(std::move(loop)), server_(*server), handshake_options_(std::move(handshake_options)) {}
 
 Acceptor::~Acceptor() = default;
 
 void Acceptor::Start(const std::vector<ListeningSocket>& sockets) {
   for (const ListeningSocket& socket : sockets) {
-    CHECK(greeting_.context != nullptr || !socket.is_secure);
+    CHECK(handshake_options_.context != nullptr || !socket.is_secure);
     listeners_.push_back(std::make_shared<Listener>(this, socket.is_secure));
     loop_->Track(listeners_.back());
     listeners_.back()->Start(socket.fd);
@@ -84,7 +85,7 @@ void Acceptor::Start(const std::vector<ListeningSocket>& sockets) {
 }
 
 void Acceptor::Accepted(int fd, bool is_secure) {
-  if (stopped_ || server_.state()->connections + greeters_.size() >= kMaxConnections) {
+  if (stopped_ || server_.state()->connections + handshakers_.size() >= kMaxConnections) {
     ::close(fd);
     return;
   }
@@ -95,10 +96,10 @@ void Acceptor::Accepted(int fd, bool is_secure) {
     server_.Serve(tls::Stream(*std::move(socket)));
     return;
   }
-  const auto greeter = std::make_shared<TlsGreeter>(*std::move(socket), greeting_);
-  greeters_.insert(greeter);
-  greeter->Start([this, key = std::weak_ptr(greeter)](std::optional<tls::Stream> stream) {
-    greeters_.erase(key.lock());
+  const auto handshaker = std::make_shared<TlsHandshaker>(*std::move(socket), handshake_options_);
+  handshakers_.insert(handshaker);
+  handshaker->Start([this, key = std::weak_ptr(handshaker)](std::optional<tls::Stream> stream) {
+    handshakers_.erase(key.lock());
     if (stream) server_.Serve(*std::move(stream));
   });
 }
@@ -106,7 +107,7 @@ void Acceptor::Accepted(int fd, bool is_secure) {
 void Acceptor::Stop() {
   stopped_ = true;
   for (const auto& listener : listeners_) listener->Close();
-  for (const auto& greeter : std::exchange(greeters_, {})) greeter->Close();
+  for (const auto& handshaker : std::exchange(handshakers_, {})) handshaker->Close();
 }
 
 }  // namespace kvorum::server::http

@@ -21,9 +21,9 @@ inline constexpr size_t kMaxConnections = 1024;
 
 class Acceptor {
  public:
-  // `server` and the objects in `greeting` must outlive the loop. `greeting` configures TLS
+  // `server` and the objects in `handshake_options` must outlive the loop. `handshake_options` configures TLS
   // handshakes.
-  Acceptor(std::shared_ptr<IoLoop> loop, Server* server, TlsGreeter::Options greeting);
+  Acceptor(std::shared_ptr<IoLoop> loop, Server* server, TlsHandshaker::Options handshake_options);
   ~Acceptor();
 
   // Takes ownership of the listening sockets and starts accepting.
@@ -38,9 +38,9 @@ class Acceptor {
 
   const std::shared_ptr<IoLoop> loop_;
   Server& server_;
-  const TlsGreeter::Options greeting_;
+  const TlsHandshaker::Options handshake_options_;
   std::vector<std::shared_ptr<Listener>> listeners_;
-  std::set<std::shared_ptr<TlsGreeter>> greeters_;  // Handshakes in progress.
+  std::set<std::shared_ptr<TlsHandshaker>> handshakers_;  // Handshakes in progress.
   bool stopped_ = false;
 };
 

@@ -16,23 +16,23 @@ class BodyReader::Reading : public std::enable_shared_from_this<Reading> {
 
   void Next() {
     exchange_->ReadBody(
-        [self = shared_from_this()](const BodyPiece& piece) { self->OnPiece(piece); });
+        [self = shared_from_this()](const BodyChunk& chunk) { self->OnChunk(chunk); });
   }
 
  private:
-  void OnPiece(const BodyPiece& piece) {
-    if (piece.state == BodyPiece::State::kBroken) {
-      done_(absl::UnavailableError(piece.error));
+  void OnChunk(const BodyChunk& chunk) {
+    if (chunk.state == BodyChunk::State::kBroken) {
+      done_(absl::UnavailableError(chunk.error));
       return;
     }
-    if (body_.size() + piece.bytes.size() > limit_bytes_ ||
-        *held_bytes_ + piece.bytes.size() > kMaxHeldBodyBytes) {
+    if (body_.size() + chunk.bytes.size() > limit_bytes_ ||
+        *held_bytes_ + chunk.bytes.size() > kMaxHeldBodyBytes) {
       done_(absl::ResourceExhaustedError("request body too large"));
       return;
     }
-    body_ += piece.bytes;
-    *held_bytes_ += piece.bytes.size();
-    if (piece.state == BodyPiece::State::kMore) {
+    body_ += chunk.bytes;
+    *held_bytes_ += chunk.bytes.size();
+    if (chunk.state == BodyChunk::State::kMore) {
       Next();
     } else {
       *held_bytes_ -= body_.size();

@@ -145,14 +145,15 @@ class Client::PendingCall final : public Closable,
   void Write() {
     connection_->Send(call_.request, state_->options.io_timeout,
                       [self = shared_from_this()](const Status& status) {
-                        status.ok() ? self->ReadHead() : self->FailBeforeAnswer(status);
+                        status.ok() ? self->ReadHead() : self->FailBeforeResponse(status);
                       });
   }
 
   void ReadHead() {
-    connection_->ReadHead(call_.answer_timeout, [self = shared_from_this()](const Status& status) {
-      status.ok() ? self->OnHead() : self->FailBeforeAnswer(status);
-    });
+    connection_->ReadHead(call_.response_timeout,
+                          [self = shared_from_this()](const Status& status) {
+                            status.ok() ? self->OnHead() : self->FailBeforeResponse(status);
+                          });
   }
 
   void OnHead() {
@@ -164,15 +165,15 @@ class Client::PendingCall final : public Closable,
   void ReadBody() {
     connection_->ReadSome(
         state_->options.io_timeout,
-        [self = shared_from_this()](const StatusOr<std::string>& piece) { self->OnPiece(piece); });
+        [self = shared_from_this()](const StatusOr<std::string>& chunk) { self->OnChunk(chunk); });
   }
 
-  void OnPiece(const StatusOr<std::string>& piece) {
-    if (!piece.ok()) {
-      Fail(piece.status());
-    } else if (reply_.body.size() + piece->size() > call_.max_body_bytes) {
+  void OnChunk(const StatusOr<std::string>& chunk) {
+    if (!chunk.ok()) {
+      Fail(chunk.status());
+    } else if (reply_.body.size() + chunk->size() > call_.max_body_bytes) {
       Fail(absl::ResourceExhaustedError("response body is too large"));
-    } else if (piece->empty()) {
+    } else if (chunk->empty()) {
       if (connection_->reusable()) {
         state_->Keep(url_.text, std::move(connection_));
       } else {
@@ -180,12 +181,12 @@ class Client::PendingCall final : public Closable,
       }
       Complete(std::move(reply_));
     } else {
-      reply_.body += *piece;
+      reply_.body += *chunk;
       ReadBody();
     }
   }
 
-  void FailBeforeAnswer(const Status& status) {
+  void FailBeforeResponse(const Status& status) {
     const bool stale = kept_ && !closed_ && status.code() == absl::StatusCode::kUnavailable;
     if (stale) {
       connection_->Close();

@@ -45,7 +45,7 @@ class Client {
   };
   struct Call {
     std::shared_ptr<const std::string> request;  // Serialized headers and body.
-    Duration answer_timeout;                     // Timeout for the response headers.
+    Duration response_timeout;                   // Timeout for the response headers.
     size_t max_body_bytes = 0;                   // A longer response body is an error.
     bool may_repeat = true;  // If false, the request is sent only once, on a new connection.
   };

@@ -50,7 +50,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
         deadline_(loop),
         attempt_timer_(loop),
         http_(tls::Stream(asio::generic::stream_protocol::socket(loop->context())),
-              kMaxAnswerHeadBytes) {}
+              kMaxResponseHeaderBytes) {}
 
   void Connect(const Url& url, Duration timeout, Done done) override {
     http_.SetOwner(weak_from_this());
@@ -119,10 +119,10 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       loop_->Post([self = shared_from_this(), done = std::move(done)] { done(std::string()); });
       return;
     }
-    http_.ReadPiece(timeout, [self = shared_from_this(), done = std::move(done)](
-                                 error_code error, std::string piece) {
+    http_.ReadChunk(timeout, [self = shared_from_this(), done = std::move(done)](
+                                 error_code error, std::string chunk) {
       const Status status = self->Failed(error);
-      done(status.ok() ? StatusOr<std::string>(std::move(piece)) : status);
+      done(status.ok() ? StatusOr<std::string>(std::move(chunk)) : status);
     });
   }
 

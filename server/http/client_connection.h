@@ -36,7 +36,7 @@ struct DialOptions {
 };
 
 // Maximum size of the response headers.
-inline constexpr uint32_t kMaxAnswerHeadBytes = 64 << 10;
+inline constexpr uint32_t kMaxResponseHeaderBytes = 64 << 10;
 
 class ClientConnection : public Closable {
  public:

@@ -67,22 +67,22 @@ void ConnectionExchange::OnThread(Work work) {
 
 // ---- The request's body -------------------------------------------------------------------------
 
-void ConnectionExchange::ReadBody(std::function<void(BodyPiece)> done) {
+void ConnectionExchange::ReadBody(std::function<void(BodyChunk)> done) {
   OnThread([this, done = std::move(done)]() mutable { StartRead(std::move(done)); });
 }
 
-void ConnectionExchange::StartRead(std::function<void(BodyPiece)> done) {
-  CHECK(!on_piece_) << "one read at a time";
-  using State = BodyPiece::State;
+void ConnectionExchange::StartRead(std::function<void(BodyChunk)> done) {
+  CHECK(!on_chunk_) << "one read at a time";
+  using State = BodyChunk::State;
   if (finished_ || body_broken_ || parser().is_done()) {
     done({.state = !finished_ && parser().is_done() ? State::kEnd : State::kBroken, .bytes = ""});
     return;
   }
-  on_piece_ = std::move(done);
-  if (expects_continue_ && !answering_) {
+  on_chunk_ = std::move(done);
+  if (expects_continue_ && !responding_) {
     SendContinue();
   } else {
-    ReadPiece();
+    ReadChunk();
   }
 }
 
@@ -94,33 +94,33 @@ void ConnectionExchange::SendContinue() {
                                self->continuing_ = false;
                                if (self->after_continue_)
                                  std::exchange(self->after_continue_, nullptr)();
-                               error ? self->OnPiece(error, "") : self->ReadPiece();
+                               error ? self->OnChunk(error, "") : self->ReadChunk();
                              });
 }
 
-void ConnectionExchange::ReadPiece() {
-  connection_->awaits_body_ = !answering_;
-  connection_->stream_.ReadPiece(io_timeout(),
+void ConnectionExchange::ReadChunk() {
+  connection_->awaits_body_ = !responding_;
+  connection_->stream_.ReadChunk(io_timeout(),
                                  [self = shared_from_this()](ErrorCode error, std::string bytes) {
-                                   self->OnPiece(error, std::move(bytes));
+                                   self->OnChunk(error, std::move(bytes));
                                  });
 }
 
-void ConnectionExchange::OnPiece(ErrorCode error, std::string bytes) {
-  using State = BodyPiece::State;
+void ConnectionExchange::OnChunk(ErrorCode error, std::string bytes) {
+  using State = BodyChunk::State;
   connection_->awaits_body_ = false;
   body_broken_ = static_cast<bool>(error);
-  BodyPiece piece = {.state = error                ? State::kBroken
+  BodyChunk chunk = {.state = error                ? State::kBroken
                               : parser().is_done() ? State::kEnd
                                                    : State::kMore,
                      .bytes = std::move(bytes)};
   if (error == beast::http::error::bad_chunk) {
-    piece.error = "invalid byte in chunk length";
+    chunk.error = "invalid byte in chunk length";
   } else if (error) {
-    piece.error = std::string(connection_->stream_.StatusOf(error).message());
+    chunk.error = std::string(connection_->stream_.StatusOf(error).message());
   }
   if (finished_) connection_->CloseGracefully();
-  std::exchange(on_piece_, nullptr)(std::move(piece));
+  std::exchange(on_chunk_, nullptr)(std::move(chunk));
   WatchForClose();
 }
 
@@ -147,7 +147,7 @@ void ConnectionExchange::AddHeaders(const Headers& headers) {
 
 void ConnectionExchange::Respond(Reply reply) {
   OnThread([this, reply = std::move(reply)]() mutable {
-    answering_ = true;
+    responding_ = true;
     reply_ = std::move(reply);
     keep_alive_ = keep_alive_ && !Closes(reply_.headers);
     DrainThenRespond();
@@ -156,15 +156,15 @@ void ConnectionExchange::Respond(Reply reply) {
 
 // A client that is still waiting for "100 Continue" has sent no body to drain.
 bool ConnectionExchange::MayDrain() const {
-  return !parser().is_done() && !body_broken_ && !expects_continue_ && !on_piece_ &&
+  return !parser().is_done() && !body_broken_ && !expects_continue_ && !on_chunk_ &&
          drained_bytes_ < kDrainBytes &&
          parser().content_length_remaining().value_or(0) < kDrainBytes;
 }
 
 void ConnectionExchange::DrainThenRespond() {
   if (MayDrain()) {
-    StartRead([this](const BodyPiece& piece) {
-      drained_bytes_ += piece.bytes.size();
+    StartRead([this](const BodyChunk& chunk) {
+      drained_bytes_ += chunk.bytes.size();
       DrainThenRespond();
     });
     return;
@@ -178,9 +178,9 @@ void ConnectionExchange::DrainThenRespond() {
   Send(std::move(output), [this](const Status&) { Finish(); });
 }
 
-void ConnectionExchange::StartAnswer(int status, Headers headers) {
+void ConnectionExchange::StartResponse(int status, Headers headers) {
   OnThread([this, status, headers = std::move(headers)] {
-    answering_ = true;
+    responding_ = true;
     keep_alive_ = keep_alive_ && parser().is_done() && !is_http_10_ && !Closes(headers) &&
                   !connection_->closing_;
     stream_head_ = Head(status, headers, is_http_10_ ? "" : "Transfer-Encoding: chunked\r\n");
@@ -259,13 +259,14 @@ void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
 }
 
 void ConnectionExchange::SendOutput() {
-  tls::Stream::Parts parts = {asio::buffer(output_.head), asio::buffer(output_.body),
-                              asio::buffer(output_.tail)};
-  if (connection_->stream_.TryWrite(&parts)) {
+  tls::Stream::Buffers buffers = {asio::buffer(output_.head), asio::buffer(output_.body),
+                                  asio::buffer(output_.tail)};
+  if (connection_->stream_.TryWrite(&buffers)) {
     OnSent({});
   } else {
-    connection_->stream_.Write(
-        parts, io_timeout(), [self = shared_from_this()](ErrorCode error) { self->OnSent(error); });
+    connection_->stream_.Write(buffers, io_timeout(), [self = shared_from_this()](ErrorCode error) {
+      self->OnSent(error);
+    });
   }
 }
 
@@ -281,7 +282,7 @@ void ConnectionExchange::Finish() {
   output_ = Output();
   reply_ = Reply();
   connection_->server_->EndExchange();
-  if (on_piece_) {
+  if (on_chunk_) {
     ErrorCode ignored;
     connection_->stream_.socket().cancel(ignored);
   } else {

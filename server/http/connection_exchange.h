@@ -21,11 +21,11 @@ class ConnectionExchange final : public Exchange,
   ~ConnectionExchange() override;
 
   const Request& request() const override { return request_; }
-  void ReadBody(std::function<void(BodyPiece)> done) override;
+  void ReadBody(std::function<void(BodyChunk)> done) override;
   void OnGone(std::function<void()> gone) override;
   void AddHeaders(const Headers& headers) override;
   void Respond(Reply reply) override;
-  void StartAnswer(int status, Headers headers) override;
+  void StartResponse(int status, Headers headers) override;
   void Write(std::string bytes, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<Exchange> OpenWebSocket(Request request, const Headers& headers) override;
@@ -45,10 +45,10 @@ class ConnectionExchange final : public Exchange,
   const RequestParser& parser() const { return connection_->stream_.parser(); }
   Duration io_timeout() const { return connection_->server_->options.io_timeout; }
 
-  void StartRead(std::function<void(BodyPiece)> done);
+  void StartRead(std::function<void(BodyChunk)> done);
   void SendContinue();
-  void ReadPiece();
-  void OnPiece(ErrorCode error, std::string bytes);
+  void ReadChunk();
+  void OnChunk(ErrorCode error, std::string bytes);
   void WatchForClose();
 
   bool MayDrain() const;
@@ -70,15 +70,15 @@ class ConnectionExchange final : public Exchange,
   bool continuing_ = false;  // "100 Continue" is being written, and other output must wait.
   std::function<void()> after_continue_;
   bool body_broken_ = false;
-  std::function<void(BodyPiece)> on_piece_;  // Set while a read is pending.
+  std::function<void(BodyChunk)> on_chunk_;  // Set while a read is pending.
   size_t drained_bytes_ = 0;
   bool watching_ = false;  // Watching for the client to close the connection.
   std::function<void()> on_gone_;
 
   Headers common_headers_;
   Reply reply_;
-  std::string stream_head_;  // Headers from StartAnswer, held until the first Write.
-  bool answering_ = false;   // The response has been started.
+  std::string stream_head_;  // Headers from StartResponse, held until the first Write.
+  bool responding_ = false;  // The response has been started.
   Output output_;
   std::function<void(Status)> on_sent_;  // Set while a write is pending.
   bool finished_ = false;

@@ -1,7 +1,7 @@
 #pragma once
 // Exchange is a handler's view of one HTTP request and its response, on any port.
 //
-// A handler that has the whole response calls Respond. A streaming handler calls StartAnswer, then
+// A handler that has the whole response calls Respond. A streaming handler calls StartResponse, then
 // Write any number of times, each after the previous one completes, and finally End. The writes use
 // chunked encoding; with HTTP/1.0 they are sent raw and the connection is closed at the end. The
 // handler may read the request body before or while it responds, or not at all. Any unread
@@ -20,7 +20,7 @@
 
 namespace kvorum::server::http {
 
-struct BodyPiece {
+struct BodyChunk {
   enum class State {
     kMore,
     kEnd,     // These are the last bytes.
@@ -38,9 +38,9 @@ class Exchange {
 
   virtual const Request& request() const = 0;
 
-  // Reads the next chunk of the request body, at most kPieceBytes. First sends "100 Continue" if
+  // Reads the next chunk of the request body, at most kChunkBytes. First sends "100 Continue" if
   // the client expects it.
-  virtual void ReadBody(std::function<void(BodyPiece)> done) = 0;
+  virtual void ReadBody(std::function<void(BodyChunk)> done) = 0;
   // Calls `gone` at most once, if the client closes its side after the body was read. As in Go,
   // that means that the client no longer wants the response.
   virtual void OnGone(std::function<void()> gone) = 0;
@@ -50,7 +50,7 @@ class Exchange {
   virtual void Respond(Reply reply) = 0;
   // Starts a streamed response. The headers are sent with the first Write, which may be empty. With
   // "Connection: close", the connection is closed after the response.
-  virtual void StartAnswer(int status, Headers headers) = 0;
+  virtual void StartResponse(int status, Headers headers) = 0;
   // Calls `done` when the socket has accepted the bytes or the client has disconnected.
   virtual void Write(std::string bytes, std::function<void(Status)> done) = 0;
   // Finishes a streamed response. If a Write is pending, aborts it and closes the connection.

@@ -46,17 +46,17 @@ std::shared_ptr<IoLoop> NewOrEnd() {
 
 }  // namespace
 
-class IoLoop::Bell {
+class IoLoop::WakeupFd {
  public:
-  // `answer` runs on the loop's thread. Multiple calls of Ring are coalesced.
-  Bell(asio::io_context* context, std::function<void()> answer)
+  // `on_wakeup` runs on the loop's thread. Multiple calls of Wake are coalesced.
+  WakeupFd(asio::io_context* context, std::function<void()> on_wakeup)
       : descriptor_(NewEventFd(context)),
         fd_(descriptor_.native_handle()),
-        answer_(std::move(answer)) {
+        on_wakeup_(std::move(on_wakeup)) {
     Listen();
   }
   // Any thread.
-  void Ring() { CHECK_EQ(eventfd_write(fd_, 1), 0); }
+  void Wake() { CHECK_EQ(eventfd_write(fd_, 1), 0); }
   // Stops waiting on the eventfd.
   void Close() {
     closed_ = true;
@@ -68,23 +68,23 @@ class IoLoop::Bell {
     descriptor_.async_wait(asio::posix::stream_descriptor::wait_read,
                            [this](boost::system::error_code error) {
                              if (error) return;
-                             eventfd_t rings = 0;
-                             eventfd_read(fd_, &rings);
-                             answer_();
+                             eventfd_t wakeups = 0;
+                             eventfd_read(fd_, &wakeups);
+                             on_wakeup_();
                              if (!closed_) Listen();
                            });
   }
 
   asio::posix::stream_descriptor descriptor_;
   const int fd_;  // The same descriptor, which any thread may write to.
-  const std::function<void()> answer_;
+  const std::function<void()> on_wakeup_;
   bool closed_ = false;
 };
 
 // Each context has one thread. With more, Beast's timeouts would need strands.
 IoLoop::IoLoop()
     : context_(std::make_unique<asio::io_context>(1)),
-      bell_(std::make_unique<Bell>(context_.get(), [this] { RunPosted(); })) {}
+      wakeup_fd_(std::make_unique<WakeupFd>(context_.get(), [this] { RunPosted(); })) {}
 
 StatusOr<std::shared_ptr<IoLoop>> IoLoop::New() {
   try {
@@ -113,7 +113,7 @@ bool IoLoop::RunPosted() {
   {
     absl::MutexLock lock(&mutex_);
     posted.swap(posted_);
-    rung_ = false;
+    wakeup_pending_ = false;
   }
   for (std::function<void()>& work : posted) std::exchange(work, nullptr)();
   return !posted.empty();
@@ -124,17 +124,17 @@ bool IoLoop::Post(std::function<void()> work) {
     absl::MutexLock lock(&mutex_);
     if (ended_) return false;
     posted_.push_back(std::move(work));
-    if (std::exchange(rung_, true)) return true;
+    if (std::exchange(wakeup_pending_, true)) return true;
   }
-  Ring();
+  Wake();
   return true;
 }
 
-void IoLoop::Ring() {
+void IoLoop::Wake() {
   if (finishing()) {
     asio::post(*context_, [this] { RunPosted(); });
   } else {
-    bell_->Ring();
+    wakeup_fd_->Wake();
   }
 }
 
@@ -154,8 +154,8 @@ void IoLoop::Finish() {
     for (const std::weak_ptr<Closable>& one : std::exchange(tracked_, {})) {
       if (const auto closable = one.lock()) closable->Close();
     }
-    bell_->Close();
-    Ring();  // Runs work whose eventfd wakeup is now lost.
+    wakeup_fd_->Close();
+    Wake();  // Runs work whose eventfd wakeup is now lost.
   });
 }
 

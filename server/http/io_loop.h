@@ -62,22 +62,22 @@ class IoLoop : public std::enable_shared_from_this<IoLoop> {
 
   // Wakes the loop's thread through an eventfd. With asio::post, the woken thread contends for
   // locks that the poster still holds, which cost three extra context switches per message sent.
-  class Bell;
+  class WakeupFd;
   static constexpr size_t kFirstSweep = 64;
 
   // Runs the posted work. Returns false if there was none.
   bool RunPosted();
-  void Ring();
+  void Wake();
 
   const std::unique_ptr<boost::asio::io_context> context_;
-  const std::unique_ptr<Bell> bell_;
+  const std::unique_ptr<WakeupFd> wakeup_fd_;
   std::vector<std::weak_ptr<Closable>> tracked_;  // May contain expired pointers.
   size_t sweep_at_ = kFirstSweep;
   std::atomic<bool> finishing_ = false;
   absl::Mutex mutex_;
   std::vector<std::function<void()>> posted_ ABSL_GUARDED_BY(mutex_);  // Work that has not started.
-  bool rung_ ABSL_GUARDED_BY(mutex_) = false;   // A wakeup for `posted_` is pending.
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // If set, Post fails.
+  bool wakeup_pending_ ABSL_GUARDED_BY(mutex_) = false;  // A wakeup for `posted_` is pending.
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;           // If set, Post fails.
 };
 
 // An IoLoop that runs on its own thread.

@@ -22,7 +22,7 @@ inline constexpr int kNotFound = 404;
 inline constexpr int kPreconditionFailed = 412;
 
 // Maximum size of the chunks in which bodies are read.
-inline constexpr size_t kPieceBytes = 64 << 10;
+inline constexpr size_t kChunkBytes = 64 << 10;
 
 struct Request {
   std::string method;       // "GET"

@@ -56,7 +56,7 @@ class MessageStream {
   MessageStream(Stream stream, uint32_t head_bytes)
       : stream_(std::move(stream)),
         head_bytes_(head_bytes),
-        buffer_(head_bytes + kPieceBytes),
+        buffer_(head_bytes + kChunkBytes),
         timer_(stream_.get_executor()) {}
   // Sets the object that contains this stream. Call it first, because timeouts do not work without
   // it.
@@ -124,8 +124,8 @@ class MessageStream {
 
   // Reads the next bytes of the current message's body. The result is empty only at the end of the
   // body. REQUIRES: the parser is not done.
-  void ReadPiece(Duration timeout, std::function<void(Error, std::string)> done) {
-    input_.resize(kPieceBytes);
+  void ReadChunk(Duration timeout, std::function<void(Error, std::string)> done) {
+    input_.resize(kChunkBytes);
     parser_->get().body().data = input_.data();
     parser_->get().body().size = input_.size();
     Expect(&read_deadline_, timeout);
@@ -136,7 +136,7 @@ class MessageStream {
           if (error == boost::beast::http::error::need_buffer) error = {};
           const size_t n = input_.size() - std::min(parser_->get().body().size, input_.size());
           if (!error && n == 0 && !parser_->is_done()) {  // Only chunk framing was read.
-            ReadPiece(timeout, std::move(done));
+            ReadChunk(timeout, std::move(done));
           } else {
             done(error, input_.substr(0, n));
           }
@@ -150,12 +150,12 @@ class MessageStream {
     socket().shutdown(boost::asio::socket_base::shutdown_send, ignored);
   }
 
-  // Writes all of `parts`, whose bytes must stay valid until `done` is called. The timeout applies
+  // Writes all of `buffers`, whose bytes must stay valid until `done` is called. The timeout applies
   // to each partial write.
-  void Write(const Stream::Parts& parts, Duration timeout, Done done) {
+  void Write(const Stream::Buffers& buffers, Duration timeout, Done done) {
     Expect(&write_deadline_, timeout);
-    stream_.async_write_some(parts, [this, left = parts, timeout, done = std::move(done)](
-                                        Error error, size_t written) mutable {
+    stream_.async_write_some(buffers, [this, left = buffers, timeout, done = std::move(done)](
+                                          Error error, size_t written) mutable {
       error = Finished(&write_deadline_, error);
       if (!error && DropFirst(written, &left)) {
         Write(left, timeout, std::move(done));
@@ -166,19 +166,21 @@ class MessageStream {
   }
   // Returns true if the kernel accepts all of `*parts` immediately. Otherwise the caller must pass
   // the remainder in `*parts` to Write, which also reports any error.
-  bool TryWrite(Stream::Parts* parts) { return !DropFirst(stream_.TryWrite(*parts), parts); }
+  bool TryWrite(Stream::Buffers* buffers) {
+    return !DropFirst(stream_.TryWrite(*buffers), buffers);
+  }
 
  private:
   static constexpr size_t kReadAheadBytes = 4 << 10;
 
   // Removes the first `bytes` bytes from `*parts`. Returns false if nothing remains.
-  static bool DropFirst(size_t bytes, Stream::Parts* parts) {
-    for (boost::asio::const_buffer& part : *parts) {
+  static bool DropFirst(size_t bytes, Stream::Buffers* buffers) {
+    for (boost::asio::const_buffer& part : *buffers) {
       const size_t n = std::min(bytes, part.size());
       part += n;
       bytes -= n;
     }
-    return boost::asio::buffer_size(*parts) > 0;
+    return boost::asio::buffer_size(*buffers) > 0;
   }
 
   void Expect(TimePoint* deadline, Duration timeout) {
@@ -195,10 +197,10 @@ class MessageStream {
     timer_at_ = at;
     timer_.expires_at(at);
     timer_.async_wait([this, owner = owner_](Error error) {
-      if (const auto alive = owner.lock(); alive != nullptr && !error) LookAtDeadlines();
+      if (const auto alive = owner.lock(); alive != nullptr && !error) CheckDeadlines();
     });
   }
-  void LookAtDeadlines() {
+  void CheckDeadlines() {
     timer_at_ = TimePoint::max();
     const TimePoint next = std::min(read_deadline_, write_deadline_);
     if (next == TimePoint::max()) return;

@@ -12,7 +12,7 @@
 namespace kvorum::server::http {
 namespace {
 
-Resolver::Found AskSystem(const std::string& host) {
+Resolver::Found QuerySystemResolver(const std::string& host) {
   Resolver::Found found;
   for (const std::string& address : LookUpAbsoluteNameInHostsFile(host)) {
     found.addresses.push_back(boost::asio::ip::make_address(address, found.error));
@@ -30,7 +30,7 @@ Resolver::Found AskSystem(const std::string& host) {
 
 // Never destroyed, because a detached thread may use it until the process exits.
 const std::shared_ptr<Resolver>& Resolver::System() {
-  static const auto* const system = new auto(std::make_shared<Resolver>(AskSystem));
+  static const auto* const system = new auto(std::make_shared<Resolver>(QuerySystemResolver));
   return *system;
 }
 

@@ -30,9 +30,9 @@ bool ToRequest(RequestParser* parser, Request* request) {
   const auto& message = parser->get();
   request->method = std::string(message.method_string());
   const std::string_view target = OriginForm({message.target().data(), message.target().size()});
-  const size_t question = std::min(target.find('?'), target.size());
-  if (!PercentDecode(target.substr(0, question), &request->path)) return false;
-  request->query = target.substr(std::min(question + 1, target.size()));
+  const size_t query_start = std::min(target.find('?'), target.size());
+  if (!PercentDecode(target.substr(0, query_start), &request->path)) return false;
+  request->query = target.substr(std::min(query_start + 1, target.size()));
   request->headers = parser->TakeHeaders();
   return true;
 }
@@ -169,7 +169,7 @@ void ServerConnection::CloseGracefully() {
 
 // Bypasses TLS, because discarded bytes need not be decrypted.
 void ServerConnection::DiscardInput() {
-  discarded_.resize(kPieceBytes);
+  discarded_.resize(kChunkBytes);
   stream_.socket().async_read_some(asio::buffer(discarded_),
                                    [self = shared_from_this()](error_code error, size_t size) {
                                      if (error) return self->Close();

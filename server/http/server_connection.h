@@ -2,7 +2,7 @@
 // The server side of one HTTP/1.1 connection, with or without TLS. It reads a request's headers,
 // passes the request to the handler as an Exchange, and reads the next request after the response.
 //
-// The limits of ServerOptions apply. At most kPieceBytes of a body are buffered, and the rest stays
+// The limits of ServerOptions apply. At most kChunkBytes of a body are buffered, and the rest stays
 // in the socket until the handler reads it. An unread remainder of up to kDrainBytes is discarded,
 // so that the connection can be reused. As in Go, the handler has no timeout.
 //

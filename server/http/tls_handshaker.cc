@@ -10,13 +10,13 @@
 
 namespace kvorum::server::http {
 
-TlsGreeter::TlsGreeter(Stream::Socket socket, const Options& options)
+TlsHandshaker::TlsHandshaker(Stream::Socket socket, const Options& options)
     : stream_(std::move(socket)),
       options_(options),
       remote_(RemoteAddress(stream_.socket().native_handle())),
       timer_(stream_.get_executor()) {}
 
-void TlsGreeter::Start(Done done) {
+void TlsHandshaker::Start(Done done) {
   done_ = std::move(done);
   auto session = tls::Session::NewServer(options_.context, stream_.socket().native_handle());
   if (!session.ok()) {
@@ -24,13 +24,13 @@ void TlsGreeter::Start(Done done) {
     End(false);
     return;
   }
-  StartTimer(options_.timeout, &TlsGreeter::OnTimeout);
+  StartTimer(options_.timeout, &TlsHandshaker::OnTimeout);
   stream_.Handshake(*std::move(session), [self = shared_from_this()](Stream::Error error) {
     self->OnHandshake(!error);
   });
 }
 
-void TlsGreeter::StartTimer(Duration timeout, void (TlsGreeter::*on_timeout)()) {
+void TlsHandshaker::StartTimer(Duration timeout, void (TlsHandshaker::*on_timeout)()) {
   timer_.expires_after(timeout);
   timer_.async_wait([weak = weak_from_this(), on_timeout](Stream::Error error) {
     const auto self = weak.lock();
@@ -38,16 +38,16 @@ void TlsGreeter::StartTimer(Duration timeout, void (TlsGreeter::*on_timeout)()) 
   });
 }
 
-void TlsGreeter::Close() {
+void TlsHandshaker::Close() {
   done_ = nullptr;
   closed_ = true;
   timer_.cancel();
   stream_.Close();
 }
 
-void TlsGreeter::OnTimeout() { Reject(stream_.session()->TimeoutError()); }
+void TlsHandshaker::OnTimeout() { Reject(stream_.session()->TimeoutError()); }
 
-void TlsGreeter::OnHandshake(bool good) {
+void TlsHandshaker::OnHandshake(bool good) {
   if (!done_ || rejected_) return;
   timer_.cancel();
   if (!good) {
@@ -59,7 +59,7 @@ void TlsGreeter::OnHandshake(bool good) {
   }
 }
 
-void TlsGreeter::VerifyAddress() {
+void TlsHandshaker::VerifyAddress() {
   const tls::PeerIdentity& peer = stream_.session()->peer();
   Status outcome;
   if (tls::VerifyAddressWithoutLookup(peer, remote_.text, &outcome)) {
@@ -77,7 +77,7 @@ void TlsGreeter::VerifyAddress() {
     OnVerified(absl::UnavailableError("too many lookups of names"));
 }
 
-void TlsGreeter::OnVerified(const Status& status) {
+void TlsHandshaker::OnVerified(const Status& status) {
   if (!done_) return;
   if (status.ok()) {
     End(true);
@@ -86,28 +86,28 @@ void TlsGreeter::OnVerified(const Status& status) {
   }
 }
 
-void TlsGreeter::Reject(const std::string& error) {
+void TlsHandshaker::Reject(const std::string& error) {
   if (!done_ || std::exchange(rejected_, true)) return;
   tls::LogRejected(options_.port, remote_.text, stream_.session(), error);
   Stream::Error ignored;
   stream_.socket().cancel(ignored);
   stream_.session()->SendEnd();
   stream_.socket().shutdown(Stream::Socket::shutdown_send, ignored);
-  StartTimer(kTlsRefusedLinger, &TlsGreeter::Drop);
-  ReadAway();
+  StartTimer(kTlsRefusedLinger, &TlsHandshaker::Drop);
+  Drain();
 }
 
-void TlsGreeter::ReadAway() {
-  stream_.socket().async_read_some(boost::asio::buffer(read_away_),
+void TlsHandshaker::Drain() {
+  stream_.socket().async_read_some(boost::asio::buffer(drained_bytes_),
                                    [self = shared_from_this()](Stream::Error error, size_t) {
                                      if (!self->done_) return;
-                                     error ? self->Drop() : self->ReadAway();
+                                     error ? self->Drop() : self->Drain();
                                    });
 }
 
-void TlsGreeter::Drop() { End(false); }
+void TlsHandshaker::Drop() { End(false); }
 
-void TlsGreeter::End(bool good) {
+void TlsHandshaker::End(bool good) {
   if (!done_) return;
   timer_.cancel();
   const Done done = std::exchange(done_, nullptr);

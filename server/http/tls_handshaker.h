@@ -1,5 +1,5 @@
 #pragma once
-// TlsGreeter performs one server-side TLS handshake on a client, metrics or peer port, and turns
+// TlsHandshaker performs one server-side TLS handshake on a client, metrics or peer port, and turns
 // the accepted socket into a stream.
 //
 // The handshake is asynchronous and has a timeout, so many can run concurrently. A failure is
@@ -33,7 +33,7 @@ namespace kvorum::server::http {
 inline constexpr Duration kTlsHandshakeTimeout = std::chrono::seconds(10);
 inline constexpr Duration kTlsRefusedLinger = std::chrono::milliseconds(500);
 
-class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
+class TlsHandshaker : public std::enable_shared_from_this<TlsHandshaker> {
  public:
   using Stream = tls::Stream;
   struct Options {
@@ -51,7 +51,7 @@ class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
   using Done = std::function<void(std::optional<Stream>)>;
 
   // `options.context` and `options.lookups` must outlive this object.
-  TlsGreeter(Stream::Socket socket, const Options& options);
+  TlsHandshaker(Stream::Socket socket, const Options& options);
 
   void Start(Done done);
   // Closes the connection without calling the callback.
@@ -62,9 +62,9 @@ class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
   void VerifyAddress();
   void OnVerified(const Status& status);
   void OnTimeout();
-  void StartTimer(Duration timeout, void (TlsGreeter::*on_timeout)());
+  void StartTimer(Duration timeout, void (TlsHandshaker::*on_timeout)());
   void Reject(const std::string& error);
-  void ReadAway();
+  void Drain();
   void Drop();
   void End(bool good);
 
@@ -74,7 +74,7 @@ class TlsGreeter : public std::enable_shared_from_this<TlsGreeter> {
   boost::asio::steady_timer timer_;
   bool rejected_ = false;
   std::atomic<bool> closed_ = false;  // Lets a queued DNS lookup be skipped.
-  std::array<char, 4096> read_away_;
+  std::array<char, 4096> drained_bytes_;
   Done done_;  // Empty once the handshake has finished.
 };
 

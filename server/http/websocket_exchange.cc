@@ -69,11 +69,11 @@ class WebSocketExchange final : public Exchange,
   void Accept(const std::string& key, const Headers& headers);
 
   const Request& request() const override { return request_; }
-  void ReadBody(std::function<void(BodyPiece)> done) override;
+  void ReadBody(std::function<void(BodyChunk)> done) override;
   void OnGone(std::function<void()>) override {}
   void AddHeaders(const Headers&) override {}
   void Respond(Reply reply) override;
-  void StartAnswer(int, Headers) override {}
+  void StartResponse(int, Headers) override {}
   void Write(std::string bytes, std::function<void(Status)> done) override;
   void End() override;
   std::shared_ptr<Exchange> OpenWebSocket(Request, const Headers&) override { return nullptr; }
@@ -94,8 +94,8 @@ class WebSocketExchange final : public Exchange,
   const Request request_;
 
   State state_ = State::kOpening;
-  std::function<void(BodyPiece)> on_piece_;  // Set while a read is pending.
-  std::string piece_;
+  std::function<void(BodyChunk)> on_chunk_;  // Set while a read is pending.
+  std::string chunk_;
   std::string message_;  // The message being written.
   std::function<void(Status)> on_sent_;
   bool responding_ = false;
@@ -136,42 +136,42 @@ void WebSocketExchange::OnThread(std::function<void()> work) {
 // Starts the operations that were requested during the handshake.
 void WebSocketExchange::OnAccepted(error_code error) {
   state_ = error ? State::kBroken : State::kOpen;
-  if (on_piece_) ReadSome();
+  if (on_chunk_) ReadSome();
   if (on_sent_) SendMessage();
   if (ended_) Close();
 }
 
-void WebSocketExchange::ReadBody(std::function<void(BodyPiece)> done) {
+void WebSocketExchange::ReadBody(std::function<void(BodyChunk)> done) {
   OnThread([this, done = std::move(done)]() mutable {
-    CHECK(!on_piece_) << "one read at a time";
-    on_piece_ = std::move(done);
+    CHECK(!on_chunk_) << "one read at a time";
+    on_chunk_ = std::move(done);
     if (state_ != State::kOpening) ReadSome();
   });
 }
 
 void WebSocketExchange::ReadSome() {
   if (state_ == State::kBroken) {
-    std::exchange(on_piece_, nullptr)(BodyPiece());
+    std::exchange(on_chunk_, nullptr)(BodyChunk());
     return;
   }
   connection_->awaits_body_ = !responding_;
-  piece_.resize(kPieceBytes - 1);
+  chunk_.resize(kChunkBytes - 1);
   socket_.async_read_some(
-      asio::buffer(piece_),
+      asio::buffer(chunk_),
       [self = shared_from_this()](error_code error, size_t size) { self->OnSome(error, size); });
 }
 
 void WebSocketExchange::OnSome(error_code error, size_t size) {
   connection_->awaits_body_ = false;
-  BodyPiece piece;
+  BodyChunk chunk;
   if (error) {
     state_ = State::kBroken;
   } else {
-    piece_.resize(size);
-    if (socket_.is_message_done()) piece_ += '\n';
-    piece = {.state = BodyPiece::State::kMore, .bytes = std::move(piece_)};
+    chunk_.resize(size);
+    if (socket_.is_message_done()) chunk_ += '\n';
+    chunk = {.state = BodyChunk::State::kMore, .bytes = std::move(chunk_)};
   }
-  std::exchange(on_piece_, nullptr)(std::move(piece));
+  std::exchange(on_chunk_, nullptr)(std::move(chunk));
   if (closed_) Finish();
 }
 
@@ -222,7 +222,7 @@ void WebSocketExchange::Close() {
 
 void WebSocketExchange::Finish() {
   closed_ = true;
-  if (on_piece_ || std::exchange(finished_, true)) return;
+  if (on_chunk_ || std::exchange(finished_, true)) return;
   connection_->server_->EndExchange();
   connection_->Next(/*keep_alive=*/false);
 }

@@ -2,7 +2,7 @@
 // Presents a WebSocket as an Exchange, for handlers that stream both the request and the response.
 //
 // Each client message becomes one line of the request body, delivered in chunks of at most
-// kPieceBytes. Each Write becomes one message, without its trailing newline. The status and headers
+// kChunkBytes. Each Write becomes one message, without its trailing newline. The status and headers
 // are ignored. The body has no normal end: any close by the client, clean or not, makes the next
 // read return kBroken, and OnGone never fires. Pings are answered while the body is being read. End
 // performs the closing handshake.

@@ -7,13 +7,12 @@
 
 namespace kvorum::server {
 
-std::unique_ptr<AutoCompactor> AutoCompactor::New(const CompactionRetention& retention,
-                                                  Parts parts) {
+std::unique_ptr<AutoCompactor> AutoCompactor::New(const CompactionRetention& retention, Deps deps) {
   if (retention.off()) return nullptr;
   if (retention.mode == CompactionMode::kRevision) {
-    return std::make_unique<RevisionCompactor>(retention.revisions, std::move(parts));
+    return std::make_unique<RevisionCompactor>(retention.revisions, std::move(deps));
   }
-  return std::make_unique<PeriodicCompactor>(retention.period, std::move(parts));
+  return std::make_unique<PeriodicCompactor>(retention.period, std::move(deps));
 }
 
 TimePoint AutoCompactor::Step(TimePoint now) {
@@ -25,7 +24,7 @@ TimePoint AutoCompactor::Step(TimePoint now) {
   if (!wait_until_) wait_until_ = BeginWait(now);
   if (now < *wait_until_) return *wait_until_;
   std::optional<Revision> revision;
-  if (parts_.leads()) revision = Choose(now);
+  if (deps_.leads()) revision = Choose(now);
   if (revision) {
     Start(*revision, now);
     return TimePoint::max();
@@ -39,7 +38,7 @@ void AutoCompactor::Start(Revision revision, TimePoint now) {
   under_way_ = revision;
   started_at_ = now;
   finished_.store(false, std::memory_order_relaxed);
-  parts_.compact(revision, [this](Error error) {
+  deps_.compact(revision, [this](Error error) {
     result_ = error;
     finished_.store(true, std::memory_order_release);
     RunSoon();

@@ -49,7 +49,7 @@ class AutoCompactor : public Job {
  public:
   using OnCompacted = std::function<void(Error error)>;
   // Everything referenced here must outlive the compactor's calls, including pending ones.
-  struct Parts {
+  struct Deps {
     std::function<Revision()> revision;  // Returns the store's current revision.
     std::function<bool()> leads;
     // Proposes a compaction; calls back exactly once, on any thread.
@@ -57,12 +57,12 @@ class AutoCompactor : public Job {
   };
 
   // Returns null if `retention` is off.
-  static std::unique_ptr<AutoCompactor> New(const CompactionRetention& retention, Parts parts);
+  static std::unique_ptr<AutoCompactor> New(const CompactionRetention& retention, Deps deps);
   TimePoint Step(TimePoint now) final;
 
  protected:
-  explicit AutoCompactor(Parts parts) : parts_(std::move(parts)) {}
-  const Parts& parts() const { return parts_; }
+  explicit AutoCompactor(Deps deps) : deps_(std::move(deps)) {}
+  const Deps& deps() const { return deps_; }
 
   // Starts a round, at the first Step or after the previous round. Returns when its wait ends.
   virtual TimePoint BeginWait(TimePoint now) = 0;
@@ -77,7 +77,7 @@ class AutoCompactor : public Job {
   void Start(Revision revision, TimePoint now);
   void Finish(TimePoint now);
 
-  const Parts parts_;
+  const Deps deps_;
 
   // Accessed only by the stage.
   std::optional<TimePoint> wait_until_;  // Unset before the first round.

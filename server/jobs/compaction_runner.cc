@@ -12,14 +12,14 @@ namespace kvorum::server {
 CompactionRunner::CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches,
                                    const Clock& clock, CompactionPace pace,
                                    std::function<bool()> request_commit,
-                                   std::function<void()> make_room)
+                                   std::function<void()> reclaim_space)
     : store_(store),
       watches_(watches),
       clock_(clock),
       rest_(pace.rest),
       compactor_(store, clock, pace.batch_limit),
       request_commit_(std::move(request_commit)),
-      make_room_(std::move(make_room)) {}
+      reclaim_space_(std::move(reclaim_space)) {}
 
 TimePoint CompactionRunner::Step(TimePoint now) {
   using Progress = mvcc::Compactor::Progress;
@@ -31,26 +31,26 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   if (generation_ != compactor_.generation()) {
     if (generation_ > 0) Resume([](Revision) { return true; });
     generation_ = compactor_.generation();
-    rests_until_ = TimePoint();
+    paused_until_ = TimePoint();
   }
-  if (now < rests_until_) return rests_until_;
+  if (now < paused_until_) return paused_until_;
   if (watches_.compacted_revision() < store_->compacted_revision()) return now + kRetryInterval;
   const TimePoint began = clock_.Now();
   const StatusOr<Progress> progress = compactor.Step();
-  if (absl::IsResourceExhausted(progress.status())) return AwaitRoom(now, progress.status());
+  if (absl::IsResourceExhausted(progress.status())) return AwaitFreeSpace(now, progress.status());
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
   if (!progress.ok()) Fatal("failed to compact the store", {{"error", progress.status()}});
   if (*progress == Progress::kWaitCommit && !request_commit_()) {
-    return AwaitRoom(now, absl::ResourceExhaustedError("no space left to apply entries"));
+    return AwaitFreeSpace(now, absl::ResourceExhaustedError("no space left to apply entries"));
   }
-  if (std::exchange(waits_for_room_, false)) LOG_INFO("there is space again to compact the store");
+  if (std::exchange(waits_for_space_, false)) LOG_INFO("there is space again to compact the store");
   Resume([&](Revision revision) { return compactor.Done(revision); });
   switch (*progress) {
     case Progress::kIdle:
       return TimePoint::max();
     case Progress::kMore:
-      if (rest_ == Duration::zero() || !compactor.EndedBatch()) return AfterRest(clock_, began);
-      return rests_until_ = clock_.Now() + rest_;
+      if (rest_ == Duration::zero() || !compactor.EndedBatch()) return AfterPause(clock_, began);
+      return paused_until_ = clock_.Now() + rest_;
     case Progress::kWaitCommit:
     case Progress::kWaitReaders:
     case Progress::kWaitDurable:
@@ -60,11 +60,11 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   return now + kRetryInterval;
 }
 
-TimePoint CompactionRunner::AwaitRoom(TimePoint now, const Status& status) {
-  if (!std::exchange(waits_for_room_, true)) {
+TimePoint CompactionRunner::AwaitFreeSpace(TimePoint now, const Status& status) {
+  if (!std::exchange(waits_for_space_, true)) {
     LOG_WARN("no space left to remove compacted revisions; trying again", {"error", status});
   }
-  make_room_();
+  reclaim_space_();
   Resume([](Revision) { return true; }, Error::kDiskFull);
   return now + kFullDiskInterval;
 }

@@ -67,10 +67,10 @@ class CompactionRunner final : public Job {
   static constexpr Duration kFullDiskInterval = std::chrono::seconds(1);
 
   // `request_commit` makes the apply stage commit, and returns false if the disk is full.
-  // `make_room` makes other components release spare disk space. All arguments must outlive this.
+  // `reclaim_space` makes other components release spare disk space. All arguments must outlive this.
   CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches, const Clock& clock,
                    CompactionPace pace, std::function<bool()> request_commit,
-                   std::function<void()> make_room);
+                   std::function<void()> reclaim_space);
 
   // Does a bounded amount of work.
   TimePoint Step(TimePoint now) override;
@@ -90,7 +90,7 @@ class CompactionRunner final : public Job {
   };
   // Resumes the waiters for whose revision `is_done` returns true.
   void Resume(const std::function<bool(Revision)>& is_done, Error error = Error::kOk);
-  TimePoint AwaitRoom(TimePoint now, const Status& status);
+  TimePoint AwaitFreeSpace(TimePoint now, const Status& status);
 
   const StoreSlot& store_;
   const mvcc::WatchableStore& watches_;
@@ -98,10 +98,10 @@ class CompactionRunner final : public Job {
   const Duration rest_;
   CurrentCompactor compactor_;
   uint64_t generation_ = 0;  // Identifies the store that was compacted last.
-  TimePoint rests_until_;
+  TimePoint paused_until_;
   const std::function<bool()> request_commit_;
-  const std::function<void()> make_room_;
-  bool waits_for_room_ = false;
+  const std::function<void()> reclaim_space_;
+  bool waits_for_space_ = false;
 
   absl::Mutex mutex_;
   std::vector<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);

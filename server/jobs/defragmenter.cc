@@ -56,7 +56,7 @@ TimePoint Defragmenter::Step(TimePoint now) {
     return now;
   }
   const mvcc::Compactor& compactor = options_.compactor->Get();
-  if (compactor.Unfinished() && compactor.WaitsForRoom()) {
+  if (compactor.Unfinished() && compactor.WaitsForSpace()) {
     return GiveUp(now, absl::ResourceExhaustedError("no space left to end a compaction first"));
   }
   if (HeldUp(now)) return now + kRetryInterval;
@@ -74,13 +74,13 @@ bool Defragmenter::HeldUp(TimePoint now) {
 
 TimePoint Defragmenter::RewriteOne(TimePoint now) {
   using Progress = mvcc::Compactor::Progress;
-  const TimePoint piece_began = options_.clock->Now();
+  const TimePoint chunk_began = options_.clock->Now();
   const StatusOr<Progress> progress = options_.compactor->Get().DefragmentStep();
   if (absl::IsResourceExhausted(progress.status())) return GiveUp(now, progress.status());
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
   if (!progress.ok()) Fatal("failed to defragment the store", {{"error", progress.status()}});
   if (*progress == Progress::kWaitFiles) return now + kRetryInterval;
-  if (*progress == Progress::kMore) return AfterRest(*options_.clock, piece_began);
+  if (*progress == Progress::kMore) return AfterPause(*options_.clock, chunk_began);
   const TimePoint after = options_.clock->Now();
 
   const Sizes sizes = SizesNow();
@@ -136,7 +136,7 @@ void Defragmenter::Wait(Waiter* waiter) {
 void Defragmenter::WantAtStart(uint64_t threshold_bytes) {
   const Sizes sizes = SizesNow();
   if (static_cast<uint64_t>(sizes.total - sizes.in_use) >= threshold_bytes) {
-    return Wait(NewOwnWait([](Error) {}));
+    return Wait(NewInternalWait([](Error) {}));
   }
   LOG_INFO("Skipping defragmentation", {"current-db-size-bytes", sizes.total},
            {"current-db-size", HumanBytes(sizes.total)},

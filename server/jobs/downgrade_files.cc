@@ -20,7 +20,7 @@ std::string OwnMinorVersion() {
 }  // namespace
 
 void DowngradeFiles::Take(WalStage::LocalSnapshot own) {
-  if (!parts_.membership->at_former_release()) return parts_.save(std::move(own));
+  if (!deps_.membership->at_former_release()) return deps_.save(std::move(own));
   {
     absl::MutexLock lock(&mutex_);
     next_ = std::move(own);
@@ -36,8 +36,8 @@ void DowngradeFiles::Forget() {
 }
 
 std::string DowngradeFiles::storage_version() const {
-  if (parts_.membership->at_former_release() && !whole()) return OwnMinorVersion();
-  return parts_.membership->storage_version();
+  if (deps_.membership->at_former_release() && !whole()) return OwnMinorVersion();
+  return deps_.membership->storage_version();
 }
 
 bool DowngradeFiles::whole() const {
@@ -46,14 +46,14 @@ bool DowngradeFiles::whole() const {
 }
 
 TimePoint DowngradeFiles::Step(TimePoint now) {
-  if (!parts_.membership->at_former_release()) return End(now);
+  if (!deps_.membership->at_former_release()) return End(now);
   if (writer_ == nullptr && !BeginNext()) {
     TryAgain(now);
-    return now + kLookInterval;
+    return now + kCheckInterval;
   }
-  const TimePoint began = parts_.clock->Now();
+  const TimePoint began = deps_.clock->Now();
   // The store was replaced meanwhile, which also triggers a new snapshot.
-  if (parts_.store->Get() != store_) {
+  if (deps_.store->Get() != store_) {
     writer_.reset();
     store_.reset();
     return now;
@@ -64,7 +64,7 @@ TimePoint DowngradeFiles::Step(TimePoint now) {
   } else if (*written) {
     Finish();
   }
-  return AfterRest(*parts_.clock, began);
+  return AfterPause(*deps_.clock, began);
 }
 
 bool DowngradeFiles::BeginNext() {
@@ -74,18 +74,18 @@ bool DowngradeFiles::BeginNext() {
     current_ = *std::exchange(next_, std::nullopt);
     current_.on_saved = [this, round = round_] { OnSaved(round); };
   }
-  store_ = parts_.store->GetReadable();
+  store_ = deps_.store->GetReadable();
   if (store_ == nullptr) return false;
   may_be_there_ = true;
-  writer_ = std::make_unique<EtcdDatabaseWriter>(*parts_.env, parts_.paths, *store_);
+  writer_ = std::make_unique<EtcdDatabaseWriter>(*deps_.env, deps_.paths, *store_);
   return true;
 }
 
 void DowngradeFiles::Finish() {
-  parts_.snapshots->SetLeastBytes(writer_->bytes());
+  deps_.snapshots->SetMinBytes(writer_->bytes());
   writer_.reset();
   store_.reset();
-  parts_.save(std::exchange(current_, {}));
+  deps_.save(std::exchange(current_, {}));
 }
 
 void DowngradeFiles::OnSaved(uint64_t round) {
@@ -95,7 +95,7 @@ void DowngradeFiles::OnSaved(uint64_t round) {
     whole_ = true;
   }
   LOG_INFO("The server is ready to downgrade",
-           {"target-version", parts_.membership->cluster_version()},
+           {"target-version", deps_.membership->cluster_version()},
            {"server-version", kServerVersion});
 }
 
@@ -105,8 +105,8 @@ void DowngradeFiles::TryAgain(TimePoint now) {
   if (!retry_at_) retry_at_ = now + kRetryInterval;
   if (now < *retry_at_) return;
   retry_at_.reset();
-  parts_.snapshots->Want();
-  parts_.request_commit();
+  deps_.snapshots->Want();
+  deps_.request_commit();
 }
 
 // Saves the snapshot without a bbolt file, so that neither the WAL nor the file fills the disk.
@@ -117,10 +117,10 @@ void DowngradeFiles::GiveUp(const Status& status) {
   writer_.reset();
   store_.reset();
   Forget();
-  const Status removed = RemoveEtcdDatabase(*parts_.env, parts_.paths);
+  const Status removed = RemoveEtcdDatabase(*deps_.env, deps_.paths);
   if (!removed.ok()) LOG_WARN("failed to remove a database", {"error", removed});
   current_.on_saved = {};
-  parts_.save(std::exchange(current_, {}));
+  deps_.save(std::exchange(current_, {}));
 }
 
 // Removes the bbolt file. A waiting snapshot is dropped, and the WAL is kept until the next one.
@@ -129,9 +129,9 @@ TimePoint DowngradeFiles::End(TimePoint now) {
   store_.reset();
   retry_at_.reset();
   Forget();
-  parts_.snapshots->SetLeastBytes(0);
+  deps_.snapshots->SetMinBytes(0);
   if (!may_be_there_) return TimePoint::max();
-  const Status removed = RemoveEtcdDatabase(*parts_.env, parts_.paths);
+  const Status removed = RemoveEtcdDatabase(*deps_.env, deps_.paths);
   if (!removed.ok()) {
     LOG_WARN("failed to remove a database that is of no more use", {"error", removed});
     return now + kRetryInterval;

@@ -47,12 +47,12 @@ namespace kvorum::server {
 class DowngradeFiles final : public Job {
  public:
   // Interval between checks for a higher cluster version.
-  static constexpr Duration kLookInterval = std::chrono::seconds(1);
+  static constexpr Duration kCheckInterval = std::chrono::seconds(1);
   // Delay before a retry if the bbolt file or its snapshot could not be written.
   static constexpr Duration kRetryInterval = std::chrono::seconds(30);
 
   // All pointers must outlive this.
-  struct Parts {
+  struct Deps {
     Env* env = nullptr;
     const Clock* clock = nullptr;
     DataPaths paths;
@@ -64,7 +64,7 @@ class DowngradeFiles final : public Job {
     // Makes the apply stage commit, which also takes any requested snapshot.
     std::function<void()> request_commit;
   };
-  explicit DowngradeFiles(Parts parts) : parts_(std::move(parts)) {}
+  explicit DowngradeFiles(Deps deps) : deps_(std::move(deps)) {}
 
   // Passes a local snapshot to `save`, after writing a bbolt file for it if one is needed.
   void Take(WalStage::LocalSnapshot own);
@@ -89,7 +89,7 @@ class DowngradeFiles final : public Job {
   void Forget();
   bool whole() const;
 
-  const Parts parts_;
+  const Deps deps_;
 
   // Accessed only by the maintenance stage.
   std::shared_ptr<mvcc::Store> store_;          // The store being exported.

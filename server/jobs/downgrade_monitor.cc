@@ -13,7 +13,7 @@ void EndDowngrade(Proposer& proposer, const std::string& version) {
   LOG_INFO("the cluster has been downgraded", {"cluster-version", version});
   etcdserverpb::InternalRaftRequest request;
   request.mutable_downgrade_info_set();
-  proposer.ProposeOwn(std::move(request), [](Error error) {
+  proposer.ProposeInternal(std::move(request), [](Error error) {
     if (error == Error::kOk || error == Error::kStopped) return;
     LOG_WARN("failed to cancel downgrade", {"error", TextOf(error)});
   });
@@ -31,10 +31,10 @@ bool IsDowngraded(const MemberVersions& servers, const Downgrade& downgrade) {
 
 TimePoint DowngradeMonitor::Step(TimePoint now) {
   if (interval_ <= Duration::zero()) return TimePoint::max();
-  const Downgrade downgrade = parts_.membership->downgrade();
-  if (parts_.raft->is_leader() && downgrade.enabled) {
-    VersionMonitor::AskMembers(
-        parts_, [proposer = parts_.proposer, downgrade](const MemberVersions& servers) {
+  const Downgrade downgrade = deps_.membership->downgrade();
+  if (deps_.raft->is_leader() && downgrade.enabled) {
+    VersionMonitor::QueryMembers(
+        deps_, [proposer = deps_.proposer, downgrade](const MemberVersions& servers) {
           if (IsDowngraded(servers, downgrade)) EndDowngrade(*proposer, downgrade.target_version);
         });
   }

@@ -17,13 +17,13 @@ bool IsDowngraded(const MemberVersions& servers, const Downgrade& downgrade);
 class DowngradeMonitor final : public Job {
  public:
   // Checks every `interval`, or never if `interval` is not positive.
-  DowngradeMonitor(const VersionMonitor::Parts& parts, Duration interval)
-      : parts_(parts), interval_(interval) {}
+  DowngradeMonitor(const VersionMonitor::Deps& deps, Duration interval)
+      : deps_(deps), interval_(interval) {}
 
   TimePoint Step(TimePoint now) override;
 
  private:
-  const VersionMonitor::Parts parts_;
+  const VersionMonitor::Deps deps_;
   const Duration interval_;
 };
 

@@ -8,7 +8,7 @@
 namespace kvorum::server {
 
 TimePoint LeaseScheduler::Step(TimePoint now) {
-  parts_.lessor->SettlePromotion();
+  deps_.lessor->SettlePromotion();
   if (now >= next_scan_) {
     next_scan_ = now + kLeaseExpiryScanInterval;
     Scan(now);
@@ -20,19 +20,19 @@ TimePoint LeaseScheduler::Step(TimePoint now) {
 
 void LeaseScheduler::Scan(TimePoint now) {
   // Read first, before any state that a later term could change.
-  const Term term = parts_.raft->term();
-  if (!parts_.lessor->primary()) return;
-  if (!parts_.raft->is_leader() || !parts_.raft->active(now)) {
-    if (parts_.lessor->size() > 0) {
+  const Term term = deps_.raft->term();
+  if (!deps_.lessor->primary()) return;
+  if (!deps_.raft->is_leader() || !deps_.raft->active(now)) {
+    if (deps_.lessor->size() > 0) {
       LOG_WARN("Ignore the lease revoking request because current member isn't a leader",
-               {"local-member-id", HexId(parts_.self)});
+               {"local-member-id", HexId(deps_.self)});
     }
     return;
   }
   if (term != std::exchange(term_, term)) expired_.clear();
   checkpoint_entries_left_ = kCheckpointEntriesPerScan;
   if (!expired_.empty()) return;  // Earlier revocations are still queued.
-  const std::vector<LeaseId> expired = parts_.lessor->TakeExpired();
+  const std::vector<LeaseId> expired = deps_.lessor->TakeExpired();
   expired_.assign(expired.begin(), expired.end());
 }
 
@@ -43,7 +43,7 @@ void LeaseScheduler::ProposeRevokes() {
     revokes_under_way_.fetch_add(1);
     etcdserverpb::InternalRaftRequest request;
     request.mutable_lease_revoke()->set_id(id.value());
-    parts_.proposer->ProposeAsLeader(term_, std::move(request), [this, id](Error error) {
+    deps_.proposer->ProposeAsLeader(term_, std::move(request), [this, id](Error error) {
       OnRevoked(id, error);
       revokes_under_way_.fetch_sub(1);
       RunSoon();
@@ -59,21 +59,21 @@ void LeaseScheduler::OnRevoked(LeaseId id, Error error) {
 
 void LeaseScheduler::ProposeCheckpoints() {
   if (checkpoint_entries_left_ == 0 || checkpoint_under_way_.load()) return;
-  const std::vector<LeaseRest> rests = parts_.lessor->TakeCheckpoints();
+  const std::vector<RemainingTtl> rests = deps_.lessor->TakeCheckpoints();
   if (rests.empty()) {
     checkpoint_entries_left_ = 0;
     return;
   }
   --checkpoint_entries_left_;
   etcdserverpb::InternalRaftRequest request;
-  for (const LeaseRest& rest : rests) {
+  for (const RemainingTtl& rest : rests) {
     auto* const checkpoint = request.mutable_lease_checkpoint()->add_checkpoints();
     checkpoint->set_id(rest.id.value());
     checkpoint->set_remaining_ttl(rest.remaining_seconds);
   }
   checkpoint_under_way_.store(true);
   // The lessor schedules the next checkpoint whether or not this one succeeds.
-  parts_.proposer->ProposeAsLeader(term_, std::move(request), [this](Error) {
+  deps_.proposer->ProposeAsLeader(term_, std::move(request), [this](Error) {
     checkpoint_under_way_.store(false);
     RunSoon();
   });

@@ -36,13 +36,13 @@ class LeaseScheduler final : public Job {
   static constexpr size_t kCheckpointEntriesPerScan = 500;
 
   // All pointers must outlive this.
-  struct Parts {
+  struct Deps {
     MemberId self;
     Lessor* lessor = nullptr;
     const RaftLoop* raft = nullptr;
     Proposer* proposer = nullptr;
   };
-  explicit LeaseScheduler(const Parts& parts) : parts_(parts) {}
+  explicit LeaseScheduler(const Deps& deps) : deps_(deps) {}
 
   TimePoint Step(TimePoint now) override;
 
@@ -52,7 +52,7 @@ class LeaseScheduler final : public Job {
   void ProposeCheckpoints();
   void OnRevoked(LeaseId id, Error error);
 
-  const Parts parts_;
+  const Deps deps_;
 
   // Accessed only by the stage.
   TimePoint next_scan_ = TimePoint::min();

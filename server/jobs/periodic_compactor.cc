@@ -16,8 +16,8 @@ constexpr Duration kStepMin = std::chrono::milliseconds(1);
 
 }  // namespace
 
-PeriodicCompactor::PeriodicCompactor(Duration period, Parts parts)
-    : AutoCompactor(std::move(parts)),
+PeriodicCompactor::PeriodicCompactor(Duration period, Deps deps)
+    : AutoCompactor(std::move(deps)),
       period_(period),
       interval_(std::min(period, kIntervalMax)),
       step_(std::max(interval_ / kStepsPerInterval, kStepMin)),
@@ -26,7 +26,7 @@ PeriodicCompactor::PeriodicCompactor(Duration period, Parts parts)
 
 TimePoint PeriodicCompactor::BeginWait(TimePoint now) {
   if (!last_success_) last_success_ = now;
-  samples_.push_back(parts().revision());
+  samples_.push_back(deps().revision());
   if (samples_.size() > window_) samples_.pop_front();
   return now + step_;
 }

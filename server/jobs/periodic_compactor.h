@@ -10,7 +10,7 @@ namespace kvorum::server {
 class PeriodicCompactor : public AutoCompactor {
  public:
   // REQUIRES: period > 0.
-  PeriodicCompactor(Duration period, Parts parts);
+  PeriodicCompactor(Duration period, Deps deps);
 
  protected:
   TimePoint BeginWait(TimePoint now) override;

@@ -47,7 +47,7 @@ void Publisher::PublishAttributes() {
   for (const std::string& url : config_.advertise_client_urls) {
     set->mutable_member_attributes()->add_client_urls(url);
   }
-  proposer_.ProposeOwn(std::move(request), [this](Error error) {
+  proposer_.ProposeInternal(std::move(request), [this](Error error) {
     if (error == Error::kOk) {
       LOG_INFO("published local member to cluster through raft",
                {"local-member-id", HexId(membership_.self())}, {"local-member-name", config_.name},

@@ -7,11 +7,11 @@
 
 namespace kvorum::server {
 
-RevisionCompactor::RevisionCompactor(int64_t retention, Parts parts)
-    : AutoCompactor(std::move(parts)), retention_(retention) {}
+RevisionCompactor::RevisionCompactor(int64_t retention, Deps deps)
+    : AutoCompactor(std::move(deps)), retention_(retention) {}
 
 std::optional<Revision> RevisionCompactor::Choose(TimePoint) {
-  const Revision target(parts().revision().value() - retention_);
+  const Revision target(deps().revision().value() - retention_);
   if (target <= Revision(0) || target == last_compacted_) return std::nullopt;
   return target;
 }

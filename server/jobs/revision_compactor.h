@@ -10,7 +10,7 @@ class RevisionCompactor : public AutoCompactor {
   static constexpr Duration kInterval = std::chrono::minutes(5);
 
   // REQUIRES: retention > 0.
-  RevisionCompactor(int64_t retention, Parts parts);
+  RevisionCompactor(int64_t retention, Deps deps);
 
  protected:
   TimePoint BeginWait(TimePoint now) override { return now + kInterval; }

@@ -16,8 +16,8 @@ std::string ClusterVersionOf(int minor_version) {
 }
 
 // Returns the lowest minor version of all members, or nullopt if any version is unknown.
-std::optional<int> LeastOf(const MemberVersions& servers) {
-  std::optional<int> least;
+std::optional<int> MinOf(const MemberVersions& servers) {
+  std::optional<int> minimum;
   for (const auto& [id, version] : servers) {
     if (!version) return std::nullopt;
     const std::optional<int> theirs = ParseMinorVersion(*version);
@@ -30,20 +30,20 @@ std::optional<int> LeastOf(const MemberVersions& servers) {
       LOG_WARN("leader found higher-versioned member", {"local-member-version", kServerVersion},
                {"remote-member-id", HexId(id)}, {"remote-member-version", *version});
     }
-    if (!least || *theirs < *least) least = theirs;
+    if (!minimum || *theirs < *minimum) minimum = theirs;
   }
-  return least;
+  return minimum;
 }
 
 // Returns the downgrade's target version, if valid. A downgrade spans one minor release.
-std::optional<std::string> Lowered(int now, int least, const Downgrade& downgrade) {
+std::optional<std::string> Lowered(int now, int minimum, const Downgrade& downgrade) {
   const std::optional<int> target = ParseMinorVersion(downgrade.target_version);
   if (target == now) return std::nullopt;
-  if (target == now - 1 && target == least - 1) return ClusterVersionOf(*target);
+  if (target == now - 1 && target == minimum - 1) return ClusterVersionOf(*target);
   LOG_ERROR("cannot lower the cluster version to the target of the downgrade",
             {"downgrade-target", downgrade.target_version},
             {"cluster-version", ClusterVersionOf(now)},
-            {"minimal-server-version", ClusterVersionOf(least)});
+            {"minimal-server-version", ClusterVersionOf(minimum)});
   return std::nullopt;
 }
 
@@ -52,38 +52,38 @@ std::optional<std::string> Lowered(int now, int least, const Downgrade& downgrad
 std::optional<std::string> DecideClusterVersion(const std::string& current,
                                                 const MemberVersions& servers,
                                                 const Downgrade& downgrade) {
-  const std::optional<int> least = LeastOf(servers);
-  if (current.empty()) return least ? ClusterVersionOf(*least) : kMinClusterVersion;
+  const std::optional<int> minimum = MinOf(servers);
+  if (current.empty()) return minimum ? ClusterVersionOf(*minimum) : kMinClusterVersion;
   const std::optional<int> now = ParseMinorVersion(current);
-  if (!least || !now) return std::nullopt;
-  if (downgrade.enabled) return Lowered(*now, *least, downgrade);
-  if (*least <= *now) return std::nullopt;
-  return ClusterVersionOf(*least);
+  if (!minimum || !now) return std::nullopt;
+  if (downgrade.enabled) return Lowered(*now, *minimum, downgrade);
+  if (*minimum <= *now) return std::nullopt;
+  return ClusterVersionOf(*minimum);
 }
 
 TimePoint VersionMonitor::Step(TimePoint now) {
-  if (parts_.raft->is_leader()) {
-    AskMembers(parts_,
-               [parts = parts_](const MemberVersions& versions) { Propose(parts, versions); });
+  if (deps_.raft->is_leader()) {
+    QueryMembers(deps_,
+                 [deps = deps_](const MemberVersions& versions) { Propose(deps, versions); });
   }
   return now + kInterval;
 }
 
-void VersionMonitor::AskMembers(const Parts& parts, Done done) {
+void VersionMonitor::QueryMembers(const Deps& deps, Done done) {
   auto round = std::make_shared<Round>();
   std::vector<MemberInfo> others;
   {
     absl::MutexLock lock(&round->mutex);
-    for (MemberInfo& member : parts.membership->Members()) {
-      const bool self = member.id == parts.membership->self();
+    for (MemberInfo& member : deps.membership->Members()) {
+      const bool self = member.id == deps.membership->self();
       round->versions[member.id] = self ? std::optional<std::string>(kServerVersion) : std::nullopt;
-      if (!self && parts.peers != nullptr) others.push_back(std::move(member));
+      if (!self && deps.peers != nullptr) others.push_back(std::move(member));
     }
     round->missing = others.size();
     if (others.empty()) return done(round->versions);
   }
   for (const MemberInfo& member : others) {
-    parts.peers->AskServerVersion(
+    deps.peers->QueryServerVersion(
         member.peer_urls, [round, done, id = member.id](const StatusOr<std::string>& version) {
           absl::MutexLock lock(&round->mutex);
           if (version.ok()) {
@@ -97,10 +97,10 @@ void VersionMonitor::AskMembers(const Parts& parts, Done done) {
   }
 }
 
-void VersionMonitor::Propose(const Parts& parts, const MemberVersions& versions) {
-  const std::string current = parts.membership->cluster_version();
+void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions) {
+  const std::string current = deps.membership->cluster_version();
   const std::optional<std::string> wanted =
-      DecideClusterVersion(current, versions, parts.membership->downgrade());
+      DecideClusterVersion(current, versions, deps.membership->downgrade());
   if (!wanted) return;
   if (current.empty()) {
     LOG_INFO("setting up initial cluster version using v3 API", {"cluster-version", *wanted});
@@ -109,7 +109,7 @@ void VersionMonitor::Propose(const Parts& parts, const MemberVersions& versions)
   }
   etcdserverpb::InternalRaftRequest request;
   request.mutable_cluster_version_set()->set_ver(*wanted);
-  parts.proposer->ProposeOwn(std::move(request), [version = *wanted](Error error) {
+  deps.proposer->ProposeInternal(std::move(request), [version = *wanted](Error error) {
     if (error == Error::kOk) {
       LOG_INFO("cluster version is updated", {"cluster-version", version});
     } else if (error != Error::kStopped) {

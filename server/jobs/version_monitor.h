@@ -41,20 +41,20 @@ class VersionMonitor final : public Job {
   static constexpr Duration kInterval = std::chrono::seconds(4);
 
   // All pointers must outlive this. `peers` may be null if there are no peers.
-  struct Parts {
+  struct Deps {
     const Membership* membership = nullptr;
     const RaftLoop* raft = nullptr;
     Proposer* proposer = nullptr;
     Peers* peers = nullptr;
   };
-  explicit VersionMonitor(const Parts& parts) : parts_(parts) {}
+  explicit VersionMonitor(const Deps& deps) : deps_(deps) {}
 
   TimePoint Step(TimePoint now) override;
 
-  // AskMembers queries the version of every member. `done` receives the results on the thread that
+  // QueryMembers queries the version of every member. `done` receives the results on the thread that
   // delivers the last response, or on the calling thread.
   using Done = std::function<void(const MemberVersions&)>;
-  static void AskMembers(const Parts& parts, Done done);
+  static void QueryMembers(const Deps& deps, Done done);
 
  private:
   // One query of all members. The pending callbacks own it.
@@ -64,9 +64,9 @@ class VersionMonitor final : public Job {
     size_t missing ABSL_GUARDED_BY(mutex) = 0;
   };
 
-  static void Propose(const Parts& parts, const MemberVersions& versions);
+  static void Propose(const Deps& deps, const MemberVersions& versions);
 
-  const Parts parts_;
+  const Deps deps_;
 };
 
 }  // namespace kvorum::server

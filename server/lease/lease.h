@@ -26,11 +26,13 @@ struct Lease {
   // Ascending, which is the order in which revocation deletes them.
   absl::btree_set<std::string> keys;
 
-  int64_t rest_seconds() const { return remaining_seconds > 0 ? remaining_seconds : ttl_seconds; }
+  int64_t effective_ttl_seconds() const {
+    return remaining_seconds > 0 ? remaining_seconds : ttl_seconds;
+  }
   // Returns the duration from which a new expiry is computed. It is clamped, because records and
   // entries written by other members may hold values that overflow a Duration.
   Duration rest() const {
-    return std::chrono::seconds(std::min(rest_seconds(), kMaxLeaseTtlSeconds));
+    return std::chrono::seconds(std::min(effective_ttl_seconds(), kMaxLeaseTtlSeconds));
   }
 };
 

@@ -193,7 +193,7 @@ LeaseRenewResult LeaseShard::Renew(LeaseId id, TimePoint now, bool checkpoint_fi
     return {.outcome = Outcome::kCheckpointed};
   }
   entry->expiry = SaturatingAdd(now, entry->lease.rest());
-  // LookAtFront corrects an entry that is too early. After a checkpoint, the entry can be too late.
+  // CheckFront corrects an entry that is too early. After a checkpoint, the entry can be too late.
   if (entry->expiry < entry->queued_for) Enqueue(*entry, entry->expiry);
   return {.outcome = Outcome::kRenewed, .ttl_seconds = entry->lease.ttl_seconds};
 }
@@ -201,18 +201,18 @@ LeaseRenewResult LeaseShard::Renew(LeaseId id, TimePoint now, bool checkpoint_fi
 // ---- Time ---------------------------------------------------------------------------------------
 
 std::optional<TimePoint> LeaseShard::NextExpired(TimePoint now) {
-  for (bool look_again = true; look_again;) {
+  for (bool recheck = true; recheck;) {
     absl::MutexLock lock(&mutex_);
-    const Entry* const entry = AdvanceToExpired(now, &look_again);
+    const Entry* const entry = AdvanceToExpired(now, &recheck);
     if (entry != nullptr) return entry->queued_for;
   }
   return std::nullopt;
 }
 
 std::optional<LeaseId> LeaseShard::TakeExpired(TimePoint now) {
-  for (bool look_again = true; look_again;) {
+  for (bool recheck = true; recheck;) {
     absl::MutexLock lock(&mutex_);
-    Entry* const entry = AdvanceToExpired(now, &look_again);
+    Entry* const entry = AdvanceToExpired(now, &recheck);
     if (entry == nullptr) continue;
     expiries_.Pop();
     Enqueue(*entry, SaturatingAdd(now, options_.retry_interval));
@@ -222,25 +222,25 @@ std::optional<LeaseId> LeaseShard::TakeExpired(TimePoint now) {
 }
 
 // Returns the lease at the front of the queue if it has expired by `now`, and null otherwise. Sets
-// `*look_again` if kEntriesPerHold entries were processed without a result.
-LeaseShard::Entry* LeaseShard::AdvanceToExpired(TimePoint now, bool* look_again) {
-  *look_again = false;
+// `*recheck` if kEntriesPerHold entries were processed without a result.
+LeaseShard::Entry* LeaseShard::AdvanceToExpired(TimePoint now, bool* recheck) {
+  *recheck = false;
   for (int i = 0; i < kEntriesPerHold; ++i) {
     Entry* entry = nullptr;
-    switch (LookAtFront(now, &entry)) {
+    switch (CheckFront(now, &entry)) {
       case Due::kNothing:
         return nullptr;
       case Due::kExpired:
         return entry;
-      case Due::kLookAgain:
+      case Due::kRecheck:
         break;
     }
   }
-  *look_again = true;
+  *recheck = true;
   return nullptr;
 }
 
-LeaseShard::Due LeaseShard::LookAtFront(TimePoint now, Entry** entry) {
+LeaseShard::Due LeaseShard::CheckFront(TimePoint now, Entry** entry) {
   if (expiries_.empty() || expiries_.front().time > now) return Due::kNothing;
   const auto [time, id] = expiries_.front();
   *entry = FindEntry(id);
@@ -248,17 +248,18 @@ LeaseShard::Due LeaseShard::LookAtFront(TimePoint now, Entry** entry) {
   if (!stale && (*entry)->expiry <= time) return Due::kExpired;
   expiries_.Pop();
   if (!stale) Enqueue(**entry, (*entry)->expiry);  // The lease was renewed meanwhile.
-  return Due::kLookAgain;
+  return Due::kRecheck;
 }
 
-void LeaseShard::TakeCheckpoints(TimePoint now, size_t max, std::vector<LeaseRest>* checkpoints) {
+void LeaseShard::TakeCheckpoints(TimePoint now, size_t max,
+                                 std::vector<RemainingTtl>* checkpoints) {
   absl::MutexLock lock(&mutex_);
   while (checkpoints->size() < max && !checkpoints_.empty() && checkpoints_.front().time <= now) {
-    if (const std::optional<LeaseRest> rest = PopCheckpoint(now)) checkpoints->push_back(*rest);
+    if (const std::optional<RemainingTtl> rest = PopCheckpoint(now)) checkpoints->push_back(*rest);
   }
 }
 
-std::optional<LeaseRest> LeaseShard::PopCheckpoint(TimePoint now) {
+std::optional<RemainingTtl> LeaseShard::PopCheckpoint(TimePoint now) {
   const auto [time, id] = checkpoints_.Pop();
   Entry* const entry = FindEntry(id);
   if (entry == nullptr || entry->checkpoint_at != time) return std::nullopt;
@@ -271,7 +272,7 @@ std::optional<LeaseRest> LeaseShard::PopCheckpoint(TimePoint now) {
     checkpoints_.Push(entry->checkpoint_at, id);
   }
   if (rest >= entry->lease.ttl_seconds) return std::nullopt;
-  return LeaseRest{.id = id, .remaining_seconds = rest};
+  return RemainingTtl{.id = id, .remaining_seconds = rest};
 }
 
 // ---- Under the lock -----------------------------------------------------------------------------

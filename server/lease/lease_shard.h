@@ -83,7 +83,7 @@ class LeaseShard {
   // passes.
   std::optional<LeaseId> TakeExpired(TimePoint now);
   // Appends due checkpoints until `checkpoints` has `max` elements.
-  void TakeCheckpoints(TimePoint now, size_t max, std::vector<LeaseRest>* checkpoints);
+  void TakeCheckpoints(TimePoint now, size_t max, std::vector<RemainingTtl>* checkpoints);
 
  private:
   struct Entry {
@@ -94,7 +94,7 @@ class LeaseShard {
     TimePoint checkpoint_at = kNeverExpires;  // kNeverExpires if none is scheduled.
     uint64_t epoch = 0;                       // 0 until a primary first touches the lease.
   };
-  enum class Due { kNothing, kExpired, kLookAgain };
+  enum class Due { kNothing, kExpired, kRecheck };
 
   Entry* FindEntry(LeaseId id) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   TimePoint ExpiryOf(const Entry& entry) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
@@ -102,9 +102,9 @@ class LeaseShard {
   void Refresh(Entry& entry, TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Enqueue(Entry& entry, TimePoint time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ScheduleCheckpoint(Entry& entry, TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Due LookAtFront(TimePoint now, Entry** entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Entry* AdvanceToExpired(TimePoint now, bool* look_again) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  std::optional<LeaseRest> PopCheckpoint(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Due CheckFront(TimePoint now, Entry** entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Entry* AdvanceToExpired(TimePoint now, bool* recheck) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::optional<RemainingTtl> PopCheckpoint(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropStaleEntries() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::vector<Callback> TakeWaiting() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

@@ -165,8 +165,8 @@ std::vector<LeaseId> Lessor::TakeExpired(size_t limit) {
   return expired;
 }
 
-std::vector<LeaseRest> Lessor::TakeCheckpoints(size_t max) {
-  std::vector<LeaseRest> checkpoints;
+std::vector<RemainingTtl> Lessor::TakeCheckpoints(size_t max) {
+  std::vector<RemainingTtl> checkpoints;
   if (!options_.checkpoints) return checkpoints;
   const TimePoint now = clock_->Now();
   for (size_t i = 0; i < shards_.size() && checkpoints.size() < max; ++i) {

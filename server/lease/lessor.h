@@ -111,7 +111,7 @@ class Lessor : public mvcc::LeaseAttacher {
   std::vector<LeaseId> TakeExpired(size_t limit = kLeaseExpiryScanMax);
   // Returns up to `max` due checkpoints. Returns none unless this is the primary and checkpoints
   // are enabled.
-  std::vector<LeaseRest> TakeCheckpoints(size_t max = kLeaseCheckpointBatchMax);
+  std::vector<RemainingTtl> TakeCheckpoints(size_t max = kLeaseCheckpointBatchMax);
 
   // These return keys in ascending order. Keys attached or detached concurrently may or may not be
   // included.

@@ -73,7 +73,7 @@ struct KeyCursor {
 };
 
 // A checkpoint to be proposed.
-struct LeaseRest {
+struct RemainingTtl {
   LeaseId id;
   int64_t remaining_seconds = 0;  // rounded up
 };

@@ -13,9 +13,9 @@ namespace kvorum::server {
 
 StatusOr<InitialCluster> ParseInitialCluster(std::string_view text) {
   InitialCluster cluster;
-  for (const absl::string_view piece : absl::StrSplit(ToAbsl(text), ',', absl::SkipEmpty())) {
+  for (const absl::string_view chunk : absl::StrSplit(ToAbsl(text), ',', absl::SkipEmpty())) {
     const std::pair<std::string, std::string> name_and_url =
-        absl::StrSplit(piece, absl::MaxSplits('=', 1));
+        absl::StrSplit(chunk, absl::MaxSplits('=', 1));
     cluster[name_and_url.first].push_back(name_and_url.second);
   }
   for (auto& [name, urls] : cluster) {

@@ -57,13 +57,13 @@ void AppendNumber(std::string* out, uint32_t field, uint64_t v) {
   AppendTag(out, field, kVarint);
   AppendVarint(out, v);
 }
-void AppendHead(std::string* out, uint32_t field, size_t bytes) {
+void AppendFieldHeader(std::string* out, uint32_t field, size_t bytes) {
   AppendTag(out, field, kBytes);
   AppendVarint(out, bytes);
 }
 void AppendBytes(std::string* out, uint32_t field, std::string_view bytes) {
   if (bytes.empty()) return;
-  AppendHead(out, field, bytes.size());
+  AppendFieldHeader(out, field, bytes.size());
   out->append(bytes);
 }
 
@@ -82,10 +82,10 @@ size_t SnapshotSize(const raft::Snapshot& snapshot) {
 }
 
 void AppendSnapshot(std::string* out, const raft::Snapshot& snapshot) {
-  AppendHead(out, kSnapshot, SnapshotSize(snapshot));
+  AppendFieldHeader(out, kSnapshot, SnapshotSize(snapshot));
   AppendBytes(out, 1, snapshot.data.view());
   const std::string metadata = SerializeBounded(MetadataOf(snapshot));
-  AppendHead(out, 2, metadata.size());
+  AppendFieldHeader(out, 2, metadata.size());
   out->append(metadata);
 }
 
@@ -240,7 +240,7 @@ void AppendMessage(std::string* out, const Message& m) {
   AppendNumber(out, kLogTerm, m.log_term.value());
   AppendNumber(out, kIndex, m.index.value());
   for (const Entry& entry : m.entries) {
-    AppendHead(out, kEntries, EntrySize(entry));
+    AppendFieldHeader(out, kEntries, EntrySize(entry));
     AppendEntry(out, entry);
   }
   AppendNumber(out, kCommit, m.commit.value());

@@ -27,12 +27,12 @@ namespace kvorum::server::peer {
 
 // The result of a peer request. `value` is valid only if `error` is kOk.
 template <typename T>
-struct Answer {
+struct Response {
   Error error = Error::kOk;
   T value{};
 };
 template <typename T>
-using Completion = std::function<void(Answer<T>)>;
+using Completion = std::function<void(Response<T>)>;
 
 // Supplies an outgoing snapshot as chunks of a file whose size is known in advance. All calls come
 // from one thread and may block. The object may be destroyed on any thread, before the file is

@@ -43,7 +43,7 @@ struct Timing {
   Duration redial_interval = std::chrono::milliseconds(100);
   Duration probe_interval = std::chrono::seconds(4);
   // Timeout of peer requests whose caller sets none. Equals etcd's request timeout.
-  Duration question_timeout = std::chrono::seconds(7);
+  Duration query_timeout = std::chrono::seconds(7);
 };
 
 }  // namespace kvorum::server::peer

@@ -14,7 +14,7 @@ MessageQueue::Result MessageQueue::Push(raft::Message&& message) {
   if (!items_.empty() && bytes_ + bytes > max_bytes_) return Result::kFull;
   items_.push_back({std::move(message), bytes});
   bytes_ += bytes;
-  return std::exchange(taker_told_, true) ? Result::kQueued : Result::kQueuedFirst;
+  return std::exchange(consumer_notified_, true) ? Result::kQueued : Result::kQueuedFirst;
 }
 
 std::vector<raft::Message> MessageQueue::Take(size_t max_messages, size_t max_bytes) {
@@ -29,14 +29,14 @@ std::vector<raft::Message> MessageQueue::Take(size_t max_messages, size_t max_by
     taken.push_back(std::move(items_.front().message));
     items_.pop_front();
   }
-  if (taken.empty()) taker_told_ = false;
+  if (taken.empty()) consumer_notified_ = false;
   return taken;
 }
 
 void MessageQueue::Open() {
   absl::MutexLock lock(&mutex_);
   open_ = true;
-  taker_told_ = false;
+  consumer_notified_ = false;
 }
 
 bool MessageQueue::Close() {

@@ -50,7 +50,7 @@ class MessageQueue {
   const size_t max_bytes_;
   mutable absl::Mutex mutex_;
   bool open_ ABSL_GUARDED_BY(mutex_) = false;
-  bool taker_told_ ABSL_GUARDED_BY(mutex_) = false;
+  bool consumer_notified_ ABSL_GUARDED_BY(mutex_) = false;
   std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };

@@ -156,7 +156,7 @@ void PeerClient::Ask(const std::string& url, const Request& request, Duration ti
   const std::weak_ptr<http::Closable> call =
       client.Send(*target,
                   {.request = std::make_shared<const std::string>(std::move(bytes)),
-                   .answer_timeout = timeout,
+                   .response_timeout = timeout,
                    .max_body_bytes = request.max_reply_bytes,
                    .may_repeat = request.may_repeat},
                   [limit, done = std::move(done)](StatusOr<http::Reply> reply) {
@@ -172,31 +172,31 @@ void PeerClient::Ask(const std::string& url, const Request& request, Duration ti
   });
 }
 
-StatusOr<http::Reply> PeerClient::AskAndWait(const std::string& url, const Request& request,
-                                             Duration timeout) {
+StatusOr<http::Reply> PeerClient::QueryAndWait(const std::string& url, const Request& request,
+                                               Duration timeout) {
   StatusOr<http::Reply> result = absl::CancelledError("canceled");
-  absl::Notification answered;
+  absl::Notification responded;
   const bool posted = io_.loop().Post([&] {
     Ask(url, request, timeout, [&](StatusOr<http::Reply> reply) {
       result = std::move(reply);
-      answered.Notify();
+      responded.Notify();
     });
   });
-  if (posted) answered.WaitForNotification();
+  if (posted) responded.WaitForNotification();
   return result;
 }
 
-Status PeerClient::AskEach(const Urls& urls, const Request& request, Duration timeout,
-                           const std::function<Status(const http::Reply&)>& take,
-                           std::string_view complaint) {
+Status PeerClient::QueryEach(const Urls& urls, const Request& request, Duration timeout,
+                             const std::function<Status(const http::Reply&)>& take,
+                             std::string_view error_text) {
   Status last = Unusable("no URL to ask");
   for (const std::string& url : urls) {
-    const StatusOr<http::Reply> reply = AskAndWait(url, request, timeout);
+    const StatusOr<http::Reply> reply = QueryAndWait(url, request, timeout);
     last = reply.ok() ? take(*reply) : reply.status();
     if (last.ok() || absl::IsCancelled(last)) return last;
     last = WithContext(last, url + request.path);
-    if (complaint.empty()) continue;
-    LOG_WARN(complaint, {"address", url + request.path}, {"error", last});
+    if (error_text.empty()) continue;
+    LOG_WARN(error_text, {"address", url + request.path}, {"error", last});
   }
   return last;
 }
@@ -216,8 +216,8 @@ struct PeerClient::Round {
 };
 
 template <typename T>
-void PeerClient::AskUntil(const Urls& urls, Request request, Duration timeout,
-                          std::function<Error(const http::Reply&, T*)> take, Completion<T> done) {
+void PeerClient::QueryUntil(const Urls& urls, Request request, Duration timeout,
+                            std::function<Error(const http::Reply&, T*)> take, Completion<T> done) {
   auto value = std::make_shared<T>();
   auto round = std::make_shared<Round>();
   round->urls = urls;
@@ -233,13 +233,13 @@ void PeerClient::AskUntil(const Urls& urls, Request request, Duration timeout,
 }
 
 void PeerClient::Begin(const std::shared_ptr<Round>& round) {
-  size_t& questions = under_way_[round->key()];
-  if (questions == kMaxQuestions) return round->done(Error::kTooManyRequests);
-  ++questions;
-  AskNext(round);
+  size_t& queries = under_way_[round->key()];
+  if (queries == kMaxQueries) return round->done(Error::kTooManyRequests);
+  ++queries;
+  QueryNext(round);
 }
 
-void PeerClient::AskNext(const std::shared_ptr<Round>& round) {
+void PeerClient::QueryNext(const std::shared_ptr<Round>& round) {
   if (round->next == round->urls.size()) return End(*round, round->last);
   const Duration left = round->deadline - SystemClock().Now();
   if (left <= Duration::zero()) return End(*round, Error::kTimeout);
@@ -249,20 +249,20 @@ void PeerClient::AskNext(const std::shared_ptr<Round>& round) {
         round->last = reply.ok() ? round->take(*reply) : Error::kNoLeader;
         if (absl::IsDeadlineExceeded(reply.status())) round->last = Error::kTimeout;
         if (IsFinal(round->last)) return End(*round, round->last);
-        AskNext(round);
+        QueryNext(round);
       });
 }
 
 void PeerClient::End(const Round& round, Error error) {
-  const auto questions = under_way_.find(round.key());
-  if (--questions->second == 0) under_way_.erase(questions);
+  const auto queries = under_way_.find(round.key());
+  if (--queries->second == 0) under_way_.erase(queries);
   round.done(error);
 }
 
 StatusOr<Peers::Cluster> PeerClient::GetMembers(const Urls& urls, Duration timeout,
                                                 Peers::Silence silence) {
   Peers::Cluster result;
-  RETURN_IF_ERROR(AskEach(
+  RETURN_IF_ERROR(QueryEach(
       urls, {.method = "GET", .path = "/members"}, timeout,
       [&](const http::Reply& reply) -> Status {
         const std::string* const header = http::FindHeader(reply.headers, "X-Etcd-Cluster-ID");
@@ -278,40 +278,40 @@ StatusOr<Peers::Cluster> PeerClient::GetMembers(const Urls& urls, Duration timeo
 
 StatusOr<Versions> PeerClient::GetVersions(const Urls& urls, Duration timeout) {
   Versions result;
-  RETURN_IF_ERROR(AskEach(urls, {.method = "GET", .path = "/version"}, timeout,
-                          [&](const http::Reply& reply) -> Status {
-                            const Json json = ParseJson(reply.body);
-                            if (reply.status != http::kOk) return UnexpectedStatus(reply);
-                            if (!json.is_object()) return Unusable("not a version");
-                            result.server = StringField(json, "etcdserver");
-                            result.cluster = StringField(json, "etcdcluster");
-                            result.storage = StringField(json, "storage");
-                            return absl::OkStatus();
-                          }));
+  RETURN_IF_ERROR(QueryEach(urls, {.method = "GET", .path = "/version"}, timeout,
+                            [&](const http::Reply& reply) -> Status {
+                              const Json json = ParseJson(reply.body);
+                              if (reply.status != http::kOk) return UnexpectedStatus(reply);
+                              if (!json.is_object()) return Unusable("not a version");
+                              result.server = StringField(json, "etcdserver");
+                              result.cluster = StringField(json, "etcdcluster");
+                              result.storage = StringField(json, "storage");
+                              return absl::OkStatus();
+                            }));
   return result;
 }
 
-StatusOr<Answer<HashKvResult>> PeerClient::HashKv(const Urls& urls, ClusterId cluster,
-                                                  Revision revision, Duration timeout) {
+StatusOr<Response<HashKvResult>> PeerClient::HashKv(const Urls& urls, ClusterId cluster,
+                                                    Revision revision, Duration timeout) {
   Request request = {.method = "GET", .path = "/members/hashkv"};
   request.headers = {{"Content-Type", "application/json"}, {"X-Etcd-Cluster-ID", HexId(cluster)}};
   request.body = revision == Revision(0) ? "{}" : StrCat("{\"revision\":", revision.value(), "}");
-  Answer<HashKvResult> answer;
-  RETURN_IF_ERROR(AskEach(urls, request, timeout, [&](const http::Reply& reply) -> Status {
-    answer.error = Error::kOk;
-    if (reply.status == http::kOk) return ParseHashKv(reply.body, &answer.value);
+  Response<HashKvResult> response;
+  RETURN_IF_ERROR(QueryEach(urls, request, timeout, [&](const http::Reply& reply) -> Status {
+    response.error = Error::kOk;
+    if (reply.status == http::kOk) return ParseHashKv(reply.body, &response.value);
     if (reply.body.find(kClusterIdMismatch) != std::string::npos) {
-      answer.error = Error::kClusterIdMismatch;
+      response.error = Error::kClusterIdMismatch;
       return absl::OkStatus();
     }
     for (const Error error : {Error::kCompacted, Error::kFutureRevision}) {
       if (!Says(reply, error)) continue;
-      answer.error = error;
+      response.error = error;
       return absl::OkStatus();
     }
     return UnexpectedStatus(reply);
   }));
-  return answer;
+  return response;
 }
 
 void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string& token,
@@ -320,7 +320,7 @@ void PeerClient::PromoteMember(const Urls& urls, MemberId id, const std::string&
                      .path = StrCat("/members/promote/", id.value()),
                      .may_repeat = false};  // A retry would find no learner.
   if (!token.empty()) request.headers.emplace_back("Authorization", token);
-  AskUntil<std::vector<MemberInfo>>(
+  QueryUntil<std::vector<MemberInfo>>(
       urls, std::move(request), timeout,
       [](const http::Reply& reply, std::vector<MemberInfo>* members) {
         const Error error = PromoteError(reply);
@@ -340,11 +340,11 @@ PeerClient::Request PeerClient::LeaseRequest(std::string path, std::string body)
 
 void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                             Completion<int64_t> done) {
-  etcdserverpb::LeaseKeepAliveRequest question;
-  question.set_id(id.value());
-  Request request = LeaseRequest("/leases", SerializeBounded(question));
+  etcdserverpb::LeaseKeepAliveRequest message;
+  message.set_id(id.value());
+  Request request = LeaseRequest("/leases", SerializeBounded(message));
   request.is_renewal = true;
-  AskUntil<int64_t>(
+  QueryUntil<int64_t>(
       urls, std::move(request), timeout,
       [id](const http::Reply& reply, int64_t* ttl_seconds) {
         const Error error = LeaseError(reply);
@@ -361,11 +361,11 @@ void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
 
 void PeerClient::LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
                                  Completion<LeaseTtl> done) {
-  leasepb::LeaseInternalRequest question;
-  question.mutable_leasetimetoliverequest()->set_id(id.value());
-  question.mutable_leasetimetoliverequest()->set_keys(keys);
-  AskUntil<LeaseTtl>(
-      urls, LeaseRequest("/leases/internal", SerializeBounded(question)), timeout,
+  leasepb::LeaseInternalRequest message;
+  message.mutable_leasetimetoliverequest()->set_id(id.value());
+  message.mutable_leasetimetoliverequest()->set_keys(keys);
+  QueryUntil<LeaseTtl>(
+      urls, LeaseRequest("/leases/internal", SerializeBounded(message)), timeout,
       [id](const http::Reply& reply, LeaseTtl* ttl) {
         const Error error = LeaseError(reply);
         leasepb::LeaseInternalResponse response;

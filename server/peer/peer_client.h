@@ -50,7 +50,7 @@ class PeerClient {
   static constexpr size_t kMaxRenewalConnections = 128;
   static constexpr size_t kMaxOtherConnections = 64;
   // Maximum number of pending renewals, and of other pending requests that complete with an Error.
-  static constexpr size_t kMaxQuestions = 4096;
+  static constexpr size_t kMaxQueries = 4096;
 
   explicit PeerClient(const Options& options);
   ~PeerClient() { Stop(); }
@@ -65,11 +65,11 @@ class PeerClient {
 
   // GET /members/hashkv. kCompacted, kFutureRevision and kClusterIdMismatch are returned in the
   // Answer, and all other failures in the Status.
-  StatusOr<Answer<HashKvResult>> HashKv(const Urls& urls, ClusterId cluster, Revision revision,
-                                        Duration timeout);
+  StatusOr<Response<HashKvResult>> HashKv(const Urls& urls, ClusterId cluster, Revision revision,
+                                          Duration timeout);
 
   // The following methods can also fail with kStopped, or with kTooManyRequests beyond
-  // kMaxQuestions.
+  // kMaxQueries.
 
   // POST /members/promote/<id> with the caller's token, which may be empty. kMemberNotFound,
   // kMemberNotLearner and kLearnerNotReady are final. kTimeout (local or remote) and kNoLeader (no
@@ -104,21 +104,21 @@ class PeerClient {
   void Ask(const std::string& url, const Request& request, Duration timeout,
            http::Client::Done done);
   // The blocking form of Ask, for any other thread.
-  StatusOr<http::Reply> AskAndWait(const std::string& url, const Request& request,
-                                   Duration timeout);
+  StatusOr<http::Reply> QueryAndWait(const std::string& url, const Request& request,
+                                     Duration timeout);
   // Tries each URL in turn until `take` accepts a response. Otherwise returns the last error from
-  // `take` or from the connection. Logs each failure with the message `complaint`, unless that is
+  // `take` or from the connection. Logs each failure with the message `error_text`, unless that is
   // empty.
-  Status AskEach(const Urls& urls, const Request& request, Duration timeout,
-                 const std::function<Status(const http::Reply&)>& take,
-                 std::string_view complaint = "failed to reach the peer URL");
-  // The asynchronous form of AskEach, with one timeout for all URLs. `take` parses a response into
+  Status QueryEach(const Urls& urls, const Request& request, Duration timeout,
+                   const std::function<Status(const http::Reply&)>& take,
+                   std::string_view error_text = "failed to reach the peer URL");
+  // The asynchronous form of QueryEach, with one timeout for all URLs. `take` parses a response into
   // a T or returns an error.
   template <typename T>
-  void AskUntil(const Urls& urls, Request request, Duration timeout,
-                std::function<Error(const http::Reply&, T*)> take, Completion<T> done);
+  void QueryUntil(const Urls& urls, Request request, Duration timeout,
+                  std::function<Error(const http::Reply&, T*)> take, Completion<T> done);
   void Begin(const std::shared_ptr<Round>& round);
-  void AskNext(const std::shared_ptr<Round>& round);
+  void QueryNext(const std::shared_ptr<Round>& round);
   void End(const Round& round, Error error);
 
   http::IoThread io_{"peer-ask"};

@@ -39,11 +39,11 @@ class Peers {
   // Whether to log a URL that does not respond.
   enum class Silence : bool { kExpected, kLogged };
   // These return the response of the first of `urls` that responds.
-  virtual StatusOr<Cluster> AskMembers(const Urls& urls, Duration timeout, Silence silence) = 0;
-  virtual StatusOr<peer::Versions> AskVersions(const Urls& urls, Duration timeout) = 0;
+  virtual StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence silence) = 0;
+  virtual StatusOr<peer::Versions> QueryVersions(const Urls& urls, Duration timeout) = 0;
   // The blocking form of HashKv, for use between Open and Start.
-  virtual peer::Answer<peer::HashKvResult> AskHashKv(const Urls& urls, Revision revision,
-                                                     Duration timeout) = 0;
+  virtual peer::Response<peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
+                                                         Duration timeout) = 0;
 
   // -- Lifecycle ---------------------------------------------------------------------------------
   virtual Status Open(MemberId self, ClusterId cluster) = 0;
@@ -72,8 +72,8 @@ class Peers {
   // `done` may run before the method returns.
   //
   // Fetches the member's server version, such as "3.7.1".
-  virtual void AskServerVersion(const Urls& urls,
-                                std::function<void(StatusOr<std::string>)> done) = 0;
+  virtual void QueryServerVersion(const Urls& urls,
+                                  std::function<void(StatusOr<std::string>)> done) = 0;
   // These fail with the errors of the corresponding Server methods, with kNoLeader if no URL
   // responded, or with kTimeout. `token` is the caller's auth token and may be empty.
   virtual void PromoteMember(const Urls& urls, MemberId id, const std::string& token,

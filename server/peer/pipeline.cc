@@ -77,7 +77,7 @@ void Pipeline::Post(raft::Message message) {
   AppendMessage(&request, message);
   http::Client::Call call = {
       .request = std::make_shared<const std::string>(std::move(request)),
-      .answer_timeout = kPostTimeout,
+      .response_timeout = kPostTimeout,
       .max_body_bytes = kMaxReplyBytes,
       // Raft tolerates duplicates of other messages, but would append a proposal twice.
       .may_repeat = message.type != raft::MessageType::kProp};

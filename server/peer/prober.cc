@@ -12,11 +12,11 @@
 namespace kvorum::server::peer {
 namespace {
 
-constexpr size_t kMaxAnswerBytes = 4 << 10;
+constexpr size_t kMaxResponseBytes = 4 << 10;
 constexpr int kSmoothing = 8;  // Each probe has a weight of 1/8 in the moving average.
 
 // Returns the peer's wall-clock time from its response.
-StatusOr<absl::Time> ParseAnswer(const http::Reply& reply) {
+StatusOr<absl::Time> ParseResponse(const http::Reply& reply) {
   if (reply.status != 200) {
     return absl::UnavailableError(StrCat("unexpected http status ", reply.status));
   }
@@ -68,8 +68,8 @@ void Prober::Probe() {
   http::Client::Call call;
   call.request = std::make_shared<const std::string>(
       http::RequestHead("GET", "/raft/probing", url_.HostHeader(), {}, http::BodyFraming()));
-  call.answer_timeout = context_->timing.io_timeout;
-  call.max_body_bytes = kMaxAnswerBytes;
+  call.response_timeout = context_->timing.io_timeout;
+  call.max_body_bytes = kMaxResponseBytes;
   request_ = context_->client->Send(
       url_, std::move(call),
       [self = shared_from_this(), begin = SystemClock().Now()](const StatusOr<http::Reply>& reply) {
@@ -80,7 +80,7 @@ void Prober::Probe() {
 void Prober::OnReply(TimePoint begin, const StatusOr<http::Reply>& reply) {
   if (stopped_) return;
   const StatusOr<absl::Time> there =
-      reply.ok() ? ParseAnswer(*reply) : StatusOr<absl::Time>(reply.status());
+      reply.ok() ? ParseResponse(*reply) : StatusOr<absl::Time>(reply.status());
   if (there.ok()) {
     const Duration round_trip = SystemClock().Now() - begin;
     smooth_round_trip_ += (round_trip - smooth_round_trip_) / kSmoothing;
@@ -113,7 +113,7 @@ void Prober::Report() {
                       [self = shared_from_this()] { self->Report(); });
 }
 
-std::string ProbeAnswer(WallTime now) {
+std::string ProbeResponse(WallTime now) {
   const absl::Time time = absl::UnixEpoch() + absl::FromChrono(now.time_since_epoch());
   return StrCat(R"({"OK":true,"Now":")",
                 absl::FormatTime(absl::RFC3339_full, time, absl::UTCTimeZone()), "\"}\n");

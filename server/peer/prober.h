@@ -55,6 +55,6 @@ class Prober : public std::enable_shared_from_this<Prober> {
 };
 
 // Returns the response body for a probe received at `now`.
-std::string ProbeAnswer(WallTime now);
+std::string ProbeResponse(WallTime now);
 
 }  // namespace kvorum::server::peer

@@ -63,19 +63,19 @@ std::string MembersJson(const std::vector<MemberInfo>& members) {
   return json + "]\n";
 }
 
-http::Reply PromoteReply(const Answer<std::vector<MemberInfo>>& answer) {
-  switch (answer.error) {
+http::Reply PromoteReply(const Response<std::vector<MemberInfo>>& result) {
+  switch (result.error) {
     case Error::kOk:
-      return {.headers = {{"Content-Type", "application/json"}}, .body = MembersJson(answer.value)};
+      return {.headers = {{"Content-Type", "application/json"}}, .body = MembersJson(result.value)};
     case Error::kMemberNotFound:
-      return http::TextReply(404, TextOf(answer.error));
+      return http::TextReply(404, TextOf(result.error));
     case Error::kMemberNotLearner:
     case Error::kLearnerNotReady:
-      return http::TextReply(412, TextOf(answer.error));
+      return http::TextReply(412, TextOf(result.error));
     default:
       return {.status = 500,
               .headers = {{"Content-Type", "application/json"},
-                          {kPromoteErrorHeader, std::string(TextOf(answer.error))}},
+                          {kPromoteErrorHeader, std::string(TextOf(result.error))}},
               .body = R"({"message":"Internal Server Error"})"};
   }
 }
@@ -126,30 +126,30 @@ std::optional<LeaseId> ParseRenewRequest(const std::string& body) {
   return LeaseId(request.id());
 }
 
-http::Reply RenewReply(LeaseId id, const Answer<int64_t>& answer) {
-  if (answer.error != Error::kOk) return LeaseErrorReply(answer.error, 400);
+http::Reply RenewReply(LeaseId id, const Response<int64_t>& result) {
+  if (result.error != Error::kOk) return LeaseErrorReply(result.error, 400);
   etcdserverpb::LeaseKeepAliveResponse response;
   response.set_id(id.value());
-  response.set_ttl(answer.value);
+  response.set_ttl(result.value);
   return ProtobufReply(response);
 }
 
-std::optional<LeaseQuestion> ParseTimeToLiveRequest(const std::string& body) {
+std::optional<LeaseRequest> ParseTimeToLiveRequest(const std::string& body) {
   leasepb::LeaseInternalRequest request;
   if (!request.ParseFromString(body) || !request.has_leasetimetoliverequest()) return std::nullopt;
-  return LeaseQuestion{.id = LeaseId(request.leasetimetoliverequest().id()),
-                       .keys = request.leasetimetoliverequest().keys()};
+  return LeaseRequest{.id = LeaseId(request.leasetimetoliverequest().id()),
+                      .keys = request.leasetimetoliverequest().keys()};
 }
 
-http::Reply TimeToLiveReply(LeaseId id, const Answer<LeaseTtl>& answer) {
-  if (answer.error != Error::kOk) return LeaseErrorReply(answer.error, 500);
+http::Reply TimeToLiveReply(LeaseId id, const Response<LeaseTtl>& result) {
+  if (result.error != Error::kOk) return LeaseErrorReply(result.error, 500);
   leasepb::LeaseInternalResponse response;
   auto& lease = *response.mutable_leasetimetoliveresponse();
   lease.mutable_header();
   lease.set_id(id.value());
-  lease.set_ttl(answer.value.ttl_seconds);
-  lease.set_grantedttl(answer.value.granted_ttl_seconds);
-  for (const std::string& key : answer.value.keys) lease.add_keys(key);
+  lease.set_ttl(result.value.ttl_seconds);
+  lease.set_grantedttl(result.value.granted_ttl_seconds);
+  for (const std::string& key : result.value.keys) lease.add_keys(key);
   return ProtobufReply(response);
 }
 

@@ -18,7 +18,7 @@ namespace kvorum::server::peer {
 std::optional<uint64_t> ParseDecimal(std::string_view text);
 
 std::string MembersJson(const std::vector<MemberInfo>& members);
-http::Reply PromoteReply(const Answer<std::vector<MemberInfo>>& answer);
+http::Reply PromoteReply(const Response<std::vector<MemberInfo>>& result);
 // Returns the cause of a PromoteReply with status 500. If the reply names none, returns kNotLeader,
 // which directs the client to the leader, where it gets the actual result.
 Error PromoteFailureOf(const http::Reply& reply);
@@ -28,13 +28,13 @@ std::optional<Revision> ParseHashKvRequest(std::string_view json);
 std::string HashKvJson(const HashKvResult& result);
 
 std::optional<LeaseId> ParseRenewRequest(const std::string& body);
-http::Reply RenewReply(LeaseId id, const Answer<int64_t>& answer);
+http::Reply RenewReply(LeaseId id, const Response<int64_t>& result);
 
-struct LeaseQuestion {
+struct LeaseRequest {
   LeaseId id;
   bool keys;
 };
-std::optional<LeaseQuestion> ParseTimeToLiveRequest(const std::string& body);
-http::Reply TimeToLiveReply(LeaseId id, const Answer<LeaseTtl>& answer);
+std::optional<LeaseRequest> ParseTimeToLiveRequest(const std::string& body);
+http::Reply TimeToLiveReply(LeaseId id, const Response<LeaseTtl>& result);
 
 }  // namespace kvorum::server::peer

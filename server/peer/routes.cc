@@ -15,7 +15,7 @@ using Exchange = std::shared_ptr<http::Exchange>;
 
 constexpr std::string_view kPromotePrefix = "/members/promote/";
 // Requests for hashes and leases are tiny.
-constexpr size_t kMaxQuestionBytes = 64 << 10;
+constexpr size_t kMaxRequestBytes = 64 << 10;
 
 http::Reply JsonReply(std::string body) {
   return {.headers = {{"Content-Type", "application/json"}}, .body = std::move(body)};
@@ -84,7 +84,7 @@ http::Reply WithClusterId(const PeerContext& context, http::Reply reply) {
 }
 
 void Routes::Probing(const Exchange& exchange) {
-  exchange->Respond(JsonReply(ProbeAnswer(SystemClock().WallNow())));
+  exchange->Respond(JsonReply(ProbeResponse(SystemClock().WallNow())));
 }
 
 void Routes::Members(const Exchange& exchange) {
@@ -104,12 +104,12 @@ void Routes::Promote(const Exchange& exchange) {
   context_->handler->PromoteMember(
       MemberId(*id), exchange->request().HeaderText("Authorization"),
       [context = context_, id = MemberId(*id),
-       answer = Returner(context_, exchange)](const Answer<std::vector<MemberInfo>>& result) {
+       response = Returner(context_, exchange)](const Response<std::vector<MemberInfo>>& result) {
         if (result.error != Error::kOk) {
           LOG_WARN("failed to promote a member", {"member-id", HexId(id)},
                    {"error", TextOf(result.error)});
         }
-        answer(WithClusterId(*context, PromoteReply(result)));
+        response(WithClusterId(*context, PromoteReply(result)));
       });
 }
 
@@ -120,7 +120,7 @@ void Routes::HashKv(const Exchange& exchange) {
     exchange->Respond(http::TextReply(412, kClusterIdMismatch));
     return;
   }
-  bodies_.Read(exchange, kMaxQuestionBytes, [this, exchange](const StatusOr<std::string>& body) {
+  bodies_.Read(exchange, kMaxRequestBytes, [this, exchange](const StatusOr<std::string>& body) {
     OnHashKvBody(exchange, body);
   });
 }
@@ -138,20 +138,20 @@ void Routes::OnHashKvBody(const Exchange& exchange, const StatusOr<std::string>&
   }
   context_->handler->HashKv(
       *revision, [context = context_, revision = *revision,
-                  answer = Returner(context_, exchange)](const Answer<HashKvResult>& result) {
+                  response = Returner(context_, exchange)](const Response<HashKvResult>& result) {
         if (result.error == Error::kOk) {
-          answer(WithClusterId(*context, JsonReply(HashKvJson(result.value))));
+          response(WithClusterId(*context, JsonReply(HashKvJson(result.value))));
           return;
         }
         LOG_WARN("failed to get hashKV", {"requested-revision", revision.value()},
                  {"error", TextOf(result.error)});
-        answer(http::TextReply(400, TextOf(result.error)));
+        response(http::TextReply(400, TextOf(result.error)));
       });
 }
 
 void Routes::Lease(const Exchange& exchange) {
   if (!AllowMethod(exchange, "POST", AllowHeader::kNo)) return;
-  bodies_.Read(exchange, kMaxQuestionBytes, [this, exchange](const StatusOr<std::string>& body) {
+  bodies_.Read(exchange, kMaxRequestBytes, [this, exchange](const StatusOr<std::string>& body) {
     OnLeaseBody(exchange, body);
   });
 }
@@ -175,22 +175,21 @@ void Routes::RenewLease(const Exchange& exchange, const std::string& body) {
     return;
   }
   context_->handler->RenewLease(
-      *id, [id = *id, answer = Returner(context_, exchange)](const Answer<int64_t>& result) {
-        answer(RenewReply(id, result));
+      *id, [id = *id, response = Returner(context_, exchange)](const Response<int64_t>& result) {
+        response(RenewReply(id, result));
       });
 }
 
 void Routes::LeaseTimeToLive(const Exchange& exchange, const std::string& body) {
-  const std::optional<LeaseQuestion> question = ParseTimeToLiveRequest(body);
-  if (!question) {
+  const std::optional<LeaseRequest> request = ParseTimeToLiveRequest(body);
+  if (!request) {
     exchange->Respond(http::TextReply(400, "error unmarshalling request"));
     return;
   }
   context_->handler->LeaseTimeToLive(
-      question->id, question->keys,
-      [id = question->id, answer = Returner(context_, exchange)](const Answer<LeaseTtl>& result) {
-        answer(TimeToLiveReply(id, result));
-      });
+      request->id, request->keys,
+      [id = request->id, response = Returner(context_, exchange)](
+          const Response<LeaseTtl>& result) { response(TimeToLiveReply(id, result)); });
 }
 
 void Routes::Version(const Exchange& exchange) {
@@ -201,13 +200,13 @@ void Routes::Version(const Exchange& exchange) {
 void Routes::DowngradeEnabled(const Exchange& exchange) {
   if (!AllowMethod(exchange, "GET")) return;
   context_->handler->DowngradeEnabled(
-      [context = context_, answer = Returner(context_, exchange)](const Answer<bool>& result) {
+      [context = context_, response = Returner(context_, exchange)](const Response<bool>& result) {
         http::Reply reply = {.headers = {{"Content-Type", "text/plain"}},
                              .body = result.value ? "true" : "false"};
         if (result.error != Error::kOk) {
           reply = http::TextReply(500, StrCat("failed linearized read: ", TextOf(result.error)));
         }
-        answer(WithClusterId(*context, std::move(reply)));
+        response(WithClusterId(*context, std::move(reply)));
       });
 }
 

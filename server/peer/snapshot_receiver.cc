@@ -96,12 +96,12 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
 
   // Adds the next bytes to buffer_.
   void Read(std::function<void(Status)> done) {
-    using State = http::BodyPiece::State;
+    using State = http::BodyChunk::State;
     exchange_->ReadBody([self = shared_from_this(),
-                         done = std::move(done)](const http::BodyPiece& piece) {
-      self->buffer_ += piece.bytes;
-      self->ended_ = piece.state == State::kEnd;
-      done(piece.state == State::kBroken ? absl::UnavailableError(piece.error) : absl::OkStatus());
+                         done = std::move(done)](const http::BodyChunk& chunk) {
+      self->buffer_ += chunk.bytes;
+      self->ended_ = chunk.state == State::kEnd;
+      done(chunk.state == State::kBroken ? absl::UnavailableError(chunk.error) : absl::OkStatus());
     });
   }
   // Runs `task` on the worker, then `next` on the event loop. `next` is dropped if the transport

@@ -18,7 +18,7 @@ constexpr size_t kReadBytes = 256 << 10;
 // The receiver may be blocked on its disk for a while. etcd has no timeout here.
 constexpr Duration kWriteTimeout = std::chrono::minutes(1);
 // Time allowed for the receiver to sync the snapshot and pass the message to Raft.
-constexpr Duration kAnswerTimeout = std::chrono::minutes(5);
+constexpr Duration kResponseTimeout = std::chrono::minutes(5);
 
 // One upload, which runs on its own event loop.
 class Upload : public std::enable_shared_from_this<Upload> {
@@ -43,13 +43,13 @@ class Upload : public std::enable_shared_from_this<Upload> {
     };
   }
   // Like Then, but reads the response after a failed write, because it may explain the failure.
-  http::ClientConnection::Done ThenOrAnswer(std::function<void()> next) {
+  http::ClientConnection::Done ThenOrReadResponse(std::function<void()> next) {
     return [self = shared_from_this(), next = std::move(next)](const Status& status) {
       if (status.ok()) {
         next();
       } else {
         self->write_error_ = status;
-        self->ReadAnswer();
+        self->ReadResponse();
       }
     };
   }
@@ -64,27 +64,27 @@ class Upload : public std::enable_shared_from_this<Upload> {
         http::RequestHead("POST", "/raft/snapshot", url_.HostHeader(), headers, {.chunked = true}) +
         http::Chunk(envelope);
     connection_->Send(std::make_shared<const std::string>(std::move(bytes)), kWriteTimeout,
-                      ThenOrAnswer([this] { SendPiece(); }));
+                      ThenOrReadResponse([this] { SendChunk(); }));
   }
 
-  void SendPiece() {
-    StatusOr<std::string> piece = job_.source->Read(kReadBytes);
-    if (!piece.ok()) {
-      End(piece.status());
-    } else if (piece->size() > left_bytes_ || (piece->empty() && left_bytes_ > 0)) {
+  void SendChunk() {
+    StatusOr<std::string> chunk = job_.source->Read(kReadBytes);
+    if (!chunk.ok()) {
+      End(chunk.status());
+    } else if (chunk->size() > left_bytes_ || (chunk->empty() && left_bytes_ > 0)) {
       End(absl::DataLossError("the database's size is not the announced one"));
-    } else if (piece->empty()) {
+    } else if (chunk->empty()) {
       connection_->Send(std::make_shared<const std::string>(http::kLastChunk), kWriteTimeout,
-                        ThenOrAnswer([this] { ReadAnswer(); }));
+                        ThenOrReadResponse([this] { ReadResponse(); }));
     } else {
-      left_bytes_ -= piece->size();
-      connection_->Send(std::make_shared<const std::string>(http::Chunk(*piece)), kWriteTimeout,
-                        ThenOrAnswer([this] { SendPiece(); }));
+      left_bytes_ -= chunk->size();
+      connection_->Send(std::make_shared<const std::string>(http::Chunk(*chunk)), kWriteTimeout,
+                        ThenOrReadResponse([this] { SendChunk(); }));
     }
   }
 
-  void ReadAnswer() {
-    connection_->ReadHead(kAnswerTimeout, [self = shared_from_this()](const Status& status) {
+  void ReadResponse() {
+    connection_->ReadHead(kResponseTimeout, [self = shared_from_this()](const Status& status) {
       if (!status.ok()) {
         self->End(self->write_error_.ok() ? status : self->write_error_);
         return;
@@ -97,9 +97,9 @@ class Upload : public std::enable_shared_from_this<Upload> {
 
   void ReadBody() {
     connection_->ReadSome(context_->timing.io_timeout, [self = shared_from_this()](
-                                                           const StatusOr<std::string>& piece) {
-      if (piece.ok() && !piece->empty() && self->reply_.body.size() < kMaxReplyBytes) {
-        self->reply_.body += *piece;
+                                                           const StatusOr<std::string>& chunk) {
+      if (chunk.ok() && !chunk->empty() && self->reply_.body.size() < kMaxReplyBytes) {
+        self->reply_.body += *chunk;
         self->ReadBody();
         return;
       }

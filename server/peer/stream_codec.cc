@@ -20,8 +20,8 @@ constexpr size_t kKeptBufferBytes = 1 << 20;
 
 enum FrameType : char { kHeartbeatFrame = 0, kEntriesFrame = 1, kAppendFrame = 2 };
 
-StatusOr<size_t> CheckedLength(std::string_view piece) {
-  const uint64_t length = ReadBigEndian64(piece);
+StatusOr<size_t> CheckedLength(std::string_view chunk) {
+  const uint64_t length = ReadBigEndian64(chunk);
   if (length > kMaxMessageBytes) return absl::InvalidArgumentError("message is too large");
   return length;
 }
@@ -81,9 +81,9 @@ class MessageDecoder final : public StreamDecoder {
   MessageDecoder() : StreamDecoder(kIntegerBytes) {}
 
  private:
-  StatusOr<size_t> Take(std::string_view piece, std::vector<Message>* out) override {
-    if (std::exchange(at_length_, !at_length_)) return CheckedLength(piece);
-    ASSIGN_OR_RETURN(Message message, DecodeMessage(piece));
+  StatusOr<size_t> Take(std::string_view chunk, std::vector<Message>* out) override {
+    if (std::exchange(at_length_, !at_length_)) return CheckedLength(chunk);
+    ASSIGN_OR_RETURN(Message message, DecodeMessage(chunk));
     if (!IsLinkHeartbeat(message)) out->push_back(std::move(message));
     return kIntegerBytes;
   }
@@ -99,25 +99,25 @@ class MsgAppDecoder final : public StreamDecoder {
  private:
   enum class State { kType, kCount, kEntryLength, kEntry, kCommit, kLength, kMessage };
 
-  StatusOr<size_t> Take(std::string_view piece, std::vector<Message>* out) override {
+  StatusOr<size_t> Take(std::string_view chunk, std::vector<Message>* out) override {
     switch (state_) {
       case State::kType:
-        return TakeType(piece[0]);
+        return TakeType(chunk[0]);
       case State::kCount:
-        entries_left_ = ReadBigEndian64(piece);
+        entries_left_ = ReadBigEndian64(chunk);
         return Goto(entries_left_ == 0 ? State::kCommit : State::kEntryLength, kIntegerBytes);
       case State::kEntryLength:
-        return TakeEntryLength(piece);
+        return TakeEntryLength(chunk);
       case State::kEntry:
-        return TakeEntry(piece);
+        return TakeEntry(chunk);
       case State::kCommit:
-        return TakeCommit(piece, out);
+        return TakeCommit(chunk, out);
       case State::kLength: {
-        ASSIGN_OR_RETURN(const size_t length, CheckedLength(piece));
+        ASSIGN_OR_RETURN(const size_t length, CheckedLength(chunk));
         return Goto(State::kMessage, length);
       }
       case State::kMessage: {
-        ASSIGN_OR_RETURN(Message message, DecodeMessage(piece));
+        ASSIGN_OR_RETURN(Message message, DecodeMessage(chunk));
         tail_.Follow(message);
         out->push_back(std::move(message));
         return Goto(State::kType, 1);
@@ -148,22 +148,22 @@ class MsgAppDecoder final : public StreamDecoder {
     }
   }
 
-  StatusOr<size_t> TakeEntryLength(std::string_view piece) {
-    ASSIGN_OR_RETURN(const size_t length, CheckedLength(piece));
+  StatusOr<size_t> TakeEntryLength(std::string_view chunk) {
+    ASSIGN_OR_RETURN(const size_t length, CheckedLength(chunk));
     append_bytes_ += length + kEntryOverheadBytes;
     if (append_bytes_ > kMaxMessageBytes) return absl::InvalidArgumentError("append is too large");
     return Goto(State::kEntry, length);
   }
 
-  StatusOr<size_t> TakeEntry(std::string_view piece) {
-    ASSIGN_OR_RETURN(Entry entry, DecodeEntry(piece));
+  StatusOr<size_t> TakeEntry(std::string_view chunk) {
+    ASSIGN_OR_RETURN(Entry entry, DecodeEntry(chunk));
     append_.entries.push_back(std::move(entry));
     return Goto(--entries_left_ == 0 ? State::kCommit : State::kEntryLength, kIntegerBytes);
   }
 
   // Both ends advance by the number of entries here, rather than to the last entry's index.
-  size_t TakeCommit(std::string_view piece, std::vector<Message>* out) {
-    append_.commit = Index(ReadBigEndian64(piece));
+  size_t TakeCommit(std::string_view chunk, std::vector<Message>* out) {
+    append_.commit = Index(ReadBigEndian64(chunk));
     tail_.index = tail_.index + append_.entries.size();
     out->push_back(std::exchange(append_, {}));
     return Goto(State::kType, 1);
@@ -182,18 +182,18 @@ class MsgAppDecoder final : public StreamDecoder {
 
 Status StreamDecoder::Feed(std::string_view bytes, std::vector<Message>* out) {
   while (true) {
-    std::string_view piece;
+    std::string_view chunk;
     if (buffer_.empty() && bytes.size() >= need_bytes_) {
-      piece = bytes.substr(0, need_bytes_);
+      chunk = bytes.substr(0, need_bytes_);
       bytes.remove_prefix(need_bytes_);
     } else {
       const size_t n = std::min(need_bytes_ - buffer_.size(), bytes.size());
       buffer_.append(bytes.substr(0, n));
       bytes.remove_prefix(n);
       if (buffer_.size() < need_bytes_) return absl::OkStatus();
-      piece = buffer_;
+      chunk = buffer_;
     }
-    ASSIGN_OR_RETURN(need_bytes_, Take(piece, out));
+    ASSIGN_OR_RETURN(need_bytes_, Take(chunk, out));
     buffer_.clear();
     if (buffer_.capacity() > kKeptBufferBytes) buffer_ = {};
   }

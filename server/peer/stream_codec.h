@@ -54,7 +54,7 @@ class StreamDecoder {
   // `first_bytes` is the size of the first chunk passed to Take.
   explicit StreamDecoder(size_t first_bytes) : need_bytes_(first_bytes) {}
   // Consumes one chunk of exactly the requested size, and returns the size of the next.
-  virtual StatusOr<size_t> Take(std::string_view piece, std::vector<raft::Message>* out) = 0;
+  virtual StatusOr<size_t> Take(std::string_view chunk, std::vector<raft::Message>* out) = 0;
 
  private:
   size_t need_bytes_;

@@ -109,9 +109,9 @@ void StreamReader::OnHead(const Status& status) {
 void StreamReader::ReadRefusal(std::string so_far) {
   connection_->ReadSome(
       context_->timing.io_timeout,
-      [self = shared_from_this(), so_far](const StatusOr<std::string>& piece) mutable {
-        if (piece.ok() && !piece->empty() && so_far.size() < kMaxRefusalBytes) {
-          self->ReadRefusal(so_far + *piece);
+      [self = shared_from_this(), so_far](const StatusOr<std::string>& chunk) mutable {
+        if (chunk.ok() && !chunk->empty() && so_far.size() < kMaxRefusalBytes) {
+          self->ReadRefusal(so_far + *chunk);
         } else {
           self->Refused(http::kPreconditionFailed, std::move(so_far));
         }
@@ -149,16 +149,16 @@ void StreamReader::Refused(int http_status, std::string text) {
 void StreamReader::Read() {
   connection_->ReadSome(
       context_->timing.io_timeout,
-      [self = shared_from_this()](const StatusOr<std::string>& piece) { self->OnPiece(piece); });
+      [self = shared_from_this()](const StatusOr<std::string>& chunk) { self->OnChunk(chunk); });
 }
 
-void StreamReader::OnPiece(const StatusOr<std::string>& piece) {
+void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
   if (stopped_) return;
-  if (!piece.ok() || piece->empty()) {
-    Lost(piece.status());
+  if (!chunk.ok() || chunk->empty()) {
+    Lost(chunk.status());
     return;
   }
-  const Status status = decoder_->Feed(*piece, &messages_);
+  const Status status = decoder_->Feed(*chunk, &messages_);
   for (raft::Message& message : messages_) Receive(std::move(message));
   messages_.clear();
   if (status.ok()) {

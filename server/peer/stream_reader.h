@@ -40,7 +40,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Refused(int http_status, std::string text);
   void ReadRefusal(std::string so_far);
   void Read();
-  void OnPiece(const StatusOr<std::string>& piece);
+  void OnChunk(const StatusOr<std::string>& chunk);
   void Receive(raft::Message message);
   void DialFailed(std::string_view reason);
   void CountRefusal();

@@ -11,7 +11,7 @@ namespace kvorum::server::peer {
 namespace {
 
 // Maximum number of concurrent requests from monitors. Further requests are queued.
-constexpr size_t kAskers = 8;
+constexpr size_t kQueryThreads = 8;
 // Maximum number of concurrent DNS lookups for certificate names.
 constexpr size_t kLookupThreads = 4;
 constexpr Duration kVersionTimeout = std::chrono::seconds(2);
@@ -59,7 +59,7 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(const Config& config) {
   options.timing.dial_timeout =
       std::chrono::seconds(1) + std::chrono::milliseconds(config.election_timeout_ms);
   options.timing.io_timeout = config.raft_timeout;
-  options.timing.question_timeout = config.request_timeout();
+  options.timing.query_timeout = config.request_timeout();
   return std::make_unique<Transport>(options, std::move(port));
 }
 
@@ -91,21 +91,21 @@ void Transport::Start(Handler* handler) {
                                                 .dial = context_.dial});
   PeerRegistry* const registry = this;
   routes_ = std::make_unique<Routes>(&context_, registry);
-  const Duration patience = context_.timing.io_timeout;
+  const Duration io_timeout = context_.timing.io_timeout;
   server_ = std::make_unique<http::Server>(
       [this](const std::shared_ptr<http::Exchange>& exchange) { routes_->Handle(exchange); },
       http::ServerOptions{
-          .head_bytes = kMaxHeadBytes, .idle_timeout = patience, .io_timeout = patience});
+          .head_bytes = kMaxHeadBytes, .idle_timeout = io_timeout, .io_timeout = io_timeout});
   acceptor_ = std::make_unique<http::Acceptor>(
       context_.accept_loop, server_.get(),
-      http::TlsGreeter::Options{.context = options_.tls.get(),
-                                .lookups = &lookups_,
-                                .port = "peer",
-                                .timeout = context_.timing.handshake_timeout});
+      http::TlsHandshaker::Options{.context = options_.tls.get(),
+                                   .lookups = &lookups_,
+                                   .port = "peer",
+                                   .timeout = context_.timing.handshake_timeout});
   if (options_.tls != nullptr && options_.tls->options().verify_client_san) {
     lookups_.Start(kLookupThreads);
   }
-  askers_.Start(kAskers);
+  query_threads_.Start(kQueryThreads);
   {
     absl::MutexLock lock(&mutex_);
     running_ = true;
@@ -116,7 +116,7 @@ void Transport::Start(Handler* handler) {
 // Stops outgoing requests and accepting first, then the peers, and finally the threads.
 void Transport::Stop() {
   client_.Stop();
-  askers_.Stop();
+  query_threads_.Stop();
   std::map<MemberId, std::shared_ptr<Peer>> peers;
   std::map<MemberId, std::shared_ptr<Remote>> remotes;
   {
@@ -264,24 +264,25 @@ std::optional<TimePoint> Transport::ActiveSince(MemberId id) const {
 
 // ---- Requests -----------------------------------------------------------------------------------
 
-StatusOr<Peers::Cluster> Transport::AskMembers(const Urls& urls, Duration timeout,
-                                               Silence silence) {
+StatusOr<Peers::Cluster> Transport::QueryMembers(const Urls& urls, Duration timeout,
+                                                 Silence silence) {
   return client_.GetMembers(urls, timeout, silence);
 }
 
-StatusOr<Versions> Transport::AskVersions(const Urls& urls, Duration timeout) {
+StatusOr<Versions> Transport::QueryVersions(const Urls& urls, Duration timeout) {
   return client_.GetVersions(urls, timeout);
 }
 
-Answer<HashKvResult> Transport::AskHashKv(const Urls& urls, Revision revision, Duration timeout) {
-  const auto answer = client_.HashKv(urls, context_.identity.cluster(), revision, timeout);
-  if (answer.ok()) return *answer;
+Response<HashKvResult> Transport::QueryHashKv(const Urls& urls, Revision revision,
+                                              Duration timeout) {
+  const auto response = client_.HashKv(urls, context_.identity.cluster(), revision, timeout);
+  if (response.ok()) return *response;
   return {.error = Error::kTimeout, .value = {}};
 }
 
-void Transport::AskServerVersion(const Urls& urls,
-                                 std::function<void(StatusOr<std::string>)> done) {
-  const bool queued = askers_.Run([this, urls, done] {
+void Transport::QueryServerVersion(const Urls& urls,
+                                   std::function<void(StatusOr<std::string>)> done) {
+  const bool queued = query_threads_.Run([this, urls, done] {
     StatusOr<Versions> versions = client_.GetVersions(urls, kVersionTimeout);
     done(versions.ok() ? StatusOr<std::string>(std::move(versions->server)) : versions.status());
   });
@@ -289,15 +290,15 @@ void Transport::AskServerVersion(const Urls& urls,
 }
 
 void Transport::HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) {
-  const bool queued = askers_.Run([this, urls, revision, done] {
-    done(AskHashKv(urls, revision, context_.timing.question_timeout));
+  const bool queued = query_threads_.Run([this, urls, revision, done] {
+    done(QueryHashKv(urls, revision, context_.timing.query_timeout));
   });
   if (!queued) done({.error = Error::kTooManyRequests, .value = {}});
 }
 
 void Transport::PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                               Completion<std::vector<MemberInfo>> done) {
-  client_.PromoteMember(urls, id, token, context_.timing.question_timeout, std::move(done));
+  client_.PromoteMember(urls, id, token, context_.timing.query_timeout, std::move(done));
 }
 
 void Transport::RenewLease(const Urls& urls, LeaseId id, Duration timeout,

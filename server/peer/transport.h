@@ -82,9 +82,10 @@ class Transport final : public Peers, private PeerRegistry {
 
   const std::vector<std::string>& addresses() const { return port_->addresses(); }
 
-  StatusOr<Cluster> AskMembers(const Urls& urls, Duration timeout, Silence silence) override;
-  StatusOr<Versions> AskVersions(const Urls& urls, Duration timeout) override;
-  Answer<HashKvResult> AskHashKv(const Urls& urls, Revision revision, Duration timeout) override;
+  StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence silence) override;
+  StatusOr<Versions> QueryVersions(const Urls& urls, Duration timeout) override;
+  Response<HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
+                                     Duration timeout) override;
 
   Status Open(MemberId self, ClusterId cluster) override;
   void Start(Handler* handler) override;
@@ -103,7 +104,8 @@ class Transport final : public Peers, private PeerRegistry {
   void SendSnapshot(raft::Message message, std::unique_ptr<SnapshotSource> source) override;
   std::optional<TimePoint> ActiveSince(MemberId id) const override;
 
-  void AskServerVersion(const Urls& urls, std::function<void(StatusOr<std::string>)> done) override;
+  void QueryServerVersion(const Urls& urls,
+                          std::function<void(StatusOr<std::string>)> done) override;
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) override;
@@ -131,8 +133,8 @@ class Transport final : public Peers, private PeerRegistry {
   std::unique_ptr<http::Acceptor> acceptor_;
   SnapshotSenders senders_{&context_};
   PeerClient client_;
-  WorkerPool askers_;   // Runs the monitors' blocking requests.
-  WorkerPool lookups_;  // Runs DNS lookups for TlsGreeter.
+  WorkerPool query_threads_;  // Runs the monitors' blocking requests.
+  WorkerPool lookups_;        // Runs DNS lookups for TlsHandshaker.
   std::unique_ptr<http::IoThread> accept_thread_;
   std::unique_ptr<http::IoThread> dial_thread_;
 

@@ -16,9 +16,9 @@ ApplyStage::ApplyStage(Options options, Output output)
     : options_(options),
       output_(std::move(output)),
       entries_(*options_.applier, *options_.membership, *options_.wait_list),
-      inbox_(1, {.most_items = 1, .needs = Help::kAny, .handle = [this](std::vector<Task> tasks) {
-                   StandIn(std::move(tasks));
-                 }}) {
+      inbox_(1, {.max_items = 1,
+                 .needs = InlinePolicy::kAny,
+                 .handle = [this](std::vector<Task> tasks) { StandIn(std::move(tasks)); }}) {
   const mvcc::CommitPosition position = options_.store->Get()->opened_at();
   batch_index_ = position.index;
   batch_term_ = position.term;
@@ -156,8 +156,8 @@ void ApplyStage::HoldUp(const Status& status) {
     LOG_ERROR("no space left to apply entries; trying again", {"error", status});
   }
   disk_full_ = true;
-  if (output_.make_room) output_.make_room();
-  AnswerNoSpace();
+  if (output_.reclaim_space) output_.reclaim_space();
+  RespondNoSpace();
 }
 
 void ApplyStage::GoOn() {
@@ -168,7 +168,7 @@ void ApplyStage::GoOn() {
 
 // Fails the requests of this batch and all later ones. They cannot wait for the NOSPACE alarm,
 // because it cannot be applied until there is space.
-void ApplyStage::AnswerNoSpace() {
+void ApplyStage::RespondNoSpace() {
   options_.wait_list->RecordReceipts(batch_.results);
   options_.wait_list->FailAll(Error::kNoSpace);
   batch_.results.clear();

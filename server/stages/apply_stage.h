@@ -63,7 +63,7 @@ class ApplyStage : public Stage {
     // (not ready yet); the stage retries after both.
     std::function<Status(const raft::SnapshotPtr&)> install;
     // Signals that the store's disk is full, so other components should release spare space.
-    std::function<void()> make_room;
+    std::function<void()> reclaim_space;
     // Raises the NOSPACE alarm for this member. The requests with these IDs wait for the alarm.
     std::function<void(std::vector<uint64_t>)> raise_no_space;
   };
@@ -104,7 +104,7 @@ class ApplyStage : public Stage {
   void SkipToSnapshot();
   void Commit();
   void Finish();
-  void AnswerNoSpace();
+  void RespondNoSpace();
   void HoldUp(const Status& status);
   void GoOn();
   TimePoint WakeAt() const { return held_up_ ? retry_at_ : TimePoint::max(); }

@@ -61,7 +61,7 @@ void DiskStall::Tick(raft::RawNode& node) {
   }
 }
 
-void DiskFull::Tick(raft::RawNode& node, bool full) {
+void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
   if (!full || node.role() != raft::Role::kLeader) return asked_.clear();
   // The transferee has an election timeout to take over.
   if (node.transferee() != raft::kNone) return;

@@ -69,7 +69,7 @@ class DiskStall {
   int reported_ticks_ = 0;      // Length of the stall that has been logged; 0 if there is none.
 };
 
-// DiskFull transfers leadership away from a leader whose backend disk is full.
+// DiskFullStepDown transfers leadership away from a leader whose backend disk is full.
 //
 // Such a member applies nothing: it rejects writes, and its linearizable reads wait. Its WAL keeps
 // working, so the followers would not notice, and all writes in the cluster would stop once the
@@ -79,7 +79,7 @@ class DiskStall {
 // every disk is full would then have no leader.
 //
 // In etcd a full disk exits the process, and another member takes over.
-class DiskFull {
+class DiskFullStepDown {
  public:
   // Handles one tick. `full` is true if the store cannot accept writes for lack of disk space.
   void Tick(raft::RawNode& node, bool full);

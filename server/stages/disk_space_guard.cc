@@ -7,41 +7,42 @@
 
 namespace kvorum::server {
 
-bool DiskRoom::Refuses(int64_t cost) {
+bool DiskSpaceGuard::Refuses(int64_t cost) {
   if (cost == 0) return false;
   // A fast disk can fill up before the next periodic check.
-  if (unseen_.fetch_add(cost, std::memory_order_relaxed) + cost > kLookBytes) {
-    Look();
+  if (unseen_.fetch_add(cost, std::memory_order_relaxed) + cost > kRecheckBytes) {
+    Check();
   } else {
     Refresh();
   }
   return low_.load(std::memory_order_relaxed);
 }
 
-void DiskRoom::Refresh() {
+void DiskSpaceGuard::Refresh() {
   const int64_t now = options_.clock->Now().time_since_epoch().count();
-  int64_t look_at = look_at_.load(std::memory_order_relaxed);
-  if (now >= look_at && look_at_.compare_exchange_strong(look_at, now + kInterval.count())) Look();
+  int64_t next_check = next_check_.load(std::memory_order_relaxed);
+  if (now >= next_check && next_check_.compare_exchange_strong(next_check, now + kInterval.count()))
+    Check();
 }
 
-TimePoint DiskRoom::Step(TimePoint now) {
+TimePoint DiskSpaceGuard::Step(TimePoint now) {
   Refresh();
   return usage_.Step(now);
 }
 
-void DiskRoom::MakeRoom() {
+void DiskSpaceGuard::ReclaimSpace() {
   if (log_shares_disk_) options_.log->YieldSpareBytes();
 }
 
-DiskRoom::Lack DiskRoom::Measure(int64_t left) {
+DiskSpaceGuard::Lack DiskSpaceGuard::Measure(int64_t left) {
   const WalStage& log = *options_.log;
   const bool shared = log_shares_disk_;
   // The store can use the spare segment's space only until the WAL starts writing to it.
   const uint64_t spare = log.spare_bytes();
-  const bool lends = shared && log.room_bytes() >= spare + kKeptLogBytes;
-  int64_t lacking = kKeptBytes - left - (lends ? static_cast<int64_t>(spare) : 0);
+  const bool lends = shared && log.free_bytes() >= spare + kReservedWalBytes;
+  int64_t lacking = kReservedBytes - left - (lends ? static_cast<int64_t>(spare) : 0);
   // The WAL allocates its next segment on demand, so there must be space for one.
-  const bool log_ends = log.room_bytes() < kKeptLogBytes;
+  const bool log_ends = log.free_bytes() < kReservedWalBytes;
   if (log_ends && shared) lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
   const bool of_log = log_ends && !shared && lacking <= 0;
   Lack lack{.low = lacking > 0 || of_log,
@@ -53,20 +54,20 @@ DiskRoom::Lack DiskRoom::Measure(int64_t left) {
   return lack;
 }
 
-DiskRoom::Lack DiskRoom::MeasureWalDisk() {
+DiskSpaceGuard::Lack DiskSpaceGuard::MeasureWalDisk() {
   const uint64_t free = options_.env->FreeBytes(options_.paths.wal).value_or(Env::kUnlimitedBytes);
-  const bool low = free + options_.log->spare_bytes() < uint64_t{kKeptBytes};
+  const bool low = free + options_.log->spare_bytes() < uint64_t{kReservedBytes};
   return {.low = low,
           .directory = low ? options_.paths.wal : store_directory_,
           .free_bytes = free,
-          .needed_bytes = kKeptBytes};
+          .needed_bytes = kReservedBytes};
 }
 
-void DiskRoom::Look() {
+void DiskSpaceGuard::Check() {
   unseen_.store(0, std::memory_order_relaxed);
   const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
   if (!left.ok()) return;
-  if (*left < 0) MakeRoom();  // The memtables would not fit.
+  if (*left < 0) ReclaimSpace();  // The memtables would not fit.
   const Lack lack = Measure(*left);
   {
     absl::MutexLock lock(&mutex_);
@@ -84,7 +85,7 @@ void DiskRoom::Look() {
   }
 }
 
-std::string DiskRoom::Shortage() const {
+std::string DiskSpaceGuard::Shortage() const {
   if (!low_.load(std::memory_order_relaxed)) return "";
   absl::MutexLock lock(&mutex_);
   return StrCat("etcdserver: little space left on the disk of ", lack_.directory, ": ",

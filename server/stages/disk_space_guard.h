@@ -1,5 +1,5 @@
 #pragma once
-// DiskRoom reserves enough disk space to run a compaction.
+// DiskSpaceGuard reserves enough disk space to run a compaction.
 //
 // A compaction must be written to the WAL, applied and flushed before it frees anything. None of
 // that works on a completely full disk, and an operator could then recover only by deleting files.
@@ -29,15 +29,15 @@
 
 namespace kvorum::server {
 
-class DiskRoom {
+class DiskSpaceGuard {
  public:
-  // kKeptBytes is the free space required in addition to the unflushed memtables. kKeptLogBytes is
+  // kReservedBytes is the free space required in addition to the unflushed memtables. kReservedWalBytes is
   // the space required in the current WAL segment.
-  static constexpr int64_t kKeptBytes = 16 << 20;
-  static constexpr uint64_t kKeptLogBytes = 4 << 20;
+  static constexpr int64_t kReservedBytes = 16 << 20;
+  static constexpr uint64_t kReservedWalBytes = 4 << 20;
   static constexpr Duration kInterval = std::chrono::milliseconds(100);
   // Free space is rechecked after admitting this many bytes, even within kInterval.
-  static constexpr int64_t kLookBytes = 1 << 20;
+  static constexpr int64_t kRecheckBytes = 1 << 20;
 
   struct Options {
     Env* env = nullptr;
@@ -49,7 +49,7 @@ class DiskRoom {
     std::function<void()> flush;
   };
   // Everything that the options point to must outlive this.
-  explicit DiskRoom(Options options) : options_(std::move(options)) {}
+  explicit DiskSpaceGuard(Options options) : options_(std::move(options)) {}
 
   // Returns true if a client request with this SpaceCost must be rejected for lack of disk space.
   // Rechecks the free space when due. Thread-safe.
@@ -60,7 +60,7 @@ class DiskRoom {
   // Thread-safe.
   std::string Shortage() const;
   // Makes the WAL release its spare segment if it shares the store's disk. Thread-safe.
-  void MakeRoom();
+  void ReclaimSpace();
   // The periodic job that checks the disk for the server log and for metrics. It may block.
   TimePoint Step(TimePoint now);
   const DiskUsage& usage() const { return usage_; }
@@ -73,7 +73,7 @@ class DiskRoom {
     uint64_t free_bytes = 0;
     uint64_t needed_bytes = 0;
   };
-  void Look();
+  void Check();
   Lack Measure(int64_t left);
   // For a WAL that has a file system of its own, on which preallocation does not cover writes.
   Lack MeasureWalDisk();
@@ -88,8 +88,8 @@ class DiskRoom {
       OnSameFileSystem(*options_.env, options_.paths.data, options_.paths.member)
           ? options_.paths.data
           : options_.paths.member;
-  std::atomic<int64_t> look_at_ = 0;  // Earliest time of the next periodic check.
-  std::atomic<int64_t> unseen_ = 0;   // Bytes admitted since the last check.
+  std::atomic<int64_t> next_check_ = 0;  // Earliest time of the next periodic check.
+  std::atomic<int64_t> unseen_ = 0;      // Bytes admitted since the last check.
   std::atomic<bool> low_ = false;
   mutable absl::Mutex mutex_;
   Lack lack_ ABSL_GUARDED_BY(mutex_);

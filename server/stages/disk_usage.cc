@@ -15,16 +15,16 @@ uint64_t DiskUsage::BytesBelow(const std::string& dir) const {
   return bytes;
 }
 
-DiskUsage::Parts DiskUsage::Used() const {
-  Parts used{{"wal", BytesBelow(paths_.wal)}, {"snap", BytesBelow(paths_.snap)}, {"store", 0}};
+DiskUsage::Deps DiskUsage::Used() const {
+  Deps used{{"wal", BytesBelow(paths_.wal)}, {"snap", BytesBelow(paths_.snap)}, {"store", 0}};
   for (const std::string& name : env_.List(paths_.member).value_or(std::vector<std::string>())) {
     if (name.starts_with("store-")) used["store"] += BytesBelow(JoinPath(paths_.member, name));
   }
   return used;
 }
 
-DiskUsage::Parts DiskUsage::Free() const {
-  Parts free;
+DiskUsage::Deps DiskUsage::Free() const {
+  Deps free;
   const auto measure = [&](const std::string& part, const std::string& dir) {
     const StatusOr<uint64_t> bytes = env_.FreeBytes(dir);
     if (bytes.ok() && *bytes < Env::kUnlimitedBytes) free[part] = *bytes;
@@ -36,8 +36,8 @@ DiskUsage::Parts DiskUsage::Free() const {
 }
 
 TimePoint DiskUsage::Step(TimePoint now) {
-  Parts used = Used();
-  Parts free = Free();
+  Deps used = Used();
+  Deps free = Free();
   absl::MutexLock lock(&mutex_);
   used_ = std::move(used);
   free_ = std::move(free);

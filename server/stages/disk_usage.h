@@ -38,17 +38,17 @@ class DiskUsage {
   void Collect(metrics::Samples* samples) const;
 
  private:
-  using Parts = std::map<std::string, uint64_t>;
+  using Deps = std::map<std::string, uint64_t>;
 
   uint64_t BytesBelow(const std::string& dir) const;
-  Parts Used() const;
-  Parts Free() const;
+  Deps Used() const;
+  Deps Free() const;
 
   Env& env_;
   const DataPaths paths_;
   mutable absl::Mutex mutex_;
-  Parts used_ ABSL_GUARDED_BY(mutex_);
-  Parts free_ ABSL_GUARDED_BY(mutex_);
+  Deps used_ ABSL_GUARDED_BY(mutex_);
+  Deps free_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server

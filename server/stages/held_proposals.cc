@@ -31,29 +31,28 @@ int64_t CostOf(const ConfChangeProposal& proposal) {
   return static_cast<int64_t>(sizeof(proposal) + proposal.change.ByteSizeLong());
 }
 
-bool HeldProposals::TakeRoom(int64_t cost) {
+bool HeldProposals::TryReserve(int64_t cost) {
   if (bytes_ > 0 && bytes_ + cost > limit_bytes_) return false;
   bytes_ += cost;
   return true;
 }
 
-bool HeldProposals::TakeRoomOrFail(uint64_t request_id, int64_t cost) {
-  if (TakeRoom(cost)) return true;
+bool HeldProposals::ReserveOrFail(uint64_t request_id, int64_t cost) {
+  if (TryReserve(cost)) return true;
   wait_list_.Fail(request_id, Error::kTooManyRequests);
   return false;
 }
 
 void HeldProposals::Hold(Proposal proposal) {
-  if (TakeRoomOrFail(RequestId(proposal), CostOf(proposal))) writes_.push_back(std::move(proposal));
+  if (ReserveOrFail(RequestId(proposal), CostOf(proposal))) writes_.push_back(std::move(proposal));
 }
 
 void HeldProposals::Hold(ConfChangeProposal proposal) {
-  if (TakeRoomOrFail(RequestId(proposal), CostOf(proposal)))
-    changes_.push_back(std::move(proposal));
+  if (ReserveOrFail(RequestId(proposal), CostOf(proposal))) changes_.push_back(std::move(proposal));
 }
 
 void HeldProposals::Hold(ForwardedProposal proposal) {
-  if (TakeRoom(CostOf(proposal.message))) forwarded_.push_back(std::move(proposal));
+  if (TryReserve(CostOf(proposal.message))) forwarded_.push_back(std::move(proposal));
 }
 
 void HeldProposals::Expire(TimePoint now) {

@@ -68,8 +68,8 @@ class HeldProposals {
   void ProposeTo(raft::RawNode& node);
 
  private:
-  bool TakeRoom(int64_t cost);
-  bool TakeRoomOrFail(uint64_t request_id, int64_t cost);
+  bool TryReserve(int64_t cost);
+  bool ReserveOrFail(uint64_t request_id, int64_t cost);
   void ProposeWritesTo(raft::RawNode& node);
 
   const int64_t limit_bytes_;

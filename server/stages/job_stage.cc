@@ -19,10 +19,10 @@ class FunctionJob final : public Job {
 
 }  // namespace
 
-TimePoint AfterRest(const Clock& clock, TimePoint began) {
-  constexpr Duration kLongestRest = std::chrono::milliseconds(500);
+TimePoint AfterPause(const Clock& clock, TimePoint began) {
+  constexpr Duration kMaxSleep = std::chrono::milliseconds(500);
   const TimePoint now = clock.Now();
-  return now + std::min(now - began, kLongestRest);
+  return now + std::min(now - began, kMaxSleep);
 }
 
 void Job::RunSoon() {

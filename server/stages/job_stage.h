@@ -35,7 +35,7 @@ class Job {
 
 // Returns when a long job should continue after a step that started at `began`. The job sleeps as
 // long as it worked, which leaves half of the time to other users of the same lock or disk.
-TimePoint AfterRest(const Clock& clock, TimePoint began);
+TimePoint AfterPause(const Clock& clock, TimePoint began);
 
 class JobStage : public Stage {
  public:

@@ -5,29 +5,29 @@
 namespace kvorum::server {
 
 Error LeaderTransfers::Refusal(MemberId target) const {
-  if (parts_.leader() != parts_.self) return Error::kNotLeader;
-  return parts_.is_voter(target) ? Error::kOk : Error::kBadLeaderTransferee;
+  if (deps_.leader() != deps_.self) return Error::kNotLeader;
+  return deps_.is_voter(target) ? Error::kOk : Error::kBadLeaderTransferee;
 }
 
 // The request goes to Raft even if the target is already the leader, which then stays the leader.
 void LeaderTransfers::Begin(MemberId target, TimePoint deadline, Waiter* waiter) {
   if (const Error error = Refusal(target); error != Error::kOk) return ResumeOne(waiter, error);
-  LOG_INFO("leadership transfer starting", {"local-member-id", HexId(parts_.self)},
-           {"current-leader-member-id", HexId(parts_.self)},
+  LOG_INFO("leadership transfer starting", {"local-member-id", HexId(deps_.self)},
+           {"current-leader-member-id", HexId(deps_.self)},
            {"transferee-member-id", HexId(target)});
   {
     absl::MutexLock lock(&mutex_);
     if (!closed_) {
-      transfers_.push_back({.from = parts_.self,
+      transfers_.push_back({.from = deps_.self,
                             .to = target,
-                            .began = parts_.clock->Now(),
+                            .began = deps_.clock->Now(),
                             .deadline = deadline,
                             .waiter = waiter});
       waiter = nullptr;
     }
   }
   if (waiter != nullptr) return ResumeOne(waiter, Error::kStopped);
-  parts_.transfer(target);
+  deps_.transfer(target);
   RunSoon();
 }
 
@@ -64,7 +64,7 @@ void LeaderTransfers::Close(Error error) {
 }
 
 TimePoint LeaderTransfers::Step(TimePoint now) {
-  const MemberId leader = parts_.leader();
+  const MemberId leader = deps_.leader();
   const auto finished = [&](const Transfer& transfer) {
     if (transfer.to != leader) return false;
     LogFinished(transfer, now);
@@ -74,11 +74,11 @@ TimePoint LeaderTransfers::Step(TimePoint now) {
   End([now](const Transfer& transfer) { return transfer.deadline <= now; },
       Error::kTimeoutLeaderTransfer);
   absl::MutexLock lock(&mutex_);
-  return transfers_.empty() ? TimePoint::max() : now + parts_.interval;
+  return transfers_.empty() ? TimePoint::max() : now + deps_.interval;
 }
 
 void LeaderTransfers::LogFinished(const Transfer& transfer, TimePoint now) const {
-  LOG_INFO("leadership transfer finished", {"local-member-id", HexId(parts_.self)},
+  LOG_INFO("leadership transfer finished", {"local-member-id", HexId(deps_.self)},
            {"old-leader-member-id", HexId(transfer.from)},
            {"new-leader-member-id", HexId(transfer.to)}, {"took", now - transfer.began});
 }

@@ -26,7 +26,7 @@ namespace kvorum::server {
 class LeaderTransfers final : public Job {
  public:
   // Everything referenced here must outlive this object.
-  struct Parts {
+  struct Deps {
     MemberId self;
     const Clock* clock = nullptr;
     Duration interval;                       // The polling interval.
@@ -34,7 +34,7 @@ class LeaderTransfers final : public Job {
     std::function<bool(MemberId)> is_voter;  // According to the local membership.
     std::function<void(MemberId)> transfer;  // Starts the transfer in Raft. Must not block.
   };
-  explicit LeaderTransfers(Parts parts) : parts_(std::move(parts)) {}
+  explicit LeaderTransfers(Deps deps) : deps_(std::move(deps)) {}
 
   // See Server::MoveLeader.
   void Begin(MemberId target, TimePoint deadline, Waiter* waiter);
@@ -61,7 +61,7 @@ class LeaderTransfers final : public Job {
   void End(const std::function<bool(const Transfer&)>& over, Error error);
   void LogFinished(const Transfer& transfer, TimePoint now) const;
 
-  const Parts parts_;
+  const Deps deps_;
   absl::Mutex mutex_;
   std::vector<Transfer> transfers_ ABSL_GUARDED_BY(mutex_);  // One per pending request.
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;

@@ -24,8 +24,7 @@ bool LocalSnapshots::IsDue(Index applied) const {
   if (wanted_) return true;
   if (applied <= last_) return false;
   if (bytes_ >= options_.bytes) return true;
-  return applied - last_ > options_.entries &&
-         bytes_ >= least_bytes_.load(std::memory_order_relaxed);
+  return applied - last_ > options_.entries && bytes_ >= min_bytes_.load(std::memory_order_relaxed);
 }
 
 void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {

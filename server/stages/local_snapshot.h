@@ -54,7 +54,7 @@ class LocalSnapshots {
   // Reports that a snapshot from the leader has replaced the store.
   void OnInstalled(Index index);
   // Requires at least `bytes` (or Options::bytes, if lower) between two snapshots. Thread-safe.
-  void SetLeastBytes(uint64_t bytes) { least_bytes_.store(bytes, std::memory_order_relaxed); }
+  void SetMinBytes(uint64_t bytes) { min_bytes_.store(bytes, std::memory_order_relaxed); }
 
  private:
   bool IsDue(Index applied) const;
@@ -66,7 +66,7 @@ class LocalSnapshots {
   Index last_;
   uint64_t bytes_;  // Bytes applied since the last or the pending snapshot.
   std::atomic<bool> wanted_ = false;
-  std::atomic<uint64_t> least_bytes_ = 0;
+  std::atomic<uint64_t> min_bytes_ = 0;
   std::optional<raftpb::Snapshot> pending_;  // Waits for the store's flush.
 };
 

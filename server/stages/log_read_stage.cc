@@ -16,8 +16,8 @@ bool IsUndecodable(const Status& status) {
 
 }  // namespace
 
-LogReadStage::LogReadStage(Env& env, const Clock& clock, std::string wal_dir, Answer answer)
-    : env_(env), clock_(clock), wal_dir_(std::move(wal_dir)), answer_(std::move(answer)) {}
+LogReadStage::LogReadStage(Env& env, const Clock& clock, std::string wal_dir, OnRead on_read)
+    : env_(env), clock_(clock), wal_dir_(std::move(wal_dir)), on_read_(std::move(on_read)) {}
 
 void LogReadStage::Push(raft::LogRead read) { inbox_.Push(std::move(read)); }
 
@@ -43,11 +43,11 @@ void LogReadStage::Serve(const raft::LogRead& read) {
     if (entries.status() == first) ExitOnDamagedWal(first);
   }
   reader.close_at = clock_.Now() + kIdle;
-  if (entries.ok()) return answer_(read.number, *std::move(entries));
+  if (entries.ok()) return on_read_(read.number, *std::move(entries));
   LOG_WARN("failed to read the raft log for a follower, which gets the database instead",
            {"to", HexId(read.to)}, {"first-index", read.first.value()},
            {"error", entries.status()});
-  answer_(read.number, std::nullopt);
+  on_read_(read.number, std::nullopt);
 }
 
 void LogReadStage::CloseIdle(TimePoint now) {

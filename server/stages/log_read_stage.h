@@ -32,10 +32,10 @@ class LogReadStage : public Stage {
   static constexpr Duration kIdle = std::chrono::seconds(10);
 
   // Receives the arguments for RawNode::OnLogRead. Must not block.
-  using Answer = std::function<void(uint64_t number, std::optional<std::vector<LogEntry>>)>;
+  using OnRead = std::function<void(uint64_t number, std::optional<std::vector<LogEntry>>)>;
 
   // The references must outlive the stage.
-  LogReadStage(Env& env, const Clock& clock, std::string wal_dir, Answer answer);
+  LogReadStage(Env& env, const Clock& clock, std::string wal_dir, OnRead on_read);
 
   // Queues a read. It replaces any queued read for the same follower, which gets no response.
   void Push(raft::LogRead read);
@@ -56,7 +56,7 @@ class LogReadStage : public Stage {
   Env& env_;
   const Clock& clock_;
   const std::string wal_dir_;
-  const Answer answer_;
+  const OnRead on_read_;
 
   BoundedQueue<raft::LogRead> inbox_{1};  // Raft issues one read per follower at a time.
   std::map<MemberId, Reader> readers_;

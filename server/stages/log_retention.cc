@@ -32,7 +32,7 @@ LogRetention::Ends LogRetention::At(Index applied, bool all_entries) const {
 }
 
 LogRetention::Ends LogRetention::AloneAt(Index applied) const {
-  const Index evicted = LastBeyond(std::min(bounds_.memory_bytes, kAloneBytes), applied);
+  const Index evicted = LastBeyond(std::min(bounds_.memory_bytes, kSingleMemberBytes), applied);
   return {.forgotten = std::max(At(applied, /*all_entries=*/false).forgotten, evicted),
           .evicted = evicted};
 }

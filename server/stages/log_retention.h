@@ -26,7 +26,7 @@ class LogRetention {
   static constexpr uint64_t kStepBytes = 256 << 10;
   // Bytes retained by a single-member cluster. If the log is longer, a new member starts from a
   // snapshot.
-  static constexpr uint64_t kAloneBytes = 4 << 20;
+  static constexpr uint64_t kSingleMemberBytes = 4 << 20;
 
   // `entries` is --snapshot-catchup-entries, and `bounds` holds the byte limits.
   LogRetention(uint64_t entries, const LogBounds& bounds) : entries_(entries), bounds_(bounds) {}

@@ -57,21 +57,21 @@ Wakeup LazyWakeup() { return FAILPOINT_ANY_ON() ? Wakeup::kNow : Wakeup::kMayWai
 
 }  // namespace
 
-RaftLoop::RaftLoop(Options options, const Parts& parts, Output output)
+RaftLoop::RaftLoop(Options options, const Deps& deps, Output output)
     : id_(options.node->id()),
       options_(std::move(options)),
-      parts_(parts),
+      deps_(deps),
       output_(std::move(output)),
       storage_(*options_.storage),
       node_(*options_.node),
-      inbox_(kProposalBytes, {.most_items = kStandInEvents,
+      inbox_(kProposalBytes, {.max_items = kMaxInlineEvents,
                               .handle =
                                   [this](std::vector<Event> events) {
                                     Advance(std::move(events), options_.clock->Now(),
                                             /*ticked=*/false);
                                   }}),
       next_tick_(options_.clock->Now() + options_.tick_interval),
-      held_(kProposalBytes, parts.wait_list),
+      held_(kProposalBytes, deps.wait_list),
       disk_stall_({.election_timeout_ticks = options_.election_timeout_ticks,
                    .tick_interval = options_.tick_interval}),
       retention_(options_.catchup_entries, options_.log_bounds) {
@@ -127,7 +127,7 @@ void RaftLoop::Close() {
 void RaftLoop::WakeForReads() { inbox_.Push(Event(ReadsWaiting{}), 0); }
 
 void RaftLoop::OnDurable(WalStage::Durable durable) {
-  WakeupBatch stand_in(Help::kAny);
+  WakeupBatch inline_stages(InlinePolicy::kAny);
   inbox_.Push(Event(std::move(durable)), 0, LazyWakeup());
 }
 
@@ -159,28 +159,28 @@ bool RaftLoop::Step(Wait wait) {
 }
 
 bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
-  const bool applied = LookForApplied();
+  const bool applied = CheckApplied();
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
   if (ticked) {
     disk_stall_.Tick(node_);  // After the events, which report completed writes.
     disk_full_.Tick(node_, output_.disk_full());
   }
-  CampaignIfAlone();
+  CampaignIfSoleVoter();
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
   ProposeHeld();
-  AskReadIndex(now);
+  RequestReadIndex(now);
   while (true) {
     while (node_.HasReady()) HandleReady(node_.TakeReady());
     waits_for_applied_.store(WaitsForApplied());
-    if (!LookForApplied()) break;
+    if (!CheckApplied()) break;
     ProposeHeld();
   }
   Publish();
   return true;
 }
 
-bool RaftLoop::LookForApplied() {
+bool RaftLoop::CheckApplied() {
   Applied applied{Index(applied_.load())};
   if (applied.index <= noted_applied_) return false;
   Handle(applied);
@@ -212,13 +212,13 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   node_.Tick();
   FlushDeferred();
   held_.Expire(now);
-  parts_.wait_list->Expire(now, output_.timeout_reason);
-  parts_.read_index->Expire(now);
+  deps_.wait_list->Expire(now, output_.timeout_reason);
+  deps_.read_index->Expire(now);
   return true;
 }
 
 // A single voter campaigns immediately instead of waiting for an election timeout.
-void RaftLoop::CampaignIfAlone() {
+void RaftLoop::CampaignIfSoleVoter() {
   if (node_.leader() != raft::kNone || node_.role() != raft::Role::kFollower) return;
   const raftpb::ConfState state = node_.conf_state();
   const bool alone = state.voters_size() == 1 && state.voters_outgoing_size() == 0 &&
@@ -245,9 +245,9 @@ void RaftLoop::Handle(Received& received) {
   if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
     // Raft would drop the proposal, and its client would wait until it times out. Allow one
     // election timeout for a transfer and another for the election.
-    const Duration patience = 2 * options_.election_timeout_ticks * options_.tick_interval;
+    const Duration timeout = 2 * options_.election_timeout_ticks * options_.tick_interval;
     held_.Hold(ForwardedProposal{.message = std::move(received.message),
-                                 .deadline = options_.clock->Now() + patience});
+                                 .deadline = options_.clock->Now() + timeout});
     return;
   }
   node_.Step(std::move(received.message));
@@ -318,9 +318,9 @@ void RaftLoop::ProposeHeld() {
   if (!held_.empty() && MayPropose()) held_.ProposeTo(node_);
 }
 
-void RaftLoop::AskReadIndex(TimePoint now) {
-  const uint64_t id = parts_.request_ids->Next();
-  if (parts_.read_index->StartRound(now, id, std::exchange(retry_reads_, false))) {
+void RaftLoop::RequestReadIndex(TimePoint now) {
+  const uint64_t id = deps_.request_ids->Next();
+  if (deps_.read_index->StartRound(now, id, std::exchange(retry_reads_, false))) {
     node_.ReadIndex(ReadContext(id));
   }
 }
@@ -333,10 +333,10 @@ void RaftLoop::HandleReady(raft::Ready ready) {
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   for (const raft::ReadState& state : ready.read_states) {
     CHECK_EQ(state.context.size(), sizeof(uint64_t));
-    parts_.read_index->OnAnswer(ReadBigEndian64(state.context.view()), state.index);
+    deps_.read_index->OnResponse(ReadBigEndian64(state.context.view()), state.index);
   }
   // A completed round lets the next one start, for the reads that arrived meanwhile.
-  if (!ready.read_states.empty()) AskReadIndex(options_.clock->Now());
+  if (!ready.read_states.empty()) RequestReadIndex(options_.clock->Now());
   if (was_leader_) FAILPOINT(raftBeforeLeaderSend);
   Send(std::move(ready.messages));
   for (raft::LogRead& read : ready.log_reads) output_.read_log(read);
@@ -353,7 +353,7 @@ void RaftLoop::WriteReady(raft::Ready& ready) {
   }
   if (ready.hard_state) deferred_.hard_state = ready.hard_state;
   deferred_.acks.push_back(std::move(ready.append_ack));
-  if (LogTimeline* const timeline = parts_.wait_list->timeline();
+  if (LogTimeline* const timeline = deps_.wait_list->timeline();
       timeline != nullptr && !ready.entries.empty()) {
     timeline->OnLogged(ready.entries.back().index, options_.clock->Now());
   }
@@ -383,7 +383,7 @@ void RaftLoop::OnSoftState(const raft::SoftState& state) {
   leader_.store(state.leader.value(), std::memory_order_relaxed);
   if (state.leader != raft::kNone && state.leader != old_leader) {
     leader_changes_total.Add();
-    parts_.read_index->OnLeaderChange();
+    deps_.read_index->OnLeaderChange();
   }
   const bool leads = state.role == raft::Role::kLeader;
   if (leads != was_leader_) output_.on_leadership(leads);
@@ -397,9 +397,9 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
     if (entry.data.empty() && entry.term == node_.term()) retry_reads_ = true;
   }
   retention_.Add(entries);
-  if (retry_reads_) AskReadIndex(options_.clock->Now());
+  if (retry_reads_) RequestReadIndex(options_.clock->Now());
   handed_out_ = entries.back().index;
-  if (LogTimeline* const timeline = parts_.wait_list->timeline()) {
+  if (LogTimeline* const timeline = deps_.wait_list->timeline()) {
     timeline->OnCommitted(handed_out_, options_.clock->Now());
   }
   // Set the flag before the apply stage can report the change.

@@ -48,7 +48,7 @@ class RaftLoop : public Stage {
   static constexpr int64_t kMessageBytes = 128 << 20;
   // Maximum number of events handled inline. More wake the raft thread, as parallelism then pays
   // off.
-  static constexpr size_t kStandInEvents = 2;
+  static constexpr size_t kMaxInlineEvents = 2;
   // The entries after a snapshot are retained during its transfer and for this long afterwards.
   static constexpr Duration kSnapshotCatchup = std::chrono::seconds(30);
   // Maximum number of applied entries between two compactions of the in-memory Raft log.
@@ -66,7 +66,7 @@ class RaftLoop : public Stage {
     LogBounds log_bounds;
   };
   // All must outlive the loop.
-  struct Parts {
+  struct Deps {
     WaitList* wait_list = nullptr;
     ReadIndexQueue* read_index = nullptr;
     RequestIdGenerator* request_ids = nullptr;
@@ -90,7 +90,7 @@ class RaftLoop : public Stage {
     std::function<Error(TimePoint began)> timeout_reason;
   };
 
-  RaftLoop(Options options, const Parts& parts, Output output);
+  RaftLoop(Options options, const Deps& deps, Output output);
 
   // ---- Inputs ----
   //
@@ -172,17 +172,17 @@ class RaftLoop : public Stage {
   void Handle(WalStage::Durable& durable);
   void Handle(ConfChangeApplied& applied);
   void Handle(Applied& applied);
-  bool LookForApplied();
+  bool CheckApplied();
   bool WaitsForApplied() const;
   bool ApplyIsBehind() const;
 
   void FlushDeferred();
   bool TickIfDue(TimePoint now);
-  void CampaignIfAlone();
+  void CampaignIfSoleVoter();
   bool AwaitsLeader() const;
   bool MayPropose() const;
   void ProposeHeld();
-  void AskReadIndex(TimePoint now);
+  void RequestReadIndex(TimePoint now);
   void HandleReady(raft::Ready ready);
   void OnSoftState(const raft::SoftState& state);
   void WriteReady(raft::Ready& ready);
@@ -197,7 +197,7 @@ class RaftLoop : public Stage {
   // Constant after construction.
   const MemberId id_;
   const Options options_;
-  const Parts parts_;
+  const Deps deps_;
   const Output output_;
   raft::MemoryStorage& storage_;
   raft::RawNode& node_;
@@ -212,7 +212,7 @@ class RaftLoop : public Stage {
   // with the next urgent write or at the next tick, which saves a wakeup.
   WalStage::Append deferred_;
   DiskStall disk_stall_;
-  DiskFull disk_full_;
+  DiskFullStepDown disk_full_;
   int snapshots_under_way_ = 0;
   TimePoint keep_log_until_;
   bool retry_reads_ = false;

@@ -6,21 +6,21 @@
 
 namespace kvorum::server {
 
-void YieldingPace::OnClientRead(TimePoint now) {
+void LowPriorityPacer::OnClientRead(TimePoint now) {
   absl::MutexLock lock(&mutex_);
   client_until_ = now + kClientGap;
 }
 
 // Sleeps accumulate, so concurrent backups together get the share of one.
-void YieldingPace::OnYieldingWork(TimePoint begin, TimePoint end) {
+void LowPriorityPacer::OnLowPriorityWork(TimePoint begin, TimePoint end) {
   absl::MutexLock lock(&mutex_);
   if (begin > client_until_) return;
-  rest_until_ = std::max(rest_until_, end) + std::min(kRestFactor * (end - begin), kLongestRest);
+  paused_until_ = std::max(paused_until_, end) + std::min(kPauseFactor * (end - begin), kMaxSleep);
 }
 
-TimePoint YieldingPace::rest_until() const {
+TimePoint LowPriorityPacer::paused_until() const {
   absl::MutexLock lock(&mutex_);
-  return rest_until_;
+  return paused_until_;
 }
 
 void ReadPool::Start() {
@@ -28,13 +28,13 @@ void ReadPool::Start() {
   const size_t threads = std::max(2u, std::thread::hardware_concurrency());
   urgent_.Start(threads);
   short_.Start(threads);
-  yielding_.Start(threads, WorkerPool::Urgency::kYielding);
+  low_priority_.Start(threads, WorkerPool::Priority::kLow);
 }
 
 void ReadPool::Stop() {
   urgent_.Stop();
   short_.Stop();
-  yielding_.Stop();
+  low_priority_.Stop();
 }
 
 bool ReadPool::Run(std::function<void()> work) {
@@ -48,12 +48,12 @@ bool ReadPool::RunShort(std::function<void()> work) {
   return RunOn(short_, std::move(work));
 }
 
-bool ReadPool::RunYielding(std::function<void()> work) {
-  return RunOn(yielding_, [this, work = std::move(work)] {
-    std::this_thread::sleep_until(pace_.rest_until());
+bool ReadPool::RunLowPriority(std::function<void()> work) {
+  return RunOn(low_priority_, [this, work = std::move(work)] {
+    std::this_thread::sleep_until(pace_.paused_until());
     const TimePoint begin = SystemClock().Now();
     work();
-    pace_.OnYieldingWork(begin, SystemClock().Now());
+    pace_.OnLowPriorityWork(begin, SystemClock().Now());
   });
 }
 

@@ -18,22 +18,22 @@
 namespace kvorum::server {
 
 // Computes how long low-priority work must sleep. Thread-safe.
-class YieldingPace {
+class LowPriorityPacer {
  public:
   // Clients count as active for this long after a read, which covers the gaps of a paginated read.
   static constexpr Duration kClientGap = std::chrono::milliseconds(50);
-  static constexpr int kRestFactor = 2;
+  static constexpr int kPauseFactor = 2;
   // Maximum sleep per chunk, even after a disk stall. Shutdown waits for these sleeps.
-  static constexpr Duration kLongestRest = std::chrono::milliseconds(50);
+  static constexpr Duration kMaxSleep = std::chrono::milliseconds(50);
 
   void OnClientRead(TimePoint now);
-  void OnYieldingWork(TimePoint begin, TimePoint end);
-  TimePoint rest_until() const;
+  void OnLowPriorityWork(TimePoint begin, TimePoint end);
+  TimePoint paused_until() const;
 
  private:
   mutable absl::Mutex mutex_;
   TimePoint client_until_ ABSL_GUARDED_BY(mutex_) = TimePoint::min();
-  TimePoint rest_until_ ABSL_GUARDED_BY(mutex_);
+  TimePoint paused_until_ ABSL_GUARDED_BY(mutex_);
 };
 
 class ReadPool {
@@ -47,16 +47,16 @@ class ReadPool {
   // See WorkerPool::Run.
   [[nodiscard]] bool Run(std::function<void()> work);
   [[nodiscard]] bool RunShort(std::function<void()> work);
-  [[nodiscard]] bool RunYielding(std::function<void()> work);
+  [[nodiscard]] bool RunLowPriority(std::function<void()> work);
 
  private:
   bool RunOn(WorkerPool& pool, std::function<void()> work);
 
   bool started_ = false;
-  YieldingPace pace_;
+  LowPriorityPacer pace_;
   WorkerPool urgent_{kQueueLength};
   WorkerPool short_{kQueueLength};
-  WorkerPool yielding_;
+  WorkerPool low_priority_;
 };
 
 }  // namespace kvorum::server

@@ -19,7 +19,7 @@ namespace kvorum::server {
 
 class TimeoutReason {
  public:
-  struct Parts {
+  struct Deps {
     MemberId self;
     Duration election_timeout;
     std::function<MemberId()> leader;  // Returns 0 if there is no leader.
@@ -28,7 +28,7 @@ class TimeoutReason {
     // See Peers::ActiveSince.
     std::function<std::optional<TimePoint>(MemberId)> active_since;
   };
-  explicit TimeoutReason(Parts parts) : parts_(std::move(parts)) {}
+  explicit TimeoutReason(Deps deps) : deps_(std::move(deps)) {}
 
   // Records that this member became the leader.
   void OnElected(TimePoint now) { elected_at_ = now; }
@@ -41,7 +41,7 @@ class TimeoutReason {
   bool ConnectedSince(TimePoint began, MemberId id) const;
   bool ConnectedToQuorumSince(TimePoint began) const;
 
-  const Parts parts_;
+  const Deps deps_;
   std::optional<TimePoint> elected_at_;
 };
 

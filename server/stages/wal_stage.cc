@@ -34,7 +34,7 @@ raftpb::Snapshot ToProto(const raft::Snapshot& snapshot) {
   return result;
 }
 
-void TellSaved(const WalStage::LocalSnapshot& own) {
+void ReportSaved(const WalStage::LocalSnapshot& own) {
   if (own.on_saved) own.on_saved();
 }
 
@@ -43,8 +43,8 @@ void TellSaved(const WalStage::LocalSnapshot& own) {
 WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter,
                    HardState hard_state, const Clock& clock, Output output, LogTimeline* timeline)
     : inbox_(kQueueBytes,
-             {.most_items = 1,
-              .needs = Help::kAny,
+             {.max_items = 1,
+              .needs = InlinePolicy::kAny,
               .handle = [this](std::vector<Task> tasks) { StandIn(std::move(tasks)); }}),
       wal_(std::move(wal)),
       snapshotter_(std::move(snapshotter)),
@@ -100,18 +100,18 @@ bool WalStage::Work(std::vector<Task> tasks) {
   if (taken < tasks.size()) {
     tasks.erase(tasks.begin(), tasks.begin() + static_cast<ptrdiff_t>(taken));
     waiting_ = std::move(tasks);
-    retry_at_ = clock_.Now() + kRoomInterval;
+    retry_at_ = clock_.Now() + kFreeSpaceRetryInterval;
     return news;
   }
   ReportSpace(absl::OkStatus());
   PrepareNextSegment();
   OrDie(wal_->WriteZerosAhead(), "failed to write the raft log");
-  PublishRoom();
+  PublishFreeBytes();
   return true;
 }
 
 bool WalStage::Take(Task& task, Durable* done) {
-  if (abandoned_ || !MakeRoomFor(task)) return false;
+  if (abandoned_ || !EnsureSpaceFor(task)) return false;
   if (Append* const append = std::get_if<Append>(&task)) {
     Write(std::move(*append), done);
   } else {
@@ -121,7 +121,7 @@ bool WalStage::Take(Task& task, Durable* done) {
   return true;
 }
 
-bool WalStage::MakeRoomFor(const Task& task) {
+bool WalStage::EnsureSpaceFor(const Task& task) {
   constexpr int64_t kRecordOverhead = 64;
   int64_t bytes = 4096;  // Allowance for hard states and snapshot records.
   const Append* const append = std::get_if<Append>(&task);
@@ -141,8 +141,8 @@ bool WalStage::MakeRoomFor(const Task& task) {
 
 void WalStage::ReportSpace(const Status& status) {
   const bool full = !status.ok();
-  if (waits_for_room_.load(std::memory_order_relaxed) == full) return;
-  waits_for_room_ = full;
+  if (waits_for_space_.load(std::memory_order_relaxed) == full) return;
+  waits_for_space_ = full;
   if (full) {
     LOG_ERROR("no space left to write the raft log; waiting", {"error", status});
   } else {
@@ -156,7 +156,7 @@ void WalStage::ReleaseSpareSegment() {
     OrDie(removed, "failed to remove a prepared segment of the raft log");
   }
   prepare_at_ = clock_.Now() + kYieldInterval;
-  PublishRoom();
+  PublishFreeBytes();
 }
 
 bool WalStage::WaitForSpace(const Status& error) {
@@ -166,7 +166,7 @@ bool WalStage::WaitForSpace(const Status& error) {
     return true;
   }
   ReportSpace(error);
-  abandoned_ = stopping_.WaitFor(kRoomInterval);
+  abandoned_ = stopping_.WaitFor(kFreeSpaceRetryInterval);
   if (abandoned_) LOG_WARN("stopping with unacknowledged WAL writes because the disk is full");
   return !abandoned_;
 }
@@ -177,13 +177,13 @@ bool WalStage::CheckWrite(const Status& status, std::string_view doing) const {
   return true;
 }
 
-void WalStage::PublishRoom() {
+void WalStage::PublishFreeBytes() {
   const uint64_t next = wal_->has_next() ? wal::kSegmentBytes : 0;
   const uint64_t tail = wal::kSegmentBytes - std::min(wal_->tail_bytes(), wal::kSegmentBytes);
   const Reservation reservation = wal_->reservation();
   writes_need_space_.store(reservation != Reservation::kInPlace, std::memory_order_relaxed);
   spare_bytes_.store(reservation == Reservation::kNone ? 0 : next, std::memory_order_relaxed);
-  room_bytes_.store(tail + next, std::memory_order_relaxed);
+  free_bytes_.store(tail + next, std::memory_order_relaxed);
 }
 
 // Preallocates the next segment now, so that no write waits for it when the current one is full.
@@ -247,7 +247,7 @@ void WalStage::Save(const LocalSnapshot& own) {
   const raftpb::SnapshotMetadata& metadata = own.snapshot.metadata();
   const Index index(metadata.index());
   if (index < recorded_) return;  // A later snapshot is already recorded.
-  if (index == recorded_) return TellSaved(own);
+  if (index == recorded_) return ReportSaved(own);
   // Replay ignores snapshot records above the last commit index in the WAL, and the write that
   // advanced that index may not have reached it.
   if (hard_state_.commit < index) {
@@ -263,7 +263,7 @@ void WalStage::Save(const LocalSnapshot& own) {
   OrDie(wal_->ReleaseLockTo(own.release_to), "failed to release segments of the raft log");
   recorded_ = index;
   LOG_INFO("saved snapshot to disk", {"snapshot-index", index.value()});
-  TellSaved(own);
+  ReportSaved(own);
 }
 
 void WalStage::Close() {

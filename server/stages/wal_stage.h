@@ -47,7 +47,7 @@ class WalStage : public Stage {
   // consume all remaining space.
   static constexpr Duration kPrepareInterval = std::chrono::seconds(10);
   // Interval between attempts to write to a full disk.
-  static constexpr Duration kRoomInterval = std::chrono::milliseconds(500);
+  static constexpr Duration kFreeSpaceRetryInterval = std::chrono::milliseconds(500);
   // After releasing the spare segment, the stage waits this long before it preallocates another.
   static constexpr Duration kYieldInterval = std::chrono::seconds(60);
 
@@ -89,10 +89,10 @@ class WalStage : public Stage {
   void Push(Append append, Wakeup wakeup = Wakeup::kNow);
   void Push(LocalSnapshot snapshot);
   // Returns true if the queue is over its limit or the stage is waiting for disk space.
-  bool congested() const { return inbox_.cost() > kQueueBytes || waits_for_room_.load(); }
-  // room_bytes is what the WAL can still write without allocating more disk space. spare_bytes is
+  bool congested() const { return inbox_.cost() > kQueueBytes || waits_for_space_.load(); }
+  // free_bytes is what the WAL can still write without allocating more disk space. spare_bytes is
   // the part of that which it could release: the preallocated next segment.
-  uint64_t room_bytes() const { return room_bytes_.load(std::memory_order_relaxed); }
+  uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
   uint64_t spare_bytes() const { return spare_bytes_.load(std::memory_order_relaxed); }
   // Returns true if WAL writes need free disk space despite preallocation. Any thread.
   bool writes_need_space() const { return writes_need_space_.load(std::memory_order_relaxed); }
@@ -116,17 +116,17 @@ class WalStage : public Stage {
   // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.
-  bool MakeRoomFor(const Task& task);
+  bool EnsureSpaceFor(const Task& task);
   void Write(Append append, Durable* done);
   void Finish(Durable* done);
   void Save(const LocalSnapshot& own);
   void SaveReceived(const raft::Snapshot& snapshot);
   void PrepareNextSegment();
-  void PublishRoom();
+  void PublishFreeBytes();
   void ReleaseSpareSegment();
   // Implements wal::WaitForSpace.
   bool WaitForSpace(const Status& error);
-  // Updates waits_for_room_ and logs changes. `status` is OK if there is space.
+  // Updates waits_for_space_ and logs changes. `status` is OK if there is space.
   void ReportSpace(const Status& status);
   // Returns true for OK and false after the stage has abandoned a write. Other errors are fatal.
   bool CheckWrite(const Status& status, std::string_view doing) const;
@@ -150,9 +150,9 @@ class WalStage : public Stage {
 
   Notification stopping_;
   std::atomic<bool> writes_need_space_ = false;
-  std::atomic<bool> waits_for_room_ = false;
+  std::atomic<bool> waits_for_space_ = false;
   std::atomic<bool> yield_wanted_ = false;
-  std::atomic<uint64_t> room_bytes_ = wal::kSegmentBytes;
+  std::atomic<uint64_t> free_bytes_ = wal::kSegmentBytes;
   std::atomic<uint64_t> spare_bytes_ = 0;
 };
 

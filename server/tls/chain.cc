@@ -116,7 +116,7 @@ std::string NameForHint(X509* certificate) {
 
 // Checks a CA that has the name of the child's issuer and is `depth` levels above the leaf. The
 // verdict is kUnknownAuthority only if the CA did not sign `child`.
-ChainResult CheckAuthority(X509* child, X509* authority, int depth) {
+ChainResult CheckCa(X509* child, X509* authority, int depth) {
   if (const std::string why = SignatureError(child, authority); !why.empty()) {
     return {Verdict::kUnknownAuthority,
             "x509: certificate signed by unknown authority (possibly because of " + GoQuote(why) +
@@ -136,25 +136,25 @@ ChainResult CheckAuthority(X509* child, X509* authority, int depth) {
 }
 
 // Returns the trusted CAs whose subject is the issuer of `child`, excluding `child` itself.
-std::vector<X509Ptr> AuthoritiesFor(X509_STORE_CTX* chain, X509* child) {
+std::vector<X509Ptr> IssuersFor(X509_STORE_CTX* chain, X509* child) {
   STACK_OF(X509)* const all = X509_STORE_CTX_get1_certs(chain, X509_get_issuer_name(child));
-  std::vector<X509Ptr> authorities;
+  std::vector<X509Ptr> cas;
   for (int i = 0; i < std::min(sk_X509_num(all), kTriedMax); ++i) {
     X509* const authority = sk_X509_value(all, i);
     if (X509_cmp(authority, child) == 0) continue;
     X509_up_ref(authority);
-    authorities.emplace_back(authority);
+    cas.emplace_back(authority);
   }
   sk_X509_pop_free(all, X509_free);
   ERR_clear_error();
-  return authorities;
+  return cas;
 }
 
-// Checks the result of AuthoritiesFor, and returns the first failure.
+// Checks the result of IssuersFor, and returns the first failure.
 ChainResult CheckStore(X509_STORE_CTX* chain, X509* child, int depth) {
   ChainResult result;
-  for (const X509Ptr& authority : AuthoritiesFor(chain, child)) {
-    result = CheckAuthority(child, authority.get(), depth);
+  for (const X509Ptr& authority : IssuersFor(chain, child)) {
+    result = CheckCa(child, authority.get(), depth);
     if (result.verdict != Verdict::kTrusted) break;
   }
   ERR_clear_error();
@@ -168,7 +168,7 @@ ChainResult NoChain(X509_STORE_CTX* chain) {
   const int length = sk_X509_num(built);
   const int links = std::min(length - 1, kTriedMax);
   for (int i = 0; i < links && result.verdict == Verdict::kTrusted; ++i) {
-    result = CheckAuthority(sk_X509_value(built, i), sk_X509_value(built, i + 1), i + 1);
+    result = CheckCa(sk_X509_value(built, i), sk_X509_value(built, i + 1), i + 1);
   }
   if (result.verdict == Verdict::kTrusted && length > 0) {
     result = CheckStore(chain, sk_X509_value(built, length - 1), length);
@@ -211,12 +211,12 @@ bool IsMeantFor(X509_STORE_CTX* chain, Usage usage) {
 
 bool IsStrong(X509* certificate) {
   // OpenSSL's security level 1: no SHA-1, and RSA keys of at least 1024 bits.
-  constexpr int kLeastBits = 80;
+  constexpr int kMinBits = 80;
   int signature_bits = 0;
   X509_get_signature_info(certificate, nullptr, nullptr, &signature_bits, nullptr);
   EVP_PKEY* const key = X509_get0_pubkey(certificate);
-  return key != nullptr && signature_bits >= kLeastBits &&
-         EVP_PKEY_get_security_bits(key) >= kLeastBits;
+  return key != nullptr && signature_bits >= kMinBits &&
+         EVP_PKEY_get_security_bits(key) >= kMinBits;
 }
 
 bool ConstraintsAllow(X509* authority, X509* leaf) {
@@ -231,14 +231,14 @@ bool ConstraintsAllow(X509* authority, X509* leaf) {
 // Returns true if the leaf is signed by a trusted CA with the same subject as the leaf. OpenSSL
 // treats such a leaf as self-signed if it has no key identifier, and searches no further, whereas
 // Go checks the signature. Users create such certificates when they vary only the SANs.
-bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
+bool IsSignedBySameSubject(X509_STORE_CTX* chain, Usage usage) {
   X509* const leaf = X509_STORE_CTX_get0_cert(chain);
   if (!IsStrong(leaf)) return false;
-  const std::vector<X509Ptr> all = AuthoritiesFor(chain, leaf);
+  const std::vector<X509Ptr> all = IssuersFor(chain, leaf);
   const bool found = std::any_of(all.begin(), all.end(), [&](const X509Ptr& authority) {
     return IsStrong(authority.get()) && IsMeantFor(authority.get(), usage) &&
            ConstraintsAllow(authority.get(), leaf) &&
-           CheckAuthority(leaf, authority.get(), 1).verdict == Verdict::kTrusted;
+           CheckCa(leaf, authority.get(), 1).verdict == Verdict::kTrusted;
   });
   ERR_clear_error();
   return found;
@@ -271,10 +271,10 @@ ChainResult VerifyChain(X509_STORE_CTX* chain, Usage usage, const std::string& h
   X509_VERIFY_PARAM_set_purpose(how, X509_PURPOSE_ANY);
   const bool trusted = X509_verify_cert(chain) == 1;
   ERR_clear_error();
-  const bool by_namesake =
+  const bool by_same_subject =
       !trusted && X509_STORE_CTX_get_error(chain) == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT &&
-      IsSignedByNamesake(chain, usage);
-  if (!trusted && !by_namesake) return ResultOf(chain);
+      IsSignedBySameSubject(chain, usage);
+  if (!trusted && !by_same_subject) return ResultOf(chain);
   if (!IsMeantFor(chain, usage)) {
     return {Verdict::kRefused, "x509: certificate specifies an incompatible key usage"};
   }

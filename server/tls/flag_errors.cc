@@ -31,9 +31,9 @@ Status WithFlags(const Status& error, const Options& options, std::string_view p
                        StrCat(FlagText(prefix, "client-cert-file", options.client_cert_file), " ",
                               FlagText(prefix, "client-key-file", options.client_key_file)));
   }
-  const std::string& authorities = options.trusted_ca_file;
-  if (!authorities.empty() && is_from(LoadAuthorities(authorities).status())) {
-    return WithContext(error, FlagText(prefix, "trusted-ca-file", authorities));
+  const std::string& cas = options.trusted_ca_file;
+  if (!cas.empty() && is_from(LoadCaBundle(cas).status())) {
+    return WithContext(error, FlagText(prefix, "trusted-ca-file", cas));
   }
   if (!options.crl_file.empty() && is_from(LoadRevokedSerials(options.crl_file).status())) {
     const std::string_view flag = prefix.empty() ? "client-crl-file" : "crl-file";
@@ -51,9 +51,9 @@ Status CheckDiscoveryFiles(const Options& options) {
                                  FlagText(kPrefix, "key", options.key_file)));
   }
   if (options.trusted_ca_file.empty()) return absl::OkStatus();
-  const StatusOr<std::vector<X509Ptr>> authorities = LoadAuthorities(options.trusted_ca_file);
-  Status status = authorities.status();
-  if (authorities.ok() && authorities->empty() && !options.skip_server_verification) {
+  const StatusOr<std::vector<X509Ptr>> cas = LoadCaBundle(options.trusted_ca_file);
+  Status status = cas.status();
+  if (cas.ok() && cas->empty() && !options.skip_server_verification) {
     status = absl::InvalidArgumentError("the CA file contains no certificates");
   }
   return WithContext(status, FlagText(kPrefix, "cacert", options.trusted_ca_file));

@@ -66,28 +66,27 @@ Status UsePair(SSL_CTX* ctx, const std::string& cert_file, const std::string& ke
 }
 
 // Advertises the accepted CA names, so that a client with several certificates can choose one.
-Status AskForAuthorities(SSL_CTX* ctx, const std::vector<X509Ptr>& authorities) {
-  for (const X509Ptr& authority : authorities) {
+Status RequestClientCas(SSL_CTX* ctx, const std::vector<X509Ptr>& cas) {
+  for (const X509Ptr& authority : cas) {
     if (SSL_CTX_add_client_CA(ctx, authority.get()) != 1) return OpenSslFailure("authorities");
   }
   return absl::OkStatus();
 }
 
-Status UseAuthorities(const Options& options, Material* material) {
+Status UseCaBundle(const Options& options, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
   if (options.trusted_ca_file.empty()) {
     SSL_CTX_set_default_verify_paths(ctx);
     ERR_clear_error();
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const std::vector<X509Ptr> authorities,
-                   LoadAuthorities(options.trusted_ca_file));
-  for (const X509Ptr& authority : authorities) {
+  ASSIGN_OR_RETURN(const std::vector<X509Ptr> cas, LoadCaBundle(options.trusted_ca_file));
+  for (const X509Ptr& authority : cas) {
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), authority.get()) != 1) {
       return OpenSslFailure("authorities");
     }
   }
-  return material->server ? AskForAuthorities(ctx, authorities) : absl::OkStatus();
+  return material->server ? RequestClientCas(ctx, cas) : absl::OkStatus();
 }
 
 void ReadRevoked(const std::string& file, Material* material) {
@@ -103,7 +102,7 @@ StatusOr<std::shared_ptr<const Material>> Load(std::shared_ptr<Material> materia
   if (!material->ctx) return OpenSslFailure("context");
   SetBehaviour(material->ctx.get());
   RETURN_IF_ERROR(SetAlgorithms(options, material.get()));
-  if (material->checks_peer()) RETURN_IF_ERROR(UseAuthorities(options, material.get()));
+  if (material->checks_peer()) RETURN_IF_ERROR(UseCaBundle(options, material.get()));
   if (!material->cert_file.empty()) {
     material->pair_status = UsePair(material->ctx.get(), material->cert_file, material->key_file);
   }

@@ -173,7 +173,7 @@ StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& k
   return pair;
 }
 
-StatusOr<std::vector<X509Ptr>> LoadAuthorities(const std::string& file) {
+StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file) {
   ASSIGN_OR_RETURN(const PemFile pem, ReadPem(file));
   if (pem.blocks.empty()) {
     LOG_WARN("the CA file contains no certificates, so no certificate is trusted", {"path", file},

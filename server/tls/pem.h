@@ -22,7 +22,7 @@ StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& k
 
 // Loads all certificates of a CA bundle. A file without PEM blocks causes only a warning, because
 // etcd starts with such a file.
-StatusOr<std::vector<X509Ptr>> LoadAuthorities(const std::string& file);
+StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file);
 
 // Returns the serial numbers (big-endian, without leading zeros) in a DER-encoded CRL. As in etcd,
 // the CRL's signature and expiry are not checked.

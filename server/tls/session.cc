@@ -113,7 +113,7 @@ void SessionImpl::NoteServerName() {
 
 Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
   *n = 0;
-  untold_ = false;
+  unreported_ = false;
   if (phase_ != Phase::kOpen) return Progress::kFailed;
   if (read_ended_) return Progress::kEnd;
   // SSL_read returns one record at a time. Continue only while OpenSSL has buffered data.
@@ -128,7 +128,7 @@ Progress SessionImpl::Read(char* bytes, size_t size, size_t* n) {
     drained_ = progress == Progress::kWantRead;
     if (*n == 0) return progress;
     // The next call reports the end of the stream or the error.
-    untold_ = progress == Progress::kEnd || progress == Progress::kFailed;
+    unreported_ = progress == Progress::kEnd || progress == Progress::kFailed;
     return Progress::kDone;
   }
   drained_ = false;
@@ -151,7 +151,7 @@ Progress SessionImpl::Write(const char* bytes, size_t size, size_t* n) {
 }
 
 bool SessionImpl::pending() const {
-  if (untold_) return true;
+  if (unreported_) return true;
   return phase_ == Phase::kOpen && !read_ended_ && !drained_ && SSL_has_pending(ssl_.get()) == 1;
 }
 

@@ -70,8 +70,8 @@ class SessionImpl : public Session {
   SslPtr ssl_;
   Phase phase_ = Phase::kHandshake;
   bool read_ended_ = false;
-  bool drained_ = false;  // The last Read needed more data from the socket.
-  bool untold_ = false;   // The last Read returned data, and has an end or error left to report.
+  bool drained_ = false;     // The last Read needed more data from the socket.
+  bool unreported_ = false;  // The last Read returned data, and has an end or error left to report.
   bool end_sent_ = false;
   std::optional<int> alert_sent_;
   std::optional<int> alert_received_;

@@ -47,13 +47,13 @@ void Stream::Close() {
 size_t Stream::TryWrite(const Parts& parts) {
   if (!socket_.is_open()) return 0;  // The descriptor may have been reused.
   if (session_ != nullptr) return Transfer</*kReading=*/false, Parts>{this, parts}.Once().n;
-  std::array<iovec, std::tuple_size_v<Parts>> pieces;
+  std::array<iovec, std::tuple_size_v<Parts>> chunks;
   for (size_t i = 0; i < parts.size(); ++i) {
-    pieces[i] = {.iov_base = const_cast<void*>(parts[i].data()), .iov_len = parts[i].size()};
+    chunks[i] = {.iov_base = const_cast<void*>(parts[i].data()), .iov_len = parts[i].size()};
   }
   msghdr message = {};
-  message.msg_iov = pieces.data();
-  message.msg_iovlen = pieces.size();
+  message.msg_iov = chunks.data();
+  message.msg_iovlen = chunks.size();
   const ssize_t sent = sendmsg(socket_.native_handle(), &message, MSG_DONTWAIT | MSG_NOSIGNAL);
   return sent < 0 ? 0 : static_cast<size_t>(sent);
 }

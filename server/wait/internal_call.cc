@@ -3,14 +3,14 @@
 namespace kvorum::server {
 namespace {
 
-struct OwnProposal final : ProposalWaiter {
-  OwnProposal(Resumer& resumer, OnDone on_done)
+struct InternalProposal final : ProposalWaiter {
+  InternalProposal(Resumer& resumer, OnDone on_done)
       : ProposalWaiter(resumer), done(std::move(on_done)) {}
   const OnDone done;
 };
 
-struct OwnWait final : Waiter {
-  OwnWait(Resumer& resumer, OnDone on_done) : Waiter(resumer), done(std::move(on_done)) {}
+struct InternalWait final : Waiter {
+  InternalWait(Resumer& resumer, OnDone on_done) : Waiter(resumer), done(std::move(on_done)) {}
   const OnDone done;
 };
 
@@ -33,16 +33,16 @@ class CallResumer : public Resumer {
 
 }  // namespace
 
-ProposalWaiter* NewOwnProposal(OnDone done) {
-  return new OwnProposal(CallResumer<OwnProposal>::Instance(), std::move(done));
+ProposalWaiter* NewInternalProposal(OnDone done) {
+  return new InternalProposal(CallResumer<InternalProposal>::Instance(), std::move(done));
 }
 
-bool IsOwnProposal(const ProposalWaiter& waiter) {
-  return &waiter.resumer() == &CallResumer<OwnProposal>::Instance();
+bool IsInternalProposal(const ProposalWaiter& waiter) {
+  return &waiter.resumer() == &CallResumer<InternalProposal>::Instance();
 }
 
-Waiter* NewOwnWait(OnDone done) {
-  return new OwnWait(CallResumer<OwnWait>::Instance(), std::move(done));
+Waiter* NewInternalWait(OnDone done) {
+  return new InternalWait(CallResumer<InternalWait>::Instance(), std::move(done));
 }
 
 }  // namespace kvorum::server

@@ -16,10 +16,10 @@ using OnDone = std::function<void(Error error)>;
 
 // These return a waiter that calls `done` and then deletes itself. Pass it to the server like any
 // other waiter.
-ProposalWaiter* NewOwnProposal(OnDone done);
-Waiter* NewOwnWait(OnDone done);
+ProposalWaiter* NewInternalProposal(OnDone done);
+Waiter* NewInternalWait(OnDone done);
 
-// Returns true if NewOwnProposal created `waiter`.
-bool IsOwnProposal(const ProposalWaiter& waiter);
+// Returns true if NewInternalProposal created `waiter`.
+bool IsInternalProposal(const ProposalWaiter& waiter);
 
 }  // namespace kvorum::server

@@ -20,7 +20,7 @@ void ReadIndexQueue::Finish(Batch batch, Error error) {
 template <typename F>
 void ReadIndexQueue::ForEachBatch(F f) {
   f(next_);
-  f(asking_);
+  f(requesting_);
   for (auto& [index, batch] : confirmed_) f(batch);
 }
 
@@ -30,7 +30,7 @@ ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Un
   next_.push_back({.waiter = waiter, .deadline = deadline, .until = until});
   earliest_deadline_ = std::min(earliest_deadline_, deadline);
   // While a round is running, the loop checks the queue again when that round ends.
-  return next_.size() == 1 && asked_ids_.empty() ? Added::kWakeRaft : Added::kQueued;
+  return next_.size() == 1 && requested_ids_.empty() ? Added::kWakeRaft : Added::kQueued;
 }
 
 bool ReadIndexQueue::Abandon(Waiter* waiter) {
@@ -44,28 +44,28 @@ bool ReadIndexQueue::Abandon(Waiter* waiter) {
 
 bool ReadIndexQueue::StartRound(TimePoint now, uint64_t next_id, bool retry_now) {
   absl::MutexLock lock(&mutex_);
-  if (asked_ids_.empty()) {
+  if (requested_ids_.empty()) {
     if (next_.empty()) return false;
-    asking_.swap(next_);
+    requesting_.swap(next_);
     round_deadline_ = now + round_timeout_;
   } else if (now < retry_at_ && !retry_now) {
     return false;
   }
-  asked_ids_.push_back(next_id);
+  requested_ids_.push_back(next_id);
   retry_at_ = now + kRetryInterval;
   return true;
 }
 
-void ReadIndexQueue::OnAnswer(uint64_t id, Index index) {
+void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
   Batch done;
   {
     absl::MutexLock lock(&mutex_);
-    if (std::find(asked_ids_.begin(), asked_ids_.end(), id) == asked_ids_.end()) return;
-    asked_ids_.clear();
+    if (std::find(requested_ids_.begin(), requested_ids_.end(), id) == requested_ids_.end()) return;
+    requested_ids_.clear();
     Batch& waiting = confirmed_[index];
-    for (const Read& read : asking_)
+    for (const Read& read : requesting_)
       (read.until == Until::kApplied ? waiting : done).push_back(read);
-    asking_.clear();
+    requesting_.clear();
     TakeApplied(applied_, &done);
   }
   Finish(std::move(done), Error::kOk);
@@ -75,8 +75,8 @@ void ReadIndexQueue::OnLeaderChange() {
   Batch failed;
   {
     absl::MutexLock lock(&mutex_);
-    asked_ids_.clear();
-    failed.swap(asking_);
+    requested_ids_.clear();
+    failed.swap(requesting_);
   }
   if (!failed.empty()) read_indexes_failed_total.Add();
   Finish(std::move(failed), Error::kLeaderChanged);
@@ -87,9 +87,9 @@ void ReadIndexQueue::Expire(TimePoint now) {
   Batch unanswered;
   {
     absl::MutexLock lock(&mutex_);
-    if (!asked_ids_.empty() && now >= round_deadline_) {
-      asked_ids_.clear();
-      unanswered.swap(asking_);
+    if (!requested_ids_.empty() && now >= round_deadline_) {
+      requested_ids_.clear();
+      unanswered.swap(requesting_);
     }
     if (now >= earliest_deadline_) {
       earliest_deadline_ = TimePoint::max();
@@ -137,8 +137,8 @@ void ReadIndexQueue::Close(Error error) {
     closed_ = true;
     ForEachBatch([&](Batch& batch) { all.insert(all.end(), batch.begin(), batch.end()); });
     next_.clear();
-    asking_.clear();
-    asked_ids_.clear();
+    requesting_.clear();
+    requested_ids_.clear();
     confirmed_.clear();
   }
   Finish(std::move(all), error);

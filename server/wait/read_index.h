@@ -6,7 +6,7 @@
 // request with a fresh ID and reports the result. The batch then waits until the apply stage has
 // reached that index.
 //
-//   next_  --StartRound-->  asking_  --OnAnswer(index)-->  confirmed_[index]  --OnApplied-->
+//   next_  --StartRound-->  requesting_  --OnResponse(index)-->  confirmed_[index]  --OnApplied-->
 //   resumed
 //
 // A round without a response is retried with a new ID, and a response to any of its IDs completes
@@ -61,7 +61,7 @@ class ReadIndexQueue {
   // commit of a new term.
   bool StartRound(TimePoint now, uint64_t next_id, bool retry_now = false);
   // Reports the read index for request `id`. Ignored unless `id` belongs to the running round.
-  void OnAnswer(uint64_t id, Index index);
+  void OnResponse(uint64_t id, Index index);
   // Fails the running round.
   void OnLeaderChange();
   // Fails the reads and the round whose deadlines have passed.
@@ -87,8 +87,8 @@ class ReadIndexQueue {
 
   absl::Mutex mutex_;
   Batch next_ ABSL_GUARDED_BY(mutex_);
-  Batch asking_ ABSL_GUARDED_BY(mutex_);
-  std::vector<uint64_t> asked_ids_ ABSL_GUARDED_BY(mutex_);  // Empty if no round is running.
+  Batch requesting_ ABSL_GUARDED_BY(mutex_);
+  std::vector<uint64_t> requested_ids_ ABSL_GUARDED_BY(mutex_);  // Empty if no round is running.
   TimePoint retry_at_ ABSL_GUARDED_BY(mutex_);
   TimePoint round_deadline_ ABSL_GUARDED_BY(mutex_);
   std::map<Index, Batch> confirmed_ ABSL_GUARDED_BY(mutex_);

@@ -17,7 +17,7 @@ void WaitList::Insert(uint64_t id, const Entry& entry) {
   entries_.emplace(id, entry);
 }
 
-bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Error answer,
+bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Error error_override,
                    Operation operation) {
   const TimePoint now = clock_.Now();
   absl::MutexLock lock(&mutex_);
@@ -25,7 +25,7 @@ bool WaitList::Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter, Erro
   if (!waiter->receipt.expired()) receipts_.emplace(id, waiter->receipt);
   Insert(id, {.waiter = waiter,
               .deadline = deadline,
-              .answer = answer,
+              .error_override = error_override,
               .operation = operation,
               .since = now});
   return true;
@@ -51,7 +51,7 @@ void WaitList::RecordReceipts(const std::vector<Result>& results) {
 
 namespace {
 
-void NoteAnswer(const ApplyResponse& response, WaitList::SlowCall* call) {
+void RecordResponse(const ApplyResponse& response, WaitList::SlowCall* call) {
   std::visit(
       [call](const auto& message) {
         using Message = std::decay_t<decltype(message)>;
@@ -80,14 +80,15 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
       const auto [first, last] = entries_.equal_range(result.id);
       for (auto it = first; it != last; ++it) {
         ProposalWaiter* const waiter = it->second.waiter;
-        waiter->error = it->second.answer != Error::kOk ? it->second.answer : result.error;
+        waiter->error =
+            it->second.error_override != Error::kOk ? it->second.error_override : result.error;
         const Duration took = now - it->second.since;
         if (waiter->error == Error::kOk) {
           if (took > kSlow) {
             slow.push_back({.result = static_cast<size_t>(&result - results.data()),
                             .since = it->second.since,
                             .until = now});
-            NoteAnswer(result.response, &slow.back());
+            RecordResponse(result.response, &slow.back());
           }
           waiter->response = std::move(result.response);
         }
@@ -101,7 +102,8 @@ std::vector<WaitList::SlowCall> WaitList::Complete(std::vector<Result>& results)
         // Any request that went through the Raft log counts as a success, even if it was rejected.
         ObserveRequest(it->second.operation, /*success=*/true, took);
         // Internal proposals are not client writes. The first one waits for a quorum at startup.
-        if (!IsOwnProposal(*waiter)) steps.Add(it->second.since, result.begun, result.ended, now);
+        if (!IsInternalProposal(*waiter))
+          steps.Add(it->second.since, result.begun, result.ended, now);
         done.push_back(waiter);
       }
       entries_.erase(first, last);
@@ -120,14 +122,14 @@ void WaitList::CountFailure(const Entry& entry) const {
   ObserveRequest(entry.operation, /*success=*/false, clock_.Now() - entry.since);
 }
 
-void WaitList::Redirect(uint64_t from, uint64_t to, Error answer) {
+void WaitList::Redirect(uint64_t from, uint64_t to, Error error_override) {
   absl::MutexLock lock(&mutex_);
   const auto [first, last] = entries_.equal_range(from);
   std::vector<Entry> moved;
   for (auto it = first; it != last; ++it) moved.push_back(it->second);
   entries_.erase(first, last);
   for (Entry& entry : moved) {
-    if (entry.answer == Error::kOk) entry.answer = answer;
+    if (entry.error_override == Error::kOk) entry.error_override = error_override;
     Insert(to, entry);
   }
 }
@@ -138,7 +140,8 @@ void WaitList::Fail(uint64_t id, Error error) {
     absl::MutexLock lock(&mutex_);
     const auto [first, last] = entries_.equal_range(id);
     for (auto it = first; it != last; ++it) {
-      it->second.waiter->error = it->second.answer != Error::kOk ? it->second.answer : error;
+      it->second.waiter->error =
+          it->second.error_override != Error::kOk ? it->second.error_override : error;
       CountFailure(it->second);
       done.push_back(it->second.waiter);
     }
@@ -168,7 +171,8 @@ std::vector<WaitList::Entry> WaitList::TakeLate(TimePoint now) {
 void WaitList::Expire(TimePoint now, const std::function<Error(TimePoint)>& error_of) {
   std::vector<Waiter*> done;
   for (const Entry& entry : TakeLate(now)) {
-    entry.waiter->error = entry.answer != Error::kOk ? entry.answer : error_of(entry.since);
+    entry.waiter->error =
+        entry.error_override != Error::kOk ? entry.error_override : error_of(entry.since);
     CountFailure(entry);
     done.push_back(entry.waiter);
   }

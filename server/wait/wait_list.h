@@ -62,11 +62,12 @@ class WaitList {
   // Returns the timeline that the stages fill in, or null if tracing is disabled.
   LogTimeline* timeline() const { return timeline_.get(); }
 
-  // Registers `waiter` under `id`. If `answer` is not kOk, the waiter receives it instead of the
+  // Registers `waiter` under `id`. If `error_override` is not kOk, the waiter receives it instead of the
   // entry's result. `operation` labels the latency metric. Returns false and does nothing after
   // Close.
   [[nodiscard]] bool Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter,
-                         Error answer = Error::kOk, Operation operation = Operation::kOther);
+                         Error error_override = Error::kOk,
+                         Operation operation = Operation::kOther);
   // Returns true if a waiter or a receipt is registered for `id`.
   bool Contains(uint64_t id) const;
 
@@ -75,8 +76,8 @@ class WaitList {
   std::vector<SlowCall> Complete(std::vector<Result>& results);
   // Fills in the receipts of these results (txn_receipt.h). Complete does this, too.
   void RecordReceipts(const std::vector<Result>& results);
-  // Moves the waiters of `from` to `to`. They receive `answer` when that entry is applied.
-  void Redirect(uint64_t from, uint64_t to, Error answer);
+  // Moves the waiters of `from` to `to`. They receive `error_override` when that entry is applied.
+  void Redirect(uint64_t from, uint64_t to, Error error_override);
   // Fails the waiters of `id` with `error`.
   void Fail(uint64_t id, Error error);
   // Fails all waiters whose deadline has passed. `error_of` returns the error for a waiter that was
@@ -95,7 +96,7 @@ class WaitList {
   struct Entry {
     ProposalWaiter* waiter;
     TimePoint deadline;
-    Error answer;
+    Error error_override;
     Operation operation;
     TimePoint since;  // When it was added.
   };

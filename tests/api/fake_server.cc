@@ -172,7 +172,7 @@ std::optional<Error> FakeServer::RangeInMemory(const etcdserverpb::RangeRequest&
   return Range(request, result);
 }
 
-Error FakeServer::RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+Error FakeServer::RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                              server::RangeResult* result) {
   const Error error = Range(request, result);
   if (!with_count) result->count = 0;

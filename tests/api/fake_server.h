@@ -94,7 +94,7 @@ class FakeServer final : public server::Server {
                       server::RangeResult* result) override;
   std::optional<server::Error> RangeInMemory(const etcdserverpb::RangeRequest& request,
                                              server::RangeResult* result) override;
-  server::Error RangePiece(const etcdserverpb::RangeRequest& request, bool with_count,
+  server::Error RangeChunk(const etcdserverpb::RangeRequest& request, bool with_count,
                            server::RangeResult* result) override;
   std::optional<mvcc::RangeSize> MeasureRange(const mvcc::KeyRange& range,
                                               const mvcc::RangeOptions& options,
@@ -113,7 +113,9 @@ class FakeServer final : public server::Server {
   bool AbandonMoveLeader(server::Waiter* waiter) override { return Abandon(waiter); }
   bool RunOnReadPool(std::function<void()> work) override;
   bool RunOnShortReadPool(std::function<void()> work) override;
-  bool RunYielding(std::function<void()> work) override { return RunOnReadPool(std::move(work)); }
+  bool RunLowPriority(std::function<void()> work) override {
+    return RunOnReadPool(std::move(work));
+  }
   mvcc::WatchableStore& watchable_store() override { return watches; }
   LeaseId NewLeaseId() override { return LeaseId(4711); }
   void LeaseRenew(LeaseId id, TimePoint deadline, server::LeaseRenewWaiter* waiter) override;

@@ -37,18 +37,18 @@ class FakeWatchableStore::Stream final : public mvcc::WatchStream {
       absl::MutexLock lock(&store_->mutex_);
       store_->creates_.push_back(std::move(create));
     }
-    sink_->Answer(std::move(response));
+    sink_->Respond(std::move(response));
   }
   void Cancel(int64_t watch_id) override {
     if (watch_id > 1000) {
-      sink_->Answer(std::nullopt);
+      sink_->Respond(std::nullopt);
       return;
     }
     mvcc::WatchResponse response;
     response.revision = Revision(5);
     response.watch_id = watch_id;
     response.canceled = true;
-    sink_->Answer(std::move(response));
+    sink_->Respond(std::move(response));
   }
   void CancelIf(CancelReason reason) override {
     for (const auto& [id, range] : ranges_) {
@@ -66,11 +66,11 @@ class FakeWatchableStore::Stream final : public mvcc::WatchStream {
     mvcc::WatchResponse response;
     response.revision = Revision(5);
     response.watch_id = mvcc::kInvalidWatchId;
-    sink_->Answer(std::move(response));
+    sink_->Respond(std::move(response));
   }
-  void OnRoom() override {
+  void OnCapacityAvailable() override {
     absl::MutexLock lock(&store_->mutex_);
-    store_->room_ = true;
+    store_->capacity_signals_ = true;
   }
 
   mvcc::WatchSink* sink() const { return sink_; }
@@ -93,9 +93,9 @@ void FakeWatchableStore::AwaitStreams(size_t count) {
   mutex_.Await(absl::Condition(&reached));
 }
 
-void FakeWatchableStore::AwaitRoom() {
+void FakeWatchableStore::AwaitFreeSpace() {
   absl::MutexLock lock(&mutex_);
-  mutex_.Await(absl::Condition(&room_));
+  mutex_.Await(absl::Condition(&capacity_signals_));
 }
 
 std::vector<mvcc::WatchCreate> FakeWatchableStore::creates() {

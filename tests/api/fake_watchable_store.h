@@ -24,8 +24,8 @@ class FakeWatchableStore final : public mvcc::WatchableStore {
   bool Send(mvcc::WatchResponse response);
   // Blocks until `count` streams are open.
   void AwaitStreams(size_t count);
-  // Blocks until OnRoom was called.
-  void AwaitRoom();
+  // Blocks until OnCapacityAvailable was called.
+  void AwaitFreeSpace();
   std::vector<mvcc::WatchCreate> creates();
 
   // -- mvcc::WatchableStore --
@@ -46,7 +46,7 @@ class FakeWatchableStore final : public mvcc::WatchableStore {
   absl::Mutex mutex_;
   std::set<Stream*> streams_;
   std::vector<mvcc::WatchCreate> creates_;
-  bool room_ = false;
+  bool capacity_signals_ = false;
 };
 
 }  // namespace kvorum::api

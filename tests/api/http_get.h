@@ -23,13 +23,13 @@ inline std::string HttpGet(const std::string& address, const std::string& path) 
   const std::string request = "GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
   EXPECT_EQ(send(fd, request.data(), request.size(), MSG_NOSIGNAL),
             static_cast<ssize_t>(request.size()));
-  std::string answer;
+  std::string response;
   char bytes[4096];
   for (ssize_t n = 0; (n = recv(fd, bytes, sizeof(bytes), 0)) > 0;) {
-    answer.append(bytes, static_cast<size_t>(n));
+    response.append(bytes, static_cast<size_t>(n));
   }
   close(fd);
-  return answer;
+  return response;
 }
 
 }  // namespace kvorum::api

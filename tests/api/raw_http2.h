@@ -81,8 +81,8 @@ class RawHttp2Client {
     to.sin_port = htons(static_cast<uint16_t>(std::stoi(address.substr(colon + 1))));
     inet_pton(AF_INET, address.substr(0, colon).c_str(), &to.sin_addr);
     EXPECT_EQ(connect(fd_, reinterpret_cast<sockaddr*>(&to), sizeof(to)), 0);
-    const timeval patience = {.tv_sec = 30, .tv_usec = 0};  // Makes a test fail instead of hanging.
-    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+    const timeval timeout = {.tv_sec = 30, .tv_usec = 0};  // Makes a test fail instead of hanging.
+    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
     Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(FrameType::kSettings, 0, 0, ""));
   }
   ~RawHttp2Client() { close(fd_); }

@@ -16,7 +16,7 @@ class CountingSink : public WatchSink {
     events += std::ssize(response.events);
     return true;
   }
-  void Answer(std::optional<WatchResponse>) override {}
+  void Respond(std::optional<WatchResponse>) override {}
   int64_t events = 0;
 };
 

@@ -99,7 +99,7 @@ class ManifestsTest : public ::testing::Test {
       members_.push_back(std::make_unique<Process>(argv, variables));
     }
     for (const auto& member : members_) {
-      ASSERT_TRUE(member->WaitForOutput("ready to serve client requests", kPatience))
+      ASSERT_TRUE(member->WaitForOutput("ready to serve client requests", kWaitTimeout))
           << member->output();
       EXPECT_THAT(member->output(), Not(HasSubstr("unrecognized environment variable")));
     }

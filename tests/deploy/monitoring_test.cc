@@ -76,7 +76,7 @@ TEST(MonitoringTest, AClusterShowsWhatAlertsAndPanelsRead) {
   for (const std::string& query : PanelQueries()) queries.push_back(query);
   EXPECT_GT(queries.size(), 25u);
   // Members first measure their peer round-trip times a while after they connect.
-  const auto end = std::chrono::steady_clock::now() + kPatience;
+  const auto end = std::chrono::steady_clock::now() + kWaitTimeout;
   std::set<std::string> missing;
   do {
     missing = Missing(queries,

@@ -52,7 +52,7 @@ void Cluster::StartMember(size_t i, const std::string& state) {
 void Cluster::Start(const std::string& state) {
   for (size_t i = 0; i < size(); ++i) StartMember(i, state);
   for (size_t i = 0; i < size(); ++i) {
-    EXPECT_TRUE(member(i).WaitForOutput("ready to serve client requests", kPatience))
+    EXPECT_TRUE(member(i).WaitForOutput("ready to serve client requests", kWaitTimeout))
         << member(i).output();
   }
 }
@@ -75,7 +75,7 @@ CommandResult Cluster::Etcdctl(size_t i, const std::vector<std::string>& args,
 }
 
 size_t Cluster::WaitForLeader(std::optional<size_t> but) const {
-  const auto end = std::chrono::steady_clock::now() + kPatience;
+  const auto end = std::chrono::steady_clock::now() + kWaitTimeout;
   while (std::chrono::steady_clock::now() < end) {
     for (size_t i = 0; i < size(); ++i) {
       // Columns: endpoint, ID, version, size, is leader, ...

@@ -12,7 +12,7 @@
 namespace kvorum::e2e {
 
 // Timeout for operations that last a second or two on an idle host.
-inline constexpr std::chrono::minutes kPatience(2);
+inline constexpr std::chrono::minutes kWaitTimeout(2);
 
 // Members are named m0, m1, and so on. Their data directories outlive the processes, and each
 // member keeps its ports across restarts.

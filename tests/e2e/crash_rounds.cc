@@ -22,8 +22,8 @@ std::string RandomBytes(std::mt19937_64* random, size_t size) {
   return bytes;
 }
 
-bool Comes(const std::function<bool()>& condition, std::chrono::seconds patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+bool Comes(const std::function<bool()>& condition, std::chrono::seconds timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return false;
     std::this_thread::yield();

@@ -20,8 +20,8 @@ std::mt19937_64 SeededRandom();
 // Returns incompressible bytes.
 std::string RandomBytes(std::mt19937_64* random, size_t size);
 
-// Polls `condition`. Returns false if it does not become true within the timeout `patience`.
-bool Comes(const std::function<bool()>& condition, std::chrono::seconds patience = kPatience);
+// Polls `condition`. Returns false if it does not become true within the timeout `timeout`.
+bool Comes(const std::function<bool()>& condition, std::chrono::seconds timeout = kWaitTimeout);
 
 template <typename T>
 bool IsReady(const std::future<T>& future) {

@@ -68,7 +68,7 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByAToken) {
   Start(&members[1], args);
   Start(&members[2], args);
   for (const Newcomer& member : members) {
-    ASSERT_TRUE(member.process->WaitForOutput(kServes, kPatience)) << member.process->output();
+    ASSERT_TRUE(member.process->WaitForOutput(kServes, kWaitTimeout)) << member.process->output();
   }
   ASSERT_EQ(Etcdctl(members[0], {"put", "key", "value"}).exit_code, 0);
   EXPECT_EQ(Etcdctl(members[1], {"get", "key", "--print-value-only"}).out, "value\n");
@@ -88,7 +88,7 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByAToken) {
   members[0].process->Signal(SIGKILL);
   members[0].process->Wait();
   Start(&members[0], {kToken, "--discovery-endpoints=http://127.0.0.1:1"});
-  ASSERT_TRUE(members[0].process->WaitForOutput(kServes, kPatience));
+  ASSERT_TRUE(members[0].process->WaitForOutput(kServes, kWaitTimeout));
   EXPECT_THAT(members[0].process->output(), HasSubstr("discovery token is ignored"));
   EXPECT_EQ(Etcdctl(members[0], {"get", "key", "--print-value-only"}).out, "value\n");
 }
@@ -100,7 +100,7 @@ TEST_F(DiscoveryTest, AMemberThatHasLostItsDataDoesNotComeBackByItsToken) {
   Newcomer members[] = {{"a"}, {"b"}, {"c"}};
   for (Newcomer& member : members) Start(&member, args);
   for (const Newcomer& member : members) {
-    ASSERT_TRUE(member.process->WaitForOutput(kServes, kPatience)) << member.process->output();
+    ASSERT_TRUE(member.process->WaitForOutput(kServes, kWaitTimeout)) << member.process->output();
   }
   members[0].process->Signal(SIGKILL);
   members[0].process->Wait();
@@ -183,7 +183,7 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByTheRecordsOfADomain) {
                                         "OTHER_NAME_SERVER_PORT=" + std::to_string(names.port())};
   for (Newcomer& member : members) Start(&member, args(member), env);
   for (const Newcomer& member : members) {
-    ASSERT_TRUE(member.process->WaitForOutput(kServes, kPatience)) << member.process->output();
+    ASSERT_TRUE(member.process->WaitForOutput(kServes, kWaitTimeout)) << member.process->output();
   }
   ASSERT_EQ(Etcdctl(members[0], {"put", "key", "value"}).exit_code, 0);
   EXPECT_EQ(Etcdctl(members[1], {"get", "key", "--print-value-only"}).out, "value\n");

@@ -39,7 +39,7 @@ class ApiServer {
   }
   // The fake prints the listed objects, "api: N objects at revision R", and events in etcdctl's
   // format.
-  bool Saw(const std::string& text) { return process_.WaitForOutput(text, kPatience); }
+  bool Saw(const std::string& text) { return process_.WaitForOutput(text, kWaitTimeout); }
   std::string output() { return process_.output(); }
 
  private:

@@ -39,13 +39,13 @@ class LazyPipe {
   const std::string& path() const { return path_; }
   // Reads until `text` appears or no data arrives for a minute. Returns everything read so far.
   const std::string& ReadUntil(const std::string& text) {
-    char piece[65536];
+    char chunk[65536];
     pollfd readable = {fd_, POLLIN, 0};
     while (text_.find(text, searched_) == std::string::npos && poll(&readable, 1, 60000) > 0) {
       searched_ = std::max(text_.size(), text.size()) - text.size();
-      const ssize_t n = read(fd_, piece, sizeof(piece));
+      const ssize_t n = read(fd_, chunk, sizeof(chunk));
       if (n == 0) break;
-      if (n > 0) text_.append(piece, static_cast<size_t>(n));
+      if (n > 0) text_.append(chunk, static_cast<size_t>(n));
     }
     return text_;
   }

@@ -31,7 +31,7 @@ class MirrorRunbook : public Runbook {
             "--initial-advertise-peer-urls=" + peer, "--initial-cluster=default=" + peer,
             "--max-txn-ops=10000"},
         std::vector<std::string>{});
-    ASSERT_TRUE(source_->WaitForOutput("ready to serve client requests", kPatience))
+    ASSERT_TRUE(source_->WaitForOutput("ready to serve client requests", kWaitTimeout))
         << source_->output();
     Set("ETCDCTL_ENDPOINTS", source_at_);
     ASSERT_THAT(Ok("etcdctl endpoint status | cut -d , -f 3"), ::testing::StartsWith(" 3.4."));
@@ -74,12 +74,12 @@ TEST_F(MirrorRunbook, CopiesAndFollows) {
   PutMany("base/", 3'000);
   const std::unique_ptr<Process> watch = WatchTarget();
   Process mirror({"etcdctl", "make-mirror", target_.endpoint(0)}, environment());
-  ASSERT_TRUE(watch->WaitForOutput("base/100000\n", kPatience)) << mirror.output();
+  ASSERT_TRUE(watch->WaitForOutput("base/100000\n", kWaitTimeout)) << mirror.output();
   // During the copy, adds keys, and updates and deletes both copied and not yet copied keys.
   PutMany("during/", 100);  // make-mirror replays the transaction, and the limit is 128 operations.
   Ok("etcdctl put base/100000 changed; etcdctl put base/102999 changed;"
      "etcdctl del base/100001; etcdctl del base/102998; etcdctl put last 1");
-  ASSERT_TRUE(watch->WaitForOutput("PUT\nlast\n1\n", kPatience)) << mirror.output();
+  ASSERT_TRUE(watch->WaitForOutput("PUT\nlast\n1\n", kWaitTimeout)) << mirror.output();
 
   const std::string source = Ok("etcdctl get '' --prefix");
   EXPECT_EQ(Ok("etcdctl get '' --prefix --keys-only | grep -c ."), "3099\n");
@@ -87,7 +87,7 @@ TEST_F(MirrorRunbook, CopiesAndFollows) {
 
   // The mirror keeps replicating for as long as it runs.
   Ok("etcdctl put last 2");
-  EXPECT_TRUE(watch->WaitForOutput("PUT\nlast\n2\n", kPatience));
+  EXPECT_TRUE(watch->WaitForOutput("PUT\nlast\n2\n", kWaitTimeout));
   mirror.Signal(SIGTERM);
   mirror.Wait();
 }
@@ -99,9 +99,9 @@ TEST_F(MirrorRunbook, APrefixToAnother) {
   Process mirror(
       {"etcdctl", "make-mirror", "--prefix=old/", "--dest-prefix=new/", target_.endpoint(1)},
       environment());
-  ASSERT_TRUE(watch->WaitForOutput("new/100099\n", kPatience)) << mirror.output();
+  ASSERT_TRUE(watch->WaitForOutput("new/100099\n", kWaitTimeout)) << mirror.output();
   Ok("etcdctl put other 2; etcdctl put old/last 1");
-  ASSERT_TRUE(watch->WaitForOutput("PUT\nnew/last\n1\n", kPatience)) << mirror.output();
+  ASSERT_TRUE(watch->WaitForOutput("PUT\nnew/last\n1\n", kWaitTimeout)) << mirror.output();
   EXPECT_EQ(Ok("etcdctl get '' --prefix | sed -e '/^other$/,$d' -e s:^old/:new/:"), TargetKeys(0));
 }
 

@@ -103,7 +103,7 @@ TEST_F(PagesRunbook, ReplaceADeadMember) {
   Ok(Here(Blocks("replace-member.md", "The cluster still has a quorum").at(0)));
   std::filesystem::remove_all(cluster_.data_dir(2));
   cluster_.StartMember(2, "existing");
-  EXPECT_TRUE(cluster_.member(2).WaitForOutput("ready to serve client requests", kPatience))
+  EXPECT_TRUE(cluster_.member(2).WaitForOutput("ready to serve client requests", kWaitTimeout))
       << cluster_.member(2).output();
 }
 

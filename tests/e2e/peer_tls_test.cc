@@ -78,8 +78,9 @@ TEST_F(PeerTlsClusterTest, AMemberThatLagsIsSentTheDatabase) {
   }
   cluster.StartMember(lagging, "existing");
   EXPECT_TRUE(
-      cluster.member(lagging).WaitForOutput("received and saved database snapshot", kPatience));
-  EXPECT_TRUE(cluster.member(lagging).WaitForOutput("ready to serve client requests", kPatience));
+      cluster.member(lagging).WaitForOutput("received and saved database snapshot", kWaitTimeout));
+  EXPECT_TRUE(
+      cluster.member(lagging).WaitForOutput("ready to serve client requests", kWaitTimeout));
   EXPECT_EQ(Get(cluster, lagging, "key149"), std::string(50'000, 'v') + "\n");
   cluster.Stop();
 }
@@ -103,7 +104,7 @@ TEST_F(PeerTlsClusterTest, CertificatesAndAuthorityChangeWhileWritesGoOn) {
   cluster.member(2).Signal(SIGTERM);
   cluster.member(2).Wait();
   cluster.StartMember(2, "existing");
-  EXPECT_TRUE(cluster.member(2).WaitForOutput("ready to serve client requests", kPatience));
+  EXPECT_TRUE(cluster.member(2).WaitForOutput("ready to serve client requests", kWaitTimeout));
   EXPECT_EQ(Get(cluster, 2, "after1"), "after\n");
   cluster.Stop();
 }
@@ -113,18 +114,18 @@ TEST_F(PeerTlsClusterTest, AForeignMemberIsKeptOut) {
   Cluster cluster(Options());
   for (size_t i = 0; i < kMembers; ++i) cluster.StartMember(i, "new");
   for (size_t i : {0, 1}) {
-    EXPECT_TRUE(cluster.member(i).WaitForOutput("ready to serve client requests", kPatience));
+    EXPECT_TRUE(cluster.member(i).WaitForOutput("ready to serve client requests", kWaitTimeout));
     EXPECT_TRUE(cluster.member(i).WaitForOutput("\"msg\":\"rejected connection on peer endpoint\"",
-                                                kPatience));
+                                                kWaitTimeout));
     EXPECT_TRUE(cluster.member(i).WaitForOutput(
         "tls: failed to verify certificate: x509: certificate signed by unknown authority",
-        kPatience));
+        kWaitTimeout));
   }
-  EXPECT_TRUE(cluster.member(2).WaitForOutput("remote error: tls: ", kPatience));
+  EXPECT_TRUE(cluster.member(2).WaitForOutput("remote error: tls: ", kWaitTimeout));
   Put(cluster, 0, "key", "value");
   // With valid certificates the member is accepted, and no member needs a restart.
   WritePair("m2", ca_);
-  EXPECT_TRUE(cluster.member(2).WaitForOutput("ready to serve client requests", kPatience));
+  EXPECT_TRUE(cluster.member(2).WaitForOutput("ready to serve client requests", kWaitTimeout));
   EXPECT_EQ(Get(cluster, 2, "key"), "value\n");
   cluster.Stop();
 }

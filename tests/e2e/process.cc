@@ -203,11 +203,11 @@ Process::~Process() {
 }
 
 void Process::ReadOutput() {
-  std::string piece;
-  while (Drain(pipe_, &piece)) {
+  std::string chunk;
+  while (Drain(pipe_, &chunk)) {
     std::lock_guard lock(mutex_);
-    output_ += piece;
-    piece.clear();
+    output_ += chunk;
+    chunk.clear();
     more_.notify_all();
   }
   std::lock_guard lock(mutex_);

@@ -19,7 +19,7 @@ void Runbook::Set(const std::string& name, const std::string& value) {
 
 CommandResult Runbook::Run(const std::string& script) const {
   return RunCommand({"env", "--chdir=" + dir(), "bash", "-euo", "pipefail", "-c", script},
-                    environment_, "", kPatience);
+                    environment_, "", kWaitTimeout);
 }
 
 bool Runbook::Restores(const std::string& tool) const {

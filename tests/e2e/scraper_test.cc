@@ -68,22 +68,22 @@ TEST(ScraperTest, OneThatStopsReadingHoldsUpNothingAndTakesLittleMemory) {
       }
     }
   };
-  const auto answers = [&member] {
+  const auto responses = [&member] {
     return ReadMetric(member.endpoint(), R"(promhttp_metric_handler_requests_total{code="200"})");
   };
   ASSERT_NO_FATAL_FAILURE(work());
-  (void)answers();
+  (void)responses();
   const uint64_t before = member.process().ResidentBytes();
 
   std::vector<std::unique_ptr<StuckScraper>> scrapers;
   while (scrapers.size() < kScrapers) {
     scrapers.push_back(std::make_unique<StuckScraper>(member.options().client_port));
   }
-  uint64_t last = answers();
+  uint64_t last = responses();
   // Runs the workload, and returns true if only this test received a response meanwhile.
   const auto is_alone = [&] {
     work();
-    const uint64_t earlier = std::exchange(last, answers());
+    const uint64_t earlier = std::exchange(last, responses());
     return last == earlier + 1;
   };
   while (!HasFatalFailure() && !is_alone()) {

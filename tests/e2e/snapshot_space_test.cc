@@ -17,7 +17,7 @@
 #include "tests/e2e/halting_disk.h"
 #include "tests/e2e/small_disk.h"
 
-namespace kvorum::e2e::snapshot_room {
+namespace kvorum::e2e::snapshot_space {
 namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
@@ -26,7 +26,7 @@ constexpr uint64_t kCopyBytes = 100 * kMegabyte;
 constexpr uint64_t kSegmentBytes = 64'000'000;
 constexpr int kKills = 8;
 
-class SnapshotRoomTest : public ::testing::Test {
+class SnapshotSpaceTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (!disk_.mounted()) GTEST_SKIP() << "may not mount a tmpfs here: run it as root";
@@ -78,7 +78,7 @@ class SnapshotRoomTest : public ::testing::Test {
   std::unique_ptr<Client> client_;
 };
 
-TEST_F(SnapshotRoomTest, RoomForTwoCopiesIsEnoughWhereverItIsKilled) {
+TEST_F(SnapshotSpaceTest, RoomForTwoCopiesIsEnoughWhereverItIsKilled) {
   disk_.LeaveFree(kCopyBytes + 2 * kSegmentBytes + 30 * kMegabyte);
   int kills = 0;
   while (kills < kKills) {
@@ -96,14 +96,15 @@ TEST_F(SnapshotRoomTest, RoomForTwoCopiesIsEnoughWhereverItIsKilled) {
   ExpectEqual();
 }
 
-TEST_F(SnapshotRoomTest, WithoutRoomForTheDatabaseAFollowerIsSentItAgainLater) {
+TEST_F(SnapshotSpaceTest, WithoutRoomForTheDatabaseAFollowerIsSentItAgainLater) {
   disk_.LeaveFree(kCopyBytes / 2 + kSegmentBytes);
   Start();
   Process& process = cluster_.member(kSmall);
-  ASSERT_TRUE(process.WaitForOutput("no room for the database in", kPatience)) << process.output();
+  ASSERT_TRUE(process.WaitForOutput("no room for the database in", kWaitTimeout))
+      << process.output();
   disk_.Clear();
   ExpectEqual();
 }
 
 }  // namespace
-}  // namespace kvorum::e2e::snapshot_room
+}  // namespace kvorum::e2e::snapshot_space

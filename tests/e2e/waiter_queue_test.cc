@@ -18,9 +18,9 @@
 namespace kvorum::e2e {
 namespace {
 
-class ContestTest : public testing::Test {
+class WaiterQueueTest : public testing::Test {
  protected:
-  ContestTest()
+  WaiterQueueTest()
       : channel_(grpc::CreateChannel(member_.endpoint(), grpc::InsecureChannelCredentials())),
         lock_(v3lockpb::Lock::NewStub(channel_)),
         election_(v3electionpb::Election::NewStub(channel_)),
@@ -66,7 +66,7 @@ class ContestTest : public testing::Test {
   const std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(ContestTest, ALockGoesToThoseWhoWaitInTheirOrder) {
+TEST_F(WaiterQueueTest, ALockGoesToThoseWhoWaitInTheirOrder) {
   grpc::ClientContext contexts[4];
   const std::string first = Lock(&contexts[0]);
   std::future<std::string> second = LockLater(&contexts[1]);
@@ -84,7 +84,7 @@ TEST_F(ContestTest, ALockGoesToThoseWhoWaitInTheirOrder) {
   AwaitContenders(0);
 }
 
-TEST_F(ContestTest, AMemberThatStopsLeavesNobodyWaiting) {
+TEST_F(WaiterQueueTest, AMemberThatStopsLeavesNobodyWaiting) {
   grpc::ClientContext held;
   Lock(&held);
   grpc::ClientContext waiting;
@@ -95,7 +95,7 @@ TEST_F(ContestTest, AMemberThatStopsLeavesNobodyWaiting) {
   EXPECT_NE(second.get().substr(0, 2), "l/");
 }
 
-TEST_F(ContestTest, AnObserverSeesEachLeader) {
+TEST_F(WaiterQueueTest, AnObserverSeesEachLeader) {
   grpc::ClientContext observing;
   v3electionpb::LeaderRequest leader;
   leader.set_name("e");

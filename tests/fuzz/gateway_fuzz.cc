@@ -11,7 +11,7 @@
 namespace kvorum::api {
 namespace {
 
-constexpr size_t kMostValueBytes = 1 << 20;
+constexpr size_t kMaxValueBytes = 1 << 20;
 
 // A message that parses must parse again after it is printed.
 template <typename Message>
@@ -36,12 +36,12 @@ void ReadValue(const std::string& value) {
 }  // namespace kvorum::api
 
 KVORUM_FUZZ(bytes) {
-  using kvorum::api::JsonCutter;
-  JsonCutter cutter(kvorum::api::kMostValueBytes);
+  using kvorum::api::JsonFramer;
+  JsonFramer framer(kvorum::api::kMaxValueBytes);
   while (!bytes.empty()) {
-    const JsonCutter::State state = cutter.Feed(&bytes);
-    if (state == JsonCutter::State::kError) return;
-    if (state == JsonCutter::State::kValue) kvorum::api::ReadValue(cutter.TakeValue());
+    const JsonFramer::State state = framer.Feed(&bytes);
+    if (state == JsonFramer::State::kError) return;
+    if (state == JsonFramer::State::kValue) kvorum::api::ReadValue(framer.TakeValue());
   }
-  if (cutter.End() == JsonCutter::State::kValue) kvorum::api::ReadValue(cutter.TakeValue());
+  if (framer.End() == JsonFramer::State::kValue) kvorum::api::ReadValue(framer.TakeValue());
 }

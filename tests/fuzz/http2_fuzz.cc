@@ -54,7 +54,7 @@ class Client final : private GrpcEvents {
   GrpcSession session_;
 };
 
-void Take(std::string_view bytes, size_t piece) {
+void Take(std::string_view bytes, size_t chunk) {
   MessageBudget messages(kBudgetBytes);
   MessageBudget calls(kBudgetBytes);
   const GrpcSession::Options options = {.max_message_bytes = 1000,
@@ -64,7 +64,7 @@ void Take(std::string_view bytes, size_t piece) {
                                         .calls = &calls};
   {
     Client client(&options);
-    for (size_t at = 0; at < bytes.size(); at += piece) client.Take(bytes.substr(at, piece));
+    for (size_t at = 0; at < bytes.size(); at += chunk) client.Take(bytes.substr(at, chunk));
   }
   CHECK_EQ(messages.taken(), 0u);
   CHECK_EQ(calls.taken(), 0u);

@@ -17,15 +17,15 @@ namespace {
 constexpr MemberId kRemote(1);
 constexpr MemberId kLocal(2);
 
-// Decodes `stream` in chunks of `piece` bytes, and returns the bytes of all its messages.
-std::string Read(StreamKind kind, std::string_view stream, size_t piece) {
+// Decodes `stream` in chunks of `chunk` bytes, and returns the bytes of all its messages.
+std::string Read(StreamKind kind, std::string_view stream, size_t chunk) {
   const std::unique_ptr<StreamDecoder> decoder = NewStreamDecoder(kind, kRemote, kLocal);
   std::vector<raft::Message> messages;
   while (!stream.empty()) {
-    const Status status = decoder->Feed(stream.substr(0, piece), &messages);
+    const Status status = decoder->Feed(stream.substr(0, chunk), &messages);
     CHECK(status.ok() || absl::IsInvalidArgument(status)) << status;
     if (!status.ok()) break;
-    stream.remove_prefix(std::min(piece, stream.size()));
+    stream.remove_prefix(std::min(chunk, stream.size()));
   }
   std::string bytes;
   for (const raft::Message& message : messages) AppendMessage(&bytes, message);

@@ -18,7 +18,7 @@
 namespace kvorum::server {
 namespace {
 
-constexpr int64_t kMostTxnOperations = 128;
+constexpr int64_t kMaxTxnOperations = 128;
 
 class RequestTarget : public ApplierTest {
  public:
@@ -40,7 +40,7 @@ bool PassesTheApi(const etcdserverpb::InternalRaftRequest& request) {
     case RequestKind::kDeleteRange:
       return api::CheckDeleteRange(request.delete_range()) == Error::kOk;
     case RequestKind::kTxn:
-      return api::CheckTxn(request.txn(), kMostTxnOperations) == Error::kOk;
+      return api::CheckTxn(request.txn(), kMaxTxnOperations) == Error::kOk;
     case RequestKind::kCompaction:
     case RequestKind::kLeaseGrant:
     case RequestKind::kLeaseRevoke:

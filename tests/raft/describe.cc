@@ -51,7 +51,7 @@ std::string ShortName(MessageType type) {
   return std::string(Name(type).substr(3));
 }  // without "Msg"
 
-std::string DescribeAppendAnswer(const Message& m) {
+std::string DescribeAppendResponse(const Message& m) {
   if (!m.reject) return absl::StrCat(" up to ", m.index.value());
   return absl::StrCat(" rejects ", m.index.value(), " hint ", Point(m.reject_hint, m.log_term));
 }
@@ -68,7 +68,7 @@ std::string DescribeBody(const Message& m) {
       return absl::StrCat(" prev ", Point(m.index, m.log_term), " [", Describe(m.entries),
                           "] commit ", m.commit.value());
     case MessageType::kAppResp:
-      return DescribeAppendAnswer(m);
+      return DescribeAppendResponse(m);
     case MessageType::kVote:
     case MessageType::kPreVote:
       return absl::StrCat(" last ", Point(m.index, m.log_term), DescribeContext(m.context));

@@ -152,7 +152,7 @@ Message VoteRequest(MessageType type, uint64_t from, uint64_t term, EntryId last
 }
 
 // Delivers `request` to `m` and returns its response.
-Message AnswerTo(Message request, Member* m) {
+Message ResponseTo(Message request, Member* m) {
   m->node().Step(std::move(request));
   m->Collect();
   m->Sync(9);
@@ -163,10 +163,10 @@ Message AnswerTo(Message request, Member* m) {
 
 TEST(VoteTest, OneVoteATermFirstComeFirstServed) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3})});
-  EXPECT_FALSE(AnswerTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);
-  EXPECT_FALSE(AnswerTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);  // repeated
-  EXPECT_TRUE(AnswerTo(VoteRequest(MessageType::kVote, 3, 1, {}), &m).reject);
-  EXPECT_FALSE(AnswerTo(VoteRequest(MessageType::kVote, 3, 2, {}), &m).reject);  // a new term
+  EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);
+  EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);  // repeated
+  EXPECT_TRUE(ResponseTo(VoteRequest(MessageType::kVote, 3, 1, {}), &m).reject);
+  EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kVote, 3, 2, {}), &m).reject);  // a new term
   EXPECT_EQ(m.node().vote(), MemberId(3));
 }
 
@@ -178,7 +178,7 @@ TEST(VoteTest, AVoteIsDurableBeforeItIsGivenAndSurvivesACrash) {
   m.Sync();
   EXPECT_EQ(m.TakeOutbox().size(), 1u);
   m.Restart();
-  EXPECT_TRUE(AnswerTo(VoteRequest(MessageType::kVote, 3, 1, {}), &m).reject);
+  EXPECT_TRUE(ResponseTo(VoteRequest(MessageType::kVote, 3, 1, {}), &m).reject);
 }
 
 TEST(VoteTest, NobodyVotesForAShorterLog) {
@@ -194,11 +194,11 @@ TEST(VoteTest, NobodyVotesForAShorterLog) {
   uint64_t term = 10;
   for (const auto& c : cases) {
     for (const MessageType type : {MessageType::kVote, MessageType::kPreVote}) {
-      const Message answer = AnswerTo(
+      const Message response = ResponseTo(
           VoteRequest(type, 3, ++term, {.term = Term(c.term), .index = Index(c.index)}), &m);
-      EXPECT_EQ(answer.reject, !c.granted) << c.term << "/" << c.index;
+      EXPECT_EQ(response.reject, !c.granted) << c.term << "/" << c.index;
       if (c.granted) {
-        EXPECT_EQ(answer.term, Term(term));
+        EXPECT_EQ(response.term, Term(term));
       }
     }
   }
@@ -206,21 +206,21 @@ TEST(VoteTest, NobodyVotesForAShorterLog) {
 
 TEST(VoteTest, PreVotesChangeNothing) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3})});
-  const Message answer = AnswerTo(VoteRequest(MessageType::kPreVote, 2, 5, {}), &m);
-  EXPECT_FALSE(answer.reject);
-  EXPECT_EQ(answer.term, Term(5));
+  const Message response = ResponseTo(VoteRequest(MessageType::kPreVote, 2, 5, {}), &m);
+  EXPECT_FALSE(response.reject);
+  EXPECT_EQ(response.term, Term(5));
   EXPECT_EQ(m.node().term(), Term(0));
   EXPECT_EQ(m.node().vote(), kNone);
-  EXPECT_FALSE(AnswerTo(VoteRequest(MessageType::kPreVote, 3, 5, {}), &m).reject);
+  EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kPreVote, 3, 5, {}), &m).reject);
 }
 
 TEST(VoteTest, RequestsOfAnOldTermAreNotGranted) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3}), .pre_vote = true});
-  AnswerTo(VoteRequest(MessageType::kVote, 2, 5, {}), &m);
+  ResponseTo(VoteRequest(MessageType::kVote, 2, 5, {}), &m);
   // The response to a pre-vote carries the current term, so that a stale member can catch up.
-  const Message answer = AnswerTo(VoteRequest(MessageType::kPreVote, 3, 4, {}), &m);
-  EXPECT_TRUE(answer.reject);
-  EXPECT_EQ(answer.term, Term(5));
+  const Message response = ResponseTo(VoteRequest(MessageType::kPreVote, 3, 4, {}), &m);
+  EXPECT_TRUE(response.reject);
+  EXPECT_EQ(response.term, Term(5));
   m.node().Step(VoteRequest(MessageType::kVote, 3, 4, {}));
   m.Settle();
   EXPECT_TRUE(m.TakeOutbox().empty());

@@ -128,7 +128,7 @@ class LogReadWindowTest : public LogReadTest {
 
 TEST_F(LogReadWindowTest, NoMoreIsReadThanTheWindowTakes) {
   while (net_.at(1).pending_reads() > 0) {
-    net_.at(1).AnswerRead();
+    net_.at(1).RespondToRead();
     net_.at(1).Collect();
   }
   EXPECT_EQ(reads_.size(), 2u);

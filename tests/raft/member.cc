@@ -146,7 +146,7 @@ void Member::ApplyEntry(const Entry& e) {
   if (on_apply) on_apply(*this, e);
 }
 
-void Member::AnswerRead(size_t n, bool found) {
+void Member::RespondToRead(size_t n, bool found) {
   const LogRead read = log_reads_.at(n);
   log_reads_.erase(log_reads_.begin() + static_cast<ptrdiff_t>(n));
   std::vector<Entry> entries;
@@ -164,7 +164,7 @@ void Member::AnswerRead(size_t n, bool found) {
 
 void Member::Settle() {
   for (Collect(); !writes_.empty() || !batches_.empty() || !log_reads_.empty(); Collect()) {
-    while (!log_reads_.empty()) AnswerRead();
+    while (!log_reads_.empty()) RespondToRead();
     Sync(writes_.size());
     Collect();
     while (!batches_.empty()) Apply();

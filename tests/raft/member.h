@@ -6,7 +6,7 @@
 //   Sync()        Makes the oldest writes durable, releases their messages and acknowledges them.
 //   Apply()       Applies the oldest queued batch or snapshot.
 //   Evict()       Evicts entries, so that followers must be served from disk.
-//   AnswerRead()  Completes or fails a read of evicted entries.
+//   RespondToRead()  Completes or fails a read of evicted entries.
 //   Restart()     Discards queues and memory, and restarts from the disk and the flushed store.
 
 #include <deque>
@@ -76,7 +76,7 @@ class Member {
   void Sync(size_t readys = 1);
   void Apply();
   // Completes the n-th pending log read, successfully if `found` is true.
-  void AnswerRead(size_t n = 0, bool found = true);
+  void RespondToRead(size_t n = 0, bool found = true);
   // Runs until no work remains that can be done without a peer.
   void Settle();
   // Makes the store's current state survive a crash.

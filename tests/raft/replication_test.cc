@@ -207,7 +207,7 @@ TEST(ReplicationTest, ARejectionNamesWhereTheLogsMayMeet) {
   const struct {
     uint64_t index, log_term;  // of the probe
     bool reject;
-    uint64_t answer_index, hint, hint_term;
+    uint64_t response_index, hint, hint_term;
   } cases[] = {
       {5, 3, false, 5, 0, 0}, {5, 4, true, 5, 5, 3}, {7, 4, true, 7, 5, 3},
       {7, 2, true, 7, 4, 2},  {4, 1, true, 4, 2, 1}, {9, 1, true, 9, 2, 1},
@@ -236,12 +236,12 @@ TEST(ReplicationTest, ARejectionNamesWhereTheLogsMayMeet) {
                       .log_term = Term(c.log_term),
                       .index = Index(c.index)});
     net.at(2).Settle();
-    const auto answers = Sent(&net.at(2), MessageType::kAppResp);
-    ASSERT_EQ(answers.size(), 1u);
-    EXPECT_EQ(answers[0].reject, c.reject);
-    EXPECT_EQ(answers[0].index, Index(c.answer_index));
-    EXPECT_EQ(answers[0].reject_hint, Index(c.hint));
-    EXPECT_EQ(answers[0].log_term, Term(c.hint_term));
+    const auto responses = Sent(&net.at(2), MessageType::kAppResp);
+    ASSERT_EQ(responses.size(), 1u);
+    EXPECT_EQ(responses[0].reject, c.reject);
+    EXPECT_EQ(responses[0].index, Index(c.response_index));
+    EXPECT_EQ(responses[0].reject_hint, Index(c.hint));
+    EXPECT_EQ(responses[0].log_term, Term(c.hint_term));
   }
 }
 
@@ -258,10 +258,10 @@ TEST(ReplicationTest, AnAppendBelowTheCommitIndexIsAnsweredWithIt) {
                     .index = Index(1),
                     .entries = {E(2, 1)}});
   net.at(2).Settle();
-  const auto answers = Sent(&net.at(2), MessageType::kAppResp);
-  ASSERT_EQ(answers.size(), 1u);
-  EXPECT_EQ(answers[0].index, Index(3));
-  EXPECT_FALSE(answers[0].reject);
+  const auto responses = Sent(&net.at(2), MessageType::kAppResp);
+  ASSERT_EQ(responses.size(), 1u);
+  EXPECT_EQ(responses[0].index, Index(3));
+  EXPECT_FALSE(responses[0].reject);
 }
 
 TEST(ReplicationTest, MessagesOfAnOldLeaderAreNotProcessed) {
@@ -435,9 +435,9 @@ TEST(HeartbeatTest, AFollowerCommitsAndEchoesTheContext) {
                     .context = SharedBytes("any bytes")});
   EXPECT_EQ(net.node(2).committed(), Index(2));
   net.at(2).Collect();
-  const auto answers = Sent(&net.at(2), MessageType::kHeartbeatResp);
-  ASSERT_EQ(answers.size(), 1u);  // at once, not after a write
-  EXPECT_EQ(answers[0].context.view(), "any bytes");
+  const auto responses = Sent(&net.at(2), MessageType::kHeartbeatResp);
+  ASSERT_EQ(responses.size(), 1u);  // at once, not after a write
+  EXPECT_EQ(responses[0].context.view(), "any bytes");
 }
 
 TEST(HeartbeatTest, ACommitIndexBeyondOurLogMeansThatWeLostSomething) {

@@ -127,7 +127,7 @@ void Simulation::Collect(Member& m) {
 void Simulation::ReadLog(Member& m) {
   if (m.pending_reads() == 0) return;
   const bool found = !Chance(options_.read_fails);
-  m.AnswerRead(random_->Uniform(m.pending_reads()), found);
+  m.RespondToRead(random_->Uniform(m.pending_reads()), found);
   counts_.log_reads += found ? 1 : 0;
 }
 

@@ -154,7 +154,7 @@ class ReceiverTest : public ::testing::Test {
   Member m_{{.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2})}};
 
   // Returns the index in the only response to `message`.
-  Index Answer(const Message& message) {
+  Index Respond(const Message& message) {
     m_.node().Step(message);
     m_.Settle();
     const auto out = m_.TakeOutbox();
@@ -166,7 +166,7 @@ class ReceiverTest : public ::testing::Test {
 };
 
 TEST_F(ReceiverTest, InstallsItWithItsConfiguration) {
-  EXPECT_EQ(Answer(SnapMessage(Snap(11, 1, three_))), Index(11));
+  EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, three_))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2 3)");
   EXPECT_EQ(m_.node().last_index(), Index(11));
   EXPECT_EQ(m_.node().committed(), Index(11));
@@ -207,37 +207,37 @@ TEST_F(ReceiverTest, EntriesBehindItWaitForIt) {
 }
 
 TEST_F(ReceiverTest, AnOldOneIsIgnored) {
-  Answer(SnapMessage(Snap(11, 1, three_)));
-  EXPECT_EQ(Answer(SnapMessage(Snap(11, 1, three_))), Index(11));
-  EXPECT_EQ(Answer(SnapMessage(Snap(5, 1, testing::MakeConfState({1})))), Index(11));
+  Respond(SnapMessage(Snap(11, 1, three_)));
+  EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, three_))), Index(11));
+  EXPECT_EQ(Respond(SnapMessage(Snap(5, 1, testing::MakeConfState({1})))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2 3)");
 }
 
 TEST_F(ReceiverTest, OneWithinTheOwnLogOnlyMovesTheCommitIndex) {
   std::vector<Entry> entries;
   for (uint64_t i = 1; i <= 5; ++i) entries.push_back({.term = Term(1), .index = Index(i)});
-  Answer({.type = MessageType::kApp,
-          .to = MemberId(1),
-          .from = MemberId(2),
-          .term = Term(1),
-          .entries = entries,
-          .commit = Index(1)});
-  EXPECT_EQ(Answer(SnapMessage(Snap(4, 1, three_))), Index(4));
+  Respond({.type = MessageType::kApp,
+           .to = MemberId(1),
+           .from = MemberId(2),
+           .term = Term(1),
+           .entries = entries,
+           .commit = Index(1)});
+  EXPECT_EQ(Respond(SnapMessage(Snap(4, 1, three_))), Index(4));
   EXPECT_EQ(m_.node().last_index(), Index(5));
   EXPECT_EQ(m_.node().committed(), Index(4));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2)");
 }
 
 TEST_F(ReceiverTest, OneThatDoesNotNameItIsIgnored) {
-  EXPECT_EQ(Answer(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3})))), Index(0));
-  EXPECT_EQ(Answer(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3}, {1})))), Index(11));
+  EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3})))), Index(0));
+  EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3}, {1})))), Index(11));
   EXPECT_TRUE(m_.node().IsLearner());
 }
 
 TEST_F(ReceiverTest, AnOutgoingVoterIsNamedToo) {
   ConfState joint = testing::MakeConfState({2, 3});
   for (uint64_t id : {1, 2, 3}) joint.add_voters_outgoing(id);
-  EXPECT_EQ(Answer(SnapMessage(Snap(11, 1, joint))), Index(11));
+  EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, joint))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(2 3)&&(1 2 3)");
 }
 

@@ -189,7 +189,7 @@ void Story::Settle(Member& member) {
   for (bool more = true; more;) {
     Collect(member, false);
     const bool read = reads && member.pending_reads() > 0;
-    while (reads && member.pending_reads() > 0) member.AnswerRead();
+    while (reads && member.pending_reads() > 0) member.RespondToRead();
     const bool write = disk && member.pending_writes() > 0;
     if (write) member.Sync(member.pending_writes());
     Collect(member, false);

@@ -222,7 +222,7 @@ Status Story::Work(const Words& w) {
   }
   if (w[0] == "read-log") {
     if (member->pending_reads() == 0) return Wrong("nothing to read", w[1]);
-    member->AnswerRead(0, w.size() < 3);
+    member->RespondToRead(0, w.size() < 3);
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const uint64_t writes, NumberAt(w, 2, member->pending_writes()));

@@ -455,7 +455,7 @@ class Watcher final : public mvcc::WatchSink {
     EXPECT_FALSE(response.canceled) << response.cancel_reason;
     return true;
   }
-  void Answer(std::optional<mvcc::WatchResponse>) override {}
+  void Respond(std::optional<mvcc::WatchResponse>) override {}
 
   std::vector<std::string> values;
 };

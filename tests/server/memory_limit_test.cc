@@ -45,11 +45,11 @@ TEST_F(MemoryLimitTest, IsReachedShortOfItAndLeftALittleBelow) {
 
 TEST_F(MemoryLimitTest, HasRoomOnlyForBytesThatFit) {
   Take(600);
-  EXPECT_TRUE(limit_.HasRoomFor(299));
-  EXPECT_FALSE(limit_.HasRoomFor(301));
+  EXPECT_TRUE(limit_.HasCapacityFor(299));
+  EXPECT_FALSE(limit_.HasCapacityFor(301));
   Take(900);
-  EXPECT_FALSE(limit_.HasRoomFor(1));
-  EXPECT_TRUE(NoMemoryLimit().HasRoomFor(int64_t{1} << 50));
+  EXPECT_FALSE(limit_.HasCapacityFor(1));
+  EXPECT_TRUE(NoMemoryLimit().HasCapacityFor(int64_t{1} << 50));
 }
 
 TEST_F(MemoryLimitTest, TheProcessIsLookedAtOnceInAnInterval) {

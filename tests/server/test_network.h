@@ -59,7 +59,7 @@ class TestNetwork {
     Link(TestNetwork* network, Urls urls) : network_(*network), urls_(std::move(urls)) {}
     ~Link() override { Stop(); }
 
-    StatusOr<Cluster> AskMembers(const Urls& urls, Duration timeout, Silence) override {
+    StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence) override {
       if (network_.silent) return absl::UnavailableError("nobody answers");
       network_.longest_wait_ = std::max(network_.longest_wait_, timeout);
       for (const std::string& url : urls) {
@@ -70,17 +70,17 @@ class TestNetwork {
       }
       return absl::UnavailableError("nobody there");
     }
-    StatusOr<peer::Versions> AskVersions(const Urls& urls, Duration) override {
+    StatusOr<peer::Versions> QueryVersions(const Urls& urls, Duration) override {
       const Link* const other = network_.Find(urls);
       if (other == nullptr) return absl::UnavailableError("nobody there");
       return other->handler_->GetVersions();
     }
-    peer::Answer<peer::HashKvResult> AskHashKv(const Urls& urls, Revision revision,
-                                               Duration) override {
+    peer::Response<peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
+                                                   Duration) override {
       const Link* const other = network_.Find(urls);
-      peer::Answer<peer::HashKvResult> result{.error = Error::kTimeout, .value = {}};
+      peer::Response<peer::HashKvResult> result{.error = Error::kTimeout, .value = {}};
       if (other == nullptr || network_.Lost(self_, other->self_)) return result;
-      other->handler_->HashKv(revision, [&result](const auto& answer) { result = answer; });
+      other->handler_->HashKv(revision, [&result](const auto& response) { result = response; });
       return result;
     }
     Status Open(MemberId self, ClusterId cluster) override {
@@ -136,8 +136,8 @@ class TestNetwork {
       return std::max(network_.up_since_.at(id), network_.up_since_.at(self_));
     }
 
-    void AskServerVersion(const Urls& urls,
-                          std::function<void(StatusOr<std::string>)> done) override {
+    void QueryServerVersion(const Urls& urls,
+                            std::function<void(StatusOr<std::string>)> done) override {
       Ask(urls, [done](const Link* other) {
         if (other == nullptr) return done(absl::UnavailableError("nobody there"));
         done(other->handler_->GetVersions().server);
@@ -210,10 +210,10 @@ class TestNetwork {
     auto receiver = to->second->handler_->BeginSnapshot(message);
     if (!receiver.ok() || !source.Open().ok()) return false;
     for (;;) {
-      const StatusOr<std::string> piece = source.Read(100000);
-      if (!piece.ok()) return false;
-      if (piece->empty()) break;
-      if (!(*receiver)->Write(*piece).ok()) return false;
+      const StatusOr<std::string> chunk = source.Read(100000);
+      if (!chunk.ok()) return false;
+      if (chunk->empty()) break;
+      if (!(*receiver)->Write(*chunk).ok()) return false;
     }
     return (*receiver)->Commit().ok() && to->second->handler_->Receive(message);
   }

@@ -31,15 +31,15 @@ class BlockingPut : public ProposalWaiter, private Resumer {
     server.Propose(std::move(request), TimePoint::max(), this);
     WakeupBatch::Target* const log = as_a_call_queue->FlushButOne();
     as_a_call_queue.reset();
-    if (log != nullptr) log->WakeIfFilled(Help::kAny);
+    if (log != nullptr) log->WakeIfFilled(InlinePolicy::kAny);
     done_.WaitForNotification();
     return error;
   }
-  std::thread::id answered_on;
+  std::thread::id responded_on;
 
  private:
   void Resume(std::span<Waiter* const>) override {
-    answered_on = std::this_thread::get_id();
+    responded_on = std::this_thread::get_id();
     done_.Notify();
   }
   absl::Notification done_;
@@ -124,7 +124,7 @@ TEST_F(ThreadsTest, ALonePutIsLoggedAppliedAndAnsweredByTheThreadThatProposedIt)
   for (int i = 0; i < 1000 && by_this_thread < 10; ++i) {
     BlockingPut put;
     ASSERT_EQ(put.Run(*server, "key", "v"), Error::kOk);
-    if (put.answered_on == std::this_thread::get_id()) ++by_this_thread;
+    if (put.responded_on == std::this_thread::get_id()) ++by_this_thread;
   }
   EXPECT_EQ(by_this_thread, 10);
   server->Stop();
@@ -172,14 +172,14 @@ TEST_F(ThreadsTest, YieldingWorkIsNicerThanItsServer) {
   auto server = Open();
   const auto niceness = [] { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); };
   const int usual = niceness();
-  std::promise<int> yielding;
-  ASSERT_TRUE(server->RunYielding([&] { yielding.set_value(niceness()); }));
-  EXPECT_EQ(yielding.get_future().get(), std::min(usual + 10, 19));
+  std::promise<int> low_priority;
+  ASSERT_TRUE(server->RunLowPriority([&] { low_priority.set_value(niceness()); }));
+  EXPECT_EQ(low_priority.get_future().get(), std::min(usual + 10, 19));
   std::promise<int> reading;
   ASSERT_TRUE(server->RunOnReadPool([&] { reading.set_value(niceness()); }));
   EXPECT_EQ(reading.get_future().get(), usual);
   server->Stop();
-  EXPECT_FALSE(server->RunYielding([] {}));
+  EXPECT_FALSE(server->RunLowPriority([] {}));
 }
 
 }  // namespace

@@ -107,11 +107,11 @@ class FaultEnv::OpenFile : public File {
   }
 
   // Counts as one call and one change, so a torn write can split any of the chunks.
-  Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
+  Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) override {
     std::string joined;
-    for (const std::string_view piece : pieces) {
-      CheckBlocks(offset, piece);
-      joined.append(piece);
+    for (const std::string_view chunk : chunks) {
+      CheckBlocks(offset, chunk);
+      joined.append(chunk);
     }
     return Write(offset, joined);
   }
@@ -125,7 +125,7 @@ class FaultEnv::OpenFile : public File {
   Status Truncate(uint64_t size) override {
     absl::MutexLock lock(&env_->mutex_);
     RETURN_IF_ERROR(Enter(Op::kWrite, "truncate"));
-    if (!env_->HasRoom(node_->size(), size)) return DiskIsFull("truncate", path_);
+    if (!env_->HasCapacity(node_->size(), size)) return DiskIsFull("truncate", path_);
     Resize(size);
     return absl::OkStatus();
   }
@@ -133,7 +133,7 @@ class FaultEnv::OpenFile : public File {
   Status Preallocate(uint64_t size) override {
     absl::MutexLock lock(&env_->mutex_);
     RETURN_IF_ERROR(Enter(Op::kWrite, "fallocate"));
-    if (!env_->HasRoom(node_->size(), size)) return DiskIsFull("fallocate", path_);
+    if (!env_->HasCapacity(node_->size(), size)) return DiskIsFull("fallocate", path_);
     if (size > node_->file().size()) Resize(size);
     return absl::OkStatus();
   }
@@ -184,7 +184,7 @@ class FaultEnv::OpenFile : public File {
     Status entered = Enter(Op::kWrite, "write", &half_written);
     if (half_written) bytes = bytes.substr(0, bytes.size() / 2);
     if (!entered.ok() && !half_written) return entered;
-    if (!env_->HasRoom(node_->size(), offset + bytes.size())) return DiskIsFull("write", path_);
+    if (!env_->HasCapacity(node_->size(), offset + bytes.size())) return DiskIsFull("write", path_);
     node_->file().Write(offset, bytes);
     node_->modified = env_->clock_.WallNow();
     return entered;
@@ -333,7 +333,7 @@ void FaultEnv::SetDiskBytes(uint64_t bytes) {
   disk_bytes_ = bytes;
 }
 
-bool FaultEnv::HasRoom(uint64_t old_size, uint64_t new_size) const {
+bool FaultEnv::HasCapacity(uint64_t old_size, uint64_t new_size) const {
   if (!disk_bytes_ || new_size <= old_size) return true;
   return CountUsedBytes() + (new_size - old_size) <= *disk_bytes_;
 }

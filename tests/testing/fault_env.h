@@ -181,7 +181,8 @@ class FaultEnv : public Env {
   void SyncTree(Node* node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t CountUsedBytes() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns true if there is enough disk space for a file to grow from `old_size` to `new_size`.
-  bool HasRoom(uint64_t old_size, uint64_t new_size) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool HasCapacity(uint64_t old_size, uint64_t new_size) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock& clock_;
   mutable absl::Mutex mutex_;

@@ -98,22 +98,22 @@ void NameServer::Serve() {
     const ssize_t length = recvfrom(udp_, buffer, sizeof(buffer), 0, sender, &size);
     if (length <= 0) return;
     if (mood_ == Mood::kSilent || static_cast<size_t>(length) < kHeaderBytes) continue;
-    const std::string answer = AnswerTo(std::string(buffer, static_cast<size_t>(length)));
+    const std::string answer = ResponseTo(std::string(buffer, static_cast<size_t>(length)));
     (void)sendto(udp_, answer.data(), answer.size(), 0, sender, size);
   }
 }
 
-std::string NameServer::AnswerTo(const std::string& question) const {
-  constexpr uint16_t kAnswer = 0x8180;  // Response flags: recursion desired and available.
+std::string NameServer::ResponseTo(const std::string& question) const {
+  constexpr uint16_t kResponse = 0x8180;  // Response flags: recursion desired and available.
   constexpr uint16_t kTruncated = 0x0200;
   constexpr uint16_t kNoSuchName = 3;
-  constexpr uint16_t kSrv = 33, kInternet = 1, kNameOfQuestion = 0xc00c;
+  constexpr uint16_t kSrv = 33, kInternet = 1, kQueryName = 0xc00c;
   const auto found = records_.find(NameIn(question));
   const std::vector<Srv> rows = found == records_.end() ? std::vector<Srv>() : found->second;
   const bool truncated = mood_ == Mood::kUnreachable;
 
   std::string answer = question.substr(0, 2);
-  AddNumber(kAnswer | (truncated ? kTruncated : 0) | (rows.empty() ? kNoSuchName : 0), &answer);
+  AddNumber(kResponse | (truncated ? kTruncated : 0) | (rows.empty() ? kNoSuchName : 0), &answer);
   AddNumber(1, &answer);
   AddNumber(truncated ? 0 : static_cast<uint16_t>(rows.size()), &answer);
   AddNumber(0, &answer);
@@ -123,7 +123,7 @@ std::string NameServer::AnswerTo(const std::string& question) const {
   if (truncated) return answer;
   for (const Srv& row : rows) {
     const std::string target = LabelsOf(row.target);
-    AddNumber(kNameOfQuestion, &answer);
+    AddNumber(kQueryName, &answer);
     AddNumber(kSrv, &answer);
     AddNumber(kInternet, &answer);
     AddNumber(0, &answer);

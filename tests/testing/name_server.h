@@ -36,7 +36,7 @@ class NameServer {
 
  private:
   void Serve();
-  std::string AnswerTo(const std::string& question) const;
+  std::string ResponseTo(const std::string& question) const;
 
   const Records records_;
   const Mood mood_;

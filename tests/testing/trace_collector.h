@@ -95,8 +95,8 @@ class TraceCollector final : public otlp_test::TraceService::Service {
     absl::MutexLock lock(&mutex_);
     const bool came_in_silence = silent_;
     // Polls, because the mutex condition cannot also wait for the RPC's cancellation.
-    const auto may_answer = [this] { return !silent_; };
-    while (!mutex_.AwaitWithTimeout(absl::Condition(&may_answer), absl::Milliseconds(10))) {
+    const auto may_respond = [this] { return !silent_; };
+    while (!mutex_.AwaitWithTimeout(absl::Condition(&may_respond), absl::Milliseconds(10))) {
       if (context->IsCancelled()) return grpc::Status::CANCELLED;
     }
     if (came_in_silence) return {grpc::StatusCode::UNAVAILABLE, "the collector was silent"};

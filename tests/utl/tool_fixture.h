@@ -86,9 +86,9 @@ class ToolTest : public ::testing::Test {
   int RunWords(const std::vector<std::string>& words) {
     out_.str("");
     err_.str("");
-    return utl::Run(words, around());
+    return utl::Run(words, context());
   }
-  Surroundings around() {
+  CommandContext context() {
     return {
         .env = &disk(), .clock = &clock_, .out = &out_, .err = &err_, .err_is_terminal = terminal_};
   }

@@ -125,7 +125,7 @@ TEST_F(DecoderTest, ChecksumRecordMustContinueTheChain) {
   Encoder same(crc_), other(crc_ + 1);
   const auto bytes = [](Encoder& encoder) {
     std::string frame;
-    for (const std::string_view piece : encoder.CrcFrame()) frame += piece;
+    for (const std::string_view chunk : encoder.CrcFrame()) frame += chunk;
     return frame;
   };
   const std::string two = Frame(2, "two");

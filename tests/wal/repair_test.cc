@@ -44,7 +44,7 @@ struct Verdict {
   std::string kind;
   size_t first = 0;
   size_t last = 0;
-  std::string answer;
+  std::string response;
 };
 
 std::vector<Verdict> ReadVerdicts(const std::string& log) {
@@ -54,7 +54,7 @@ std::vector<Verdict> ReadVerdicts(const std::string& log) {
     std::istringstream in(line);
     Verdict v;
     if (line.starts_with('#') || !(in >> v.log >> v.kind >> v.first >> v.last)) continue;
-    std::getline(in >> std::ws, v.answer);
+    std::getline(in >> std::ws, v.response);
     if (v.log == log) verdicts.push_back(v);
   }
   EXPECT_FALSE(verdicts.empty());
@@ -92,8 +92,8 @@ class RepairTest : public WalTest {
     }
     if (!opened.ok()) {
       // In this one case kvorum refuses the WAL, whereas etcd continues with member ID 0.
-      const bool headless = opened.status().message() == "wal: no metadata record";
-      if (headless) return prefix + "0 entries, commit 0";
+      const bool unsummarized = opened.status().message() == "wal: no metadata record";
+      if (unsummarized) return prefix + "0 entries, commit 0";
       return prefix == "ok: " ? "fatal" : "torn: fatal after repair";
     }
     const Replay& replay = opened->replay;
@@ -115,7 +115,7 @@ class RepairTest : public WalTest {
   bool IsStricter(const std::string& ours, const Verdict& etcd, const std::string& segment,
                   size_t at) {
     // Data after a zero length word is kept in a copy, where etcd silently overwrites it.
-    if (ours.starts_with("torn: ") && etcd.answer == "ok: " + ours.substr(6)) {
+    if (ours.starts_with("torn: ") && etcd.response == "ok: " + ours.substr(6)) {
       return env_.Exists(PathOf(FileNames().back())) && FileNames().back().ends_with(".broken");
     }
     // No checksum covers a record's padding length or type. etcd loses records to such damage.
@@ -138,8 +138,8 @@ class RepairTest : public WalTest {
       for (size_t at = v.first; at <= v.last; at += step) {
         Lay(segment, v.kind, at);
         const std::string ours = Judge();
-        ASSERT_TRUE(ours == v.answer || IsStricter(ours, v, segment, at))
-            << log << " " << v.kind << " at " << at << ": " << ours << ", etcd " << v.answer;
+        ASSERT_TRUE(ours == v.response || IsStricter(ours, v, segment, at))
+            << log << " " << v.kind << " at " << at << ": " << ours << ", etcd " << v.response;
         if (at == v.first) ExpectAppendWorks();
       }
     }

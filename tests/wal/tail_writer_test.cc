@@ -34,8 +34,8 @@ class TailWriterTest : public ::testing::TestWithParam<Disk> {
     std::string bytes(size, '\0');
     for (char& c : bytes) c = static_cast<char>(1 + random_->Uniform(255));
     const std::string_view whole = bytes;
-    const std::string_view pieces[] = {whole.substr(0, size / 3), {}, whole.substr(size / 3)};
-    CHECK_OK(writer_->Add(pieces));
+    const std::string_view chunks[] = {whole.substr(0, size / 3), {}, whole.substr(size / 3)};
+    CHECK_OK(writer_->Add(chunks));
     added_ += bytes;
   }
   // Writes, and verifies the file through the page cache, which holds the previously read contents.

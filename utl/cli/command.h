@@ -35,7 +35,7 @@ struct FlagSpec {
 
 // The context in which a command runs: its file system, clock and output streams. They must all
 // outlive the command.
-struct Surroundings {
+struct CommandContext {
   Env* env = nullptr;
   const Clock* clock = nullptr;
   std::ostream* out = nullptr;
@@ -100,7 +100,7 @@ struct Command {
   std::vector<std::string> valid_args = {};  // Allowed argument values, or empty for any.
   int exact_args = -1;                       // Required argument count, or -1 if `run` checks it.
   // Runs the command. If it is empty, the command prints its usage.
-  std::function<Ending(const Invocation&, const Surroundings&)> run = {};
+  std::function<Ending(const Invocation&, const CommandContext&)> run = {};
 };
 
 // These return the flags that the command defines and those that it inherits, sorted by name.

@@ -19,7 +19,7 @@ struct Candidate {
   std::string text = {};
 };
 
-struct Answer {
+struct Completions {
   std::vector<Candidate> candidates;
   Directive directive = kCompleteFiles;
   std::string error;
@@ -31,7 +31,7 @@ class Completer {
   Completer(const Command& root, std::vector<std::string> words, std::string last)
       : root_(root), words_(std::move(words)), last_(std::move(last)) {}
 
-  Answer Run();
+  Completions Run();
 
  private:
   // Returns the flag whose value is being completed, or null, and removes that flag from the input.
@@ -46,7 +46,7 @@ class Completer {
   void AddCommands(const Command& command);
   void AddHelpTopics();
   void Add(std::string word, std::string text = "") {
-    if (word.starts_with(last_)) answer_.candidates.push_back({std::move(word), std::move(text)});
+    if (word.starts_with(last_)) response_.candidates.push_back({std::move(word), std::move(text)});
   }
 
   const Command& root_;
@@ -54,7 +54,7 @@ class Completer {
   std::string last_;
   Found found_;
   ParsedFlags parsed_;
-  Answer answer_;
+  Completions response_;
 };
 
 const FlagSpec* Completer::TakeFlagBefore(size_t equals) {
@@ -63,7 +63,7 @@ const FlagSpec* Completer::TakeFlagBefore(size_t equals) {
   const FlagSpec* const flag =
       long_form ? FindFlag(found_.path, name) : FindShorthand(found_.path, name[0]);
   if (flag == nullptr) {
-    answer_.error =
+    response_.error =
         StrCat("Subcommand '", found_.path.back()->name, "' does not support flag '", name, "'");
   }
   last_ = last_.substr(equals + 1);
@@ -88,9 +88,9 @@ const FlagSpec* Completer::TakeOpenFlag() {
 }
 
 void Completer::CompleteValue(const FlagSpec& flag) {
-  if (flag.directory) answer_.directive = kCompleteDirectories;
+  if (flag.directory) response_.directive = kCompleteDirectories;
   // Offers all choices, because the shell knows where the value starts and filters by prefix.
-  for (const std::string& choice : flag.choices) answer_.candidates.push_back({choice});
+  for (const std::string& choice : flag.choices) response_.candidates.push_back({choice});
 }
 
 void Completer::AddFlag(const FlagSpec& flag) {
@@ -100,15 +100,15 @@ void Completer::AddFlag(const FlagSpec& flag) {
 }
 
 bool Completer::AddMissingFlags() {
-  const size_t before = answer_.candidates.size();
+  const size_t before = response_.candidates.size();
   for (const FlagSpec* flag : LocalFlags(found_.path)) {
     if (flag->required) AddFlag(*flag);
   }
-  return answer_.candidates.size() > before;
+  return response_.candidates.size() > before;
 }
 
 void Completer::CompleteFlagNames() {
-  answer_.directive = kCompleteNothingElse;
+  response_.directive = kCompleteNothingElse;
   if (AddMissingFlags()) return;
   for (const FlagSpec* flag : InheritedFlags(found_.path)) AddFlag(*flag);
   for (const FlagSpec* flag : LocalFlags(found_.path)) AddFlag(*flag);
@@ -117,12 +117,12 @@ void Completer::CompleteFlagNames() {
 void Completer::AddCommands(const Command& command) {
   for (const Command& child : command.commands) {
     Add(child.name, child.summary);
-    answer_.directive = kCompleteNothingElse;
+    response_.directive = kCompleteNothingElse;
   }
 }
 
 void Completer::AddHelpTopics() {
-  answer_.directive = kCompleteNothingElse;
+  response_.directive = kCompleteNothingElse;
   const Found topic = FindCommand(root_, parsed_.args);
   if (topic.error.empty()) AddCommands(*topic.path.back());
 }
@@ -135,27 +135,27 @@ void Completer::CompleteArgument() {
   AddMissingFlags();
   if (!command.valid_args.empty() && first) {
     for (const std::string& arg : command.valid_args) Add(arg);
-    answer_.directive = kCompleteNothingElse;
+    response_.directive = kCompleteNothingElse;
   }
   if (command.name == kHelpCommand) AddHelpTopics();
 }
 
-Answer Completer::Run() {
+Completions Completer::Run() {
   found_ = FindCommand(root_, words_);
   if (!found_.error.empty()) {
-    answer_.error =
+    response_.error =
         StrCat("unable to find a command for arguments: [", absl::StrJoin(words_, " "), "]");
-    return answer_;
+    return response_;
   }
   const bool flags_ended = std::ranges::find(found_.words, "--") != found_.words.end();
   const FlagSpec* const flag = flags_ended ? nullptr : TakeOpenFlag();
-  if (!answer_.error.empty()) return answer_;
+  if (!response_.error.empty()) return response_;
   parsed_ = ParseFlags(found_.path, found_.words);
   if (!parsed_.error.empty()) {
-    answer_.error = StrCat("Error while parsing flags from args [",
-                           absl::StrJoin(found_.words, " "), "]: ", parsed_.error);
+    response_.error = StrCat("Error while parsing flags from args [",
+                             absl::StrJoin(found_.words, " "), "]: ", parsed_.error);
   } else if (parsed_.values.Bool(kHelpCommand)) {
-    answer_.directive = kCompleteNothingElse;
+    response_.directive = kCompleteNothingElse;
   } else if (flag != nullptr) {
     CompleteValue(*flag);
   } else if (last_.starts_with('-') && last_.find('=') == std::string::npos && !flags_ended) {
@@ -163,7 +163,7 @@ Answer Completer::Run() {
   } else {
     CompleteArgument();
   }
-  return answer_;
+  return response_;
 }
 
 std::string_view DirectiveName(Directive directive) {
@@ -185,21 +185,23 @@ bool IsCompletionRequest(const std::vector<std::string>& words) {
 }
 
 int Complete(const Command& root, const std::vector<std::string>& words,
-             const Surroundings& around) {
+             const CommandContext& context) {
   if (words.size() < 2) {
-    *around.err << "Error: requires at least 1 arg(s), only received 0\n";
+    *context.err << "Error: requires at least 1 arg(s), only received 0\n";
     return kExitError;
   }
   const bool texts = words[0] == kRequest;
-  const Answer answer = Completer(root, {words.begin() + 1, words.end() - 1}, words.back()).Run();
-  if (!answer.error.empty()) *around.err << "[Debug] [Error] " << answer.error << "\n";
-  for (const Candidate& candidate : answer.candidates) {
-    *around.out << candidate.word;
-    if (texts && !candidate.text.empty()) *around.out << "\t" << candidate.text;
-    *around.out << "\n";
+  const Completions completions =
+      Completer(root, {words.begin() + 1, words.end() - 1}, words.back()).Run();
+  if (!completions.error.empty()) *context.err << "[Debug] [Error] " << completions.error << "\n";
+  for (const Candidate& candidate : completions.candidates) {
+    *context.out << candidate.word;
+    if (texts && !candidate.text.empty()) *context.out << "\t" << candidate.text;
+    *context.out << "\n";
   }
-  *around.out << ":" << answer.directive << "\n";
-  *around.err << "Completion ended with directive: " << DirectiveName(answer.directive) << "\n";
+  *context.out << ":" << completions.directive << "\n";
+  *context.err << "Completion ended with directive: " << DirectiveName(completions.directive)
+               << "\n";
   return 0;
 }
 

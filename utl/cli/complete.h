@@ -28,7 +28,7 @@ enum Directive : int {
 bool IsCompletionRequest(const std::vector<std::string>& words);
 // Prints the completions of the last word, and returns the exit code.
 int Complete(const Command& root, const std::vector<std::string>& words,
-             const Surroundings& around);
+             const CommandContext& context);
 
 // Returns the completion script for `shell`, which must be bash, zsh, fish or powershell.
 std::string CompletionScript(std::string_view shell, std::string_view program);

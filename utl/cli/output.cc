@@ -11,9 +11,9 @@ namespace {
 
 constexpr std::string_view kFormats[] = {"simple", "fields", "json", "protobuf", "table"};
 
-std::string Repeat(std::string_view piece, size_t n) {
+std::string Repeat(std::string_view chunk, size_t n) {
   std::string text;
-  for (size_t i = 0; i < n; ++i) text += piece;
+  for (size_t i = 0; i < n; ++i) text += chunk;
   return text;
 }
 
@@ -70,7 +70,7 @@ Ending CheckFormat(std::string_view format) {
   return {.code = kExitBadFeature, .error = "unsupported output format"};
 }
 
-Ending Print(const Report& report, std::string_view format, const Surroundings& around) {
+Ending Print(const Report& report, std::string_view format, const CommandContext& context) {
   if (format == "protobuf") {
     return {.code = kExitBadFeature, .error = "protobuf not supported as output format"};
   }
@@ -88,7 +88,7 @@ Ending Print(const Report& report, std::string_view format, const Surroundings& 
     }
     text = TableText(columns);
   }
-  *around.out << text;
+  *context.out << text;
   return {};
 }
 

@@ -26,7 +26,7 @@ struct Report {
 Ending CheckFormat(std::string_view format);
 // Prints `report`. Returns an error result for "protobuf", which is known but unsupported.
 // REQUIRES: CheckFormat accepts `format`.
-Ending Print(const Report& report, std::string_view format, const Surroundings& around);
+Ending Print(const Report& report, std::string_view format, const CommandContext& context);
 
 // ---- Exposed for tests ----
 

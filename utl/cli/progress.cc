@@ -38,28 +38,28 @@ class WatchedFile final : public File {
 
 }  // namespace
 
-Progress::Progress(const Surroundings& around, std::string what, uint64_t total)
-    : around_(around),
+Progress::Progress(const CommandContext& context, std::string what, uint64_t total)
+    : context_(context),
       what_(std::move(what)),
       total_(total),
-      began_(around.clock->Now()),
+      began_(context.clock->Now()),
       next_(began_ + kQuietBefore) {}
 
 Progress::~Progress() { Hide(); }
 
 void Progress::Hide() {
-  if (shown_) *around_.err << "\r\033[K" << std::flush;
+  if (shown_) *context_.err << "\r\033[K" << std::flush;
   shown_ = false;
 }
 
 void Progress::Add(uint64_t done) {
   done_ += done;
-  if (!around_.err_is_terminal) return;
-  const TimePoint now = around_.clock->Now();
+  if (!context_.err_is_terminal) return;
+  const TimePoint now = context_.clock->Now();
   if (now < next_) return;
   next_ = now + kInterval;
   shown_ = true;
-  *around_.err << "\r\033[K" << what_ << ": " << Text(now) << std::flush;
+  *context_.err << "\r\033[K" << what_ << ": " << Text(now) << std::flush;
 }
 
 std::string Progress::Text(TimePoint now) const {

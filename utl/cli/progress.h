@@ -11,12 +11,12 @@
 
 namespace kvorum::utl {
 
-// Not thread-safe. `around` must outlive this object.
+// Not thread-safe. `context` must outlive this object.
 class Progress {
  public:
   // Shows a percentage of `total`, as in "restoring: 41 %". If `total` is 0, shows the elapsed
   // time, as in "restoring: 12 s".
-  Progress(const Surroundings& around, std::string what, uint64_t total);
+  Progress(const CommandContext& context, std::string what, uint64_t total);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
@@ -31,7 +31,7 @@ class Progress {
 
   std::string Text(TimePoint now) const;
 
-  const Surroundings& around_;
+  const CommandContext& context_;
   const std::string what_;
   const uint64_t total_;
   uint64_t done_ = 0;

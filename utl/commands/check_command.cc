@@ -63,27 +63,27 @@ std::string CheckJson(const DirectoryReport& report) {
                 ",\"snapshotFiles\":", report.snapshot_files, "}\n");
 }
 
-Ending RunCheck(const Invocation& invocation, const Surroundings& around) {
+Ending RunCheck(const Invocation& invocation, const CommandContext& context) {
   const FlagValues& flags = invocation.flags;
   const std::string& format = flags.Text("write-out");
   if (format != "simple" && format != "json") {
     return {.code = kExitBadFeature, .error = "unsupported output format"};
   }
   const server::DataPaths paths = MemberPaths(invocation.args[0], flags.Text("wal-dir"));
-  if (const Status member = around.env->List(paths.member).status(); !member.ok()) {
+  if (const Status member = context.env->List(paths.member).status(); !member.ok()) {
     return ErrorEnding(WithContext(member, paths.data + " is not a readable data directory"));
   }
   // A running server is reported at once, unless the caller asks to wait for it.
   const Duration timeout = flags.changed("timeout") ? flags.Time("timeout") : Duration(1);
-  const StatusOr<DirectoryLock> lock = LockForReading(*around.env, paths, timeout);
+  const StatusOr<DirectoryLock> lock = LockForReading(*context.env, paths, timeout);
   if (absl::IsFailedPrecondition(lock.status())) {
     return {
         .code = kExitPanic,
         .error = StrCat(ToStd(lock.status().message()), ". Nothing was checked; stop it first")};
   }
   if (!lock.ok()) return ErrorEnding(lock.status());
-  const DirectoryReport report = CheckDirectory(paths, around);
-  *around.out << (format == "json" ? CheckJson(report) : CheckText(report)) << std::flush;
+  const DirectoryReport report = CheckDirectory(paths, context);
+  *context.out << (format == "json" ? CheckJson(report) : CheckText(report)) << std::flush;
   if (report.errors.empty()) return {};
   return {
       .code = kExitError,

@@ -24,28 +24,28 @@ namespace {
 // Under this name, the tool has only etcdutl's commands.
 constexpr std::string_view kOriginalName = "etcdutl";
 
-Ending PrintVersion(const Invocation&, const Surroundings& around) {
+Ending PrintVersion(const Invocation&, const CommandContext& context) {
   const std::string version = server::kServerVersion;
-  *around.out << "etcdutl version: " << version << "\n"
-              << "API version: " << version.substr(0, version.rfind('.')) << "\n"
-              << "kvorumutl version: " << server::flags::kKvorumVersion << "\n";
+  *context.out << "etcdutl version: " << version << "\n"
+               << "API version: " << version.substr(0, version.rfind('.')) << "\n"
+               << "kvorumutl version: " << server::flags::kKvorumVersion << "\n";
   return {};
 }
 
-Ending PrintHelp(const Invocation& invocation, const Surroundings& around) {
+Ending PrintHelp(const Invocation& invocation, const CommandContext& context) {
   const Command& root = *invocation.path.front();
   const Found found = FindCommand(root, invocation.args);
   if (found.error.empty()) {
-    *around.out << UsageText(found.path);
+    *context.out << UsageText(found.path);
   } else {
-    *around.err << "Unknown help topic [`" << absl::StrJoin(invocation.args, "` `") << "`]\n"
-                << UsageText({&root}, /*without_help=*/true);
+    *context.err << "Unknown help topic [`" << absl::StrJoin(invocation.args, "` `") << "`]\n"
+                 << UsageText({&root}, /*without_help=*/true);
   }
   return {};
 }
 
-Ending PrintCompletion(const Invocation& invocation, const Surroundings& around) {
-  *around.out << CompletionScript(invocation.args[0], invocation.path.front()->name);
+Ending PrintCompletion(const Invocation& invocation, const CommandContext& context) {
+  *context.out << CompletionScript(invocation.args[0], invocation.path.front()->name);
   return {};
 }
 

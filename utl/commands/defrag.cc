@@ -25,47 +25,47 @@ void LogFinished(const std::string& path, uint64_t before, uint64_t after, Durat
             {"took", took}});
 }
 
-Status DefragFile(const std::string& path, const Invocation& invocation, const Surroundings& around,
-                  ConsoleLog& log) {
-  const TimePoint began = around.clock->Now();
-  ASSIGN_OR_RETURN(const FileInfo before, around.env->Stat(path));
+Status DefragFile(const std::string& path, const Invocation& invocation,
+                  const CommandContext& context, ConsoleLog& log) {
+  const TimePoint began = context.clock->Now();
+  ASSIGN_OR_RETURN(const FileInfo before, context.env->Stat(path));
   log.Info("defragmenting", {{"path", path},
                              {"current-db-size-bytes", before.size},
                              {"current-db-size", HumanBytes(before.size)}});
-  RETURN_IF_ERROR(ReplaceDatabase(path, {}, "defragmenting " + path, invocation, around));
-  ASSIGN_OR_RETURN(const FileInfo after, around.env->Stat(path));
-  LogFinished(path, before.size, after.size, around.clock->Now() - began, log);
+  RETURN_IF_ERROR(ReplaceDatabase(path, {}, "defragmenting " + path, invocation, context));
+  ASSIGN_OR_RETURN(const FileInfo after, context.env->Stat(path));
+  LogFinished(path, before.size, after.size, context.clock->Now() - began, log);
   return absl::OkStatus();
 }
 
 Status DefragOurs(const std::string& member_dir, const Invocation& invocation,
-                  const Surroundings& around, ConsoleLog& log) {
-  const TimePoint began = around.clock->Now();
-  ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*around.env, member_dir));
+                  const CommandContext& context, ConsoleLog& log) {
+  const TimePoint began = context.clock->Now();
+  ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*context.env, member_dir));
   ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
-  ASSIGN_OR_RETURN(auto store, OpenOfflineStore(path, invocation.flags.Time("timeout"), around));
+  ASSIGN_OR_RETURN(auto store, OpenOfflineStore(path, invocation.flags.Time("timeout"), context));
   const auto before = static_cast<uint64_t>(store->size_bytes());
   log.Info(
       "defragmenting",
       {{"path", path}, {"current-db-size-bytes", before}, {"current-db-size", HumanBytes(before)}});
-  RETURN_IF_ERROR(DefragmentStore(*store, around));
-  LogFinished(path, before, static_cast<uint64_t>(store->size_bytes()), around.clock->Now() - began,
-              log);
+  RETURN_IF_ERROR(DefragmentStore(*store, context));
+  LogFinished(path, before, static_cast<uint64_t>(store->size_bytes()),
+              context.clock->Now() - began, log);
   return absl::OkStatus();
 }
 
 Status Defrag(const std::string& data_dir, const Invocation& invocation,
-              const Surroundings& around) {
-  ConsoleLog log(*around.err, *around.clock);
-  const MemberDatabase place = FindMemberDatabase(data_dir, around);
-  if (place.ours) return DefragOurs(place.member_dir, invocation, around, log);
-  RETURN_IF_ERROR(CheckExists(place.database, around));
-  return DefragFile(place.database, invocation, around, log);
+              const CommandContext& context) {
+  ConsoleLog log(*context.err, *context.clock);
+  const MemberDatabase place = FindMemberDatabase(data_dir, context);
+  if (place.ours) return DefragOurs(place.member_dir, invocation, context, log);
+  RETURN_IF_ERROR(CheckExists(place.database, context));
+  return DefragFile(place.database, invocation, context, log);
 }
 
-Ending RunDefrag(const Invocation& invocation, const Surroundings& around) {
+Ending RunDefrag(const Invocation& invocation, const CommandContext& context) {
   const std::string& data_dir = invocation.flags.Text("data-dir");
-  const Status status = AsGoSays(Defrag(data_dir, invocation, around));
+  const Status status = WithGoErrorText(Defrag(data_dir, invocation, context));
   if (status.ok()) return {};
   return {.code = absl::IsFailedPrecondition(status) ? kExitPanic : kExitError,
           .error = StrCat("Failed to defragment etcd data[", data_dir, "] (",

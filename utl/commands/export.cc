@@ -27,15 +27,15 @@ constexpr std::string_view kPartSuffix = ".kvorumutl-part";
 // Writes the store as a bbolt file and syncs it. `with_sum` appends the SHA-256 hash that a
 // snapshot ends with.
 Status WriteDatabase(const mvcc::Store& store, const std::string& path, bool with_sum,
-                     const Surroundings& around) {
+                     const CommandContext& context) {
   mvcc::boltfile::DatabaseExport database(store.NewTwoPassIterator());
   RETURN_IF_ERROR(database.PlanAll());
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, around.env->Open(path, OpenMode::kCreateNew));
-  Progress progress(around, "writing " + path, database.bytes());
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, context.env->Open(path, OpenMode::kCreateNew));
+  Progress progress(context, "writing " + path, database.bytes());
   Sha256 sum;
-  RETURN_IF_ERROR(database.WriteTo(*file, [&](std::string_view piece) {
-    if (with_sum) sum.Update(piece);
-    progress.Add(piece.size());
+  RETURN_IF_ERROR(database.WriteTo(*file, [&](std::string_view chunk) {
+    if (with_sum) sum.Update(chunk);
+    progress.Add(chunk.size());
   }));
   if (with_sum) RETURN_IF_ERROR(file->WriteAt(database.bytes(), sum.Finish()));
   RETURN_IF_ERROR(file->Sync());
@@ -68,13 +68,14 @@ Status MakeWhole(const std::string& path, Env& env, const Write& write) {
 }
 
 Status Export(const server::DataPaths& from, const std::string& output, Duration timeout,
-              const Surroundings& around) {
-  Env& env = *around.env;
+              const CommandContext& context) {
+  Env& env = *context.env;
   ASSIGN_OR_RETURN(const ExportSource source, OpenForExport(env, from, timeout));
   const auto write_member = [&](const std::string& member_dir) -> Status {
     RETURN_IF_ERROR(server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
     const std::string snap = JoinPath(member_dir, "snap");
-    RETURN_IF_ERROR(WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, around));
+    RETURN_IF_ERROR(
+        WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, context));
     return env.SyncDir(snap);
   };
   // An existing directory may be a mount point, which a rename cannot replace.
@@ -86,26 +87,26 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
 }
 
 Status Save(const server::DataPaths& from, const std::string& output, Duration timeout,
-            const Surroundings& around) {
-  ASSIGN_OR_RETURN(const ExportSource source, OpenForSnapshot(*around.env, from, timeout));
-  RETURN_IF_ERROR(MakeWhole(output, *around.env, [&](const std::string& part) {
-    return WriteDatabase(*source.store, part, /*with_sum=*/true, around);
+            const CommandContext& context) {
+  ASSIGN_OR_RETURN(const ExportSource source, OpenForSnapshot(*context.env, from, timeout));
+  RETURN_IF_ERROR(MakeWhole(output, *context.env, [&](const std::string& part) {
+    return WriteDatabase(*source.store, part, /*with_sum=*/true, context);
   }));
-  if (!source.warning.empty()) *around.err << "Warning: " << source.warning << "\n";
+  if (!source.warning.empty()) *context.err << "Warning: " << source.warning << "\n";
   return absl::OkStatus();
 }
 
 using Work = Status (*)(const server::DataPaths&, const std::string&, Duration,
-                        const Surroundings&);
+                        const CommandContext&);
 
 Ending Run(Work work, std::string_view done, const Invocation& invocation,
-           const Surroundings& around) {
+           const CommandContext& context) {
   const FlagValues& flags = invocation.flags;
   const std::string& output = invocation.args[0];
   const Status status = work(MemberPaths(flags.Text("data-dir"), flags.Text("wal-dir")), output,
-                             flags.Time("timeout"), around);
+                             flags.Time("timeout"), context);
   if (!status.ok()) return ErrorEnding(status);
-  *around.out << done << output << "\n";
+  *context.out << done << output << "\n";
   return {};
 }
 
@@ -124,8 +125,8 @@ Command ExportCommand() {
           .summary = "Writes a data directory on which etcd goes on as this member",
           .flags = {DataDirFlag(), WalDirFlag()},
           .exact_args = 1,
-          .run = [](const Invocation& invocation, const Surroundings& around) {
-            return Run(Export, "Data directory for etcd written to ", invocation, around);
+          .run = [](const Invocation& invocation, const CommandContext& context) {
+            return Run(Export, "Data directory for etcd written to ", invocation, context);
           }};
 }
 
@@ -135,8 +136,8 @@ Command SaveCommand() {
           .summary = "Saves a snapshot from the data directory of a kvorum that was stopped",
           .flags = {DataDirFlag(), WalDirFlag()},
           .exact_args = 1,
-          .run = [](const Invocation& invocation, const Surroundings& around) {
-            return Run(Save, "Snapshot saved at ", invocation, around);
+          .run = [](const Invocation& invocation, const CommandContext& context) {
+            return Run(Save, "Snapshot saved at ", invocation, context);
           }};
 }
 

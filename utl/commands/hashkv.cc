@@ -22,27 +22,27 @@ Report ReportOf(const HistoryHash& history) {
 }
 
 StatusOr<HistoryHash> HashFile(const std::string& path, const Invocation& invocation,
-                               const Surroundings& around) {
-  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, around));
+                               const CommandContext& context) {
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, context));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
   constexpr uint64_t kPasses = 2;
-  Progress progress(around, "hashing " + path, bytes * kPasses);
+  Progress progress(context, "hashing " + path, bytes * kPasses);
   const std::unique_ptr<File> watched = WatchReads(*database.file, progress);
   return HashHistory(*watched, Revision(invocation.flags.Int("rev")));
 }
 
-Ending RunHashKv(const Invocation& invocation, const Surroundings& around) {
+Ending RunHashKv(const Invocation& invocation, const CommandContext& context) {
   const std::string& path = invocation.args[0];
   const std::string& format = invocation.flags.Text("write-out");
   if (Ending bad = CheckFormat(format); bad.code != 0) return bad;
-  if (const Status status = CheckExists(path, around); !status.ok()) return ErrorEnding(status);
-  const StatusOr<HistoryHash> history = HashFile(path, invocation, around);
+  if (const Status status = CheckExists(path, context); !status.ok()) return ErrorEnding(status);
+  const StatusOr<HistoryHash> history = HashFile(path, invocation, context);
   if (absl::IsOutOfRange(history.status())) return ErrorEnding(history.status());
   if (!history.ok()) {
-    return ErrorEnding(WithContext(AsGoSays(history.status()), "failed to open database"),
+    return ErrorEnding(WithContext(WithGoErrorText(history.status()), "failed to open database"),
                        kExitPanic);
   }
-  return Print(ReportOf(*history), format, around);
+  return Print(ReportOf(*history), format, context);
 }
 
 }  // namespace

@@ -38,12 +38,12 @@ struct VersionRows {
 
 class Migration {
  public:
-  Migration(const Release& target, const Invocation& invocation, const Surroundings& around)
+  Migration(const Release& target, const Invocation& invocation, const CommandContext& context)
       : target_(target),
         invocation_(invocation),
-        around_(around),
-        log_(*around.err, *around.clock),
-        place_(FindMemberDatabase(invocation.flags.Text("data-dir"), around)) {}
+        context_(context),
+        log_(*context.err, *context.clock),
+        place_(FindMemberDatabase(invocation.flags.Text("data-dir"), context)) {}
 
   Status Run();
 
@@ -59,24 +59,24 @@ class Migration {
 
   const Release target_;
   const Invocation& invocation_;
-  const Surroundings& around_;
+  const CommandContext& context_;
   ConsoleLog log_;
   const MemberDatabase place_;
 };
 
 Status Migration::RunOnOurs() {
   const StatusOr<DirectoryLock> lock =
-      LockForReading(*around_.env, MemberPaths(invocation_.flags.Text("data-dir")),
+      LockForReading(*context_.env, MemberPaths(invocation_.flags.Text("data-dir")),
                      invocation_.flags.Time("timeout"));
   if (absl::IsFailedPrecondition(lock.status())) {
     return absl::FailedPreconditionError("failed to open database: timeout");
   }
   RETURN_IF_ERROR(lock.status());
   ASSIGN_OR_RETURN(const std::string directory,
-                   mvcc::CurrentStoreDir(*around_.env, place_.member_dir));
+                   mvcc::CurrentStoreDir(*context_.env, place_.member_dir));
   ASSIGN_OR_RETURN(
       const auto backend,
-      mvcc::OpenBackend({.env = around_.env, .directory = directory, .read_only = true}));
+      mvcc::OpenBackend({.env = context_.env, .directory = directory, .read_only = true}));
   ASSIGN_OR_RETURN(const std::optional<std::string> version,
                    backend->Get(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey));
   const std::optional<Release> current = ParseRelease(version.value_or(""));
@@ -92,10 +92,10 @@ Status Migration::RunOnOurs() {
 
 StatusOr<VersionRows> Migration::ReadRows() {
   const StatusOr<DatabaseFile> database =
-      OpenDatabase(place_.database, FileLock::Kind::kExclusive, invocation_, around_);
+      OpenDatabase(place_.database, FileLock::Kind::kExclusive, invocation_, context_);
   const auto failed = [](const Status& status) {
     return absl::FailedPreconditionError(
-        StrCat("failed to open database: ", ToStd(AsGoSays(status).message())));
+        StrCat("failed to open database: ", ToStd(WithGoErrorText(status).message())));
   };
   if (!database.ok()) return failed(database.status());
   const StatusOr<bolt::Reader> reader = bolt::Reader::Open(*database->file);
@@ -127,11 +127,11 @@ StatusOr<Release> Migration::Detect(const VersionRows& rows) {
 
 StatusOr<std::optional<Release>> Migration::ReadLogRelease() {
   const StatusOr<std::vector<wal::WalSnapshot>> records =
-      wal::ValidSnapshotEntries(*around_.env, place_.wal_dir);
-  RETURN_IF_ERROR(AsGoSays(records.status()), "failed to get the lastest snapshot");
+      wal::ValidSnapshotEntries(*context_.env, place_.wal_dir);
+  RETURN_IF_ERROR(WithGoErrorText(records.status()), "failed to get the lastest snapshot");
   const StatusOr<wal::Replay> log =
-      wal::ReadLog(*around_.env, place_.wal_dir, wal::FurthestSnapshot(*records));
-  RETURN_IF_ERROR(AsGoSays(log.status()), "failed to read wal");
+      wal::ReadLog(*context_.env, place_.wal_dir, wal::FurthestSnapshot(*records));
+  RETURN_IF_ERROR(WithGoErrorText(log.status()), "failed to read wal");
   return MinimalRelease(log->entries);
 }
 
@@ -197,13 +197,13 @@ Status Migration::Write() {
   change[std::string(BucketName(mvcc::Bucket::kMeta))].rows[std::string(mvcc::kStorageVersionKey)] =
       row;
   return ReplaceDatabase(place_.database, change, "migrating " + place_.database, invocation_,
-                         around_);
+                         context_);
 }
 
 Status Migration::Run() {
   // A bbolt file next to the RocksDB backend was written for etcd by --snap-db-on-stop.
-  if (place_.ours && !around_.env->Exists(place_.database)) return RunOnOurs();
-  RETURN_IF_ERROR(CheckExists(place_.database, around_));
+  if (place_.ours && !context_.env->Exists(place_.database)) return RunOnOurs();
+  RETURN_IF_ERROR(CheckExists(place_.database, context_));
   ASSIGN_OR_RETURN(const VersionRows rows, ReadRows());
   ASSIGN_OR_RETURN(const Release current, Detect(rows));
   if (current == target_) {
@@ -232,10 +232,10 @@ StatusOr<Release> ParseTarget(const std::string& text) {
       StrCat("target version ", GoQuote(target->minor_text()), " not supported. Minimal \"3.5\""));
 }
 
-Ending RunMigrate(const Invocation& invocation, const Surroundings& around) {
+Ending RunMigrate(const Invocation& invocation, const CommandContext& context) {
   const StatusOr<Release> target = ParseTarget(invocation.flags.Text("target-version"));
   if (!target.ok()) return ErrorEnding(target.status(), kExitBadArgs);
-  const Status status = AsGoSays(Migration(*target, invocation, around).Run());
+  const Status status = WithGoErrorText(Migration(*target, invocation, context).Run());
   if (status.ok()) return {};
   return ErrorEnding(status, absl::IsFailedPrecondition(status) ? kExitPanic : kExitError);
 }

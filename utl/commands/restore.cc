@@ -40,11 +40,11 @@ std::string BigEndian(uint64_t number) {
 
 class Restorer {
  public:
-  Restorer(const RestoreOptions& options, const Surroundings& around)
+  Restorer(const RestoreOptions& options, const CommandContext& context)
       : options_(options),
-        env_(*around.env),
-        around_(around),
-        log_(*around.err, *around.clock),
+        env_(*context.env),
+        context_(context),
+        log_(*context.err, *context.clock),
         member_dir_(JoinPath(options.data_dir, "member")),
         snap_dir_(JoinPath(member_dir_, "snap")) {}
 
@@ -63,7 +63,7 @@ class Restorer {
 
   const RestoreOptions& options_;
   Env& env_;
-  const Surroundings& around_;
+  const CommandContext& context_;
   ConsoleLog log_;
   const std::string member_dir_;
   const std::string snap_dir_;
@@ -108,7 +108,7 @@ Status Restorer::OpenSnapshot() {
   // The target volume is the one place that must be writable and large enough anyway.
   ASSIGN_OR_RETURN(snapshot_,
                    ExtractIfArchive(std::move(snapshot_), options_.snapshot,
-                                    ClosestExistingDir(env_, options_.data_dir), around_));
+                                    ClosestExistingDir(env_, options_.data_dir), context_));
   ASSIGN_OR_RETURN(snapshot_bytes_, snapshot_->Size());
   if (snapshot_bytes_ < Sha256::kSize) {
     return absl::InternalError(StrCat("seek ", options_.snapshot, ": invalid argument"));
@@ -219,13 +219,13 @@ Status Restorer::Write(File& snapshot) {
 }
 
 Status Restorer::Run() {
-  ASSIGN_OR_RETURN(cluster_, PlanRestoredCluster(options_.cluster, *around_.clock));
+  ASSIGN_OR_RETURN(cluster_, PlanRestoredCluster(options_.cluster, *context_.clock));
   RETURN_IF_ERROR(CheckDirectories());
   LogStep("restoring snapshot");
   RETURN_IF_ERROR(OpenSnapshot());
   // The file is read to verify its hash, to size the new file, and to write it.
   constexpr uint64_t kPasses = 3;
-  progress_.emplace(around_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
+  progress_.emplace(context_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
   const std::unique_ptr<File> watched = WatchReads(*snapshot_, *progress_);
   if (!options_.skip_hash_check) RETURN_IF_ERROR(CheckSnapshotSum(*watched, snapshot_bytes_));
   RETURN_IF_ERROR(Write(*watched));
@@ -235,8 +235,8 @@ Status Restorer::Run() {
 
 }  // namespace
 
-Status Restore(const RestoreOptions& options, const Surroundings& around) {
-  return AsGoSays(Restorer(options, around).Run());
+Status Restore(const RestoreOptions& options, const CommandContext& context) {
+  return WithGoErrorText(Restorer(options, context).Run());
 }
 
 }  // namespace kvorum::utl

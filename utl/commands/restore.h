@@ -40,6 +40,6 @@ struct RestoreOptions {
 // Restores the snapshot. Errors have etcdutl's messages. FailedPrecondition means that the file is
 // not a database, a case in which etcdutl panics. On error, everything that was created is removed.
 // Memory use is that of RewriteDatabase.
-Status Restore(const RestoreOptions& options, const Surroundings& around);
+Status Restore(const RestoreOptions& options, const CommandContext& context);
 
 }  // namespace kvorum::utl

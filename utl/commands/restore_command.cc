@@ -24,14 +24,14 @@ RestoreOptions OptionsOf(const Invocation& invocation) {
   return options;
 }
 
-Ending RunRestore(const Invocation& invocation, const Surroundings& around) {
+Ending RunRestore(const Invocation& invocation, const CommandContext& context) {
   if (invocation.args.size() != 1) {
     return {.code = kExitBadArgs, .error = "snapshot restore requires exactly one argument"};
   }
   if (invocation.flags.Bool("mark-compacted") != (invocation.flags.Uint("bump-revision") > 0)) {
     return {.code = kExitBadArgs, .error = "--mark-compacted required if --revision-bump > 0"};
   }
-  const Status restored = Restore(OptionsOf(invocation), around);
+  const Status restored = Restore(OptionsOf(invocation), context);
   if (restored.ok()) return {};
   return ErrorEnding(restored, absl::IsFailedPrecondition(restored) ? kExitPanic : kExitError);
 }

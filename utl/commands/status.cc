@@ -111,7 +111,7 @@ Report ReportOf(const DatabaseStatus& status) {
 
 // Handles a snapshot whose length shows that it does not end in a SHA-256 hash.
 Status ReportMissingHash(const std::string& path, uint64_t bytes, const Invocation& invocation,
-                         const Surroundings& around) {
+                         const CommandContext& context) {
   if (!IsLengthWithoutHash(bytes)) {
     return absl::DataLossError(StrCat("snapshot missing hash: ", path,
                                       " is truncated or has trailing data (", bytes, " bytes)"));
@@ -123,36 +123,36 @@ Status ReportMissingHash(const std::string& path, uint64_t bytes, const Invocati
   if (invocation.flags.changed(kRequireHashFlag) && invocation.flags.Bool(kRequireHashFlag)) {
     return absl::DataLossError(missing);
   }
-  *around.err << "Warning: " << missing << ". Restoring it requires --skip-hash-check.\n";
+  *context.err << "Warning: " << missing << ". Restoring it requires --skip-hash-check.\n";
   return absl::OkStatus();
 }
 
 StatusOr<DatabaseStatus> ReadStatusOf(const std::string& path, const Invocation& invocation,
-                                      const Surroundings& around) {
-  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, around));
+                                      const CommandContext& context) {
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, context));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
   // The file is read for its structure, for its rows and, if it has one, for its SHA-256 hash.
   const uint64_t passes = IsLengthWithHash(bytes) ? 3 : 2;
-  Progress progress(around, "reading " + path, bytes * passes);
+  Progress progress(context, "reading " + path, bytes * passes);
   const std::unique_ptr<File> watched = WatchReads(*database.file, progress);
   ASSIGN_OR_RETURN(DatabaseStatus status, ReadDatabaseStatus(*watched));
   progress.Hide();
   RETURN_IF_ERROR(IsLengthWithHash(bytes) ? CheckSnapshotSum(*watched, bytes)
-                                          : ReportMissingHash(path, bytes, invocation, around));
+                                          : ReportMissingHash(path, bytes, invocation, context));
   return status;
 }
 
-Ending RunStatus(const Invocation& invocation, const Surroundings& around) {
+Ending RunStatus(const Invocation& invocation, const CommandContext& context) {
   if (invocation.args.size() != 1) {
     return {.code = kExitBadArgs, .error = "snapshot status requires exactly one argument"};
   }
   const std::string& path = invocation.args[0];
   const std::string& format = invocation.flags.Text("write-out");
-  if (const Status status = CheckExists(path, around); !status.ok()) return ErrorEnding(status);
+  if (const Status status = CheckExists(path, context); !status.ok()) return ErrorEnding(status);
   if (Ending bad = CheckFormat(format); bad.code != 0) return bad;
-  const StatusOr<DatabaseStatus> status = ReadStatusOf(path, invocation, around);
-  if (!status.ok()) return ErrorEnding(AsGoSays(status.status()));
-  return Print(ReportOf(*status), format, around);
+  const StatusOr<DatabaseStatus> status = ReadStatusOf(path, invocation, context);
+  if (!status.ok()) return ErrorEnding(WithGoErrorText(status.status()));
+  return Print(ReportOf(*status), format, context);
 }
 
 }  // namespace

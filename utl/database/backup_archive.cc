@@ -158,7 +158,7 @@ Status ReadTarEnd(GzipReader& archive) {
 
 StatusOr<std::unique_ptr<File>> CreateUnlinkedFile(Env& env, const std::string& dir,
                                                    uint64_t needed_bytes) {
-  RETURN_IF_ERROR(CheckRoom(env, dir, needed_bytes));
+  RETURN_IF_ERROR(CheckFreeSpace(env, dir, needed_bytes));
   const std::string path =
       JoinPath(dir, StrCat(".kvorumutl-", absl::Hex(NewSystemRandom()->Next())));
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, env.Open(path, OpenMode::kCreateNew));
@@ -189,14 +189,14 @@ StatusOr<std::unique_ptr<File>> ExtractSnapshot(File& file, const std::string& s
 StatusOr<std::unique_ptr<File>> ExtractIfArchive(std::unique_ptr<File> file,
                                                  const std::string& path,
                                                  const std::string& scratch_dir,
-                                                 const Surroundings& around) {
+                                                 const CommandContext& context) {
   std::string magic(kGzipMagic.size(), '\0');
   RETURN_IF_ERROR(file->ReadAt(0, magic).status());
   if (magic != kGzipMagic) return file;
   ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
-  Progress progress(around, "extracting " + path, bytes);
+  Progress progress(context, "extracting " + path, bytes);
   StatusOr<std::unique_ptr<File>> snapshot =
-      ExtractSnapshot(*WatchReads(*file, progress), scratch_dir, *around.env);
+      ExtractSnapshot(*WatchReads(*file, progress), scratch_dir, *context.env);
   RETURN_IF_ERROR(snapshot.status(), path);
   return snapshot;
 }

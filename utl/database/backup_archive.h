@@ -22,7 +22,7 @@ namespace kvorum::utl {
 StatusOr<std::unique_ptr<File>> ExtractIfArchive(std::unique_ptr<File> file,
                                                  const std::string& path,
                                                  const std::string& scratch_dir,
-                                                 const Surroundings& around);
+                                                 const CommandContext& context);
 
 // Returns $TMPDIR if it is set. The default is /var/tmp, because /tmp is often backed by memory.
 std::string DefaultScratchDir(Env& env);

@@ -9,32 +9,32 @@
 namespace kvorum::utl {
 
 StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind,
-                                    const Invocation& invocation, const Surroundings& around) {
+                                    const Invocation& invocation, const CommandContext& context) {
   DatabaseFile database;
   StatusOr<std::unique_ptr<FileLock>> lock =
       FileLock::Take(path, kind, invocation.flags.Time("timeout"));
-  if (!lock.ok()) return AsGoSays(lock.status());
+  if (!lock.ok()) return WithGoErrorText(lock.status());
   database.lock = *std::move(lock);
-  StatusOr<std::unique_ptr<File>> file = around.env->Open(path, OpenMode::kRead);
-  if (!file.ok()) return AsGoSays(file.status());
+  StatusOr<std::unique_ptr<File>> file = context.env->Open(path, OpenMode::kRead);
+  if (!file.ok()) return WithGoErrorText(file.status());
   database.file = *std::move(file);
   return database;
 }
 
 StatusOr<DatabaseFile> OpenSnapshotFile(const std::string& path, const Invocation& invocation,
-                                        const Surroundings& around) {
+                                        const CommandContext& context) {
   ASSIGN_OR_RETURN(DatabaseFile database,
-                   OpenDatabase(path, FileLock::Kind::kShared, invocation, around));
+                   OpenDatabase(path, FileLock::Kind::kShared, invocation, context));
   ASSIGN_OR_RETURN(database.file, ExtractIfArchive(std::move(database.file), path,
-                                                   DefaultScratchDir(*around.env), around));
+                                                   DefaultScratchDir(*context.env), context));
   return database;
 }
 
-Status CheckExists(const std::string& path, const Surroundings& around) {
-  return AsGoSays(around.env->Stat(path).status());
+Status CheckExists(const std::string& path, const CommandContext& context) {
+  return WithGoErrorText(context.env->Stat(path).status());
 }
 
-Status AsGoSays(const Status& status) {
+Status WithGoErrorText(const Status& status) {
   const bool from_system =
       absl::IsNotFound(status) || absl::IsInternal(status) || absl::IsResourceExhausted(status);
   std::string text(ToStd(status.message()));

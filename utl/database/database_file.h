@@ -19,16 +19,16 @@ struct DatabaseFile {
 // Locks the file, waiting up to --timeout, and opens it. Returns the errors of FileLock::Take and
 // Env::Open, in Go's wording.
 StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind,
-                                    const Invocation& invocation, const Surroundings& around);
+                                    const Invocation& invocation, const CommandContext& context);
 
 // Opens a bbolt file or a backup archive (backup_archive.h) under a shared lock.
 StatusOr<DatabaseFile> OpenSnapshotFile(const std::string& path, const Invocation& invocation,
-                                        const Surroundings& around);
+                                        const CommandContext& context);
 
 // Returns OK if `path` exists, and otherwise an error such as NotFound in Go's wording.
-Status CheckExists(const std::string& path, const Surroundings& around);
+Status CheckExists(const std::string& path, const CommandContext& context);
 
 // Rewords a system error as Go prints it: "open x: no such file or directory".
-Status AsGoSays(const Status& status);
+Status WithGoErrorText(const Status& status);
 
 }  // namespace kvorum::utl

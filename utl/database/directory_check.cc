@@ -107,8 +107,8 @@ Status VerifyBackendRecords(Env& env, const std::string& dir) {
 
 class DirectoryChecker {
  public:
-  DirectoryChecker(const server::DataPaths& paths, const Surroundings& around)
-      : env_(*around.env), paths_(paths), progress_(around, "checking " + paths.data, 0) {}
+  DirectoryChecker(const server::DataPaths& paths, const CommandContext& context)
+      : env_(*context.env), paths_(paths), progress_(context, "checking " + paths.data, 0) {}
 
   DirectoryReport Run() && {
     CheckStartup();
@@ -225,7 +225,7 @@ class DirectoryChecker {
 
   // REQUIRES: BackendIsUsable().
   bool EtcdDatabaseIsAhead() {
-    const auto head = mvcc::boltfile::ReadDatabaseHead(env_, paths_.etcd_database());
+    const auto head = mvcc::boltfile::ReadDatabaseSummary(env_, paths_.etcd_database());
     return head.ok() && head->position.index > report_.state->applied->index;
   }
 
@@ -269,8 +269,8 @@ class DirectoryChecker {
 
 }  // namespace
 
-DirectoryReport CheckDirectory(const server::DataPaths& paths, const Surroundings& around) {
-  return DirectoryChecker(paths, around).Run();
+DirectoryReport CheckDirectory(const server::DataPaths& paths, const CommandContext& context) {
+  return DirectoryChecker(paths, context).Run();
 }
 
 }  // namespace kvorum::utl

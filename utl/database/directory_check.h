@@ -30,6 +30,6 @@ struct DirectoryReport {
 };
 
 // Uses as much memory as a server for the key index. REQUIRES: no server runs on the directory.
-DirectoryReport CheckDirectory(const server::DataPaths& paths, const Surroundings& around);
+DirectoryReport CheckDirectory(const server::DataPaths& paths, const CommandContext& context);
 
 }  // namespace kvorum::utl

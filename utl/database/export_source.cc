@@ -43,7 +43,7 @@ Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
 
 // Without a readable WAL, only the applied indexes can show that etcd has run since.
 Status CheckNoLaterEtcdDatabase(Env& env, const server::DataPaths& paths, Index applied) {
-  const auto head = mvcc::boltfile::ReadDatabaseHead(env, paths.etcd_database());
+  const auto head = mvcc::boltfile::ReadDatabaseSummary(env, paths.etcd_database());
   if (!head.ok() || head->position.index <= applied) return absl::OkStatus();
   return SupersededByEtcd(paths);
 }

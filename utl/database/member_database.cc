@@ -23,7 +23,7 @@ constexpr std::string_view kCopySuffix = ".tmp.kvorumutl";
 
 Status OpenFailed(const Status& status) {
   return absl::FailedPreconditionError(
-      StrCat("failed to open database: ", ToStd(AsGoSays(status).message())));
+      StrCat("failed to open database: ", ToStd(WithGoErrorText(status).message())));
 }
 
 Status WriteCopy(File& from, const std::string& to, const DatabaseChange& change, Env& env) {
@@ -55,20 +55,20 @@ FlagSpec WalDirFlag() {
           .directory = true};
 }
 
-MemberDatabase FindMemberDatabase(const std::string& data_dir, const Surroundings& around) {
+MemberDatabase FindMemberDatabase(const std::string& data_dir, const CommandContext& context) {
   const server::DataPaths paths = MemberPaths(data_dir);
   MemberDatabase place{
       .member_dir = paths.member, .wal_dir = paths.wal, .database = paths.etcd_database()};
-  place.ours = !absl::IsNotFound(mvcc::CurrentStoreDir(*around.env, place.member_dir).status());
+  place.ours = !absl::IsNotFound(mvcc::CurrentStoreDir(*context.env, place.member_dir).status());
   return place;
 }
 
 Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
                        const std::string& what, const Invocation& invocation,
-                       const Surroundings& around) {
-  Env& env = *around.env;
+                       const CommandContext& context) {
+  Env& env = *context.env;
   const StatusOr<DatabaseFile> database =
-      OpenDatabase(path, FileLock::Kind::kExclusive, invocation, around);
+      OpenDatabase(path, FileLock::Kind::kExclusive, invocation, context);
   if (!database.ok()) return OpenFailed(database.status());
   StatusOr<mvcc::boltfile::Meta> meta = mvcc::boltfile::ReadMeta(*database->file);
   if (absl::IsDataLoss(meta.status())) return OpenFailed(meta.status());
@@ -82,7 +82,7 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   absl::Cleanup remove = [&] { (void)env.RemoveFile(copy); };
   // The file is read once to size the copy, and once to write it.
   constexpr uint64_t kPasses = 2;
-  Progress progress(around, what, meta->pages * meta->page_bytes * kPasses);
+  Progress progress(context, what, meta->pages * meta->page_bytes * kPasses);
   const std::unique_ptr<File> watched = WatchReads(*database->file, progress);
   RETURN_IF_ERROR(WriteCopy(*watched, copy, change, env));
   RETURN_IF_ERROR(env.Rename(copy, path));

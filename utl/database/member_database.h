@@ -22,7 +22,7 @@ struct MemberDatabase {
   std::string database;  // The path of etcd's bbolt file.
   bool ours = false;     // True if a RocksDB backend exists, which takes precedence.
 };
-MemberDatabase FindMemberDatabase(const std::string& data_dir, const Surroundings& around);
+MemberDatabase FindMemberDatabase(const std::string& data_dir, const CommandContext& context);
 
 // Atomically and durably replaces the bbolt file at `path` with a compact copy that includes
 // `change`. The copy is verified first, and gets the owner of the original. An error before the
@@ -32,6 +32,6 @@ MemberDatabase FindMemberDatabase(const std::string& data_dir, const Surrounding
 // panics), DataLoss if it is damaged, or an I/O error.
 Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
                        const std::string& what, const Invocation& invocation,
-                       const Surroundings& around);
+                       const CommandContext& context);
 
 }  // namespace kvorum::utl

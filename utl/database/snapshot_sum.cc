@@ -12,7 +12,7 @@ namespace {
 
 // A file ends in a hash if its size is a multiple of this plus the size of the hash.
 constexpr uint64_t kSectorBytes = 512;
-constexpr size_t kPieceBytes = 1 << 20;
+constexpr size_t kChunkBytes = 1 << 20;
 
 // Formats bytes as Go prints a slice: "[1 22 255]".
 std::string ByteList(std::string_view bytes) {
@@ -25,12 +25,12 @@ std::string ByteList(std::string_view bytes) {
 
 StatusOr<std::string> SumUpTo(File& file, uint64_t end) {
   Sha256 sum;
-  std::string piece(kPieceBytes, '\0');
+  std::string chunk(kChunkBytes, '\0');
   for (uint64_t at = 0; at < end;) {
-    const size_t wanted = std::min<uint64_t>(piece.size(), end - at);
-    ASSIGN_OR_RETURN(const size_t n, file.ReadAt(at, std::span(piece).first(wanted)));
+    const size_t wanted = std::min<uint64_t>(chunk.size(), end - at);
+    ASSIGN_OR_RETURN(const size_t n, file.ReadAt(at, std::span(chunk).first(wanted)));
     if (n == 0) return absl::DataLossError("snapshot file became shorter");
-    sum.Update(std::string_view(piece).substr(0, n));
+    sum.Update(std::string_view(chunk).substr(0, n));
     at += n;
   }
   return sum.Finish();

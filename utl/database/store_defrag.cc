@@ -16,9 +16,9 @@ constexpr std::string_view kLockFile = "LOCK";
 constexpr Duration kFilesInterval = std::chrono::milliseconds(10);
 
 // Waits until no process has the store open.
-Status AwaitUnused(const std::string& directory, Duration timeout, const Surroundings& around) {
+Status AwaitUnused(const std::string& directory, Duration timeout, const CommandContext& context) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                   around.env->Open(JoinPath(directory, kLockFile), OpenMode::kReadWrite));
+                   context.env->Open(JoinPath(directory, kLockFile), OpenMode::kReadWrite));
   // Uses the real clock rather than the injected one, as FileLock does.
   const TimePoint deadline = SystemClock().Now() + timeout;
   for (;;) {
@@ -65,16 +65,16 @@ Status FinishCompactions(mvcc::Store& store, mvcc::Compactor& compactor, Progres
 
 StatusOr<std::unique_ptr<mvcc::Store>> OpenOfflineStore(const std::string& directory,
                                                         Duration timeout,
-                                                        const Surroundings& around) {
-  RETURN_IF_ERROR(AwaitUnused(directory, timeout, around));
+                                                        const CommandContext& context) {
+  RETURN_IF_ERROR(AwaitUnused(directory, timeout, context));
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend,
-                   mvcc::OpenBackend({.env = around.env, .directory = directory}));
+                   mvcc::OpenBackend({.env = context.env, .directory = directory}));
   return mvcc::Store::Open(std::move(backend), {});
 }
 
-Status DefragmentStore(mvcc::Store& store, const Surroundings& around) {
-  Progress progress(around, "defragmenting", 0);
-  mvcc::Compactor compactor(store, *around.clock);
+Status DefragmentStore(mvcc::Store& store, const CommandContext& context) {
+  Progress progress(context, "defragmenting", 0);
+  mvcc::Compactor compactor(store, *context.clock);
   RETURN_IF_ERROR(FinishCompactions(store, compactor, progress));
   for (;;) {
     ASSIGN_OR_RETURN(const Step step, compactor.DefragmentStep());

@@ -15,10 +15,10 @@ namespace kvorum::utl {
 // it open, waits up to `timeout` (indefinitely if it is 0) and then returns FailedPrecondition.
 StatusOr<std::unique_ptr<mvcc::Store>> OpenOfflineStore(const std::string& directory,
                                                         Duration timeout,
-                                                        const Surroundings& around);
+                                                        const CommandContext& context);
 
 // Finishes any pending compactions, rewrites the SST files that hold compacted revisions, and
 // lowers the reported database size to the size in use. The result is durable on return.
-Status DefragmentStore(mvcc::Store& store, const Surroundings& around);
+Status DefragmentStore(mvcc::Store& store, const CommandContext& context);
 
 }  // namespace kvorum::utl

@@ -13,39 +13,39 @@ namespace kvorum::api {
 // Reads the next chunk of the request body.
 class BodyRead {
  public:
-  BodyRead(http::Exchange* exchange, CallQueue* queue) : exchange_(*exchange), queue_(*queue) {}
+  BodyRead(http::Exchange* exchange, EventLoop* loop) : exchange_(*exchange), loop_(*loop) {}
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<> self) {
-    exchange_.ReadBody([this, self](http::BodyPiece piece) {
-      piece_ = std::move(piece);
-      queue_.Post({&self, 1});
+    exchange_.ReadBody([this, self](http::BodyChunk chunk) {
+      chunk_ = std::move(chunk);
+      loop_.Post({&self, 1});
     });
   }
-  http::BodyPiece await_resume() { return std::move(piece_); }
+  http::BodyChunk await_resume() { return std::move(chunk_); }
 
  private:
   http::Exchange& exchange_;
-  CallQueue& queue_;
-  http::BodyPiece piece_;
+  EventLoop& loop_;
+  http::BodyChunk chunk_;
 };
 
 // Writes part of the response. Yields false if the client has disconnected.
-class AnswerWrite {
+class ResponseWrite {
  public:
-  AnswerWrite(http::Exchange* exchange, CallQueue* queue, std::string bytes)
-      : exchange_(*exchange), queue_(*queue), bytes_(std::move(bytes)) {}
+  ResponseWrite(http::Exchange* exchange, EventLoop* loop, std::string bytes)
+      : exchange_(*exchange), loop_(*loop), bytes_(std::move(bytes)) {}
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<> self) {
     exchange_.Write(std::move(bytes_), [this, self](const absl::Status& taken) {
       taken_ = taken.ok();
-      queue_.Post({&self, 1});
+      loop_.Post({&self, 1});
     });
   }
   bool await_resume() const noexcept { return taken_; }
 
  private:
   http::Exchange& exchange_;
-  CallQueue& queue_;
+  EventLoop& loop_;
   std::string bytes_;
   bool taken_ = false;
 };

@@ -40,10 +40,10 @@ bool WaitsForTurn(const GatewayRoute& route) {
 Gateway::Gateway(LocalCaller* services, const Options& options)
     : options_(options),
       routes_(MakeGatewayRoutes()),
-      queue_({"gateway", 0}),
+      loop_({"gateway", 0}),
       services_(*services),
       slots_(options.max_concurrent_streams),
-      large_responses_(&queue_, services, options.max_held_bytes, options.stall_timeout) {}
+      large_responses_(&loop_, services, options.max_held_bytes, options.stall_timeout) {}
 
 void Gateway::Mount(HttpRouter* router) {
   router->Mount(std::string(kPrefix),
@@ -53,7 +53,7 @@ void Gateway::Mount(HttpRouter* router) {
 
 void Gateway::Start() {
   workers_.Start();
-  queue_.Start();
+  loop_.Start();
 }
 
 void Gateway::Shutdown(Duration grace) {
@@ -62,7 +62,7 @@ void Gateway::Shutdown(Duration grace) {
 }
 
 void Gateway::Join() {
-  queue_.Finish();
+  loop_.Finish();
   workers_.Finish();
 }
 
@@ -90,16 +90,16 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
 
 Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
                              bool is_websocket) {
-  const CallQueue::Hold hold(&queue_);
-  co_await queue_.Switch();
-  const auto call = std::make_shared<LocalCall>(&queue_, exchange->request().remote_host);
+  const EventLoop::Hold hold(&loop_);
+  co_await loop_.Switch();
+  const auto call = std::make_shared<LocalCall>(&loop_, exchange->request().remote_host);
   ResponseBudget::Reservation reservation(call->context().client.get());
   http::Reply reply = co_await CallUnary(*exchange, *route, call, &reservation);
   if (!reservation.granted()) {
     exchange->Respond(std::move(reply));
     co_return;
   }
-  exchange->StartAnswer(reply.status, std::move(reply.headers));
+  exchange->StartResponse(reply.status, std::move(reply.headers));
   const LargeResponses::Recipient recipient = {exchange.get(), call.get(), is_websocket};
   const LargeResponses::Outcome outcome =
       co_await large_responses_.Write(&recipient, std::move(reply.body), &reservation);
@@ -125,52 +125,52 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   }
   call->SetOnlyRequest(std::move(request));
   services_.Begin(call, route.method);
-  ByteBuffer answer;
+  ByteBuffer response;
   if (WaitsForTurn(route)) waiters_.insert(call.get());
-  bool more = co_await Operation([&](Tag* tag) { return call->Receive(&answer, tag); });
+  bool more = co_await Operation([&](Tag* tag) { return call->Receive(&response, tag); });
   waiters_.erase(call.get());
   ByteBuffer ignored;
   while (more) more = co_await Operation([&](Tag* tag) { return call->Receive(&ignored, tag); });
-  if (answer.size() > kUnchargedBytes) {
-    co_await large_responses_.Reserve(reservation, answer.size());
+  if (response.size() > kUnchargedBytes) {
+    co_await large_responses_.Reserve(reservation, response.size());
   }
   const auto print = [&] {
-    return ToReply(call->status(), std::move(answer), route.descriptor->output_type());
+    return ToReply(call->status(), std::move(response), route.descriptor->output_type());
   };
-  co_return co_await workers_.Run(answer.size(), print);
+  co_return co_await workers_.Run(response.size(), print);
 }
 
-http::Reply Gateway::ToReply(const grpc::Status& status, ByteBuffer answer,
+http::Reply Gateway::ToReply(const grpc::Status& status, ByteBuffer response,
                              const google::protobuf::Descriptor* type) {
   if (!status.ok()) return ErrorReply(InGatewayWords(status));
-  StatusOr<std::string> json = PrintAnswer(answer, type);
+  StatusOr<std::string> json = PrintResponse(response, type);
   if (!json.ok()) return ErrorReply(ToGrpc(json.status()));
   http::Reply reply;
-  reply.headers = AnswerHeaders();
+  reply.headers = ResponseHeaders();
   reply.body = *std::move(json);
   return reply;
 }
 
 Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, const GatewayRoute& route,
                                         ByteBuffer* request) {
-  JsonCutter cutter(max_value_bytes());
-  auto state = JsonCutter::State::kMore;
+  JsonFramer framer(max_value_bytes());
+  auto state = JsonFramer::State::kMore;
   Holding holding(this);
-  http::BodyPiece piece;
+  http::BodyChunk chunk;
   do {
-    piece = co_await BodyRead(&exchange, &queue_);
-    std::string_view bytes = piece.bytes;
-    if (state == JsonCutter::State::kMore) state = cutter.Feed(&bytes);
-    if (state == JsonCutter::State::kError) co_return CutterStatus(cutter);
-    if (!holding.Resize(cutter.held_bytes())) co_return TooMuchHeld();
-  } while (piece.state == http::BodyPiece::State::kMore);
-  if (piece.state == http::BodyPiece::State::kBroken) {
-    co_return grpc::Status(StatusCode::INVALID_ARGUMENT, std::string(piece.error));
+    chunk = co_await BodyRead(&exchange, &loop_);
+    std::string_view bytes = chunk.bytes;
+    if (state == JsonFramer::State::kMore) state = framer.Feed(&bytes);
+    if (state == JsonFramer::State::kError) co_return FramerStatus(framer);
+    if (!holding.Resize(framer.held_bytes())) co_return TooMuchHeld();
+  } while (chunk.state == http::BodyChunk::State::kMore);
+  if (chunk.state == http::BodyChunk::State::kBroken) {
+    co_return grpc::Status(StatusCode::INVALID_ARGUMENT, std::string(chunk.error));
   }
-  if (state == JsonCutter::State::kMore) state = cutter.End();
-  if (state == JsonCutter::State::kError) co_return CutterStatus(cutter);
-  if (state == JsonCutter::State::kMore) co_return grpc::Status::OK;  // an empty body is {}
-  StatusOr<ByteBuffer> encoded = co_await EncodeRequest(cutter.TakeValue(), route);
+  if (state == JsonFramer::State::kMore) state = framer.End();
+  if (state == JsonFramer::State::kError) co_return FramerStatus(framer);
+  if (state == JsonFramer::State::kMore) co_return grpc::Status::OK;  // an empty body is {}
+  StatusOr<ByteBuffer> encoded = co_await EncodeRequest(framer.TakeValue(), route);
   if (encoded.ok()) *request = *std::move(encoded);
   co_return ToGrpc(encoded.status());
 }
@@ -180,8 +180,8 @@ Task<StatusOr<ByteBuffer>> Gateway::EncodeRequest(std::string json, const Gatewa
   co_return co_await workers_.Run(json.size(), encode);
 }
 
-grpc::Status Gateway::CutterStatus(const JsonCutter& cutter) const {
-  if (!cutter.too_large()) return grpc::Status(StatusCode::INVALID_ARGUMENT, cutter.error());
+grpc::Status Gateway::FramerStatus(const JsonFramer& framer) const {
+  if (!framer.too_large()) return grpc::Status(StatusCode::INVALID_ARGUMENT, framer.error());
   return grpc::Status(
       StatusCode::RESOURCE_EXHAUSTED,
       StrCat("grpc: received message larger than max (more than ", max_value_bytes(),
@@ -189,8 +189,8 @@ grpc::Status Gateway::CutterStatus(const JsonCutter& cutter) const {
 }
 
 Detached Gateway::Stop() {
-  const CallQueue::Hold hold(&queue_);
-  co_await queue_.Switch();
+  const EventLoop::Hold hold(&loop_);
+  co_await loop_.Switch();
   stopping_ = true;
   slots_.Close();
   // Waiters would use up the grace period, which they need to remove their keys.

@@ -109,23 +109,23 @@ class Gateway {
                               std::shared_ptr<LocalCall> call,
                               ResponseBudget::Reservation* reservation);
   // Thread-safe.
-  http::Reply ToReply(const grpc::Status& status, ByteBuffer answer,
+  http::Reply ToReply(const grpc::Status& status, ByteBuffer response,
                       const google::protobuf::Descriptor* type);
   // Reads the whole body and encodes its first JSON value as the request. An empty body is an empty
   // request.
   Task<grpc::Status> ReadRequest(http::Exchange& exchange, const GatewayRoute& route,
                                  ByteBuffer* request);
   Task<StatusOr<ByteBuffer>> EncodeRequest(std::string json, const GatewayRoute& route);
-  // Returns the status for a JSON value that `cutter` rejected.
-  grpc::Status CutterStatus(const JsonCutter& cutter) const;
+  // Returns the status for a JSON value that `framer` rejected.
+  grpc::Status FramerStatus(const JsonFramer& framer) const;
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
   Detached Stop();
   void NoteIfQuiet();
 
   const Options options_;
   const GatewayRoutes routes_;
-  CallQueue queue_;
-  JsonWorkers workers_{&queue_};
+  EventLoop loop_;
+  JsonWorkers workers_{&loop_};
   LocalCaller& services_;
 
   // Used only on the event loop.

@@ -16,11 +16,11 @@ GatewayStream::GatewayStream(Gateway* gateway, std::shared_ptr<http::Exchange> e
       exchange_(std::move(exchange)),
       route_(*route),
       is_websocket_(is_websocket),
-      call_(std::make_shared<LocalCall>(&gateway->queue_, exchange_->request().remote_host)) {}
+      call_(std::make_shared<LocalCall>(&gateway->loop_, exchange_->request().remote_host)) {}
 
 Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
-  const CallQueue::Hold hold(&self->queue());
-  co_await self->queue().Switch();
+  const EventLoop::Hold hold(&self->loop());
+  co_await self->loop().Switch();
   const grpc::Status prepared = co_await self->Prepare();
   if (!prepared.ok()) {
     self->exchange_->Respond(ErrorReply(prepared));
@@ -33,7 +33,7 @@ Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
   }
   const Entry entry(self.get());
   const grpc::Status status = co_await Run(self);
-  co_await self->EndAnswer(status);
+  co_await self->EndResponse(status);
 }
 
 Task<grpc::Status> GatewayStream::Prepare() {
@@ -50,28 +50,28 @@ Task<grpc::Status> GatewayStream::Run(std::shared_ptr<GatewayStream> self) {
   if (!reads_body) stream.call_->SetOnlyRequest(std::move(stream.only_request_));
   stream.gateway_.services_.Begin(stream.call_, stream.route_.method);
   if (reads_body) SendBody(self);
-  co_await stream.ForwardAnswers();
+  co_await stream.ForwardResponses();
   stream.over_ = true;
   co_return stream.call_->status();
 }
 
 // Keeps reading the body even when it is no longer needed, in order to detect a disconnect.
 Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
-  const CallQueue::Hold hold(&self->queue());
-  JsonCutter cutter(self->gateway_.max_value_bytes());
+  const EventLoop::Hold hold(&self->loop());
+  JsonFramer framer(self->gateway_.max_value_bytes());
   Gateway::Holding holding(&self->gateway_);
   bool open = true;
   bool at_end = false;
   while (!at_end) {
-    const http::BodyPiece piece = co_await BodyRead(self->exchange_.get(), &self->queue());
-    if (piece.state == http::BodyPiece::State::kBroken) {
+    const http::BodyChunk chunk = co_await BodyRead(self->exchange_.get(), &self->loop());
+    if (chunk.state == http::BodyChunk::State::kBroken) {
       self->Cancel();
       co_return;
     }
-    at_end = piece.state == http::BodyPiece::State::kEnd;
+    at_end = chunk.state == http::BodyChunk::State::kEnd;
     if (!open) continue;
-    open = co_await self->SendValues(cutter, piece.bytes, at_end);
-    if (!holding.Resize(cutter.held_bytes())) {
+    open = co_await self->SendValues(framer, chunk.bytes, at_end);
+    if (!holding.Resize(framer.held_bytes())) {
       self->failure_ = TooMuchHeld();
       self->Cancel();
       co_return;
@@ -80,19 +80,19 @@ Detached GatewayStream::SendBody(std::shared_ptr<GatewayStream> self) {
   }
 }
 
-Task<bool> GatewayStream::SendValues(JsonCutter& cutter, std::string_view bytes, bool at_end) {
-  auto state = cutter.Feed(&bytes);
-  while (state == JsonCutter::State::kValue) {
-    const bool sent = co_await SendValue(cutter.TakeValue());
+Task<bool> GatewayStream::SendValues(JsonFramer& framer, std::string_view bytes, bool at_end) {
+  auto state = framer.Feed(&bytes);
+  while (state == JsonFramer::State::kValue) {
+    const bool sent = co_await SendValue(framer.TakeValue());
     if (!sent) co_return false;
-    state = cutter.Feed(&bytes);
+    state = framer.Feed(&bytes);
   }
-  if (state == JsonCutter::State::kMore && at_end) state = cutter.End();
-  if (state == JsonCutter::State::kValue) {
-    const bool sent = co_await SendValue(cutter.TakeValue());
+  if (state == JsonFramer::State::kMore && at_end) state = framer.End();
+  if (state == JsonFramer::State::kValue) {
+    const bool sent = co_await SendValue(framer.TakeValue());
     co_return sent;
   }
-  co_return state == JsonCutter::State::kMore;
+  co_return state == JsonFramer::State::kMore;
 }
 
 Task<bool> GatewayStream::SendValue(std::string value) {
@@ -111,7 +111,7 @@ Task<bool> GatewayStream::CloseRequests() {
 }
 
 // Forwards responses until the service ends the stream. Cancels the call if the client disconnects.
-Task<bool> GatewayStream::ForwardAnswers() {
+Task<bool> GatewayStream::ForwardResponses() {
   for (bool client_there = true;;) {
     ByteBuffer bytes;
     const bool received = co_await Operation([&](Tag* tag) { return call_->Receive(&bytes, tag); });
@@ -119,12 +119,12 @@ Task<bool> GatewayStream::ForwardAnswers() {
     if (!client_there) continue;
     const auto print = [&]() -> StatusOr<std::string> {
       ASSIGN_OR_RETURN(const std::string json,
-                       PrintAnswer(bytes, route_.descriptor->output_type()));
+                       PrintResponse(bytes, route_.descriptor->output_type()));
       return "{\"result\":" + json + "}\n";
     };
     StatusOr<std::string> line = co_await gateway_.workers_.Run(bytes.size(), print);
     if (line.ok()) {
-      if (!std::exchange(answered_, true)) exchange_->StartAnswer(200, AnswerHeaders());
+      if (!std::exchange(responded_, true)) exchange_->StartResponse(200, ResponseHeaders());
       bytes = ByteBuffer();  // releases its part of the budget
       client_there = co_await WriteLine(*std::move(line));
     } else {
@@ -137,7 +137,7 @@ Task<bool> GatewayStream::ForwardAnswers() {
 // The messages of a bidirectional stream hold no memory of the response budgets.
 Task<bool> GatewayStream::WriteLine(std::string line) {
   if (route_.descriptor->client_streaming() || line.size() <= kUnchargedBytes) {
-    co_return co_await AnswerWrite(exchange_.get(), &queue(), std::move(line));
+    co_return co_await ResponseWrite(exchange_.get(), &loop(), std::move(line));
   }
   const LargeResponses::Recipient recipient = {exchange_.get(), call_.get(), is_websocket_};
   const LargeResponses::Outcome outcome =
@@ -146,18 +146,18 @@ Task<bool> GatewayStream::WriteLine(std::string line) {
   co_return outcome == LargeResponses::Outcome::kWritten;
 }
 
-Task<bool> GatewayStream::EndAnswer(grpc::Status status) {
+Task<bool> GatewayStream::EndResponse(grpc::Status status) {
   if (evicted_) co_return false;
   if (gateway_.stopping_ && status.error_code() == grpc::StatusCode::CANCELLED) {
     status = ToStatus(server::Error::kStopped);
   }
   status = failure_.ok() ? InGatewayWords(std::move(status)) : failure_;
-  if (!answered_) {
+  if (!responded_) {
     http::Headers headers;
     if (!status.ok()) headers = {{"Content-Type", "application/json"}};
-    exchange_->StartAnswer(HttpStatusOf(status.error_code()), std::move(headers));
+    exchange_->StartResponse(HttpStatusOf(status.error_code()), std::move(headers));
   }
-  if (!status.ok()) co_await AnswerWrite(exchange_.get(), &queue(), ErrorLine(status));
+  if (!status.ok()) co_await ResponseWrite(exchange_.get(), &loop(), ErrorLine(status));
   exchange_->End();
   co_return true;
 }

@@ -47,14 +47,14 @@ class GatewayStream {
   static Detached SendBody(std::shared_ptr<GatewayStream> self);
   // Returns false if no more requests should be sent, because the input is invalid or the call is
   // over.
-  Task<bool> SendValues(JsonCutter& cutter, std::string_view bytes, bool at_end);
+  Task<bool> SendValues(JsonFramer& framer, std::string_view bytes, bool at_end);
   Task<bool> SendValue(std::string value);
   Task<bool> CloseRequests();
-  Task<bool> ForwardAnswers();
+  Task<bool> ForwardResponses();
   // Returns false if the client is gone or has been evicted.
   Task<bool> WriteLine(std::string line);
-  Task<bool> EndAnswer(grpc::Status status);
-  CallQueue& queue() { return gateway_.queue_; }
+  Task<bool> EndResponse(grpc::Status status);
+  EventLoop& loop() { return gateway_.loop_; }
 
   Gateway& gateway_;
   const std::shared_ptr<http::Exchange> exchange_;
@@ -64,7 +64,7 @@ class GatewayStream {
   const std::shared_ptr<LocalCall> call_;
   ByteBuffer only_request_;  // For a method without client streaming.
   grpc::Status failure_;     // A gateway error, which overrides the service's status.
-  bool answered_ = false;
+  bool responded_ = false;
   bool evicted_ = false;
   bool over_ = false;  // The last response has been read, so no request can be sent.
 };

@@ -4,7 +4,7 @@
 
 namespace kvorum::api {
 
-JsonCutter::State JsonCutter::ToState(JsonScanner::State state) {
+JsonFramer::State JsonFramer::ToState(JsonScanner::State state) {
   switch (state) {
     case JsonScanner::State::kMore:
       return State::kMore;
@@ -16,7 +16,7 @@ JsonCutter::State JsonCutter::ToState(JsonScanner::State state) {
   return State::kError;
 }
 
-JsonCutter::State JsonCutter::Feed(std::string_view* bytes) {
+JsonFramer::State JsonFramer::Feed(std::string_view* bytes) {
   if (value_.empty()) {
     bytes->remove_prefix(std::min(bytes->find_first_not_of(" \t\r\n"), bytes->size()));
   }

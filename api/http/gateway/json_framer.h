@@ -1,5 +1,5 @@
 #pragma once
-// JsonCutter splits a request body, which arrives in chunks, into JSON values. It buffers one value
+// JsonFramer splits a request body, which arrives in chunks, into JSON values. It buffers one value
 // at a time, without surrounding whitespace and up to a size limit. Not thread-safe.
 
 #include <string>
@@ -10,11 +10,11 @@
 
 namespace kvorum::api {
 
-class JsonCutter {
+class JsonFramer {
  public:
   enum class State { kMore, kValue, kError };
 
-  explicit JsonCutter(size_t max_value_bytes) : max_value_bytes_(max_value_bytes) {}
+  explicit JsonFramer(size_t max_value_bytes) : max_value_bytes_(max_value_bytes) {}
 
   // Consumes bytes from the front of `*bytes`, up to the end of the next value.
   State Feed(std::string_view* bytes);

@@ -20,7 +20,7 @@ namespace kvorum::api {
 // Responses nest as deeply as requests, and protobuf prints at most 64 levels.
 inline constexpr int kMaxMessageDepth = 60;
 
-// `value` must be one value from JsonCutter. Returns InvalidArgument ("proto: ...") if it does not
+// `value` must be one value from JsonFramer. Returns InvalidArgument ("proto: ...") if it does not
 // match the message type, and leaves `*message` partially filled.
 Status ParseJson(std::string_view value, google::protobuf::Message* message);
 

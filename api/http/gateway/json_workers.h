@@ -22,7 +22,7 @@ class JsonWorkers {
   static constexpr size_t kMaxMediumBytes = 512 << 10;
 
   // `loop` is the gateway's event loop and must outlive this object.
-  explicit JsonWorkers(CallQueue* loop) : loop_(*loop) {}
+  explicit JsonWorkers(EventLoop* loop) : loop_(*loop) {}
 
   void Start() {
     medium_.Start();
@@ -39,7 +39,7 @@ class JsonWorkers {
   template <typename Convert>
   Task<std::invoke_result_t<Convert>> Run(size_t bytes, const Convert& convert) {
     if (bytes <= kMaxInlineBytes) co_return convert();
-    CallQueue& worker = bytes <= kMaxMediumBytes ? medium_ : large_;
+    EventLoop& worker = bytes <= kMaxMediumBytes ? medium_ : large_;
     co_await worker.Switch();
     auto result = convert();
     co_await loop_.Switch();
@@ -47,9 +47,9 @@ class JsonWorkers {
   }
 
  private:
-  CallQueue& loop_;
-  CallQueue medium_{{.thread_name = "json-medium"}};
-  CallQueue large_{{.thread_name = "json-large"}};
+  EventLoop& loop_;
+  EventLoop medium_{{.thread_name = "json-medium"}};
+  EventLoop large_{{.thread_name = "json-large"}};
 };
 
 }  // namespace kvorum::api

@@ -24,12 +24,12 @@ struct LargeResponses::Transfer {
   size_t stalled_checks = 0;
   bool finished = false;
   bool evicted = false;
-  Alarm alarm;
+  Timer timer;
 };
 
-LargeResponses::LargeResponses(CallQueue* queue, const LocalCaller* services, size_t max_bytes,
+LargeResponses::LargeResponses(EventLoop* loop, const LocalCaller* services, size_t max_bytes,
                                Duration stall_timeout)
-    : queue_(*queue),
+    : loop_(*loop),
       services_(*services),
       stall_timeout_(stall_timeout),
       values_(static_cast<int64_t>(max_bytes / 2)),
@@ -40,7 +40,7 @@ Task<bool> LargeResponses::Reserve(ResponseBudget::Reservation* reservation, siz
   // Base64 adds a third. Write charges the exact size.
   bool granted = reservation->Request(budget, static_cast<int64_t>(message_bytes * 3 / 2));
   while (!granted) {
-    granted = co_await reservation->Wait(&queue_, SystemClock().Now() + stall_timeout_);
+    granted = co_await reservation->Wait(&loop_, SystemClock().Now() + stall_timeout_);
   }
   co_return true;
 }
@@ -64,21 +64,21 @@ Task<LargeResponses::Outcome> LargeResponses::Write(const Recipient* recipient, 
   while (!rest.empty() && written && !transfer->evicted) {
     std::string chunk(rest.substr(0, write_bytes));
     rest.remove_prefix(chunk.size());
-    written = co_await AnswerWrite(recipient->exchange, &queue_, std::move(chunk));
+    written = co_await ResponseWrite(recipient->exchange, &loop_, std::move(chunk));
     transfer->stalled_checks = 0;
   }
   transfer->text = ByteBuffer();
   transfer->finished = true;
-  transfer->alarm.Cancel();
+  transfer->timer.Cancel();
   if (transfer->evicted) co_return Outcome::kEvicted;
   co_return written ? Outcome::kWritten : Outcome::kClientGone;
 }
 
 Detached LargeResponses::EvictIfStalled(std::shared_ptr<Transfer> transfer) {
-  const CallQueue::Hold hold(&queue_);
+  const EventLoop::Hold hold(&loop_);
   const Duration interval = stall_timeout_ / kChecksPerTimeout;
   do {
-    co_await Ring(&transfer->alarm, &queue_, SystemClock().Now() + interval);
+    co_await TimerAwaiter(&transfer->timer, &loop_, SystemClock().Now() + interval);
     if (transfer->finished) co_return;
   } while (++transfer->stalled_checks < transfer->allowed_checks ||
            !BlocksOthers(transfer->recipient.call->context().client.get()));

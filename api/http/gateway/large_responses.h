@@ -32,13 +32,13 @@ class LargeResponses {
     kEvicted,  // The exchange has been ended, and the call cancelled.
   };
 
-  // `queue` and `services` must outlive this.
-  LargeResponses(CallQueue* queue, const LocalCaller* services, size_t max_bytes,
+  // `loop` and `services` must outlive this.
+  LargeResponses(EventLoop* loop, const LocalCaller* services, size_t max_bytes,
                  Duration stall_timeout);
 
   // Waits until there is memory for the JSON form of a message of `message_bytes`. Returns true.
   Task<bool> Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes);
-  // Writes `text`, after Exchange::StartAnswer. The text takes over `reservation`, unless that is
+  // Writes `text`, after Exchange::StartResponse. The text takes over `reservation`, unless that is
   // null.
   Task<Outcome> Write(const Recipient* recipient, std::string text,
                       ResponseBudget::Reservation* reservation);
@@ -49,7 +49,7 @@ class LargeResponses {
   Detached EvictIfStalled(std::shared_ptr<Transfer> transfer);
   bool BlocksOthers(const ClientIdentity* client) const;
 
-  CallQueue& queue_;
+  EventLoop& loop_;
   const LocalCaller& services_;
   const Duration stall_timeout_;
   ResponseBudget values_;

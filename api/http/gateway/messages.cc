@@ -24,14 +24,14 @@ StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json, const Descriptor* 
   return Encode(*request);
 }
 
-StatusOr<std::string> PrintAnswer(const ByteBuffer& bytes, const Descriptor* type) {
+StatusOr<std::string> PrintResponse(const ByteBuffer& bytes, const Descriptor* type) {
   const std::unique_ptr<Message> message = NewMessage(type);
   const grpc::Status decoded = Decode(bytes, message.get());
   if (!decoded.ok()) return absl::InternalError(decoded.error_message());
   return PrintJson(*message);
 }
 
-http::Headers AnswerHeaders() {
+http::Headers ResponseHeaders() {
   return {{"Content-Type", "application/json"}, {"Grpc-Metadata-Content-Type", "application/grpc"}};
 }
 

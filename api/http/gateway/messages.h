@@ -23,11 +23,11 @@ StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json,
                                        const google::protobuf::Descriptor* type);
 
 // Returns the response as JSON. Returns Internal if `bytes` cannot be parsed or printed.
-StatusOr<std::string> PrintAnswer(const ByteBuffer& bytes,
-                                  const google::protobuf::Descriptor* type);
+StatusOr<std::string> PrintResponse(const ByteBuffer& bytes,
+                                    const google::protobuf::Descriptor* type);
 
 // Returns the headers of a successful response.
-http::Headers AnswerHeaders();
+http::Headers ResponseHeaders();
 
 // Converts `status` to a gRPC status with the same code and message.
 grpc::Status ToGrpc(const Status& status);

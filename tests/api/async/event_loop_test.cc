@@ -25,93 +25,93 @@ namespace {
 using testing::ElementsAre;
 
 struct PostedInBatch : std::suspend_always {
-  void await_suspend(std::coroutine_handle<> self) const { queue->PostInBatch(self); }
-  CallQueue* queue;
+  void await_suspend(std::coroutine_handle<> self) const { loop->PostInBatch(self); }
+  EventLoop* loop;
 };
 
-Detached NotifyAfter(CallQueue* queue, Duration delay, absl::Notification* done) {
-  const CallQueue::Hold hold(queue);
-  Alarm alarm;
-  co_await Ring(&alarm, queue, SystemClock().Now() + delay);
+Detached NotifyAfter(EventLoop* loop, Duration delay, absl::Notification* done) {
+  const EventLoop::Hold hold(loop);
+  Timer timer;
+  co_await TimerAwaiter(&timer, loop, SystemClock().Now() + delay);
   done->Notify();
 }
 
-class CallQueueTest : public testing::Test {
+class EventLoopTest : public testing::Test {
  protected:
-  void SetUp() override { queue_.Start(); }
+  void SetUp() override { loop_.Start(); }
 
   // Waits for the timer, then records `name` and whether the timer fired.
-  Detached AwaitAlarm(std::string name, Alarm* alarm, TimePoint time) {
-    const CallQueue::Hold hold(&queue_);
-    const bool rang = co_await Ring(alarm, &queue_, time);
-    resumed_.push_back(name + (rang ? " rang" : " was cancelled"));
+  Detached AwaitTimer(std::string name, Timer* timer, TimePoint time) {
+    const EventLoop::Hold hold(&loop_);
+    const bool fired = co_await TimerAwaiter(timer, &loop_, time);
+    resumed_.push_back(name + (fired ? " rang" : " was cancelled"));
   }
   // Keeps the event loop busy until `stop` is notified.
   Detached Busy(const absl::Notification* stop) {
-    const CallQueue::Hold hold(&queue_);
-    while (!stop->HasBeenNotified()) co_await queue_.Switch();
+    const EventLoop::Hold hold(&loop_);
+    while (!stop->HasBeenNotified()) co_await loop_.Switch();
   }
   Detached NotifyInBatch(absl::Notification* done) {
-    const CallQueue::Hold hold(&queue_);
-    const PostedInBatch posted = {{}, &queue_};
+    const EventLoop::Hold hold(&loop_);
+    const PostedInBatch posted = {{}, &loop_};
     co_await posted;
     done->Notify();
   }
 
-  CallQueue queue_{{"queue-test", 0}};
+  EventLoop loop_{{"queue-test", 0}};
   std::vector<std::string> resumed_;  // Accessed only on the event loop.
 };
 
-TEST_F(CallQueueTest, AlarmsRingInTheOrderOfTheirTimes) {
+TEST_F(EventLoopTest, AlarmsRingInTheOrderOfTheirTimes) {
   const TimePoint now = SystemClock().Now();
-  Alarm first;
-  Alarm second;
-  Alarm never;
-  AwaitAlarm("second", &second, now + std::chrono::milliseconds(20));
-  AwaitAlarm("first", &first, now + std::chrono::milliseconds(5));
-  AwaitAlarm("never", &never, TimePoint::max());
+  Timer first;
+  Timer second;
+  Timer never;
+  AwaitTimer("second", &second, now + std::chrono::milliseconds(20));
+  AwaitTimer("first", &first, now + std::chrono::milliseconds(5));
+  AwaitTimer("never", &never, TimePoint::max());
   absl::Notification late;
-  NotifyAfter(&queue_, std::chrono::milliseconds(25), &late);
+  NotifyAfter(&loop_, std::chrono::milliseconds(25), &late);
   late.WaitForNotification();
   never.Cancel();
-  queue_.Finish();
+  loop_.Finish();
   EXPECT_THAT(resumed_, ElementsAre("first rang", "second rang", "never was cancelled"));
   EXPECT_GE(SystemClock().Now(), now + std::chrono::milliseconds(25));
 }
 
 // Between two timers, the event loop sleeps without a timeout.
-TEST_F(CallQueueTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
+TEST_F(EventLoopTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
   for (int i = 0; i < 100; ++i) {
     absl::Notification done;
-    NotifyAfter(&queue_, std::chrono::milliseconds(1), &done);
+    NotifyAfter(&loop_, std::chrono::milliseconds(1), &done);
     ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "alarm " << i;
   }
-  queue_.Finish();
+  loop_.Finish();
 }
 
-TEST_F(CallQueueTest, AlarmsRingThoughTheQueueIsNeverIdle) {
+TEST_F(EventLoopTest, AlarmsRingThoughTheQueueIsNeverIdle) {
   absl::Notification done;
   Busy(&done);
-  NotifyAfter(&queue_, std::chrono::milliseconds(5), &done);
+  NotifyAfter(&loop_, std::chrono::milliseconds(5), &done);
   done.WaitForNotification();
-  queue_.Finish();
+  loop_.Finish();
 }
 
-TEST_F(CallQueueTest, IsIdleOnceItsCoroutinesAreGone) {
+TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesAreGone) {
   absl::Notification stop;
   Busy(&stop);
-  EXPECT_FALSE(queue_.AwaitIdle(std::chrono::milliseconds(1)));
+  EXPECT_FALSE(loop_.AwaitIdle(std::chrono::milliseconds(1)));
   stop.Notify();
-  EXPECT_TRUE(queue_.AwaitIdle(std::chrono::seconds(30)));
-  queue_.Finish();
+  EXPECT_TRUE(loop_.AwaitIdle(std::chrono::seconds(30)));
+  loop_.Finish();
 }
 
 TEST(CallQueueLifeTest, EndsWithoutHavingStarted) {
-  CallQueue queue({"queue-test", 0});
-  queue.Finish();
+  EventLoop loop({"queue-test", 0});
+  loop.Finish();
 }
 
-TEST_F(CallQueueTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
+TEST_F(EventLoopTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
   for (int i = 0; i < 200; ++i) {
     std::optional<WakeupBatch> batch;
     if (i % 2 == 0) batch.emplace();
@@ -120,17 +120,17 @@ TEST_F(CallQueueTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
     batch.reset();
     ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "post " << i;
   }
-  queue_.Finish();
+  loop_.Finish();
 }
 
-class CallQueueStandInTest : public testing::Test {
+class EventLoopInlineTest : public testing::Test {
  protected:
-  void SetUp() override { queue_.Start(); }
-  void TearDown() override { queue_.Finish(); }
+  void SetUp() override { loop_.Start(); }
+  void TearDown() override { loop_.Finish(); }
 
   // Runs `work` in a coroutine resumed by a batch. Returns true if it ran inline on this thread.
   bool RunInBatch(
-      Help help, const std::function<void()>& work = [] {}) {
+      InlinePolicy policy, const std::function<void()>& work = [] {}) {
     std::thread::id thread;
     absl::Notification done;
     const std::function<void()> all = [&] {
@@ -138,46 +138,46 @@ class CallQueueStandInTest : public testing::Test {
       thread = std::this_thread::get_id();
     };
     {
-      const WakeupBatch batch(help);
+      const WakeupBatch batch(policy);
       InBatch(&all, &done);
     }
     done.WaitForNotification();
     return thread == std::this_thread::get_id();
   }
   Detached InBatch(const std::function<void()>* work, absl::Notification* done) {
-    const CallQueue::Hold hold(&queue_);
-    const PostedInBatch posted = {{}, &queue_};
+    const EventLoop::Hold hold(&loop_);
+    const PostedInBatch posted = {{}, &loop_};
     co_await posted;
     (*work)();
     done->Notify();
   }
   Detached CountOnQueue() {
-    const CallQueue::Hold hold(&queue_);
-    co_await queue_.Switch();
+    const EventLoop::Hold hold(&loop_);
+    co_await loop_.Switch();
     ++counted_;
   }
 
-  CallQueue queue_{{.thread_name = "queue-test", .stand_in = true}};
+  EventLoop loop_{{.thread_name = "queue-test", .run_inline = true}};
   std::atomic<int> counted_ = 0;
 };
 
-TEST_F(CallQueueStandInTest, OnlyAThreadThatOffersItStandsIn) {
-  for (int stood_in = 0; stood_in < 20;) {
-    EXPECT_FALSE(RunInBatch(Help::kNone));
-    if (RunInBatch(Help::kWithoutBlocking)) ++stood_in;
+TEST_F(EventLoopInlineTest, OnlyAThreadThatOffersItStandsIn) {
+  for (int ran_inline = 0; ran_inline < 20;) {
+    EXPECT_FALSE(RunInBatch(InlinePolicy::kNone));
+    if (RunInBatch(InlinePolicy::kWithoutBlocking)) ++ran_inline;
   }
 }
 
 // The thread that runs the event loop inline wakes the loop's own thread and then yields the CPU.
-TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
+TEST_F(EventLoopInlineTest, TheQueuesThreadWaitsForItsStandIn) {
   int posted = 0;
   const std::function<void()> post = [&] {
     CountOnQueue();
     std::this_thread::yield();
     EXPECT_EQ(counted_, posted++);
   };
-  for (int stood_in = 0; stood_in < 200;) {
-    if (RunInBatch(Help::kWithoutBlocking, post)) ++stood_in;
+  for (int ran_inline = 0; ran_inline < 200;) {
+    if (RunInBatch(InlinePolicy::kWithoutBlocking, post)) ++ran_inline;
     while (counted_ < posted) std::this_thread::yield();
   }
 }
@@ -185,33 +185,33 @@ TEST_F(CallQueueStandInTest, TheQueuesThreadWaitsForItsStandIn) {
 // A stage that may block. When it runs inline, it blocks until LetGo is called.
 class BlockingStage final : public WakeupBatch::Target {
  public:
-  void WakeIfFilled(Help help) override {
+  void WakeIfFilled(InlinePolicy policy) override {
     if (WakeupBatch::HandBack(this)) return;
-    stood_in_ = help == Help::kAny;
+    ran_inline_ = policy == InlinePolicy::kAny;
     told_.Notify();
-    if (stood_in_) let_go_.WaitForNotification();
+    if (ran_inline_) let_go_.WaitForNotification();
   }
   // Returns true if the stage ran inline, or false if its own thread was woken.
-  bool AwaitStandIn() {
+  bool AwaitPlaceholder() {
     told_.WaitForNotification();
-    return stood_in_;
+    return ran_inline_;
   }
   void LetGo() { let_go_.Notify(); }
 
  private:
-  bool stood_in_ = false;
+  bool ran_inline_ = false;
   absl::Notification told_;
   absl::Notification let_go_;
 };
 
 class CallQueueSecondThreadTest : public testing::Test {
  protected:
-  void SetUp() override { queue_.Start(); }
-  void TearDown() override { queue_.Finish(); }
+  void SetUp() override { loop_.Start(); }
+  void TearDown() override { loop_.Finish(); }
 
   Detached OnQueue(std::function<void()> work) {
-    const CallQueue::Hold hold(&queue_);
-    co_await queue_.Switch();
+    const EventLoop::Hold hold(&loop_);
+    co_await loop_.Switch();
     work();
   }
   // Runs `before` on the event loop and then hands work to a new stage. Returns null if the stage
@@ -222,7 +222,7 @@ class CallQueueSecondThreadTest : public testing::Test {
       before();
       WakeupBatch::Add(stage);
     });
-    return stage->AwaitStandIn() ? stage : nullptr;
+    return stage->AwaitPlaceholder() ? stage : nullptr;
   }
   // Retries, because the second thread may not be waiting yet.
   BlockingStage* Block(const std::function<void()>& before = [] {}) {
@@ -232,7 +232,7 @@ class CallQueueSecondThreadTest : public testing::Test {
   }
 
   std::deque<BlockingStage> stages_;
-  CallQueue queue_{{.thread_name = "queue-test", .second_thread = true}};
+  EventLoop loop_{{.thread_name = "queue-test", .second_thread = true}};
 };
 
 TEST_F(CallQueueSecondThreadTest, CoroutinesGoOnWhileAThreadIsBlocked) {
@@ -252,7 +252,7 @@ TEST_F(CallQueueSecondThreadTest, CoroutinesGoOnWhileAThreadIsBlocked) {
 }
 
 TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
-  struct Readable final : Watched {
+  struct Readable final : IoHandler {
     void OnEvents(uint32_t events) override {
       if ((events & EPOLLIN) != 0) heard.Notify();
     }
@@ -260,22 +260,22 @@ TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
   };
   const auto readable = std::make_shared<Readable>();
   const int fd = eventfd(0, EFD_CLOEXEC);
-  OnQueue([&] { EXPECT_TRUE(queue_.Watch(fd, readable)); });
+  OnQueue([&] { EXPECT_TRUE(loop_.Watch(fd, readable)); });
   BlockingStage* const stage = Block();
   EXPECT_EQ(eventfd_write(fd, 1), 0);
   EXPECT_TRUE(readable->heard.WaitForNotificationWithTimeout(absl::Seconds(30)));
   stage->LetGo();
   OnQueue([this, fd] {
-    queue_.Unwatch(fd);
+    loop_.Unwatch(fd);
     close(fd);
   });
 }
 
 TEST_F(CallQueueSecondThreadTest, AnAlarmOfBeforeRingsWhileAThreadIsBlocked) {
-  std::deque<absl::Notification> rung;
+  std::deque<absl::Notification> fired;
   BlockingStage* const stage =
-      Block([&] { NotifyAfter(&queue_, std::chrono::milliseconds(20), &rung.emplace_back()); });
-  for (const absl::Notification& one : rung) {
+      Block([&] { NotifyAfter(&loop_, std::chrono::milliseconds(20), &fired.emplace_back()); });
+  for (const absl::Notification& one : fired) {
     EXPECT_TRUE(one.WaitForNotificationWithTimeout(absl::Seconds(30)));
   }
   stage->LetGo();

@@ -14,7 +14,7 @@ namespace kvorum::api {
 
 class Http2Client {
  public:
-  struct Answer {
+  struct Response {
     std::map<std::string, std::string> headers;  // The headers of the final response.
     std::vector<std::string> informational;      // The status of each 1xx response.
     std::string body;
@@ -99,15 +99,15 @@ class Http2Client {
     }
     return true;
   }
-  const Answer& Await(int32_t stream) {
-    EXPECT_TRUE(RunUntil([&] { return answers_[stream].closed; })) << "the connection has ended";
-    return answers_[stream];
+  const Response& Await(int32_t stream) {
+    EXPECT_TRUE(RunUntil([&] { return responses_[stream].closed; })) << "the connection has ended";
+    return responses_[stream];
   }
-  const Answer& Ask(const std::string& method, const std::string& path,
-                    const std::string& body = "", const Headers& more = {}) {
+  const Response& Ask(const std::string& method, const std::string& path,
+                      const std::string& body = "", const Headers& more = {}) {
     return Await(Submit(method, path, body, more));
   }
-  Answer& answer(int32_t stream) { return answers_[stream]; }
+  Response& response(int32_t stream) { return responses_[stream]; }
   nghttp2_session* session() { return session_; }
 
  private:
@@ -115,24 +115,24 @@ class Http2Client {
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name,
                       size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                       void* self) {
-    Answer& answer = Of(self).answers_[frame->hd.stream_id];
+    Response& response = Of(self).responses_[frame->hd.stream_id];
     const std::string key(reinterpret_cast<const char*>(name), name_size);
     const std::string text(reinterpret_cast<const char*>(value), value_size);
     if (key == ":status" && text.starts_with('1')) {
-      answer.informational.push_back(text);
+      response.informational.push_back(text);
     } else {
-      answer.headers[key] = text;
+      response.headers[key] = text;
     }
     return 0;
   }
   static int OnData(nghttp2_session*, uint8_t, int32_t stream, const uint8_t* bytes, size_t size,
                     void* self) {
-    Of(self).answers_[stream].body.append(reinterpret_cast<const char*>(bytes), size);
+    Of(self).responses_[stream].body.append(reinterpret_cast<const char*>(bytes), size);
     return 0;
   }
   static int OnClose(nghttp2_session*, int32_t stream, uint32_t error_code, void* self) {
-    Of(self).answers_[stream].closed = true;
-    Of(self).answers_[stream].error_code = error_code;
+    Of(self).responses_[stream].closed = true;
+    Of(self).responses_[stream].error_code = error_code;
     return 0;
   }
   static ssize_t ReadBody(nghttp2_session*, int32_t stream, uint8_t* into, size_t size,
@@ -149,7 +149,7 @@ class Http2Client {
   const std::function<void(const std::string&)> send_;
   const std::function<std::string()> read_;
   nghttp2_session* session_ = nullptr;
-  std::map<int32_t, Answer> answers_;
+  std::map<int32_t, Response> responses_;
   std::map<int32_t, std::pair<std::string, bool>> bodies_;
 };
 

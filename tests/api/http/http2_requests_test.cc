@@ -18,7 +18,7 @@
 namespace kvorum::api {
 namespace {
 
-using State = http::BodyPiece::State;
+using State = http::BodyChunk::State;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
@@ -35,8 +35,8 @@ class Http2Test : public HttpTest {
     OnHttpThread([this] {
       router_.Mount("/echo/", [](auto exchange) { EchoWhole(exchange); });
       router_.Mount("/pieces/", [](auto exchange) {
-        exchange->StartAnswer(200, {{"Content-Type", "text/plain"}});
-        EchoPieces(exchange);
+        exchange->StartResponse(200, {{"Content-Type", "text/plain"}});
+        EchoChunks(exchange);
       });
       router_.Mount("/show/", [](auto exchange) {
         const http::Request& request = exchange->request();
@@ -49,7 +49,7 @@ class Http2Test : public HttpTest {
       router_.Mount("/held/", [this](auto exchange) {
         held_.push_back(exchange);
         exchange->OnGone([this] { ++gone_; });
-        exchange->ReadBody([this](const http::BodyPiece&) { ++bodies_read_; });
+        exchange->ReadBody([this](const http::BodyChunk&) { ++bodies_read_; });
       });
     });
   }
@@ -118,12 +118,12 @@ class Http2Test : public HttpTest {
 TEST_F(Http2Test, ARequestIsAnswered) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
-  const auto& answer = client->Ask("GET", "/show/%41?b=c");
-  EXPECT_EQ(answer.headers.at(":status"), "200");
-  EXPECT_EQ(answer.headers.at("content-length"), "17");
-  EXPECT_EQ(answer.headers.at("x-multi"), "a  b");
-  EXPECT_TRUE(answer.headers.contains("date"));
-  EXPECT_EQ(answer.body, "GET /show/A?b=c x");
+  const auto& response = client->Ask("GET", "/show/%41?b=c");
+  EXPECT_EQ(response.headers.at(":status"), "200");
+  EXPECT_EQ(response.headers.at("content-length"), "17");
+  EXPECT_EQ(response.headers.at("x-multi"), "a  b");
+  EXPECT_TRUE(response.headers.contains("date"));
+  EXPECT_EQ(response.body, "GET /show/A?b=c x");
   EXPECT_EQ(client->Ask("GET", "/nowhere").headers.at(":status"), "404");
   EXPECT_EQ(client->Ask("GET", "/show/%4").headers.at(":status"), "400");
 }
@@ -150,9 +150,9 @@ TEST_F(Http2Test, PiecesAreAnsweredWhileTheBodyIsStillComing) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/pieces/", "a", {}, /*open=*/true);
-  ASSERT_TRUE(client->RunUntil([&] { return client->answer(stream).body == "[a]"; }));
+  ASSERT_TRUE(client->RunUntil([&] { return client->response(stream).body == "[a]"; }));
   client->SendMore(stream, "bc", true);
-  ASSERT_TRUE(client->RunUntil([&] { return client->answer(stream).body == "[a][bc]"; }));
+  ASSERT_TRUE(client->RunUntil([&] { return client->response(stream).body == "[a][bc]"; }));
   client->SendMore(stream, "", false);
   EXPECT_EQ(client->Await(stream).body, "[a][bc][]");
 }
@@ -171,10 +171,10 @@ TEST_F(Http2Test, AClientThatExpectsItIsToldToContinue) {
   const auto client = Client(raw.get());
   const int32_t stream =
       client->Submit("POST", "/echo/", "", {{"expect", "100-continue"}}, /*open=*/true);
-  ASSERT_TRUE(client->RunUntil([&] { return !client->answer(stream).informational.empty(); }));
+  ASSERT_TRUE(client->RunUntil([&] { return !client->response(stream).informational.empty(); }));
   client->SendMore(stream, "hi", false);
   EXPECT_EQ(client->Await(stream).body, "hi");
-  EXPECT_THAT(client->answer(stream).informational, ElementsAre("100"));
+  EXPECT_THAT(client->response(stream).informational, ElementsAre("100"));
 }
 
 TEST_F(Http2Test, AnAnswerDoesNotWaitForTheRestOfTheBody) {
@@ -182,7 +182,7 @@ TEST_F(Http2Test, AnAnswerDoesNotWaitForTheRestOfTheBody) {
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/show/", "a", {}, /*open=*/true);
   EXPECT_EQ(client->Await(stream).headers.at(":status"), "200");
-  EXPECT_EQ(client->answer(stream).error_code, 0u);
+  EXPECT_EQ(client->response(stream).error_code, 0u);
 }
 
 TEST_F(Http2Test, AnAnswersChargeIsHeldWhileItIsNotTaken) {
@@ -201,7 +201,7 @@ TEST_F(Http2Test, AnAnswersChargeIsHeldWhileItIsNotTaken) {
   const int32_t read = client->Submit("GET", "/large/");
   const int32_t reset = client->Submit("GET", "/large/");
   ASSERT_TRUE(client->RunUntil([&] {
-    return !client->answer(read).headers.empty() && !client->answer(reset).headers.empty();
+    return !client->response(read).headers.empty() && !client->response(reset).headers.empty();
   }));
   EXPECT_EQ(charges, 2);
   client->Reset(reset);
@@ -229,10 +229,10 @@ TEST_F(Http2Test, ABodyThatIsCutIsBroken) {
   std::promise<State> state;
   OnHttpThread([&] {
     router_.Mount("/cut/", [&](auto exchange) {
-      exchange->ReadBody([&, exchange](const http::BodyPiece& first) {
+      exchange->ReadBody([&, exchange](const http::BodyChunk& first) {
         EXPECT_EQ(first.state, State::kMore);
         reading.set_value();
-        exchange->ReadBody([&, exchange](const http::BodyPiece& rest) {
+        exchange->ReadBody([&, exchange](const http::BodyChunk& rest) {
           exchange->Respond(http::Reply());
           state.set_value(rest.state);
         });
@@ -261,7 +261,7 @@ TEST_F(Http2Test, EndDuringAWriteResetsOnlyThatStream) {
   std::promise<Status> written;
   OnHttpThread([&] {
     router_.Mount("/cut/", [&](auto exchange) {
-      exchange->StartAnswer(200, {});
+      exchange->StartResponse(200, {});
       exchange->Write(std::string(10 * kHttp2WindowBytes, 'x'),
                       [&](const Status& status) { written.set_value(status); });
       exchange->End();
@@ -319,8 +319,8 @@ TEST_F(Http2Test, ResetRequestsStayChargedUntilTheirHandlersFinish) {
 
 // Reads and discards the body, then responds with status 200.
 void DiscardBodyAndRespond(const std::shared_ptr<http::Exchange>& exchange) {
-  exchange->ReadBody([exchange](const http::BodyPiece& piece) {
-    if (piece.state == State::kMore) return DiscardBodyAndRespond(exchange);
+  exchange->ReadBody([exchange](const http::BodyChunk& chunk) {
+    if (chunk.state == State::kMore) return DiscardBodyAndRespond(exchange);
     exchange->Respond(http::Reply());
   });
 }
@@ -347,7 +347,7 @@ TEST_F(Http2Test, BodiesThatNobodyWillReadDoNotBlockTheConnection) {
     router_.Mount("/later/", [this](auto exchange) { held_.push_back(exchange); });
     router_.Mount("/stuck/", [this](auto exchange) {
       held_.push_back(exchange);
-      exchange->StartAnswer(200, {});
+      exchange->StartResponse(200, {});
       exchange->Write("a", [](const Status&) {});
     });
   });
@@ -380,9 +380,9 @@ TEST_F(Http2Test, UnreadResponsesAreBounded) {
   nghttp2_submit_settings(client->session(), NGHTTP2_FLAG_NONE, &closed_window, 1);
   std::vector<int32_t> streams(kHttp2ConnectionBytes / kResponseBytes + 1);
   for (int32_t& stream : streams) stream = client->Submit("GET", "/large/");
-  ASSERT_TRUE(client->RunUntil([&] { return !client->answer(streams.back()).headers.empty(); }));
-  EXPECT_EQ(client->answer(streams[300]).headers.at(":status"), "200");
-  EXPECT_EQ(client->answer(streams.back()).headers.at(":status"), "503");
+  ASSERT_TRUE(client->RunUntil([&] { return !client->response(streams.back()).headers.empty(); }));
+  EXPECT_EQ(client->response(streams[300]).headers.at(":status"), "200");
+  EXPECT_EQ(client->response(streams.back()).headers.at(":status"), "503");
 }
 
 // -- dispatch --------------------------------------------------------------------------------
@@ -395,7 +395,7 @@ TEST_F(Http2Test, HttpAndGrpcShareAConnectionInAnyOrder) {
       EXPECT_EQ(CallGrpc(client.get()), "0");
     }
     const int32_t open = client->Submit("POST", "/pieces/", "a", {}, /*open=*/true);
-    ASSERT_TRUE(client->RunUntil([&] { return client->answer(open).body == "[a]"; }));
+    ASSERT_TRUE(client->RunUntil([&] { return client->response(open).body == "[a]"; }));
     EXPECT_EQ(CallGrpc(client.get()), "0");
     client->SendMore(open, "b", /*open=*/false);
     EXPECT_THAT(client->Await(open).body, HasSubstr("[a][b]"));

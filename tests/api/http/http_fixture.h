@@ -22,26 +22,26 @@ namespace kvorum::api {
 
 // Responds with the request body, or with "broken" if reading the body fails.
 inline void EchoWhole(const std::shared_ptr<http::Exchange>& exchange, std::string so_far = "") {
-  exchange->ReadBody([exchange, so_far](const http::BodyPiece& piece) {
-    if (piece.state == http::BodyPiece::State::kMore) {
-      EchoWhole(exchange, so_far + piece.bytes);
+  exchange->ReadBody([exchange, so_far](const http::BodyChunk& chunk) {
+    if (chunk.state == http::BodyChunk::State::kMore) {
+      EchoWhole(exchange, so_far + chunk.bytes);
       return;
     }
     http::Reply reply;
-    reply.body = piece.state == http::BodyPiece::State::kEnd ? so_far + piece.bytes : "broken";
+    reply.body = chunk.state == http::BodyChunk::State::kEnd ? so_far + chunk.bytes : "broken";
     exchange->Respond(std::move(reply));
   });
 }
 
 // Echoes each chunk of the body as it arrives.
-inline void EchoPieces(const std::shared_ptr<http::Exchange>& exchange) {
-  exchange->ReadBody([exchange](const http::BodyPiece& piece) {
-    if (piece.state == http::BodyPiece::State::kBroken) {
+inline void EchoChunks(const std::shared_ptr<http::Exchange>& exchange) {
+  exchange->ReadBody([exchange](const http::BodyChunk& chunk) {
+    if (chunk.state == http::BodyChunk::State::kBroken) {
       exchange->End();
       return;
     }
-    exchange->Write("[" + piece.bytes + "]", [exchange, state = piece.state](const absl::Status&) {
-      state == http::BodyPiece::State::kEnd ? exchange->End() : EchoPieces(exchange);
+    exchange->Write("[" + chunk.bytes + "]", [exchange, state = chunk.state](const absl::Status&) {
+      state == http::BodyChunk::State::kEnd ? exchange->End() : EchoChunks(exchange);
     });
   });
 }

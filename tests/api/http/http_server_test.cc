@@ -12,11 +12,11 @@
 namespace kvorum::api {
 namespace {
 
-using State = http::BodyPiece::State;
+using State = http::BodyChunk::State;
 
-std::string Body(const std::string& answer) {
-  const size_t end = answer.find("\r\n\r\n");
-  return end == std::string::npos ? "" : answer.substr(end + 4);
+std::string Body(const std::string& response) {
+  const size_t end = response.find("\r\n\r\n");
+  return end == std::string::npos ? "" : response.substr(end + 4);
 }
 
 class HttpServerTest : public HttpTest {
@@ -25,8 +25,8 @@ class HttpServerTest : public HttpTest {
     OnHttpThread([this] {
       router_.Mount("/echo/", [](auto exchange) { EchoWhole(exchange); });
       router_.Mount("/pieces/", [](auto exchange) {
-        exchange->StartAnswer(200, {{"Content-Type", "text/plain"}});
-        EchoPieces(exchange);
+        exchange->StartResponse(200, {{"Content-Type", "text/plain"}});
+        EchoChunks(exchange);
       });
       router_.Mount("/path/", [](auto exchange) {
         http::Reply reply;
@@ -38,23 +38,23 @@ class HttpServerTest : public HttpTest {
 };
 
 TEST_F(HttpServerTest, ABodyOfKnownLength) {
-  const std::string answer = Talk(
+  const std::string response = Talk(
       "POST /echo/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
       "Content-Length: 5\r\n\r\nhello");
-  EXPECT_EQ(answer.substr(0, 17), "HTTP/1.1 200 OK\r\n");
-  EXPECT_NE(answer.find("\r\nContent-Length: 5\r\n"), std::string::npos);
-  EXPECT_NE(answer.find("\r\nConnection: close\r\n"), std::string::npos);
-  EXPECT_NE(answer.find("\r\nDate: "), std::string::npos);
-  EXPECT_EQ(Body(answer), "hello");
+  EXPECT_EQ(response.substr(0, 17), "HTTP/1.1 200 OK\r\n");
+  EXPECT_NE(response.find("\r\nContent-Length: 5\r\n"), std::string::npos);
+  EXPECT_NE(response.find("\r\nConnection: close\r\n"), std::string::npos);
+  EXPECT_NE(response.find("\r\nDate: "), std::string::npos);
+  EXPECT_EQ(Body(response), "hello");
 }
 
 TEST_F(HttpServerTest, AChunkedBodyThatIsLargerThanAPiece) {
-  const std::string large(3 * http::kPieceBytes + 17, 'x');
-  const std::string answer = Talk(
+  const std::string large(3 * http::kChunkBytes + 17, 'x');
+  const std::string response = Talk(
       "POST /echo/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
       "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n30011\r\n" +
       large + "\r\n0\r\n\r\n");
-  EXPECT_EQ(Body(answer), "abc" + large);
+  EXPECT_EQ(Body(response), "abc" + large);
 }
 
 TEST_F(HttpServerTest, PiecesAreAnsweredWhileTheBodyIsStillComing) {
@@ -68,10 +68,10 @@ TEST_F(HttpServerTest, PiecesAreAnsweredWhileTheBodyIsStillComing) {
 }
 
 TEST_F(HttpServerTest, Http10GetsTheBytesAsTheyAre) {
-  const std::string answer = Talk("POST /pieces/ HTTP/1.0\r\nContent-Length: 2\r\n\r\nab");
-  EXPECT_EQ(answer.substr(0, 17), "HTTP/1.0 200 OK\r\n");
-  EXPECT_EQ(answer.find("Transfer-Encoding"), std::string::npos);
-  EXPECT_EQ(Body(answer), "[ab]");
+  const std::string response = Talk("POST /pieces/ HTTP/1.0\r\nContent-Length: 2\r\n\r\nab");
+  EXPECT_EQ(response.substr(0, 17), "HTTP/1.0 200 OK\r\n");
+  EXPECT_EQ(response.find("Transfer-Encoding"), std::string::npos);
+  EXPECT_EQ(Body(response), "[ab]");
 }
 
 TEST_F(HttpServerTest, AClientThatExpectsItIsToldToContinue) {
@@ -92,19 +92,19 @@ TEST_F(HttpServerTest, ABodyNobodyReadIsDrainedAndTheConnectionUsedAgain) {
 }
 
 TEST_F(HttpServerTest, ABodyTooLargeToDrainEndsTheConnection) {
-  const size_t size = 2 * http::kDrainBytes + 4 * http::kPieceBytes;
-  const std::string answer = Talk(
+  const size_t size = 2 * http::kDrainBytes + 4 * http::kChunkBytes;
+  const std::string response = Talk(
       "POST /path/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n"
       "\r\n" +
       std::string(size, 'x'));
-  EXPECT_EQ(Body(answer), "/path/a?");
-  EXPECT_NE(answer.find("Connection: close"), std::string::npos);
+  EXPECT_EQ(Body(response), "/path/a?");
+  EXPECT_NE(response.find("Connection: close"), std::string::npos);
 }
 
 TEST_F(HttpServerTest, AnUnreadBodyThatWasNotAskedForIsNotWaitedFor) {
-  const std::string answer =
+  const std::string response =
       Talk("POST /path/a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n");
-  EXPECT_EQ(Body(answer), "/path/a?");
+  EXPECT_EQ(Body(response), "/path/a?");
 }
 
 TEST_F(HttpServerTest, TruncatedAndBrokenBodiesAreTold) {
@@ -169,10 +169,11 @@ TEST_F(HttpServerTest, WhatElseAClientExpectsIsRefused) {
 
 TEST_F(HttpServerTest, UncleanPathsAreSentElsewhere) {
   const auto location = [this](const std::string& path) {
-    const std::string answer =
+    const std::string response =
         Talk("POST " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-    const size_t at = answer.find("Location: ");
-    return at == std::string::npos ? "" : answer.substr(at + 10, answer.find("\r\n", at) - at - 10);
+    const size_t at = response.find("Location: ");
+    return at == std::string::npos ? ""
+                                   : response.substr(at + 10, response.find("\r\n", at) - at - 10);
   };
   EXPECT_EQ(location("/path//a?b=//"), "/path/a?b=//");
   EXPECT_EQ(location("/path/./b/../a"), "/path/a");
@@ -197,7 +198,7 @@ TEST_F(HttpServerTest, AHandlerIsToldThatItsClientIsGone) {
         exchange->Respond(http::Reply());
         gone.set_value();
       });
-      exchange->ReadBody([&called](const http::BodyPiece&) { called.set_value(); });
+      exchange->ReadBody([&called](const http::BodyChunk&) { called.set_value(); });
     });
   });
   {
@@ -210,13 +211,13 @@ TEST_F(HttpServerTest, AHandlerIsToldThatItsClientIsGone) {
 
 // The handler writes until the socket is full, and resumes when the client reads.
 TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
-  constexpr size_t kPiece = 1 << 20;
+  constexpr size_t kChunk = 1 << 20;
   std::atomic<int> written{0};
   std::shared_ptr<http::Exchange> held;
   std::promise<void> begun;
   std::function<void(absl::Status)> go_on = [&](const absl::Status& taken) {
     if (taken.ok() && ++written < 64) {
-      held->Write(std::string(kPiece, 'x'), go_on);
+      held->Write(std::string(kChunk, 'x'), go_on);
     } else {
       std::exchange(held, nullptr)->End();
     }
@@ -224,8 +225,8 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
   OnHttpThread([&] {
     router_.Mount("/flood/", [&](std::shared_ptr<http::Exchange> exchange) {
       held = std::move(exchange);
-      held->StartAnswer(200, {});
-      held->Write(std::string(kPiece, 'x'), go_on);
+      held->StartResponse(200, {});
+      held->Write(std::string(kChunk, 'x'), go_on);
       begun.set_value();
     });
   });
@@ -236,14 +237,14 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
   EXPECT_LT(written, 8);
   const std::string all = client.ReadAll();
   EXPECT_EQ(written, 64);
-  EXPECT_GT(all.size(), 64 * kPiece);
+  EXPECT_GT(all.size(), 64 * kChunk);
 }
 
 TEST_F(HttpServerTest, ClosingFailsAWriteThatTheClientDoesNotTake) {
   std::promise<bool> result;
   OnHttpThread([&] {
     router_.Mount("/large/", [&](std::shared_ptr<http::Exchange> exchange) {
-      exchange->StartAnswer(200, {});
+      exchange->StartResponse(200, {});
       exchange->Write(std::string(64 << 20, 'x'), [&result, exchange](const absl::Status& taken) {
         result.set_value(taken.ok());
         exchange->End();

@@ -135,12 +135,12 @@ TEST_F(ProfilesTest, OneAtATimeUntilTheServerStops) {
   EXPECT_THAT(second, EndsWith("\r\n\r\nCould not enable CPU profiling: "
                                "cpu profiling already in use\n"));
   EndEarly();
-  const std::string answer = first.ReadAll();
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 OK\r\n"));
-  EXPECT_THAT(answer, HasSubstr("\r\nContent-Type: application/octet-stream\r\n"));
-  EXPECT_THAT(answer, HasSubstr("\r\nContent-Disposition: attachment; filename=\"profile\"\r\n"));
-  EXPECT_THAT(answer, HasSubstr("\r\nX-Content-Type-Options: nosniff\r\n"));
-  EXPECT_THAT(answer.substr(answer.find("\r\n\r\n") + 4), StartsWith("\x1f\x8b")) << "gzip";
+  const std::string response = first.ReadAll();
+  EXPECT_THAT(response, StartsWith("HTTP/1.1 200 OK\r\n"));
+  EXPECT_THAT(response, HasSubstr("\r\nContent-Type: application/octet-stream\r\n"));
+  EXPECT_THAT(response, HasSubstr("\r\nContent-Disposition: attachment; filename=\"profile\"\r\n"));
+  EXPECT_THAT(response, HasSubstr("\r\nX-Content-Type-Options: nosniff\r\n"));
+  EXPECT_THAT(response.substr(response.find("\r\n\r\n") + 4), StartsWith("\x1f\x8b")) << "gzip";
 }
 
 TEST_F(ProfilesTest, AClientThatLeavesEndsItsOwn) {
@@ -153,10 +153,10 @@ TEST_F(ProfilesTest, AClientThatLeavesEndsItsOwn) {
 
 TEST_F(ProfilesTest, OthersAreOfGo) {
   for (const char* path : {"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile/"}) {
-    const std::string answer = Ask(path).ReadAll();
-    EXPECT_THAT(answer, StartsWith("HTTP/1.1 404 Not Found\r\n")) << path;
-    EXPECT_THAT(answer, EndsWith("\r\n\r\nUnknown profile: there is no Go runtime here, only "
-                                 "/debug/pprof/profile\n"));
+    const std::string response = Ask(path).ReadAll();
+    EXPECT_THAT(response, StartsWith("HTTP/1.1 404 Not Found\r\n")) << path;
+    EXPECT_THAT(response, EndsWith("\r\n\r\nUnknown profile: there is no Go runtime here, only "
+                                   "/debug/pprof/profile\n"));
   }
 }
 

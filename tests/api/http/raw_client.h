@@ -19,9 +19,9 @@ class RawClient {
  public:
   // Takes ownership of a connected socket. A read or send that stalls for 20 s fails the test.
   explicit RawClient(int fd) : fd_(fd) {
-    const timeval patience = {.tv_sec = 20, .tv_usec = 0};
-    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-    setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+    const timeval timeout = {.tv_sec = 20, .tv_usec = 0};
+    setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+    setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
   }
   // "127.0.0.1:1234", or the absolute path of a Unix socket.
   static RawClient Connect(const std::string& address) {

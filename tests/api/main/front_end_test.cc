@@ -89,26 +89,26 @@ class FrontEndSocketTest : public FrontEndTest {
   }
 };
 
-std::string Body(const std::string& answer) {
-  const size_t end = answer.find("\r\n\r\n");
-  return end == std::string::npos ? answer : answer.substr(end + 4);
+std::string Body(const std::string& response) {
+  const size_t end = response.find("\r\n\r\n");
+  return end == std::string::npos ? response : response.substr(end + 4);
 }
 
 TEST_F(FrontEndSocketTest, Version) {
-  const std::string answer = Http("GET /version");
-  EXPECT_EQ(answer.substr(0, 15), "HTTP/1.1 200 OK");
-  EXPECT_NE(answer.find("Content-Type: application/json\r\n"), std::string::npos);
-  EXPECT_NE(answer.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
-  EXPECT_EQ(Body(answer), StrCat(R"({"etcdserver":")", server::kServerVersion,
-                                 R"(","etcdcluster":"3.7.0","storage":"3.7.0"})"));
+  const std::string response = Http("GET /version");
+  EXPECT_EQ(response.substr(0, 15), "HTTP/1.1 200 OK");
+  EXPECT_NE(response.find("Content-Type: application/json\r\n"), std::string::npos);
+  EXPECT_NE(response.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
+  EXPECT_EQ(Body(response), StrCat(R"({"etcdserver":")", server::kServerVersion,
+                                   R"(","etcdcluster":"3.7.0","storage":"3.7.0"})"));
   server_.version_known = false;
   EXPECT_NE(Body(Http("GET /version")).find(R"("etcdcluster":"not_decided")"), std::string::npos);
 }
 
 TEST_F(FrontEndSocketTest, Vars) {
-  const std::string answer = Http("GET /debug/vars");
-  EXPECT_NE(answer.find("Content-Type: application/json; charset=utf-8\r\n"), std::string::npos);
-  const auto vars = nlohmann::json::parse(Body(answer));
+  const std::string response = Http("GET /debug/vars");
+  EXPECT_NE(response.find("Content-Type: application/json; charset=utf-8\r\n"), std::string::npos);
+  const auto vars = nlohmann::json::parse(Body(response));
   EXPECT_EQ(vars.size(), 4u);
   EXPECT_EQ(vars["cmdline"].at(0).get<std::string>(), program_invocation_name);
   EXPECT_GT(vars["file_descriptor_limit"].get<int64_t>(), 0);
@@ -126,9 +126,9 @@ TEST_F(FrontEndSocketTest, Vars) {
 TEST_F(FrontEndSocketTest, HealthByState) {
   EXPECT_EQ(Body(Http("GET /health")), R"({"health":"true","reason":""})");
   server_.leader = false;
-  const std::string answer = Http("GET /health");
-  EXPECT_EQ(answer.substr(0, 12), "HTTP/1.1 503");
-  EXPECT_EQ(Body(answer), "{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n");
+  const std::string response = Http("GET /health");
+  EXPECT_EQ(response.substr(0, 12), "HTTP/1.1 503");
+  EXPECT_EQ(Body(response), "{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n");
   EXPECT_EQ(Body(Http("GET /health?serializable=true")), R"({"health":"true","reason":""})");
   server_.alarms.emplace_back().set_alarm(etcdserverpb::NOSPACE);
   EXPECT_EQ(Body(Http("GET /health")), "{\"health\":\"false\",\"reason\":\"ALARM NOSPACE\"}\n");
@@ -181,9 +181,9 @@ TEST_F(FrontEndSocketTest, SeveralRequestsOnOneConnection) {
   ClientSocket socket(address());
   socket.Send("GET /version HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\n\r\n");
   socket.HalfClose();
-  const std::string answers = socket.ReadAll();
-  EXPECT_NE(answers.find("etcdserver"), std::string::npos);
-  EXPECT_NE(answers.find("health"), std::string::npos);
+  const std::string responses = socket.ReadAll();
+  EXPECT_NE(responses.find("etcdserver"), std::string::npos);
+  EXPECT_NE(responses.find("health"), std::string::npos);
 }
 
 TEST_F(FrontEndSocketTest, GarbageClosesOnlyItsConnection) {
@@ -209,11 +209,11 @@ TEST_F(FrontEndSocketTest, ClientVersionThatIsNoTextIsRefused) {
   RawClient socket = RawClient::Connect(address());
   Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
                      [&] { return socket.ReadSome(); });
-  const auto& answer = client.Ask("POST", "/etcdserverpb.KV/Range", std::string(5, '\0'),
-                                  {{"content-type", "application/grpc"},
-                                   {"te", "trailers"},
-                                   {"client-api-version", "3.7\xff"}});
-  EXPECT_EQ(answer.headers.at("grpc-message"), "etcdserver: invalid client api version");
+  const auto& response = client.Ask("POST", "/etcdserverpb.KV/Range", std::string(5, '\0'),
+                                    {{"content-type", "application/grpc"},
+                                     {"te", "trailers"},
+                                     {"client-api-version", "3.7\xff"}});
+  EXPECT_EQ(response.headers.at("grpc-message"), "etcdserver: invalid client api version");
 }
 
 TEST_F(FrontEndSocketTest, ManyConnectionsThatGoAway) {

@@ -200,7 +200,7 @@ TEST_F(TlsFrontEndTest, GatewayStreamsOverHttp2) {
   const int32_t stream =
       http2->Submit("POST", "/v3/watch", R"({"create_request":{"key":"YQ=="}})", {}, true);
   ASSERT_TRUE(http2->RunUntil([&] {
-    return http2->answer(stream).body.find("\"created\":true}}\n") != std::string::npos;
+    return http2->response(stream).body.find("\"created\":true}}\n") != std::string::npos;
   }));
   http2->Reset(stream);
   EXPECT_EQ(http2->Ask("GET", "/health").headers.at(":status"), "200");
@@ -213,10 +213,10 @@ TEST_F(TlsFrontEndTest, GrpcOfAClientThatOffersBoth) {
   const auto http2 = Http2(client.get());
   const Http2Client::Headers grpc = {{"content-type", "application/grpc"}, {"te", "trailers"}};
   for (int i = 0; i < 3; ++i) {
-    const auto& answer =
+    const auto& response =
         http2->Ask("POST", "/etcdserverpb.Maintenance/Status", std::string(5, '\0'), grpc);
-    EXPECT_EQ(answer.headers.at("grpc-status"), "0");
-    EXPECT_THAT(answer.body, HasSubstr(server::kServerVersion));
+    EXPECT_EQ(response.headers.at("grpc-status"), "0");
+    EXPECT_THAT(response.body, HasSubstr(server::kServerVersion));
   }
 }
 
@@ -480,9 +480,9 @@ TEST_F(TlsFrontEndTest, TooLargeMessagesAreRefusedByTheirLengthAlone) {
   const auto expect_refused = [&](Http2Client* client) {
     for (const char* const method :
          {"/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch", "/etcdserverpb.KV/Range"}) {
-      const auto& answer = client->Await(client->Submit("POST", method, begun, grpc, true));
-      EXPECT_EQ(answer.headers.at("grpc-status"), "8") << method;
-      EXPECT_EQ(answer.headers.at("grpc-message"),
+      const auto& response = client->Await(client->Submit("POST", method, begun, grpc, true));
+      EXPECT_EQ(response.headers.at("grpc-status"), "8") << method;
+      EXPECT_EQ(response.headers.at("grpc-message"),
                 "grpc: received message larger than max (734003200 vs. 2097152)");
     }
     const auto& next =

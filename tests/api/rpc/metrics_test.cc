@@ -152,12 +152,13 @@ TEST_F(MetricsTest, ClientsCannotMakeUpMoreVersionsThanTheLimit) {
 }
 
 TEST_F(MetricsTest, TheClientPortShowsThem) {
-  const std::string answer = HttpGet(address(), "/metrics");
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 OK\r\n"));
-  EXPECT_THAT(answer, HasSubstr("text/plain; version=0.0.4; charset=utf-8; escaping=underscores"));
-  EXPECT_THAT(answer, HasSubstr("\nkvorum_build_info{"));
-  EXPECT_THAT(answer, HasSubstr("\netcd_server_has_leader 1\n")) << "the member's own word";
-  EXPECT_THAT(answer, HasSubstr("\nprocess_open_fds "));
+  const std::string response = HttpGet(address(), "/metrics");
+  EXPECT_THAT(response, StartsWith("HTTP/1.1 200 OK\r\n"));
+  EXPECT_THAT(response,
+              HasSubstr("text/plain; version=0.0.4; charset=utf-8; escaping=underscores"));
+  EXPECT_THAT(response, HasSubstr("\nkvorum_build_info{"));
+  EXPECT_THAT(response, HasSubstr("\netcd_server_has_leader 1\n")) << "the member's own word";
+  EXPECT_THAT(response, HasSubstr("\nprocess_open_fds "));
 }
 
 // Tests the metrics port before the client port is served.

@@ -21,10 +21,10 @@ using server::Error;
 constexpr char kBusyText[] = "etcdserver: too many requests";
 constexpr uint64_t kHugeBytes = uint64_t{1} << 40;  // More than a test can transfer.
 
-TEST(SnapshotPatienceTest, HundredMebibytesASecondAndHalfAMinuteAtLeast) {
-  EXPECT_EQ(SnapshotPatience(0), std::chrono::seconds(30));
-  EXPECT_EQ(SnapshotPatience(uint64_t{3000} << 20), std::chrono::seconds(30));
-  EXPECT_EQ(SnapshotPatience(uint64_t{8000} << 20), std::chrono::seconds(80));
+TEST(SnapshotTimeoutTest, HundredMebibytesASecondAndHalfAMinuteAtLeast) {
+  EXPECT_EQ(SnapshotTimeout(0), std::chrono::seconds(30));
+  EXPECT_EQ(SnapshotTimeout(uint64_t{3000} << 20), std::chrono::seconds(30));
+  EXPECT_EQ(SnapshotTimeout(uint64_t{8000} << 20), std::chrono::seconds(80));
 }
 
 class BackupStreamTest : public FrontEndTest {
@@ -65,17 +65,17 @@ class BackupStreamTest : public FrontEndTest {
 
 TEST_F(BackupStreamTest, PiecesCountDownAndTheChecksumIsLast) {
   using Shapes = std::vector<std::pair<uint64_t, size_t>>;
-  server_.database_bytes = 2 * kSnapshotPieceBytes + 4096;
+  server_.database_bytes = 2 * kSnapshotChunkBytes + 4096;
   EXPECT_EQ(RemainingAndSize(), (Shapes{{36864, 32768}, {4096, 32768}, {0, 4096}, {0, 32}}));
-  server_.database_bytes = kSnapshotPieceBytes;
+  server_.database_bytes = kSnapshotChunkBytes;
   EXPECT_EQ(RemainingAndSize(), (Shapes{{0, 32768}, {0, 32}}));
   server_.AwaitExports(0);
 }
 
 TEST_F(BackupStreamTest, ManyBatchesArriveWholeAfterManyStepsOfPlanning) {
-  server_.database_bytes = 5 * kSnapshotBatchBytes + kSnapshotPieceBytes;
+  server_.database_bytes = 5 * kSnapshotBatchBytes + kSnapshotChunkBytes;
   server_.database_plan_steps = 9;
-  EXPECT_EQ(RemainingAndSize().size(), 5 * kSnapshotBatchBytes / kSnapshotPieceBytes + 2);
+  EXPECT_EQ(RemainingAndSize().size(), 5 * kSnapshotBatchBytes / kSnapshotChunkBytes + 2);
   EXPECT_EQ(server_.pool_runs(), 1 + 9 + 6 + 1) << "all that touches the disk is the pool's";
 }
 
@@ -106,9 +106,9 @@ TEST_F(BackupStreamTest, FaultsWhilePlanningAndWhileReadingEndTheStream) {
   EXPECT_EQ(Fetch(&messages).error_code(), ToStatus(Error::kInternal).error_code());
   server_.read_error = Error::kOk;
   server_.database_bytes = 4 * kSnapshotBatchBytes;
-  server_.readable_bytes = 2 * kSnapshotBatchBytes + kSnapshotPieceBytes;
+  server_.readable_bytes = 2 * kSnapshotBatchBytes + kSnapshotChunkBytes;
   EXPECT_EQ(Fetch(&messages).error_code(), ToStatus(Error::kInternal).error_code());
-  EXPECT_EQ(messages.size(), 2 * kSnapshotBatchBytes / kSnapshotPieceBytes) << "no checksum";
+  EXPECT_EQ(messages.size(), 2 * kSnapshotBatchBytes / kSnapshotChunkBytes) << "no checksum";
   server_.AwaitExports(0);
 }
 

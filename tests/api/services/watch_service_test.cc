@@ -178,7 +178,7 @@ TEST_F(WatchServiceTest, AStalledReaderFillsItsQueueAndNoMore) {
   }
   EXPECT_GE(accepted, kWatchQueueBytes / static_cast<int64_t>(kValueBytes) - 1);
   for (int i = 0; i < accepted; ++i) EXPECT_EQ(Read().header().revision(), 6 + i);
-  server_.watches.AwaitRoom();
+  server_.watches.AwaitFreeSpace();
   EXPECT_TRUE(server_.watches.Send(EventResponse(0, 6 + accepted)));
 }
 

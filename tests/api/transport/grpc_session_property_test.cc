@@ -209,12 +209,12 @@ class SessionSimulation final : private GrpcEvents {
         std::min(rpc.send_credit + server_initial_window_, connection_send_window_);
     const size_t left = rpc.request_body.size() - rpc.sent;
     if (left > 0 && window <= 0) return false;
-    const size_t room = std::min<size_t>(std::max<int64_t>(window, 0), kMaxFrameBytes);
-    const size_t size = std::min({left, room, OneIn(4) ? 1 + Below(20) : SIZE_MAX});
+    const size_t capacity = std::min<size_t>(std::max<int64_t>(window, 0), kMaxFrameBytes);
+    const size_t size = std::min({left, capacity, OneIn(4) ? 1 + Below(20) : SIZE_MAX});
     std::string payload = rpc.request_body.substr(rpc.sent, size);
     uint8_t flags = 0;
-    if (size < room && OneIn(10)) {
-      const size_t padding = Below(std::min<size_t>(room - size, 256));
+    if (size < capacity && OneIn(10)) {
+      const size_t padding = Below(std::min<size_t>(capacity - size, 256));
       payload = static_cast<char>(padding) + payload + std::string(padding, '\0');
       flags |= NGHTTP2_FLAG_PADDED;
     }

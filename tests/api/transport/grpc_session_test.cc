@@ -22,7 +22,7 @@ using grpc::StatusCode;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-constexpr size_t kMostMessageBytes = 1 << 20;
+constexpr size_t kMaxMessageBytes = 1 << 20;
 const Http2Client::Headers kGrpc = {{"content-type", "application/grpc"}, {"te", "trailers"}};
 
 class Call final : public GrpcStream {
@@ -75,7 +75,7 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
 
   MessageBudget messages_{8 << 20};
   MessageBudget call_costs_{32 << 20};
-  GrpcSession::Options options_ = {.max_message_bytes = kMostMessageBytes,
+  GrpcSession::Options options_ = {.max_message_bytes = kMaxMessageBytes,
                                    .max_concurrent_streams = 0,
                                    .keepalive_min_time = std::chrono::hours(1),
                                    .messages = &messages_,
@@ -104,23 +104,23 @@ TEST_F(GrpcSessionTest, ACallAndItsAnswer) {
 
   session_.SendMessage(&call, ByteBuffer(std::string("two")));
   session_.SendStatus(&call, grpc::Status::OK);
-  const auto& answer = client_.Await(stream);
-  EXPECT_EQ(answer.headers.at(":status"), "200");
-  EXPECT_EQ(answer.headers.at("content-type"), "application/grpc");
-  EXPECT_EQ(answer.headers.at("grpc-status"), "0");
-  EXPECT_FALSE(answer.headers.contains("grpc-message"));
-  EXPECT_EQ(answer.body, Message("two"));
-  EXPECT_EQ(answer.error_code, 0u);
+  const auto& response = client_.Await(stream);
+  EXPECT_EQ(response.headers.at(":status"), "200");
+  EXPECT_EQ(response.headers.at("content-type"), "application/grpc");
+  EXPECT_EQ(response.headers.at("grpc-status"), "0");
+  EXPECT_FALSE(response.headers.contains("grpc-message"));
+  EXPECT_EQ(response.body, Message("two"));
+  EXPECT_EQ(response.error_code, 0u);
   EXPECT_TRUE(call.over);
 }
 
 TEST_F(GrpcSessionTest, AnErrorNeedsNoMessage) {
   const int32_t stream = Begin(Message(""));
   session_.SendStatus(calls_[0].get(), {StatusCode::UNAVAILABLE, "100 % gone"});
-  const auto& answer = client_.Await(stream);
-  EXPECT_EQ(answer.headers.at("grpc-status"), "14");
-  EXPECT_EQ(answer.headers.at("grpc-message"), "100 %25 gone");
-  EXPECT_EQ(answer.body, "");
+  const auto& response = client_.Await(stream);
+  EXPECT_EQ(response.headers.at("grpc-status"), "14");
+  EXPECT_EQ(response.headers.at("grpc-message"), "100 %25 gone");
+  EXPECT_EQ(response.body, "");
 }
 
 TEST_F(GrpcSessionTest, MessagesInPieces) {
@@ -140,7 +140,7 @@ TEST_F(GrpcSessionTest, MessagesInPieces) {
 }
 
 TEST_F(GrpcSessionTest, TheLargestMessageFindsItsWindow) {
-  Begin(Message(std::string(kMostMessageBytes, 'x')));
+  Begin(Message(std::string(kMaxMessageBytes, 'x')));
   ASSERT_EQ(calls_[0]->messages.size(), 1u);
   EXPECT_TRUE(calls_[0]->half_closed);
 }
@@ -180,9 +180,9 @@ TEST_F(GrpcSessionTest, OnlyTheFirstLargeRequestWaitsForAWindow) {
 }
 
 TEST_F(GrpcSessionTest, BacklogsInGrownWindowsShareTheMessageBudget) {
-  Begin(Message(std::string(kMostMessageBytes - 5, 'x')));
+  Begin(Message(std::string(kMaxMessageBytes - 5, 'x')));
   handlers_read_ = false;
-  const std::string empty_messages(kMostMessageBytes, '\0');
+  const std::string empty_messages(kMaxMessageBytes, '\0');
   while (calls_.back()->refusals.empty() && calls_.size() < 20) {
     Begin(empty_messages, {}, /*open=*/true);
     EXPECT_EQ(calls_.back()->messages.size(), 1u) << "the backlog stays undecoded";
@@ -305,9 +305,9 @@ TEST_F(GrpcSessionTest, ATooLargeMessageIsRefusedByItsLengthAlone) {
   EXPECT_EQ(calls_[0]->refusals[0].error_message(),
             "grpc: received message larger than max (734003200 vs. 1048576)");
   session_.SendStatus(calls_[0].get(), calls_[0]->refusals[0]);
-  const auto& answer = client_.Await(stream);
-  EXPECT_EQ(answer.headers.at("grpc-status"), "8");
-  EXPECT_EQ(answer.error_code, 0u) << "no error of HTTP/2's";
+  const auto& response = client_.Await(stream);
+  EXPECT_EQ(response.headers.at("grpc-status"), "8");
+  EXPECT_EQ(response.error_code, 0u) << "no error of HTTP/2's";
 }
 
 TEST_F(GrpcSessionTest, AMessageThatBreaksOffIsNone) {
@@ -318,7 +318,7 @@ TEST_F(GrpcSessionTest, AMessageThatBreaksOffIsNone) {
 }
 
 TEST_F(GrpcSessionTest, UnfinishedMessagesShareABudget) {
-  const std::string begun = Message(std::string(kMostMessageBytes, 'x')).substr(0, 10);
+  const std::string begun = Message(std::string(kMaxMessageBytes, 'x')).substr(0, 10);
   size_t refused = 0;
   while (refused == 0 && calls_.size() < 100) {
     Begin(begun, {}, /*open=*/true);
@@ -337,7 +337,7 @@ TEST_F(GrpcSessionTest, CallsShareABudget) {
   uint32_t refusal = 0;
   while (refusal == 0 && calls_.size() < 1000) {
     const int32_t stream = Begin("", {}, /*open=*/true);
-    refusal = client_.answer(stream).error_code;
+    refusal = client_.response(stream).error_code;
   }
   EXPECT_GT(calls_.size(), 100u);
   EXPECT_EQ(refusal, uint32_t{NGHTTP2_REFUSED_STREAM});
@@ -352,14 +352,14 @@ TEST_F(GrpcSessionTest, CallsShareABudget) {
 
 TEST_F(GrpcSessionTest, UnreadResponsesAreBoundedByAShareOfTheCallBudget) {
   Talk();
-  const std::string answer(60 << 10, 'x');
+  const std::string response(60 << 10, 'x');
   while (calls_.size() < 1000) {
     const size_t before = calls_.size();
     client_.Submit("POST", "/a.Service/Method", Message(""), kGrpc);
     client_.Flush();
     if (calls_.size() == before) break;
     ASSERT_FALSE(calls_.back()->path.empty()) << "rejected after " << before << " calls";
-    session_.SendMessage(calls_.back().get(), ByteBuffer(answer));
+    session_.SendMessage(calls_.back().get(), ByteBuffer(response));
     session_.SendStatus(calls_.back().get(), grpc::Status::OK);
   }
   EXPECT_GT(call_costs_.taken(), 27u << 20);
@@ -393,9 +393,9 @@ TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
        "malformed binary metadata \"!\" in header \"x-bin\""},
   };
   for (const auto& c : cases) {
-    const auto& answer = client_.Ask(c.method, "/a.Service/Method", "", c.headers);
-    EXPECT_EQ(answer.headers.at(":status"), c.http_status);
-    EXPECT_EQ(answer.headers.at("grpc-message"), c.message);
+    const auto& response = client_.Ask(c.method, "/a.Service/Method", "", c.headers);
+    EXPECT_EQ(response.headers.at(":status"), c.http_status);
+    EXPECT_EQ(response.headers.at("grpc-message"), c.message);
     EXPECT_EQ(calls_.back()->path, "") << "nobody hears of it";
   }
   EXPECT_TRUE(goes_on_);
@@ -415,7 +415,7 @@ TEST_F(GrpcSessionTest, AnyAuthorityWillDo) {
 
 TEST_F(GrpcSessionTest, AnEndlessHeadEndsTheConnection) {
   Http2Client::Headers many = kGrpc;
-  for (size_t i = 0; i < kMostHeadFields; ++i) many.emplace_back("x", "y");
+  for (size_t i = 0; i < kMaxHeaderFields; ++i) many.emplace_back("x", "y");
   client_.Submit("POST", "/a.Service/Method", "", many);
   Talk();
   EXPECT_FALSE(goes_on_);
@@ -427,7 +427,7 @@ TEST_F(GrpcSessionTest, LargeMetadataIsChargedToTheBudgetOfCalls) {
   const Http2Client::Headers large(60, {"a", std::string(3000, 'a')});
   int32_t stream = 0;
   for (int i = 0; i < 200; ++i) stream = Begin("", large, /*open=*/true);
-  EXPECT_EQ(client_.answer(stream).error_code, uint32_t{NGHTTP2_REFUSED_STREAM});
+  EXPECT_EQ(client_.response(stream).error_code, uint32_t{NGHTTP2_REFUSED_STREAM});
   EXPECT_GT(session_.open_streams(), 100u);
   EXPECT_GT(call_costs_.taken(), session_.open_streams() * 60 * 3000);
   EXPECT_TRUE(goes_on_);
@@ -477,16 +477,16 @@ TEST_F(GrpcSessionTest, APingIsAnsweredWhenItsOwnerSaysSoOrTheNextComes) {
   EXPECT_FALSE(session_.wants_to_send());
   ASSERT_TRUE(session_.Receive(Frame(FrameType::kPing, 0, 0, "the 2nd.")));
   EXPECT_EQ(TakeOutput(), Frame(FrameType::kPing, kAck, 0, "the 1st."));
-  session_.AnswerPing();
-  session_.AnswerPing();
+  session_.AckPing();
+  session_.AckPing();
   EXPECT_EQ(TakeOutput(), Frame(FrameType::kPing, kAck, 0, "the 2nd."));
   EXPECT_FALSE(session_.owes_ping());
 }
 
 TEST_F(GrpcSessionTest, AnswersToPingsDoNotPileUp) {
-  GrpcSession::Options patient = options_;
-  patient.keepalive_min_time = Duration::zero();
-  GrpcSession session(&patient, this);
+  GrpcSession::Options long_timeouts = options_;
+  long_timeouts.keepalive_min_time = Duration::zero();
+  GrpcSession session(&long_timeouts, this);
   ASSERT_TRUE(session.Receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" +
                               Frame(FrameType::kSettings, 0, 0, "") +
                               Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/a/B"))));
@@ -514,7 +514,7 @@ TEST_F(GrpcSessionTest, ACallAfterTheGoodbyeDoesNotBegin) {
   client_.Flush();
   EXPECT_EQ(calls_.size(), 1u);
   Talk();
-  EXPECT_EQ(client_.answer(late).error_code, uint32_t{NGHTTP2_REFUSED_STREAM});
+  EXPECT_EQ(client_.response(late).error_code, uint32_t{NGHTTP2_REFUSED_STREAM});
   EXPECT_FALSE(calls_[0]->over);
 }
 

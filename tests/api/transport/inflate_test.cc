@@ -17,7 +17,7 @@ namespace {
 
 using grpc::StatusCode;
 
-constexpr size_t kMostInflated = 1000;
+constexpr size_t kMaxInflated = 1000;
 
 grpc::Status InflateAtMost(size_t max_bytes, const std::string& data) {
   std::string out;
@@ -27,25 +27,25 @@ grpc::Status InflateAtMost(size_t max_bytes, const std::string& data) {
 }
 
 TEST(InflateTest, GivesBackWhatWasCompressed) {
-  for (const size_t size : {size_t{0}, size_t{1}, kMostInflated - 1, kMostInflated}) {
+  for (const size_t size : {size_t{0}, size_t{1}, kMaxInflated - 1, kMaxInflated}) {
     const std::string text(size, 'x');
     std::string out;
-    EXPECT_TRUE(Inflate(Gzip(text), kMostInflated, &out).ok()) << size;
+    EXPECT_TRUE(Inflate(Gzip(text), kMaxInflated, &out).ok()) << size;
     EXPECT_EQ(out, text);
   }
 }
 
 TEST(InflateTest, StopsAtTheLimit) {
   const char* const text = "grpc: received message after decompression larger than max 1000";
-  EXPECT_STATUS(InflateAtMost(kMostInflated, Gzip(std::string(kMostInflated + 1, 'x'))),
+  EXPECT_STATUS(InflateAtMost(kMaxInflated, Gzip(std::string(kMaxInflated + 1, 'x'))),
                 StatusCode::RESOURCE_EXHAUSTED, text);
-  EXPECT_STATUS(InflateAtMost(kMostInflated, Gzip(std::string(16 << 20, 'x'))),
+  EXPECT_STATUS(InflateAtMost(kMaxInflated, Gzip(std::string(16 << 20, 'x'))),
                 StatusCode::RESOURCE_EXHAUSTED, text);
 }
 
 TEST(InflateTest, PartsAreOneMessage) {
   std::string out;
-  EXPECT_TRUE(Inflate(Gzip("one ") + Gzip("") + Gzip("message"), kMostInflated, &out).ok());
+  EXPECT_TRUE(Inflate(Gzip("one ") + Gzip("") + Gzip("message"), kMaxInflated, &out).ok());
   EXPECT_EQ(out, "one message");
 }
 
@@ -58,7 +58,7 @@ TEST(InflateTest, TakesTheHeadOfZlib) {
             Z_OK);
   data.resize(size);
   std::string out;
-  EXPECT_TRUE(Inflate(data, kMostInflated, &out).ok());
+  EXPECT_TRUE(Inflate(data, kMaxInflated, &out).ok());
   EXPECT_EQ(out, text);
 }
 
@@ -82,7 +82,7 @@ TEST(InflateTest, SaysWhatIsWrongAsGoDoes) {
        "grpc: failed to read decompressed data: flate: corrupt input before offset 1"},
   };
   for (const auto& c : kCases) {
-    EXPECT_STATUS(InflateAtMost(kMostInflated, c.data), StatusCode::INTERNAL, c.text);
+    EXPECT_STATUS(InflateAtMost(kMaxInflated, c.data), StatusCode::INTERNAL, c.text);
   }
 }
 
@@ -104,7 +104,7 @@ class CompressedMessageTest : public FrontEndTest {
     return kv->Put(&context, request, &response);
   }
   // Returns the response to a put whose message is flagged as compressed.
-  std::string AnswerTo(const std::string& encoding, const std::string& message) {
+  std::string ResponseTo(const std::string& encoding, const std::string& message) {
     RawClient socket = RawClient::Connect(address());
     Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
                        [&] { return socket.ReadSome(); });
@@ -148,7 +148,7 @@ TEST_F(CompressedMessageTest, EndsItsStreamBeyondTheLimit) {
 }
 
 TEST_F(CompressedMessageTest, IsRefusedIfItIsNone) {
-  EXPECT_EQ(AnswerTo("gzip", "no gzip"),
+  EXPECT_EQ(ResponseTo("gzip", "no gzip"),
             "grpc: failed to decompress the message: gzip: invalid header");
   EXPECT_TRUE(server_.proposals().empty());
 }
@@ -158,9 +158,9 @@ TEST_F(CompressedMessageTest, IsNeverTakenForAPlainOne) {
   etcdserverpb::PutRequest request;
   request.set_key("a");
   const std::string message = request.SerializeAsString();
-  EXPECT_EQ(AnswerTo("snappy", message),
+  EXPECT_EQ(ResponseTo("snappy", message),
             "grpc: Decompressor is not installed for grpc-encoding \"snappy\"");
-  EXPECT_EQ(AnswerTo("identity", message),
+  EXPECT_EQ(ResponseTo("identity", message),
             "grpc: compressed flag set with identity or empty encoding");
   EXPECT_TRUE(server_.proposals().empty());
 }

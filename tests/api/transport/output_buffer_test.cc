@@ -8,21 +8,21 @@
 namespace kvorum::api {
 namespace {
 
-std::string Take(OutputBuffer* buffer, size_t most) {
+std::string Take(OutputBuffer* buffer, size_t limit) {
   std::array<iovec, 8> parts;
   const size_t count = buffer->Front(parts);
   std::string bytes;
   for (size_t i = 0; i < count; ++i) {
     bytes.append(static_cast<const char*>(parts[i].iov_base), parts[i].iov_len);
   }
-  bytes.resize(std::min(bytes.size(), most));
+  bytes.resize(std::min(bytes.size(), limit));
   buffer->Consume(bytes.size());
   return bytes;
 }
 
 TEST(OutputBufferTest, GivesBackWhatItWasGivenInAnyPieces) {
   const std::string large(Slice::kLargeBytes, 'l');
-  for (const size_t most : {size_t{1}, size_t{7}, size_t{5000}, size_t{100000}}) {
+  for (const size_t limit : {size_t{1}, size_t{7}, size_t{5000}, size_t{100000}}) {
     OutputBuffer buffer;
     std::string expected;
     for (int i = 0; i < 20; ++i) {
@@ -35,8 +35,8 @@ TEST(OutputBufferTest, GivesBackWhatItWasGivenInAnyPieces) {
     }
     EXPECT_EQ(buffer.size(), expected.size());
     std::string taken;
-    while (!buffer.empty()) taken += Take(&buffer, most);
-    EXPECT_TRUE(taken == expected) << most;
+    while (!buffer.empty()) taken += Take(&buffer, limit);
+    EXPECT_TRUE(taken == expected) << limit;
   }
 }
 

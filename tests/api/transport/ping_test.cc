@@ -19,26 +19,26 @@ class PingTest : public FrontEndTest {
     RawHttp2Client client(address());
     client.ReadUntil(Frame(FrameType::kSettings, kAck, 0, ""));
     EXPECT_TRUE(client.Send(frames + Frame(FrameType::kPing, 0, 0, "12345678")));
-    return client.ReadUntil(answer_);
+    return client.ReadUntil(response_);
   }
 
-  const std::string answer_ = Frame(FrameType::kPing, kAck, 0, "12345678");
+  const std::string response_ = Frame(FrameType::kPing, kAck, 0, "12345678");
 };
 
-TEST_F(PingTest, OneAloneIsAnswered) { EXPECT_THAT(PingBehind(""), testing::HasSubstr(answer_)); }
+TEST_F(PingTest, OneAloneIsAnswered) { EXPECT_THAT(PingBehind(""), testing::HasSubstr(response_)); }
 
 TEST_F(PingTest, OneThatComesWithACallIsAnsweredBehindIt) {
   const std::string received = PingBehind(
       Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/grpc.health.v1.Health/Check")) +
       Frame(FrameType::kData, kEndStream, 1, Message("")));
-  EXPECT_THAT(received, testing::EndsWith(answer_));
+  EXPECT_THAT(received, testing::EndsWith(response_));
   EXPECT_THAT(received, testing::HasSubstr(Message("\x08\x01"))) << "SERVING";
 }
 
 TEST_F(PingTest, OneThatComesWithASilentCallIsAnsweredAllTheSame) {
   const std::string watch =
       Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/etcdserverpb.Watch/Watch"));
-  EXPECT_THAT(PingBehind(watch), testing::HasSubstr(answer_));
+  EXPECT_THAT(PingBehind(watch), testing::HasSubstr(response_));
 }
 
 }  // namespace

@@ -154,9 +154,9 @@ TEST(SpliceTest, WatchResponseIsWhatProtobufWrites) {
   *event->mutable_kv() = KeyValue("b", 1);
   *event->mutable_prev_kv() = KeyValue("a", 200);
 
-  const auto pieces = EncodeWatchResponse(Header(), response, 1 << 20);
-  ASSERT_EQ(pieces.size(), 1u);
-  EXPECT_EQ(pieces[0].ToString(), expected.SerializeAsString());
+  const auto chunks = EncodeWatchResponse(Header(), response, 1 << 20);
+  ASSERT_EQ(chunks.size(), 1u);
+  EXPECT_EQ(chunks[0].ToString(), expected.SerializeAsString());
 }
 
 TEST(SpliceTest, FragmentsStayBelowTheBoundAndSaySo) {
@@ -166,16 +166,16 @@ TEST(SpliceTest, FragmentsStayBelowTheBoundAndSaySo) {
   response.events.push_back(PutEvent("k", 100));
   EXPECT_EQ(EncodeWatchResponse(Header(), response, 600).size(), 1u) << "not asked for";
   response.may_fragment = true;
-  const auto pieces = EncodeWatchResponse(Header(), response, 600);
-  ASSERT_GT(pieces.size(), 3u);
+  const auto chunks = EncodeWatchResponse(Header(), response, 600);
+  ASSERT_GT(chunks.size(), 3u);
   int events = 0;
-  for (size_t i = 0; i < pieces.size(); ++i) {
-    etcdserverpb::WatchResponse piece;
-    ASSERT_TRUE(piece.ParseFromString(pieces[i].ToString()));
-    EXPECT_TRUE(pieces[i].size() < 600 || piece.events_size() == 1);
-    EXPECT_EQ(piece.fragment(), i + 1 < pieces.size());
-    EXPECT_EQ(piece.header().revision(), 77);
-    events += piece.events_size();
+  for (size_t i = 0; i < chunks.size(); ++i) {
+    etcdserverpb::WatchResponse chunk;
+    ASSERT_TRUE(chunk.ParseFromString(chunks[i].ToString()));
+    EXPECT_TRUE(chunks[i].size() < 600 || chunk.events_size() == 1);
+    EXPECT_EQ(chunk.fragment(), i + 1 < chunks.size());
+    EXPECT_EQ(chunk.header().revision(), 77);
+    events += chunk.events_size();
   }
   EXPECT_EQ(events, 12);
 }
@@ -190,11 +190,11 @@ TEST(SpliceTest, OneEventIsNeverCut) {
 TEST(WireTest, MessagesComeBackAlsoFromSeveralSlices) {
   const mvccpb::KeyValue kv = KeyValue("key", 100);
   const std::string bytes = kv.SerializeAsString();
-  ByteBuffer pieces(bytes.substr(0, 7));
-  pieces.Append(Slice());
-  pieces.Append(Slice(bytes.substr(7)));
+  ByteBuffer chunks(bytes.substr(0, 7));
+  chunks.Append(Slice());
+  chunks.Append(Slice(bytes.substr(7)));
   const ByteBuffer whole = Encode(kv);
-  for (const ByteBuffer* const buffer : {&whole, &std::as_const(pieces)}) {
+  for (const ByteBuffer* const buffer : {&whole, &std::as_const(chunks)}) {
     mvccpb::KeyValue parsed;
     ASSERT_TRUE(Decode(*buffer, &parsed).ok());
     EXPECT_TRUE(google::protobuf::util::MessageDifferencer::Equals(kv, parsed));

@@ -66,10 +66,10 @@ TEST(PosixEnvTest, TryReadAtGivesAllOrNothingUntilTheDiskHasRead) {
 TEST(PosixEnvTest, FullDiskIsResourceExhausted) {
   if (access("/dev/full", W_OK) != 0) GTEST_SKIP() << "no /dev/full here";
   ASSERT_OK_AND_ASSIGN(const auto file, PosixEnv().Open("/dev/full", OpenMode::kReadWrite));
-  const std::vector<std::string_view> pieces = {"x", "y"};
+  const std::vector<std::string_view> chunks = {"x", "y"};
   EXPECT_EQ(file->WriteAt(0, "x"),
             absl::ResourceExhaustedError("write /dev/full: No space left on device"));
-  EXPECT_CODE(kResourceExhausted, file->WriteAt(0, pieces));
+  EXPECT_CODE(kResourceExhausted, file->WriteAt(0, chunks));
 }
 
 // Like ramfs, and tmpfs with size=0, procfs reports zero total and zero free blocks.

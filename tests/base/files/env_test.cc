@@ -133,8 +133,8 @@ TEST_P(EnvTest, WritesAnywhereAndReadsUpToTheEnd) {
 
 TEST_P(EnvTest, WritesPiecesOneAfterTheOther) {
   const auto file = MustOpen("f", OpenMode::kCreate);
-  const std::vector<std::string_view> pieces = {"ab", "", "cde", "f", ""};
-  ASSERT_OK(file->WriteAt(1, pieces));
+  const std::vector<std::string_view> chunks = {"ab", "", "cde", "f", ""};
+  ASSERT_OK(file->WriteAt(1, chunks));
   EXPECT_EQ(ReadAt(file.get(), 0, 10), std::string("\0abcdef", 7));
   ASSERT_OK(file->WriteAt(1, std::vector<std::string_view>()));
   EXPECT_EQ(*file->Size(), 7u);
@@ -144,9 +144,9 @@ TEST_P(EnvTest, WritesMorePiecesThanOneCallTakes) {
   std::vector<std::string> owned;
   std::string expected;
   for (int i = 0; i < 3000; ++i) owned.push_back(StrCat(i, ","));
-  for (const std::string& piece : owned) expected += piece;
-  const std::vector<std::string_view> pieces(owned.begin(), owned.end());
-  ASSERT_OK(MustOpen("f", OpenMode::kCreate)->WriteAt(0, pieces));
+  for (const std::string& chunk : owned) expected += chunk;
+  const std::vector<std::string_view> chunks(owned.begin(), owned.end());
+  ASSERT_OK(MustOpen("f", OpenMode::kCreate)->WriteAt(0, chunks));
   EXPECT_EQ(Get("f"), expected);
 }
 

@@ -81,7 +81,7 @@ TEST_F(LogRotationTest, OnlyTheNewestBackupsStay) {
                            "etcd-first.log", "other-2023-12-01T00-00-00.000.log"}) {
     Make(name);
   }
-  EXPECT_OK(TidyBackups(path_, {.backups_max = 2}, clock_.WallNow()));
+  EXPECT_OK(PruneBackups(path_, {.backups_max = 2}, clock_.WallNow()));
   EXPECT_THAT(Names(), UnorderedElementsAre("etcd-2023-12-03T00-00-00.000.log.gz",
                                             "etcd-2023-12-03T00-00-00.000.log",
                                             "etcd-2023-12-04T00-00-00.000.log", "etcd-first.log",
@@ -149,7 +149,7 @@ TEST_F(LogRotationTest, SimilarNamesAreNotBackups) {
        {"etcd-infinite-past.log", "etcd-2020-1-1T0-0-0.log", "etcd- 2020-01-01T00-00-00.000.log"}) {
     Make(name);
   }
-  EXPECT_OK(TidyBackups(path_, {.age_days_max = 1}, clock_.WallNow()));
+  EXPECT_OK(PruneBackups(path_, {.age_days_max = 1}, clock_.WallNow()));
   EXPECT_EQ(Names().size(), 3u);
 }
 
@@ -158,7 +158,7 @@ TEST_F(LogRotationTest, CompressionDoesNotWriteThroughASymlink) {
   Make(backup);
   Make("other", "precious");
   ASSERT_EQ(symlink("other", (dir_ / (backup + ".gz")).c_str()), 0);
-  EXPECT_OK(TidyBackups(path_, {.compress = true}, clock_.WallNow()));
+  EXPECT_OK(PruneBackups(path_, {.compress = true}, clock_.WallNow()));
   EXPECT_EQ(Read("other"), "precious");
   EXPECT_THAT(Names(), ElementsAre(backup + ".gz", "other"));
 }

@@ -13,14 +13,14 @@ namespace {
 int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); }
 
 // This must also hold for a server that was started with `nice`.
-TEST(YieldingThreadTest, IsNicerThanItWas) {
-  static constexpr int kMost = 19;
-  for (const int before : {0, 12, kMost}) {
+TEST(LowPriorityThreadTest, IsNicerThanItWas) {
+  static constexpr int kMax = 19;
+  for (const int before : {0, 12, kMax}) {
     std::thread thread([before] {
       const int nice = std::max(before, Niceness());
       ASSERT_EQ(setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), nice), 0);
-      YieldToOtherThreads();
-      EXPECT_EQ(Niceness(), std::min(nice + 10, kMost));
+      LowerThreadPriority();
+      EXPECT_EQ(Niceness(), std::min(nice + 10, kMax));
     });
     thread.join();
   }

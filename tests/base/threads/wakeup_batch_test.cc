@@ -14,7 +14,7 @@ namespace kvorum {
 namespace {
 
 struct CountingTarget final : public WakeupBatch::Target {
-  void WakeIfFilled(Help) override { ++woken; }
+  void WakeIfFilled(InlinePolicy) override { ++woken; }
   int woken = 0;
 };
 
@@ -91,7 +91,7 @@ TEST(WakeupBatchTest, PushWithoutABatchWakesTheConsumerWhateverItAllows) {
 
 TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
   struct Twice final : public WakeupBatch::Target {
-    void WakeIfFilled(Help) override {
+    void WakeIfFilled(InlinePolicy) override {
       if (++woken == 1) WakeupBatch::Add(this);
     }
     int woken = 0;
@@ -104,7 +104,7 @@ TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
 
 TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
   struct Doing final : public WakeupBatch::Target {
-    void WakeIfFilled(Help) override { work(); }
+    void WakeIfFilled(InlinePolicy) override { work(); }
     std::function<void()> work;
   } first, second, last;
   std::string order;
@@ -121,7 +121,7 @@ TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
 }
 
 TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
-  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
+  BoundedQueue<int> queue(10, {.max_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
   WakeupBatch batch;
   queue.Push(1, 1, Wakeup::kMayWait);
   batch.Flush();
@@ -129,28 +129,29 @@ TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
 }
 
 TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
-  int stood_in = 0;
+  int ran_inline = 0;
   std::atomic<size_t> handled = 0;
-  BoundedQueue<int> queue(10, {.most_items = 1, .needs = Help::kAny, .handle = [&](const auto&) {
-                                 ++stood_in;
-                                 ++handled;
-                               }});
+  BoundedQueue<int> queue(10,
+                          {.max_items = 1, .needs = InlinePolicy::kAny, .handle = [&](const auto&) {
+                             ++ran_inline;
+                             ++handled;
+                           }});
   std::thread consumer([&] {
     while (!queue.closed()) handled += queue.PopAll().size();
   });
-  const auto push = [&](Help help) {
+  const auto push = [&](InlinePolicy policy) {
     const size_t before = handled;
-    WakeupBatch batch(help);
+    WakeupBatch batch(policy);
     queue.Push(0, 1, Wakeup::kMayWait);
     batch.Flush();
     while (handled == before) std::this_thread::yield();
   };
-  while (stood_in < 20) {
-    const int before = stood_in;
-    push(Help::kNone);
-    push(Help::kWithoutBlocking);
-    EXPECT_EQ(stood_in, before);
-    push(Help::kAny);
+  while (ran_inline < 20) {
+    const int before = ran_inline;
+    push(InlinePolicy::kNone);
+    push(InlinePolicy::kWithoutBlocking);
+    EXPECT_EQ(ran_inline, before);
+    push(InlinePolicy::kAny);
   }
   queue.Close();
   consumer.join();
@@ -158,7 +159,7 @@ TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
 
 TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
   struct Blocking final : public WakeupBatch::Target {
-    void WakeIfFilled(Help) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
+    void WakeIfFilled(InlinePolicy) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
     int woken = 0;
   } first, second;
   EXPECT_FALSE(WakeupBatch::HandBack(&first));
@@ -177,13 +178,13 @@ TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
 // The inline handler itself pushes an item that wakes the consumer, and then yields the CPU.
 TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
   int pushed = 0;
-  int stood_in = 0;
+  int ran_inline = 0;
   std::atomic<int> handled = 0;
   const auto handle = [&](const std::vector<int>& items) {
     for (const int item : items) EXPECT_EQ(item, handled++);
   };
-  BoundedQueue<int> queue(10, {.most_items = 1, .handle = [&](const std::vector<int>& items) {
-                                 ++stood_in;
+  BoundedQueue<int> queue(10, {.max_items = 1, .handle = [&](const std::vector<int>& items) {
+                                 ++ran_inline;
                                  queue.Push(pushed++);
                                  std::this_thread::yield();
                                  handle(items);
@@ -192,7 +193,7 @@ TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
     while (!queue.closed()) handle(queue.PopAll());
   });
   WakeupBatch batch;
-  while (stood_in < 200) {
+  while (ran_inline < 200) {
     queue.Push(pushed++, 1, Wakeup::kMayWait);
     batch.Flush();
     while (handled < pushed) std::this_thread::yield();

@@ -40,13 +40,13 @@ class HistoryScanTest : public ::testing::Test {
     ASSERT_OK(backend_->Commit({.index = Index(1), .term = Term(1)}, {}));
     ASSERT_OK(backend_->Flush());
   }
-  // Returns the visited revisions in order, and counts those without a value in `heads_only`.
-  std::vector<int64_t> Visit(int64_t* heads_only) {
+  // Returns the visited revisions in order, and counts those without a value in `summaries_only`.
+  std::vector<int64_t> Visit(int64_t* summaries_only) {
     std::vector<int64_t> seen;
-    *heads_only = 0;
-    EXPECT_OK(backend_->VisitHistory([&](const RowHead& head, std::string_view value) {
-      seen.push_back(head.row.revision.main.value());
-      if (value.empty()) ++*heads_only;
+    *summaries_only = 0;
+    EXPECT_OK(backend_->VisitHistory([&](const RowSummary& summary, std::string_view value) {
+      seen.push_back(summary.row.revision.main.value());
+      if (value.empty()) ++*summaries_only;
       return absl::OkStatus();
     }));
     ExpectTwoPassesAlike(*backend_->NewTwoPassIterator());
@@ -69,9 +69,9 @@ TEST_F(HistoryScanTest, FilesInTheirOrderAreReadByTheirHeadsWhereTheyHaveThem) {
   WriteFile(1000, 1099, 1, kLarge);
   WriteFile(2000, 3999, 1, kSmall);
   WriteFile(5000, 5099, 1, kLarge);
-  int64_t heads_only = 0;
-  EXPECT_EQ(Visit(&heads_only), Written());
-  EXPECT_EQ(heads_only, 200);
+  int64_t summaries_only = 0;
+  EXPECT_EQ(Visit(&summaries_only), Written());
+  EXPECT_EQ(summaries_only, 200);
 }
 
 // Files do not overlap while revisions only grow, but a row that startup skipped would be lost.
@@ -79,18 +79,18 @@ TEST_F(HistoryScanTest, RowsWithinAStretchOfHeadsAreNotPassedOver) {
   WriteFile(1000, 9000, 100, kLarge);
   WriteFile(2001, 3999, 2, kSmall);  // More rows, between those of the first file.
   WriteFile(20000, 20099, 1, kLarge);
-  int64_t heads_only = 0;
-  EXPECT_EQ(Visit(&heads_only), Written());
-  EXPECT_EQ(heads_only, 100) << "the third file has nothing to do with it";
+  int64_t summaries_only = 0;
+  EXPECT_EQ(Visit(&summaries_only), Written());
+  EXPECT_EQ(summaries_only, 100) << "the third file has nothing to do with it";
 }
 
 TEST_F(HistoryScanTest, HeadsOfTwoFilesMayBeMixed) {
   WriteFile(1000, 9000, 100, kLarge);
   WriteFile(1050, 12000, 100, kLarge);
   WriteFile(5001, 5099, 2, kLarge);
-  int64_t heads_only = 0;
-  EXPECT_EQ(Visit(&heads_only), Written());
-  EXPECT_EQ(heads_only, 0);
+  int64_t summaries_only = 0;
+  EXPECT_EQ(Visit(&summaries_only), Written());
+  EXPECT_EQ(summaries_only, 0);
 }
 
 }  // namespace

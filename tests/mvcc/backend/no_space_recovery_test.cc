@@ -67,7 +67,7 @@ class FullDiskTest : public StoreTest {
   Status TryCommit() { return store_->Commit({.index = ++index_, .term = Term(1)}); }
 
   // Retries until the commit succeeds. RocksDB retries a failed job after a second.
-  Status CommitOnceThereIsRoom() {
+  Status CommitOnceSpaceIsFree() {
     for (;;) {
       Status status = TryCommit();
       if (!absl::IsResourceExhausted(status)) return status;
@@ -92,7 +92,7 @@ TEST_F(FullDiskTest, WritesAreRefusedUntilWhatIsInMemoryFits) {
   EXPECT_CODE(kResourceExhausted, TryCommit()) << "it cannot fit";
 
   env_.SetFreeBytes(4 * kMegabyte);  // RocksDB's own recovery would require 64 MiB.
-  ASSERT_OK(CommitOnceThereIsRoom());
+  ASSERT_OK(CommitOnceSpaceIsFree());
   const StatusOr<int64_t> left = store_->backend().BytesLeft();
   ASSERT_OK(left);
   EXPECT_GT(*left, 3 * kMegabyte) << "the tries that failed take room";
@@ -161,7 +161,7 @@ TEST_F(FullDiskTest, WithoutRoomToMergeFilesWritesEndInAnError) {
   EXPECT_GT(flushes, 40);
 
   env_.SetFreeBytes(uint64_t{1} << 40);
-  ASSERT_OK(CommitOnceThereIsRoom());
+  ASSERT_OK(CommitOnceSpaceIsFree());
   CommitAndReopen();
   EXPECT_EQ(store_->key_count(), flushes);
 }

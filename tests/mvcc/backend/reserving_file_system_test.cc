@@ -61,22 +61,22 @@ std::unique_ptr<rocksdb::FSWritableFile> Create(rocksdb::FileSystem& files, cons
   return file;
 }
 
-TEST(RoomFileSystemTest, AUsedUpQuotaIsAFullDisk) {
-  const auto files = NewRoomFileSystem(std::make_shared<FailingFileSystem>(EDQUOT));
+TEST(ReservingFileSystemTest, AUsedUpQuotaIsAFullDisk) {
+  const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EDQUOT));
   const auto file = Create(*files, "/store/000012.sst");
   EXPECT_TRUE(file->Append("x", IOOptions(), nullptr).IsNoSpace());
   EXPECT_TRUE(file->Sync(IOOptions(), nullptr).IsNoSpace());
 }
 
-TEST(RoomFileSystemTest, OtherErrorsStayWhatTheyAre) {
-  const auto files = NewRoomFileSystem(std::make_shared<FailingFileSystem>(EIO));
+TEST(ReservingFileSystemTest, OtherErrorsStayWhatTheyAre) {
+  const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   const IOStatus failed = Create(*files, "/store/000012.sst")->Append("x", IOOptions(), nullptr);
   EXPECT_TRUE(failed.IsIOError());
   EXPECT_FALSE(failed.IsNoSpace());
 }
 
-TEST(RoomFileSystemTest, TablesAreReservedInSmallSteps) {
-  const auto files = NewRoomFileSystem(std::make_shared<FailingFileSystem>(EIO));
+TEST(ReservingFileSystemTest, TablesAreReservedInSmallSteps) {
+  const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   const auto reserved = [&files](const char* path) {
     const auto file = Create(*files, path);
     file->SetPreallocationBlockSize(64 << 20);
@@ -89,8 +89,8 @@ TEST(RoomFileSystemTest, TablesAreReservedInSmallSteps) {
   EXPECT_EQ(reserved("/store/MANIFEST-000013"), size_t{64} << 20);
 }
 
-TEST(RoomFileSystemTest, RefusesTablesOfOneThread) {
-  const auto files = NewRoomFileSystem(std::make_shared<FailingFileSystem>(EIO));
+TEST(ReservingFileSystemTest, RefusesTablesOfOneThread) {
+  const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   RefuseTablesHere(true);
   EXPECT_EQ(Create(*files, "/store/000012.sst"), nullptr);
   EXPECT_NE(Create(*files, "/store/MANIFEST-000013"), nullptr);
@@ -130,12 +130,12 @@ class CountingFileSystem : public rocksdb::FileSystemWrapper {
   };
 };
 
-TEST(RoomFileSystemTest, RemovesTablesInStepsUnlessTheyHaveAnotherName) {
+TEST(ReservingFileSystemTest, RemovesTablesInStepsUnlessTheyHaveAnotherName) {
   const TempDir dir;
   const std::string table = JoinPath(dir.path(), "000012.sst");
   const std::string other = JoinPath(dir.path(), "000013.sst");
   const auto counting = std::make_shared<CountingFileSystem>();
-  const auto files = NewRoomFileSystem(counting);
+  const auto files = NewReservingFileSystem(counting);
   const auto remove = [&](const std::string& path) {
     counting->cuts = 0;
     EXPECT_TRUE(files->DeleteFile(path, {}, nullptr).ok());
@@ -155,9 +155,9 @@ TEST(RoomFileSystemTest, RemovesTablesInStepsUnlessTheyHaveAnotherName) {
   }).join();
 }
 
-TEST(RoomFileSystemTest, NeverTruncatesThroughASymlink) {
+TEST(ReservingFileSystemTest, NeverTruncatesThroughASymlink) {
   const TempDir dir;
-  const auto files = NewRoomFileSystem(rocksdb::FileSystem::Default());
+  const auto files = NewReservingFileSystem(rocksdb::FileSystem::Default());
   const std::string bytes(3 << 20, 'x');
   ASSERT_OK(PosixEnv().WriteFile(dir / "target", bytes));
   std::filesystem::create_symlink("target", dir / "000012.sst");

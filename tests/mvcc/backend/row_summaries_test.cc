@@ -10,7 +10,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-RowHead Put(int64_t main, int64_t sub, std::string_view key, uint32_t row_bytes = 4096) {
+RowSummary Put(int64_t main, int64_t sub, std::string_view key, uint32_t row_bytes = 4096) {
   return {.row = {.revision = {Revision(main), sub}},
           .key = key,
           .created = Revision(main),
@@ -18,43 +18,43 @@ RowHead Put(int64_t main, int64_t sub, std::string_view key, uint32_t row_bytes 
           .row_bytes = row_bytes};
 }
 
-RowHead Tombstone(int64_t main, std::string_view key) {
+RowSummary Tombstone(int64_t main, std::string_view key) {
   return {.row = {.revision = {Revision(main), 0}, .tombstone = true}, .key = key};
 }
 
-std::string Text(const RowHead& head) {
-  std::string text = RevisionText(head.row.revision) + " " + std::string(head.key);
-  if (head.row.tombstone) return text + " deleted";
-  for (const int64_t n : {head.created.value(), head.version, head.lease.value(),
-                          static_cast<int64_t>(head.row_bytes)}) {
+std::string Text(const RowSummary& summary) {
+  std::string text = RevisionText(summary.row.revision) + " " + std::string(summary.key);
+  if (summary.row.tombstone) return text + " deleted";
+  for (const int64_t n : {summary.created.value(), summary.version, summary.lease.value(),
+                          static_cast<int64_t>(summary.row_bytes)}) {
     text += " " + std::to_string(n);
   }
   return text;
 }
 
-std::optional<std::string> Build(const std::vector<RowHead>& heads) {
-  RowHeadsBuilder builder;
-  for (const RowHead& head : heads) builder.Add(head);
+std::optional<std::string> Build(const std::vector<RowSummary>& summaries) {
+  RowSummariesBuilder builder;
+  for (const RowSummary& summary : summaries) builder.Add(summary);
   return builder.Finish();
 }
 
-std::vector<std::string> Read(RowHeadsReader& reader) {
+std::vector<std::string> Read(RowSummariesReader& reader) {
   std::vector<std::string> texts;
-  while (reader.Next()) texts.push_back(Text(reader.head()));
+  while (reader.Next()) texts.push_back(Text(reader.summary()));
   return texts;
 }
 
-TEST(RowHeadsTest, WhatIsReadIsWhatWasAdded) {
-  RowHead leased = Put(7, 2, "registry/pods/b");
+TEST(RowSummariesTest, WhatIsReadIsWhatWasAdded) {
+  RowSummary leased = Put(7, 2, "registry/pods/b");
   leased.lease = LeaseId(-5);
   leased.created = Revision(3);
   leased.version = std::numeric_limits<int64_t>::max();
-  const std::vector<RowHead> heads = {Put(5, 0, "registry/pods/a"), Put(5, 1, "registry/pods/aa"),
-                                      leased, Tombstone(8, "registry/pods"),
-                                      Put(std::numeric_limits<int64_t>::max(), 0, "x", 0)};
-  const std::optional<std::string> bytes = Build(heads);
+  const std::vector<RowSummary> summaries = {
+      Put(5, 0, "registry/pods/a"), Put(5, 1, "registry/pods/aa"), leased,
+      Tombstone(8, "registry/pods"), Put(std::numeric_limits<int64_t>::max(), 0, "x", 0)};
+  const std::optional<std::string> bytes = Build(summaries);
   ASSERT_TRUE(bytes);
-  RowHeadsReader reader(*bytes);
+  RowSummariesReader reader(*bytes);
   ASSERT_TRUE(reader.valid());
   EXPECT_EQ(reader.first(), (RowRevision{Revision(5), 0}));
   EXPECT_EQ(reader.last(), (RowRevision{Revision(std::numeric_limits<int64_t>::max()), 0}));
@@ -67,7 +67,7 @@ TEST(RowHeadsTest, WhatIsReadIsWhatWasAdded) {
   EXPECT_TRUE(reader.complete());
 }
 
-TEST(RowHeadsTest, AHeadIsWhatARowSaysWithoutItsValue) {
+TEST(RowSummariesTest, AHeadIsWhatARowSaysWithoutItsValue) {
   const std::string value = KeyValueView{.key = "k",
                                          .create_revision = Revision(2),
                                          .mod_revision = Revision(4),
@@ -75,20 +75,20 @@ TEST(RowHeadsTest, AHeadIsWhatARowSaysWithoutItsValue) {
                                          .value = "v",
                                          .lease = LeaseId(9)}
                                 .Encode();
-  const auto put = ParseRowHead(EncodeRowKey({Revision(4), 1}), value);
+  const auto put = ParseRowSummary(EncodeRowKey({Revision(4), 1}), value);
   ASSERT_TRUE(put);
   EXPECT_EQ(Text(*put), "4.1 k 2 3 9 " + std::to_string(value.size()));
   const std::string deleted = KeyValueView{.key = "k"}.Encode();
-  const auto tombstone = ParseRowHead(EncodeRowKey({Revision(5)}, true), deleted);
+  const auto tombstone = ParseRowSummary(EncodeRowKey({Revision(5)}, true), deleted);
   ASSERT_TRUE(tombstone);
   EXPECT_EQ(Text(*tombstone), "5.0 k deleted");
-  EXPECT_FALSE(ParseRowHead("short", value));
-  EXPECT_FALSE(ParseRowHead(EncodeRowKey({Revision(4), 1}), "\x0a\x7f"));
+  EXPECT_FALSE(ParseRowSummary("short", value));
+  EXPECT_FALSE(ParseRowSummary(EncodeRowKey({Revision(4), 1}), "\x0a\x7f"));
 }
 
-TEST(RowHeadsTest, SmallValuesHaveNoneBeyondAFewRows) {
+TEST(RowSummariesTest, SmallValuesHaveNoneBeyondAFewRows) {
   const auto rows = [](int count, uint32_t row_bytes) {
-    RowHeadsBuilder builder;
+    RowSummariesBuilder builder;
     for (int i = 0; i < count; ++i)
       builder.Add(Put(i + 2, 0, "key" + std::to_string(i), row_bytes));
     return builder.Finish();
@@ -96,30 +96,30 @@ TEST(RowHeadsTest, SmallValuesHaveNoneBeyondAFewRows) {
   EXPECT_TRUE(rows(100, 100));
   EXPECT_FALSE(rows(10000, 100));
   EXPECT_TRUE(rows(10000, 1024));
-  EXPECT_LE(rows(10000, 1024)->size(), RowHeadsBuilder::kAlways + 10000 * 1024 / 32);
+  EXPECT_LE(rows(10000, 1024)->size(), RowSummariesBuilder::kAlways + 10000 * 1024 / 32);
   EXPECT_FALSE(rows(0, 0));
 }
 
-TEST(RowHeadsTest, ADamagedRowSpoilsTheFilesHeads) {
-  RowHeadsBuilder builder;
+TEST(RowSummariesTest, ADamagedRowSpoilsTheFilesHeads) {
+  RowSummariesBuilder builder;
   builder.Add(Put(2, 0, "a"));
   builder.Spoil();
   builder.Add(Put(3, 0, "b"));
   EXPECT_FALSE(builder.Finish());
 }
 
-TEST(RowHeadsTest, WhatIsCutOffIsNoticed) {
+TEST(RowSummariesTest, WhatIsCutOffIsNoticed) {
   const std::optional<std::string> bytes =
       Build({Put(5, 0, "aaaa"), Put(6, 0, "aabb"), Tombstone(7, "aa"), Put(8, 0, "b")});
   for (size_t size = 0; size < bytes->size(); ++size) {
-    RowHeadsReader reader(std::string_view(*bytes).substr(0, size));
+    RowSummariesReader reader(std::string_view(*bytes).substr(0, size));
     EXPECT_LT(Read(reader).size(), 4u) << size;
     EXPECT_FALSE(reader.complete()) << size;
   }
 }
 
 // For any input, revisions must ascend and the reader must stay within the buffer.
-TEST(RowHeadsTest, DamagedBytesGiveNothingThatTheIndexWouldNotTake) {
+TEST(RowSummariesTest, DamagedBytesGiveNothingThatTheIndexWouldNotTake) {
   const std::optional<std::string> bytes =
       Build({Put(5, 0, "aaaa"), Put(6, 0, "aabb"), Tombstone(7, "aa"), Put(8, 0, "b")});
   for (size_t at = 0; at < bytes->size(); ++at) {
@@ -127,11 +127,11 @@ TEST(RowHeadsTest, DamagedBytesGiveNothingThatTheIndexWouldNotTake) {
       // Copy to the heap, where ASan detects overreads.
       std::vector<char> damaged(bytes->begin(), bytes->end());
       damaged[at] = static_cast<char>(damaged[at] ^ (1 << bit));
-      RowHeadsReader reader({damaged.data(), damaged.size()});
+      RowSummariesReader reader({damaged.data(), damaged.size()});
       RowRevision before;
       while (reader.Next()) {
-        ASSERT_LT(before, reader.head().row.revision) << at << "." << bit;
-        before = reader.head().row.revision;
+        ASSERT_LT(before, reader.summary().row.revision) << at << "." << bit;
+        before = reader.summary().row.revision;
       }
     }
   }

@@ -106,10 +106,10 @@ inline Rows NumberedRows(size_t n, std::string_view value) {
   return rows;
 }
 
-// Overwrites the image at `offset` with the bytes of `piece`.
+// Overwrites the image at `offset` with the bytes of `chunk`.
 template <typename T>
-void Patch(std::string* image, size_t offset, const T& piece) {
-  std::memcpy(image->data() + offset, &piece, sizeof(piece));
+void Patch(std::string* image, size_t offset, const T& chunk) {
+  std::memcpy(image->data() + offset, &chunk, sizeof(chunk));
 }
 
 }  // namespace kvorum::mvcc::boltfile

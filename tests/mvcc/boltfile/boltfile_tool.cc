@@ -30,7 +30,7 @@
 namespace kvorum::mvcc::boltfile {
 namespace {
 
-constexpr size_t kPieceBytes = 32 << 10;
+constexpr size_t kChunkBytes = 32 << 10;
 
 // Appends to a new file.
 class Output {
@@ -108,9 +108,9 @@ Status Export(const Store& store, const std::string& path) {
     ASSIGN_OR_RETURN(done, database.Plan());
   }
   for (;;) {
-    ASSIGN_OR_RETURN(const std::string piece, database.Read(kPieceBytes));
-    if (piece.empty()) return absl::OkStatus();
-    RETURN_IF_ERROR(out.Append(piece));
+    ASSIGN_OR_RETURN(const std::string chunk, database.Read(kChunkBytes));
+    if (chunk.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(out.Append(chunk));
   }
 }
 

@@ -17,17 +17,17 @@ class DatabaseTest : public StoreTest {
  protected:
   static constexpr char kDatabase[] = "/database";
 
-  // Returns the whole file, read in chunks of `piece` bytes.
-  static StatusOr<std::string> ReadWhole(DatabaseExport* database, size_t piece) {
+  // Returns the whole file, read in chunks of `chunk` bytes.
+  static StatusOr<std::string> ReadWhole(DatabaseExport* database, size_t chunk) {
     for (bool done = false; !done;) {
       ASSIGN_OR_RETURN(done, database->Plan());
     }
     std::string image;
     for (;;) {
-      ASSIGN_OR_RETURN(const std::string bytes, database->Read(piece));
+      ASSIGN_OR_RETURN(const std::string bytes, database->Read(chunk));
       if (bytes.empty()) break;
       image += bytes;
-      if (image.size() % piece != 0 && image.size() != database->bytes()) {
+      if (image.size() % chunk != 0 && image.size() != database->bytes()) {
         return absl::InternalError("a short piece within the file");
       }
     }

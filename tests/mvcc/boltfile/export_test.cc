@@ -76,18 +76,18 @@ TEST_F(DatabaseExportTest, WritersGoOnMeanwhile) {
     Commit();
   }
   std::string image;
-  int pieces = 0;
-  for (std::string piece = *database.Read(64 << 10); !piece.empty(); ++pieces) {
-    image += piece;
-    Put("other", std::to_string(pieces));
+  int chunks = 0;
+  for (std::string chunk = *database.Read(64 << 10); !chunk.empty(); ++chunks) {
+    image += chunk;
+    Put("other", std::to_string(chunks));
     Commit();
-    if (pieces == 2) {
+    if (chunks == 2) {
       Compact(store_->current_revision().value());
       Purge();
     }
-    ASSERT_OK_AND_ASSIGN(piece, database.Read(64 << 10));
+    ASSERT_OK_AND_ASSIGN(chunk, database.Read(64 << 10));
   }
-  EXPECT_GT(pieces, 10);
+  EXPECT_GT(chunks, 10);
   EXPECT_TRUE(*ReadImage(image) == before);
 }
 
@@ -107,23 +107,23 @@ TEST_F(DatabaseExportTest, TheSizeOfThePiecesDoesNotMatter) {
   for (int i = 0; i < 300; ++i) Put("k" + std::to_string(i), std::string(50, 'v'));
   Commit();
   const std::string image = *Export();
-  for (const size_t piece : {1, 7, 512, 4096, 5000, 70'000, 1 << 20}) {
+  for (const size_t chunk : {1, 7, 512, 4096, 5000, 70'000, 1 << 20}) {
     DatabaseExport database(store_->NewTwoPassIterator());
-    ASSERT_OK_AND_ASSIGN(const std::string same, ReadWhole(&database, piece));
-    EXPECT_TRUE(same == image) << piece;
+    ASSERT_OK_AND_ASSIGN(const std::string same, ReadWhole(&database, chunk));
+    EXPECT_TRUE(same == image) << chunk;
   }
 }
 
 TEST_F(DatabaseExportTest, MemoryIsThatOfAPieceAndARow) {
-  constexpr size_t kPiece = 32 << 10;
+  constexpr size_t kChunk = 32 << 10;
   constexpr size_t kRow = 1 << 20;
   for (int i = 0; i < 8; ++i) Put("large" + std::to_string(i), std::string(kRow, 'v'));
   for (int i = 0; i < 5000; ++i) Put("k" + std::to_string(i), std::string(500, 'v'));
   Commit();
   DatabaseExport database(store_->NewTwoPassIterator());
   while (!*database.Plan()) EXPECT_LE(database.memory_bytes(), 64u << 10);
-  while (!database.Read(kPiece)->empty()) {
-    ASSERT_LE(database.memory_bytes(), 3 * (kRow + kPiece) + (64 << 10));
+  while (!database.Read(kChunk)->empty()) {
+    ASSERT_LE(database.memory_bytes(), 3 * (kRow + kChunk) + (64 << 10));
   }
 }
 

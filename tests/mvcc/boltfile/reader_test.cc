@@ -243,27 +243,27 @@ TEST(BoltReaderRootTest, ThereIsABoundOnBuckets) {
 }
 
 // Returns a cursor's peak memory use while it scans the bucket.
-size_t MostHeld(std::string_view image, std::string_view bucket) {
+size_t PeakHeld(std::string_view image, std::string_view bucket) {
   StringFile file(image);
   const StatusOr<Reader> reader = Reader::Open(file);
   CHECK_OK(reader.status());
   Cursor row = reader->NewCursor(*reader->FindBucket(bucket));
-  size_t most = 0;
-  for (row.SeekToFirst(); row.Valid(); row.Next()) most = std::max(most, row.memory_bytes());
+  size_t limit = 0;
+  for (row.SeekToFirst(); row.Valid(); row.Next()) limit = std::max(limit, row.memory_bytes());
   CHECK_OK(row.status());
-  return most;
+  return limit;
 }
 
 TEST(BoltReaderMemoryTest, APageForEachLevelIsHeld) {
   const std::string image = *WriteImage({{"b", NumberedRows(100'000, std::string(100, 'v'))}});
   EXPECT_GT(image.size(), 10u << 20);
-  EXPECT_LE(MostHeld(image, "b"), 3 * (kPage + 1024));
+  EXPECT_LE(PeakHeld(image, "b"), 3 * (kPage + 1024));
 }
 
 TEST(BoltReaderMemoryTest, OfARowOfManyPagesItsBytesAreHeld) {
   constexpr size_t kRow = 3 << 20;
   const std::string image = *WriteImage({{"b", NumberedRows(5, std::string(kRow, 'v'))}});
-  EXPECT_LE(MostHeld(image, "b"), kRow + 4 * kPage);
+  EXPECT_LE(PeakHeld(image, "b"), kRow + 4 * kPage);
 }
 
 // No read is larger than one row, however many pages the node has.

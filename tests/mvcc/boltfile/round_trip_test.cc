@@ -45,9 +45,9 @@ RC_GTEST_PROP(BoltRoundTripTest, AnyRowsComeBack, ()) { CheckRoundTrip(*AnyBucke
 
 // Uses 1 to 100,000 rows of equal length, to cover both full and nearly empty branch levels.
 RC_GTEST_PROP(BoltRoundTripTest, AnyNumberOfRowsComesBack, ()) {
-  const auto most = *rc::gen::weightedElement<int64_t>(
+  const auto limit = *rc::gen::weightedElement<int64_t>(
       {{8, 1}, {8, 10}, {8, 100}, {8, 1000}, {8, 10'000}, {1, 100'000}});
-  const auto n = *rc::gen::inRange<int64_t>(1, most + 1);
+  const auto n = *rc::gen::inRange<int64_t>(1, limit + 1);
   const auto value_bytes = *rc::gen::inRange<int64_t>(0, std::max<int64_t>(2, 200'000 / n));
   CheckRoundTrip({{"b", NumberedRows(n, std::string(value_bytes, 'v'))}});
 }

@@ -171,8 +171,8 @@ TEST(BoltWriterTest, PassesThatDifferAreAnError) {
   const Buckets small{{"b", NumberedRows(100, "v")}};
   const Buckets large{{"b", NumberedRows(1000, "v")}};
   const auto write = [](const Buckets& sized, const Buckets& written, size_t* bytes) -> Status {
-    Writer writer(*Size(sized), [bytes](std::string_view piece) {
-      *bytes += piece.size();
+    Writer writer(*Size(sized), [bytes](std::string_view chunk) {
+      *bytes += chunk.size();
       return absl::OkStatus();
     });
     RETURN_IF_ERROR(Feed(written, &writer));

@@ -90,7 +90,7 @@ TEST_F(ValueCacheTest, ForgetsWhatNobodyReads) {
 
 TEST_F(ValueCacheTest, PutIfRoomDisplacesNothing) {
   for (int i = 0; i < 100; ++i) cache_.Put(Key(i), Row());
-  cache_.PutIfRoom(Key(100), Row());
+  cache_.PutIfSpaceIsFree(Key(100), Row());
   EXPECT_FALSE(Cached(100));
   for (int i = 0; i < 100; ++i) EXPECT_TRUE(Cached(i));
 }

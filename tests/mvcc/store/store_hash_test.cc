@@ -136,10 +136,10 @@ TEST_F(StoreHashTest, WholeHashCoversAllBucketsButNotThePosition) {
                        .Encode();
   std::string first_auth_revision;
   AppendBigEndian64(&first_auth_revision, 1);
-  for (const std::string& piece :
+  for (const std::string& chunk :
        {std::string("alarm"), std::string("auth"), std::string(kAuthRevisionKey),
         first_auth_revision, std::string("authRoles"), std::string("authUsers")}) {
-    expected = Crc32c(expected, piece);
+    expected = Crc32c(expected, chunk);
   }
   expected = Crc32c(Crc32c(expected, "root"), "x");
   expected = Crc32c(Crc32c(expected, "cluster"), "key");

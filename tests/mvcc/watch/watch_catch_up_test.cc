@@ -112,7 +112,7 @@ TEST_F(WatchCatchUpTest, CancelByCompactionWaitsForRoom) {
   stream_->Create({.key = "a", .start_revision = Revision(2)});
   EXPECT_TRUE(TakeOne().created);
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_EQ(TakeOne().compact_revision, Revision(4));
 }
 
@@ -133,11 +133,11 @@ TEST_F(WatchCatchUpTest, RefusedBatchIsSentWhenThereIsRoom) {
   EXPECT_EQ(Describe(TakeOne().events[0]), "put a=0 @2");
   EXPECT_EQ(stage_->stats().slow_watchers, 1);
   EXPECT_THAT(Take(), IsEmpty()) << "nothing before the sink says so";
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   WatchResponse r = TakeOne();
   EXPECT_EQ(r.revision, Revision(3)) << "what this watch has seen by now";
   EXPECT_THAT(Describe(r.events), ElementsAre("put a=1 @3"));
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_THAT(Describe(TakeOne().events), ElementsAre("put a=2 @4"));
   EXPECT_EQ(stage_->stats().slow_watchers, 0);
 }
@@ -148,7 +148,7 @@ TEST_F(WatchCatchUpTest, VictimThatMissedNothingIsSyncedAgain) {
   Put("a", "1");
   Run();
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_EQ(Take().size(), 1u);
   Put("a", "2");
   EXPECT_EQ(Take().size(), 1u);
@@ -174,7 +174,7 @@ TEST_F(WatchCatchUpTest, FullStreamIsNotReadFor) {
   Take();
   EXPECT_EQ(store_->reads(), 1) << "the fourth waits without a scan";
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_EQ(Take().size(), 4u);
 }
 
@@ -185,7 +185,7 @@ TEST_F(WatchCatchUpTest, SlowWatchMayBeCompactedAway) {
   Compact(6);
   Run();
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   const std::vector<WatchResponse> all = Take();
   ASSERT_EQ(all.size(), 2u);
   EXPECT_EQ(Describe(all[0].events[0]), "put a=0 @2");
@@ -200,7 +200,7 @@ TEST_F(WatchCatchUpTest, CancelledVictimIsForgotten) {
   stream_->Cancel(id);
   EXPECT_TRUE(TakeOne().canceled);
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_THAT(Take(), IsEmpty());
   EXPECT_EQ(stage_->stats().slow_watchers, 0);
 }

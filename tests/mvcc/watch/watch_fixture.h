@@ -142,13 +142,13 @@ class FakeSink : public WatchSink {
     queue_.push_back(std::move(response));
     return true;
   }
-  void Answer(std::optional<WatchResponse> response) override {
-    ++answers_;
+  void Respond(std::optional<WatchResponse> response) override {
+    ++responses_;
     if (response) queue_.push_back(std::move(*response));
   }
 
   void set_capacity(int n) { capacity_ = n; }
-  int answers() const { return answers_; }
+  int responses() const { return responses_; }
   // Returns true if a response was rejected since the last call.
   bool TakeRefused() { return std::exchange(refused_, false); }
   std::vector<WatchResponse> TakeAll() {
@@ -160,7 +160,7 @@ class FakeSink : public WatchSink {
 
  private:
   int capacity_ = 128;
-  int answers_ = 0;
+  int responses_ = 0;
   bool refused_ = false;
   std::deque<WatchResponse> queue_;
 };

@@ -11,12 +11,12 @@
 namespace kvorum::mvcc {
 namespace {
 
-class WatchStandInTest : public WatchTest {
+class WatchInlineTest : public WatchTest {
  protected:
   static constexpr int kTries = 100;  // the stage may not be asleep yet
 
   // Publishes the batch while another thread is in Wait. Returns true if it was delivered inline.
-  bool StandsInFor(EventBatch batch, Help help = Help::kAny) {
+  bool RunsInlineFor(EventBatch batch, InlinePolicy policy = InlinePolicy::kAny) {
     const Revision revision = batch.revision;
     absl::Notification begun;
     std::thread stage([&] {
@@ -25,7 +25,7 @@ class WatchStandInTest : public WatchTest {
     });
     begun.WaitForNotification();
     {
-      const WakeupBatch wakeups(help);
+      const WakeupBatch wakeups(policy);
       stage_->Publish(std::move(batch));
       stage_->Flush();
     }
@@ -38,66 +38,67 @@ class WatchStandInTest : public WatchTest {
   }
   // Returns true if any of kTries attempts is delivered inline. Each attempt must deliver all
   // changes to `watches` watches.
-  bool EverStandsIn(const std::vector<Change>& changes, size_t watches, Help help = Help::kAny) {
+  bool EverRunsInline(const std::vector<Change>& changes, size_t watches,
+                      InlinePolicy policy = InlinePolicy::kAny) {
     for (int i = 0; i < kTries; ++i) {
-      const bool stood_in = StandsInFor(store_->Write(changes), help);
+      const bool ran_inline = RunsInlineFor(store_->Write(changes), policy);
       const std::vector<WatchResponse> responses = Take();
       EXPECT_EQ(responses.size(), watches);
       for (const WatchResponse& response : responses) {
         EXPECT_EQ(response.revision, store_->current_revision());
         EXPECT_EQ(response.events.size(), changes.size());
       }
-      if (stood_in) return true;
+      if (ran_inline) return true;
     }
     return false;
   }
   // A busy host may need many more attempts, so retry for up to 30 seconds.
-  bool HasPatience() const { return SystemClock().Now() - began_ < std::chrono::seconds(30); }
+  bool HasTimeLeft() const { return SystemClock().Now() - began_ < std::chrono::seconds(30); }
 
   const TimePoint began_ = SystemClock().Now();
 };
 
-TEST_F(WatchStandInTest, OneEventForAFewWatches) {
+TEST_F(WatchInlineTest, OneEventForAFewWatches) {
   for (int i = 0; i < 3; ++i) Watch({.key = "a"});
-  bool stood_in = false;
-  while (!stood_in && HasPatience()) stood_in = EverStandsIn({{"a", "1"}}, 3);
-  EXPECT_TRUE(stood_in);
+  bool ran_inline = false;
+  while (!ran_inline && HasTimeLeft()) ran_inline = EverRunsInline({{"a", "1"}}, 3);
+  EXPECT_TRUE(ran_inline);
 }
 
-TEST_F(WatchStandInTest, NotOnAThreadThatOffersNoHelp) {
+TEST_F(WatchInlineTest, NotOnAThreadThatOffersNoHelp) {
   Watch({.key = "a"});
-  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1, Help::kNone));
+  EXPECT_FALSE(EverRunsInline({{"a", "1"}}, 1, InlinePolicy::kNone));
 }
 
-TEST_F(WatchStandInTest, NotForManyWatches) {
+TEST_F(WatchInlineTest, NotForManyWatches) {
   for (int i = 0; i < 50; ++i) Watch({.key = "a"});
-  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 50));
+  EXPECT_FALSE(EverRunsInline({{"a", "1"}}, 50));
 }
 
-TEST_F(WatchStandInTest, NotForSeveralEvents) {
+TEST_F(WatchInlineTest, NotForSeveralEvents) {
   Watch({.key = "a", .range_end = "c"});
-  EXPECT_FALSE(EverStandsIn({{"a", "1"}, {"b", "1"}}, 1));
+  EXPECT_FALSE(EverRunsInline({{"a", "1"}, {"b", "1"}}, 1));
 }
 
 // The model's events never include their previous row.
-TEST_F(WatchStandInTest, NotIfThePreviousRowHasToBeRead) {
+TEST_F(WatchInlineTest, NotIfThePreviousRowHasToBeRead) {
   Put("a", "0");
   Watch({.key = "a", .prev_kv = true});
-  EXPECT_FALSE(EverStandsIn({{"a", "1"}}, 1));
+  EXPECT_FALSE(EverRunsInline({{"a", "1"}}, 1));
 }
 
-TEST_F(WatchStandInTest, AWatchWhoseSinkIsFullMissesNothing) {
+TEST_F(WatchInlineTest, AWatchWhoseSinkIsFullMissesNothing) {
   Watch({.key = "a"});
   sink_.set_capacity(0);
   std::vector<std::string> expected;
-  for (bool stood_in = false; !stood_in;) {
-    ASSERT_TRUE(HasPatience());
-    stood_in = StandsInFor(store_->Write({{"a", "1"}}));
+  for (bool ran_inline = false; !ran_inline;) {
+    ASSERT_TRUE(HasTimeLeft());
+    ran_inline = RunsInlineFor(store_->Write({{"a", "1"}}));
     expected.push_back("put a=1 @" + std::to_string(store_->current_revision().value()));
   }
   EXPECT_EQ(stage_->stats().slow_watchers, 1);
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   std::vector<std::string> heard;
   for (const WatchResponse& response : Take()) {
     for (const WatchEvent& event : response.events) heard.push_back(Describe(event));

@@ -40,7 +40,7 @@ TEST_F(WatchProgressTest, ComesBehindTheEventsItCovers) {
 
 TEST_F(WatchProgressTest, NoAnswerWithoutWatches) {
   EXPECT_THAT(RequestProgress(), IsEmpty());
-  EXPECT_EQ(sink_.answers(), 1);
+  EXPECT_EQ(sink_.responses(), 1);
 }
 
 TEST_F(WatchProgressTest, NoAnswerForAFutureWatch) {
@@ -123,7 +123,7 @@ TEST_F(WatchProgressTest, FullQueueDropsTheTick) {
   sink_.set_capacity(0);
   Advance(std::chrono::minutes(11));
   sink_.set_capacity(10);
-  stream_->OnRoom();
+  stream_->OnCapacityAvailable();
   EXPECT_THAT(Take(), IsEmpty());
 }
 

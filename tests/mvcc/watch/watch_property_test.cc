@@ -10,7 +10,7 @@ constexpr int kStreams = 4;
 constexpr int kSteps = 1500;
 
 // One watch as its client sees it.
-struct ClientWatch {
+struct CancellationObserver {
   WatchCreate create;
   Revision start;  // The effective start revision; 0 until created.
   std::vector<std::string> seen;
@@ -47,7 +47,7 @@ class World {
     FakeSink sink;
     std::unique_ptr<WatchStream> handle;
     std::deque<WatchCreate> creating;  // not yet answered
-    std::map<int64_t, ClientWatch> watches;
+    std::map<int64_t, CancellationObserver> watches;
   };
 
   uint64_t Pick(uint64_t n) { return random_->Uniform(n); }
@@ -132,13 +132,13 @@ class World {
   void Consume(Stream& stream) {
     for (WatchResponse& response : stream.sink.TakeAll()) Receive(stream, response);
     stream.sink.set_capacity(static_cast<int>(Pick(5)));
-    if (stream.sink.TakeRefused()) stream.handle->OnRoom();
+    if (stream.sink.TakeRefused()) stream.handle->OnCapacityAvailable();
   }
 
   void Receive(Stream& stream, const WatchResponse& r) {
     if (r.created) {
       ASSERT_FALSE(r.canceled) << r.cancel_reason;
-      ClientWatch watch{.create = stream.creating.front()};
+      CancellationObserver watch{.create = stream.creating.front()};
       stream.creating.pop_front();
       watch.start = watch.create.start_revision;
       if (watch.start == Revision(0)) watch.start = r.revision + 1;
@@ -151,7 +151,7 @@ class World {
     }
     auto it = stream.watches.find(r.watch_id);
     ASSERT_NE(it, stream.watches.end());
-    ClientWatch& watch = it->second;
+    CancellationObserver& watch = it->second;
     if (r.canceled && r.compact_revision == Revision(0)) {
       CheckPrefix(watch);
       stream.watches.erase(it);
@@ -167,7 +167,7 @@ class World {
     ReceiveEvents(watch, r);
   }
 
-  void ReceiveEvents(ClientWatch& watch, const WatchResponse& r) {
+  void ReceiveEvents(CancellationObserver& watch, const WatchResponse& r) {
     const Revision first = ModRevision(r.events.front());
     ASSERT_GT(first, watch.last_revision) << "a revision was split over responses";
     ASSERT_GT(first, watch.last_progress) << "an event came behind the progress that covers it";
@@ -180,19 +180,19 @@ class World {
   }
 
   // All events up to `revision` must have arrived.
-  void CheckProgress(ClientWatch& watch, Revision revision) {
+  void CheckProgress(CancellationObserver& watch, Revision revision) {
     EXPECT_GE(revision + 1, watch.start) << "progress before the watch begins";
     EXPECT_GE(revision, watch.last_progress);
     watch.last_progress = revision;
     EXPECT_EQ(watch.seen, Expected(watch, revision));
   }
-  void CheckPrefix(const ClientWatch& watch) {
+  void CheckPrefix(const CancellationObserver& watch) {
     std::vector<std::string> expected = Expected(watch, store_->current_revision());
     ASSERT_LE(watch.seen.size(), expected.size());
     expected.resize(watch.seen.size());
     EXPECT_EQ(watch.seen, expected);
   }
-  void CheckComplete(const ClientWatch& watch) {
+  void CheckComplete(const CancellationObserver& watch) {
     if (!watch.ended) {
       EXPECT_EQ(watch.seen, Expected(watch, store_->current_revision()));
       return;
@@ -202,7 +202,7 @@ class World {
         << "cancelled although it had all it needed";
   }
 
-  std::vector<std::string> Expected(const ClientWatch& watch, Revision last) const {
+  std::vector<std::string> Expected(const CancellationObserver& watch, Revision last) const {
     const KeyRange range{.key = watch.create.key, .end = watch.create.range_end};
     std::vector<std::string> expected;
     for (const EventBatch& batch : store_->history()) {
@@ -230,7 +230,7 @@ class World {
       for (Stream& stream : streams_) {
         for (WatchResponse& response : stream.sink.TakeAll()) Receive(stream, response);
         stream.sink.set_capacity(1000);
-        stream.handle->OnRoom();
+        stream.handle->OnCapacityAvailable();
       }
       // Wait for three idle steps, because one may miss input that was queued meanwhile.
       rests = *next > now_ ? rests + 1 : 0;

@@ -139,7 +139,7 @@ TEST_F(WatchTest, CancelledWatchGetsNothingMore) {
 TEST_F(WatchTest, CancelOfAnUnknownIdHasNoAnswer) {
   stream_->Cancel(5);
   EXPECT_THAT(Take(), IsEmpty());
-  EXPECT_EQ(sink_.answers(), 1);
+  EXPECT_EQ(sink_.responses(), 1);
 }
 
 TEST_F(WatchTest, FiltersDropPutsOrDeletes) {
@@ -232,7 +232,7 @@ TEST_F(WatchTest, ShellThreadServesStreamsOfOtherThreads) {
       FakeSink sink;
       std::unique_ptr<WatchStream> stream = stage_->NewStream(&sink);
       stream->Create({.key = "a", .range_end = std::string(1, '\0')});
-      stream->OnRoom();
+      stream->OnCapacityAvailable();
       stream->RequestProgress();
     }
   });

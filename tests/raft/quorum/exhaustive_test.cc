@@ -81,16 +81,16 @@ TEST(QuorumExhaustiveTest, AVoteIsDecidedWhenNothingCanChangeIt) {
   for (uint32_t in = 0; in < kSubsets; ++in) {
     for (uint32_t out = 0; out < kSubsets; ++out) {
       const JointConfig config{.incoming = Set(in), .outgoing = Set(out)};
-      ForEachPattern(3, [&](const Digits& answers) {
+      ForEachPattern(3, [&](const Digits& responses) {
         Votes votes;
         uint32_t yes = 0;
         uint32_t missing = 0;
         for (uint32_t i = 0; i < kIds; ++i) {
-          if (answers[i] == 0) {
+          if (responses[i] == 0) {
             missing |= 1u << i;
           } else {
-            votes[MemberId(i + 1)] = answers[i] == 2;
-            yes |= answers[i] == 2 ? 1u << i : 0;
+            votes[MemberId(i + 1)] = responses[i] == 2;
+            yes |= responses[i] == 2 ? 1u << i : 0;
           }
         }
         ASSERT_EQ(config.Result(votes), DefinedResult(in, out, yes, missing)) << config.ToString();

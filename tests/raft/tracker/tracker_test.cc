@@ -122,7 +122,7 @@ void Send(Follower* f, bool arrives, uint64_t bytes) {
   if (arrives && prev <= f->held) f->held = std::max(f->held, prev + count);
 }
 
-void Answer(Follower* f, Random* random) {
+void Respond(Follower* f, Random* random) {
   Progress& pr = f->pr;
   const Index at(random->Uniform(f->held + 1));  // perhaps an old one
   if (pr.MaybeUpdate(at) || (pr.match() == at && pr.state() == ProgressState::kProbe)) {
@@ -158,7 +158,7 @@ TEST(ProgressModelTest, TheLeaderNeverBelievesTooMuchAndAlwaysGetsThrough) {
           Send(&f, random->Uniform(3) != 0, random->Uniform(30));
           break;
         case 4:
-          Answer(&f, random.get());
+          Respond(&f, random.get());
           break;
         case 5:
           Reject(&f);

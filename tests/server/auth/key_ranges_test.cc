@@ -43,12 +43,12 @@ TEST(KeyRangesTest, AllFromAKeyOn) {
 }
 
 TEST(KeyRangesTest, WhatTouchesOrOverlapsIsOneInAnyOrder) {
-  const std::pair<std::string, std::string> pieces[] = {
+  const std::pair<std::string, std::string> chunks[] = {
       {"c", "e"}, {"a", "c"}, {"f", kFrom}, {"d", "f"}, {"b", ""}};
   int order[] = {0, 1, 2, 3, 4};
   do {
     KeyRanges ranges;
-    for (const int i : order) ranges.Add(pieces[i].first, pieces[i].second);
+    for (const int i : order) ranges.Add(chunks[i].first, chunks[i].second);
     EXPECT_TRUE(ranges.Cover("a", kFrom));
     EXPECT_TRUE(ranges.Cover("b", "z"));
     EXPECT_FALSE(ranges.Cover("A", "b"));

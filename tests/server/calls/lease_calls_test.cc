@@ -22,9 +22,9 @@ class LeaseCallsTest : public ::testing::Test {
   static constexpr size_t kWal = 2;
 
   // As time passes for a member whose threads run.
-  void Pass(Duration total, Duration piece = milliseconds(100)) {
-    for (Duration passed(0); passed < total; passed += piece) {
-      member_.clock.Advance(piece);
+  void Pass(Duration total, Duration chunk = milliseconds(100)) {
+    for (Duration passed(0); passed < total; passed += chunk) {
+      member_.clock.Advance(chunk);
       member_.StepUntilIdle();
     }
   }

@@ -29,12 +29,12 @@ class MemberDatabaseTest : public ::testing::Test {
     for (bool done = false; !done;) EXPECT_EQ(database->Plan(&done), Error::kOk);
     return database;
   }
-  std::string Contents(DatabaseExport& database, size_t piece_bytes) {
-    std::string contents, piece;
+  std::string Contents(DatabaseExport& database, size_t chunk_bytes) {
+    std::string contents, chunk;
     do {
-      EXPECT_EQ(database.Read(piece_bytes, &piece), Error::kOk);
-      contents += piece;
-    } while (!piece.empty());
+      EXPECT_EQ(database.Read(chunk_bytes, &chunk), Error::kOk);
+      contents += chunk;
+    } while (!chunk.empty());
     EXPECT_EQ(contents.size(), database.bytes());
     return contents;
   }

@@ -34,13 +34,13 @@ class SnapshotPacerTest : public ::testing::Test {
 
 TEST_F(SnapshotPacerTest, RestsGrowWithWhatATryCostsAndWithTheirNumber) {
   using std::chrono::seconds;
-  EXPECT_EQ(RestAfterTry(seconds(0)), SnapshotPacer::kRestMin);
+  EXPECT_EQ(RestAfterTry(seconds(0)), SnapshotPacer::kMinPause);
   pacer_.OnTaken(kPeer);
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(5));
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(10));
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(20));
   for (int i = 0; i < 20; ++i) RestAfterTry(seconds(5));
-  EXPECT_EQ(RestAfterTry(seconds(5)), SnapshotPacer::kRestMax);
+  EXPECT_EQ(RestAfterTry(seconds(5)), SnapshotPacer::kMaxPause);
   pacer_.OnTaken(kPeer);
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(5));
 }

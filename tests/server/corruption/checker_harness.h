@@ -20,19 +20,19 @@ inline mvcc::CompactionHash HashOf(uint32_t hash, int64_t revision, int64_t comp
 
 class FakePeers final : public PeerHashes {
  public:
-  void Ask(Revision revision, OnAnswers done) override {
+  void Ask(Revision revision, OnResponses done) override {
     asked.push_back(revision.value());
     if (hold) {
       held = std::move(done);
     } else {
-      done(answers[revision.value()]);
+      done(responses[revision.value()]);
     }
   }
 
-  std::map<int64_t, std::vector<PeerHash>> answers;  // By revision.
+  std::map<int64_t, std::vector<PeerHash>> responses;  // By revision.
   std::vector<int64_t> asked;
   bool hold = false;
-  OnAnswers held;
+  OnResponses held;
 };
 
 class CheckerTest : public ::testing::Test {

@@ -22,7 +22,7 @@ using ::testing::UnorderedElementsAre;
 class CompactHashCheckerTest : public CheckerTest {
  protected:
   void Start(PeerHashes* peers) {
-    checker_ = std::make_unique<CompactHashChecker>(CompactHashChecker::Parts{
+    checker_ = std::make_unique<CompactHashChecker>(CompactHashChecker::Deps{
         .self = MemberId(1),
         .interval = kInterval,
         .timeout = seconds(7),
@@ -33,10 +33,10 @@ class CompactHashCheckerTest : public CheckerTest {
     Run(*checker_);
   }
   // Sets the hashes that members 2, 3, ... report for revision 20, with compact revision 10.
-  void Answer(const std::vector<std::optional<uint32_t>>& hashes) {
-    auto& answers = peers_.answers[20];
+  void Respond(const std::vector<std::optional<uint32_t>>& hashes) {
+    auto& responses = peers_.responses[20];
     for (size_t i = 0; i < hashes.size(); ++i) {
-      PeerHash& peer = answers.emplace_back(PeerHash{.id = MemberId(i + 2), .hash = {}});
+      PeerHash& peer = responses.emplace_back(PeerHash{.id = MemberId(i + 2), .hash = {}});
       if (hashes[i]) peer.hash = HashOf(*hashes[i], 20, 10);
     }
   }
@@ -70,7 +70,7 @@ TEST_F(CompactHashCheckerTest, FollowersDoNotLook) {
 }
 
 TEST_F(CompactHashCheckerTest, NewestThatAllHaveEndsTheRoundAndIsNotAskedAgain) {
-  Answer({200, 200});
+  Respond({200, 200});
   Start(&peers_);
   const std::string lines = Round();
   EXPECT_THAT(lines, HasSubstr("\"msg\":\"successfully checked hash on whole cluster\","
@@ -80,16 +80,16 @@ TEST_F(CompactHashCheckerTest, NewestThatAllHaveEndsTheRoundAndIsNotAskedAgain) 
   EXPECT_THAT(Round(), HasSubstr("\"number-of-hashes-checked\":0}"));
   EXPECT_THAT(peers_.asked, ElementsAre(20));
   hashes_.push_back(HashOf(300, 30, 20));
-  peers_.answers[30] = {{.id = MemberId(2), .hash = HashOf(300, 30, 20)}};
+  peers_.responses[30] = {{.id = MemberId(2), .hash = HashOf(300, 30, 20)}};
   Round();
   EXPECT_THAT(peers_.asked, ElementsAre(20, 30));
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
 TEST_F(CompactHashCheckerTest, OlderOneIsTriedWhenSomebodyCannotSay) {
-  Answer({200, std::nullopt});
-  peers_.answers[10] = {{.id = MemberId(2), .hash = HashOf(100, 10, -1)},
-                        {.id = MemberId(3), .hash = HashOf(100, 10, -1)}};
+  Respond({200, std::nullopt});
+  peers_.responses[10] = {{.id = MemberId(2), .hash = HashOf(100, 10, -1)},
+                          {.id = MemberId(3), .hash = HashOf(100, 10, -1)}};
   Start(&peers_);
   const std::string lines = Round();
   EXPECT_THAT(lines,
@@ -104,7 +104,7 @@ TEST_F(CompactHashCheckerTest, OlderOneIsTriedWhenSomebodyCannotSay) {
 }
 
 TEST_F(CompactHashCheckerTest, HashSinceAnotherCompactionIsNotCompared) {
-  peers_.answers[20] = {{.id = MemberId(2), .hash = HashOf(201, 20, 15)}};
+  peers_.responses[20] = {{.id = MemberId(2), .hash = HashOf(201, 20, 15)}};
   Start(&peers_);
   EXPECT_THAT(Round(),
               HasSubstr("\"reason\":\"the peer's CompactRevision 15 doesn't match leader's "
@@ -113,7 +113,7 @@ TEST_F(CompactHashCheckerTest, HashSinceAnotherCompactionIsNotCompared) {
 }
 
 TEST_F(CompactHashCheckerTest, MinorityIsAlarmed) {
-  Answer({200, 201, 200, 202});
+  Respond({200, 201, 200, 202});
   Start(&peers_);
   const std::string lines = Round();
   EXPECT_THAT(lines, HasSubstr("\"msg\":\"Detected compaction hash mismatch\",\"leader-id\":\"1\","
@@ -125,14 +125,14 @@ TEST_F(CompactHashCheckerTest, MinorityIsAlarmed) {
 }
 
 TEST_F(CompactHashCheckerTest, LeaderCanBeTheMinority) {
-  Answer({201, 201});
+  Respond({201, 201});
   Start(&peers_);
   Round();
   EXPECT_THAT(alarms_, ElementsAre(1));
 }
 
 TEST_F(CompactHashCheckerTest, WithoutMajorityTheClusterIsAlarmed) {
-  Answer({201, std::nullopt});
+  Respond({201, std::nullopt});
   Start(&peers_);
   const std::string lines = Round();
   EXPECT_THAT(lines, HasSubstr("cannot identify the corrupted members"));
@@ -141,12 +141,12 @@ TEST_F(CompactHashCheckerTest, WithoutMajorityTheClusterIsAlarmed) {
 }
 
 TEST_F(CompactHashCheckerTest, NextRoundBeginsAfterTheAnswers) {
-  Answer({200});
+  Respond({200});
   peers_.hold = true;
   Start(&peers_);
   EXPECT_THAT(Round(), Not(HasSubstr("finished")));
   EXPECT_EQ(Round(), "") << "one question at a time";
-  peers_.held(peers_.answers[20]);
+  peers_.held(peers_.responses[20]);
   testing::internal::CaptureStderr();
   Settle();
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("finished compaction hash check"));

@@ -20,7 +20,7 @@ class DivergenceCheckerTest : public CheckerTest {
   }
   // Returns true if a check raises the alarm when the only peer responds with `hash`.
   bool RaisesAlarm(const std::optional<mvcc::CompactionHash>& hash) {
-    peers_.answers[0] = {{.id = MemberId(2), .hash = hash}};
+    peers_.responses[0] = {{.id = MemberId(2), .hash = hash}};
     alarms_.clear();
     checker_.Arm();
     Settle();

@@ -20,7 +20,7 @@ using ::testing::Not;
 class PeriodicCheckerTest : public CheckerTest {
  protected:
   void SetUp() override {
-    checker_ = std::make_unique<PeriodicChecker>(PeriodicChecker::Parts{
+    checker_ = std::make_unique<PeriodicChecker>(PeriodicChecker::Deps{
         .self = MemberId(1),
         .interval = kInterval,
         .leads = [this] { return leads_; },
@@ -36,8 +36,9 @@ class PeriodicCheckerTest : public CheckerTest {
     Run(*checker_);
   }
   // Sets a peer's hash at revision 20, and its current revision.
-  void Answer(uint64_t id, const CompactionHash& hash, int64_t current) {
-    peers_.answers[20].push_back({.id = MemberId(id), .hash = hash, .current = Revision(current)});
+  void Respond(uint64_t id, const CompactionHash& hash, int64_t current) {
+    peers_.responses[20].push_back(
+        {.id = MemberId(id), .hash = hash, .current = Revision(current)});
   }
   // Sets the leader's hashes at revision 20, before and after it queries its peers.
   void Own(const CompactionHash& first, const CompactionHash& second) {
@@ -50,8 +51,8 @@ class PeriodicCheckerTest : public CheckerTest {
 };
 
 TEST_F(PeriodicCheckerTest, EqualMembersRaiseNothing) {
-  Answer(2, HashOf(7, 20), 20);
-  Answer(3, HashOf(7, 20), 19);
+  Respond(2, HashOf(7, 20), 20);
+  Respond(3, HashOf(7, 20), 19);
   const std::string lines = Round();
   EXPECT_THAT(lines,
               HasSubstr(R"("msg":"finished peer corruption check","number-of-peers-checked":2)"));
@@ -78,57 +79,57 @@ TEST_F(PeriodicCheckerTest, OnlyALeaderAsks) {
 }
 
 TEST_F(PeriodicCheckerTest, AnotherHashAfterTheSameCompaction) {
-  Answer(2, HashOf(7, 20), 20);
-  Answer(3, HashOf(8, 20), 20);
+  Respond(2, HashOf(7, 20), 20);
+  Respond(3, HashOf(8, 20), 20);
   EXPECT_THAT(Round(), HasSubstr("same compact revision then hashes must match"));
   EXPECT_THAT(alarms_, ElementsAre(3));
 }
 
 TEST_F(PeriodicCheckerTest, AnotherHashAfterAnEarlierCompactionProvesNothing) {
-  Answer(2, HashOf(8, 20, /*compacted=*/5), 20);
+  Respond(2, HashOf(8, 20, /*compacted=*/5), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
 TEST_F(PeriodicCheckerTest, AMemberWhoseRevisionIsAhead) {
   Own(HashOf(7, 20), HashOf(9, 22));
-  Answer(2, HashOf(7, 20), 22);
-  Answer(3, HashOf(7, 20), 23);
+  Respond(2, HashOf(7, 20), 22);
+  Respond(3, HashOf(7, 20), 23);
   EXPECT_THAT(Round(), HasSubstr("\"leader-revision\":22,\"follower-revision\":23"));
   EXPECT_THAT(alarms_, ElementsAre(3));
 }
 
 TEST_F(PeriodicCheckerTest, AMemberWhoseCompactionIsAhead) {
   Own(HashOf(7, 20, 10), HashOf(9, 22, 15));
-  Answer(2, HashOf(5, 20, 15), 20);
-  Answer(3, HashOf(6, 20, 16), 20);
+  Respond(2, HashOf(5, 20, 15), 20);
+  Respond(3, HashOf(6, 20, 16), 20);
   EXPECT_THAT(Round(), HasSubstr("compact revision from follower must be less than or equal"));
   EXPECT_THAT(alarms_, ElementsAre(3));
 }
 
 TEST_F(PeriodicCheckerTest, ALeaderWhoseOwnHashChanges) {
   Own(HashOf(7, 20), HashOf(8, 20));
-  Answer(2, HashOf(9, 20), 20);
+  Respond(2, HashOf(9, 20), 20);
   EXPECT_THAT(Round(), HasSubstr("found hash mismatch"));
   EXPECT_THAT(alarms_, ElementsAre(1)) << "one alarm a round";
 }
 
 TEST_F(PeriodicCheckerTest, WritesDuringTheRoundAreNoChange) {
   Own(HashOf(7, 20), HashOf(8, 21));
-  Answer(2, HashOf(7, 20), 20);
+  Respond(2, HashOf(7, 20), 20);
   Round();
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
 TEST_F(PeriodicCheckerTest, MembersThatDoNotAnswerArePassedOver) {
-  peers_.answers[20].push_back({.id = MemberId(2)});
-  Answer(3, HashOf(7, 20), 20);
+  peers_.responses[20].push_back({.id = MemberId(2)});
+  Respond(3, HashOf(7, 20), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
 TEST_F(PeriodicCheckerTest, WhatCannotBeDoneEndsTheRoundAlone) {
-  Answer(2, HashOf(8, 20), 20);
+  Respond(2, HashOf(8, 20), 20);
   catch_up_ = Error::kTimeout;
   EXPECT_THAT(Round(), HasSubstr("\"msg\":\"failed to check hash KV\",\"error\":\"etcdserver: "
                                  "request timed out\""));
@@ -143,12 +144,12 @@ TEST_F(PeriodicCheckerTest, WhatCannotBeDoneEndsTheRoundAlone) {
 
 TEST_F(PeriodicCheckerTest, ALongRoundDelaysTheNext) {
   peers_.hold = true;
-  Answer(2, HashOf(8, 20), 20);
+  Respond(2, HashOf(8, 20), 20);
   Round();
   Round();
   EXPECT_THAT(peers_.asked, ElementsAre(20)) << "one at a time";
   peers_.hold = false;
-  peers_.held(peers_.answers[20]);
+  peers_.held(peers_.responses[20]);
   Settle();
   EXPECT_THAT(peers_.asked, ElementsAre(20, 20)) << "that one was due";
   EXPECT_THAT(alarms_, ElementsAre(2, 2));

@@ -113,19 +113,19 @@ TEST_F(SrvClusterTest, AMemberThatIsNotAmongThemIsRefused) {
 
 // An attacker can obtain a valid certificate for another domain.
 TEST_F(SrvClusterTest, WithTheSystemsAuthoritiesHostsAreBelowTheDomain) {
-  DomainQuestion question = {.domain = "example.com",
-                             .name = "me",
-                             .advertised_urls = {"https://10.0.0.1:2480"},
-                             .by_system_authorities = true};
+  DomainQuery query = {.domain = "example.com",
+                       .name = "me",
+                       .advertised_urls = {"https://10.0.0.1:2480"},
+                       .by_system_cas = true};
   records_[kSecure] = {three_[0], {"2.Example.com", 2480}};
-  EXPECT_OK(ClusterOfDomain(question, service_));
+  EXPECT_OK(ClusterOfDomain(query, service_));
   records_[kSecure].push_back({"not-example.com", 2480});
-  EXPECT_EQ(ClusterOfDomain(question, service_).status(),
+  EXPECT_EQ(ClusterOfDomain(query, service_).status(),
             absl::FailedPreconditionError(
                 "not-example.com:2480 in SRV records is not below --discovery-srv=example.com: "
                 "that needs --peer-trusted-ca-file"));
-  question.by_system_authorities = false;
-  EXPECT_OK(ClusterOfDomain(question, service_));
+  query.by_system_cas = false;
+  EXPECT_OK(ClusterOfDomain(query, service_));
 }
 
 }  // namespace

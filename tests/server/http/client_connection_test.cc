@@ -17,7 +17,7 @@
 namespace kvorum::server::peer {
 namespace {
 
-constexpr Duration kPatience = std::chrono::minutes(2);
+constexpr Duration kWaitTimeout = std::chrono::minutes(2);
 
 // Resolves a few names to loopback addresses. "silent" gets no answer before the test ends.
 class ClientConnectionTest : public testing::Test {
@@ -57,15 +57,15 @@ class ClientConnectionTest : public testing::Test {
 };
 
 TEST_F(ClientConnectionTest, ANameWithoutAnAnswerHoldsUpNoOther) {
-  auto silent = Connect("silent", kPatience);
-  EXPECT_OK(Connect("other", kPatience).get());
+  auto silent = Connect("silent", kWaitTimeout);
+  EXPECT_OK(Connect("other", kWaitTimeout).get());
   io_.Stop();
   EXPECT_CODE(kCancelled, silent.get());
 }
 
 TEST_F(ClientConnectionTest, ALookupThatNoThreadCanBeStartedForFails) {
   const NoMoreThreads full;
-  EXPECT_CODE(kUnavailable, Connect("other", kPatience).get());
+  EXPECT_CODE(kUnavailable, Connect("other", kWaitTimeout).get());
 }
 
 TEST_F(ClientConnectionTest, ALookupCountsForTheTimeToConnect) {
@@ -74,7 +74,7 @@ TEST_F(ClientConnectionTest, ALookupCountsForTheTimeToConnect) {
 
 TEST_F(ClientConnectionTest, EverySpellingOfAnAddressIsDialedWithoutALookup) {
   for (const char* host : {"", "[::ffff:127.0.0.1]", "[::FFFF:7f00:1]", "u:p,q@127.0.0.1"}) {
-    EXPECT_OK(Connect(host, kPatience).get()) << host;
+    EXPECT_OK(Connect(host, kWaitTimeout).get()) << host;
   }
 }
 
@@ -84,7 +84,7 @@ TEST_F(ClientConnectionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
   ASSERT_OK_AND_ASSIGN(const http::BoundSocket full, http::Listen(*url, false));
   // With a backlog of 0, the kernel queues one connection and drops the SYNs of further ones.
   ASSERT_EQ(listen(full.fd, 0), 0);
-  EXPECT_OK(Connect("127.0.0.2", kPatience).get());
+  EXPECT_OK(Connect("127.0.0.2", kWaitTimeout).get());
   EXPECT_OK(Connect("two", std::chrono::seconds(6)).get());
   close(full.fd);
 }
@@ -101,7 +101,7 @@ TEST_F(ClientConnectionTest, APortThatIsNoneIsNotCutToAnother) {
   const int port = std::stoi(address.substr(address.find(':') + 1));
   for (const std::string host : {"127.0.0.1:", "other:"}) {
     const std::string beyond = std::to_string(port + 65536);
-    EXPECT_EQ(ConnectTo(host + beyond, kPatience).get(),
+    EXPECT_EQ(ConnectTo(host + beyond, kWaitTimeout).get(),
               absl::UnavailableError("dial tcp: address " + beyond + ": invalid port"));
   }
 }

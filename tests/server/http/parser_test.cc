@@ -75,10 +75,10 @@ TEST(Http1ParserTest, FieldsAreAsLongAsTheyLike) {
         request.Feed("GET / HTTP/1.1\r\nHost: x\r\nA: " + large + "\r\n" + large + ": b\r\n\r\n"));
     EXPECT_TRUE(request.parser().is_done());
     EXPECT_EQ(request.parser().headers(), (Headers{{"Host", "x"}, {"A", large}, {large, "b"}}));
-    Feeder<false> answer;
-    ASSERT_FALSE(answer.Feed("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nA: " + large + "\r\n\r\n"));
-    EXPECT_TRUE(answer.parser().is_done());
-    EXPECT_EQ(answer.parser().headers(), (Headers{{"Content-Length", "0"}, {"A", large}}));
+    Feeder<false> response;
+    ASSERT_FALSE(response.Feed("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nA: " + large + "\r\n\r\n"));
+    EXPECT_TRUE(response.parser().is_done());
+    EXPECT_EQ(response.parser().headers(), (Headers{{"Content-Length", "0"}, {"A", large}}));
   }
 }
 

@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kLookupThreads = 4;
 
 // A port with TLS, where every request is answered with 404: as an error, but served.
-class TlsGreeterTest : public PeerTlsTest {
+class TlsHandshakerTest : public PeerTlsTest {
  protected:
   using LookUp = std::function<Status(const tls::PeerIdentity&, const std::string&)>;
 
@@ -32,11 +32,11 @@ class TlsGreeterTest : public PeerTlsTest {
     thread_ = std::make_unique<http::IoThread>("greeter");
     acceptor_ = std::make_unique<http::Acceptor>(
         thread_->shared_loop(), &server_,
-        http::TlsGreeter::Options{.context = context_.get(),
-                                  .lookups = &lookups_,
-                                  .port = "peer",
-                                  .timeout = std::chrono::minutes(2),
-                                  .look_up = std::move(look_up)});
+        http::TlsHandshaker::Options{.context = context_.get(),
+                                     .lookups = &lookups_,
+                                     .port = "peer",
+                                     .timeout = std::chrono::minutes(2),
+                                     .look_up = std::move(look_up)});
     thread_->loop().PostAndWait([&] { acceptor_->Start((*port)->Take()); });
   }
   void StopServing() {
@@ -71,27 +71,27 @@ class TlsGreeterTest : public PeerTlsTest {
   WorkerPool lookups_;
 };
 
-TEST_F(TlsGreeterTest, WhoNeedsNoLookupDoesNotWaitForOthers) {
+TEST_F(TlsHandshakerTest, WhoNeedsNoLookupDoesNotWaitForOthers) {
   absl::Notification asked;
-  absl::Notification answer;
+  absl::Notification response;
   Serve([&](const tls::PeerIdentity& peer, const std::string& remote_address) {
     EXPECT_EQ(peer.dns_names, std::vector<std::string>{"slow.invalid"});
     EXPECT_TRUE(remote_address.starts_with("127.0.0.1:"));
     asked.Notify();
-    answer.WaitForNotification();
+    response.WaitForNotification();
     return absl::OkStatus();
   });
   std::string slow;
   std::thread thread([&] { slow = AskAs("slow.invalid"); });
   asked.WaitForNotification();
   EXPECT_TRUE(AskAs("").ends_with(kServed));
-  answer.Notify();
+  response.Notify();
   thread.join();
   EXPECT_TRUE(slow.ends_with(kServed)) << slow;
   StopServing();
 }
 
-TEST_F(TlsGreeterTest, ANameThatIsNotTheAddressesIsRefused) {
+TEST_F(TlsHandshakerTest, ANameThatIsNotTheAddressesIsRefused) {
   Serve([](const tls::PeerIdentity& peer, const std::string&) {
     return peer.dns_names.front() == "known.invalid" ? absl::OkStatus()
                                                      : absl::UnavailableError("who is that?");
@@ -102,12 +102,12 @@ TEST_F(TlsGreeterTest, ANameThatIsNotTheAddressesIsRefused) {
   StopServing();
 }
 
-TEST_F(TlsGreeterTest, LookupsThatWaitForTheirTurnEndWithTheirConnections) {
+TEST_F(TlsHandshakerTest, LookupsThatWaitForTheirTurnEndWithTheirConnections) {
   std::atomic<size_t> asked = 0;
-  absl::Notification answer;
+  absl::Notification response;
   Serve([&](const tls::PeerIdentity&, const std::string&) {
     ++asked;
-    answer.WaitForNotification();
+    response.WaitForNotification();
     return absl::OkStatus();
   });
   WritePair("peer", ca_, {.dns_names = {"slow.invalid"}});
@@ -117,7 +117,7 @@ TEST_F(TlsGreeterTest, LookupsThatWaitForTheirTurnEndWithTheirConnections) {
   }
   while (asked < kLookupThreads) std::this_thread::yield();
   StopServing();
-  answer.Notify();
+  response.Notify();
   lookups_.Stop();
   for (std::thread& peer : peers) peer.join();
   EXPECT_EQ(asked, kLookupThreads);

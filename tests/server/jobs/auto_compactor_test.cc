@@ -45,11 +45,11 @@ class AutoCompactorTest : public ::testing::Test {
     while (stage_.Step(Wait::kNo)) {
     }
   }
-  // Advances the clock by `total` in steps of `piece`, and adds one revision per step.
-  void Pass(Duration total, Duration piece) {
-    for (Duration passed(0); passed < total; passed += piece) {
+  // Advances the clock by `total` in steps of `chunk`, and adds one revision per step.
+  void Pass(Duration total, Duration chunk) {
+    for (Duration passed(0); passed < total; passed += chunk) {
       ++revision_;
-      clock_.Advance(piece);
+      clock_.Advance(chunk);
       Settle();
     }
   }

@@ -47,7 +47,7 @@ class DowngradeFilesTest : public ::testing::Test {
     ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot snapshot, NewestSnapshot());
     const raftpb::SnapshotMetadata& at = snapshot.metadata();
     ASSERT_OK_AND_ASSIGN(const auto head,
-                         mvcc::boltfile::ReadDatabaseHead(member_.env, kDatabaseForEtcd));
+                         mvcc::boltfile::ReadDatabaseSummary(member_.env, kDatabaseForEtcd));
     EXPECT_GE(head.position.index.value(), at.index());
     EXPECT_EQ(head.cluster_version, "3.6.0");
     EXPECT_EQ(head.storage_version, "3.6.0");

@@ -417,7 +417,7 @@ class CheckpointTest : public LessorTest {
   // The checkpoints that are due, put into force as their entry would.
   std::map<int64_t, int64_t> Take() {
     std::map<int64_t, int64_t> taken;
-    for (const LeaseRest& rest : lessor_.TakeCheckpoints()) {
+    for (const RemainingTtl& rest : lessor_.TakeCheckpoints()) {
       taken[rest.id.value()] = rest.remaining_seconds;
       lessor_.Checkpoint(rest.id, rest.remaining_seconds, batch_);
     }

@@ -18,7 +18,7 @@ using ::testing::AllOf;
 using ::testing::Field;
 using ::testing::HasSubstr;
 
-auto Answers(int status, const std::string& body) {
+auto Responses(int status, const std::string& body) {
   return AllOf(Field(&RawReply::status, status), Field(&RawReply::body, body));
 }
 
@@ -42,35 +42,36 @@ class FailpointPortTest : public ::testing::Test {
 };
 
 TEST_F(FailpointPortTest, SetsAndTellsAndSwitchesOff) {
-  EXPECT_THAT(Get("/portPoint"), Answers(404, "failed to GET: failpoint: failpoint is disabled\n"));
-  EXPECT_THAT(Put("/portPoint", "2*return(7)->off"), Answers(204, ""));
+  EXPECT_THAT(Get("/portPoint"),
+              Responses(404, "failed to GET: failpoint: failpoint is disabled\n"));
+  EXPECT_THAT(Put("/portPoint", "2*return(7)->off"), Responses(204, ""));
   EXPECT_EQ(point_.Pass(), failpoint::Value(int64_t{7}));
-  EXPECT_THAT(Get("/portPoint"), Answers(200, "2*return(7)->off\n"));
-  EXPECT_THAT(Get("/portPoint/count"), Answers(200, "1"));
+  EXPECT_THAT(Get("/portPoint"), Responses(200, "2*return(7)->off\n"));
+  EXPECT_THAT(Get("/portPoint/count"), Responses(200, "1"));
   EXPECT_THAT(Get("/").body, HasSubstr("portPoint=2*return(7)->off\n"));
-  EXPECT_THAT(Delete("/portPoint"), Answers(204, ""));
+  EXPECT_THAT(Delete("/portPoint"), Responses(204, ""));
   EXPECT_EQ(point_.Pass(), std::nullopt);
   EXPECT_THAT(Get("/").body, HasSubstr("portPoint=\n"));
 }
 
 TEST_F(FailpointPortTest, SetsSeveral) {
-  EXPECT_THAT(Put("/failpoints", "portPoint=off;portPoint=print"), Answers(204, ""));
-  EXPECT_THAT(Get("/portPoint"), Answers(200, "print\n"));
-  EXPECT_THAT(Delete("/portPoint"), Answers(204, ""));
+  EXPECT_THAT(Put("/failpoints", "portPoint=off;portPoint=print"), Responses(204, ""));
+  EXPECT_THAT(Get("/portPoint"), Responses(200, "print\n"));
+  EXPECT_THAT(Delete("/portPoint"), Responses(204, ""));
 }
 
 TEST_F(FailpointPortTest, RefusesInTheWordsOfGofail) {
   const std::string unknown = "failpoint: failpoint does not exist\n";
-  EXPECT_THAT(Get("/none"), Answers(404, "failed to GET: " + unknown));
-  EXPECT_THAT(Get("/none/count"), Answers(404, "failed to GET: " + unknown));
+  EXPECT_THAT(Get("/none"), Responses(404, "failed to GET: " + unknown));
+  EXPECT_THAT(Get("/none/count"), Responses(404, "failed to GET: " + unknown));
   EXPECT_THAT(Get("/portPoint/count"),
-              Answers(500, "failed to GET: failpoint: failpoint is disabled\n"));
-  EXPECT_THAT(Put("/none", "off"), Answers(400, "fail to set failpoint: " + unknown));
+              Responses(500, "failed to GET: failpoint: failpoint is disabled\n"));
+  EXPECT_THAT(Put("/none", "off"), Responses(400, "fail to set failpoint: " + unknown));
   EXPECT_THAT(Put("/portPoint", "offf"),
-              Answers(400, "fail to set failpoint: failpoint: could not parse terms\n"));
+              Responses(400, "fail to set failpoint: failpoint: could not parse terms\n"));
   EXPECT_THAT(Delete("/portPoint"),
-              Answers(400, "failed to delete failpoint failpoint: failpoint is disabled\n"));
-  EXPECT_THAT(Ask("POST", "/portPoint", "off"), Answers(405, "Method not allowed\n"));
+              Responses(400, "failed to delete failpoint failpoint: failpoint is disabled\n"));
+  EXPECT_THAT(Ask("POST", "/portPoint", "off"), Responses(405, "Method not allowed\n"));
 }
 
 TEST_F(FailpointPortTest, ATakenAddressIsAnError) {

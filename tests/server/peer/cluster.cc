@@ -7,7 +7,7 @@
 
 namespace kvorum::server::peer {
 
-Timing PatientTiming() {
+Timing LongTimeouts() {
   return {.io_timeout = std::chrono::minutes(2),
           .dial_timeout = std::chrono::minutes(2),
           .handshake_timeout = std::chrono::minutes(2),

@@ -13,11 +13,11 @@ namespace kvorum::server::peer {
 inline constexpr ClusterId kTestCluster(0xabc);
 
 // Nothing times out, dials are repeated soon.
-Timing PatientTiming();
+Timing LongTimeouts();
 
 struct TestMember {
   // With `tls` all of its URLs are https.
-  explicit TestMember(uint64_t number, const Timing& timing = PatientTiming(),
+  explicit TestMember(uint64_t number, const Timing& timing = LongTimeouts(),
                       std::shared_ptr<tls::Context> tls = nullptr);
   ~TestMember();
 

@@ -95,9 +95,9 @@ void FakeHandler::RenewLease(LeaseId id, Completion<int64_t> done) {
 
 void FakeHandler::LeaseTimeToLive(LeaseId id, bool keys, Completion<LeaseTtl> done) {
   lease = id;
-  Answer<LeaseTtl> answer = ttl;
-  if (!keys) answer.value.keys.clear();
-  done(std::move(answer));
+  Response<LeaseTtl> response = ttl;
+  if (!keys) response.value.keys.clear();
+  done(std::move(response));
 }
 
 std::vector<raft::Message> FakeHandler::AwaitMessages(size_t n) {
@@ -172,9 +172,9 @@ void FakeHandler::AwaitAbandoned(int n) {
 }
 
 StatusOr<std::string> FakeSource::Read(size_t max_bytes) {
-  std::string piece(std::min<uint64_t>(max_bytes, end_ - at_), '\0');
-  for (char& c : piece) c = static_cast<char>(at_++ * 7 % 251);
-  return piece;
+  std::string chunk(std::min<uint64_t>(max_bytes, end_ - at_), '\0');
+  for (char& c : chunk) c = static_cast<char>(at_++ * 7 % 251);
+  return chunk;
 }
 
 std::string FakeDatabase(uint64_t size) {

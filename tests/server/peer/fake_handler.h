@@ -52,11 +52,11 @@ class FakeHandler final : public Handler {
   Status snapshot_status;  // of Write
   std::vector<MemberInfo> members;
   Versions versions = {.server = "3.7.1", .cluster = "3.7.0", .storage = "3.7.0"};
-  Answer<bool> downgrade;
-  Answer<std::vector<MemberInfo>> promoted;
-  Answer<HashKvResult> hash;
-  Answer<int64_t> renewed;
-  Answer<LeaseTtl> ttl;
+  Response<bool> downgrade;
+  Response<std::vector<MemberInfo>> promoted;
+  Response<HashKvResult> hash;
+  Response<int64_t> renewed;
+  Response<LeaseTtl> ttl;
   std::function<void()> before_write;  // of a piece of a database, on its thread
 
   // Arguments of the calls that came.

@@ -15,10 +15,10 @@
 namespace kvorum::server::peer {
 namespace {
 
-// A leader that knows no lease. It responds to renewals of kAnswered, and to nothing else.
+// A leader that knows no lease. It responds to renewals of kResponded, and to nothing else.
 class CountingLeader {
  public:
-  static constexpr LeaseId kAnswered{7};
+  static constexpr LeaseId kResponded{7};
 
   // REQUIRES: the client has closed its connections.
   ~CountingLeader() {
@@ -59,14 +59,14 @@ class LeaseForwardingTest : public testing::Test {
 
   std::future<Error> Renew(const PeerClient::Urls& urls, LeaseId id, Duration timeout = kTimeout) {
     const auto result = std::make_shared<std::promise<Error>>();
-    client_.RenewLease(urls, id, timeout, [result](const Answer<int64_t>& answer) {
-      result->set_value(answer.error);
+    client_.RenewLease(urls, id, timeout, [result](const Response<int64_t>& response) {
+      result->set_value(response.error);
     });
     return result->get_future();
   }
-  void ExpectBurstIsAnswered(const PeerClient::Urls& urls, int size) {
+  void ExpectResponsesToBurst(const PeerClient::Urls& urls, int size) {
     std::vector<std::future<Error>> results;
-    for (int i = 0; i < size; ++i) results.push_back(Renew(urls, CountingLeader::kAnswered));
+    for (int i = 0; i < size; ++i) results.push_back(Renew(urls, CountingLeader::kResponded));
     for (auto& result : results) ASSERT_EQ(result.get(), Error::kLeaseNotFound);
   }
 
@@ -75,21 +75,21 @@ class LeaseForwardingTest : public testing::Test {
 };
 
 TEST_F(LeaseForwardingTest, BurstsShareABoundedNumberOfConnections) {
-  for (int burst = 0; burst < 4; ++burst) ExpectBurstIsAnswered(leader_.urls(), 500);
+  for (int burst = 0; burst < 4; ++burst) ExpectResponsesToBurst(leader_.urls(), 500);
   EXPECT_LE(leader_.connections(), PeerClient::kMaxRenewalConnections);
 }
 
 // The leader holds back the renewal of an expired lease until the lease is revoked.
 TEST_F(LeaseForwardingTest, SlowRenewalsDoNotBlockOthers) {
   for (int i = 0; i < 50; ++i) Renew(leader_.urls(), kUnanswered);
-  ExpectBurstIsAnswered(leader_.urls(), 1);
+  ExpectResponsesToBurst(leader_.urls(), 1);
 }
 
 TEST_F(LeaseForwardingTest, RenewalsDoNotWaitBehindTimeToLiveRequests) {
   for (int i = 0; i < 300; ++i) {
     client_.LeaseTimeToLive(leader_.urls(), kUnanswered, true, kTimeout, [](const auto&) {});
   }
-  ExpectBurstIsAnswered(leader_.urls(), 1);
+  ExpectResponsesToBurst(leader_.urls(), 1);
 }
 
 TEST_F(LeaseForwardingTest, QueuedRenewalTimesOut) {
@@ -97,11 +97,11 @@ TEST_F(LeaseForwardingTest, QueuedRenewalTimesOut) {
     Renew(leader_.urls(), kUnanswered);
   }
   const Duration timeout = std::chrono::milliseconds(200);
-  EXPECT_EQ(Renew(leader_.urls(), CountingLeader::kAnswered, timeout).get(), Error::kTimeout);
+  EXPECT_EQ(Renew(leader_.urls(), CountingLeader::kResponded, timeout).get(), Error::kTimeout);
 }
 
 TEST_F(LeaseForwardingTest, QueuedRenewalsMoveOnFromAnUnreachableUrl) {
-  ExpectBurstIsAnswered({"http://127.0.0.1:1", leader_.urls()[0]}, 100);
+  ExpectResponsesToBurst({"http://127.0.0.1:1", leader_.urls()[0]}, 100);
 }
 
 }  // namespace

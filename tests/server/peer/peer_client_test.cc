@@ -15,34 +15,34 @@
 namespace kvorum::server::peer {
 namespace {
 
-constexpr Duration kAnswerPatience = std::chrono::minutes(2);
+constexpr Duration kResponseWaitTimeout = std::chrono::minutes(2);
 
 class PeerClientTest : public testing::Test {
  protected:
   // The first cannot be reached.
   PeerClient::Urls urls() const { return {"http://127.0.0.1:1", member_.url()}; }
 
-  std::future<Answer<int64_t>> StartRenewal(const PeerClient::Urls& urls,
-                                            Duration timeout = kAnswerPatience) {
-    const auto answer = std::make_shared<std::promise<Answer<int64_t>>>();
+  std::future<Response<int64_t>> StartRenewal(const PeerClient::Urls& urls,
+                                              Duration timeout = kResponseWaitTimeout) {
+    const auto response = std::make_shared<std::promise<Response<int64_t>>>();
     client_.RenewLease(urls, LeaseId(7), timeout,
-                       [answer](const auto& renewed) { answer->set_value(renewed); });
-    return answer->get_future();
+                       [response](const auto& renewed) { response->set_value(renewed); });
+    return response->get_future();
   }
-  Answer<int64_t> Renew(const PeerClient::Urls& urls, Duration timeout = kAnswerPatience) {
+  Response<int64_t> Renew(const PeerClient::Urls& urls, Duration timeout = kResponseWaitTimeout) {
     return StartRenewal(urls, timeout).get();
   }
-  Answer<LeaseTtl> TimeToLive(const PeerClient::Urls& urls) {
-    const auto answer = std::make_shared<std::promise<Answer<LeaseTtl>>>();
-    client_.LeaseTimeToLive(urls, LeaseId(8), true, kAnswerPatience,
-                            [answer](const auto& ttl) { answer->set_value(ttl); });
-    return answer->get_future().get();
+  Response<LeaseTtl> TimeToLive(const PeerClient::Urls& urls) {
+    const auto response = std::make_shared<std::promise<Response<LeaseTtl>>>();
+    client_.LeaseTimeToLive(urls, LeaseId(8), true, kResponseWaitTimeout,
+                            [response](const auto& ttl) { response->set_value(ttl); });
+    return response->get_future().get();
   }
-  Answer<std::vector<MemberInfo>> Promote(const std::string& token) {
-    const auto answer = std::make_shared<std::promise<Answer<std::vector<MemberInfo>>>>();
-    client_.PromoteMember(urls(), MemberId(5), token, kAnswerPatience,
-                          [answer](const auto& members) { answer->set_value(members); });
-    return answer->get_future().get();
+  Response<std::vector<MemberInfo>> Promote(const std::string& token) {
+    const auto response = std::make_shared<std::promise<Response<std::vector<MemberInfo>>>>();
+    client_.PromoteMember(urls(), MemberId(5), token, kResponseWaitTimeout,
+                          [response](const auto& members) { response->set_value(members); });
+    return response->get_future().get();
   }
 
   TestMember member_{1};
@@ -55,34 +55,34 @@ TEST_F(PeerClientTest, MembersComeWithTheIdOfTheCluster) {
                               .peer_urls = {"http://a:1"},
                               .client_urls = {"http://a:2"},
                               .is_learner = true}};
-  ASSERT_OK_AND_ASSIGN(const auto membership, client_.GetMembers(urls(), kAnswerPatience));
+  ASSERT_OK_AND_ASSIGN(const auto membership, client_.GetMembers(urls(), kResponseWaitTimeout));
   EXPECT_EQ(membership.id, kTestCluster);
   EXPECT_EQ(membership.members, member_.handler.members);
 }
 
 TEST_F(PeerClientTest, ACallOverNoUsableUrlSaysWhy) {
-  const Status status = client_.GetMembers({"http://127.0.0.1:1"}, kAnswerPatience).status();
+  const Status status = client_.GetMembers({"http://127.0.0.1:1"}, kResponseWaitTimeout).status();
   EXPECT_CODE(kUnavailable, status);
   EXPECT_NE(status.message().find("http://127.0.0.1:1/members"), absl::string_view::npos);
-  EXPECT_CODE(kUnavailable, client_.GetMembers({}, kAnswerPatience));
-  EXPECT_CODE(kInvalidArgument, client_.GetMembers({"ftp://127.0.0.1:1"}, kAnswerPatience));
+  EXPECT_CODE(kUnavailable, client_.GetMembers({}, kResponseWaitTimeout));
+  EXPECT_CODE(kInvalidArgument, client_.GetMembers({"ftp://127.0.0.1:1"}, kResponseWaitTimeout));
 }
 
 // As when all members of a new cluster start at once.
 TEST_F(PeerClientTest, SilenceThatIsExpectedIsNotLogged) {
   testing::internal::CaptureStderr();
-  EXPECT_CODE(kUnavailable, client_.GetMembers({"http://127.0.0.1:1"}, kAnswerPatience,
+  EXPECT_CODE(kUnavailable, client_.GetMembers({"http://127.0.0.1:1"}, kResponseWaitTimeout,
                                                Peers::Silence::kExpected));
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
   testing::internal::CaptureStderr();
-  EXPECT_CODE(kUnavailable, client_.GetMembers({"http://127.0.0.1:1"}, kAnswerPatience));
+  EXPECT_CODE(kUnavailable, client_.GetMembers({"http://127.0.0.1:1"}, kResponseWaitTimeout));
   EXPECT_NE(testing::internal::GetCapturedStderr().find("failed to get cluster response"),
             std::string::npos);
 }
 
 TEST_F(PeerClientTest, VersionsThatAreNotDecidedYet) {
   member_.handler.versions = {.server = "3.7.1"};
-  ASSERT_OK_AND_ASSIGN(const Versions versions, client_.GetVersions(urls(), kAnswerPatience));
+  ASSERT_OK_AND_ASSIGN(const Versions versions, client_.GetVersions(urls(), kResponseWaitTimeout));
   EXPECT_EQ(versions.server, "3.7.1");
   EXPECT_EQ(versions.cluster, "not_decided");
   EXPECT_EQ(versions.storage, "unknown");
@@ -90,9 +90,9 @@ TEST_F(PeerClientTest, VersionsThatAreNotDecidedYet) {
 
 TEST_F(PeerClientTest, PromotionAndItsRefusals) {
   member_.handler.promoted.value = {{.id = MemberId(5), .peer_urls = {"http://a:1"}}};
-  auto answer = Promote("secret");
-  EXPECT_EQ(answer.error, Error::kOk);
-  EXPECT_EQ(answer.value, member_.handler.promoted.value);
+  auto response = Promote("secret");
+  EXPECT_EQ(response.error, Error::kOk);
+  EXPECT_EQ(response.value, member_.handler.promoted.value);
   EXPECT_EQ(member_.handler.promote_token, "secret");
   for (const Error error :
        {Error::kMemberNotFound, Error::kMemberNotLearner, Error::kLearnerNotReady,
@@ -107,19 +107,21 @@ TEST_F(PeerClientTest, PromotionAndItsRefusals) {
 TEST_F(PeerClientTest, HashesAndTheirRefusals) {
   member_.handler.hash.value = {
       .hash = 4000000000, .revision = 9, .compact_revision = -1, .hash_revision = 8};
-  ASSERT_OK_AND_ASSIGN(auto answer,
-                       client_.HashKv(urls(), kTestCluster, Revision(8), kAnswerPatience));
-  EXPECT_EQ(answer.error, Error::kOk);
-  EXPECT_EQ(answer.value.hash, 4000000000);
-  EXPECT_EQ(answer.value.revision, 9);
-  EXPECT_EQ(answer.value.compact_revision, -1);
-  EXPECT_EQ(answer.value.hash_revision, 8);
+  ASSERT_OK_AND_ASSIGN(auto response,
+                       client_.HashKv(urls(), kTestCluster, Revision(8), kResponseWaitTimeout));
+  EXPECT_EQ(response.error, Error::kOk);
+  EXPECT_EQ(response.value.hash, 4000000000);
+  EXPECT_EQ(response.value.revision, 9);
+  EXPECT_EQ(response.value.compact_revision, -1);
+  EXPECT_EQ(response.value.hash_revision, 8);
   EXPECT_EQ(member_.handler.hash_revision, Revision(8));
-  ASSERT_OK_AND_ASSIGN(answer, client_.HashKv(urls(), ClusterId(1), Revision(8), kAnswerPatience));
-  EXPECT_EQ(answer.error, Error::kClusterIdMismatch);
+  ASSERT_OK_AND_ASSIGN(response,
+                       client_.HashKv(urls(), ClusterId(1), Revision(8), kResponseWaitTimeout));
+  EXPECT_EQ(response.error, Error::kClusterIdMismatch);
   member_.handler.hash.error = Error::kFutureRevision;
-  ASSERT_OK_AND_ASSIGN(answer, client_.HashKv(urls(), kTestCluster, Revision(8), kAnswerPatience));
-  EXPECT_EQ(answer.error, Error::kFutureRevision);
+  ASSERT_OK_AND_ASSIGN(response,
+                       client_.HashKv(urls(), kTestCluster, Revision(8), kResponseWaitTimeout));
+  EXPECT_EQ(response.error, Error::kFutureRevision);
 }
 
 TEST_F(PeerClientTest, LeasesAndTheirRefusals) {
@@ -154,7 +156,7 @@ TEST_F(PeerClientTest, StopEndsCallsUnderWay) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   const PeerClient::Urls urls = {"http://" + silent->addresses()[0], member_.url()};
   Status status;
-  std::thread call([&] { status = client_.GetMembers(urls, kAnswerPatience).status(); });
+  std::thread call([&] { status = client_.GetMembers(urls, kResponseWaitTimeout).status(); });
   auto renewal = StartRenewal(urls);
   client_.Stop();
   call.join();
@@ -167,8 +169,8 @@ TEST_F(PeerClientTest, StopEndsCallsUnderWay) {
 TEST_F(PeerClientTest, AMemberThatIsSilentHoldsUpNoQuestionToAnother) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   const PeerClient::Urls urls = {"http://" + silent->addresses()[0]};
-  std::vector<std::future<Answer<int64_t>>> unanswered;
-  for (size_t i = 0; i < PeerClient::kMaxQuestions; ++i) unanswered.push_back(StartRenewal(urls));
+  std::vector<std::future<Response<int64_t>>> unanswered;
+  for (size_t i = 0; i < PeerClient::kMaxQueries; ++i) unanswered.push_back(StartRenewal(urls));
   EXPECT_EQ(Renew(urls).error, Error::kTooManyRequests);
   EXPECT_EQ(Renew({member_.url()}).error, Error::kOk);
   client_.Stop();
@@ -176,19 +178,19 @@ TEST_F(PeerClientTest, AMemberThatIsSilentHoldsUpNoQuestionToAnother) {
 }
 
 // A member that answers one question so, whatever it was.
-class Answerer {
+class Responder {
  public:
-  explicit Answerer(std::string answer) : answer_(std::move(answer)) {}
-  ~Answerer() { thread_.join(); }
+  explicit Responder(std::string response) : response_(std::move(response)) {}
+  ~Responder() { thread_.join(); }
   PeerClient::Urls urls() const { return {"http://" + listener_.address()}; }
 
  private:
-  const std::string answer_;
+  const std::string response_;
   RawListener listener_;
   std::thread thread_{[this] {
     const auto connection = listener_.Accept();
     connection->ReadUntil("\r\n\r\n");
-    connection->Send(answer_);
+    connection->Send(response_);
   }};
 };
 
@@ -196,17 +198,17 @@ TEST_F(PeerClientTest, AnAnswerAsDeepAsNoStackIsIsNone) {
   constexpr size_t kDepth = 400'000;
   const std::string body = R"([{"id":3,"peerURLs":["http://a:1"],"later":)" +
                            std::string(kDepth, '[') + std::string(kDepth, ']') + "}]";
-  const Answerer other("HTTP/1.1 200 OK\r\nX-Etcd-Cluster-ID: abc\r\nContent-Length: " +
-                       std::to_string(body.size()) + "\r\n\r\n" + body);
-  EXPECT_CODE(kUnavailable, client_.GetMembers(other.urls(), kAnswerPatience));
+  const Responder other("HTTP/1.1 200 OK\r\nX-Etcd-Cluster-ID: abc\r\nContent-Length: " +
+                        std::to_string(body.size()) + "\r\n\r\n" + body);
+  EXPECT_CODE(kUnavailable, client_.GetMembers(other.urls(), kResponseWaitTimeout));
 }
 
 // At 64 KiB Beast's store of fields would throw.
 TEST_F(PeerClientTest, AnswersWithLongFieldsAndTrailers) {
   const std::string large = "A: " + std::string(70'000, 'x') + "\r\n";
-  const auto ask = [&](const std::string& answer) {
-    const Answerer other(answer);
-    return client_.GetVersions(other.urls(), kAnswerPatience);
+  const auto ask = [&](const std::string& response) {
+    const Responder other(response);
+    return client_.GetVersions(other.urls(), kResponseWaitTimeout);
   };
   EXPECT_CODE(kUnavailable, ask("HTTP/1.1 200 OK\r\n" + large + "Content-Length: 2\r\n\r\n{}"));
   EXPECT_OK(ask("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n" + large +

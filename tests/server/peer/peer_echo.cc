@@ -29,9 +29,9 @@ class StringSource final : public SnapshotSource {
   explicit StringSource(std::string bytes) : bytes_(std::move(bytes)) {}
   StatusOr<uint64_t> Open() override { return bytes_.size(); }
   StatusOr<std::string> Read(size_t max_bytes) override {
-    std::string piece = bytes_.substr(at_, max_bytes);
-    at_ += piece.size();
-    return piece;
+    std::string chunk = bytes_.substr(at_, max_bytes);
+    at_ += chunk.size();
+    return chunk;
   }
 
  private:

@@ -33,10 +33,10 @@ bool RawConnection::Send(std::string_view bytes) {
 }
 
 bool RawConnection::Fill() {
-  char piece[16384];
-  const ssize_t n = recv(fd_, piece, sizeof(piece), 0);
+  char chunk[16384];
+  const ssize_t n = recv(fd_, chunk, sizeof(chunk), 0);
   if (n <= 0) return false;
-  buffer_.append(piece, static_cast<size_t>(n));
+  buffer_.append(chunk, static_cast<size_t>(n));
   return true;
 }
 

@@ -462,7 +462,7 @@ TEST_F(RoutesTest, SnapshotsThatMakeNoSenseAreRefused) {
   malformed += "\xff\xff";
   struct Case {
     std::string body;
-    std::string answer;
+    std::string response;
   };
   for (const Case& c :
        {Case{huge, "failed to decode raft message (rafthttp: error limit exceeded)\n"},
@@ -472,7 +472,7 @@ TEST_F(RoutesTest, SnapshotsThatMakeNoSenseAreRefused) {
         Case{vote, "wrong raft message type\n"}, Case{empty, "wrong raft message type\n"}}) {
     const RawReply reply = Post("/raft/snapshot", c.body, RaftHeaders());
     EXPECT_EQ(reply.status, 400);
-    EXPECT_EQ(reply.body, c.answer);
+    EXPECT_EQ(reply.body, c.response);
     EXPECT_TRUE(reply.Has(kClusterHeader));
   }
   EXPECT_EQ(Post("/raft/snapshot", "x", RaftHeaders("3.7.1", "1")).status, 412);

@@ -30,7 +30,7 @@ std::string BigEndian(uint64_t v) {
 }
 
 // The messages that `decoder` makes of the bytes, cut at random.
-StatusOr<std::vector<Message>> FeedInPieces(StreamDecoder& decoder, std::string_view bytes,
+StatusOr<std::vector<Message>> FeedInChunks(StreamDecoder& decoder, std::string_view bytes,
                                             Random& random) {
   std::vector<Message> messages;
   while (!bytes.empty()) {
@@ -74,7 +74,7 @@ TEST_F(StreamCodecTest, MessageStreamKeepsEveryMessage) {
     encoder->Append(&bytes, sent.back());
     if (random_->Uniform(3) == 0) encoder->AppendHeartbeat(&bytes);
   }
-  const auto received = FeedInPieces(*decoder, bytes, *random_);
+  const auto received = FeedInChunks(*decoder, bytes, *random_);
   ASSERT_OK(received.status());
   ASSERT_EQ(received->size(), sent.size());
   for (size_t i = 0; i < sent.size(); ++i) EXPECT_TRUE(Same(sent[i], (*received)[i]));
@@ -134,7 +134,7 @@ TEST_F(StreamCodecTest, MsgAppStreamKeepsEveryAppend) {
       encoder->Append(&bytes, sent.back());
       if (random_->Uniform(3) == 0) encoder->AppendHeartbeat(&bytes);
     }
-    const auto received = FeedInPieces(*decoder, bytes, *random_);
+    const auto received = FeedInChunks(*decoder, bytes, *random_);
     ASSERT_OK(received.status());
     ASSERT_EQ(received->size(), sent.size());
     for (size_t i = 0; i < sent.size(); ++i) {
@@ -185,7 +185,7 @@ TEST_F(StreamCodecTest, DamagedStreamsNeverEndTheProcess) {
     }
     bytes[random_->Uniform(bytes.size())] = static_cast<char>(random_->Next());
     const auto decoder = NewStreamDecoder(kind, kWriter, kReader);
-    FeedInPieces(*decoder, bytes, *random_).status().IgnoreError();
+    FeedInChunks(*decoder, bytes, *random_).status().IgnoreError();
   }
 }
 

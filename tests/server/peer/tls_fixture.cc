@@ -62,8 +62,9 @@ std::string PeerTlsTest::Ask(const std::string& url, const tls::Options& options
   PeerClient client(
       {.dial_timeout = std::chrono::minutes(2),
        .dial = {.tls = NewContext(options), .handshake_timeout = std::chrono::minutes(2)}});
-  const auto answer = client.GetMembers({url}, std::chrono::minutes(2), Peers::Silence::kExpected);
-  return std::string(answer.status().message());
+  const auto response =
+      client.GetMembers({url}, std::chrono::minutes(2), Peers::Silence::kExpected);
+  return std::string(response.status().message());
 }
 
 std::string PeerTlsTest::LogText() const {

@@ -18,7 +18,7 @@ class TlsReloadTest : public PeerTlsTest {
  protected:
   // Two members with streams both ways.
   TlsReloadTest()
-      : one_(1, PatientTiming(), MemberContext("one")), two_(2, PatientTiming(), TwoContext()) {
+      : one_(1, LongTimeouts(), MemberContext("one")), two_(2, LongTimeouts(), TwoContext()) {
     WritePair("client");
     one_.Meet(two_);
     one_.AwaitActive(two_);

@@ -317,7 +317,7 @@ TEST(TransportTest, APeerThatDoesNotReadCostsABoundedQueue) {
 // Under a thread sanitizer: what is left of a peer ends on the thread that removes it, whose
 // streams' timers are about to go off.
 TEST(TransportTest, PeersGoWhileTheirStreamsTimeOut) {
-  Timing timing = PatientTiming();
+  Timing timing = LongTimeouts();
   timing.io_timeout = std::chrono::milliseconds(1);
   TestMember one(1, timing);
   for (int i = 0; i < 300; ++i) {
@@ -427,7 +427,7 @@ TEST(TransportTest, OneSnapshotTooManyFailsAtOnce) {
 
 // Times short enough to see them pass. Nothing here is said about how long it takes at most.
 Timing HastyTiming() {
-  Timing timing = PatientTiming();
+  Timing timing = LongTimeouts();
   timing.io_timeout = std::chrono::milliseconds(500);
   return timing;
 }
@@ -471,11 +471,11 @@ TEST(TransportTest, AnIdleConnectionIsClosed) {
 // Whatever the answer is, the next probe follows.
 TEST(TransportTest, PeersAreProbedAgainAndAgain) {
   RawListener listener;
-  Timing timing = PatientTiming();
+  Timing timing = LongTimeouts();
   timing.probe_interval = std::chrono::milliseconds(5);
   TestMember one(1, timing);
   one.transport->AddPeer(MemberId(2), {"http://" + listener.address()});
-  const std::vector<std::string> answers = {
+  const std::vector<std::string> responses = {
       R"({"OK":true,"Now":"2026-01-02T03:04:05.678901234Z"})",
       R"({"OK":true,"Now":"2026-01-02T03:04:05+01:00"})",
       R"({"OK":false,"Now":"2026-01-02T03:04:05Z"})",
@@ -484,10 +484,10 @@ TEST(TransportTest, PeersAreProbedAgainAndAgain) {
       "[]",
       "",
   };
-  for (size_t probes = 0; probes < 2 * answers.size();) {
+  for (size_t probes = 0; probes < 2 * responses.size();) {
     const auto connection = listener.Accept();
     const bool probe = connection->ReadUntil("\r\n\r\n").starts_with("GET /raft/probing HTTP/1.1");
-    const std::string body = probe ? answers[probes++ % answers.size()] : "";
+    const std::string body = probe ? responses[probes++ % responses.size()] : "";
     connection->Send("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: " +
                      std::to_string(body.size()) + "\r\n\r\n" + body);
   }

@@ -37,8 +37,8 @@ raft::Message SnapshotMessage(const TestMember& from, const TestMember& to, uint
 using TransportTlsTest = PeerTlsTest;
 
 TEST_F(TransportTlsTest, MessagesOfEveryKindAndSizeArriveAtBothEnds) {
-  TestMember one(1, PatientTiming(), MemberContext("one"));
-  TestMember two(2, PatientTiming(), MemberContext("two"));
+  TestMember one(1, LongTimeouts(), MemberContext("one"));
+  TestMember two(2, LongTimeouts(), MemberContext("two"));
   one.Meet(two);
   one.AwaitActive(two);
   two.AwaitActive(one);
@@ -59,16 +59,16 @@ TEST_F(TransportTlsTest, MessagesOfEveryKindAndSizeArriveAtBothEnds) {
 }
 
 TEST_F(TransportTlsTest, MessagesReachARemoteByPipeline) {
-  TestMember one(1, PatientTiming(), MemberContext("one"));
-  TestMember two(2, PatientTiming(), MemberContext("two"));
+  TestMember one(1, LongTimeouts(), MemberContext("one"));
+  TestMember two(2, LongTimeouts(), MemberContext("two"));
   one.transport->AddRemote(two.id, {two.url()});
   for (uint64_t i = 1; i <= 20; ++i) one.Send(MessageType::kAppResp, two, i);
   EXPECT_EQ(two.handler.AwaitMessages(20).size(), 20u);
 }
 
 TEST_F(TransportTlsTest, DatabasesAreTheSameAtTheOtherEnd) {
-  TestMember one(1, PatientTiming(), MemberContext("one"));
-  TestMember two(2, PatientTiming(), MemberContext("two"));
+  TestMember one(1, LongTimeouts(), MemberContext("one"));
+  TestMember two(2, LongTimeouts(), MemberContext("two"));
   one.Meet(two);
   constexpr uint64_t kBytes = (3 << 20) + 17;
   one.transport->SendSnapshot(SnapshotMessage(one, two, 9), std::make_unique<FakeSource>(kBytes));
@@ -84,7 +84,7 @@ TEST_F(TransportTlsTest, OneMemberListensWithAndWithoutTls) {
                                                    {.tls = context}));
   const std::vector<std::string> addresses = port->addresses();
   FakeHandler handler;
-  Transport transport({.tls = context, .timing = PatientTiming()}, std::move(port));
+  Transport transport({.tls = context, .timing = LongTimeouts()}, std::move(port));
   ASSERT_OK(transport.Open(MemberId(1), kTestCluster));
   transport.Start(&handler);
   EXPECT_EQ(Ask("http://" + addresses[0], PairOptions("one")), "");
@@ -119,7 +119,7 @@ class TransportTlsRefusalTest : public PeerTlsTest {
   // Asks a member with these settings, and expects what both say.
   void ExpectRefusal(const tls::Options& server, const tls::Options& client,
                      const Refusal& expected) {
-    TestMember member(1, PatientTiming(), NewContext(server));
+    TestMember member(1, LongTimeouts(), NewContext(server));
     EXPECT_THAT(Ask(member.url(), client), HasSubstr(expected.client_error)) << expected.name;
     AwaitLog("rejected connection on peer endpoint");
     AwaitLog(expected.server_error);
@@ -155,7 +155,7 @@ TEST_F(TransportTlsRefusalTest, FromAnotherAddress) {
                  "EOF"});
   tls::Options lenient = PairOptions("server");
   lenient.verify_client_san = false;
-  TestMember member(1, PatientTiming(), NewContext(lenient));
+  TestMember member(1, LongTimeouts(), NewContext(lenient));
   EXPECT_EQ(Ask(member.url(), PairOptions("elsewhere")), "");
 }
 
@@ -178,12 +178,12 @@ TEST_F(TransportTlsRefusalTest, UnderAnotherName) {
   server.allowed_cns = {"nobody", "somebody"};
   ExpectRefusal(server, PairOptions("peer"), refusal);
   server.allowed_cns = {"nobody", "peer"};
-  EXPECT_EQ(Ask(TestMember(1, PatientTiming(), NewContext(server)).url(), PairOptions("peer")), "");
+  EXPECT_EQ(Ask(TestMember(1, LongTimeouts(), NewContext(server)).url(), PairOptions("peer")), "");
   server.allowed_cns = {};
   server.allowed_hostnames = {"example.invalid"};
   ExpectRefusal(server, PairOptions("peer"), refusal);
   server.allowed_hostnames = {"example.invalid", "localhost"};
-  EXPECT_EQ(Ask(TestMember(1, PatientTiming(), NewContext(server)).url(), PairOptions("peer")), "");
+  EXPECT_EQ(Ask(TestMember(1, LongTimeouts(), NewContext(server)).url(), PairOptions("peer")), "");
 }
 
 // The member that dials is as careful.
@@ -195,14 +195,14 @@ TEST_F(TransportTlsRefusalTest, OfTheOneWhoIsDialed) {
                  "tls: failed to verify certificate: x509: certificate signed by unknown "
                  "authority"});
   WritePair("server", ca_, {.ips = {"10.0.0.1"}});
-  EXPECT_THAT(Ask(TestMember(1, PatientTiming(), NewContext(PairOptions("server"))).url(),
+  EXPECT_THAT(Ask(TestMember(1, LongTimeouts(), NewContext(PairOptions("server"))).url(),
                   PairOptions("peer")),
               EndsWith("tls: failed to verify certificate: x509: certificate is valid for "
                        "10.0.0.1, not 127.0.0.1"));
 }
 
 TEST_F(TransportTlsRefusalTest, PlainOnATlsPort) {
-  TestMember member(1, PatientTiming(), MemberContext("server"));
+  TestMember member(1, LongTimeouts(), MemberContext("server"));
   EXPECT_NE(Ask("http://" + member.address(), tls::Options()), "");
   AwaitLog(R"("error":"tls: first record does not look like a TLS handshake")");
 }
@@ -216,7 +216,7 @@ TEST_F(TransportTlsRefusalTest, TlsOnAPlainPort) {
 
 // Whatever comes, the next one is served.
 TEST_F(TransportTlsRefusalTest, Garbage) {
-  TestMember member(1, PatientTiming(), MemberContext("server"));
+  TestMember member(1, LongTimeouts(), MemberContext("server"));
   const std::string header = "\x16\x03\x01";
   std::vector<std::string> inputs = {"",
                                      "\x16",
@@ -236,7 +236,7 @@ TEST_F(TransportTlsRefusalTest, Garbage) {
 }
 
 TEST_F(TransportTlsRefusalTest, SilenceDelaysNobody) {
-  TestMember member(1, PatientTiming(), MemberContext("server"));
+  TestMember member(1, LongTimeouts(), MemberContext("server"));
   std::vector<std::unique_ptr<RawConnection>> silent;
   for (int i = 0; i < 50; ++i) {
     silent.push_back(std::make_unique<RawConnection>(member.address()));
@@ -246,7 +246,7 @@ TEST_F(TransportTlsRefusalTest, SilenceDelaysNobody) {
 }
 
 TEST_F(TransportTlsRefusalTest, SilenceIsCutAtTheLimit) {
-  Timing timing = PatientTiming();
+  Timing timing = LongTimeouts();
   timing.handshake_timeout = std::chrono::milliseconds(20);
   TestMember member(1, timing, MemberContext("server"));
   RawConnection connection(member.address());
@@ -257,7 +257,7 @@ TEST_F(TransportTlsRefusalTest, SilenceIsCutAtTheLimit) {
 
 // A load balancer that looks whether the port is there is no news.
 TEST_F(TransportTlsRefusalTest, WhoSaysNothingIsLoggedForDebuggingOnly) {
-  TestMember member(1, PatientTiming(), MemberContext("server"));
+  TestMember member(1, LongTimeouts(), MemberContext("server"));
   RawConnection(member.address()).CloseSending();
   AwaitLog("rejected connection on peer endpoint");
   EXPECT_THAT(LogText(), Not(HasSubstr(R"("level":"warn")")));

@@ -45,14 +45,15 @@ class ApplyStageTest : public ApplierTest {
                             .wait_list = &wait_list_,
                             .read_index = &read_index_,
                             .clock = clock},
-        ApplyStage::Output{.on_applied = [](Index) {},
-                           .on_term_started = [](Term) {},
-                           .install =
-                               [this](const auto&) {
-                                 ++installs_;
-                                 return install_status_;
-                               },
-                           .make_room = [this] { found_full_on_ = std::this_thread::get_id(); }});
+        ApplyStage::Output{
+            .on_applied = [](Index) {},
+            .on_term_started = [](Term) {},
+            .install =
+                [this](const auto&) {
+                  ++installs_;
+                  return install_status_;
+                },
+            .reclaim_space = [this] { found_full_on_ = std::this_thread::get_id(); }});
   }
   static raft::SnapshotPtr SnapshotAt(uint64_t index) {
     auto snapshot = std::make_shared<raft::Snapshot>();
@@ -101,16 +102,16 @@ TEST_F(ApplyStageTest, RequestsForACommitDoNotPileUpWhileTheDiskIsFull) {
 TEST_F(ApplyStageTest, AnEntryThatAStandInCouldNotCommitIsTriedAgain) {
   MakeStage(&SystemClock());
   const StageThread thread(*stage_, "apply");
-  for (int stood_in = 0; stood_in < 3;) {
+  for (int ran_inline = 0; ran_inline < 3;) {
     const Index index = stage_->applied() + 1;
     backend_->full = true;
     found_full_on_ = std::thread::id();
     {
-      const WakeupBatch batch(Help::kAny);
+      const WakeupBatch batch(InlinePolicy::kAny);
       stage_->Push({{.term = Term(1), .index = index}}, Wakeup::kMayWait);
     }
     while (found_full_on_ == std::thread::id()) std::this_thread::yield();
-    if (found_full_on_ == std::this_thread::get_id()) ++stood_in;
+    if (found_full_on_ == std::this_thread::get_id()) ++ran_inline;
     backend_->full = false;
     while (stage_->applied() < index) std::this_thread::yield();
   }
@@ -137,7 +138,7 @@ TEST_F(ApplyStageTest, SnapshotsWaitForSoMuchLogButNotWhenOneIsWanted) {
   int saved = 0;
   LocalSnapshots snapshots({.entries = 0, .bytes = 1 << 20, .last = Index(5)}, slot_, members_,
                            [&saved](const WalStage::LocalSnapshot&) { ++saved; });
-  snapshots.SetLeastBytes(100);
+  snapshots.SetMinBytes(100);
   snapshots.OnCommitted(Index(6), Term(1), /*bytes=*/99);
   EXPECT_EQ(saved, 0);
   snapshots.OnCommitted(Index(6), Term(1), /*bytes=*/1);

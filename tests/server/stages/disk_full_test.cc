@@ -27,7 +27,7 @@ void Fill(FaultEnv& env) {
 void Empty(FaultEnv& env) { env.ClearFaults(); }
 // Retries in real time, because RocksDB's threads do not use the test's clock.
 template <typename Harness>
-bool StepUntilRoomIsFound(Harness& harness, const std::function<bool()>& done) {
+bool StepUntilSpaceIsFound(Harness& harness, const std::function<bool()>& done) {
   const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (std::chrono::steady_clock::now() < give_up) {
     if (harness.StepUntil(done)) return true;
@@ -43,7 +43,7 @@ class DiskFullTest : public ::testing::Test {
   }
 
   void FillDisk() { Fill(member_.env); }
-  void MakeRoom() { Empty(member_.env); }
+  void ReclaimSpace() { Empty(member_.env); }
   // Puts and flushes until a put is rejected. The store notices a full disk only when it flushes.
   int PutUntilRefused() {
     int puts = 0;
@@ -69,9 +69,9 @@ TEST_F(DiskFullTest, WritesAreToldAndAllOfThemAreAppliedOnceThereIsRoom) {
   EXPECT_EQ(member_.Value("before"), "1");
   EXPECT_EQ(member_.server->status().raft_applied_index, applied);
 
-  MakeRoom();
+  ReclaimSpace();
   ASSERT_TRUE(
-      StepUntilRoomIsFound(member_, [&] { return member_.Put("after", "1") == Error::kOk; }));
+      StepUntilSpaceIsFound(member_, [&] { return member_.Put("after", "1") == Error::kOk; }));
   for (int i = 0; i < puts; ++i) EXPECT_EQ(member_.Value(StrCat("k", i)), "1") << i;
   member_.Stop();
   member_.OpenAndWaitReady();
@@ -100,10 +100,10 @@ TEST_F(DiskFullTest, CompactionWaitsForRoomAndSaysSo) {
   ASSERT_EQ(member_.Compact(50), Error::kOk);
   TestWait done;
   member_.server->WaitCompacted(&done);
-  ASSERT_TRUE(StepUntilRoomIsFound(member_, [&] { return done.done(); }));
+  ASSERT_TRUE(StepUntilSpaceIsFound(member_, [&] { return done.done(); }));
   EXPECT_EQ(done.error, Error::kDiskFull);
-  MakeRoom();
-  EXPECT_TRUE(StepUntilRoomIsFound(member_, [&] {
+  ReclaimSpace();
+  EXPECT_TRUE(StepUntilSpaceIsFound(member_, [&] {
     TestWait again;
     member_.server->WaitCompacted(&again);
     return member_.StepUntil([&] { return again.done(); }) && again.error == Error::kOk;
@@ -120,8 +120,8 @@ TEST_F(DiskFullTest, TheLastOfTheDiskIsKeptForCompactionsAndDeletions) {
                       .path_part = "/0.tmp",
                       .status = absl::ResourceExhaustedError("no space left on device")});
   member_.OpenAndWaitReady();
-  member_.env.SetFreeBytes(DiskRoom::kKeptBytes / 2);
-  member_.clock.Advance(DiskRoom::kInterval);  // The last check was at startup.
+  member_.env.SetFreeBytes(DiskSpaceGuard::kReservedBytes / 2);
+  member_.clock.Advance(DiskSpaceGuard::kInterval);  // The last check was at startup.
   ASSERT_TRUE(member_.StepUntil([&] { return member_.Put("b", "1") == Error::kNoSpace; }));
   EXPECT_EQ(member_.Value("b"), std::nullopt);
   etcdserverpb::InternalRaftRequest deletion;
@@ -155,7 +155,7 @@ TEST_F(DiskFullTest, OneLineAndTheStatusSayHowMuchRoomWritesNeed) {
   const size_t at = errors[0].find(free);
   ASSERT_NE(at, std::string::npos) << errors[0];
   const uint64_t needed = std::stoull(errors[0].substr(at + free.size()));
-  EXPECT_GE(needed, static_cast<uint64_t>(DiskRoom::kKeptBytes));
+  EXPECT_GE(needed, static_cast<uint64_t>(DiskSpaceGuard::kReservedBytes));
   member_.env.SetFreeBytes(needed + (1 << 20));  // The memtables may have grown.
   // The status recovers without a write.
   EXPECT_TRUE(member_.StepUntil([&] { return member_.server->status().errors.empty(); }));
@@ -217,10 +217,10 @@ TEST_F(DiskFullClusterTest, ALeaderHandsOver) {
 TEST_F(DiskFullClusterTest, TheOneThatHasRoomIsFound) {
   const bool in_order = cluster_.IdOf(Other(1)) < cluster_.IdOf(Other(2));
   const size_t full = Other(in_order ? 1 : 2);  // The first transfer target.
-  const size_t has_room = Other(in_order ? 2 : 1);
-  FillUntil({first_, full}, [&] { return cluster_.leader() == has_room; });
-  EXPECT_EQ(cluster_.Put(has_room, "after", "1"), Error::kOk);
-  EXPECT_EQ(cluster_.leader(), has_room);
+  const size_t has_space = Other(in_order ? 2 : 1);
+  FillUntil({first_, full}, [&] { return cluster_.leader() == has_space; });
+  EXPECT_EQ(cluster_.Put(has_space, "after", "1"), Error::kOk);
+  EXPECT_EQ(cluster_.leader(), has_space);
 }
 
 TEST_F(DiskFullClusterTest, WhereAllAreFullTheLeaderStays) {
@@ -244,7 +244,7 @@ TEST_F(DiskFullClusterTest, AFollowerTakesOnlySoMuchUntilThereIsRoom) {
   EXPECT_LT(cluster_.at(full).status().raft_index + 20, cluster_.at(first_).status().raft_index);
 
   Empty(cluster_.nodes[full]->env);
-  ASSERT_TRUE(StepUntilRoomIsFound(cluster_, [&] {
+  ASSERT_TRUE(StepUntilSpaceIsFound(cluster_, [&] {
     return cluster_.at(full).status().raft_applied_index ==
            cluster_.at(first_).status().raft_applied_index;
   }));

@@ -33,16 +33,16 @@ class LogReadStageTest : public ::testing::Test {
                  .max_bytes = 1 << 20});
   }
   // Returns the responses since the last call, as "number: indices" or "number: none".
-  std::vector<std::string> Answers() {
+  std::vector<std::string> Responses() {
     while (stage_.Step(Wait::kNo)) {
     }
-    return std::exchange(answers_, {});
+    return std::exchange(responses_, {});
   }
 
   ManualClock clock_;
   FaultEnv env_{clock_};
   std::unique_ptr<wal::Wal> wal_;
-  std::vector<std::string> answers_;
+  std::vector<std::string> responses_;
   LogReadStage stage_{env_, clock_, kDir,
                       [this](uint64_t number, std::optional<std::vector<LogEntry>> entries) {
                         std::string text = std::to_string(number) + ":";
@@ -52,7 +52,7 @@ class LogReadStageTest : public ::testing::Test {
                             text += " " + std::to_string(e.index.value());
                           }
                         }
-                        answers_.push_back(text);
+                        responses_.push_back(text);
                       }};
 };
 
@@ -61,41 +61,41 @@ using Lines = std::vector<std::string>;
 TEST_F(LogReadStageTest, AnswersEveryFollower) {
   Ask(1, 7, 1, 4);
   Ask(2, 8, 30, 32);
-  EXPECT_EQ(Answers(), (Lines{"1: 1 2 3", "2: 30 31"}));
+  EXPECT_EQ(Responses(), (Lines{"1: 1 2 3", "2: 30 31"}));
   Ask(3, 7, 4, 6);
   Ask(4, 8, 32, 33);
-  EXPECT_EQ(Answers(), (Lines{"3: 4 5", "4: 32"}));
+  EXPECT_EQ(Responses(), (Lines{"3: 4 5", "4: 32"}));
 }
 
 TEST_F(LogReadStageTest, OnlyTheNewestQuestionOfAFollowerCounts) {
   Ask(1, 7, 1, 4);
   Ask(2, 7, 9, 10);
-  EXPECT_EQ(Answers(), (Lines{"2: 9"}));
+  EXPECT_EQ(Responses(), (Lines{"2: 9"}));
 }
 
 TEST_F(LogReadStageTest, WhatCannotBeReadIsAnsweredToo) {
   Ask(1, 7, 41, 42);
-  EXPECT_EQ(Answers(), (Lines{"1: none"}));
+  EXPECT_EQ(Responses(), (Lines{"1: none"}));
   env_.FailFromNthCall(FaultEnv::Op::kRead, 1, absl::InternalError("bad sector"));
   Ask(2, 7, 1, 2);
-  EXPECT_EQ(Answers(), (Lines{"2: none"}));
+  EXPECT_EQ(Responses(), (Lines{"2: none"}));
   env_.ClearFaults();
   Ask(3, 7, 1, 2);
-  EXPECT_EQ(Answers(), (Lines{"3: 1"}));
+  EXPECT_EQ(Responses(), (Lines{"3: 1"}));
 }
 
 // An open reader can continue in a purged segment, but only until it is closed as idle.
 TEST_F(LogReadStageTest, AReaderThatIsNotUsedIsClosed) {
   Ask(1, 7, 1, 2);
-  EXPECT_EQ(Answers(), (Lines{"1: 1"}));
+  EXPECT_EQ(Responses(), (Lines{"1: 1"}));
   EXPECT_OK(wal_->ReleaseLockTo(Index(40)));
   EXPECT_OK(wal::PurgeSegments(env_, kDir, 1).status());
   clock_.Advance(LogReadStage::kIdle - std::chrono::milliseconds(1));
   Ask(2, 7, 2, 3);
-  EXPECT_EQ(Answers(), (Lines{"2: 2"}));
+  EXPECT_EQ(Responses(), (Lines{"2: 2"}));
   clock_.Advance(LogReadStage::kIdle);
   Ask(3, 7, 3, 4);
-  EXPECT_EQ(Answers(), (Lines{"3: none"}));
+  EXPECT_EQ(Responses(), (Lines{"3: none"}));
 }
 
 using LogReadStageDeathTest = LogReadStageTest;
@@ -106,7 +106,7 @@ TEST_F(LogReadStageDeathTest, DamagedSegmentEndsTheMemberAndIsNamed) {
   const std::string path = JoinPath(kDir, name);
   FlipBitAt(env_, path, env_.ReadFile(path)->find("entry"));
   Ask(1, 7, 1, 2);
-  EXPECT_EXIT(Answers(), ::testing::ExitedWithCode(1), "the WAL is damaged.*" + name);
+  EXPECT_EXIT(Responses(), ::testing::ExitedWithCode(1), "the WAL is damaged.*" + name);
 }
 
 }  // namespace

@@ -92,7 +92,7 @@ TEST(LogRetentionTest, TheBoundsHoldForAnyEntries) {
 
 TEST(LogRetentionTest, ASoleMemberKeepsLittleAndOnlyInMemory) {
   LogRetention log(1000, LogBounds());
-  Add(&log, 1, 100, LogRetention::kAloneBytes / 8);
+  Add(&log, 1, 100, LogRetention::kSingleMemberBytes / 8);
   EXPECT_EQ(log.At(Index(100), false).evicted, Index(0));
   EXPECT_EQ(log.AloneAt(Index(100)).evicted, Index(92));
   EXPECT_EQ(log.AloneAt(Index(100)).forgotten, Index(92));

@@ -70,14 +70,14 @@ class RaftLoopTest : public testing::Test {
     StepAll();
   }
   // Returns the indexes acknowledged to the leader since the last call, in order.
-  std::vector<Index> Answers() {
-    std::vector<Index> answers;
+  std::vector<Index> Responses() {
+    std::vector<Index> responses;
     for (const raft::Message& message : std::exchange(sent_, {})) {
       EXPECT_EQ(message.type, MessageType::kAppResp);
       EXPECT_EQ(message.to, kLeader);
-      answers.push_back(message.index);
+      responses.push_back(message.index);
     }
-    return answers;
+    return responses;
   }
   Index Applied() {
     Index applied;
@@ -123,17 +123,17 @@ class RaftLoopTest : public testing::Test {
 
 TEST_F(RaftLoopTest, AnEntryIsAcknowledgedWhenItIsDurable) {
   Append(0, {{}}, 0);
-  EXPECT_EQ(Answers(), std::vector<Index>());
+  EXPECT_EQ(Responses(), std::vector<Index>());
   FinishWrites();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(1)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(1)});
 }
 
 TEST_F(RaftLoopTest, ACommitAloneIsAnsweredWithoutAWrite) {
   Append(0, {{}}, 0);
   FinishWrites();
-  Answers();
+  Responses();
   Append(1, {}, 1);
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(1)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(1)});
   EXPECT_TRUE(writes_.empty());
   EXPECT_EQ(handed_out_, 1u);
   // The commit index is written together with the next entry.
@@ -142,15 +142,15 @@ TEST_F(RaftLoopTest, ACommitAloneIsAnsweredWithoutAWrite) {
   ASSERT_TRUE(writes_[0].hard_state.has_value());
   EXPECT_EQ(writes_[0].hard_state->commit, Index(1));
   FinishWrites();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(2)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(2)});
 }
 
 TEST_F(RaftLoopTest, AnAnswerDoesNotOvertakeAWrite) {
   Append(0, {{}, {}}, 0);
   Append(2, {}, 1);
-  EXPECT_EQ(Answers(), std::vector<Index>()) << "it would promise what is not durable";
+  EXPECT_EQ(Responses(), std::vector<Index>()) << "it would promise what is not durable";
   FinishWrites();
-  EXPECT_EQ(Answers(), (std::vector<Index>{Index(2), Index(2)}));
+  EXPECT_EQ(Responses(), (std::vector<Index>{Index(2), Index(2)}));
 }
 
 TEST_F(RaftLoopTest, WhatWasAppliedIsSeenByTheNextStep) {
@@ -170,18 +170,18 @@ TEST_F(RaftLoopTest, EntriesThatCannotBeAppliedDoNotFillTheMemory) {
   FinishWrites();
   Append(1, {large}, 2);
   FinishWrites();
-  EXPECT_EQ(Answers(), (std::vector<Index>{Index(1), Index(2)}));
+  EXPECT_EQ(Responses(), (std::vector<Index>{Index(1), Index(2)}));
   EXPECT_EQ(handed_out_, 1u) << "as much as may be applying";
   Append(2, {large}, 2);
   EXPECT_TRUE(writes_.empty());
   Append(2, {}, 2);
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(2)}) << "nothing else is refused";
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(2)}) << "nothing else is refused";
   loop_.OnApplied(Index(1));
   StepAll();
   last_ = 2;  // The leader resends the entry.
   Append(2, {large}, 2);
   FinishWrites();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(3)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(3)});
 }
 
 TEST_F(RaftLoopTest, AChangeOfMembersIsInForceBeforeItsIndexIsApplied) {
@@ -193,16 +193,16 @@ TEST_F(RaftLoopTest, AChangeOfMembersIsInForceBeforeItsIndexIsApplied) {
       {{}, {.type = EntryType::kConfChange, .data = SharedBytes(change.SerializeAsString())}, {}},
       3);
   FinishWrites();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(3)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(3)});
   EXPECT_EQ(handed_out_, 2u) << "up to the change";
   Append(3, {{}}, 3);
   FinishWrites();
-  EXPECT_EQ(Answers(), std::vector<Index>()) << "held back while the change is under way";
+  EXPECT_EQ(Responses(), std::vector<Index>()) << "held back while the change is under way";
   loop_.OnApplied(Index(1));
   loop_.OnConfChange(Index(2), change);
   loop_.OnApplied(Index(2));
   StepAll();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(4)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(4)});
   EXPECT_EQ(handed_out_, 3u);
   size_t voters = 0;
   loop_.Run([&voters](raft::RawNode& node) { voters = node.conf_state().voters_size(); });
@@ -216,15 +216,15 @@ TEST_F(RaftLoopTest, OfTheAnswersHeldBackTheLastIsEnough) {
   change.set_node_id(kThird.value());
   Append(0, {{.type = EntryType::kConfChange, .data = SharedBytes(change.SerializeAsString())}}, 1);
   FinishWrites();
-  Answers();
+  Responses();
   Append(1, {{}}, 1);
   FinishWrites();
   for (int heartbeats = 0; heartbeats < 100; ++heartbeats) Append(2, {}, 1);
-  EXPECT_EQ(Answers(), std::vector<Index>());
+  EXPECT_EQ(Responses(), std::vector<Index>());
   loop_.OnConfChange(Index(1), change);
   loop_.OnApplied(Index(1));
   StepAll();
-  EXPECT_EQ(Answers(), std::vector<Index>{Index(2)});
+  EXPECT_EQ(Responses(), std::vector<Index>{Index(2)});
 }
 
 }  // namespace

@@ -29,56 +29,56 @@ TEST(ReadPoolTest, QueuesABurstAndRunsShortReadsBesideIt) {
   pool.Stop();
 }
 
-TEST(YieldingPaceTest, NoRestWithoutClients) {
-  YieldingPace pace;
-  pace.OnYieldingWork(AtMs(0), AtMs(5));
-  EXPECT_LE(pace.rest_until(), AtMs(5));
+TEST(LowPriorityPacerTest, NoRestWithoutClients) {
+  LowPriorityPacer pace;
+  pace.OnLowPriorityWork(AtMs(0), AtMs(5));
+  EXPECT_LE(pace.paused_until(), AtMs(5));
 }
 
-TEST(YieldingPaceTest, RestsTwiceAsLongAsItWorkedUntilTheClientsAreGone) {
-  YieldingPace pace;
+TEST(LowPriorityPacerTest, RestsTwiceAsLongAsItWorkedUntilTheClientsAreGone) {
+  LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
-  pace.OnYieldingWork(AtMs(10), AtMs(13));
-  EXPECT_EQ(pace.rest_until(), AtMs(19));
-  pace.OnYieldingWork(AtMs(51), AtMs(54));
-  EXPECT_LE(pace.rest_until(), AtMs(54));
+  pace.OnLowPriorityWork(AtMs(10), AtMs(13));
+  EXPECT_EQ(pace.paused_until(), AtMs(19));
+  pace.OnLowPriorityWork(AtMs(51), AtMs(54));
+  EXPECT_LE(pace.paused_until(), AtMs(54));
 }
 
-TEST(YieldingPaceTest, RestsOfWorkSideBySideAddUp) {
-  YieldingPace pace;
+TEST(LowPriorityPacerTest, RestsOfWorkSideBySideAddUp) {
+  LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
-  pace.OnYieldingWork(AtMs(0), AtMs(3));
-  pace.OnYieldingWork(AtMs(1), AtMs(4));
-  EXPECT_EQ(pace.rest_until(), AtMs(15));
+  pace.OnLowPriorityWork(AtMs(0), AtMs(3));
+  pace.OnLowPriorityWork(AtMs(1), AtMs(4));
+  EXPECT_EQ(pace.paused_until(), AtMs(15));
 }
 
-TEST(YieldingPaceTest, ADiskThatStoodStillEarnsNoLongRest) {
-  YieldingPace pace;
+TEST(LowPriorityPacerTest, ADiskThatStoodStillEarnsNoLongRest) {
+  LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
-  pace.OnYieldingWork(AtMs(0), AtMs(60'000));
-  EXPECT_EQ(pace.rest_until(), AtMs(60'000) + YieldingPace::kLongestRest);
+  pace.OnLowPriorityWork(AtMs(0), AtMs(60'000));
+  EXPECT_EQ(pace.paused_until(), AtMs(60'000) + LowPriorityPacer::kMaxSleep);
 }
 
 // A chunk's sleep is known only after it has returned, so the next few chunks may start earlier.
 TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
-  constexpr int kPieces = 20;
+  constexpr int kChunks = 20;
   const std::string work(1 << 20, 'x');
-  Duration shortest = YieldingPace::kLongestRest;
+  Duration shortest = LowPriorityPacer::kMaxSleep;
   ReadPool pool;
   pool.Start();
   const TimePoint begin = SystemClock().Now();
-  for (int i = 0; i < kPieces; ++i) {
+  for (int i = 0; i < kChunks; ++i) {
     absl::Notification done;
-    ASSERT_TRUE(pool.RunYielding([&] {
+    ASSERT_TRUE(pool.RunLowPriority([&] {
       EXPECT_TRUE(pool.Run([] {}));
-      const TimePoint piece_begin = SystemClock().Now();
+      const TimePoint chunk_begin = SystemClock().Now();
       EXPECT_NE(Crc32cPortable(0, work), 0u);
-      shortest = std::min(shortest, SystemClock().Now() - piece_begin);
+      shortest = std::min(shortest, SystemClock().Now() - chunk_begin);
       done.Notify();
     }));
     done.WaitForNotification();
   }
-  EXPECT_GE(SystemClock().Now() - begin, kPieces * shortest * 3 / 2);
+  EXPECT_GE(SystemClock().Now() - begin, kChunks * shortest * 3 / 2);
   pool.Stop();
 }
 

@@ -137,7 +137,7 @@ TEST_F(WalStageTest, WithoutRoomItWaitsAndLosesNothing) {
   const int written = writes_;
 
   env_.ClearFaults();
-  clock_.Advance(WalStage::kRoomInterval);
+  clock_.Advance(WalStage::kFreeSpaceRetryInterval);
   while (stage_->Step(Wait::kNo)) {
   }
   EXPECT_GT(writes_, written);
@@ -162,7 +162,7 @@ TEST_F(WalStageThreadTest, AnEntryForWhichAStandInFoundNoRoomIsTriedAgain) {
                .status = absl::ResourceExhaustedError("no space left on device")});
   const StageThread thread(*stage_, "wal");
   const auto push_alone = [this](const std::string& data) {
-    const WakeupBatch batch(Help::kAny);
+    const WakeupBatch batch(InlinePolicy::kAny);
     Push(data, Wakeup::kMayWait);
   };
   const auto await_writes = [this] {

@@ -155,11 +155,11 @@ TEST(RecordMeterTest, KnowsTheEndsOfRecordsInPiecesOfAnySize) {
   const std::string stream = std::string("\x16\x03\x01\x00\x03", 5) + "abc" +
                              std::string("\x17\x03\x03\x00\x00", 5) +
                              std::string("\x17\x03\x03\x00\x01", 5) + "x";
-  for (size_t piece = 1; piece <= stream.size(); ++piece) {
+  for (size_t chunk = 1; chunk <= stream.size(); ++chunk) {
     RecordMeter meter;
     EXPECT_TRUE(meter.at_boundary());
-    for (size_t at = 0; at < stream.size(); at += piece) {
-      const std::string part = stream.substr(at, piece);
+    for (size_t at = 0; at < stream.size(); at += chunk) {
+      const std::string part = stream.substr(at, chunk);
       meter.Add(reinterpret_cast<const unsigned char*>(part.data()), part.size());
       const size_t end = at + part.size();
       EXPECT_EQ(meter.at_boundary(), end == 8 || end == 13 || end == stream.size()) << end;

@@ -101,7 +101,7 @@ class PemFilesTest : public testing::Test {
 TEST_F(PemFilesTest, AuthoritiesBehindABrokenBlockAreTrusted) {
   std::string broken = first_.cert_pem();
   broken[broken.find('\n') + 10] = '*';
-  ASSERT_OK_AND_ASSIGN(const auto all, LoadAuthorities(Write("ca", broken + second_.cert_pem())));
+  ASSERT_OK_AND_ASSIGN(const auto all, LoadCaBundle(Write("ca", broken + second_.cert_pem())));
   EXPECT_EQ(all.size(), 1u);
 }
 
@@ -110,7 +110,7 @@ TEST_F(PemFilesTest, ATrustedCertificateOfOpenSslIsRefused) {
   const std::string text =
       "-----BEGIN TRUSTED CERTIFICATE-----\nMAA=\n"
       "-----END TRUSTED CERTIFICATE-----\n";
-  EXPECT_CODE(kInvalidArgument, LoadAuthorities(Write("ca", text)));
+  EXPECT_CODE(kInvalidArgument, LoadCaBundle(Write("ca", text)));
 }
 
 TEST_F(PemFilesTest, APairSavedOnWindowsIsAPair) {
@@ -140,7 +140,7 @@ TEST_F(PemFilesTest, CommonMistakesInAPairAreNamed) {
 TEST_F(PemFilesTest, ACaFileWithoutCertificatesIsNamed) {
   const std::string key = first_.Issue({.common_name = "m"}).key_pem;
   const auto load = [&](const std::string& text) {
-    return std::string(LoadAuthorities(Write("ca", text)).status().message());
+    return std::string(LoadCaBundle(Write("ca", text)).status().message());
   };
   EXPECT_THAT(load(key), HasSubstr("the CA file contains no certificates"));
   EXPECT_THAT(load(first_.cert_pem() + key), HasSubstr("must contain only certificates"));

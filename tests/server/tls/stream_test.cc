@@ -108,12 +108,12 @@ TEST_F(StreamTest, BeastSpeaksHttpOverIt) {
   boost::beast::flat_buffer server_buffer;
   boost::beast::flat_buffer client_buffer;
   http::request_parser<http::string_body> received;
-  http::response_parser<http::string_body> answer;
+  http::response_parser<http::string_body> parsed;
   received.body_limit(boost::none);
-  answer.body_limit(boost::none);
+  parsed.body_limit(boost::none);
   http::async_write(*b_, request, [&](Stream::Error error, size_t) {
     ASSERT_FALSE(error) << error.message();
-    http::async_read(*b_, client_buffer, answer,
+    http::async_read(*b_, client_buffer, parsed,
                      [](Stream::Error error, size_t) { EXPECT_FALSE(error) << error.message(); });
   });
   http::async_read(*a_, server_buffer, received, [&](Stream::Error error, size_t) {
@@ -123,7 +123,7 @@ TEST_F(StreamTest, BeastSpeaksHttpOverIt) {
   });
   Loop();
   EXPECT_TRUE(received.get().body() == request.body());
-  EXPECT_TRUE(answer.get().body() == response.body());
+  EXPECT_TRUE(parsed.get().body() == response.body());
 }
 
 TEST_F(StreamTest, SmallBuffersOfOneWriteAreOneRecord) {
@@ -131,9 +131,9 @@ TEST_F(StreamTest, SmallBuffersOfOneWriteAreOneRecord) {
   const std::string head = "HTTP/1.1 200 OK\r\n\r\n";
   const std::string body = "{}";
   size_t written = 0;
-  std::array<asio::const_buffer, 3> pieces{asio::buffer(head), asio::const_buffer(),
+  std::array<asio::const_buffer, 3> chunks{asio::buffer(head), asio::const_buffer(),
                                            asio::buffer(body)};
-  a_->async_write_some(pieces, [&](Stream::Error error, size_t n) {
+  a_->async_write_some(chunks, [&](Stream::Error error, size_t n) {
     EXPECT_FALSE(error);
     written = n;
   });

@@ -25,7 +25,7 @@
 namespace kvorum::server::tls {
 namespace {
 
-constexpr int kPatienceMs = 20'000;
+constexpr int kWaitTimeoutMs = 20'000;
 
 struct Arguments {
   bool server = false;
@@ -107,7 +107,7 @@ Progress Drive(int fd, const Step& step) {
     const Progress progress = step();
     if (progress != Progress::kWantRead && progress != Progress::kWantWrite) return progress;
     pollfd p{.fd = fd, .events = short(progress == Progress::kWantRead ? POLLIN : POLLOUT)};
-    if (poll(&p, 1, kPatienceMs) <= 0) return Progress::kEnd;
+    if (poll(&p, 1, kWaitTimeoutMs) <= 0) return Progress::kEnd;
   }
 }
 

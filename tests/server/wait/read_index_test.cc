@@ -32,7 +32,7 @@ class ReadIndexTest : public ::testing::Test {
 TEST_F(ReadIndexTest, ReadWaitsForAnswerAndThenForTheStore) {
   EXPECT_EQ(reads_.Add(Never(), &a_), Added::kWakeRaft);
   EXPECT_TRUE(Start(1));
-  reads_.OnAnswer(1, Index(5));
+  reads_.OnResponse(1, Index(5));
   EXPECT_EQ(a_.resumed, 0);
   reads_.OnApplied(Index(4));
   EXPECT_EQ(a_.resumed, 0);
@@ -45,7 +45,7 @@ TEST_F(ReadIndexTest, AppliedAlreadyMeansAtOnce) {
   reads_.OnApplied(Index(9));
   (void)reads_.Add(Never(), &a_);
   Start(1);
-  reads_.OnAnswer(1, Index(5));
+  reads_.OnResponse(1, Index(5));
   EXPECT_EQ(a_.resumed, 1);
 }
 
@@ -54,11 +54,11 @@ TEST_F(ReadIndexTest, ReadsJoinTheNextRoundNotTheRunningOne) {
   Start(1);
   EXPECT_EQ(reads_.Add(Never(), &b_), Added::kQueued);
   EXPECT_FALSE(Start(2));
-  reads_.OnAnswer(1, Index(0));
+  reads_.OnResponse(1, Index(0));
   EXPECT_EQ(a_.resumed, 1);
   EXPECT_EQ(b_.resumed, 0);
   EXPECT_TRUE(Start(3));
-  reads_.OnAnswer(3, Index(0));
+  reads_.OnResponse(3, Index(0));
   EXPECT_EQ(b_.resumed, 1);
 }
 
@@ -68,11 +68,11 @@ TEST_F(ReadIndexTest, UnansweredRoundIsAskedAgainAndAnyOfItsIdsWillDo) {
   EXPECT_FALSE(Start(2));
   clock_.Advance(ReadIndexQueue::kRetryInterval);
   EXPECT_TRUE(Start(3));
-  reads_.OnAnswer(2, Index(0));
+  reads_.OnResponse(2, Index(0));
   EXPECT_EQ(a_.resumed, 0);
-  reads_.OnAnswer(1, Index(0));
+  reads_.OnResponse(1, Index(0));
   EXPECT_EQ(a_.resumed, 1);
-  reads_.OnAnswer(3, Index(0));  // A late response to a finished round.
+  reads_.OnResponse(3, Index(0));  // A late response to a finished round.
 }
 
 TEST_F(ReadIndexTest, FirstCommitOfATermRetriesAtOnce) {
@@ -85,7 +85,7 @@ TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
   Read waits_for_store;
   (void)reads_.Add(Never(), &waits_for_store);
   Start(1);
-  reads_.OnAnswer(1, Index(5));
+  reads_.OnResponse(1, Index(5));
   (void)reads_.Add(Never(), &a_);
   Start(2);
   (void)reads_.Add(Never(), &b_);
@@ -94,9 +94,9 @@ TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
   EXPECT_EQ(a_.resumed, 1);
   EXPECT_EQ(b_.resumed, 0);
   EXPECT_EQ(waits_for_store.resumed, 0);
-  reads_.OnAnswer(2, Index(5));  // A response from the old leader.
+  reads_.OnResponse(2, Index(5));  // A response from the old leader.
   EXPECT_TRUE(Start(3));
-  reads_.OnAnswer(3, Index(5));
+  reads_.OnResponse(3, Index(5));
   reads_.OnApplied(Index(5));
   EXPECT_EQ(waits_for_store.resumed, 1);
   EXPECT_EQ(b_.resumed, 1);
@@ -115,7 +115,7 @@ TEST_F(ReadIndexTest, ClientsDeadlineEndsItsReadWhereverItIs) {
   Read waits_for_store;
   (void)reads_.Add(clock_.Now() + std::chrono::seconds(1), &waits_for_store);
   Start(1);
-  reads_.OnAnswer(1, Index(5));
+  reads_.OnResponse(1, Index(5));
   (void)reads_.Add(clock_.Now() + std::chrono::seconds(1), &a_);
   Start(2);
   (void)reads_.Add(clock_.Now() + std::chrono::seconds(2), &b_);
@@ -134,7 +134,7 @@ TEST_F(ReadIndexTest, AbandonedReadIsNotResumed) {
   EXPECT_TRUE(reads_.Abandon(&a_));
   EXPECT_FALSE(reads_.Abandon(&a_));
   Start(1);
-  reads_.OnAnswer(1, Index(0));
+  reads_.OnResponse(1, Index(0));
   EXPECT_EQ(a_.resumed, 0);
 }
 

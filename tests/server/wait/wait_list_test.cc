@@ -112,19 +112,19 @@ TEST_F(WaitListTest, AbandonAfterCompletionSaysNo) {
 }
 
 TEST_F(WaitListTest, DeadlineEndsTheWait) {
-  CountingCall patient;
+  CountingCall long_timeouts;
   ASSERT_TRUE(list_.Add(1, In(1), &call_));
-  ASSERT_TRUE(list_.Add(2, In(5), &patient));
+  ASSERT_TRUE(list_.Add(2, In(5), &long_timeouts));
   Expire();
   EXPECT_EQ(call_.resumed, 0);
   clock_.Advance(std::chrono::seconds(1));
   Expire();
   EXPECT_EQ(call_.resumed, 1);
   EXPECT_EQ(call_.error, Error::kTimeout);
-  EXPECT_EQ(patient.resumed, 0);
+  EXPECT_EQ(long_timeouts.resumed, 0);
   clock_.Advance(std::chrono::seconds(4));
   Expire();
-  EXPECT_EQ(patient.resumed, 1);
+  EXPECT_EQ(long_timeouts.resumed, 1);
 }
 
 TEST_F(WaitListTest, TheReasonDependsOnWhenTheCallBegan) {

@@ -11,45 +11,45 @@ namespace {
 class CompleteTest : public ToolTest {
  protected:
   // Returns the completions that a shell receives, without descriptions.
-  std::string Answer(std::vector<std::string> words) {
+  std::string Completions(std::vector<std::string> words) {
     words.insert(words.begin(), {"etcdutl", "__completeNoDesc"});
     EXPECT_EQ(RunWords(words), 0);
-    std::string answer = out();
-    std::replace(answer.begin(), answer.end(), '\n', ' ');
-    return answer;
+    std::string completions = out();
+    std::replace(completions.begin(), completions.end(), '\n', ' ');
+    return completions;
   }
 };
 
 TEST_F(CompleteTest, CommandsFlagsAndValuesAreKnown) {
-  EXPECT_EQ(Answer({""}), "completion defrag hashkv help migrate snapshot version :4 ");
-  EXPECT_EQ(Answer({"snapshot", ""}), "restore status :4 ");
-  EXPECT_EQ(Answer({"snapshot", "re"}), "restore :4 ");
-  EXPECT_EQ(Answer({"hashkv", "-"}), "--timeout --write-out -w --help -h --rev :4 ");
-  EXPECT_EQ(Answer({"hashkv", "--rev=1", "--r"}), ":4 ");
-  EXPECT_EQ(Answer({"-w", ""}), "fields json protobuf simple table :0 ");
-  EXPECT_EQ(Answer({"-w=j"}), "fields json protobuf simple table :0 ");
-  EXPECT_EQ(Answer({"--write-out=j"}), "fields json protobuf simple table :0 ");
-  EXPECT_EQ(Answer({"completion", ""}), "bash zsh fish powershell :4 ");
-  EXPECT_EQ(Answer({"help", "snapshot", "r"}), "restore :4 ");
+  EXPECT_EQ(Completions({""}), "completion defrag hashkv help migrate snapshot version :4 ");
+  EXPECT_EQ(Completions({"snapshot", ""}), "restore status :4 ");
+  EXPECT_EQ(Completions({"snapshot", "re"}), "restore :4 ");
+  EXPECT_EQ(Completions({"hashkv", "-"}), "--timeout --write-out -w --help -h --rev :4 ");
+  EXPECT_EQ(Completions({"hashkv", "--rev=1", "--r"}), ":4 ");
+  EXPECT_EQ(Completions({"-w", ""}), "fields json protobuf simple table :0 ");
+  EXPECT_EQ(Completions({"-w=j"}), "fields json protobuf simple table :0 ");
+  EXPECT_EQ(Completions({"--write-out=j"}), "fields json protobuf simple table :0 ");
+  EXPECT_EQ(Completions({"completion", ""}), "bash zsh fish powershell :4 ");
+  EXPECT_EQ(Completions({"help", "snapshot", "r"}), "restore :4 ");
 }
 
 TEST_F(CompleteTest, FilesAndDirectoriesAreTheShells) {
-  EXPECT_EQ(Answer({"snapshot", "status", ""}), ":0 ");
-  EXPECT_EQ(Answer({"snapshot", "restore", "--data-dir", ""}), ":16 ");
-  EXPECT_EQ(Answer({"snapshot", "restore", "--wal-dir=x"}), ":16 ");
+  EXPECT_EQ(Completions({"snapshot", "status", ""}), ":0 ");
+  EXPECT_EQ(Completions({"snapshot", "restore", "--data-dir", ""}), ":16 ");
+  EXPECT_EQ(Completions({"snapshot", "restore", "--wal-dir=x"}), ":16 ");
 }
 
 TEST_F(CompleteTest, RequiredFlagsComeFirst) {
-  EXPECT_EQ(Answer({"migrate", ""}), "--data-dir --target-version :0 ");
-  EXPECT_EQ(Answer({"migrate", "--data-dir", "d", "-"}), "--target-version :4 ");
+  EXPECT_EQ(Completions({"migrate", ""}), "--data-dir --target-version :0 ");
+  EXPECT_EQ(Completions({"migrate", "--data-dir", "d", "-"}), "--target-version :4 ");
 }
 
 TEST_F(CompleteTest, NothingIsOfferedWhereNothingFits) {
-  EXPECT_EQ(Answer({"nosuch", ""}), ":0 ");
-  EXPECT_EQ(Answer({"--nosuch=x"}), ":0 ");
-  EXPECT_EQ(Answer({"-=x"}), ":0 ");
-  EXPECT_EQ(Answer({"hashkv", "--bad", ""}), ":0 ");
-  EXPECT_EQ(Answer({"hashkv", "-h", ""}), ":4 ");
+  EXPECT_EQ(Completions({"nosuch", ""}), ":0 ");
+  EXPECT_EQ(Completions({"--nosuch=x"}), ":0 ");
+  EXPECT_EQ(Completions({"-=x"}), ":0 ");
+  EXPECT_EQ(Completions({"hashkv", "--bad", ""}), ":0 ");
+  EXPECT_EQ(Completions({"hashkv", "-h", ""}), ":4 ");
   EXPECT_EQ(RunWords({"etcdutl", "__complete"}), 1);
 }
 

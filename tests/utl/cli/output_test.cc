@@ -14,9 +14,9 @@ class OutputTest : public ToolTest {
 };
 
 TEST_F(OutputTest, EachFormIsPrinted) {
-  EXPECT_EQ(Print(report_, "simple", around()).code, 0);
-  EXPECT_EQ(Print(report_, "json", around()).code, 0);
-  EXPECT_EQ(Print(report_, "fields", around()).code, 0);
+  EXPECT_EQ(Print(report_, "simple", context()).code, 0);
+  EXPECT_EQ(Print(report_, "json", context()).code, 0);
+  EXPECT_EQ(Print(report_, "fields", context()).code, 0);
   EXPECT_EQ(out(), "1a, 7\n{\"hash\":26}\n\"Hash\" : 26\n\"Keys\" : 7\n");
 }
 
@@ -31,8 +31,8 @@ TEST_F(OutputTest, ATableHasTitlesInTheMiddleAndCellsToTheRight) {
 
 TEST_F(OutputTest, OtherFormsEndWithFour) {
   EXPECT_EQ(CheckFormat("protobuf").code, 0);
-  EXPECT_EQ(Print(report_, "protobuf", around()).code, 4);
-  EXPECT_EQ(Print(report_, "protobuf", around()).error, "protobuf not supported as output format");
+  EXPECT_EQ(Print(report_, "protobuf", context()).code, 4);
+  EXPECT_EQ(Print(report_, "protobuf", context()).error, "protobuf not supported as output format");
   EXPECT_EQ(CheckFormat("yaml").code, 4);
   EXPECT_EQ(CheckFormat("yaml").error, "unsupported output format");
   EXPECT_EQ(out(), "");

@@ -11,7 +11,7 @@ using ProgressTest = ToolTest;
 
 TEST_F(ProgressTest, ATerminalIsToldAfterASecondAndNotTooOften) {
   terminal_ = true;
-  const Surroundings where = around();
+  const CommandContext where = context();
   {
     Progress progress(where, "reading", 200);
     progress.Add(50);
@@ -30,7 +30,7 @@ TEST_F(ProgressTest, ATerminalIsToldAfterASecondAndNotTooOften) {
 
 TEST_F(ProgressTest, ItMakesRoomForOtherLines) {
   terminal_ = true;
-  const Surroundings where = around();
+  const CommandContext where = context();
   Progress progress(where, "reading", 200);
   progress.Hide();
   EXPECT_EQ(err(), "");
@@ -43,7 +43,7 @@ TEST_F(ProgressTest, ItMakesRoomForOtherLines) {
 
 TEST_F(ProgressTest, WithoutATotalTheTimeIsTold) {
   terminal_ = true;
-  const Surroundings where = around();
+  const CommandContext where = context();
   Progress progress(where, "tidying", 0);
   clock_.Advance(std::chrono::seconds(12));
   progress.Add(0);
@@ -51,7 +51,7 @@ TEST_F(ProgressTest, WithoutATotalTheTimeIsTold) {
 }
 
 TEST_F(ProgressTest, APipeHearsNothing) {
-  const Surroundings where = around();
+  const CommandContext where = context();
   {
     Progress progress(where, "reading", 200);
     clock_.Advance(std::chrono::hours(1));
@@ -62,7 +62,7 @@ TEST_F(ProgressTest, APipeHearsNothing) {
 
 TEST_F(ProgressTest, ReadsOfAFileCount) {
   terminal_ = true;
-  const Surroundings where = around();
+  const CommandContext where = context();
   Progress progress(where, "reading", 8);
   mvcc::boltfile::StringFile file("12345678");
   const std::unique_ptr<File> watched = WatchReads(file, progress);

@@ -136,7 +136,7 @@ class OurDefragTest : public DefragTest {
   }
   StatusOr<std::unique_ptr<mvcc::Store>> Open() {
     ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(PosixEnv(), data_ + "/member"));
-    return OpenOfflineStore(path, Duration(1), around());
+    return OpenOfflineStore(path, Duration(1), context());
   }
 };
 

@@ -34,20 +34,21 @@ class GatewayTest : public FrontEndTest {
     client.Send(Post(path, body, "Connection: close\r\n" + more_headers));
     return client.ReadAll();
   }
-  static std::string Body(const std::string& answer) {
-    const size_t end = answer.find("\r\n\r\n");
-    return end == std::string::npos ? answer : answer.substr(end + 4);
+  static std::string Body(const std::string& response) {
+    const size_t end = response.find("\r\n\r\n");
+    return end == std::string::npos ? response : response.substr(end + 4);
   }
-  static std::string Status(const std::string& answer) { return answer.substr(0, 12); }
+  static std::string Status(const std::string& response) { return response.substr(0, 12); }
 };
 
 TEST_F(GatewayTest, AnswersAreTheServicesInJson) {
-  const std::string answer = Ask("/v3/kv/put", R"({"key":"YQ==","value":"Yg=="})");
-  EXPECT_EQ(Status(answer), "HTTP/1.1 200");
-  EXPECT_NE(answer.find("\r\nContent-Type: application/json\r\n"), std::string::npos);
-  EXPECT_NE(answer.find("\r\nGrpc-Metadata-Content-Type: application/grpc\r\n"), std::string::npos);
-  EXPECT_NE(answer.find("\r\nAccess-Control-Allow-Origin: *\r\n"), std::string::npos);
-  EXPECT_EQ(Body(answer),
+  const std::string response = Ask("/v3/kv/put", R"({"key":"YQ==","value":"Yg=="})");
+  EXPECT_EQ(Status(response), "HTTP/1.1 200");
+  EXPECT_NE(response.find("\r\nContent-Type: application/json\r\n"), std::string::npos);
+  EXPECT_NE(response.find("\r\nGrpc-Metadata-Content-Type: application/grpc\r\n"),
+            std::string::npos);
+  EXPECT_NE(response.find("\r\nAccess-Control-Allow-Origin: *\r\n"), std::string::npos);
+  EXPECT_EQ(Body(response),
             R"({"header":{"cluster_id":"9","member_id":"7","revision":"2","raft_term":"3"}})");
   EXPECT_EQ(server_.proposals().at(0).put().value(), "b");
 }
@@ -74,9 +75,9 @@ TEST_F(GatewayTest, Errors) {
 TEST_F(GatewayTest, MethodsOtherThanPost) {
   RawClient client = RawClient::Connect(address());
   client.Send("GET /v3/kv/put HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-  const std::string answer = client.ReadAll();
-  EXPECT_EQ(Status(answer), "HTTP/1.1 501");
-  EXPECT_EQ(Body(answer), R"({"code":12,"message":"Method Not Allowed"})");
+  const std::string response = client.ReadAll();
+  EXPECT_EQ(Status(response), "HTTP/1.1 501");
+  EXPECT_EQ(Body(response), R"({"code":12,"message":"Method Not Allowed"})");
 }
 
 TEST_F(GatewayTest, AuthenticationIsOff) {
@@ -124,9 +125,9 @@ TEST_F(GatewayTest, Timeouts) {
 
 TEST_F(GatewayTest, RequestsOverTheBoundAreRefusedUnread) {
   const std::string value(8 << 20, 'A');
-  const std::string answer = Ask("/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"" + value + "\"}");
-  EXPECT_EQ(Status(answer), "HTTP/1.1 429");
-  EXPECT_EQ(Body(answer).substr(0, 9), R"({"code":8)");
+  const std::string response = Ask("/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"" + value + "\"}");
+  EXPECT_EQ(Status(response), "HTTP/1.1 429");
+  EXPECT_EQ(Body(response).substr(0, 9), R"({"code":8)");
   const std::string smaller = value.substr(0, 3 << 20);
   EXPECT_EQ(Body(Ask("/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"" + smaller + "\"}")),
             R"({"code":8,"message":"grpc: received message larger than max )"
@@ -183,11 +184,11 @@ TEST_F(GatewayTest, NonsenseInAWatchIsNotAnsweredAndHarmsNobody) {
 }
 
 TEST_F(GatewayTest, KeepAliveAnswersEachRequestAndEnds) {
-  const std::string answer = Ask("/v3/lease/keepalive", R"({"ID":1}{"ID":"2"})");
-  EXPECT_EQ(Status(answer), "HTTP/1.1 200");
-  EXPECT_NE(answer.find(R"("ID":"1")"), std::string::npos);
-  EXPECT_NE(answer.find(R"("ID":"2")"), std::string::npos);
-  EXPECT_EQ(answer.substr(answer.size() - 7), "\r\n0\r\n\r\n");
+  const std::string response = Ask("/v3/lease/keepalive", R"({"ID":1}{"ID":"2"})");
+  EXPECT_EQ(Status(response), "HTTP/1.1 200");
+  EXPECT_NE(response.find(R"("ID":"1")"), std::string::npos);
+  EXPECT_NE(response.find(R"("ID":"2")"), std::string::npos);
+  EXPECT_EQ(response.substr(response.size() - 7), "\r\n0\r\n\r\n");
   const std::string none = Ask("/v3/lease/keepalive", "");
   EXPECT_EQ(Status(none), "HTTP/1.1 200");
   EXPECT_EQ(none.find("Content-Type"), std::string::npos);
@@ -266,7 +267,7 @@ void ExpectLittleWorkOnTheEventLoop(const std::function<void()>& request) {
 
 TEST_F(GatewayTest, LargeResponsesAreNotConvertedOnTheEventLoop) {
   server_.alarms.resize(20000);
-  for (auto& alarm : server_.alarms) alarm.set_memberid(1);
+  for (auto& timer : server_.alarms) timer.set_memberid(1);
   ExpectLittleWorkOnTheEventLoop(
       [&] { EXPECT_EQ(Status(Ask("/v3/maintenance/alarm", "{}")), "HTTP/1.1 200"); });
 }
@@ -332,19 +333,19 @@ TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
     // The server may read either request first. If it reads the put first, the watch is rejected
     // and holds no memory.
     std::vector<RawClient> watches;
-    std::string answer;
-    while (Status(answer) != "HTTP/1.1 429") {
+    std::string response;
+    while (Status(response) != "HTTP/1.1 429") {
       watches.clear();
       watches.push_back(RawClient::Connect(address()));
       watches[0].Send("POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: 99999\r\n\r\n{\"" +
                       large);
-      answer = Ask("/v3/kv/put", body);
+      response = Ask("/v3/kv/put", body);
     }
-    EXPECT_EQ(Body(answer), R"({"code":8,"message":"etcdserver: too many requests"})");
+    EXPECT_EQ(Body(response), R"({"code":8,"message":"etcdserver: too many requests"})");
     EXPECT_EQ(Status(Ask("/v3/kv/put", R"({"key":"YQ=="})")), "HTTP/1.1 200");
   }
-  std::string answer;
-  while (Status(answer) != "HTTP/1.1 200") answer = Ask("/v3/kv/put", body);
+  std::string response;
+  while (Status(response) != "HTTP/1.1 200") response = Ask("/v3/kv/put", body);
 }
 
 TEST_F(SmallGatewayTest, AClientThatDoesNotReadIsEvictedWhenAnotherWaits) {
@@ -375,9 +376,9 @@ class NoGatewayTest : public GatewayTest {
 
 TEST_F(NoGatewayTest, ItsPathsAreUnknown) {
   for (const std::string path : {"/v3/kv/put", "/v3beta/kv/put", "/v3/"}) {
-    const std::string answer = Ask(path, "{}");
-    EXPECT_EQ(Status(answer), "HTTP/1.1 404");
-    EXPECT_EQ(Body(answer), "404 page not found\n");
+    const std::string response = Ask(path, "{}");
+    EXPECT_EQ(Status(response), "HTTP/1.1 404");
+    EXPECT_EQ(Body(response), "404 page not found\n");
   }
 }
 

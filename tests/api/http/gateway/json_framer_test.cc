@@ -8,29 +8,29 @@
 namespace kvorum::api {
 namespace {
 
-constexpr size_t kMost = 1 << 20;
+constexpr size_t kMax = 1 << 20;
 
-// Splits `body`, fed in chunks of `piece` bytes, into JSON values. An error is appended as the last
+// Splits `body`, fed in chunks of `chunk` bytes, into JSON values. An error is appended as the last
 // item, prefixed with "! ".
-std::vector<std::string> Cut(const std::string& body, size_t piece = kMost, size_t most = kMost) {
-  using State = JsonCutter::State;
-  JsonCutter cutter(most);
+std::vector<std::string> Cut(const std::string& body, size_t chunk = kMax, size_t limit = kMax) {
+  using State = JsonFramer::State;
+  JsonFramer framer(limit);
   std::vector<std::string> values;
   State state = State::kMore;
-  for (size_t at = 0; at < body.size() && state != State::kError; at += piece) {
-    std::string_view bytes = std::string_view(body).substr(at, piece);
-    while ((state = cutter.Feed(&bytes)) == State::kValue) values.push_back(cutter.TakeValue());
+  for (size_t at = 0; at < body.size() && state != State::kError; at += chunk) {
+    std::string_view bytes = std::string_view(body).substr(at, chunk);
+    while ((state = framer.Feed(&bytes)) == State::kValue) values.push_back(framer.TakeValue());
   }
-  if (state != State::kError) state = cutter.End();
-  if (state == State::kValue) values.push_back(cutter.TakeValue());
+  if (state != State::kError) state = framer.End();
+  if (state == State::kValue) values.push_back(framer.TakeValue());
   if (state == State::kError)
-    values.push_back(cutter.too_large() ? "! large" : "! " + cutter.error());
+    values.push_back(framer.too_large() ? "! large" : "! " + framer.error());
   return values;
 }
 
 using CutValues = std::vector<std::string>;
 
-TEST(JsonCutterTest, ValuesOneAfterTheOther) {
+TEST(JsonFramerTest, ValuesOneAfterTheOther) {
   EXPECT_EQ(Cut(""), CutValues());
   EXPECT_EQ(Cut(" \t\r\n"), CutValues());
   EXPECT_EQ(Cut(" {} "), CutValues({"{}"}));
@@ -43,7 +43,7 @@ TEST(JsonCutterTest, ValuesOneAfterTheOther) {
 }
 
 // The expected texts come from etcd's responses.
-TEST(JsonCutterTest, ErrorsInGoWords) {
+TEST(JsonFramerTest, ErrorsInGoWords) {
   const std::pair<std::string, std::string> cases[] = {
       {"{", "unexpected EOF"},
       {"{\"a", "unexpected EOF"},
@@ -75,28 +75,28 @@ TEST(JsonCutterTest, ErrorsInGoWords) {
   for (const auto& [body, error] : cases) EXPECT_EQ(Cut(body), CutValues({"! " + error})) << body;
 }
 
-TEST(JsonCutterTest, HowTheBodyIsCutIntoPiecesDoesNotMatter) {
+TEST(JsonFramerTest, HowTheBodyIsCutIntoPiecesDoesNotMatter) {
   const std::string bodies[] = {
       "{}{}\n[1,2]", R"( {"a":"}\"{\u12aB"} "x" 1 2.5e-3 -0 true null{"b":[{},[[]]]})",
       "{\"a\":1,}",  "[1 2]",
       "tru",         "12",
       "\"\\ud800\"", "1.5e+7{\"x\":-1.25}"};
   for (const std::string& body : bodies) {
-    for (size_t piece = 1; piece <= body.size(); ++piece) {
-      EXPECT_EQ(Cut(body, piece), Cut(body)) << body << " in pieces of " << piece;
+    for (size_t chunk = 1; chunk <= body.size(); ++chunk) {
+      EXPECT_EQ(Cut(body, chunk), Cut(body)) << body << " in pieces of " << chunk;
     }
   }
 }
 
-TEST(JsonCutterTest, NestingIsBounded) {
+TEST(JsonFramerTest, NestingIsBounded) {
   const std::string deepest = std::string(kJsonMaxNesting, '[') + std::string(kJsonMaxNesting, ']');
   EXPECT_EQ(Cut(deepest), CutValues({deepest}));
   EXPECT_EQ(Cut("[" + deepest), CutValues({"! invalid character '[' exceeded max depth"}));
-  EXPECT_EQ(Cut(std::string(kMost - 1, '{')),
+  EXPECT_EQ(Cut(std::string(kMax - 1, '{')),
             CutValues({"! invalid character '{' looking for beginning of object key string"}));
 }
 
-TEST(JsonCutterTest, AValueIsBoundedAndTheSpaceAroundItIsNotKept) {
+TEST(JsonFramerTest, AValueIsBoundedAndTheSpaceAroundItIsNotKept) {
   EXPECT_EQ(Cut(std::string(1000, ' ') + "[1,2]" + std::string(1000, ' ') + "[3,4]", 7, 5),
             CutValues({"[1,2]", "[3,4]"}));
   EXPECT_EQ(Cut("[1,2,3]", 7, 5), CutValues({"! large"}));

@@ -264,10 +264,10 @@ TEST(JsonFuzzTest, DamagedBodiesGetAVerdict) {
       }
       if (body.empty()) body = "{";
     }
-    JsonCutter cutter(1 << 20);
+    JsonFramer framer(1 << 20);
     std::string_view bytes = body;
-    if (cutter.Feed(&bytes) != JsonCutter::State::kValue) continue;
-    const std::string value = cutter.TakeValue();
+    if (framer.Feed(&bytes) != JsonFramer::State::kValue) continue;
+    const std::string value = framer.TakeValue();
     TxnRequest txn;
     RangeRequest range;
     google::protobuf::Message* message = &txn;

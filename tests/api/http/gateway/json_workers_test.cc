@@ -23,7 +23,7 @@ class JsonWorkersTest : public testing::Test {
 
   // Starts a conversion that lasts until `release`, and notifies `done` afterwards.
   Detached Convert(size_t bytes, const Notification* release, Notification* done) {
-    const CallQueue::Hold hold(&loop_);
+    const EventLoop::Hold hold(&loop_);
     co_await loop_.Switch();
     const std::thread::id loop_thread = std::this_thread::get_id();
     const std::function<size_t()> convert = [&] {
@@ -38,7 +38,7 @@ class JsonWorkersTest : public testing::Test {
 
   Notification release_[3];
   Notification done_[3];
-  CallQueue loop_{{.thread_name = "test"}};
+  EventLoop loop_{{.thread_name = "test"}};
   JsonWorkers workers_{&loop_};
 };
 

@@ -35,7 +35,7 @@ class Browser {
   }
   void Send(const std::string& message) { socket_.write(asio::buffer(message)); }
   // Sends `message` in frames of a few bytes.
-  void SendInPieces(const std::string& message) {
+  void SendInChunks(const std::string& message) {
     for (size_t at = 0; at < message.size(); at += 5) {
       socket_.write_some(at + 5 >= message.size(), asio::buffer(message.substr(at, 5)));
     }
@@ -72,7 +72,7 @@ TEST_F(WebSocketTest, MessagesAreRequestsAndAnswers) {
   EXPECT_EQ(browser.Read(),
             R"({"result":{"header":{"cluster_id":"9","member_id":"7","revision":"5",)"
             R"("raft_term":"3"},"created":true}})");
-  browser.SendInPieces(R"({"create_request":{"key":"YQ=="}})");
+  browser.SendInChunks(R"({"create_request":{"key":"YQ=="}})");
   EXPECT_NE(browser.Read().find(R"("watch_id":"1","created":true)"), std::string::npos);
   browser.Close();
   server_.watches.AwaitStreams(0);
