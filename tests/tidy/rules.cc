@@ -82,6 +82,28 @@ const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders(
   return allowed;
 }
 
+// Lists the folders of each library, lowest first.
+const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders() {
+  static const std::map<std::string_view, std::vector<std::string_view>> orders = {
+      {"base",
+       {"base", "base/go", "base/files", "base/net", "base/metrics", "base/threads", "base/log",
+        "base/failpoint"}},
+      {"raft", {"raft/quorum", "raft/tracker", "raft/confchange", "raft"}},
+      {"wal", {"wal", "wal/snap"}},
+      {"mvcc", {"mvcc", "mvcc/backend", "mvcc/boltfile", "mvcc/index", "mvcc/store", "mvcc/watch"}},
+      {"server",
+       {"server/tls", "server", "server/wait", "server/membership", "server/lease", "server/alarm",
+        "server/auth", "server/flags", "server/http", "server/peer", "server/bootstrap",
+        "server/apply", "server/discovery", "server/stages", "server/calls", "server/jobs",
+        "server/corruption", "server/etcdserver", "server/main"}},
+      {"api",
+       {"api", "api/async", "api/wire", "api/listener", "api/tracing", "api/transport", "api/rpc",
+        "api/services", "api/http", "api/http/gateway", "api/main"}},
+      {"utl", {"utl/cli", "utl/database", "utl/commands", "utl"}},
+  };
+  return orders;
+}
+
 // main.cc wires everything together.
 bool SeesEverything(const SourceFile& f) { return FileName(f.path) == "main.cc"; }
 
@@ -200,6 +222,24 @@ Findings CheckLayers(const SourceFile& file) {
     } else if (AllowedFolders().contains(target) && !IsAnyOf(target, allowed->second)) {
       found.push_back({file.path, include.line,
                        std::string(allowed->first) + "/ may not see " + std::string(include.path)});
+    }
+  }
+  return found;
+}
+
+Findings CheckSubfolderOrder(const SourceFile& file) {
+  const auto library = SubfolderOrders().find(TopFolder(file.path));
+  if (!IsCpp(file) || library == SubfolderOrders().end()) return {};
+  const std::vector<std::string_view>& order = library->second;
+  const auto place = std::find(order.begin(), order.end(), Folder(file.path));
+  if (place == order.end()) {
+    return {{file.path, 0, "add this folder to SubfolderOrders() in tests/tidy/rules.cc"}};
+  }
+  Findings found;
+  for (const Include& include : Includes(file)) {
+    if (std::find(place + 1, order.end(), Folder(include.path)) != order.end()) {
+      found.push_back({file.path, include.line,
+                       std::string(*place) + "/ may not include " + std::string(include.path)});
     }
   }
   return found;

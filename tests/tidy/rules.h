@@ -12,6 +12,10 @@ namespace kvorum::tidy {
 // A folder includes headers only from lower layers (ARCHITECTURE.md, "Folders").
 Findings CheckLayers(const SourceFile& file);
 
+// Within a top-level folder, a subfolder includes headers only from lower subfolders, so that they
+// form no cycles. Every subfolder must have a place in that order.
+Findings CheckSubfolderOrder(const SourceFile& file);
+
 // Each large third-party library is used only in its designated folders and files.
 Findings CheckLibraryCorners(const SourceFile& file);
 

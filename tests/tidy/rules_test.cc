@@ -46,6 +46,22 @@ TEST(Layers, EachFolderSeesOnlyWhatIsBelow) {
   EXPECT_TRUE(CheckLayers(File("raft/log.cc", "// #include \"wal/wal.h\"\n")).empty());
 }
 
+TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
+  const auto count = [](std::string path, const std::string& include) {
+    return CheckSubfolderOrder(File(std::move(path), "#include \"" + include + "\"\n")).size();
+  };
+  EXPECT_EQ(count("api/transport/a.cc", "api/rpc/call.h"), 1u);
+  EXPECT_EQ(count("api/http/a.cc", "api/http/gateway/gateway.h"), 1u);
+  EXPECT_EQ(count("base/a.h", "base/log/log.h"), 1u);
+  EXPECT_EQ(count("utl/cli/a.cc", "utl/utl.h"), 1u);
+  EXPECT_EQ(count("api/unlisted/a.cc", "base/status.h"), 1u);
+
+  EXPECT_EQ(count("api/rpc/a.cc", "api/transport/routes.h"), 0u);
+  EXPECT_EQ(count("api/rpc/a.cc", "api/rpc/call.h"), 0u);
+  EXPECT_EQ(count("api/async/a.cc", "server/etcdserver/etcd_server.h"), 0u);
+  EXPECT_EQ(count("tests/api/async/a_test.cc", "api/rpc/call.h"), 0u);
+}
+
 TEST(LibraryCorners, BigLibrariesStayInTheirCorners) {
   const auto count = [](std::string path, std::string_view include) {
     return CheckLibraryCorners(File(std::move(path), "#include <" + std::string(include) + ">\n"))

@@ -77,6 +77,10 @@ TEST(TidyTest, TheTreeWasFound) {
 
 TEST(TidyTest, FoldersIncludeOnlyWhatLiesBelowThem) { EXPECT_CLEAN(CheckAll(CheckLayers)); }
 
+TEST(TidyTest, SubfoldersIncludeOnlyLowerSubfolders) {
+  EXPECT_CLEAN(CheckAll(CheckSubfolderOrder));
+}
+
 TEST(TidyTest, BigLibrariesAreNamedInTheirCornersOnly) {
   EXPECT_CLEAN(CheckAll(CheckLibraryCorners));
 }
