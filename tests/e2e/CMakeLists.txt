@@ -34,7 +34,7 @@ kvorum_test(defragment_crash_test PROGRAM disk_tests
   LABELS e2e crash
   TIMEOUT 1200)
 kvorum_test(full_disk_test PROGRAM disk_tests
-  SOURCES no_space_recovery_test.cc
+  SOURCES full_disk_test.cc
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 1200)
