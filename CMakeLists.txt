@@ -73,12 +73,11 @@ find_package(spdlog CONFIG REQUIRED)
 find_package(GTest CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(PkgConfig REQUIRED)
-# Uses only the core library. The package's CMake file would also require its web server's
+# Uses only the core library's headers. The package's CMake file would also require its web server's
 # libraries.
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
-pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 
 # The repository root is the only include directory of our own code: #include "raft/raft.h".
@@ -112,7 +111,7 @@ add_subdirectory(utl)
 add_executable(kvorum)
 kvorum_sources(kvorum server/main/main.cc server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
-  kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags PkgConfig::SYSTEMD)
+  kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)
@@ -125,6 +124,7 @@ set_target_properties(kvorum PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_FAILPOINTS)
   include(cmake/install.cmake)
+  include(cmake/static.cmake)
 endif()
 
 add_subdirectory(tests)

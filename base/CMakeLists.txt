@@ -50,11 +50,15 @@ kvorum_library(kvorum_base
     absl::status absl::statusor absl::synchronization absl::strings
     absl::symbolize absl::cleanup absl::time
     OpenSSL::Crypto
-    PkgConfig::PROMETHEUS PkgConfig::SYSTEMD
+    PkgConfig::PROMETHEUS
     Threads::Threads
     ZLIB::ZLIB)
+# Debian has no static spdlog or fmt, so their header-only forms are used.
+add_library(kvorum_spdlog INTERFACE)
+target_link_libraries(kvorum_spdlog INTERFACE spdlog::spdlog_header_only)
+target_compile_definitions(kvorum_spdlog INTERFACE FMT_HEADER_ONLY=1)
 # Private, because only the log sinks include spdlog's headers.
-target_link_libraries(kvorum_base PRIVATE spdlog::spdlog)
+target_link_libraries(kvorum_base PRIVATE kvorum_spdlog)
 # Separate object files, so that only programs with failpoints link them.
 target_sources(kvorum_base PRIVATE failpoint/failpoint_registry.cc failpoint/failpoint_terms.cc)
 

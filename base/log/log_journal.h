@@ -1,7 +1,7 @@
 #pragma once
 // A log output for the systemd journal's native protocol. Each line's level becomes its PRIORITY.
 //
-// Follows etcd client/pkg/logutil/zap_journal.go.
+// Follows etcd client/pkg/logutil/zap_journal.go, systemd docs/JOURNAL_NATIVE_PROTOCOL.md.
 
 #include <memory>
 

@@ -32,21 +32,39 @@ void* RunWithSignalStack(void* memory) {
   return mapping->routine(mapping->argument);
 }
 
-}  // namespace
-}  // namespace kvorum
-
-extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
-                              void* (*routine)(void*), void* argument) noexcept {
-  using kvorum::SignalStackMapping;
-  static const auto create =
-      reinterpret_cast<decltype(&pthread_create)>(dlsym(RTLD_NEXT, "pthread_create"));
+int CreateWithSignalStack(decltype(&pthread_create) create, pthread_t* thread,
+                          const pthread_attr_t* attributes, void* (*routine)(void*),
+                          void* argument) {
   void* const memory = mmap(nullptr, sizeof(SignalStackMapping), PROT_READ | PROT_WRITE,
                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
   if (memory == MAP_FAILED) return create(thread, attributes, routine, argument);
   auto* const mapping = new (memory) SignalStackMapping;
   mapping->routine = routine;
   mapping->argument = argument;
-  const int error = create(thread, attributes, kvorum::RunWithSignalStack, mapping);
+  const int error = create(thread, attributes, RunWithSignalStack, mapping);
   if (error != 0) munmap(mapping, sizeof(*mapping));
   return error;
 }
+
+}  // namespace
+}  // namespace kvorum
+
+#ifdef KVORUM_STATIC
+// A static program has no dlsym(). The linker's --wrap option redirects the calls instead.
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" decltype(pthread_create) __real_pthread_create;
+
+extern "C" int __wrap_pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
+                                     void* (*routine)(void*), void* argument) noexcept {
+  return kvorum::CreateWithSignalStack(__real_pthread_create, thread, attributes, routine,
+                                       argument);
+}
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+#else
+extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
+                              void* (*routine)(void*), void* argument) noexcept {
+  static const auto create =
+      reinterpret_cast<decltype(&pthread_create)>(dlsym(RTLD_NEXT, "pthread_create"));
+  return kvorum::CreateWithSignalStack(create, thread, attributes, routine, argument);
+}
+#endif

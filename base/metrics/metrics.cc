@@ -3,7 +3,6 @@
 #include <prometheus/metric_family.h>
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 #include "base/check.h"
@@ -162,7 +161,7 @@ std::string Registry::Text(std::span<const Collector> collectors) const {
       }
     }
   }
-  return GoTextSerializer().prometheus::Serializer::Serialize(scrape.TakeSorted());
+  return SerializeAsGoText(scrape.TakeSorted());
 }
 
 Registry& Default() {

@@ -3,9 +3,10 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
-#include <ostream>
+#include <sstream>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/metrics/metrics.h"
 
@@ -98,8 +99,8 @@ std::string FormatGoFloat(double value) {
   return std::string(text, fixed.ptr);
 }
 
-void GoTextSerializer::Serialize(std::ostream& out,
-                                 const std::vector<MetricFamily>& families) const {
+std::string SerializeAsGoText(const std::vector<MetricFamily>& families) {
+  std::ostringstream out;
   for (const MetricFamily& family : families) {
     out << "# HELP " << family.name << ' ' << Escape(family.help, /*quotes=*/false) << '\n';
     out << "# TYPE " << family.name << ' ' << NameOf(family.type) << '\n';
@@ -112,6 +113,7 @@ void GoTextSerializer::Serialize(std::ostream& out,
       }
     }
   }
+  return std::move(out).str();
 }
 
 }  // namespace kvorum::metrics

@@ -5,18 +5,13 @@
 //
 // Follows prometheus/common expfmt/text_create.go.
 
-#include <prometheus/serializer.h>
+#include <prometheus/metric_family.h>
 
-#include <iosfwd>
+#include <string>
 #include <vector>
 
 namespace kvorum::metrics {
 
-class GoTextSerializer final : public prometheus::Serializer {
- public:
-  using prometheus::Serializer::Serialize;
-  void Serialize(std::ostream& out,
-                 const std::vector<prometheus::MetricFamily>& families) const override;
-};
+std::string SerializeAsGoText(const std::vector<prometheus::MetricFamily>& families);
 
 }  // namespace kvorum::metrics

@@ -34,7 +34,7 @@ kvorum_test(base_test
     threads/wakeup_batch_test.cc
     utf8_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
-    spdlog::spdlog ZLIB::ZLIB)
+    kvorum_spdlog ZLIB::ZLIB)
 if(NOT KVORUM_SANITIZE)  # the sanitizers handle these signals themselves
   kvorum_test(crash_handler_test
     SOURCES log/crash_handler_test.cc

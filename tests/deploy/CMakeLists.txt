@@ -1,11 +1,11 @@
-# Tests the files of deploy/ on this host. `./dev package` tests the Debian packages separately.
+# Tests the files of deploy/ on this host. `./dev release` tests the release files separately.
 set(parts
   environment_file_test environment_file_test.cc 120
   lint_scripts_test lint_scripts_test.cc 600
   manifests_test manifests_test.cc 300
   monitoring_test monitoring_test.cc 120)
 if(TARGET manual)  # Only builds that can be installed have this target.
-  list(APPEND parts install_test install_test.cc 120)
+  list(APPEND parts install_test install_test.cc 120 static_test static_test.cc 600)
 endif()
 kvorum_test_parts(deploy_test
   DEPS kvorum_e2e kvorum_server_flags GTest::gmock
@@ -15,7 +15,7 @@ target_compile_definitions(deploy_test PRIVATE
   KVORUM_BINARY_DIR="${PROJECT_BINARY_DIR}"
   KVORUM_PROJECT_VERSION="${PROJECT_VERSION}")
 if(TARGET manual)
-  add_dependencies(deploy_test manual)
+  add_dependencies(deploy_test manual static)
 endif()
 
 find_program(KVORUM_PYTHON python3)

@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <cstring>
 #include <fstream>
 #include <sstream>
 
@@ -183,11 +184,32 @@ class Journal {
     const sockaddr_un address = {AF_UNIX, "/run/systemd/journal/socket"};
     ASSERT_EQ(bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
   }
-  // Returns the next message, if one is available, without blocking.
+  // Replaces the socket, as a restart of journald can.
+  void Restart() {
+    close(fd_);
+    unlink("/run/systemd/journal/socket");
+    Listen();
+  }
+  // Returns the next message, if one is available, without blocking. A large message arrives as a
+  // file descriptor.
   std::string Read() {
-    char message[65536];
-    const ssize_t n = recv(fd_, message, sizeof(message), MSG_DONTWAIT);
-    return n < 0 ? "" : std::string(message, static_cast<size_t>(n));
+    std::string text(1 << 20, '\0');
+    iovec buffer = {text.data(), text.size()};
+    alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
+    msghdr message = {.msg_iov = &buffer,
+                      .msg_iovlen = 1,
+                      .msg_control = control,
+                      .msg_controllen = sizeof(control)};
+    ssize_t n = recvmsg(fd_, &message, MSG_DONTWAIT);
+    if (n == 0 && message.msg_controllen > 0) {
+      int file = -1;
+      std::memcpy(&file, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof(file));
+      EXPECT_NE(fcntl(file, F_GET_SEALS) & F_SEAL_WRITE, 0);
+      n = pread(file, text.data(), text.size(), 0);
+      close(file);
+    }
+    text.resize(n < 0 ? 0 : static_cast<size_t>(n));
+    return text;
   }
   // Returns the next message that contains `text`, or "" after 30 seconds without a message.
   std::string ReadUntil(const std::string& text) {
@@ -224,6 +246,19 @@ TEST(LogOutputsTest, TheJournalGetsLevelsAndNames) {
   EXPECT_THAT(message, HasSubstr("\nSYSLOG_IDENTIFIER=kvorum\n"));
 }
 
+TEST(LogOutputsTest, TheJournalGetsLinesLargerThanADatagram) {
+  Journal journal;
+  if (!journal.mounted()) GTEST_SKIP() << "no permission to mount";
+  journal.Listen();
+  const std::string flag = "--name=" + std::string(100'000, 'n');
+  const CommandResult result = FailingStart({"--log-outputs=systemd/journal", flag, flag, flag});
+  EXPECT_EQ(result.err, "");
+  const std::string message = journal.Read();
+  EXPECT_GT(message.size(), 300'000u);
+  EXPECT_TRUE(message.starts_with("MESSAGE={"));
+  EXPECT_TRUE(message.ends_with("\nSYSLOG_IDENTIFIER=kvorum\n"));
+}
+
 TEST(CrashReportTest, FatalSignalIsLoggedToTheJournal) {
   Journal journal;
   if (!journal.mounted()) GTEST_SKIP() << "no right to mount";
@@ -234,7 +269,8 @@ TEST(CrashReportTest, FatalSignalIsLoggedToTheJournal) {
                   "--listen-client-urls=" + client, "--advertise-client-urls=" + client,
                   "--listen-peer-urls=http://127.0.0.1:0", "--log-outputs=systemd/journal"},
                  {});
-  ASSERT_NE(journal.ReadUntil("ready to serve client requests"), "");
+  ASSERT_NE(journal.ReadUntil("successfully notified init daemon"), "");
+  journal.Restart();
   // kill() may pick another thread, whose stack does not contain main().
   ASSERT_EQ(tgkill(server.pid(), server.pid(), SIGABRT), 0);
   const std::string message = journal.ReadUntil("received a fatal signal");

@@ -131,7 +131,6 @@ const std::vector<Corner>& Corners() {
       {"OpenSSL", {"server/tls/openssl_ptr.h"}, {"server/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
-      {"libsystemd", {"systemd/"}, {"base/log/log_journal", "server/main/"}},
       {"c-ares", {"ares"}, {"server/discovery/srv_lookup.cc"}},
       {"libyaml", {"yaml.h"}, {"server/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},

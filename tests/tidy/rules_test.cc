@@ -80,8 +80,6 @@ TEST(LibraryCorners, BigLibrariesStayInTheirCorners) {
   EXPECT_EQ(count("server/http/port.cc", "server/tls/stream.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "prometheus/counter.h"), 1u);
   EXPECT_EQ(count("base/metrics/metrics.cc", "prometheus/counter.h"), 0u);
-  EXPECT_EQ(count("wal/wal.cc", "systemd/sd-journal.h"), 1u);
-  EXPECT_EQ(count("base/log/log_journal.cc", "systemd/sd-journal.h"), 0u);
   EXPECT_EQ(CheckLibraryCorners(File("server/a.cc", "#include \"proto/rpc.grpc.pb.h\"\n")).size(),
             1u);
 }

@@ -1,0 +1,56 @@
+# The target "static" links kvorum and kvorumutl a second time, without shared libraries, into
+# static/ (docs/design/building.md). It reuses the object files of the regular programs.
+
+pkg_check_modules(STATIC_GRPC REQUIRED grpc++ protobuf absl_flat_hash_map absl_symbolize)
+pkg_check_modules(STATIC_OTHERS REQUIRED libnghttp2 libcares yaml-0.1 openssl zlib)
+# RocksDB's pkg-config file does not list its dependencies.
+set(system_archives rocksdb gflags snappy bz2 lz4 zstd crypt profiler
+  ${STATIC_GRPC_STATIC_LIBRARIES} ${STATIC_OTHERS_STATIC_LIBRARIES})
+list(REMOVE_DUPLICATES system_archives)
+
+# Sets `variable` to the project's own archives that `target` links, directly or indirectly. Linking
+# them as targets would also link the shared libraries that they depend on.
+function(kvorum_own_archives variable target)
+  set(found "")
+  get_target_property(pending ${target} LINK_LIBRARIES)
+  while(pending)
+    list(POP_FRONT pending library)
+    if(NOT library MATCHES "^kvorum_" OR library IN_LIST found)
+      continue()
+    endif()
+    get_target_property(type ${library} TYPE)
+    if(type STREQUAL "STATIC_LIBRARY")
+      list(APPEND found ${library})
+      get_target_property(dependencies ${library} LINK_LIBRARIES)
+      list(APPEND pending ${dependencies})
+    endif()
+  endwhile()
+  list(TRANSFORM found REPLACE ".+" "$<TARGET_FILE:\\0>")
+  set(${variable} ${found} PARENT_SCOPE)
+endfunction()
+
+add_library(kvorum_static_setup OBJECT EXCLUDE_FROM_ALL
+  base/net/static_glibc.cc server/tls/static_openssl.cc)
+add_custom_target(static)
+
+# kvorum_static_program(<program> [<library to link first>...]) adds the target <program>_static.
+function(kvorum_static_program program)
+  set(target ${program}_static)
+  set(directory ${CMAKE_BINARY_DIR}/static)
+  add_executable(${target} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)
+  set_target_properties(${target} PROPERTIES
+    OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${directory} LINKER_LANGUAGE CXX)
+  kvorum_own_archives(own_archives ${program})
+  target_link_libraries(${target} PRIVATE kvorum_static_setup
+    -Wl,--start-group ${ARGN} ${own_archives} ${system_archives} -Wl,--end-group)
+  # Without PIE, libgcc's unwinder takes a lock, which is not safe in a signal handler.
+  # deploy/release/collect-programs reads the map to list the libraries.
+  target_link_options(${target} PRIVATE -static-pie LINKER:-Map=${directory}/${program}.map)
+  add_dependencies(static ${target})
+endfunction()
+
+kvorum_static_program(kvorumutl)
+kvorum_static_program(kvorum jemalloc_pic)
+target_sources(kvorum_static PRIVATE base/log/thread_signal_stacks.cc)
+target_compile_definitions(kvorum_static PRIVATE KVORUM_STATIC)
+target_link_options(kvorum_static PRIVATE LINKER:--wrap=pthread_create)
