@@ -115,9 +115,27 @@ TEST_F(InstallTest, ManualPagesListWhatTheProgramsTake) {
   EXPECT_THAT(Read("share/man/man1/kvorumutl.1"),
               AllOf(HasSubstr("\n.SH snapshot restore\n"), HasSubstr("\n.B \\-\\-data\\-dir ")));
   if (!Has("groff")) return;
-  for (const std::string name : {"man8/kvorum.8", "man1/kvorumutl.1"}) {
+  for (const std::string name : {"man8/kvorum.8", "man1/kvorumutl.1", "man8/kvorum-backup.8",
+                                 "man8/kvorum-certs.8", "man8/kvorum-migrate.8"}) {
     EXPECT_THAT(Run("groff -man -Tutf8 -ww -z " + Path("share/man/" + name)).err, IsEmpty());
   }
+}
+
+TEST_F(InstallTest, ScriptsHaveManualPages) {
+  EXPECT_THAT(Read("share/man/man8/kvorum-backup.8"), HasSubstr("BACKUP_KEEP_DAYS"));
+  EXPECT_THAT(Read("share/man/man8/kvorum-certs.8"), HasSubstr("retire\\-ca"));
+  EXPECT_THAT(Read("share/man/man8/kvorum-migrate.8"), HasSubstr("\\-\\-dry\\-run"));
+}
+
+TEST_F(InstallTest, PagesNamedInMessagesAndAlertsAreInstalled) {
+  const CommandResult named =
+      Run("grep -rahoE 'docs/[a-z-]+\\.md' " + Path("bin") + " " + Path("share/kvorum"));
+  EXPECT_THAT(named.out, AllOf(HasSubstr("docs/corruption.md"), HasSubstr("docs/slow-writes.md")));
+  std::istringstream pages(named.out);
+  for (std::string page; std::getline(pages, page);) {
+    EXPECT_TRUE(fs::exists(Path("share/doc/kvorum/" + page))) << page;
+  }
+  EXPECT_TRUE(fs::exists(Path("share/kvorum/monitoring/dashboard.json")));
 }
 
 TEST_F(InstallTest, BashCompletesTheFlagsOfBothPrograms) {
