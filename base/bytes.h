@@ -58,6 +58,7 @@ inline uint64_t ReadLittleEndian64(std::string_view bytes) {
   std::memcpy(&v, bytes.data(), sizeof(v));
   return v;
 }
-static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the helpers above assume it");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
+              "these helpers require a little-endian CPU");
 
 }  // namespace kvorum

@@ -15,13 +15,14 @@ Status Config::Validate() const {
     return absl::InvalidArgumentError("raft: election_timeout_ticks must exceed heartbeat_ticks");
   }
   if (storage == nullptr || random == nullptr) {
-    return absl::InvalidArgumentError("raft: storage and random must be given");
+    return absl::InvalidArgumentError("raft: storage and random must not be null");
   }
   if (max_inflight_messages <= 0) {
     return absl::InvalidArgumentError("raft: max_inflight_messages must be positive");
   }
   if (max_inflight_bytes != 0 && max_inflight_bytes < max_message_bytes) {
-    return absl::InvalidArgumentError("raft: max_inflight_bytes is below max_message_bytes");
+    return absl::InvalidArgumentError(
+        "raft: max_inflight_bytes must be at least max_message_bytes");
   }
   return absl::OkStatus();
 }

@@ -94,7 +94,7 @@ std::optional<Index> RaftLog::MaybeAppend(EntryId prev, std::vector<Entry> entri
 
 void RaftLog::Append(std::vector<Entry> entries) {
   if (entries.empty()) return;
-  CHECK_LT(committed_, entries.front().index) << "committed entries are never replaced";
+  CHECK_LT(committed_, entries.front().index) << "cannot replace committed entries";
   unstable_.TruncateAndAppend(std::move(entries));
 }
 

@@ -73,7 +73,7 @@ void LogUnstable::Restore(SnapshotPtr snapshot) {
 
 void LogUnstable::TruncateAndAppend(std::vector<Entry> entries) {
   const Index first = entries.front().index;
-  CHECK_LE(first, End()) << "a gap in the log";
+  CHECK_LE(first, End()) << "the append would leave a gap in the Raft log";
   if (first <= offset_) {
     entries_.clear();
     offset_ = first;

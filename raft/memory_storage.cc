@@ -46,7 +46,7 @@ std::optional<std::vector<Entry>> MemoryStorage::Entries(Index lo, Index hi,
 Status MemoryStorage::ApplySnapshot(SnapshotPtr snapshot) {
   const Index held = snapshot_->metadata.index;
   if (held != Index(0) && held >= snapshot->metadata.index) {
-    return absl::FailedPreconditionError("raft: snapshot is not newer than the one held");
+    return absl::FailedPreconditionError("raft: snapshot is not newer than the current one");
   }
   snapshot_ = std::move(snapshot);
   compacted_ = {.term = snapshot_->metadata.term, .index = snapshot_->metadata.index};
@@ -60,8 +60,8 @@ void MemoryStorage::Append(std::vector<Entry> entries) {
   auto from = entries.begin();
   while (from != entries.end() && from->index < FirstIndex()) ++from;
   if (from == entries.end()) return;
-  CHECK_LE(from->index, LastIndex() + 1) << "a gap in the log";
-  CHECK_LE(first_in_memory_, from->index) << "an evicted entry is never replaced";
+  CHECK_LE(from->index, LastIndex() + 1) << "the append would leave a gap in the Raft log";
+  CHECK_LE(first_in_memory_, from->index) << "cannot replace an entry that was evicted from memory";
   const uint64_t keep = from->index - first_in_memory_;
   Erase(keep, entries_.size());
   for (auto entry = from; entry != entries.end(); ++entry) memory_bytes_ += MemoryBytes(*entry);
@@ -71,7 +71,7 @@ void MemoryStorage::Append(std::vector<Entry> entries) {
 
 Status MemoryStorage::CreateSnapshot(Index i, const ConfState& conf_state, SharedBytes data) {
   if (i <= snapshot_->metadata.index) {
-    return absl::FailedPreconditionError("raft: snapshot is not newer than the one held");
+    return absl::FailedPreconditionError("raft: snapshot is not newer than the current one");
   }
   const std::optional<Term> term = TermAt(i);
   CHECK(term.has_value()) << "snapshot at " << i << " outside the log [" << FirstIndex() << ", "
@@ -97,7 +97,8 @@ Status MemoryStorage::Compact(Index i) {
 void MemoryStorage::Evict(Index i) {
   if (i <= first_in_memory_) return;
   CHECK_LE(i, LastIndex() + 1);
-  CHECK_LE(i, snapshot_->metadata.index + 1) << "who cannot be served from disk needs a snapshot";
+  CHECK_LE(i, snapshot_->metadata.index + 1)
+      << "cannot evict entries that the latest snapshot does not cover";
   for (uint64_t k = 0; k < i - first_in_memory_; ++k) {
     const Entry& entry = entries_[k];
     if (evicted_.empty() || evicted_.back().term != entry.term) evicted_.push_back(IdOf(entry));

@@ -74,9 +74,10 @@ Status RaftCore::Load() {
 }
 
 Status RaftCore::Bootstrap(std::span<const Peer> peers) {
-  if (peers.empty()) return absl::InvalidArgumentError("raft: a cluster needs a peer");
+  if (peers.empty())
+    return absl::InvalidArgumentError("raft: bootstrap requires at least one peer");
   if (log_.LastIndex() != Index(0) || term_ != Term(0)) {
-    return absl::FailedPreconditionError("raft: cannot bootstrap over a log");
+    return absl::FailedPreconditionError("raft: cannot bootstrap with a non-empty log");
   }
   BecomeFollower(Term(1), kNone);
   std::vector<Entry> entries;
@@ -155,7 +156,7 @@ void RaftCore::BecomeFollower(Term term, MemberId leader) {
 }
 
 void RaftCore::BecomeCandidate() {
-  CHECK(!IsLeader()) << "a leader does not campaign";
+  CHECK(!IsLeader()) << "a leader cannot start an election";
   Reset(term_ + 1);
   vote_ = config_.id;
   role_ = Candidate{.pre = false, .votes = {}};
@@ -163,14 +164,14 @@ void RaftCore::BecomeCandidate() {
 }
 
 void RaftCore::BecomePreCandidate() {
-  CHECK(!IsLeader()) << "a leader does not campaign";
+  CHECK(!IsLeader()) << "a leader cannot start an election";
   // The term, vote and timers are unchanged, because a failed pre-vote must have no effect.
   role_ = Candidate{.pre = true, .votes = {}};
   Trace(TraceLevel::kInfo, " became pre-candidate at term ", term_.value());
 }
 
 void RaftCore::BecomeLeader() {
-  CHECK(role() == Role::kCandidate) << "only a candidate becomes leader";
+  CHECK(role() == Role::kCandidate) << "only a candidate can become leader";
   Reset(term_);
   role_ = Leader{};
   // The log may contain unapplied configuration changes from earlier terms.
@@ -179,7 +180,7 @@ void RaftCore::BecomeLeader() {
     self->BecomeReplicate();
     self->set_recent_active(true);
   }
-  CHECK(AppendEntries({Entry{}})) << "an empty entry is never refused";
+  CHECK(AppendEntries({Entry{}})) << "failed to append the new leader's empty entry";
   Trace(TraceLevel::kInfo, " became leader at term ", term_.value());
 }
 

@@ -122,7 +122,7 @@ bool RawNode::HasReady() const {
 }
 
 Ready RawNode::TakeReady() {
-  CHECK(!core_->lost_log()) << "the log was corrupted, truncated, or lost";
+  CHECK(!core_->lost_log()) << "the Raft log was corrupted, truncated, or lost";
   RaftLog& log = core_->log();
   Ready ready;
   if (const SoftState soft = core_->soft_state(); soft != previous_soft_state_) {

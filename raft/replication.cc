@@ -97,7 +97,7 @@ void RaftCore::OnLogRead(uint64_t number, std::optional<std::vector<Entry>> entr
   if (found) std::erase_if(*entries, [next = pr.next()](const Entry& e) { return e.index < next; });
   // The log may have been compacted during the read.
   if (!found || !IsOurs(*entries) || !log_.TermAt(pr.next() - 1)) {
-    Trace(TraceLevel::kWarning, " cannot read the log from ", pr.next().value(), " on for ",
+    Trace(TraceLevel::kWarning, " cannot read the Raft log from index ", pr.next().value(), " for ",
           HexId(to), "; it needs a snapshot");
     MaybeSendSnapshot(to, &pr);
     return;

@@ -12,7 +12,7 @@ void RaftCore::Hup(Campaign kind) {
     return;
   }
   if (!may_campaign_) {
-    Trace(TraceLevel::kWarning, " does not campaign: told not to");
+    Trace(TraceLevel::kWarning, " is not starting an election because campaigning is disabled");
     return;
   }
   // With an unapplied configuration change, a candidate could count the wrong members' votes.

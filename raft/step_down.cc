@@ -53,7 +53,7 @@ MemberId RaftCore::BestTransferee(std::span<const MemberId> but) const {
 
 void RaftCore::StepDown() {
   if (!IsLeader() || IsSoleVoter()) return;
-  Trace(TraceLevel::kInfo, " stepped down to follower as asked to");
+  Trace(TraceLevel::kInfo, " stepped down to follower on request");
   BecomeFollower(term_, kNone);
 }
 

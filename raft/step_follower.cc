@@ -142,7 +142,7 @@ bool RaftCore::RestoreSnapshot(const SnapshotPtr& snapshot) {
   }
   StatusOr<confchange::Result> restored = confchange::Restore(members, meta.index, limits());
   if (!restored.ok() || !Equivalent(members, restored->config.ToConfState())) {
-    Trace(TraceLevel::kWarning, " dropped a snapshot whose ConfState is impossible");
+    Trace(TraceLevel::kWarning, " dropped a snapshot with an invalid ConfState");
     return false;
   }
   superseded_.push_back(

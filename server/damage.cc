@@ -12,7 +12,7 @@ constexpr char kDamageNextStep[] =
 
 void ExitIfStoreDamaged(const Status& status) {
   if (!absl::IsDataLoss(status)) return;
-  Fatal("the store is damaged", {{"error", status}, {"next-step", kDamageNextStep}});
+  Fatal("the RocksDB backend is damaged", {{"error", status}, {"next-step", kDamageNextStep}});
 }
 
 void ExitOnDamagedWal(const Status& status) {

@@ -137,7 +137,7 @@ StatusOr<ConfChangeContext> ParseConfChangeContext(std::string_view json) {
   ConfChangeContext context;
   if (!object.is_object() || !ReadMember(object, &context.member) ||
       !ReadBool(object, "isPromote", &context.is_promote)) {
-    return absl::InvalidArgumentError("not a member in JSON");
+    return absl::InvalidArgumentError("invalid JSON encoding of a member");
   }
   return context;
 }

@@ -19,7 +19,8 @@ constexpr double kLeft = 0.87;
 constexpr Duration kLogInterval = std::chrono::minutes(1);
 
 metrics::Counter& refused = metrics::Default().AddCounter(
-    "kvorum_memory_limit_refused_total", "Requests refused because of --memory-limit-bytes.");
+    "kvorum_memory_limit_refused_total",
+    "Total number of requests rejected because of --memory-limit-bytes.");
 
 }  // namespace
 
@@ -67,7 +68,7 @@ void MemoryLimit::Look() {
   const int64_t now = clock_.Now().time_since_epoch().count();
   if (before || !reached || now < next_log_.load(std::memory_order_relaxed)) return;
   next_log_ = now + kLogInterval.count();
-  LOG_WARN("little is left of the memory limit; refusing requests that need more memory",
+  LOG_WARN("memory usage is close to the limit; rejecting requests that need more memory",
            {"resident-bytes", resident}, {"memory-limit-bytes", bytes_});
 }
 

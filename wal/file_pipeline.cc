@@ -15,7 +15,7 @@ Status FilePipeline::Prepare() {
   auto file = Make(path);
   if (!file.ok()) {
     env_.RemoveFile(path).IgnoreError();
-    return WithContext(file.status(), "preparing a WAL segment");
+    return WithContext(file.status(), "failed to preallocate a WAL segment");
   }
   next_ = {.path = path, .file = *std::move(file)};
   reservation_ = next_.file->GetReservation();

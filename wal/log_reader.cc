@@ -48,7 +48,7 @@ Status LogReader::Seek(Index first) {
     const auto name = SegmentName::Parse(text);
     if (name && name->first_index <= first) last = name;
   }
-  if (!last) return absl::NotFoundError("wal: no segment reaches back that far");
+  if (!last) return absl::NotFoundError("wal: the requested index precedes the oldest segment");
   ASSIGN_OR_RETURN(auto segments, OpenSegments(env_, dir_, {*last}, SegmentAccess::kRead));
   segment_ = std::move(segments.front());
   decoder_ = std::make_unique<Decoder>(
@@ -117,7 +117,8 @@ StatusOr<Segment> LogReader::OpenAfter(uint64_t seq) {
     ASSIGN_OR_RETURN(auto segments, OpenSegments(env_, dir_, {*name}, SegmentAccess::kRead));
     return std::move(segments.front());
   }
-  return absl::NotFoundError(absl::StrFormat("wal: no such entry behind segment %d", seq));
+  return absl::NotFoundError(
+      absl::StrFormat("wal: the requested entry is not in any segment after segment %d", seq));
 }
 
 Status LogReader::Refresh() {

@@ -39,7 +39,7 @@ StatusOr<std::vector<std::string>> PurgeFiles(Env& env, const std::string& dir,
     if (!lock.ok()) {
       // The Wal normally holds locks on the segments that followers may need.
       const bool in_use = absl::IsFailedPrecondition(lock.status());
-      if (in_use) LOG_DEBUG("file is in use", {"path", path});
+      if (in_use) LOG_DEBUG("skipped purging a file that is in use", {"path", path});
       if (!in_use) LOG_WARN("failed to lock file", {"path", path}, {"error", lock.status()});
       names.resize(i);
       return names;

@@ -43,7 +43,7 @@ constexpr uint64_t EncodeFrameWord(FrameSize size) {
   return size.record_bytes | top << 56;
 }
 
-static_assert(kSectorBytes % kFrameWordBytes == 0, "or a length word could be torn");
+static_assert(kSectorBytes % kFrameWordBytes == 0, "a length word must not span two sectors");
 static_assert(EncodeFrameWord(FrameSizeFor(4)) == 0x8400000000000004);
 static_assert(EncodeFrameWord(FrameSizeFor(16)) == 16);
 static_assert(DecodeFrameWord(0x8400000000000004).padding_bytes == 4);

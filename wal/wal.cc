@@ -248,7 +248,7 @@ Status Wal::Close() {
   status.Update(pipeline_->Discard());
   for (Segment& segment : segments_) status.Update(segment.file->Close());
   segments_.clear();
-  if (failure_.ok()) failure_ = absl::FailedPreconditionError("wal: closed");
+  if (failure_.ok()) failure_ = absl::FailedPreconditionError("wal: already closed");
   return status;
 }
 

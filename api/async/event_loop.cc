@@ -164,7 +164,7 @@ void EventLoop::Count(WakeupBatch& wakeups) {
 }
 
 bool EventLoop::Watch(int fd, std::shared_ptr<IoHandler> handler) {
-  CHECK(!options_.run_inline) << "events of sockets would be told beside a stand-in";
+  CHECK(!options_.run_inline) << "a loop that runs callbacks inline cannot watch sockets";
   epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                        .data = {.ptr = handler.get()}};
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) != 0) return false;
@@ -255,7 +255,7 @@ void EventLoop::Release() {
 void Timer::Set(EventLoop* loop, TimePoint time, Tag* tag) {
   loop_ = loop;
   absl::MutexLock lock(&loop->mutex_);
-  CHECK(tag_ == nullptr) << "an alarm rings for one at a time";
+  CHECK(tag_ == nullptr) << "the timer is already set";
   time_ = time;
   tag_ = tag;
   // Uses two statements, because the operands of == may be evaluated in either order.

@@ -13,7 +13,7 @@ CpuProfile::CpuProfile(int file) : file_(file) {}
 CpuProfile::~CpuProfile() = default;
 
 StatusOr<std::unique_ptr<CpuProfile>> CpuProfile::Begin() {
-  return absl::UnimplementedError("not in a build with a sanitizer");
+  return absl::UnimplementedError("CPU profiling is not available in a sanitizer build");
 }
 
 uint64_t CpuProfile::size_bytes() const { return 0; }

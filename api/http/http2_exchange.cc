@@ -44,7 +44,7 @@ Http2Exchange::Http2Exchange(std::shared_ptr<Http2Requests> requests, int32_t st
       expects_continue_(http::ExpectsContinue(request_)),
       charged_(charged) {}
 
-Http2Exchange::~Http2Exchange() { CHECK(ended_) << "an exchange was not ended"; }
+Http2Exchange::~Http2Exchange() { CHECK(ended_) << "the HTTP exchange was not finished"; }
 
 bool Http2Exchange::AddBody(std::string_view bytes) {
   if (!requests_->budget().Take(bytes.size())) return false;
@@ -129,7 +129,7 @@ void Http2Exchange::Poll() {
 
 void Http2Exchange::ReadBody(std::function<void(http::BodyChunk)> done) {
   OnHttpThread([this, done = std::move(done)]() mutable {
-    CHECK(!on_chunk_) << "one read at a time";
+    CHECK(!on_chunk_) << "a read is already pending";
     on_chunk_ = std::move(done);
     if (std::exchange(expects_continue_, false) && !headers_sent_) {
       requests_->WithSession(stream_, [this](nghttp2_session* session) {
@@ -206,7 +206,7 @@ void Http2Exchange::StartResponse(int status, http::Headers headers) {
 
 void Http2Exchange::Write(std::string bytes, std::function<void(Status)> done) {
   OnHttpThread([this, bytes = std::move(bytes), done = std::move(done)]() mutable {
-    CHECK(!on_sent_) << "one write at a time";
+    CHECK(!on_sent_) << "a write is already pending";
     on_sent_ = std::move(done);
     Send(std::move(bytes), /*last=*/false);
   });
@@ -224,7 +224,7 @@ void Http2Exchange::End() {
 }
 
 void Http2Exchange::Send(std::string bytes, bool last) {
-  CHECK(!ended_) << "an exchange ends once";
+  CHECK(!ended_) << "the HTTP exchange is already finished";
   ended_ = last;
   if (last) on_gone_ = nullptr;
   if (request_.method == "HEAD") bytes.clear();

@@ -66,7 +66,7 @@ void Profiles::Mount(HttpRouter* router) {
       return;
     }
     exchange->Respond(ProfileError(
-        404, StrCat("Unknown profile: there is no Go runtime here, only ", kCpuProfile)));
+        404, StrCat("Unknown profile: kvorum has no Go runtime and serves only ", kCpuProfile)));
   });
 }
 

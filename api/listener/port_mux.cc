@@ -96,7 +96,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
   // Takes ownership of `fd`.
   void Start(int fd) {
     if (const Status watched = WatchSocket(fd, &socket_); !watched.ok()) {
-      LOG_WARN("closed a connection that cannot be watched", {"error", watched});
+      LOG_WARN("closed a connection that could not be added to the event loop", {"error", watched});
       return Leave();
     }
     timer_.expires_after(state_->sniff_timeout);

@@ -134,7 +134,7 @@ class FrontEndImpl final : public FrontEnd {
 
   void Join() override {
     if (!thread_.joinable()) return;
-    CHECK(shut_down_) << "Shutdown comes before Join";
+    CHECK(shut_down_) << "Shutdown() must be called before Join()";
     const TimePoint deadline = std::max(grace_end_, SystemClock().Now() + kFinalResponseGrace);
     if (grpc_ != nullptr) grpc_->Join(deadline);
     if (tracer_ != nullptr) tracer_->Stop();

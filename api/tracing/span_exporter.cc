@@ -29,7 +29,7 @@ constexpr Duration kStopCheckInterval = std::chrono::milliseconds(10);
 
 metrics::Counter& spans_dropped_total = metrics::Default().AddCounter(
     "kvorum_trace_spans_dropped_total",
-    "Total number of spans of traces that did not reach a collector.");
+    "Total number of trace spans that were dropped before they reached the collector.");
 
 // gRPC writes plain text to stderr, but the server log is JSON. Only its errors are of interest.
 void RedirectGrpcLog() {
@@ -171,14 +171,15 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
     Drop(static_cast<size_t>(std::max<int64_t>(parsed.partial_success().rejected_spans(), 0)));
   }
   if (unreported_ == 0) return;
-  LogDropped(status.ok() ? "more spans than the collector takes" : GoErrorText(status));
+  LogDropped(status.ok() ? "spans are produced faster than the collector accepts them"
+                         : GoErrorText(status));
 }
 
 void SpanExporter::LogDropped(const std::string& error) {
   const TimePoint now = SystemClock().Now();
   if (now < next_line_) return;
   next_line_ = now + kLogInterval;
-  LOG_WARN("dropped spans of traces", {"address", options_.settings.address},
+  LOG_WARN("dropped trace spans", {"address", options_.settings.address},
            {"dropped-spans", unreported_.exchange(0)}, {"error", error});
 }
 

@@ -213,7 +213,8 @@ GrpcConnection::~GrpcConnection() {
 
 void GrpcConnection::Start(std::string_view read) {
   if (!settings_.loop->Watch(fd_, shared_from_this())) {
-    LOG_WARN("closed a connection that cannot be watched", {"error", std::strerror(errno)});
+    LOG_WARN("closed a connection that could not be added to the event loop",
+             {"error", std::strerror(errno)});
     settings_.on_end(this);
     return;
   }
@@ -303,7 +304,7 @@ void GrpcConnection::Take(std::string_view bytes) {
     // An RPC whose reset has already arrived, typically after its deadline, is not executed.
     std::erase_if(begun, [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
     if (!continues && !session_.end_reason().empty()) {
-      LOG_WARN("closing the connection of a client", {"remote-addr", client_->remote_address},
+      LOG_WARN("closing a client connection", {"remote-addr", client_->remote_address},
                {"reason", session_.end_reason()});
     }
     if (!continues) {

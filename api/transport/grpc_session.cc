@@ -201,7 +201,7 @@ struct GrpcSession::Callbacks {
   static int OnSent(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
     GrpcSession& session = Self(self);
     if (TellsOfFault(frame) && ++session.faults_ > kFaults) {
-      session.End("it breaks the rules of HTTP/2 again and again", NGHTTP2_ENHANCE_YOUR_CALM);
+      session.End("the client repeatedly violates the HTTP/2 protocol", NGHTTP2_ENHANCE_YOUR_CALM);
       return 0;
     }
     if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) {
@@ -281,7 +281,7 @@ GrpcSession::GrpcSession(const Options* options, GrpcEvents* events, HttpStreams
 }
 
 GrpcSession::~GrpcSession() {
-  CHECK(streams_.empty()) << "calls are still open";
+  CHECK(streams_.empty()) << "RPCs are still in progress";
   nghttp2_session_del(session_);
 }
 
@@ -298,8 +298,8 @@ bool GrpcSession::AddField(GrpcStream* stream, std::string_view name, std::strin
   const size_t size = name.size() + value.size() + kFieldOverheadBytes;
   head_.bytes += size;
   if (++head_.fields > kMaxHeaderFields || head_.bytes > kMaxHeaderListBytes) {
-    End(head_.fields > kMaxHeaderFields ? "the head of a request has too many fields"
-                                        : "the head of a request is too large",
+    End(head_.fields > kMaxHeaderFields ? "a request has too many header fields"
+                                        : "the request headers are too large",
         NGHTTP2_ENHANCE_YOUR_CALM);
     return false;
   }
@@ -660,7 +660,7 @@ void GrpcSession::ReceivePing(const uint8_t* payload) {
 void GrpcSession::AckPing() {
   if (!owed_ping_) return;
   if (nghttp2_submit_ping(session_, NGHTTP2_FLAG_ACK, owed_ping_->data()) != 0) {
-    End("it does not read the answers to its pings", NGHTTP2_ENHANCE_YOUR_CALM);
+    End("the client sends pings without reading their acknowledgements", NGHTTP2_ENHANCE_YOUR_CALM);
   }
   owed_ping_.reset();
 }

@@ -112,8 +112,8 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kMemberOnLoopback:
       return {StatusCode::FAILED_PRECONDITION,
               "etcdserver: re-configuration failed: this member's peer URL is a loopback address, "
-              "which a member on another machine cannot reach; first give this one another, with "
-              "`etcdctl member update ID --peer-urls=http://ADDRESS:2380` and --listen-peer-urls"};
+              "which a member on another host cannot reach; first change it with `etcdctl member "
+              "update ID --peer-urls=http://ADDRESS:2380` and --listen-peer-urls"};
     case Error::kMemberBadUrls:
       return {StatusCode::INVALID_ARGUMENT, "etcdserver: given member URLs are invalid"};
     case Error::kMemberNotFound:

@@ -30,7 +30,7 @@ char* PageBlocks::Take() {
   // The whole block will be written, and MAP_POPULATE is cheaper than one fault per page.
   void* const pages = mmap(nullptr, kBlockBytes, PROT_READ | PROT_WRITE,
                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
-  CHECK(pages != MAP_FAILED) << "out of memory for an answer";
+  CHECK(pages != MAP_FAILED) << "failed to allocate memory for a response";
   return static_cast<char*>(pages);
 }
 

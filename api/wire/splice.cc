@@ -82,7 +82,7 @@ ByteBuffer EncodeChunk(const etcdserverpb::WatchResponse& head,
   std::string bytes(size, '\0');
   uint8_t* out = head.SerializeWithCachedSizesToArray(Begin(bytes));
   for (const WatchEvent& event : events) out = WriteEvent(event, out);
-  CHECK(out == Begin(bytes) + size) << "size and contents of a watch response differ";
+  CHECK(out == Begin(bytes) + size) << "the encoded watch response differs from its computed size";
   return ByteBuffer(std::move(bytes));
 }
 
@@ -141,7 +141,8 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
   uint8_t* out = ends.WriteHead(Begin(bytes));
   for (const mvcc::Row& row : rows) out = WriteField(kRangeKvs, row.bytes.view(), out);
   out = ends.WriteTail(out);
-  CHECK(out == Begin(bytes) + bytes.size()) << "size and contents of a range response differ";
+  CHECK(out == Begin(bytes) + bytes.size())
+      << "the encoded range response differs from its computed size";
   return ByteBuffer(std::move(bytes));
 }
 
@@ -149,7 +150,9 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
 class RangeEncoder::Writer {
  public:
   Writer(RangeEncoder* encoder, size_t bytes) : encoder_(*encoder), left_(bytes) {}
-  ~Writer() { CHECK(left_ == 0 && slice_free_ == 0) << "rows are shorter than they were"; }
+  ~Writer() {
+    CHECK(left_ == 0 && slice_free_ == 0) << "the records are shorter than their computed size";
+  }
 
   void WriteField(std::string_view bytes) {
     WriteHead(bytes.size());
@@ -177,7 +180,7 @@ class RangeEncoder::Writer {
   }
   void NewSlice() {
     slice_free_ = std::min(left_, kSliceBytes);
-    CHECK(slice_free_ > 0) << "rows are longer than they were";
+    CHECK(slice_free_ > 0) << "the records are longer than their computed size";
     left_ -= slice_free_;
     encoder_.slices_.push_back(encoder_.reservation_.NewSlice(slice_free_, &out_));
   }

@@ -126,7 +126,7 @@ void StartDebugger(const std::string& name) {
   pid_t debugger = 0;
   if (posix_spawnp(&debugger, arguments[0], nullptr, nullptr, const_cast<char* const*>(arguments),
                    environ) != 0) {
-    std::fprintf(stderr, "failpoint: no gdb for a break at %s\n", name.c_str());
+    std::fprintf(stderr, "failpoint: cannot start gdb for the break action at %s\n", name.c_str());
     return;
   }
   prctl(PR_SET_PTRACER, debugger);

@@ -16,8 +16,8 @@ Status WithMissingSpace(const Status& status, Env& env, const std::string& dir,
 Status CheckFreeSpace(Env& env, const std::string& dir, uint64_t needed_bytes) {
   const StatusOr<uint64_t> free = env.FreeBytes(dir);
   if (!free.ok() || *free >= needed_bytes) return absl::OkStatus();
-  return WithMissingSpace(absl::ResourceExhaustedError("no space left on the disk of " + dir), env,
-                          dir, needed_bytes);
+  return WithMissingSpace(absl::ResourceExhaustedError("not enough disk space in " + dir), env, dir,
+                          needed_bytes);
 }
 
 }  // namespace kvorum

@@ -113,7 +113,7 @@ Status Compress(const std::string& path) {
   const gzFile out = gzdopen(to, "wb");
   if (out == nullptr) {
     close(to);
-    return absl::ResourceExhaustedError(StrCat("no memory to compress ", path));
+    return absl::ResourceExhaustedError(StrCat("not enough memory to compress ", path));
   }
   Status status = CopyCompressed(from, out);
   if (status.ok() && (gzflush(out, Z_FINISH) != Z_OK || fsync(to) != 0)) {

@@ -129,7 +129,7 @@ T& Registry::Add(std::string_view name, std::string_view help, const Labels& lab
   const auto [child, added] =
       family.children.try_emplace(labels, std::in_place_type<T>, arguments...);
   T* const instrument = std::get_if<T>(&child->second);
-  CHECK(instrument != nullptr) << "metric " << name << " is of another kind";
+  CHECK(instrument != nullptr) << "metric " << name << " is already registered with another type";
   return *instrument;
 }
 

@@ -136,9 +136,10 @@ class ThreadTimes {
     ticks_ = std::move(now);
     const auto ticks_per_second = static_cast<double>(sysconf(_SC_CLK_TCK));
     for (const auto& [name, ticks] : totals_) {
-      samples->AddCounter("kvorum_thread_cpu_seconds_total",
-                          "CPU time of the threads of each name, which says what they are for.",
-                          ticks / ticks_per_second, {{"thread", name}});
+      samples->AddCounter(
+          "kvorum_thread_cpu_seconds_total",
+          "Total CPU time in seconds, by thread name. The name identifies the thread's role.",
+          ticks / ticks_per_second, {{"thread", name}});
     }
   }
 
@@ -160,8 +161,8 @@ void CollectAllocator(Samples* samples) {
   size = sizeof(bytes);
   if (mallctl("stats.allocated", &bytes, &size, nullptr, 0) != 0) return;
   samples->AddGauge("kvorum_memory_allocated_bytes",
-                    "What the server has allocated; most of what is resident beyond it is free, "
-                    "and kept by the allocator.",
+                    "Bytes of memory allocated by the server. Most resident memory beyond this is "
+                    "free memory that the allocator retains.",
                     static_cast<double>(bytes));
 }
 

@@ -21,7 +21,7 @@ StatusOr<std::thread> StartThread(const std::string& name, Work work) {
     pthread_setname_np(thread.native_handle(), name.c_str());
     return thread;
   } catch (const std::system_error& error) {
-    return absl::ResourceExhaustedError("starting a thread: " + error.code().message());
+    return absl::ResourceExhaustedError("failed to start a thread: " + error.code().message());
   }
 }
 

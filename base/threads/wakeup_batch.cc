@@ -13,7 +13,7 @@ thread_local WakeupBatch* batch_of_thread = nullptr;
 }  // namespace
 
 WakeupBatch::WakeupBatch(InlinePolicy policy) : policy_(policy) {
-  CHECK(batch_of_thread == nullptr) << "the thread has a batch already";
+  CHECK(batch_of_thread == nullptr) << "this thread already has a WakeupBatch";
   batch_of_thread = this;
 }
 

@@ -121,7 +121,7 @@ StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
   if (status.IsAborted() || status.IsInvalidArgument()) return PurgeResult::kBusy;
   const Status rewritten = FromRocksDb(status);
   if (absl::IsResourceExhausted(rewritten)) lacked_space_ = candidate.files.front();
-  RETURN_IF_ERROR(rewritten, "purging state store");
+  RETURN_IF_ERROR(rewritten, "failed to purge deleted data from the RocksDB backend");
   return PurgeResult::kRewrote;
 }
 
@@ -148,8 +148,9 @@ StatusOr<PurgeResult> FilePurger::PurgeOne(double dead_share) {
     if (needed <= free) return Rewrite(candidate);
     minimum = std::min(minimum, needed);
   }
-  return absl::ResourceExhaustedError(StrCat("no space left to rewrite a file of the state store: ",
-                                             minimum, " bytes are needed, free are ", free));
+  return absl::ResourceExhaustedError(
+      StrCat("not enough disk space to rewrite an SST file of the RocksDB backend: ", minimum,
+             " bytes are needed, available: ", free));
 }
 
 }  // namespace kvorum::mvcc

@@ -35,7 +35,7 @@ class HistoryScan {
   Status ReadSummaries(RowSummariesReader& summaries) {
     while (summaries.Next()) RETURN_IF_ERROR(visit_(summaries.summary(), std::string_view()));
     if (summaries.complete()) return absl::OkStatus();
-    return absl::DataLossError("damaged heads of rows behind revision " +
+    return absl::DataLossError("damaged record summaries after revision " +
                                RevisionText(summaries.first()));
   }
 
@@ -56,7 +56,7 @@ class HistoryScan {
                         .reading = Reading::kScan});
     for (; rows->Valid(); rows->Next()) {
       const std::optional<RowSummary> summary = ParseRowSummary(rows->key(), rows->value());
-      if (!summary) return absl::DataLossError("damaged row in bucket key");
+      if (!summary) return absl::DataLossError("damaged record in bucket key");
       RETURN_IF_ERROR(visit_(*summary, rows->value()));
     }
     return rows->status();

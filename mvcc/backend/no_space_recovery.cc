@@ -35,7 +35,8 @@ StatusOr<int64_t> NoSpaceRecovery::BytesLeft(rocksdb::DB& db) const {
 // job may be running.
 Status NoSpaceRecovery::Resume(rocksdb::DB& db) {
   if (!work_mutex_.TryLock()) {
-    return absl::ResourceExhaustedError("no space left for the state store; rewriting a file");
+    return absl::ResourceExhaustedError(
+        "not enough disk space for the RocksDB backend; an SST file is being rewritten");
   }
   const Status resumed = ResumeExclusively(db);
   work_mutex_.Unlock();
@@ -52,8 +53,9 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
   db.GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
   db.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &merges);
   if (!fits || flushes + merges > 0) {
-    return absl::ResourceExhaustedError(StrCat("no space left to write out the state store: ", free,
-                                               " bytes are free, ", in_memory, " are needed"));
+    return absl::ResourceExhaustedError(
+        StrCat("not enough disk space to flush the RocksDB memtables: ", free, " bytes are free, ",
+               in_memory, " are needed"));
   }
   // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not
   // disable them itself. Resume enables them again.
@@ -62,17 +64,18 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
   db.EnableFileDeletions(/*force=*/false);
   if (!status.ok()) {
     tried_with_ = free;
-    return WithContext(FromRocksDb(status), "writing out the state store");
+    return WithContext(FromRocksDb(status), "failed to flush the RocksDB memtables");
   }
   tried_with_ = 0;
-  if (stopped_.exchange(false)) LOG_INFO("there is space again for the state store");
+  if (stopped_.exchange(false))
+    LOG_INFO("disk space is available again; the RocksDB backend accepts writes");
   return absl::OkStatus();
 }
 
 void NoSpaceRecovery::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                         rocksdb::Status* error) {
   if (!IsNoSpace(*error)) {
-    LOG_WARN("state store background error", {"reason", static_cast<int>(reason)},
+    LOG_WARN("background error in the RocksDB backend", {"reason", static_cast<int>(reason)},
              {"severity", static_cast<int>(error->severity())}, {"error", error->ToString()});
     return;
   }
@@ -83,8 +86,9 @@ void NoSpaceRecovery::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
     return;
   }
   if (!stopped_.exchange(true)) {
-    LOG_WARN("no space left for the state store; it takes no writes until there is",
-             {"error", error->ToString()});
+    LOG_WARN(
+        "not enough disk space for the RocksDB backend; it rejects writes until space is freed",
+        {"error", error->ToString()});
   }
 }
 
@@ -113,8 +117,8 @@ void NoSpaceRecovery::ReportRefusedMerge(uint64_t needed, uint64_t free) {
   absl::MutexLock lock(&report_mutex_);
   if (now < next_report_) return;
   next_report_ = now + kReportInterval;
-  LOG_WARN("too little space to merge files of the state store; trying again",
-           {"needed-bytes", needed}, {"free-bytes", free});
+  LOG_WARN("not enough disk space for a RocksDB compaction; will retry", {"needed-bytes", needed},
+           {"free-bytes", free});
 }
 
 }  // namespace kvorum::mvcc

@@ -55,7 +55,7 @@ class RocksDbBackend : public Backend {
     env_->EndSleeps();
     rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/true);
     const rocksdb::Status closed = db_->Close();
-    if (!closed.ok()) LOG_WARN("failed to close state store", {"error", closed.ToString()});
+    if (!closed.ok()) LOG_WARN("failed to close the RocksDB backend", {"error", closed.ToString()});
   }
 
   Batch& batch() override { return batch_; }
@@ -158,9 +158,9 @@ Status RocksDbBackend::Flush() {
   options.allow_write_stall = true;
   const rocksdb::SequenceNumber last = db_->GetLatestSequenceNumber();
   const uint64_t errors = notifier_->errors();
-  RETURN_IF_ERROR(FromRocksDb(db_->Flush(options)), "flushing state store");
+  RETURN_IF_ERROR(FromRocksDb(db_->Flush(options)), "failed to flush the RocksDB backend");
   // RocksDB stops honoring `wait` once it has resumed after an error, so wait here too.
-  RETURN_IF_ERROR(notifier_->WaitForFlush(last, errors), "flushing state store");
+  RETURN_IF_ERROR(notifier_->WaitForFlush(last, errors), "failed to flush the RocksDB backend");
   return absl::OkStatus();
 }
 
@@ -194,7 +194,7 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
                         : rocksdb::DB::Open(rocksdb_options, options.directory, &db);
   if (!opened.ok()) {
     const Status failed = FromRocksDb(opened);
-    std::string context = "opening state store " + options.directory;
+    std::string context = "failed to open the RocksDB backend " + options.directory;
     // For some damage to the metadata of an SST file, RocksDB names only the MANIFEST.
     if (absl::IsDataLoss(failed) && opened.ToString().find(".sst") == std::string::npos) {
       for (const std::string& path : FindUnreadableSstFiles(*options.env, options.directory)) {

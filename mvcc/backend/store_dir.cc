@@ -40,8 +40,8 @@ Status BadNameFile(Env& env, const std::string& member_dir, std::string_view cau
   ASSIGN_OR_RETURN(const std::vector<std::string> names, ListStoreDirs(env, member_dir));
   const std::string advice =
       names.empty()
-          ? "There is no store directory; replace the member or restore a backup"
-          : StrCat("Store directories found: ", absl::StrJoin(names, ", "),
+          ? "There is no backend directory (store-<n>); replace the member or restore a backup"
+          : StrCat("Backend directories found: ", absl::StrJoin(names, ", "),
                    ". Write the name of the current one, normally the highest number, to the file");
   return absl::DataLossError(StrCat(JoinPath(member_dir, kNameFile), " ", cause, ". ", advice));
 }
@@ -83,14 +83,17 @@ Status ClearStoreDir(const BackendOptions& options) {
   if (!MayHoldAppliedEntries(options, *files)) return RemoveStoreTree(env, path);
   std::string kept = path + ".orphaned";
   for (int i = 2; env.Exists(kept); ++i) kept = StrCat(path, ".orphaned-", i);
-  LOG_WARN("found a store that STORE does not name; keeping it and building a new store",
-           {"path", path}, {"moved-to", kept});
+  LOG_WARN(
+      "found a backend directory that the STORE file does not name; keeping it and building a new "
+      "backend",
+      {"path", path}, {"moved-to", kept});
   return env.Rename(path, kept);
 }
 
 StatusOr<uint64_t> ReadId(Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kLocal, key));
-  if (!row || row->size() != 8) return absl::DataLossError("state store has no identity");
+  if (!row || row->size() != 8)
+    return absl::DataLossError("the RocksDB backend has no member ID and cluster ID");
   return ReadBigEndian64(*row);
 }
 
@@ -100,9 +103,10 @@ Status CheckIdentity(Backend& backend, const StoreIdentity& expected) {
   const StoreIdentity found{ClusterId(cluster), MemberId(member)};
   if (found == expected) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "state store belongs to member " + HexId(found.member) + " of cluster " +
-      HexId(found.cluster) + ", the log to member " + HexId(expected.member) + " of cluster " +
-      HexId(expected.cluster) + ". Check that --data-dir and --wal-dir belong to the same member");
+      "the RocksDB backend belongs to member " + HexId(found.member) + " of cluster " +
+      HexId(found.cluster) + ", but the WAL belongs to member " + HexId(expected.member) +
+      " of cluster " + HexId(expected.cluster) +
+      ". Check that --data-dir and --wal-dir belong to the same member");
 }
 
 }  // namespace
@@ -116,9 +120,9 @@ StatusOr<std::string> CurrentStoreDir(Env& env, const std::string& member_dir) {
   while (!line.empty() && line.back() == '\n') line.pop_back();
   if (IsStoreDirName(line)) return JoinPath(member_dir, line);
   constexpr size_t kQuotedBytesMax = 64;
-  return BadNameFile(
-      env, member_dir,
-      StrCat("does not name a store: it contains ", GoQuote(line.substr(0, kQuotedBytesMax))));
+  return BadNameFile(env, member_dir,
+                     StrCat("does not name a backend directory: it contains ",
+                            GoQuote(line.substr(0, kQuotedBytesMax))));
 }
 
 StatusOr<std::vector<std::string>> ListStoreDirs(Env& env, const std::string& member_dir) {
@@ -180,8 +184,10 @@ Status RemoveStoreDir(Env& env, const std::string& member_dir, uint64_t n) {
 
 Status RemoveStoreTree(Env& env, const std::string& path) {
   if (const auto info = env.Stat(path); info.ok() && info->is_symlink) {
-    LOG_WARN("removing the symbolic link to a former store; the files that it points to are kept",
-             {"path", path});
+    LOG_WARN(
+        "removing the symbolic link to an obsolete backend directory; the files that it points to "
+        "are kept",
+        {"path", path});
   }
   return env.RemoveAll(path);
 }
@@ -204,7 +210,7 @@ Status RemoveStaleStoreDirs(Env& env, const std::string& member_dir) {
   for (const std::string& name : names) {
     const std::string path = JoinPath(member_dir, name);
     if (current.ok() && IsSameDirectory(path, *current)) continue;
-    LOG_INFO("removing stale state store", {"path", path});
+    LOG_INFO("removing an obsolete backend directory", {"path", path});
     RETURN_IF_ERROR(RemoveStoreTree(env, path));
   }
   return env.SyncDir(member_dir);

@@ -76,7 +76,8 @@ class TwoPassTx : public Iterator {
   void EndSummaries() {
     const RowRevision last = summaries_->last();
     if (!summaries_->complete()) {
-      status_ = absl::DataLossError("damaged heads of rows before revision " + RevisionText(last));
+      status_ =
+          absl::DataLossError("damaged record summaries before revision " + RevisionText(last));
     }
     summaries_ = nullptr;
     rows_->Seek(EncodeRowKey({last.main, last.sub + 1}));

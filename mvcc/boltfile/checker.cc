@@ -69,27 +69,27 @@ class FreelistChecker {
 StatusOr<std::string> FreelistChecker::Read(uint64_t offset, size_t bytes) {
   std::string out(bytes, '\0');
   ASSIGN_OR_RETURN(const size_t n, file_.ReadAt(offset, out));
-  if (n < bytes) return PageError(meta_.freelist, "beyond the end of the file");
+  if (n < bytes) return PageError(meta_.freelist, "extends beyond the end of the file");
   return out;
 }
 
 Status FreelistChecker::ReadHeader() {
   if (meta_.freelist < kFirstDataPage || meta_.freelist >= meta_.pages) {
-    return PageError(meta_.freelist, "the freelist is not in the database");
+    return PageError(meta_.freelist, "the freelist page is out of range");
   }
   ASSIGN_OR_RETURN(const std::string bytes, Read(begin_, kPageHeaderBytes + kIdBytes));
   const auto header = Load<PageHeader>(bytes);
   if (header.id != meta_.freelist || header.flags != kFreelistPage) {
-    return PageError(meta_.freelist, "not a freelist");
+    return PageError(meta_.freelist, "not a freelist page");
   }
   if (header.overflow >= meta_.pages - meta_.freelist) {
-    return PageError(meta_.freelist, "overflows the database");
+    return PageError(meta_.freelist, "overflow pages extend beyond the last page");
   }
   if (header.count == kLongFreelist) skipped_ = 1;
   ids_ = skipped_ == 0 ? header.count : ReadLittleEndian64(bytes.substr(kPageHeaderBytes));
   const uint64_t pages = uint64_t{header.overflow} + 1;
   if (ids_ > (pages * meta_.page_bytes - kPageHeaderBytes) / kIdBytes - skipped_) {
-    return PageError(meta_.freelist, "more ids than there is room for");
+    return PageError(meta_.freelist, "the freelist has more page IDs than fit in its pages");
   }
   return map_.Use(meta_.freelist, pages);
 }
@@ -97,7 +97,8 @@ Status FreelistChecker::ReadHeader() {
 Status FreelistChecker::UseFree(std::string_view ids) {
   for (; !ids.empty(); ids.remove_prefix(kIdBytes)) {
     const PageId id = ReadLittleEndian64(ids);
-    if (id < kFirstDataPage || id >= meta_.pages) return PageError(id, "free, but not there");
+    if (id < kFirstDataPage || id >= meta_.pages)
+      return PageError(id, "is in the freelist, but out of range");
     if (id <= last_) return PageError(id, "out of order in the freelist");
     last_ = id;
     RETURN_IF_ERROR(map_.Use(id, 1), "freelist");

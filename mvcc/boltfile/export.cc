@@ -20,7 +20,7 @@ constexpr uint64_t kSyncBytes = 16 << 20;
 
 StatusOr<uint64_t> Number(std::string_view key, std::string_view value) {
   if (value.size() == 8) return ReadBigEndian64(value);
-  return absl::DataLossError("meta row " + std::string(key) + " is no number");
+  return absl::DataLossError("meta record " + std::string(key) + " is not a 64-bit integer");
 }
 
 }  // namespace
@@ -54,7 +54,7 @@ StatusOr<bool> DatabaseExport::Step() {
     RETURN_IF_ERROR(writer_->StartBucket(BucketName(kEtcdBuckets[buckets_++])));
     return true;
   }
-  if (rows_->Valid()) return absl::DataLossError("a row is in none of the buckets");
+  if (rows_->Valid()) return absl::DataLossError("a record belongs to no known bucket");
   RETURN_IF_ERROR(rows_->status());
   return false;
 }

@@ -29,7 +29,7 @@ StatusOr<uint32_t> ChecksumDataPages(File& file, const Meta& meta) {
   for (uint64_t offset = kFirstDataPage * meta.page_bytes; offset < end; offset += chunk.size()) {
     chunk.resize(std::min(kFileChecksumChunkBytes, end - offset));
     ASSIGN_OR_RETURN(const size_t read, file.ReadAt(offset, chunk));
-    if (read < chunk.size()) return absl::DataLossError("database is cut short");
+    if (read < chunk.size()) return absl::DataLossError("database file is truncated");
     crc = Crc32c(crc, chunk);
   }
   return crc;

@@ -54,7 +54,7 @@ Status MetaRows::Read(const Reader& reader) {
   Cursor row = reader.NewCursor(bucket);
   for (row.SeekToFirst(); row.Valid(); row.Next()) {
     if (!Note(row.key(), row.value()).ok()) {
-      return absl::DataLossError("bucket meta: damaged row " + std::string(row.key()));
+      return absl::DataLossError("bucket meta: damaged record " + std::string(row.key()));
     }
   }
   return row.status();
@@ -86,10 +86,12 @@ Status MetaRows::Note(std::string_view key, std::string_view value) {
 
 Status MetaRows::RequirePosition() const {
   if (position.index == Index(0)) {
-    return absl::FailedPreconditionError("database has no consistent index: nothing was applied");
+    return absl::FailedPreconditionError(
+        "database has no consistent index, so no Raft entry was ever applied to it");
   }
   if (position.term == Term(0)) {
-    return absl::FailedPreconditionError("database has no term: written before etcd 3.5");
+    return absl::FailedPreconditionError(
+        "database has no Raft term, so it was written by an etcd older than 3.5");
   }
   return absl::OkStatus();
 }
@@ -108,7 +110,7 @@ Status CheckKeyRow(std::string_view key, std::string_view value, RowRevision* la
   const std::optional<RowKey> row = ParseRowKey(key);
   const std::optional<KeyValueView> kv = KeyValueView::Parse(value);
   if (!row || !kv || !IsHistory(*row, *kv, *last)) {
-    return absl::DataLossError("bucket key: damaged row behind revision " + RevisionText(*last));
+    return absl::DataLossError("bucket key: damaged record after revision " + RevisionText(*last));
   }
   *last = row->revision;
   return absl::OkStatus();
@@ -152,7 +154,7 @@ void Importer::WarnOfOtherBuckets() const {
   for (const BucketInfo& info : reader_.buckets()) {
     const auto is_it = [&info](Bucket bucket) { return BucketName(bucket) == info.name; };
     if (std::ranges::none_of(kEtcdBuckets, is_it)) {
-      LOG_WARN("left out an unknown bucket of the database", {"bucket", info.name});
+      LOG_WARN("skipped an unknown bucket of the bbolt file", {"bucket", info.name});
     }
   }
 }
@@ -190,7 +192,7 @@ void Importer::ReportProgress() {
   if (now < next_report_) return;
   next_report_ = now + kReportEvery;
   const Meta& meta = reader_.meta();
-  LOG_INFO("building the state store", {"revisions", counters_.key_rows},
+  LOG_INFO("building the RocksDB backend", {"revisions", counters_.key_rows},
            {"bytes", HumanBytes(counters_.size_bytes)},
            {"database-bytes", HumanBytes(meta.pages * meta.page_bytes)});
 }
@@ -213,10 +215,10 @@ Status AddNeeds(const ImportOptions& options, File& database, const Status& no_s
   ASSIGN_OR_RETURN(const uint64_t needed_bytes, database.Size());
   ASSIGN_OR_RETURN(const uint64_t free_bytes,
                    options.store.env->FreeBytes(options.store.member_dir));
-  return WithContext(
-      no_space, StrCat("no room to build the state store from ", options.database,
-                       ", which is kept: it takes up to ", HumanBytes(needed_bytes), " below ",
-                       options.store.member_dir, ", where ", HumanBytes(free_bytes), " are free"));
+  return WithContext(no_space, StrCat("not enough disk space to build the RocksDB backend from ",
+                                      options.database, ", which is kept: the backend needs up to ",
+                                      HumanBytes(needed_bytes), " in ", options.store.member_dir,
+                                      ", where ", HumanBytes(free_bytes), " are free"));
 }
 
 Status CheckRows(const Reader& reader) {
@@ -305,7 +307,8 @@ StatusOr<ImportedStore> ImportDatabase(const ImportOptions& options) {
   StatusOr<ImportedStore> imported = Build(options, *reader, std::move(meta));
   if (!imported.ok()) {
     const Status removed = RemoveStoreDir(env, options.store.member_dir, options.number);
-    if (!removed.ok()) LOG_WARN("left a state store half built", {"error", removed.ToString()});
+    if (!removed.ok())
+      LOG_WARN("failed to remove a partially built RocksDB backend", {"error", removed.ToString()});
     if (absl::IsResourceExhausted(imported.status())) {
       return AddNeeds(options, *file, imported.status());
     }

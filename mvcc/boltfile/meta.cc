@@ -52,8 +52,8 @@ StatusOr<Meta> SearchSecondMeta(File& file) {
 Status CheckLength(File& file, const Meta& meta) {
   ASSIGN_OR_RETURN(const uint64_t bytes, file.Size());
   if (meta.pages <= bytes / meta.page_bytes) return absl::OkStatus();
-  return absl::DataLossError("database is cut short: " + std::to_string(bytes) + " bytes of " +
-                             std::to_string(meta.pages) + " pages");
+  return absl::DataLossError("database file is truncated: " + std::to_string(bytes) +
+                             " bytes are too few for " + std::to_string(meta.pages) + " pages");
 }
 
 }  // namespace
@@ -82,11 +82,11 @@ StatusOr<Meta> ParseMeta(std::string_view bytes) {
   }
   if (!std::has_single_bit(raw.page_bytes) || raw.page_bytes < kPageBytesMin ||
       raw.page_bytes > kPageBytesMax) {
-    return absl::DataLossError("page size " + std::to_string(raw.page_bytes));
+    return absl::DataLossError("invalid page size " + std::to_string(raw.page_bytes));
   }
   if (raw.root < kFirstDataPage || raw.root >= raw.pages) {
-    return absl::DataLossError("root page " + std::to_string(raw.root) + " of " +
-                               std::to_string(raw.pages));
+    return absl::DataLossError("root page " + std::to_string(raw.root) +
+                               " is out of range; the page count is " + std::to_string(raw.pages));
   }
   return Meta{.page_bytes = raw.page_bytes,
               .root = raw.root,

@@ -19,13 +19,13 @@ Status Node::Fill(size_t size) {
   if (size <= have) return absl::OkStatus();
   buffer_.resize(size);
   ASSIGN_OR_RETURN(const size_t n, file_->ReadAt(offset_ + have, std::span(buffer_).subspan(have)));
-  return n == size - have ? absl::OkStatus() : Error("beyond the end of the file");
+  return n == size - have ? absl::OkStatus() : Error("extends beyond the end of the file");
 }
 
 StatusOr<Node> Node::ReadPage(File& file, const Meta& meta, PageId id, size_t value_bytes_max) {
   Node node(file, "page " + std::to_string(id), id * meta.page_bytes);
   if (id < kFirstDataPage || id >= meta.pages) {
-    return node.Error("not among the " + std::to_string(meta.pages) + " of the database");
+    return node.Error("out of range: the database has " + std::to_string(meta.pages) + " pages");
   }
   RETURN_IF_ERROR(node.Fill(std::min<size_t>(meta.page_bytes, kFirstReadBytes)));
   RETURN_IF_ERROR(node.CheckHeader(meta, id));
@@ -40,18 +40,18 @@ Status Node::CheckHeader(const Meta& meta, PageId id) {
   if (header_.flags != kBranchPage && header_.flags != kLeafPage) {
     return Error("neither branch nor leaf: flags " + std::to_string(header_.flags));
   }
-  if (pages() > meta.pages - id) return Error("overflows the database");
+  if (pages() > meta.pages - id) return Error("overflow pages extend beyond the last page");
   return absl::OkStatus();
 }
 
 StatusOr<Node> Node::ReadInline(File& file, uint64_t offset, uint64_t bytes) {
   Node node(file, "inline bucket at " + std::to_string(offset), offset);
-  if (bytes < kPageHeaderBytes) return node.Error("too short");
+  if (bytes < kPageHeaderBytes) return node.Error("shorter than a page header");
   RETURN_IF_ERROR(node.Fill(std::min<size_t>(bytes, kFirstReadBytes)));
   node.header_ = Load<PageHeader>(node.buffer_);
   node.bytes_ = bytes;
   if (node.header_.id != 0 || node.header_.flags != kLeafPage || node.header_.overflow != 0) {
-    return node.Error("not a leaf");
+    return node.Error("not a leaf page");
   }
   RETURN_IF_ERROR(node.ReadElements(kValueBytesMax));
   return node;
@@ -76,12 +76,12 @@ Status Node::ReadElements(size_t value_bytes_max) {
     const auto error = [&](std::string_view what) {
       return Error("element " + std::to_string(i) + std::string(what));
     };
-    if (e.begin < end) return error(" overlaps what is before it");
+    if (e.begin < end) return error(" overlaps the preceding data");
     end = e.begin + e.key_bytes + e.value_bytes;
-    if (end > bytes_) return error(" ends outside");
+    if (end > bytes_) return error(" extends beyond the end of its page");
     if (e.key_bytes == 0) return error(" has no key");
-    if (e.key_bytes > kKeyBytesMax) return error(" has too long a key");
-    if (e.value_bytes > value_bytes_max) return error(" has too long a value");
+    if (e.key_bytes > kKeyBytesMax) return error(" has a key that is too long");
+    if (e.value_bytes > value_bytes_max) return error(" has a value that is too long");
     if (leaf() && (Load<LeafElement>(ElementAt(i)).flags & ~kBucketElement) != 0) {
       return error(" has unknown flags");
     }
@@ -95,7 +95,7 @@ StatusOr<std::string_view> Node::Bytes(uint64_t begin, uint64_t size) {
   if (row_.capacity() > kBufferBytesMax && size <= kBufferBytesMax) std::string().swap(row_);
   row_.resize(size);
   ASSIGN_OR_RETURN(const size_t n, file_->ReadAt(offset_ + begin, row_));
-  if (n < size) return Error("beyond the end of the file");
+  if (n < size) return Error("extends beyond the end of the file");
   return row_;
 }
 

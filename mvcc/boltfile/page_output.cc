@@ -8,7 +8,7 @@ StatusOr<PageId> PageOutput::Write(uint16_t flags, size_t count,
   for (const std::string_view chunk : chunks) bytes += chunk.size();
   const uint64_t pages = (bytes + kPageBytes - 1) / kPageBytes;
   if (pages > pages_max_ - next_) {
-    return absl::InternalError("more rows than when the database was sized");
+    return absl::InternalError("the database has more records than when its size was computed");
   }
   const PageId id = next_;
   next_ += pages;

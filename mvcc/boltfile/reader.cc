@@ -24,7 +24,8 @@ void Cursor::Next() {
 }
 
 void Cursor::CheckRow() {
-  if (Valid() && tree_->row().is_bucket) Set(absl::DataLossError("has a bucket inside"));
+  if (Valid() && tree_->row().is_bucket)
+    Set(absl::DataLossError("contains an unexpected nested bucket"));
 }
 
 StatusOr<Reader> Reader::Open(File& file, const PageObserver& observer) {
@@ -41,9 +42,10 @@ StatusOr<Reader> Reader::Open(File& file, const PageObserver& observer) {
 }
 
 Status Reader::AddBucket(const LeafRow& row) {
-  if (!row.is_bucket) return absl::DataLossError("has a row that is no bucket");
-  if (row.value.size() < kBucketHeaderBytes) return absl::DataLossError("has a bucket cut short");
-  if (buckets_.size() == kBucketsMax) return absl::DataLossError("has too many buckets");
+  if (!row.is_bucket) return absl::DataLossError("contains a record that is not a bucket");
+  if (row.value.size() < kBucketHeaderBytes)
+    return absl::DataLossError("contains a truncated bucket header");
+  if (buckets_.size() == kBucketsMax) return absl::DataLossError("contains too many buckets");
   const auto header = Load<BucketHeader>(row.value);
   TreeRoot root{.page = header.root};
   if (header.root == 0) {

@@ -39,7 +39,8 @@ Status TreeCursor::Descend() {
 
 Status TreeCursor::DescendOnce() {
   Frame& top = frames_.back();
-  if (frames_.size() == kDepthMax) return absl::DataLossError("tree is too deep, or a circle");
+  if (frames_.size() == kDepthMax)
+    return absl::DataLossError("the B+tree is too deep or contains a cycle");
   ASSIGN_OR_RETURN(const Branch branch, top.node.BranchAt(top.at));
   const PageId child = branch.child;
   if (branch.key < min_key_ || (top.end && branch.key >= *top.end)) {
@@ -50,7 +51,7 @@ Status TreeCursor::DescendOnce() {
   if (top.at + 1 < top.node.count()) {
     ASSIGN_OR_RETURN(const Branch next, top.node.BranchAt(top.at + 1));
     if (next.key <= min_key_) {
-      return absl::DataLossError("keys out of order behind the branch to page " +
+      return absl::DataLossError("keys out of order after the branch to page " +
                                  std::to_string(child));
     }
     end = std::string(next.key);

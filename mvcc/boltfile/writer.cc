@@ -67,7 +67,8 @@ StatusOr<FileLayout> Writer::Finish() {
   ASSIGN_OR_RETURN(const PageId root, root_.Finish());
   const FileLayout layout{.pages = output_.next(), .root = root};
   if (layout_ && layout != *layout_) {
-    return absl::InternalError("other rows than when the database was sized");
+    return absl::InternalError(
+        "the records of the database have changed since its size was computed");
   }
   return layout;
 }

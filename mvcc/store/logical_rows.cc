@@ -65,7 +65,8 @@ void LogicalRows::CheckCount() {
   }
   if (!rows_->status().ok()) return;
   if (!counters) {
-    status_ = absl::DataLossError("scan ended before the counters");
+    status_ =
+        absl::DataLossError("the scan of the backend ended without finding the counters record");
     return;
   }
   revision_ = counters->current_revision;

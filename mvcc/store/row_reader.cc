@@ -25,7 +25,7 @@ void RowReader::Load() {
   if (!in_pending_ && committed_->Valid()) {
     const std::optional<RowKey> key = ParseRowKey(committed_->key());
     if (!key) {
-      status_ = absl::DataLossError("damaged row key in bucket key");
+      status_ = absl::DataLossError("damaged record key in bucket key");
       return;
     }
     key_ = *key;

@@ -61,7 +61,8 @@ StatusOr<ReadEventsResult> Store::ReadEvents(Revision first, Revision last, int6
   }
   RETURN_IF_ERROR(rows->status());
   if (expected != last + 1) {
-    return absl::DataLossError("history lacks revision " + std::to_string(expected.value()));
+    return absl::DataLossError("the history is missing revision " +
+                               std::to_string(expected.value()));
   }
   return result;
 }

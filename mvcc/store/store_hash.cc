@@ -43,7 +43,7 @@ StatusOr<bool> Store::HistoryHash::Step() {
   if (rows_->Valid()) return false;
   RETURN_IF_ERROR(rows_->status());
   if (rows_found_ == expected_rows_) return true;
-  return absl::DataLossError("hashed " + std::to_string(rows_found_) + " revisions of " +
+  return absl::DataLossError("hashed " + std::to_string(rows_found_) + " revisions, expected " +
                              std::to_string(expected_rows_));
 }
 

@@ -14,14 +14,16 @@ StatusOr<std::optional<Revision>> ReadMetaRevision(Backend& backend, std::string
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
   if (!row) return std::optional<Revision>();
   const std::optional<RowKey> parsed = ParseRowKey(*row);
-  if (!parsed) return absl::DataLossError("meta row " + std::string(key) + " is no revision");
+  if (!parsed)
+    return absl::DataLossError("damaged meta record " + std::string(key) +
+                               " is not a valid revision");
   return std::optional<Revision>(parsed->revision.main);
 }
 
 StatusOr<uint64_t> ReadMetaNumber(Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<std::string> row, backend.Get(Bucket::kMeta, key));
   if (!row) return uint64_t{0};
-  if (row->size() != 8) return absl::DataLossError("meta row " + std::string(key));
+  if (row->size() != 8) return absl::DataLossError("damaged meta record " + std::string(key));
   return ReadBigEndian64(*row);
 }
 
@@ -64,7 +66,7 @@ struct Store::Loader {
 StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
                                              const StoreOptions& options) {
   std::unique_ptr<Store> store(new Store(std::move(backend), options));
-  RETURN_IF_ERROR(Loader(*store).Run(), "reading the state store");
+  RETURN_IF_ERROR(Loader(*store).Run(), "failed to read the RocksDB backend");
   return store;
 }
 
@@ -87,8 +89,8 @@ Status Store::Loader::Run() {
   const int64_t high_water = counters ? counters->size_bytes : 0;
   store.size_.store(std::max(in_use, high_water), std::memory_order_relaxed);
   if (counters && counters->size_in_use_bytes != in_use && finished == store.compacted_) {
-    LOG_WARN("state store size differs from what was recorded", {"size", in_use},
-             {"recorded", counters->size_in_use_bytes});
+    LOG_WARN("the computed database size differs from the size recorded in the backend",
+             {"size", in_use}, {"recorded", counters->size_in_use_bytes});
   }
   if (finished < store.compacted_ || !store.unsaved_dead_.empty()) {
     LOG_INFO("resume scheduled compaction",
@@ -137,7 +139,7 @@ Status Store::Loader::ReadDead() {
     const std::string_view number = it->key().substr(kDeadKeyPrefix.size());
     if (number.size() != 8 ||
         !known_dead.InsertChunk(static_cast<int64_t>(ReadBigEndian64(number)), it->value())) {
-      return absl::DataLossError("damaged set of dead revisions");
+      return absl::DataLossError("the stored set of dead (compacted) revisions is damaged");
     }
   }
   return it->status();

@@ -23,9 +23,10 @@ constexpr int kStepsBeforeSeek = 8;
 // Prefetch distance of a scan. Keys are scattered in memory, so each would be a CPU cache miss.
 constexpr int kKeysAhead = 6;
 
-metrics::Counter& rows_fetched_total = metrics::Default().AddCounter(
-    "kvorum_mvcc_rows_fetched_total",
-    "Total number of rows that ranges read from the store, because none were in memory.");
+metrics::Counter& rows_fetched_total =
+    metrics::Default().AddCounter("kvorum_mvcc_rows_fetched_total",
+                                  "Total number of records that range requests read from the "
+                                  "RocksDB backend because they were not cached in memory.");
 
 bool BeyondEnd(const KeyRange& range, std::string_view key) {
   return !range.unbounded() && key >= range.end;
@@ -283,7 +284,7 @@ StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision) const {
                    backend_->Get(Bucket::kKey, EncodeRowKey(revision)));
   if (!value) {
     return absl::DataLossError("revision " + RevisionText(revision) +
-                               " is in the index but not in the state store");
+                               " is in the key index but not in the RocksDB backend");
   }
   return SharedBytes(*std::move(value));
 }

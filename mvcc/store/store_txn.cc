@@ -82,7 +82,7 @@ void WriteTxn::MergeOwnChanges(const KeyRange& range, const RangeOptions& option
   std::map<std::string, Row, std::less<>> rows;
   for (Row& row : result->rows) {
     const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
-    CHECK(kv) << "row " << row.revision;
+    CHECK(kv) << "the record at revision " << row.revision;
     rows.insert_or_assign(std::string(kv->key), std::move(row));
   }
   for (const Change& change : changes_) {
@@ -155,7 +155,9 @@ StatusOr<int64_t> WriteTxn::DeleteRange(const KeyRange& range, std::vector<Row>*
   ASSIGN_OR_RETURN(RangeResult found, Read(range, {.keys_only = previous == nullptr}));
   for (const Row& row : found.rows) {
     const std::optional<KeyValueView> kv = KeyValueView::Parse(row.bytes.view());
-    if (!kv) return absl::DataLossError("row " + RevisionText(row.revision) + " is no KeyValue");
+    if (!kv)
+      return absl::DataLossError("the record at revision " + RevisionText(row.revision) +
+                                 " is not a valid KeyValue");
     const std::optional<KeyMeta> meta = Lookup(kv->key);
     CHECK(meta) << kv->key;
     Delete(kv->key, *meta);

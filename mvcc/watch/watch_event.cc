@@ -7,7 +7,8 @@ namespace kvorum::mvcc {
 PreparedEvent::PreparedEvent(const Event& event, const WatchSource& source)
     : event_(event), source_(source) {
   std::optional<KeyValueView> view = KeyValueView::Parse(event.row.view());
-  CHECK(view.has_value()) << "row of revision " << event.revision << " is not a KeyValue";
+  CHECK(view.has_value()) << "the record at revision " << event.revision
+                          << " is not a valid KeyValue";
   view_ = *view;
 }
 

@@ -113,7 +113,8 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
   ASSIGN_OR_RETURN(
       ReadEventsResult read,
       source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
-  CHECK(read.error == Error::kNone) << "compacted below " << spill.first;
+  CHECK(read.error == Error::kNone)
+      << "undelivered events were compacted, starting at revision " << spill.first;
   for (const EventBatch& batch : read.batches) {
     const WakeupBatch sinks(InlinePolicy::kNone);
     RETURN_IF_ERROR(Notify(batch));

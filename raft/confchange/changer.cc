@@ -37,13 +37,13 @@ void Remove(Result* to, MemberId id) {
 Status CheckMembersHaveProgress(const Result& r) {
   const auto has = [&](MemberId id) { return r.progress.count(id) > 0; };
   for (MemberId id : r.config.voters.Ids()) {
-    if (!has(id)) return Broken(id, "is a voter without progress");
+    if (!has(id)) return Broken(id, "is a voter but has no progress record");
   }
   for (MemberId id : r.config.learners) {
-    if (!has(id)) return Broken(id, "is a learner without progress");
+    if (!has(id)) return Broken(id, "is a learner but has no progress record");
   }
   for (MemberId id : r.config.learners_next) {
-    if (!has(id)) return Broken(id, "is a staged learner without progress");
+    if (!has(id)) return Broken(id, "is a staged learner but has no progress record");
   }
   return absl::OkStatus();
 }
@@ -198,16 +198,19 @@ Status CheckInvariants(const Result& r) {
   RETURN_IF_ERROR(CheckMembersHaveProgress(r));
   const tracker::Config& config = r.config;
   for (MemberId id : config.learners_next) {
-    if (!config.voters.outgoing.Contains(id)) return Broken(id, "is staged, but no outgoing voter");
-    if (r.progress.at(id).is_learner()) return Broken(id, "is staged, but already a learner");
+    if (!config.voters.outgoing.Contains(id))
+      return Broken(id, "is a staged learner but not an outgoing voter");
+    if (r.progress.at(id).is_learner())
+      return Broken(id, "is a staged learner but already marked as a learner");
   }
   for (MemberId id : config.learners) {
-    if (config.voters.Contains(id)) return Broken(id, "is learner and voter");
+    if (config.voters.Contains(id)) return Broken(id, "is both a learner and a voter");
     if (!r.progress.at(id).is_learner()) return Broken(id, "is a learner, but not marked as one");
   }
   if (!config.voters.IsJoint()) {
-    if (!config.learners_next.empty()) return absl::InternalError("staged learners outside joint");
-    if (config.auto_leave) return absl::InternalError("auto-leave outside joint");
+    if (!config.learners_next.empty())
+      return absl::InternalError("staged learners require a joint configuration");
+    if (config.auto_leave) return absl::InternalError("auto-leave requires a joint configuration");
   }
   return absl::OkStatus();
 }

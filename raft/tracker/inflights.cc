@@ -5,7 +5,7 @@
 namespace kvorum::raft::tracker {
 
 void Inflights::Add(Index last, uint64_t bytes) {
-  CHECK(!Full()) << "append beyond the window of " << max_messages_;
+  CHECK(!Full()) << "append exceeds the in-flight message limit of " << max_messages_;
   CHECK(window_.empty() || window_.back().last <= last);
   window_.push_back({.last = last, .bytes = bytes});
   bytes_ += bytes;

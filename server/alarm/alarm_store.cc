@@ -45,7 +45,7 @@ Status AlarmStore::Load(mvcc::Backend& backend) {
   for (; rows->Valid(); rows->Next()) {
     AlarmMember alarm;
     if (!ParseMessage(rows->key(), &alarm)) {
-      return absl::DataLossError("an alarm's row does not parse");
+      return absl::DataLossError("cannot parse an alarm record");
     }
     alarms_.emplace(alarm.alarm(), MemberId(alarm.memberid()));
     Show(MemberId(alarm.memberid()), alarm.alarm(), true);

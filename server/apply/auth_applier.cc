@@ -15,7 +15,8 @@ namespace {
 using etcdserverpb::InternalRaftRequest;
 
 metrics::Counter& divergent_entries_total = metrics::Default().AddCounter(
-    "kvorum_divergent_entries_total", "Applied Raft entries that etcd applies differently.");
+    "kvorum_divergent_entries_total",
+    "Total number of applied Raft entries that etcd applies differently.");
 
 Error Change(const InternalRaftRequest& request, AuthStore& auth, mvcc::Batch& rows) {
   if (const Error error = auth.MayAdminister(UserOf(request.header())); error != Error::kOk) {
@@ -45,7 +46,7 @@ Error Change(const InternalRaftRequest& request, AuthStore& auth, mvcc::Batch& r
   if (request.has_auth_role_revoke_permission()) {
     return auth.RevokePermission(request.auth_role_revoke_permission(), rows);
   }
-  Fatal("no change of users or roles", {{"kind", FieldNameOf(request)}});
+  Fatal("the entry is not an auth request", {{"kind", FieldNameOf(request)}});
 }
 
 Error Check(const InternalRaftRequest& request, RequestKind kind, const Permissions& user) {

@@ -12,12 +12,14 @@ namespace {
 
 template <typename T>
 T OrDie(StatusOr<T> result) {
-  if (!result.ok()) Fatal("failed to read the store while applying", {{"error", result.status()}});
+  if (!result.ok())
+    Fatal("failed to read the backend while applying an entry", {{"error", result.status()}});
   return *std::move(result);
 }
 
 void OrDie(const Status& status) {
-  if (!status.ok()) Fatal("failed to read the store while applying", {{"error", status}});
+  if (!status.ok())
+    Fatal("failed to read the backend while applying an entry", {{"error", status}});
 }
 
 }  // namespace
@@ -52,7 +54,7 @@ ApplyResult BackendApplier::Apply(const etcdserverpb::InternalRaftRequest& reque
     case RequestKind::kWithoutEffect:
       return {};
     default:
-      Fatal("no applier for an entry of this kind", {{"kind", FieldNameOf(request)}});
+      Fatal("no applier handles this request type", {{"kind", FieldNameOf(request)}});
   }
 }
 

@@ -70,7 +70,7 @@ StatusOr<bool> Holds(const Compare& compare, TxnView& view) {
   if (found.rows.empty()) return HoldsForNothing(compare);
   for (const mvcc::Row& row : found.rows) {
     const auto kv = mvcc::KeyValueView::Parse(row.bytes.view());
-    CHECK(kv.has_value()) << "a row of the store is no KeyValue, at " << row.revision;
+    CHECK(kv.has_value()) << "invalid KeyValue record in the backend at revision " << row.revision;
     if (!HoldsFor(compare, *kv)) return false;
   }
   return true;

@@ -11,7 +11,7 @@ namespace kvorum::server {
 namespace {
 
 [[noreturn]] void DieOfGarbage(const LogEntry& entry) {
-  Fatal("cannot apply an entry that does not parse",
+  Fatal("cannot apply a Raft entry that cannot be parsed",
         {{"index", entry.index.value()}, {"term", entry.term.value()}});
 }
 
@@ -77,10 +77,10 @@ ApplyResult EntryApplier::ApplyRequest(const LogEntry& entry,
       membership_.ApplyDowngrade(request.downgrade_info_set(), batch);
       return {};
     case RequestKind::kNone:
-      Fatal("cannot apply an entry of a kind that this build does not know",
+      Fatal("cannot apply a Raft entry whose request type is unknown to this version",
             {{"index", entry.index.value()},
              {"term", entry.term.value()},
-             {"advice", "a newer release has logged it: this member has to be as new"}});
+             {"advice", "a newer release wrote this entry; upgrade this member to that release"}});
     default:
       return applier_.Apply(request, context);
   }
@@ -91,7 +91,7 @@ void EntryApplier::ApplyConfChange(const LogEntry& entry, mvcc::Batch& batch, Ap
   if (!ParseLogged(entry.data.view(), &change)) DieOfGarbage(entry);
   const StatusOr<Error> error = membership_.ApplyConfChange(change, batch);
   if (!error.ok()) {
-    Fatal("cannot apply a change of the configuration",
+    Fatal("failed to apply a membership change",
           {{"index", entry.index.value()}, {"error", error.status()}});
   }
   if (*error != Error::kOk) change.set_node_id(0);

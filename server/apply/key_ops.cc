@@ -12,7 +12,8 @@ namespace {
 
 void Decode(const mvcc::Row& row, mvccpb::KeyValue* kv) {
   const std::string_view bytes = row.bytes.view();
-  CHECK(ParseMessage(bytes, kv)) << "a row of the store is no KeyValue, at " << row.revision;
+  CHECK(ParseMessage(bytes, kv)) << "invalid KeyValue record in the backend at revision "
+                                 << row.revision;
 }
 
 }  // namespace
@@ -39,7 +40,8 @@ Status DoPut(const etcdserverpb::PutRequest& request, mvcc::WriteTxn& txn,
   // first is rejected.
   if (previous) {
     const auto kv = mvcc::KeyValueView::Parse(previous->bytes.view());
-    CHECK(kv.has_value()) << "a row of the store is no KeyValue, at " << previous->revision;
+    CHECK(kv.has_value()) << "invalid KeyValue record in the backend at revision "
+                          << previous->revision;
     if (request.ignore_value()) value = kv->value;
     if (request.ignore_lease()) lease = kv->lease;
     if (request.prev_kv()) Decode(*previous, response->mutable_prev_kv());

@@ -83,7 +83,8 @@ std::vector<mvcc::Row> FilterAndSort(const RangeRequest& request, std::vector<mv
   rows.reserve(found.size());
   for (mvcc::Row& row : found) {
     const auto view = mvcc::KeyValueView::Parse(row.bytes.view());
-    CHECK(view.has_value()) << "a row of the store is no KeyValue, at " << row.revision;
+    CHECK(view.has_value()) << "invalid KeyValue record in the backend at revision "
+                            << row.revision;
     if (PassesFilters(request, *view)) rows.push_back({.view = *view, .row = std::move(row)});
   }
   if (NeedsSort(request)) Sort(request, &rows);

@@ -40,7 +40,7 @@ std::vector<std::string> StepsOf(const WaitList::Result& result, const WaitList:
   const std::pair<std::string_view, Duration> steps[] = {
       {"process raft request", result.begun - call.since},
       {"apply the request", result.ended - result.begun},
-      {"commit to the state store", call.until - result.ended}};
+      {"commit to the backend", call.until - result.ended}};
   std::vector<std::string> long_ones;
   for (const auto& [name, took] : steps) {
     if (took <= WaitList::kSlow / (std::size(steps) + 1)) continue;

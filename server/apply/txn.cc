@@ -76,7 +76,8 @@ class Execution {
       };
       ASSIGN_OR_RETURN(const Error error, ExecuteRange(request, read, &result));
       // Only a read-only txn can fail here, if its revision was compacted meanwhile.
-      CHECK(error == Error::kOk || txn_ == nullptr) << "a checked range of a txn failed";
+      CHECK(error == Error::kOk || txn_ == nullptr)
+          << "a range of a txn failed after it had been validated";
       if (error != Error::kOk) failure_ = error;
       FillRangeResponse(result, response);
     }

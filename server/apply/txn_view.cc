@@ -26,12 +26,16 @@ StatusOr<mvcc::RangeResult> StoreView::Read(const mvcc::KeyRange& range,
 
 StatusOr<mvcc::RangeResult> MemoryView::Read(const mvcc::KeyRange& range,
                                              const mvcc::RangeOptions& options) {
-  if (rows_left_ <= 0) return absl::UnavailableError("too long");
+  if (rows_left_ <= 0)
+    return absl::UnavailableError("the read exceeds the limit for inline execution");
   std::optional<mvcc::RangeResult> result = store().TryRangeInMemory(range, options, rows_left_);
-  if (!result) return absl::UnavailableError("not in memory, or too long");
+  if (!result)
+    return absl::UnavailableError(
+        "the range is not cached in memory or exceeds the limit for inline execution");
   for (const mvcc::Row& row : result->rows) bytes_left_ -= static_cast<int64_t>(row.bytes.size());
   rows_left_ -= std::max<int64_t>(static_cast<int64_t>(result->rows.size()), 1);
-  if (rows_left_ < 0 || bytes_left_ < 0) return absl::UnavailableError("too long");
+  if (rows_left_ < 0 || bytes_left_ < 0)
+    return absl::UnavailableError("the read exceeds the limit for inline execution");
   return *std::move(result);
 }
 

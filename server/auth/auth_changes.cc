@@ -23,7 +23,9 @@ constexpr size_t kMaxAuthRecordBytes = kMaxProtobufBytes / 2;
 // does not hash it, so such a password cannot be used to log in.
 Error ReadPassword(const std::string& password, const std::string& hash, std::string* out) {
   if (!password.empty() && hash.empty()) {
-    LOG_WARN("a password without its hash was logged; it has to be changed before it can be used");
+    LOG_WARN(
+        "a Raft entry has a plaintext password without a hash; change the password before using "
+        "it");
     return Error::kOk;
   }
   return DecodePasswordHash(hash, out) ? Error::kOk : Error::kNoPasswordUser;

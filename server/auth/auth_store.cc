@@ -20,7 +20,7 @@ Status ReadRows(mvcc::Backend& backend, mvcc::Bucket bucket,
     Message message;
     if (!ParseLogged(rows->value(), &message)) {
       return absl::DataLossError(
-          StrCat("a row of the bucket ", mvcc::BucketName(bucket), " does not parse"));
+          StrCat("cannot parse a record in bucket ", mvcc::BucketName(bucket)));
     }
     messages->emplace(rows->key(), std::move(message));
   }
@@ -54,7 +54,7 @@ Status AuthStore::Load(mvcc::Backend& backend) {
   ASSIGN_OR_RETURN(const auto enabled, backend.Get(mvcc::Bucket::kAuth, mvcc::kAuthEnabledKey));
   ASSIGN_OR_RETURN(const auto revision, backend.Get(mvcc::Bucket::kAuth, mvcc::kAuthRevisionKey));
   if (revision && revision->size() != sizeof(uint64_t)) {
-    return absl::DataLossError("the revision of users and roles is no number");
+    return absl::DataLossError("the stored auth revision is not a 64-bit integer");
   }
   // A new store has no revision record.
   const uint64_t loaded_revision = revision ? ReadBigEndian64(*revision) : 1;

@@ -113,7 +113,7 @@ Status CheckSize(const JwtMethod& method, const EVP_PKEY* key) {
   if (method.family == Family::kRsa || method.family == Family::kRsaPss) {
     if (EVP_PKEY_get_bits(key) >= kRsaBitsMin) return absl::OkStatus();
     return absl::InvalidArgumentError(
-        StrCat("key is invalid: RSA keys need ", kRsaBitsMin, " bits"));
+        StrCat("key is invalid: RSA keys must have at least ", kRsaBitsMin, " bits"));
   }
   if (method.family != Family::kEcdsa) return absl::OkStatus();
   std::array<char, 64> name = {};
@@ -122,7 +122,7 @@ Status CheckSize(const JwtMethod& method, const EVP_PKEY* key) {
   ERR_clear_error();
   if (named && method.curve == name.data()) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      StrCat("key is invalid: ", method.name, " needs the curve ", method.curve));
+      StrCat("key is invalid: ", method.name, " requires the curve ", method.curve));
 }
 
 // --- Signatures ---
@@ -258,7 +258,7 @@ StatusOr<std::string> JwtKey::Sign(std::string_view text) const {
   std::string signature = method_.family == Family::kHmac ? Mac(method_, secret_, text)
                                                           : SignWith(key_.get(), method_, text);
   ERR_clear_error();
-  if (signature.empty()) return absl::InternalError("OpenSSL gives no signature");
+  if (signature.empty()) return absl::InternalError("OpenSSL failed to sign the token");
   return signature;
 }
 

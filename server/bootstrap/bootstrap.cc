@@ -62,7 +62,8 @@ Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
                  std::vector<MemberInfo>* remotes) {
   if (const std::vector<std::string> others = FindNearbyData(env, paths.data); !others.empty()) {
     LOG_WARN(
-        "no data in this directory, but a member's data right above or below; is --data-dir right?",
+        "the data directory is empty, but its parent or a subdirectory holds a member's data; "
+        "check --data-dir",
         {"data-dir", paths.data}, {"found-data-dirs", others});
   }
   ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, deps));
@@ -90,10 +91,10 @@ bool IsUnfinished(const Config& config, const wal::Replay& replay, const wal::Wa
 Status FinishLog(const Config& config, wal::Wal& wal, const PlanDeps& deps, wal::Replay* replay) {
   ASSIGN_OR_RETURN(const ClusterPlan plan, PlanCluster(config, deps));
   if (replay->metadata != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
-    return absl::FailedPreconditionError(
-        StrCat("the WAL in ", DataPaths::Of(config).wal,
-               " has no entries and belongs to another member than --name and --initial-cluster "
-               "describe. Correct these flags, or start with an empty data directory"));
+    return absl::FailedPreconditionError(StrCat(
+        "the WAL in ", DataPaths::Of(config).wal,
+        " has no entries and belongs to a different member than the one that --name and "
+        "--initial-cluster describe. Correct these flags, or start with an empty data directory"));
   }
   return WriteInitialLog(plan, wal);
 }
@@ -140,7 +141,7 @@ StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
 void ReserveTail(const wal::Options& options, wal::Wal& wal) {
   if (wal.tail_bytes() + 1 >= options.segment_bytes) return;
   const Status reserved = wal.Reserve(options.segment_bytes - wal.tail_bytes() - 1);
-  if (!reserved.ok()) LOG_WARN("no space left to keep for the raft log", {"error", reserved});
+  if (!reserved.ok()) LOG_WARN("not enough disk space to preallocate the WAL", {"error", reserved});
 }
 
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& paths,
@@ -153,9 +154,9 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   if (IsUnfinished(config, replay, start)) {
     ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
     if (has_database) {
-      return absl::FailedPreconditionError(StrCat("there is a database, ", paths.etcd_database(),
-                                                  ", but no entry in the WAL in ", paths.wal, ". ",
-                                                  kRestoreCutShort));
+      return absl::FailedPreconditionError(StrCat("found the database ", paths.etcd_database(),
+                                                  ", but no entries in the WAL in ", paths.wal,
+                                                  ". ", kRestoreCutShort));
     }
     RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
     RETURN_IF_ERROR(opened.wal->Close());
@@ -190,7 +191,7 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   result.applied = store.index;
   result.storage->SetHardState(state);
   result.log_bytes = LogBytesUpTo(*result.storage, result.applied);
-  LOG_INFO("recovered the raft log", {"snapshot-index", start.index.value()},
+  LOG_INFO("recovered the Raft log from the WAL", {"snapshot-index", start.index.value()},
            {"applied-index", store.index.value()}, {"commit-index", state.commit.value()},
            {"last-index", result.storage->LastIndex().value()}, {"term", state.term.value()});
   return result;

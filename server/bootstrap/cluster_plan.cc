@@ -94,8 +94,8 @@ bool HasPublished(const Peers::Cluster& cluster, MemberId id) {
 Status DataIsGone(MemberId self) {
   return absl::FailedPreconditionError(
       StrCat("member ", HexId(self),
-             " has already been bootstrapped, but its data directory is gone: remove it from the "
-             "cluster and add it again"));
+             " has already been bootstrapped, but its data directory is missing: remove the member "
+             "from the cluster and add it again"));
 }
 
 // A member that has lost its data directory must not vote a second time under its old ID.
@@ -133,7 +133,8 @@ Status TakeId(const MemberInfo& member, UrlMatch match, const PlanDeps& deps, Ti
                          deadline);
     if (!last.ok()) continue;
     if (found != nullptr) {
-      return absl::FailedPreconditionError("two members of --initial-cluster lead to the same one");
+      return absl::FailedPreconditionError(
+          "the peer URLs of two members in --initial-cluster resolve to the same existing member");
     }
     found = mine;
   }
@@ -182,7 +183,8 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   plan.joins = true;
   ASSIGN_OR_RETURN(plan.members, MembersOf(cluster, config.initial_cluster_token));
   const Urls urls = UrlsOfOthers(plan.members, config.name);
-  StatusOr<Peers::Cluster> existing = absl::UnavailableError("no other member is named");
+  StatusOr<Peers::Cluster> existing =
+      absl::UnavailableError("--initial-cluster lists no other member");
   if (deps.peers != nullptr && !urls.empty()) {
     existing = deps.peers->QueryMembers(urls, kJoinTimeout, Peers::Silence::kLogged);
   }

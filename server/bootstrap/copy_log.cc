@@ -34,7 +34,7 @@ Status CopyLog(Env& env, const DataPaths& from, const std::string& member_dir, L
   RETURN_IF_ERROR(CreateDurableDirs(env, wal));
   RETURN_IF_ERROR(CreateDurableDirs(env, snap));
   ASSIGN_OR_RETURN(std::vector<std::string> segments, NamesWithEnding(env, from.wal, ".wal"));
-  if (segments.empty()) return absl::NotFoundError(StrCat("no raft log in ", from.wal));
+  if (segments.empty()) return absl::NotFoundError(StrCat("no WAL found in ", from.wal));
   // The last segment is still appended to, so it is never hard-linked.
   const std::string last = std::move(segments.back());
   segments.pop_back();

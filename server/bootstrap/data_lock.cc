@@ -24,7 +24,7 @@ StatusOr<std::unique_ptr<File>> LockFile(Env& env, const DataPaths& paths, const
     if (!absl::IsFailedPrecondition(locked)) return locked;
     const TimePoint now = SystemClock().Now();
     if (now >= next_log) {
-      LOG_WARN("data directory is in use by another process; waiting until that has ended",
+      LOG_WARN("data directory is in use by another process; waiting for it to exit",
                {"data-dir", paths.data}, {"locked", dir}, {"took", now - began});
       next_log = now + kLogInterval;
     }

@@ -43,7 +43,7 @@ StatusOr<bool> EtcdDatabaseWriter::Step() {
     if (!planned) return false;
     // No entry has been applied. etcd creates an empty bbolt file by itself.
     if (database_->position().index == Index(0)) return true;
-    RETURN_IF_ERROR(Begin(), "cannot write etcd's database");
+    RETURN_IF_ERROR(Begin(), "cannot write etcd's bbolt file");
     return false;
   }
   ASSIGN_OR_RETURN(const bool written, database_->WriteNext(*file_));
@@ -63,7 +63,7 @@ Status EtcdDatabaseWriter::Finish() {
   RETURN_IF_ERROR(file_->Close());
   RETURN_IF_ERROR(PublishEtcdDatabase(env_, paths_, part_, number_));
   file_.reset();
-  LOG_INFO("wrote the state as etcd's database", {"path", paths_.etcd_database()},
+  LOG_INFO("wrote the state to etcd's bbolt file", {"path", paths_.etcd_database()},
            {"applied-index", database_->position().index.value()}, {"bytes", database_->bytes()});
   return absl::OkStatus();
 }

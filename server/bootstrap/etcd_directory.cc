@@ -32,11 +32,12 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
   if (entry != entries.end() && (applied.term == Term(0) || entry->term == applied.term)) {
     return raft::EntryId{.term = entry->term, .index = entry->index};
   }
-  return absl::FailedPreconditionError(
-      StrCat("the database ", database, " has applied entry ", applied.index.value(), " of term ",
-             applied.term.value(), ", but the raft log, which begins after index ",
-             start.index.value(), " and ends at ", start.index.value() + entries.size(),
-             ", does not hold it: one of them is not this member's latest. ", kRestoreCutShort));
+  return absl::FailedPreconditionError(StrCat(
+      "the database ", database, " has applied entry ", applied.index.value(), " of term ",
+      applied.term.value(), ", but the WAL, which begins after index ", start.index.value(),
+      " and ends at index ", start.index.value() + entries.size(),
+      ", does not contain that entry: one of the two is out of date or belongs to another member. ",
+      kRestoreCutShort));
 }
 
 Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::string& database) {
@@ -46,11 +47,12 @@ Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::stri
   for (const std::string_view release : kReleases) {
     if (version.starts_with(release)) return absl::OkStatus();
   }
-  return absl::FailedPreconditionError(
-      StrCat(database, " is of ", version.empty() ? "an unknown release" : "etcd " + version,
-             "; kvorum takes over directories of 3.6 and 3.7. Start that release on it first, or "
-             "restore a snapshot into a new directory. Nothing was changed here. ",
-             kRestoreCutShort));
+  return absl::FailedPreconditionError(StrCat(
+      database, " was written by ", version.empty() ? "an unknown release" : "etcd " + version,
+      "; kvorum can migrate only data directories of etcd 3.6 and 3.7. Upgrade the directory with "
+      "one of those releases first, or restore a snapshot into a new directory. The directory was "
+      "not modified. ",
+      kRestoreCutShort));
 }
 
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
@@ -80,7 +82,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
                                                                const mvcc::StoreIdentity& identity,
                                                                const wal::WalSnapshot& start,
                                                                std::span<const LogEntry> entries) {
-  LOG_INFO("taking over the directory of an etcd", {"path", paths.etcd_database()});
+  LOG_INFO("migrating an etcd data directory", {"path", paths.etcd_database()});
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
@@ -103,7 +105,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   RETURN_IF_ERROR(FinishTakeover(env, paths));
-  LOG_INFO("took over the directory of an etcd", {"applied-index", place.index.value()});
+  LOG_INFO("migrated an etcd data directory", {"applied-index", place.index.value()});
   return mvcc::OpenStoreDir(options.store);
 }
 
@@ -128,7 +130,8 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
   const std::string original = FreeName(env, JoinPath(paths.member, "etcd-original"));
   RETURN_IF_ERROR(env.Rename(unfinished, original));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
-  LOG_INFO("kept what etcd has left; remove it when it is no longer needed", {"path", original});
+  LOG_INFO("kept etcd's original files; remove them when they are no longer needed",
+           {"path", original});
   return absl::OkStatus();
 }
 

@@ -38,7 +38,8 @@ namespace kvorum::server {
 // Advice for errors about a mismatched WAL and bbolt file, which an interrupted restore also
 // causes.
 inline constexpr char kRestoreCutShort[] =
-    "If a restore of a snapshot was cut short here, restore it again, into a new directory";
+    "If a snapshot restore into this directory was interrupted, restore the snapshot again into a "
+    "new directory";
 
 // Returns FailedPrecondition if an unsupported etcd release left the directory. Does not write.
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths);

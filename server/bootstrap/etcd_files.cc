@@ -36,7 +36,7 @@ Status RemoveEtcdDatabase(Env& env, const DataPaths& paths) {
   if (exists) {
     RETURN_IF_ERROR(env.RemoveFile(paths.etcd_database()));
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
-    LOG_INFO("removed etcd's database; the state store has all of it",
+    LOG_INFO("removed etcd's bbolt file; the RocksDB backend holds all of its data",
              {"path", paths.etcd_database()});
   }
   return DisownEtcdDatabase(env, paths);

@@ -28,7 +28,7 @@ StatusOr<raftpb::ConfChange> ParseChange(const LogEntry& entry) {
   raftpb::ConfChange change;
   const std::string_view data = entry.data.view();
   if (!ParseMessage(data, &change)) {
-    return absl::DataLossError(StrCat("entry ", entry.index.value(), " does not parse"));
+    return absl::DataLossError(StrCat("cannot parse Raft entry ", entry.index.value()));
   }
   return change;
 }
@@ -120,13 +120,13 @@ void LogRemovals(const ForceDeps& deps) {
   }
   if (removed.empty()) {
     LOG_WARN(
-        "--force-new-cluster is set, and this member is alone already; take the flag away, or the "
-        "next start removes all members that are added until then",
+        "--force-new-cluster is set, but this is already a single-member cluster; remove the flag, "
+        "or the next start will remove any members added in the meantime",
         {"local-member-id", HexId(deps.self)});
   } else {
     LOG_WARN(
-        "--force-new-cluster removes all other members from the cluster; take the flag away now, "
-        "or each start does so again",
+        "--force-new-cluster removes all other members from the cluster; remove the flag now, or "
+        "every restart will remove them again",
         {"local-member-id", HexId(deps.self)}, {"removed-members", removed});
   }
 }

@@ -24,7 +24,7 @@ StatusOr<uint64_t> ReadNumber(mvcc::Backend& backend, std::string_view key) {
   ASSIGN_OR_RETURN(const auto bytes, backend.Get(mvcc::Bucket::kMeta, key));
   if (!bytes) return 0;
   if (bytes->size() != sizeof(uint64_t)) {
-    return absl::DataLossError(StrCat("the store's row ", key, " is no number"));
+    return absl::DataLossError(StrCat("the backend record ", key, " is not a 64-bit integer"));
   }
   return ReadBigEndian64(*bytes);
 }
@@ -55,14 +55,15 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& 
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
   // With a received snapshot, a backend that fails to open is removed, which frees disk space.
   if (!received) {
-    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes), "cannot open the state store");
+    RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes),
+                    "cannot open the RocksDB backend");
   }
   StatusOr<std::unique_ptr<mvcc::Backend>> backend = mvcc::OpenStoreDir(options);
   if (!received) return backend;
   if (!backend.ok()) {
     // The backend belongs to another member or is in use.
     if (absl::IsFailedPrecondition(backend.status())) return backend.status();
-    LOG_WARN("failed to open the state store; building it from the received database",
+    LOG_WARN("failed to open the RocksDB backend; rebuilding it from the received snapshot",
              {"error", backend.status()});
     return nullptr;
   }
@@ -128,10 +129,11 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   // The WAL can rebuild the whole state only if it begins at the first entry.
   if (start.index > Index(0)) {
     return absl::FailedPreconditionError(
-        StrCat("database of the backend is missing below ", paths.member,
-               ", and the raft log begins only after index ", start.index.value()));
+        StrCat("database of the backend is missing in ", paths.member,
+               ", and the WAL begins only after index ", start.index.value()));
   }
-  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes), "cannot create the state store");
+  RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, kOpenBytes),
+                  "cannot create the RocksDB backend");
   ASSIGN_OR_RETURN(auto backend, mvcc::CreateStoreDir(options, 0));
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, 0));
   return backend;

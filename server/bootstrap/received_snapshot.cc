@@ -20,8 +20,8 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
   imported.backend.reset();
   if (imported.position.index != index) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
-    return absl::FailedPreconditionError(StrCat(options.database, " stands at index ",
-                                                imported.position.index.value(), ", not ",
+    return absl::FailedPreconditionError(StrCat(options.database, " is at index ",
+                                                imported.position.index.value(), ", expected ",
                                                 index.value()));
   }
   const Status published = mvcc::PublishStoreDir(env, paths.member, options.number);
@@ -30,7 +30,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
   }
   RETURN_IF_ERROR(published);
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
-  LOG_INFO("built the store from a received database", {"path", options.database},
+  LOG_INFO("built the RocksDB backend from a received snapshot", {"path", options.database},
            {"index", index.value()});
   RETURN_IF_ERROR(
       wal::snap::RemoveSnapDbs(env, paths.snap, [index](Index other) { return other == index; }));

@@ -80,7 +80,7 @@ Status ReplicatedState::StandIn() {
 
 Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
   RETURN_IF_ERROR(alarms_.Load(*backend), "alarms");
-  RETURN_IF_ERROR(auth_.Load(*backend), "users and roles");
+  RETURN_IF_ERROR(auth_.Load(*backend), "failed to load users and roles");
   RETURN_IF_ERROR(lessor_.Recover(*backend), "leases");
   backend->SetFlushListener([relay = flush_relay_] {
     absl::MutexLock lock(&relay->mutex);

@@ -31,12 +31,12 @@ StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& 
   for (const raftpb::ConfChange& addition : additions) {
     ASSIGN_OR_RETURN(const Error refused, membership.ApplyConfChange(addition, backend.batch()));
     if (refused != Error::kOk) {
-      return absl::DataLossError("the members in the raft log contradict each other");
+      return absl::DataLossError("the membership changes in the WAL are inconsistent");
     }
   }
   if (membership.Find(self)) return membership.conf_state();
-  return absl::FailedPreconditionError(
-      StrCat("the raft log belongs to member ", HexId(self), " and does not add it"));
+  return absl::FailedPreconditionError(StrCat("the WAL belongs to member ", HexId(self),
+                                              ", but has no entry that adds this member"));
 }
 
 // Replaces the imported membership and applied position with the new cluster's. Keeps the rest.
@@ -80,7 +80,8 @@ StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const Da
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
     const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions) {
-  LOG_INFO("making the store of a restored database", {"path", paths.etcd_database()});
+  LOG_INFO("building the RocksDB backend from a restored snapshot",
+           {"path", paths.etcd_database()});
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
@@ -93,7 +94,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     return status;
   }
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
-  LOG_INFO("made the store of a restored database", {"path", options.database},
+  LOG_INFO("built the RocksDB backend from a restored snapshot", {"path", options.database},
            {"index", start.index.value()}, {"members", additions.size()});
   imported.backend.reset();
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));

@@ -41,7 +41,7 @@ Status CheckKnowsMember(Env& env, const std::string& database, MemberId self) {
     RETURN_IF_ERROR(row.status());
   }
   return absl::FailedPreconditionError(
-      StrCat("it is of another cluster, without member ", HexId(self)));
+      StrCat("it belongs to another cluster, which has no member ", HexId(self)));
 }
 
 // Returns the message that etcd prints for the same mismatch.
@@ -84,14 +84,14 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
       head.ok() ? CheckFits(env, database, *head, self, start, entries) : head.status();
   if (fits.ok()) {
     RETURN_IF_ERROR(CheckFreeSpace(env, paths.member, file->size),
-                    "cannot build the state store from " + database);
+                    "cannot build the RocksDB backend from " + database);
     return true;
   }
-  return WithContext(
-      fits, StrCat(database, " was changed since kvorum has served here, and cannot be taken",
-                   head.ok() ? StrCat(" at index ", head->position.index.value()) : "",
-                   "; to go on with kvorum's own store, at index ", store.index.value(),
-                   ", move it away"));
+  return WithContext(fits,
+                     StrCat(database, " was modified after kvorum last ran, and cannot be imported",
+                            head.ok() ? StrCat(" at index ", head->position.index.value()) : "",
+                            "; to continue with kvorum's RocksDB backend, which is at index ",
+                            store.index.value(), ", move the file out of the data directory"));
 }
 
 Status MoveStoreAside(Env& env, const DataPaths& paths) {
@@ -105,8 +105,8 @@ Status MoveStoreAside(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(env.Rename(current, aside));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
   LOG_WARN(
-      "the database was changed since kvorum has served here, and takes the place of the state "
-      "store, which is kept; remove it when it is no longer needed",
+      "the bbolt file was modified after kvorum last ran and replaces the RocksDB backend; the old "
+      "backend is kept, so remove it when it is no longer needed",
       {"database", paths.etcd_database()}, {"path", aside});
   return mvcc::DisownStoreDir(env, paths.member);
 }

@@ -89,8 +89,8 @@ Status CheckStateRecords(Env& env, const std::string& path) {
 Status CheckReceivedDatabase(Env& env, const std::string& path, Index index) {
   ASSIGN_OR_RETURN(const mvcc::CommitPosition position, mvcc::boltfile::CheckDatabase(env, path));
   if (position.index != index) {
-    return absl::DataLossError(StrCat("the database stands at index ", position.index.value(),
-                                      ", its snapshot at ", index.value()));
+    return absl::DataLossError(StrCat("the received database is at index ", position.index.value(),
+                                      ", but its Raft snapshot is at index ", index.value()));
   }
   if (position.conf_state) RETURN_IF_ERROR(ParseConfStateJson(*position.conf_state).status(), path);
   RETURN_IF_ERROR(CheckStateRecords(env, path), path);

@@ -53,7 +53,7 @@ class Taking : public std::enable_shared_from_this<Taking> {
   StatusOr<DatabaseSnapshot> Finish() {
     const mvcc::CommitPosition& position = database_->position();
     if (!position.conf_state) {
-      return absl::FailedPreconditionError("the store holds no configuration of the cluster");
+      return absl::FailedPreconditionError("the backend has no cluster configuration (ConfState)");
     }
     auto snapshot = std::make_shared<raft::Snapshot>();
     ASSIGN_OR_RETURN(snapshot->metadata.conf_state, ParseConfStateJson(*position.conf_state));

@@ -101,9 +101,10 @@ Error MemberCalls::MayBeReachedBy(const MemberChange& change) const {
   if (LeadsTo(change.peer_urls, NamesOfThisMachine())) return Error::kOk;
   const bool needed = !IsLearner(change) && members.conf_state().voters_size() == 1;
   const bool refused = needed && deps_.config->strict_reconfig_check;
-  LOG_WARN(refused ? "rejecting member add request; the new member could not reach this one, whose "
-                     "peer URLs are loopback addresses"
-                   : "the new member cannot reach this one, whose peer URLs are loopback addresses",
+  LOG_WARN(refused
+               ? "rejecting member add request; the new member could not reach this member, whose "
+                 "peer URLs are loopback addresses"
+               : "the new member cannot reach this member, whose peer URLs are loopback addresses",
            {"local-member-id", HexId(self->id)}, {"local-member-peer-urls", self->peer_urls},
            {"requested-member-add", HexId(change.id)},
            {"requested-member-add-peer-urls", change.peer_urls});

@@ -140,7 +140,7 @@ void PeerService::SendSnapshot(raft::Message message) {
 void PeerService::SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken) {
   if (!taken.ok()) {
     ExitIfStoreDamaged(taken.status());
-    LOG_ERROR("failed to take a snapshot for another member", {"to", HexId(message.to)},
+    LOG_ERROR("failed to create a snapshot for a peer", {"to", HexId(message.to)},
               {"error", taken.status()});
     return OnSnapshotSent(message.to, false);
   }
@@ -194,7 +194,7 @@ bool PeerService::DropWhatIsRefused(raft::Message& message) {
     return entry.type == EntryType::kNormal && !MayBeLogged(entry.data.view());
   });
   if (dropped == 0) return false;
-  LOG_WARN("dropped proposals of another member, of kinds that this build does not serve",
+  LOG_WARN("dropped forwarded proposals whose request types this version does not support",
            {"from", HexId(message.from)}, {"proposals", dropped});
   return message.entries.empty();
 }
@@ -246,7 +246,7 @@ void PeerService::OnProcessEnded(MemberId id) {
   const int ticks = static_cast<int>(deps_.config->election_ticks()) - 2;
   deps_.raft->Run([id, ticks, self = deps_.membership->self()](raft::RawNode& node) {
     if (node.leader() != id || id == self) return;
-    LOG_INFO("the leader's process has ended; fast-forwarding election ticks",
+    LOG_INFO("the leader's process has exited; fast-forwarding election ticks",
              {"local-member-id", HexId(self)}, {"leader-id", HexId(id)}, {"forward-ticks", ticks});
     node.ForgetLeader();
     for (int i = 0; i < ticks; ++i) node.Tick();
@@ -267,7 +267,8 @@ void PeerService::NoteRemoval() {
 
 StatusOr<std::unique_ptr<peer::SnapshotReceiver>> PeerService::BeginSnapshot(
     const raft::Message& message) {
-  if (message.snapshot == nullptr) return absl::InvalidArgumentError("no snapshot");
+  if (message.snapshot == nullptr)
+    return absl::InvalidArgumentError("the message contains no snapshot");
   const Index index = message.snapshot->metadata.index;
   // Reserves one WAL segment, which may be needed before the snapshot frees any disk space.
   ASSIGN_OR_RETURN(auto file,

@@ -34,7 +34,7 @@ RangeReader::~RangeReader() {
 }
 
 Error RangeReader::Next(int64_t max_rows, server::RangeResult* chunk) {
-  CHECK(!done_) << "read beyond the end of a list";
+  CHECK(!done_) << "read past the end of a range";
   if (const Error error = Read(max_rows, chunk); error != Error::kOk) return error;
   if (!std::exchange(started_, true)) {
     revision_ = chunk->revision;
@@ -78,7 +78,7 @@ Error RangeReader::ReadChunk(int64_t max_rows, server::RangeResult* chunk) {
 
 void RangeReader::ResumeAfter(const server::RangeResult& chunk) {
   const auto last = mvcc::KeyValueView::Parse(chunk.kvs.back().bytes.view());
-  CHECK(last.has_value()) << "a row of the store is no KeyValue";
+  CHECK(last.has_value()) << "invalid KeyValue record in the backend";
   request_.set_key(std::string(last->key) + '\0');
   if (request_.revision() <= 0) request_.set_revision(revision_.value());
 }

@@ -44,7 +44,7 @@ Status CheckFiles(const ServiceOptions& options) {
 }
 
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
-  RETURN_IF_ERROR(CheckFiles(options), "TLS files of the discovery service");
+  RETURN_IF_ERROR(CheckFiles(options), "cannot load the TLS files for the discovery service");
   grpc::experimental::TlsChannelCredentialsOptions settings;
   std::string authorities;
   std::vector<grpc::experimental::IdentityKeyCertPair> pairs;

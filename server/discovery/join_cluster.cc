@@ -106,7 +106,8 @@ class Join {
       if (waited.ok()) return members.Text();
       // Members may register while the watch is down, so the next iteration lists them again.
       if (!absl::IsUnavailable(waited)) return waited;
-      LOG_WARN("lost the discovery service while waiting for peers", {"error", waited});
+      LOG_WARN("lost the connection to the discovery service while waiting for peers",
+               {"error", waited});
       BackOff("watch for peers", 1);
     }
   }

@@ -151,9 +151,9 @@ StatusOr<std::string> ClusterOfDomain(const DomainQuery& query, const NameServic
     LOG_INFO("got bootstrap from DNS for etcd-server", {"node", member});
   }
   if (!reader.stranger().empty()) {
-    return absl::FailedPreconditionError(
-        StrCat(reader.stranger(), " in SRV records is not below --discovery-srv=", query.domain,
-               ": that needs --peer-trusted-ca-file"));
+    return absl::FailedPreconditionError(StrCat(
+        reader.stranger(), " in SRV records is outside the domain --discovery-srv=", query.domain,
+        ", which requires --peer-trusted-ca-file"));
   }
   if (!reader.found_self()) {
     return absl::NotFoundError(

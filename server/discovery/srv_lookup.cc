@@ -110,7 +110,8 @@ StatusOr<QueriesPtr> OpenQueries(const NameServers& servers) {
     status = ares_set_servers_ports_csv(channel, servers.addresses.c_str());
   }
   if (status == ARES_SUCCESS) return owner;
-  return absl::UnavailableError(StrCat("no name servers: ", ares_strerror(status)));
+  return absl::UnavailableError(
+      StrCat("cannot initialize the DNS resolver: ", ares_strerror(status)));
 }
 
 }  // namespace

@@ -346,7 +346,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
 bool EtcdServer::WatchShell::Step(Wait wait) {
   const TimePoint now = clock_.Now();
   const StatusOr<TimePoint> next = watches_.Step(now);
-  if (!next.ok()) Fatal("failed to read the store for watches", {{"error", next.status()}});
+  if (!next.ok()) Fatal("failed to read watch events from the backend", {{"error", next.status()}});
   if (*next <= now) return true;
   if (wait == Wait::kYes) watches_.Wait(*next);
   return false;
@@ -441,7 +441,7 @@ void EtcdServer::Stop() {
   state_->lessor().Demote();  // Fails renewals that wait for a revocation.
   // The flush only saves the next start a WAL replay; the data is already durable.
   const Status flushed = state_->store()->backend().Flush();
-  if (!flushed.ok()) LOG_WARN("failed to flush the store", {"error", flushed});
+  if (!flushed.ok()) LOG_WARN("failed to flush the backend", {"error", flushed});
   wal_.Close();
   // This comes last because it can be slow. A kill during it loses only that file.
   if (config_.snap_db_on_stop) LeaveEtcdDatabase();
@@ -450,9 +450,9 @@ void EtcdServer::Stop() {
 void EtcdServer::LeaveEtcdDatabase() {
   const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
   const Status written = store == nullptr
-                             ? absl::UnavailableError("the state store is being rebuilt")
+                             ? absl::UnavailableError("the RocksDB backend is being rebuilt")
                              : WriteEtcdDatabase(*deps_.env, DataPaths::Of(config_), *store);
-  if (!written.ok()) LOG_ERROR("failed to write etcd's database", {"error", written});
+  if (!written.ok()) LOG_ERROR("failed to write etcd's bbolt file", {"error", written});
 }
 
 }  // namespace kvorum::server

@@ -51,7 +51,7 @@ bool EtcdServer::Abandon(Waiter* read_waiter) {
 
 Error EtcdServer::OnReadFault(const Status& status) {
   ExitIfStoreDamaged(status);
-  LOG_ERROR("failed to read the store", {"error", status});
+  LOG_ERROR("failed to read the backend", {"error", status});
   return Error::kInternal;
 }
 

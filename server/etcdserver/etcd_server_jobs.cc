@@ -106,7 +106,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   const Status installed = exchange_.Install(index);
   if (absl::IsResourceExhausted(installed) || absl::IsUnavailable(installed)) return installed;
   if (!installed.ok()) {
-    Fatal("failed to build the store from a received snapshot", {{"error", installed}});
+    Fatal("failed to build the RocksDB backend from a received snapshot", {{"error", installed}});
   }
   peers_.OnMembersReplaced();
   compactions_.RunSoon();
@@ -178,7 +178,7 @@ TimePoint EtcdServer::FlushStore(TimePoint now) {
   const StatusOr<Index> flushed = backend.FlushedIndex();
   Status status = flushed.status();
   if (flushed.ok() && *flushed < apply_.applied()) status = backend.RequestFlush();
-  if (!status.ok()) LOG_WARN("failed to flush the store", {"error", status});
+  if (!status.ok()) LOG_WARN("failed to flush the backend", {"error", status});
   return now + kFlushInterval;
 }
 

@@ -25,7 +25,7 @@ void CollectStore(const mvcc::Store& store, metrics::Samples* samples) {
                     Number(store.size_bytes()));
   // This is the name used up to etcd 3.3, which Grafana dashboard 3070 queries.
   samples->AddGauge("etcd_debugging_mvcc_db_total_size_in_bytes",
-                    "As etcd_mvcc_db_total_size_in_bytes.", Number(store.size_bytes()));
+                    "Same as etcd_mvcc_db_total_size_in_bytes.", Number(store.size_bytes()));
   samples->AddGauge("etcd_mvcc_db_total_size_in_use_in_bytes",
                     "Total size of the underlying database logically in use in bytes.",
                     Number(store.size_in_use_bytes()));
@@ -39,7 +39,7 @@ void CollectStore(const mvcc::Store& store, metrics::Samples* samples) {
   samples->AddGauge("etcd_debugging_mvcc_keys_total", "Total number of keys.",
                     Number(store.key_count()));
   samples->AddGauge("kvorum_mvcc_index_bytes",
-                    "What the index of keys and revisions takes of the memory.",
+                    "Bytes of memory used by the index of keys and revisions.",
                     Number(store.index_bytes()));
 }
 
@@ -54,8 +54,8 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
   samples->AddCounter("etcd_debugging_mvcc_events_total",
                       "Total number of events sent by this member.", Number(stats.events_sent));
   samples->AddCounter("kvorum_watch_batches_dropped_total",
-                      "Total number of revisions whose events watches had to read back from the "
-                      "store, because too many were waiting.",
+                      "Total number of revisions whose watch events had to be read back from the "
+                      "backend because the event queue was full.",
                       Number(stats.batches_dropped));
 }
 
@@ -85,8 +85,8 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   samples->AddGauge("etcd_debugging_auth_revision", "The current revision of auth store.",
                     static_cast<double>(auth().revision()));
   samples->AddGauge("kvorum_auth_not_enforced",
-                    "Always 0; releases that could not enforce authentication had 1 while it was "
-                    "enabled.",
+                    "Always 0. Older releases that could not enforce authentication reported 1 "
+                    "while it was enabled.",
                     0);
   CollectIdentity(samples);
   const std::shared_ptr<mvcc::Store> store = state_->store().Get();
@@ -94,11 +94,13 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   CollectWatches(state_->watches(), samples);
   // Reads the trailing index first, so that it cannot appear to be ahead.
   const Index applied = apply_.applied();
-  samples->AddGauge("kvorum_apply_queue_length", "Committed entries that wait to be applied.",
+  samples->AddGauge("kvorum_apply_queue_length",
+                    "Number of committed Raft entries waiting to be applied.",
                     Number(raft_.committed()) - Number(applied));
   const Revision delivered = state_->watches().delivered_revision();
   const double untold = std::max(0.0, Number(store->current_revision()) - Number(delivered));
-  samples->AddGauge("kvorum_watch_queue_length", "Revisions that watches have not been told of.",
+  samples->AddGauge("kvorum_watch_queue_length",
+                    "Number of revisions whose events have not yet been dispatched to watchers.",
                     state_->watches().stats().streams > 0 ? untold : 0);
   WriteSteps::Collect(samples);
   space_guard_.usage().Collect(samples);

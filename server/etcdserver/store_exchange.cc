@@ -51,8 +51,8 @@ Status StoreExchange::Build(Index index) {
 
 Status StoreExchange::ReleasePrevious(Index index) {
   LOG_WARN(
-      "no room for a store beside the one in use, which is removed first; reads are refused "
-      "until the new one is built",
+      "not enough disk space for a second RocksDB backend; removing the current one first, and "
+      "rejecting reads until the new one is built",
       {"path", deps_.paths.member}, {"index", index.value()});
   ASSIGN_OR_RETURN(std::string former, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
   RETURN_IF_ERROR(mvcc::DisownStoreDir(*deps_.env, deps_.paths.member));
@@ -67,7 +67,7 @@ Status StoreExchange::ReleasePrevious(Index index) {
 }
 
 Status StoreExchange::BuildAlone(Index index) {
-  if (!RemovePrevious()) return absl::UnavailableError("the former store is still being read");
+  if (!RemovePrevious()) return absl::UnavailableError("the previous backend still has readers");
   const TimePoint now = deps_.clock->Now();
   ASSIGN_OR_RETURN(const uint64_t free, deps_.env->FreeBytes(deps_.paths.member));
   const bool may_fit = free > refused_with_bytes_ || free >= Env::kUnlimitedBytes;
@@ -88,9 +88,10 @@ bool StoreExchange::RemovePrevious() {
     const auto& [store, directory] = former;
     if (!store.expired()) return false;
     const Status removed = mvcc::RemoveStoreTree(*deps_.env, directory);
-    if (removed.ok()) LOG_INFO("removed a former state store", {"path", directory});
+    if (removed.ok()) LOG_INFO("removed the previous RocksDB backend", {"path", directory});
     // The next start removes any leftovers.
-    if (!removed.ok()) LOG_WARN("failed to remove a former store", {"error", removed});
+    if (!removed.ok())
+      LOG_WARN("failed to remove the previous RocksDB backend", {"error", removed});
     return true;
   });
   return former_.empty();

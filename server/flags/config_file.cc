@@ -36,7 +36,8 @@ StatusOr<std::string> ReadText(const std::string& path) {
   if (std::ferror(file.get()) != 0) {
     return Invalid(StrCat("read ", path, ": ", GoErrno(errno)));
   }
-  if (text.size() > kConfigBytesMax) return Invalid(StrCat("read ", path, ": more than 1 MiB"));
+  if (text.size() > kConfigBytesMax)
+    return Invalid(StrCat("read ", path, ": file is larger than 1 MiB"));
   return text;
 }
 

@@ -50,8 +50,8 @@ discovery::Options DiscoveryOptions(const FlagValues& values, std::vector<LogLin
   }
   if (!service.endpoints.empty() && service.user.empty() != service.password.empty()) {
     lines->push_back({log::Level::kWarn,
-                      "the discovery service is asked without a user: --discovery-user and "
-                      "--discovery-password go together",
+                      "connecting to the discovery service without authentication: "
+                      "--discovery-user and --discovery-password must be set together",
                       {}});
   }
   return options;

@@ -108,7 +108,7 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
     case Kind::kFeature:
       break;
   }
-  return absl::InternalError("unknown kind of flag");
+  return absl::InternalError("unknown flag type");
 }
 
 }  // namespace kvorum::server::flags

@@ -38,10 +38,10 @@ void WarnOfFlags(const FlagValues& values, std::vector<LogLine>* lines) {
       const bool on = FeatureEnabled(values.Text("feature-gates"), flag.choices);
       now = StrCat("--feature-gates=", flag.choices, on ? "=true" : "=false");
     }
-    lines->push_back(
-        {log::Level::kWarn,
-         StrCat("--", flag.name, " is a flag of etcd 3.6 and gone in 3.7. Use ", now, " instead."),
-         {}});
+    lines->push_back({log::Level::kWarn,
+                      StrCat("--", flag.name, " is an etcd 3.6 flag that was removed in 3.7. Use ",
+                             now, " instead."),
+                      {}});
   }
 }
 

@@ -183,11 +183,11 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   config.force_new_cluster = values.Bool("force-new-cluster");
   config.unsafe_no_fsync = values.Bool("unsafe-no-fsync");
   if (config.unsafe_no_fsync) {
-    lines->push_back({log::Level::kWarn,
-                      "--unsafe-no-fsync is set: nothing waits for the disk, and a power cut or a "
-                      "crash of the machine loses acknowledged writes and may leave a data "
-                      "directory that cannot be started from",
-                      {}});
+    lines->push_back(
+        {log::Level::kWarn,
+         "--unsafe-no-fsync is set: writes are not synced to disk, so a power loss or host crash "
+         "loses acknowledged writes and may leave the data directory unusable",
+         {}});
   }
   config.quota_backend_bytes = values.Int("quota-backend-bytes");
   config.snapshot_count = OrDefault(values.Uint("snapshot-count"), Defaults().snapshot_count);
@@ -247,7 +247,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   if (config.name == Defaults().name) {
     lines->push_back({log::Level::kWarn,
                       "it isn't recommended to use default name, please set a value for --name. "
-                      "Members of one cluster need different names",
+                      "Each member of a cluster needs a unique name",
                       {{"name", config.name}}});
   }
   return config;

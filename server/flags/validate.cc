@@ -144,7 +144,8 @@ Status ValidateTls(const FlagValues& values) {
 Status ValidateTexts(const FlagValues& values) {
   for (const char* flag : {"name", "initial-advertise-peer-urls", "advertise-client-urls"}) {
     const std::string& text = values.Text(flag);
-    if (!IsUtf8(text)) return Invalid(StrCat("--", flag, " ", GoQuote(text), " is not UTF-8"));
+    if (!IsUtf8(text))
+      return Invalid(StrCat("--", flag, " ", GoQuote(text), " is not valid UTF-8"));
   }
   return absl::OkStatus();
 }

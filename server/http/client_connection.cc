@@ -226,7 +226,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   }
 
   StatusOr<std::unique_ptr<tls::Session>> NewSession() {
-    if (options_.tls == nullptr) return absl::FailedPreconditionError("no TLS between members");
+    if (options_.tls == nullptr) return absl::FailedPreconditionError("peer TLS is not configured");
     return tls::Session::NewClient(options_.tls.get(), http_.socket().native_handle(),
                                    std::string(WithoutZone(url_.host)));
   }

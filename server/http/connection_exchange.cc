@@ -51,7 +51,7 @@ ConnectionExchange::ConnectionExchange(std::shared_ptr<ServerConnection> connect
 
 // An exchange may be destroyed unfinished only if its connection is closed, as after a shutdown.
 ConnectionExchange::~ConnectionExchange() {
-  CHECK(finished_ || connection_->closed_) << "an exchange was not ended";
+  CHECK(finished_ || connection_->closed_) << "the HTTP exchange was not finished";
 }
 
 template <typename Work>
@@ -72,7 +72,7 @@ void ConnectionExchange::ReadBody(std::function<void(BodyChunk)> done) {
 }
 
 void ConnectionExchange::StartRead(std::function<void(BodyChunk)> done) {
-  CHECK(!on_chunk_) << "one read at a time";
+  CHECK(!on_chunk_) << "a read is already pending";
   using State = BodyChunk::State;
   if (finished_ || body_broken_ || parser().is_done()) {
     done({.state = !finished_ && parser().is_done() ? State::kEnd : State::kBroken, .bytes = ""});
@@ -247,7 +247,7 @@ std::string ConnectionExchange::Head(int status, const Headers& headers,
 }
 
 void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
-  CHECK(!on_sent_) << "one write at a time";
+  CHECK(!on_sent_) << "a write is already pending";
   connection_->awaits_body_ = false;
   output_ = std::move(output);
   on_sent_ = std::move(done);

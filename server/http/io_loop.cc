@@ -90,7 +90,7 @@ StatusOr<std::shared_ptr<IoLoop>> IoLoop::New() {
   try {
     return std::shared_ptr<IoLoop>(new IoLoop);
   } catch (const boost::system::system_error& error) {
-    return absl::ResourceExhaustedError(StrCat("no event loop: ", error.what()));
+    return absl::ResourceExhaustedError(StrCat("cannot create an event loop: ", error.what()));
   }
 }
 

@@ -74,7 +74,7 @@ void TlsHandshaker::VerifyAddress() {
                       });
   };
   if (!options_.lookups->Run(look_up))
-    OnVerified(absl::UnavailableError("too many lookups of names"));
+    OnVerified(absl::UnavailableError("too many concurrent DNS lookups"));
 }
 
 void TlsHandshaker::OnVerified(const Status& status) {

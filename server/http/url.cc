@@ -29,7 +29,7 @@ StatusOr<Url> ParseUrl(std::string_view url) {
     result.path = one.socket_path();
     if (result.path.empty() || result.path.size() >= sizeof(sockaddr_un::sun_path) ||
         result.path.find('\0') != std::string::npos) {
-      return absl::InvalidArgumentError(StrCat("unusable socket path \"", result.path, "\""));
+      return absl::InvalidArgumentError(StrCat("invalid socket path \"", result.path, "\""));
     }
     const StatusOr<flags::HostPort> host_port = flags::SplitHostPort(one.host);
     result.host = host_port.ok() ? host_port->host : one.host;
@@ -43,7 +43,7 @@ StatusOr<Url> ParseUrl(std::string_view url) {
 }
 
 StatusOr<std::vector<Url>> ParseUrls(const std::vector<std::string>& urls) {
-  if (urls.empty()) return absl::InvalidArgumentError("a member without peer URLs");
+  if (urls.empty()) return absl::InvalidArgumentError("the member has no peer URLs");
   std::vector<Url> parsed;
   for (const std::string& url : urls) {
     ASSIGN_OR_RETURN(Url one, ParseUrl(url));

@@ -64,7 +64,7 @@ class WebSocketExchange final : public Exchange,
         request_(std::move(request)) {
     ++connection_->server_->exchanges;
   }
-  ~WebSocketExchange() override { CHECK(finished_) << "an exchange was not ended"; }
+  ~WebSocketExchange() override { CHECK(finished_) << "the HTTP exchange was not finished"; }
 
   void Accept(const std::string& key, const Headers& headers);
 
@@ -143,7 +143,7 @@ void WebSocketExchange::OnAccepted(error_code error) {
 
 void WebSocketExchange::ReadBody(std::function<void(BodyChunk)> done) {
   OnThread([this, done = std::move(done)]() mutable {
-    CHECK(!on_chunk_) << "one read at a time";
+    CHECK(!on_chunk_) << "a read is already pending";
     on_chunk_ = std::move(done);
     if (state_ != State::kOpening) ReadSome();
   });

@@ -39,11 +39,14 @@ TimePoint CompactionRunner::Step(TimePoint now) {
   const StatusOr<Progress> progress = compactor.Step();
   if (absl::IsResourceExhausted(progress.status())) return AwaitFreeSpace(now, progress.status());
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
-  if (!progress.ok()) Fatal("failed to compact the store", {{"error", progress.status()}});
+  if (!progress.ok())
+    Fatal("failed to compact the key-value store", {{"error", progress.status()}});
   if (*progress == Progress::kWaitCommit && !request_commit_()) {
-    return AwaitFreeSpace(now, absl::ResourceExhaustedError("no space left to apply entries"));
+    return AwaitFreeSpace(now,
+                          absl::ResourceExhaustedError("not enough disk space to apply entries"));
   }
-  if (std::exchange(waits_for_space_, false)) LOG_INFO("there is space again to compact the store");
+  if (std::exchange(waits_for_space_, false))
+    LOG_INFO("disk space is available again; resuming the compaction");
   Resume([&](Revision revision) { return compactor.Done(revision); });
   switch (*progress) {
     case Progress::kIdle:
@@ -62,7 +65,7 @@ TimePoint CompactionRunner::Step(TimePoint now) {
 
 TimePoint CompactionRunner::AwaitFreeSpace(TimePoint now, const Status& status) {
   if (!std::exchange(waits_for_space_, true)) {
-    LOG_WARN("no space left to remove compacted revisions; trying again", {"error", status});
+    LOG_WARN("not enough disk space to remove compacted revisions; will retry", {"error", status});
   }
   reclaim_space_();
   Resume([](Revision) { return true; }, Error::kDiskFull);

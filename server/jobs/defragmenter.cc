@@ -57,7 +57,8 @@ TimePoint Defragmenter::Step(TimePoint now) {
   }
   const mvcc::Compactor& compactor = options_.compactor->Get();
   if (compactor.Unfinished() && compactor.WaitsForSpace()) {
-    return GiveUp(now, absl::ResourceExhaustedError("no space left to end a compaction first"));
+    return GiveUp(now, absl::ResourceExhaustedError(
+                           "not enough disk space to finish the pending compaction first"));
   }
   if (HeldUp(now)) return now + kRetryInterval;
   if (const auto error = FAILPOINT_TEXT(defragOpenFileError)) {
@@ -78,7 +79,7 @@ TimePoint Defragmenter::RewriteOne(TimePoint now) {
   const StatusOr<Progress> progress = options_.compactor->Get().DefragmentStep();
   if (absl::IsResourceExhausted(progress.status())) return GiveUp(now, progress.status());
   if (mvcc::MayRepeat(progress.status())) return now + kRetryInterval;
-  if (!progress.ok()) Fatal("failed to defragment the store", {{"error", progress.status()}});
+  if (!progress.ok()) Fatal("failed to defragment the backend", {{"error", progress.status()}});
   if (*progress == Progress::kWaitFiles) return now + kRetryInterval;
   if (*progress == Progress::kMore) return AfterPause(*options_.clock, chunk_began);
   const TimePoint after = options_.clock->Now();

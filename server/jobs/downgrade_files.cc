@@ -112,13 +112,14 @@ void DowngradeFiles::TryAgain(TimePoint now) {
 // Saves the snapshot without a bbolt file, so that neither the WAL nor the file fills the disk.
 void DowngradeFiles::GiveUp(const Status& status) {
   ExitIfStoreDamaged(status);
-  LOG_WARN("failed to write the database for etcd of the former release; trying again",
+  LOG_WARN("failed to write the bbolt file for the downgrade to etcd; will retry",
            {"error", status}, {"interval", kRetryInterval});
   writer_.reset();
   store_.reset();
   Forget();
   const Status removed = RemoveEtcdDatabase(*deps_.env, deps_.paths);
-  if (!removed.ok()) LOG_WARN("failed to remove a database", {"error", removed});
+  if (!removed.ok())
+    LOG_WARN("failed to remove the bbolt file written for a downgrade", {"error", removed});
   current_.on_saved = {};
   deps_.save(std::exchange(current_, {}));
 }
@@ -133,7 +134,7 @@ TimePoint DowngradeFiles::End(TimePoint now) {
   if (!may_be_there_) return TimePoint::max();
   const Status removed = RemoveEtcdDatabase(*deps_.env, deps_.paths);
   if (!removed.ok()) {
-    LOG_WARN("failed to remove a database that is of no more use", {"error", removed});
+    LOG_WARN("failed to remove an obsolete bbolt file; will retry", {"error", removed});
     return now + kRetryInterval;
   }
   may_be_there_ = false;

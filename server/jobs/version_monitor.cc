@@ -40,7 +40,7 @@ std::optional<std::string> Lowered(int now, int minimum, const Downgrade& downgr
   const std::optional<int> target = ParseMinorVersion(downgrade.target_version);
   if (target == now) return std::nullopt;
   if (target == now - 1 && target == minimum - 1) return ClusterVersionOf(*target);
-  LOG_ERROR("cannot lower the cluster version to the target of the downgrade",
+  LOG_ERROR("cannot lower the cluster version to the downgrade target",
             {"downgrade-target", downgrade.target_version},
             {"cluster-version", ClusterVersionOf(now)},
             {"minimal-server-version", ClusterVersionOf(minimum)});

@@ -41,12 +41,12 @@ Status Lessor::Recover(mvcc::Backend& backend) {
   auto rows = backend.NewIterator(mvcc::Bucket::kLease);
   for (; rows->Valid(); rows->Next()) {
     std::optional<Lease> row = DecodeLease(rows->value());
-    if (!row) return absl::DataLossError("a row of the lease bucket is not a lease");
+    if (!row) return absl::DataLossError("cannot parse a record in bucket lease");
     row->ttl_seconds = std::max(row->ttl_seconds, options_.min_ttl_seconds);
     const LeaseId id = row->id;
     leases[&ShardOf(id)].insert_or_assign(id, *std::move(row));
   }
-  RETURN_IF_ERROR(rows->status(), "reading leases");
+  RETURN_IF_ERROR(rows->status(), "failed to load leases");
 
   std::vector<LeaseShard::Callback> waiting;
   {
@@ -95,7 +95,7 @@ void Lessor::Checkpoint(LeaseId id, int64_t remaining_seconds, mvcc::Batch& batc
 
 void Lessor::Attach(LeaseId id, std::string_view key) {
   if (ShardOf(id).Attach(id, key)) return;
-  LOG_WARN("a key names a lease that does not exist", {"lease-id", HexId(id.value())});
+  LOG_WARN("a key is attached to a lease that does not exist", {"lease-id", HexId(id.value())});
 }
 
 void Lessor::Detach(LeaseId id, std::string_view key) { ShardOf(id).Detach(id, key); }

@@ -34,8 +34,8 @@ bool HasMemoryLimit() {
 Status LockMemory() {
   if (!MayLockAnyAmount() && HasMemoryLimit()) {
     return absl::FailedPreconditionError(
-        "--memory-mlock needs a process without a limit of locked memory (systemd: "
-        "LimitMEMLOCK=infinity, shell: ulimit -l unlimited)");
+        "--memory-mlock requires an unlimited locked-memory limit (systemd: LimitMEMLOCK=infinity, "
+        "shell: ulimit -l unlimited)");
   }
   if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0) return absl::OkStatus();
   return absl::FailedPreconditionError(StrCat("mlock error: ", std::strerror(errno)));

@@ -51,7 +51,7 @@ StatusOr<std::vector<MemberInfo>> MembersOf(const InitialCluster& cluster, std::
   for (size_t i = 1; i < members.size(); ++i) {
     if (members[i - 1].id == members[i].id) {
       return absl::InvalidArgumentError(
-          StrCat("two members of --initial-cluster have the id ", HexId(members[i].id)));
+          StrCat("two members in --initial-cluster have the same ID ", HexId(members[i].id)));
     }
   }
   return members;

@@ -8,7 +8,8 @@ StatusOr<ConfChangeContext> ContextOf(const raftpb::ConfChange& change) {
   if (change.type() == raftpb::ConfChangeRemoveNode) return ConfChangeContext();
   ASSIGN_OR_RETURN(ConfChangeContext context, ParseConfChangeContext(change.context()));
   if (context.member.id.value() != change.node_id()) {
-    return absl::DataLossError("a change of the configuration names two members");
+    return absl::DataLossError(
+        "the member ID of a membership change differs from the ID in its context");
   }
   return context;
 }

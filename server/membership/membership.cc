@@ -22,7 +22,7 @@ constexpr std::string_view kRemovedValue = "removed";
 StatusOr<MemberId> ParseMemberKey(std::string_view key) {
   uint64_t id = 0;
   if (!absl::SimpleHexAtoi(ToAbsl(key), &id)) {
-    return absl::DataLossError(StrCat("a member's row is named \"", key, "\""));
+    return absl::DataLossError(StrCat("a member record has the invalid key \"", key, "\""));
   }
   return MemberId(id);
 }
@@ -42,7 +42,7 @@ std::string EncodeDowngradeJson(const Downgrade& downgrade) {
 
 StatusOr<Downgrade> ParseDowngradeJson(std::string_view json) {
   const auto parsed = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
-  if (!parsed.is_object()) return absl::DataLossError("the stored downgrade does not parse");
+  if (!parsed.is_object()) return absl::DataLossError("cannot parse the stored downgrade state");
   Downgrade downgrade;
   if (const auto it = parsed.find("enabled"); it != parsed.end() && it->is_boolean()) {
     downgrade.enabled = it->get<bool>();
@@ -99,7 +99,7 @@ StatusOr<raftpb::ConfState> ParseConfStateJson(std::string_view json) {
   read("learners", state.mutable_learners());
   read("voters_outgoing", state.mutable_voters_outgoing());
   read("learners_next", state.mutable_learners_next());
-  if (!good) return absl::DataLossError("a stored configuration does not parse");
+  if (!good) return absl::DataLossError("cannot parse the stored cluster configuration");
   if (parsed.contains("auto_leave") && parsed["auto_leave"].is_boolean()) {
     state.set_auto_leave(parsed["auto_leave"].get<bool>());
   }
@@ -132,7 +132,8 @@ Status Membership::ReadRow(const mvcc::Iterator& row) {
   if (row.bucket() == mvcc::Bucket::kMembers) {
     ASSIGN_OR_RETURN(const MemberId id, ParseMemberKey(row.key()));
     ASSIGN_OR_RETURN(MemberInfo member, ParseMemberJson(row.value()));
-    if (member.id != id) return absl::DataLossError("a member's row has another member's id");
+    if (member.id != id)
+      return absl::DataLossError("a member record is stored under another member's ID");
     table_.members.emplace(id, std::move(member));
   } else if (row.bucket() == mvcc::Bucket::kMembersRemoved) {
     ASSIGN_OR_RETURN(const MemberId id, ParseMemberKey(row.key()));
@@ -150,7 +151,7 @@ Status Membership::ReadRow(const mvcc::Iterator& row) {
 Status Membership::ReadClusterVersion(std::string_view version) {
   const auto theirs = ParseMinorVersion(version);
   if (!theirs) {
-    return absl::DataLossError(StrCat("the cluster version is \"", version, "\""));
+    return absl::DataLossError(StrCat("invalid cluster version \"", version, "\""));
   }
   if (*theirs > *ParseMinorVersion(kServerVersion)) {
     return absl::FailedPreconditionError(StrCat(
@@ -238,7 +239,7 @@ void Membership::ApplyDowngrade(const membershippb::DowngradeInfoSetRequest& req
   downgrade_ = {.enabled = request.enabled(),
                 .target_version = request.enabled() ? request.ver() : ""};
   batch.Put(mvcc::Bucket::kCluster, kDowngradeKey, EncodeDowngradeJson(downgrade_));
-  LOG_INFO("set the downgrade of the cluster", {"enabled", downgrade_.enabled},
+  LOG_INFO("updated the cluster's downgrade state", {"enabled", downgrade_.enabled},
            {"target-version", downgrade_.target_version});
 }
 

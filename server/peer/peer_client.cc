@@ -56,7 +56,7 @@ bool Says(const http::Reply& reply, Error error) {
 Status ParseMembers(const std::string& body, std::vector<MemberInfo>* members) {
   const Json json = ParseJson(body);
   if (json.is_null()) return absl::OkStatus();
-  if (!json.is_array()) return Unusable("not a list of members");
+  if (!json.is_array()) return Unusable("the response is not a list of members");
   members->clear();
   for (const Json& one : json) {
     ASSIGN_OR_RETURN(MemberInfo member, ParseMemberJson(one.dump()));
@@ -78,9 +78,9 @@ int64_t IntegerField(const Json& object, const char* name) {
 
 Status ParseHashKv(const std::string& body, HashKvResult* result) {
   const Json json = ParseJson(body);
-  if (!json.is_object()) return Unusable("not a hash");
+  if (!json.is_object()) return Unusable("the response is not a valid hash");
   const int64_t hash = IntegerField(json, "hash");
-  if (hash < 0 || hash > UINT32_MAX) return Unusable("not a hash");
+  if (hash < 0 || hash > UINT32_MAX) return Unusable("the response is not a valid hash");
   result->hash = static_cast<uint32_t>(hash);
   result->compact_revision = IntegerField(json, "compact_revision");
   result->hash_revision = IntegerField(json, "hash_revision");
@@ -189,7 +189,7 @@ StatusOr<http::Reply> PeerClient::QueryAndWait(const std::string& url, const Req
 Status PeerClient::QueryEach(const Urls& urls, const Request& request, Duration timeout,
                              const std::function<Status(const http::Reply&)>& take,
                              std::string_view error_text) {
-  Status last = Unusable("no URL to ask");
+  Status last = Unusable("no peer URL to query");
   for (const std::string& url : urls) {
     const StatusOr<http::Reply> reply = QueryAndWait(url, request, timeout);
     last = reply.ok() ? take(*reply) : reply.status();
@@ -282,7 +282,8 @@ StatusOr<Versions> PeerClient::GetVersions(const Urls& urls, Duration timeout) {
                             [&](const http::Reply& reply) -> Status {
                               const Json json = ParseJson(reply.body);
                               if (reply.status != http::kOk) return UnexpectedStatus(reply);
-                              if (!json.is_object()) return Unusable("not a version");
+                              if (!json.is_object())
+                                return Unusable("the response is not a valid version");
                               result.server = StringField(json, "etcdserver");
                               result.cluster = StringField(json, "etcdcluster");
                               result.storage = StringField(json, "storage");

@@ -23,7 +23,7 @@ StatusOr<absl::Time> ParseResponse(const http::Reply& reply) {
   const auto json = nlohmann::json::parse(reply.body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object() || !json.contains("OK") || json["OK"] != true || !json.contains("Now") ||
       !json["Now"].is_string()) {
-    return absl::UnavailableError("not healthy");
+    return absl::UnavailableError("the peer did not report itself as healthy");
   }
   absl::Time now;
   std::string error;

@@ -72,7 +72,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
     if (!chunk.ok()) {
       End(chunk.status());
     } else if (chunk->size() > left_bytes_ || (chunk->empty() && left_bytes_ > 0)) {
-      End(absl::DataLossError("the database's size is not the announced one"));
+      End(absl::DataLossError("the size of the database differs from the announced size"));
     } else if (chunk->empty()) {
       connection_->Send(std::make_shared<const std::string>(http::kLastChunk), kWriteTimeout,
                         ThenOrReadResponse([this] { ReadResponse(); }));

@@ -123,7 +123,7 @@ class MsgAppDecoder final : public StreamDecoder {
         return Goto(State::kType, 1);
       }
     }
-    return absl::InternalError("no such state");
+    return absl::InternalError("invalid decoder state");
   }
 
   size_t Goto(State state, size_t need_bytes) {

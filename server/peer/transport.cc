@@ -41,7 +41,7 @@ void LogTls(const Config& config) {
 std::vector<http::Url> Dialable(MemberId id, const Peers::Urls& urls) {
   StatusOr<std::vector<http::Url>> parsed = http::ParseUrls(urls);
   if (parsed.ok()) return *std::move(parsed);
-  LOG_WARN("cannot reach a member at its URLs", {"remote-peer-id", HexId(id)},
+  LOG_WARN("cannot connect to a peer because its URLs are invalid", {"remote-peer-id", HexId(id)},
            {"remote-peer-urls", urls}, {"error", parsed.status()});
   return {};
 }
@@ -79,7 +79,7 @@ Status Transport::Open(MemberId self, ClusterId cluster) {
 }
 
 void Transport::Start(Handler* handler) {
-  CHECK(accept_thread_ == nullptr) << "a transport starts once";
+  CHECK(accept_thread_ == nullptr) << "the transport was already started";
   context_.handler = handler;
   accept_thread_ = std::make_unique<http::IoThread>("peer-accept");
   dial_thread_ = std::make_unique<http::IoThread>("peer-dial");
@@ -191,7 +191,7 @@ void Transport::AddRemote(MemberId id, const Urls& urls) {
   const bool known = peers_.contains(id) || remotes_.contains(id);
   if (dialable.empty() || !running_ || known) return;
   if (remotes_.size() >= kMaxRemotes) {
-    LOG_WARN("ignored a member that is not known: there are too many",
+    LOG_WARN("ignored an unknown remote peer because the limit on such peers is reached",
              {"remote-peer-id", HexId(id)}, {"remote-peer-urls", urls});
     return;
   }
@@ -286,7 +286,7 @@ void Transport::QueryServerVersion(const Urls& urls,
     StatusOr<Versions> versions = client_.GetVersions(urls, kVersionTimeout);
     done(versions.ok() ? StatusOr<std::string>(std::move(versions->server)) : versions.status());
   });
-  if (!queued) done(absl::UnavailableError("too many questions to other members"));
+  if (!queued) done(absl::UnavailableError("too many pending requests to peers"));
 }
 
 void Transport::HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) {

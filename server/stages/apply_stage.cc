@@ -122,7 +122,8 @@ void ApplyStage::Take(std::vector<LogEntry>& entries) {
 }
 
 void ApplyStage::Take(raft::SnapshotPtr& snapshot) {
-  CHECK_GT(snapshot->metadata.index, batch_index_) << "a snapshot of the past";
+  CHECK_GT(snapshot->metadata.index, batch_index_)
+      << "the snapshot is not newer than the applied index";
   const Status installed = output_.install(snapshot);
   if (!installed.ok()) {
     installing_ = std::move(snapshot);
@@ -142,7 +143,7 @@ void ApplyStage::Commit() {
   }
   const Status status = options_.store->Get()->Commit(position);
   if (mvcc::MayRepeat(status)) return HoldUp(status);
-  if (!status.ok()) Fatal("failed to commit to the store", {{"error", status}});
+  if (!status.ok()) Fatal("failed to commit to the backend", {{"error", status}});
   GoOn();
   commit_wanted_ = false;
   Finish();
@@ -153,7 +154,7 @@ void ApplyStage::HoldUp(const Status& status) {
   retry_at_ = options_.clock->Now() + kRetryInterval;
   if (!absl::IsResourceExhausted(status)) return;
   if (!disk_full()) {
-    LOG_ERROR("no space left to apply entries; trying again", {"error", status});
+    LOG_ERROR("not enough disk space to apply entries; will retry", {"error", status});
   }
   disk_full_ = true;
   if (output_.reclaim_space) output_.reclaim_space();
@@ -161,7 +162,7 @@ void ApplyStage::HoldUp(const Status& status) {
 }
 
 void ApplyStage::GoOn() {
-  if (disk_full()) LOG_INFO("there is space again to apply entries");
+  if (disk_full()) LOG_INFO("disk space is available again; applying entries");
   disk_full_ = false;
   held_up_ = false;
 }

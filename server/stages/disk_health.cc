@@ -30,14 +30,14 @@ DiskStall::Advice DiskStall::Advance(bool holds_up) {
 void DiskStall::Report() {
   if (stalled()) {
     if (reported_ticks_ == 0) {
-      LOG_WARN("writes of the raft log have stalled; the disk is overloaded or broken",
+      LOG_WARN("WAL writes have stalled; the disk is overloaded or failing",
                {"took", silent_ticks_ * options_.tick_interval},
                {"expected-duration", options_.election_timeout_ticks * options_.tick_interval},
                {"unfinished-writes", unfinished_});
     }
     reported_ticks_ = silent_ticks_;
   } else if (reported_ticks_ > 0) {
-    LOG_INFO("writes of the raft log go on after a stall",
+    LOG_INFO("WAL writes have resumed after a stall",
              {"took", reported_ticks_ * options_.tick_interval});
     reported_ticks_ = 0;
   }
@@ -51,12 +51,14 @@ void DiskStall::Tick(raft::RawNode& node) {
   node.SetMayCampaign(!stalled() || node.config().IsSingleton());
   if (advice == Advice::kHandOver) {
     const MemberId target = node.BestTransferee();
-    LOG_WARN("handing over the leadership because the disk of the raft log has stalled",
+    LOG_WARN("transferring leadership because WAL writes have stalled",
              {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
     if (target != raft::kNone) node.TransferLeader(target);
   } else if (advice == Advice::kStepDown) {
-    LOG_WARN("stepping down: the disk of the raft log has stalled and nobody took over",
-             {"local-member-id", HexId(node.id())});
+    LOG_WARN(
+        "stepping down because WAL writes have stalled and the leadership transfer did not "
+        "complete",
+        {"local-member-id", HexId(node.id())});
     node.StepDown();
   }
 }
@@ -68,7 +70,7 @@ void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
   const MemberId target = node.BestTransferee(asked_);
   if (target == raft::kNone) return asked_.clear();
   if (asked_.empty()) {
-    LOG_WARN("handing over the leadership because there is no space left to apply entries",
+    LOG_WARN("transferring leadership because there is not enough disk space to apply entries",
              {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
   }
   asked_.push_back(target);

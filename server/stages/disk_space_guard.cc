@@ -75,12 +75,12 @@ void DiskSpaceGuard::Check() {
   }
   if (low_.exchange(lack.low) == lack.low) return;
   if (lack.low) {
-    LOG_WARN("little space left on the disk; refusing requests that need more of it",
+    LOG_WARN("disk space is low; rejecting requests that need more space",
              {"directory", lack.directory}, {"free-bytes", lack.free_bytes},
              {"needed-bytes", lack.needed_bytes});
     options_.flush();  // Much of the shortage may be space reserved for the memtables.
   } else {
-    LOG_INFO("there is space again on the disk; taking all requests", {"directory", lack.directory},
+    LOG_INFO("disk space is available again; accepting all requests", {"directory", lack.directory},
              {"free-bytes", options_.env->FreeBytes(lack.directory).value_or(0)});
   }
 }
@@ -88,8 +88,8 @@ void DiskSpaceGuard::Check() {
 std::string DiskSpaceGuard::Shortage() const {
   if (!low_.load(std::memory_order_relaxed)) return "";
   absl::MutexLock lock(&mutex_);
-  return StrCat("etcdserver: little space left on the disk of ", lack_.directory, ": ",
-                lack_.free_bytes, " bytes are free, writes need ", lack_.needed_bytes);
+  return StrCat("etcdserver: disk space is low in ", lack_.directory, ": ", lack_.free_bytes,
+                " bytes are free, writes need ", lack_.needed_bytes);
 }
 
 }  // namespace kvorum::server

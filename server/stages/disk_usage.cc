@@ -47,14 +47,16 @@ TimePoint DiskUsage::Step(TimePoint now) {
 void DiskUsage::Collect(metrics::Samples* samples) const {
   absl::MutexLock lock(&mutex_);
   for (const auto& [part, bytes] : used_) {
-    samples->AddGauge("kvorum_disk_used_bytes",
-                      "What the raft log, the snapshot files and the store take of the disk.",
-                      static_cast<double>(bytes), {{"part", part}});
+    samples->AddGauge(
+        "kvorum_disk_used_bytes",
+        "Bytes of disk space used by the WAL, the snapshot files and the RocksDB backend.",
+        static_cast<double>(bytes), {{"part", part}});
   }
   for (const auto& [part, bytes] : free_) {
-    samples->AddGauge("kvorum_disk_free_bytes",
-                      "What is left of the disks under the data directory and the raft log.",
-                      static_cast<double>(bytes), {{"part", part}});
+    samples->AddGauge(
+        "kvorum_disk_free_bytes",
+        "Bytes of free disk space on the file systems of the data directory and the WAL.",
+        static_cast<double>(bytes), {{"part", part}});
   }
 }
 

@@ -30,7 +30,7 @@ void Job::RunSoon() {
 }
 
 void JobStage::Add(Job& job) {
-  CHECK(job.stage_ == nullptr) << "a job has one stage";
+  CHECK(job.stage_ == nullptr) << "the job already belongs to a stage";
   job.stage_ = this;
   job.number_ = jobs_.size();
   jobs_.push_back({.job = &job, .due = TimePoint::min()});

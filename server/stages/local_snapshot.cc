@@ -46,7 +46,7 @@ void LocalSnapshots::OnCommitted(Index applied, Term term, uint64_t bytes) {
     pending_.reset();  // The next batch retries.
     return;
   }
-  if (!status.ok()) Fatal("failed to flush the store", {{"error", status}});
+  if (!status.ok()) Fatal("failed to flush the backend", {{"error", status}});
   bytes_ = 0;
   wanted_ = false;
   OnFlushed();  // The store may already be flushed.
@@ -56,7 +56,7 @@ void LocalSnapshots::OnFlushed() {
   if (!pending_) return;
   const StatusOr<Index> flushed = store_->backend().FlushedIndex();
   if (mvcc::MayRepeat(flushed.status())) return;
-  if (!flushed.ok()) Fatal("failed to flush the store", {{"error", flushed.status()}});
+  if (!flushed.ok()) Fatal("failed to flush the backend", {{"error", flushed.status()}});
   const Index index(pending_->metadata().index());
   if (*flushed < index) return;
   last_ = index;

@@ -44,7 +44,7 @@ void LogReadStage::Serve(const raft::LogRead& read) {
   }
   reader.close_at = clock_.Now() + kIdle;
   if (entries.ok()) return on_read_(read.number, *std::move(entries));
-  LOG_WARN("failed to read the raft log for a follower, which gets the database instead",
+  LOG_WARN("failed to read WAL entries for a follower; sending a snapshot instead",
            {"to", HexId(read.to)}, {"first-index", read.first.value()},
            {"error", entries.status()});
   on_read_(read.number, std::nullopt);

@@ -18,7 +18,7 @@ metrics::Counter& late_heartbeats_total = metrics::Default().AddCounter(
     "etcd_server_heartbeat_send_failures_total",
     "The total number of leader heartbeat send failures (likely overloaded from slow disk).");
 metrics::Gauge& log_memory_bytes = metrics::Default().AddGauge(
-    "kvorum_raft_log_memory_bytes", "What the entries of the raft log take of the memory.");
+    "kvorum_raft_log_memory_bytes", "Bytes of memory used by Raft log entries.");
 
 // A leader sends heartbeats on ticks, so a late tick delays all of them. The cause here is CPU
 // starvation rather than the disk, but the message is etcd's, which operators search for.
@@ -46,8 +46,8 @@ SharedBytes ReadContext(uint64_t id) {
 [[noreturn]] void EndByLostLog(MemberId self, const raft::LostLog& lost) {
   Fatal(StrCat("tocommit(", lost.commit.value(), ") is out of range [lastIndex(",
                lost.last_index.value(),
-               ")]. Was the raft log corrupted, truncated, or lost? This member has forgotten what "
-               "it acknowledged to the leader. Remove it from the cluster, clear its data "
+               ")]. Was the raft log corrupted, truncated, or lost? This member has lost entries "
+               "that it acknowledged to the leader. Remove it from the cluster, clear its data "
                "directory, and add it again"),
         {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
 }

@@ -12,7 +12,7 @@ namespace kvorum::server {
 namespace {
 
 metrics::Gauge& wal_queue_length = metrics::Default().AddGauge(
-    "kvorum_wal_queue_length", "Entries that wait to be written to the raft log.");
+    "kvorum_wal_queue_length", "Number of Raft entries waiting to be written to the WAL.");
 
 void OrDie(const Status& status, std::string_view doing) {
   if (!status.ok()) Fatal(doing, {{"error", status}});
@@ -105,7 +105,7 @@ bool WalStage::Work(std::vector<Task> tasks) {
   }
   ReportSpace(absl::OkStatus());
   PrepareNextSegment();
-  OrDie(wal_->WriteZerosAhead(), "failed to write the raft log");
+  OrDie(wal_->WriteZerosAhead(), "failed to write the WAL");
   PublishFreeBytes();
   return true;
 }
@@ -135,7 +135,7 @@ bool WalStage::EnsureSpaceFor(const Task& task) {
     ReportSpace(made);
     return false;
   }
-  OrDie(made, "failed to make room for the raft log");
+  OrDie(made, "failed to reserve WAL space or save the snapshot file");
   return true;
 }
 
@@ -144,16 +144,16 @@ void WalStage::ReportSpace(const Status& status) {
   if (waits_for_space_.load(std::memory_order_relaxed) == full) return;
   waits_for_space_ = full;
   if (full) {
-    LOG_ERROR("no space left to write the raft log; waiting", {"error", status});
+    LOG_ERROR("not enough disk space to write the WAL; waiting for free space", {"error", status});
   } else {
-    LOG_INFO("there is space again to write the raft log");
+    LOG_INFO("disk space is available again; resuming WAL writes");
   }
 }
 
 void WalStage::ReleaseSpareSegment() {
   // On a copy-on-write file system even a removal can fail for lack of space.
   if (const Status removed = wal_->DiscardNext(); !absl::IsResourceExhausted(removed)) {
-    OrDie(removed, "failed to remove a prepared segment of the raft log");
+    OrDie(removed, "failed to remove a preallocated WAL segment");
   }
   prepare_at_ = clock_.Now() + kYieldInterval;
   PublishFreeBytes();
@@ -192,9 +192,9 @@ void WalStage::PrepareNextSegment() {
   if (now < prepare_at_) return;
   const Status status = wal_->PrepareNext();
   if (!absl::IsResourceExhausted(status)) {
-    return OrDie(status, "failed to prepare the next segment of the raft log");
+    return OrDie(status, "failed to preallocate the next WAL segment");
   }
-  LOG_WARN("no space left for the next segment of the raft log; trying again", {"error", status},
+  LOG_WARN("not enough disk space for the next WAL segment; will retry", {"error", status},
            {"interval", kPrepareInterval});
   prepare_at_ = now + kPrepareInterval;
 }
@@ -205,7 +205,7 @@ void WalStage::SaveReceived(const raft::Snapshot& snapshot) {
   CheckWrite(
       wal_->SaveSnapshot(
           {.index = metadata.index, .term = metadata.term, .conf_state = metadata.conf_state}),
-      "failed to record the snapshot in the raft log");
+      "failed to record the snapshot in the WAL");
   FAILPOINT(raftAfterSaveSnap);
 }
 
@@ -217,14 +217,13 @@ void WalStage::Write(Append append, Durable* done) {
     unsynced_ = append.entries.back().index;
   }
   CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
-             "failed to write the raft log");
+             "failed to write the WAL");
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;
     // Once the snapshot record is synced, the earlier segments can be released.
-    if (!CheckWrite(wal_->Sync(), "failed to sync the raft log")) return;
-    OrDie(wal_->ReleaseLockTo(append.snapshot->metadata.index),
-          "failed to release segments of the raft log");
+    if (!CheckWrite(wal_->Sync(), "failed to sync the WAL")) return;
+    OrDie(wal_->ReleaseLockTo(append.snapshot->metadata.index), "failed to release WAL segments");
     FAILPOINT(raftAfterWALRelease);
     LOG_INFO("saved snapshot to disk", {"snapshot-index", append.snapshot->metadata.index.value()});
     done->snapshots.push_back(std::move(append.snapshot));
@@ -235,7 +234,7 @@ void WalStage::Write(Append append, Durable* done) {
 
 void WalStage::Finish(Durable* done) {
   const Status written = wal_->must_sync() ? wal_->Sync() : wal_->Write();
-  if (!CheckWrite(written, "failed to sync the raft log")) return;
+  if (!CheckWrite(written, "failed to sync the WAL")) return;
   if (unsynced_ != Index(0)) {
     timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
   }
@@ -252,15 +251,15 @@ void WalStage::Save(const LocalSnapshot& own) {
   // advanced that index may not have reached it.
   if (hard_state_.commit < index) {
     hard_state_.commit = index;
-    if (!CheckWrite(wal_->Append(hard_state_, {}), "failed to write the raft log")) return;
+    if (!CheckWrite(wal_->Append(hard_state_, {}), "failed to write the WAL")) return;
   }
   const Status saved = snapshotter_.SaveSnap(own.snapshot);
   if (absl::IsResourceExhausted(saved)) return;  // Keep the WAL until the next snapshot.
   OrDie(saved, "failed to save snapshot");
   const Status recorded = wal_->SaveSnapshot(
       {.index = index, .term = Term(metadata.term()), .conf_state = metadata.conf_state()});
-  if (!CheckWrite(recorded, "failed to record the snapshot in the raft log")) return;
-  OrDie(wal_->ReleaseLockTo(own.release_to), "failed to release segments of the raft log");
+  if (!CheckWrite(recorded, "failed to record the snapshot in the WAL")) return;
+  OrDie(wal_->ReleaseLockTo(own.release_to), "failed to release WAL segments");
   recorded_ = index;
   LOG_INFO("saved snapshot to disk", {"snapshot-index", index.value()});
   ReportSaved(own);
@@ -268,7 +267,7 @@ void WalStage::Save(const LocalSnapshot& own) {
 
 void WalStage::Close() {
   StopWaitingForSpace();
-  CheckWrite(wal_->Close(), "failed to close the raft log");
+  CheckWrite(wal_->Close(), "failed to close the WAL");
 }
 
 }  // namespace kvorum::server

@@ -149,7 +149,7 @@ void DropDemands(Options* options) {
   if (!options->trusted_ca_file.empty() || !options->crl_file.empty() ||
       options->client_cert_auth || !options->allowed_cns.empty() ||
       !options->allowed_hostnames.empty()) {
-    LOG_WARN("certificates of others are not checked, as all make their own",
+    LOG_WARN("auto TLS uses self-signed certificates, so remote certificates are not verified",
              {"ignored-settings", Describe(*options)});
   }
   options->trusted_ca_file.clear();

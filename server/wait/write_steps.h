@@ -34,13 +34,14 @@ class WriteSteps {
 
   static void Collect(metrics::Samples* samples) {
     samples->AddCounter("kvorum_writes_total",
-                        "Total number of applied writes that this member was asked for.",
+                        "Total number of applied writes that were proposed through this member.",
                         static_cast<double>(total_writes.value()));
     const auto add = [samples](const char* step, const metrics::Counter& total) {
       const std::chrono::duration<double> seconds = std::chrono::nanoseconds(total.value());
       samples->AddCounter("kvorum_write_seconds_total",
-                          "What these took from the call to the answer, by step.", seconds.count(),
-                          {{"step", step}});
+                          "Total time in seconds that the writes in kvorum_writes_total spent "
+                          "between request and response, by step.",
+                          seconds.count(), {{"step", step}});
     };
     add("agreement", total_agreement_ns);
     add("execution", total_execution_ns);

@@ -44,15 +44,14 @@ TEST_F(ClusterTest, ALeaderWhoseDiskStallsHandsOver) {
   const int disk = open(DiskFile(first).c_str(), O_RDONLY | O_CLOEXEC);
   ASSERT_EQ(flock(disk, LOCK_EX), 0);
   Put(other, "2");  // Commits while the leader's disk is stalled.
-  EXPECT_TRUE(member(first).WaitForOutput(
-      "handing over the leadership because the disk of the raft log has stalled", kWaitTimeout));
+  EXPECT_TRUE(member(first).WaitForOutput("transferring leadership because WAL writes have stalled",
+                                          kWaitTimeout));
   EXPECT_NE(cluster_.WaitForLeader(first), first);
   Put(other, "3");
   EXPECT_EQ(Get(other), "3\n");
   ASSERT_EQ(flock(disk, LOCK_UN), 0);
   close(disk);
-  EXPECT_TRUE(
-      member(first).WaitForOutput("writes of the raft log go on after a stall", kWaitTimeout));
+  EXPECT_TRUE(member(first).WaitForOutput("WAL writes have resumed after a stall", kWaitTimeout));
   EXPECT_EQ(Get(first), "3\n") << "it has caught up";
 }
 

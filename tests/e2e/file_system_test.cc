@@ -103,8 +103,8 @@ TEST_F(FileSystemTest, SurvivesAFullBtrfs) {
     disk.Fill();
     member_->Etcdctl({"--command-timeout=1s", "del", "absent"});
     ASSERT_TRUE(client_->Status()) << member_->process().output();
-    waiting = member_->process().WaitForOutput("no space left to write the raft log; waiting",
-                                               std::chrono::seconds(0));
+    waiting = member_->process().WaitForOutput(
+        "not enough disk space to write the WAL; waiting for free space", std::chrono::seconds(0));
   }
   ASSERT_TRUE(waiting) << member_->process().output();
   EXPECT_TRUE(client_->ReadAll(0));
@@ -120,8 +120,7 @@ TEST_F(FileSystemTest, KeepsSpaceForACompactionOnAWalDiskWithoutFallocate) {
   Start({"--wal-dir=" + disk_dir_ + "/wal"});
   for (int i = 0; i < 100 && Put("key", kMiB / 2); ++i) {
   }
-  ASSERT_TRUE(member_->process().WaitForOutput("little space left on the disk"))
-      << member_->process().output();
+  ASSERT_TRUE(member_->process().WaitForOutput("disk space is low")) << member_->process().output();
   EXPECT_TRUE(client_->Compact(3, /*physical=*/false).ok());
 }
 

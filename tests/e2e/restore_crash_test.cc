@@ -161,7 +161,7 @@ class RestoreCrashTest : public ::testing::Test {
     }
     ++outcomes_["refused"];
     EXPECT_EQ(server->Wait(), 1);
-    EXPECT_THAT(server->output(), HasSubstr("restore it again, into a new directory"));
+    EXPECT_THAT(server->output(), HasSubstr("restore the snapshot again into a new directory"));
   }
 
   void PrintOutcomes(int kills, int rounds) const {

@@ -111,7 +111,7 @@ class SnapshotCrashTest : public ::testing::Test {
     HaltingDisk& disk = *disks[TotalKills() % 3];
     StartArmed(victim, &disk);
     Process& process = cluster_.member(victim);
-    const auto halted = disk.Await(process, "removed a former state store");
+    const auto halted = disk.Await(process, "removed the previous RocksDB backend");
     process.Signal(SIGKILL);
     process.Wait();
     return halted;

@@ -100,7 +100,8 @@ TEST_F(SnapshotSpaceTest, WithoutRoomForTheDatabaseAFollowerIsSentItAgainLater) 
   disk_.LeaveFree(kCopyBytes / 2 + kSegmentBytes);
   Start();
   Process& process = cluster_.member(kSmall);
-  ASSERT_TRUE(process.WaitForOutput("no room for the database in", kWaitTimeout))
+  ASSERT_TRUE(
+      process.WaitForOutput("not enough disk space for the received snapshot in", kWaitTimeout))
       << process.output();
   disk_.Clear();
   ExpectEqual();

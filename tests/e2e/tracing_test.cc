@@ -90,7 +90,7 @@ TEST(TracingTest, WithoutACollectorTheMemberServesAndStopsAsEver) {
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(Put(kv.get(), /*traced=*/true).ok());
   member.process().Signal(SIGTERM);
   EXPECT_EQ(member.process().Wait(), 128 + SIGTERM);
-  EXPECT_TRUE(member.process().WaitForOutput("dropped spans of traces"));
+  EXPECT_TRUE(member.process().WaitForOutput("dropped trace spans"));
 }
 
 TEST(TracingTest, ACollectorThatStopsAnsweringHoldsUpNothingAndTakesLittleMemory) {

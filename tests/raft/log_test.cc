@@ -143,7 +143,7 @@ TEST_F(LogTest, ReplacingACommittedEntryEndsTheProcess) {
   RaftLog log = Counting(3);
   log.CommitTo(Index(2));
   EXPECT_DEATH(log.MaybeAppend(Id(1, 1), {E(2, 4)}, Index(3)), "conflicts with a committed one");
-  EXPECT_DEATH(log.Append({E(2, 4)}), "never replaced");
+  EXPECT_DEATH(log.Append({E(2, 4)}), "cannot replace committed entries");
 }
 
 TEST_F(LogTest, CommitNeverFallsAndNeverPassesTheEnd) {

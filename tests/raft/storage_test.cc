@@ -190,7 +190,7 @@ TEST(MemoryStorageDeathTest, WhatIsEvictedIsNeverReplacedAndCoveredByASnapshot) 
   s.Append({E(10, 5)});
   EXPECT_DEATH(s.Evict(Index(11)), "snapshot");
   s.Evict(Index(5));
-  EXPECT_DEATH(s.Append({E(4, 6)}), "never replaced");
+  EXPECT_DEATH(s.Append({E(4, 6)}), "cannot replace an entry that was evicted");
 }
 
 }  // namespace

@@ -244,7 +244,7 @@ TEST_F(WipedTest, IsRefusedAsOneOfTheFirstMembers) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(refused.message()),
               MatchesRegex("member [0-9a-f]+ has already been bootstrapped, but .* "
-                           "remove it from the cluster and add it again"));
+                           "remove the member from the cluster and add it again"));
 }
 
 TEST_F(WipedTest, IsRefusedAsOneThatJoins) {
@@ -253,7 +253,7 @@ TEST_F(WipedTest, IsRefusedAsOneThatJoins) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(refused.message()), HasSubstr("has already been bootstrapped"));
   EXPECT_THAT(std::string(refused.message()),
-              HasSubstr("remove it from the cluster and add it again"));
+              HasSubstr("remove the member from the cluster and add it again"));
 }
 
 // No peer responds at startup, but the leader remembers what the member has acknowledged.

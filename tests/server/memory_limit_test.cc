@@ -70,7 +70,7 @@ TEST_F(MemoryLimitTest, TheLogSaysItOnceAMinute) {
   }
   const std::string log = testing::internal::GetCapturedStderr();
   EXPECT_THAT(log, HasSubstr(R"("resident-bytes":950,"memory-limit-bytes":1000)"));
-  EXPECT_EQ(log.find("memory limit"), log.rfind("memory limit"));
+  EXPECT_EQ(log.find("close to the limit"), log.rfind("close to the limit"));
 }
 
 TEST(NoMemoryLimitTest, IsNeverReached) { EXPECT_FALSE(NoMemoryLimit().Reached()); }

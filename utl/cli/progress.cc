@@ -30,7 +30,7 @@ class WatchedFile final : public File {
   Status Close() override { return absl::OkStatus(); }
 
  private:
-  static Status ReadOnly() { return absl::InternalError("a file to be read only"); }
+  static Status ReadOnly() { return absl::InternalError("the file is read-only"); }
 
   File& file_;
   Progress& progress_;

@@ -47,7 +47,7 @@ Status CheckOutputIsNew(Env& env, const std::string& path) {
   ASSIGN_OR_RETURN(const bool exists, env.CheckExists(path));
   const auto siblings = env.List(ParentDir(path)).value_or(std::vector<std::string>());
   if (exists || std::ranges::binary_search(siblings, path.substr(path.rfind('/') + 1))) {
-    return absl::AlreadyExistsError(StrCat(path, " exists"));
+    return absl::AlreadyExistsError(StrCat(path, " already exists"));
   }
   return absl::OkStatus();
 }
@@ -112,7 +112,7 @@ Ending Run(Work work, std::string_view done, const Invocation& invocation,
 
 FlagSpec DataDirFlag() {
   return {.name = "data-dir",
-          .help = "Required. The data directory of a kvorum that does not run",
+          .help = "Required. Data directory of a stopped kvorum member",
           .required = true,
           .directory = true};
 }
@@ -122,7 +122,7 @@ FlagSpec DataDirFlag() {
 Command ExportCommand() {
   return {.name = "export",
           .use = "export <directory> --data-dir {data dir}",
-          .summary = "Writes a data directory on which etcd goes on as this member",
+          .summary = "Exports a data directory with which etcd can replace this member",
           .flags = {DataDirFlag(), WalDirFlag()},
           .exact_args = 1,
           .run = [](const Invocation& invocation, const CommandContext& context) {
@@ -133,7 +133,7 @@ Command ExportCommand() {
 Command SaveCommand() {
   return {.name = "save",
           .use = "save <filename> --data-dir {data dir}",
-          .summary = "Saves a snapshot from the data directory of a kvorum that was stopped",
+          .summary = "Saves a snapshot from the data directory of a stopped kvorum member",
           .flags = {DataDirFlag(), WalDirFlag()},
           .exact_args = 1,
           .run = [](const Invocation& invocation, const CommandContext& context) {

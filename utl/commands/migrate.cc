@@ -86,8 +86,8 @@ Status Migration::RunOnOurs() {
   }
   return absl::UnimplementedError(
       StrCat("the database in ", place_.member_dir,
-             " is a store of kvorum's, which no release of "
-             "etcd opens: start kvorum there with --snap-db-on-stop and stop it, then try again"));
+             " is a kvorum RocksDB backend, which etcd cannot open: start kvorum on this directory "
+             "with --snap-db-on-stop, stop it, and try again"));
 }
 
 StatusOr<VersionRows> Migration::ReadRows() {

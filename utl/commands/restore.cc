@@ -123,7 +123,7 @@ Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
     bolt::Cursor row = reader.NewCursor(*info);
     for (row.SeekToFirst(); row.Valid(); row.Next()) {
       const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row.key());
-      if (!key) return absl::DataLossError("damaged row in bucket key");
+      if (!key) return absl::DataLossError("damaged record in bucket key");
       latest = std::max(latest, key->revision);
     }
     RETURN_IF_ERROR(row.status());
@@ -131,7 +131,7 @@ Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
   const int64_t main = latest.main.value();
   if (main < 0 || main > kRevisionMax ||
       options_.bump_revision > static_cast<uint64_t>(kRevisionMax - main)) {
-    return absl::InvalidArgumentError("--bump-revision leads beyond the last possible revision");
+    return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
   }
   const Revision bumped(main + static_cast<int64_t>(options_.bump_revision));
   Log().Info("bumping latest revision", {{"latest-revision", main},

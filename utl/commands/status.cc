@@ -78,7 +78,7 @@ Status StatusReader::NoteKeyRow(std::string_view key, std::string_view value) {
   const std::optional<mvcc::KeyValueView> kv = mvcc::KeyValueView::Parse(value);
   if (!kv) {
     return absl::DataLossError(StrCat("cannot unmarshal value, key: ", GoQuote(key),
-                                      " value: ", GoQuote(value), " err: no KeyValue"));
+                                      " value: ", GoQuote(value), " err: not a valid KeyValue"));
   }
   status_.revision = row->revision.main.value();
   if (row->tombstone) {

@@ -55,7 +55,7 @@ StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Dur
   }
   RETURN_IF_ERROR(lock.status());
   if (absl::IsNotFound(mvcc::CurrentStoreDir(env, paths.member).status())) {
-    return absl::NotFoundError(StrCat("no store of kvorum below ", paths.member));
+    return absl::NotFoundError(StrCat("no kvorum backend found in ", paths.member));
   }
   return lock;
 }
@@ -102,10 +102,10 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
       std::max(wal.hard_state.commit, HasSingleVoter(applied) ? last_request : Index(0));
   if (applied.index < committed) {
     return absl::FailedPreconditionError(
-        StrCat("the store below ", paths.member, " ends at entry ", applied.index.value(),
-               ", but the raft log goes on to ", committed.value(),
-               ", as the server was killed. Start it there once more and stop it, or export the "
-               "directory for an etcd"));
+        StrCat("the RocksDB backend in ", paths.member, " ends at index ", applied.index.value(),
+               ", but the WAL is committed up to index ", committed.value(),
+               ", because the server did not shut down cleanly. Start kvorum on this directory and "
+               "stop it, or use `kvorumutl export` to write a data directory for etcd"));
   }
   if (last_request == applied.index) return std::string();
   return StrCat("the snapshot ends at index ", applied.index.value(),

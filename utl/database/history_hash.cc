@@ -67,7 +67,7 @@ Status Hasher::ReadMeta() {
 
 Status Hasher::NoteCompaction(std::string_view value) {
   const std::optional<mvcc::RowKey> row = mvcc::ParseRowKey(value);
-  if (!row) return absl::DataLossError("is no revision");
+  if (!row) return absl::DataLossError("not a valid revision");
   compacted_ = std::max(compacted_, row->revision.main);
   current_ = std::max(current_, compacted_);
   return absl::OkStatus();
@@ -80,7 +80,7 @@ Status Hasher::ForEachRow(const RowVisitor& visit) const {
   for (row.SeekToFirst(); row.Valid(); row.Next()) {
     const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row.key());
     const std::optional<mvcc::KeyValueView> kv = mvcc::KeyValueView::Parse(row.value());
-    if (!key || !kv) return absl::DataLossError("damaged row in bucket key");
+    if (!key || !kv) return absl::DataLossError("damaged record in bucket key");
     visit(*key, row.key(), row.value(), *kv);
   }
   return row.status();

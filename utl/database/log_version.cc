@@ -68,7 +68,8 @@ Status VisitRequest(const LogEntry& entry, Highest* highest) {
   if (!server::ParseLogged(entry.data.view(), &request)) {
     // This is a request of etcd 3.5 or earlier, which every version can read.
     if (server::ParseLegacyRequest(entry.data.view())) return absl::OkStatus();
-    return absl::DataLossError(StrCat("entry ", entry.index.value(), " is no request"));
+    return absl::DataLossError(
+        StrCat("Raft entry ", entry.index.value(), " is not a valid request"));
   }
   if (request.has_downgrade_version_test()) {
     highest->Name(ParseRelease(request.downgrade_version_test().ver()));

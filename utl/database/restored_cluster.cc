@@ -69,7 +69,8 @@ StatusOr<RestoredCluster> PlanRestoredCluster(const ClusterFlags& flags, const C
   for (const server::MemberInfo& member : restored.members) {
     const raftpb::ConfChange change = Addition(member);
     ASSIGN_OR_RETURN(const server::Error refused, membership.ApplyConfChange(change, batch));
-    CHECK(refused == server::Error::kOk) << "members of a plan contradict each other";
+    CHECK(refused == server::Error::kOk)
+        << "the members of the restored cluster conflict with each other";
     restored.entries.push_back({.type = EntryType::kConfChange,
                                 .term = kTerm,
                                 .index = Index(restored.entries.size() + 1),

@@ -29,7 +29,7 @@ StatusOr<std::string> SumUpTo(File& file, uint64_t end) {
   for (uint64_t at = 0; at < end;) {
     const size_t wanted = std::min<uint64_t>(chunk.size(), end - at);
     ASSIGN_OR_RETURN(const size_t n, file.ReadAt(at, std::span(chunk).first(wanted)));
-    if (n == 0) return absl::DataLossError("snapshot file became shorter");
+    if (n == 0) return absl::DataLossError("snapshot file was truncated while it was being read");
     sum.Update(std::string_view(chunk).substr(0, n));
     at += n;
   }

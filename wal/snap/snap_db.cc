@@ -62,12 +62,13 @@ SnapDbReceiver::~SnapDbReceiver() {
 }
 
 Status SnapDbReceiver::Append(std::string_view bytes) {
-  CHECK(file_ != nullptr) << "after Commit";
+  CHECK(file_ != nullptr) << "called after Commit()";
   ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(dir_));
   if (free < bytes.size() + reserve_bytes_) {
-    return absl::ResourceExhaustedError(StrCat("no room for the database in ", dir_, ": after ",
-                                               bytes_, " bytes of it ", free, " are free, and ",
-                                               reserve_bytes_, " are for the raft log"));
+    return absl::ResourceExhaustedError(
+        StrCat("not enough disk space for the received snapshot in ", dir_, ": after ", bytes_,
+               " bytes were written, ", free, " bytes are free, and ", reserve_bytes_,
+               " are reserved for the WAL"));
   }
   RETURN_IF_ERROR(file_->WriteAt(bytes_, bytes));
   bytes_ += bytes.size();
@@ -137,9 +138,9 @@ Status RemoveSnapDbs(Env& env, const std::string& dir, const std::function<bool(
     if (!index || !unneeded(*index)) continue;
     const std::string path = JoinPath(dir, name);
     const Status removed = env.RemoveFile(path);
-    if (removed.ok()) LOG_INFO("removed a received database", {"path", path});
+    if (removed.ok()) LOG_INFO("removed a received snapshot database", {"path", path});
     if (!removed.ok() && !absl::IsNotFound(removed)) {
-      LOG_WARN("failed to remove a received database", {"path", path}, {"error", removed});
+      LOG_WARN("failed to remove a received snapshot database", {"path", path}, {"error", removed});
     }
   }
   return absl::OkStatus();

@@ -60,7 +60,7 @@ class FieldWriter {
       case FieldDescriptor::CPPTYPE_STRING:
         return WriteString(token);
       default:
-        CHECK(false) << field_->full_name() << " is of a type etcd's API does not have";
+        CHECK(false) << field_->full_name() << " has a field type that etcd's API does not use";
         return false;
     }
   }

@@ -155,8 +155,8 @@ TEST_F(ProfilesTest, OthersAreOfGo) {
   for (const char* path : {"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile/"}) {
     const std::string response = Ask(path).ReadAll();
     EXPECT_THAT(response, StartsWith("HTTP/1.1 404 Not Found\r\n")) << path;
-    EXPECT_THAT(response, EndsWith("\r\n\r\nUnknown profile: there is no Go runtime here, only "
-                                   "/debug/pprof/profile\n"));
+    EXPECT_THAT(response, EndsWith("\r\n\r\nUnknown profile: kvorum has no Go runtime and serves "
+                                   "only /debug/pprof/profile\n"));
   }
 }
 

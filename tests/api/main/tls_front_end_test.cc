@@ -515,7 +515,7 @@ TEST_F(TlsFrontEndTest, EndlessHeadsEndTheirConnectionAlone) {
     plain.Send(head);
     plain.ReadAll();
   });
-  const std::string reason = "\"reason\":\"the head of a request has too many fields\"";
+  const std::string reason = "\"reason\":\"a request has too many header fields\"";
   const size_t first = log.find(reason);
   ASSERT_NE(first, std::string::npos) << log;
   EXPECT_NE(log.find(reason, first + 1), std::string::npos) << log;

@@ -419,7 +419,7 @@ TEST_F(GrpcSessionTest, AnEndlessHeadEndsTheConnection) {
   client_.Submit("POST", "/a.Service/Method", "", many);
   Talk();
   EXPECT_FALSE(goes_on_);
-  EXPECT_EQ(session_.end_reason(), "the head of a request has too many fields");
+  EXPECT_EQ(session_.end_reason(), "a request has too many header fields");
 }
 
 TEST_F(GrpcSessionTest, LargeMetadataIsChargedToTheBudgetOfCalls) {
@@ -492,7 +492,7 @@ TEST_F(GrpcSessionTest, AnswersToPingsDoNotPileUp) {
                               Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/a/B"))));
   int pings = 0;
   while (pings < 2000 && session.Receive(Frame(FrameType::kPing, 0, 0, "12345678"))) ++pings;
-  EXPECT_EQ(session.end_reason(), "it does not read the answers to its pings");
+  EXPECT_EQ(session.end_reason(), "the client sends pings without reading their acknowledgements");
   session.EndAll();
 }
 

@@ -51,7 +51,7 @@ TEST(RegistryTest, AskingAgainGivesTheSameInstrument) {
 TEST(RegistryDeathTest, OneNameHasOneKind) {
   Registry registry;
   registry.AddCounter("a", "help");
-  EXPECT_DEATH(registry.AddGauge("a", "help"), "another kind");
+  EXPECT_DEATH(registry.AddGauge("a", "help"), "another type");
 }
 
 TEST(RegistryTest, TextIsSortedByNameAndLabels) {

@@ -83,7 +83,7 @@ func TestTheDirectoryOfAnOlderEtcdIsLeftAlone(t *testing.T) {
 			if code := s.WaitExit(); code != 1 {
 				t.Errorf("ended with %d", code)
 			}
-			if s.LoggedPart("kvorum takes over directories of 3.6 and 3.7") == 0 {
+			if s.LoggedPart("kvorum can migrate only data directories of etcd 3.6 and 3.7") == 0 {
 				t.Error("the log does not say why")
 			}
 			after := contentsOf(t, s.DataDir) // and the file by which servers wait for each other

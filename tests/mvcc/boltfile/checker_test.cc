@@ -56,8 +56,8 @@ TEST(BoltCheckerTest, FreePagesAreOfNoUseOtherwise) {
   EXPECT_EQ(error(2, {3, 4}), "freelist: page 3: multiple references");
   EXPECT_EQ(error(2, {4, 4}), "page 4: out of order in the freelist");
   EXPECT_EQ(error(2, {5, 4}), "page 4: out of order in the freelist");
-  EXPECT_EQ(error(2, {4, 5, 6}), "page 6: free, but not there");
-  EXPECT_EQ(error(0, {1}), "page 1: free, but not there");
+  EXPECT_EQ(error(2, {4, 5, 6}), "page 6: is in the freelist, but out of range");
+  EXPECT_EQ(error(0, {1}), "page 1: is in the freelist, but out of range");
 }
 
 TEST(BoltCheckerTest, TheFreelistMustBeOne) {
@@ -68,9 +68,9 @@ TEST(BoltCheckerTest, TheFreelistMustBeOne) {
   };
   EXPECT_EQ(error(0, 7), "page 2: not a freelist");
   EXPECT_EQ(error(8, kLeafPage), "page 2: not a freelist");
-  EXPECT_EQ(error(12, 9), "page 2: overflows the database");
-  EXPECT_EQ(error(16, 9999), "page 2: more ids than there is room for");
-  EXPECT_EQ(error(22, 0xFFFF), "page 2: more ids than there is room for");
+  EXPECT_EQ(error(12, 9), "page 2: overflow pages extend beyond the last page");
+  EXPECT_EQ(error(16, 9999), "page 2: the freelist has more page IDs than fit in its pages");
+  EXPECT_EQ(error(22, 0xFFFF), "page 2: the freelist has more page IDs than fit in its pages");
 }
 
 TEST(BoltCheckerTest, TwoBucketsMustNotShareATree) {

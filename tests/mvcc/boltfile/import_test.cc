@@ -122,9 +122,9 @@ TEST_F(ImportDatabaseTest, AFileThatLacksWhatAServerNeedsIsRefused) {
   EXPECT_EQ(error([](Buckets* b) { b->erase("meta"); }), refused("database has no bucket meta"));
   EXPECT_EQ(error([](Buckets* b) { b->erase("key"); }), refused("database has no bucket key"));
   EXPECT_EQ(error([](Buckets* b) { (*b)["meta"].erase("consistent_index"); }),
-            refused("database has no consistent index: nothing was applied"));
+            refused("database has no consistent index, so no Raft entry was ever applied to it"));
   EXPECT_EQ(error([](Buckets* b) { (*b)["meta"].erase("term"); }),
-            refused("database has no term: written before etcd 3.5"));
+            refused("database has no Raft term, so it was written by an etcd older than 3.5"));
   EXPECT_CODE(kNotFound, ImportDatabase({.database = "/none", .store = DirOptions()}));
 }
 
@@ -137,11 +137,11 @@ TEST_F(ImportDatabaseTest, DamagedRowsAreRefused) {
   for (const char* key :
        {"term", "consistent_index", "scheduledCompactRev", "finishedCompactRev"}) {
     EXPECT_EQ(error("meta", key, "short"),
-              absl::DataLossError("/database: bucket meta: damaged row " + std::string(key)));
+              absl::DataLossError("/database: bucket meta: damaged record " + std::string(key)));
   }
   const std::string value = KeyRow(5, "a").second;
   const Status damaged =
-      absl::DataLossError("/database: bucket key: damaged row behind revision 0.0");
+      absl::DataLossError("/database: bucket key: damaged record after revision 0.0");
   EXPECT_EQ(error("key", "short", value), damaged);
   EXPECT_EQ(error("key", KeyRow(5, "a").first, "no KeyValue"), damaged);
   EXPECT_EQ(error("key", KeyRow(0, "a").first, value), damaged);
@@ -157,7 +157,7 @@ TEST_F(ImportDatabaseTest, APutAndADeletionOfOneRevisionAreRefused) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), KeyRow(5, "a", true)};
   EXPECT_EQ(ErrorOf(buckets),
-            absl::DataLossError("/database: bucket key: damaged row behind revision 5.0"));
+            absl::DataLossError("/database: bucket key: damaged record after revision 5.0"));
 }
 
 TEST_F(ImportDatabaseTest, ADamagedFileLeavesNothingBehind) {
@@ -225,8 +225,9 @@ TEST_F(ImportDatabaseTest, AFullDiskIsToldWithWhatIsNeededAndTheNextCallBeginsAn
     const Status full = ImportDatabase(options).status();
     EXPECT_CODE(kResourceExhausted, full);
     EXPECT_THAT(std::string(full.message()),
-                ::testing::HasSubstr("no room to build the state store from /database, which is "
-                                     "kept: it takes up to 3."));
+                ::testing::HasSubstr(
+                    "not enough disk space to build the RocksDB backend from /database, which is "
+                    "kept: the backend needs up to 3."));
     EXPECT_FALSE(env_.Exists("/member/store-1"));
     EXPECT_EQ(*env_.FreeBytes("/"), 1'000'000u);
   }

@@ -110,7 +110,8 @@ TEST(BoltMetaTest, AFileMayBeLongerThanItsPagesButNotShorter) {
   PutMeta(&image, kOfEtcd, 0);
   EXPECT_OK(Read(image + std::string(32, 'x')));
   image.pop_back();
-  EXPECT_EQ(Read(image).status().message(), "database is cut short: 20479 bytes of 5 pages");
+  EXPECT_EQ(Read(image).status().message(),
+            "database file is truncated: 20479 bytes are too few for 5 pages");
   PutMeta(&image, {.page_bytes = 4096, .root = 3, .pages = 5, .txid = 1}, 0);
   const std::string huge = EncodeMeta({.page_bytes = 4096, .root = 3, .pages = ~uint64_t{0}});
   image.replace(kPageHeaderBytes, 64, huge);

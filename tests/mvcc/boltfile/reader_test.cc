@@ -93,7 +93,7 @@ TEST_F(BoltReaderTest, AChildOutsideTheFileIsRefused) {
   SetChild(bucket_root_, 1, image_.size() / kPage);
   const std::string page = std::to_string(image_.size() / kPage);
   EXPECT_EQ(ErrorOfReading(),
-            "bucket b: page " + page + ": not among the " + page + " of the database");
+            "bucket b: page " + page + ": out of range: the database has " + page + " pages");
 }
 
 TEST_F(BoltReaderTest, AMetaIsNoNode) {
@@ -108,7 +108,7 @@ TEST_F(BoltReaderTest, AFreelistIsNoNode) {
 
 TEST_F(BoltReaderTest, ACircleIsRefused) {
   SetChild(branch_, 0, bucket_root_);
-  EXPECT_EQ(ErrorOfReading(), "bucket b: tree is too deep, or a circle");
+  EXPECT_EQ(ErrorOfReading(), "bucket b: the B+tree is too deep or contains a cycle");
 }
 
 TEST_F(BoltReaderTest, APageMetTwiceIsRefused) {
@@ -150,7 +150,7 @@ TEST_F(BoltReaderTest, AHugeCountIsRefused) {
 
 TEST_F(BoltReaderTest, AHugeOverflowIsRefused) {
   ChangeHeader(leaf_, [](PageHeader* h) { h->overflow = 0xFFFFFFFF; });
-  EXPECT_EQ(ErrorOfReading(), PageName(leaf_) + ": overflows the database");
+  EXPECT_EQ(ErrorOfReading(), PageName(leaf_) + ": overflow pages extend beyond the last page");
 }
 
 TEST_F(BoltReaderTest, ElementsMustLieInThePageOneBehindTheOther) {
@@ -161,15 +161,20 @@ TEST_F(BoltReaderTest, ElementsMustLieInThePageOneBehindTheOther) {
     return ErrorOfReading();
   };
   const std::string element = PageName(leaf_) + ": element 1";
-  EXPECT_EQ(error([](LeafElement* e) { e->pos -= 1; }), element + " overlaps what is before it");
-  EXPECT_EQ(error([](LeafElement* e) { e->pos = 0; }), element + " overlaps what is before it");
-  EXPECT_EQ(error([](LeafElement* e) { e->pos = 4096; }), element + " ends outside");
-  EXPECT_EQ(error([](LeafElement* e) { e->pos = ~uint32_t{0}; }), element + " ends outside");
-  EXPECT_EQ(error([](LeafElement* e) { e->value_bytes = 4096; }), element + " ends outside");
-  EXPECT_EQ(error([](LeafElement* e) { e->key_bytes = ~uint32_t{0}; }), element + " ends outside");
+  EXPECT_EQ(error([](LeafElement* e) { e->pos -= 1; }), element + " overlaps the preceding data");
+  EXPECT_EQ(error([](LeafElement* e) { e->pos = 0; }), element + " overlaps the preceding data");
+  EXPECT_EQ(error([](LeafElement* e) { e->pos = 4096; }),
+            element + " extends beyond the end of its page");
+  EXPECT_EQ(error([](LeafElement* e) { e->pos = ~uint32_t{0}; }),
+            element + " extends beyond the end of its page");
+  EXPECT_EQ(error([](LeafElement* e) { e->value_bytes = 4096; }),
+            element + " extends beyond the end of its page");
+  EXPECT_EQ(error([](LeafElement* e) { e->key_bytes = ~uint32_t{0}; }),
+            element + " extends beyond the end of its page");
   EXPECT_EQ(error([](LeafElement* e) { e->key_bytes = 0; }), element + " has no key");
   EXPECT_EQ(error([](LeafElement* e) { e->flags = 2; }), element + " has unknown flags");
-  EXPECT_EQ(error([](LeafElement* e) { e->flags = 1; }), "bucket b: has a bucket inside");
+  EXPECT_EQ(error([](LeafElement* e) { e->flags = 1; }),
+            "bucket b: contains an unexpected nested bucket");
 }
 
 TEST_F(BoltReaderTest, KeysMustAscend) {
@@ -197,7 +202,7 @@ TEST_F(BoltReaderTest, BranchesMustAscend) {
   const size_t at = image_.find(NumberedKey(8), branch_ * kPage);
   ASSERT_LT(at, (branch_ + 1) * kPage);
   image_.replace(at, 7, NumberedKey(4));
-  EXPECT_NE(ErrorOfReading().find("keys out of order behind the branch"), std::string::npos);
+  EXPECT_NE(ErrorOfReading().find("keys out of order after the branch"), std::string::npos);
 }
 
 TEST(BoltReaderRootTest, AnInlineBucketIsCheckedLikeAPage) {
@@ -226,11 +231,12 @@ TEST(BoltReaderRootTest, TheRootHasBucketsOnly) {
   auto row = Load<LeafElement>(std::string_view(image).substr(element));
   row.flags = 0;
   Patch(&image, element, row);
-  EXPECT_EQ(ReadImage(image).status().message(), "root bucket: has a row that is no bucket");
+  EXPECT_EQ(ReadImage(image).status().message(),
+            "root bucket: contains a record that is not a bucket");
   row.flags = kBucketElement;
   row.value_bytes = 15;
   Patch(&image, element, row);
-  EXPECT_EQ(ReadImage(image).status().message(), "root bucket: has a bucket cut short");
+  EXPECT_EQ(ReadImage(image).status().message(), "root bucket: contains a truncated bucket header");
 }
 
 TEST(BoltReaderRootTest, ThereIsABoundOnBuckets) {
@@ -239,7 +245,7 @@ TEST(BoltReaderRootTest, ThereIsABoundOnBuckets) {
   EXPECT_EQ(*ReadImage(*WriteImage(buckets)), buckets);
   buckets["one more"];
   EXPECT_EQ(ReadImage(*WriteImage(buckets)).status().message(),
-            "root bucket: has too many buckets");
+            "root bucket: contains too many buckets");
 }
 
 // Returns a cursor's peak memory use while it scans the bucket.

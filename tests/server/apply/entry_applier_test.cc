@@ -144,7 +144,8 @@ TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
                 .results.at(0)
                 .error,
             Error::kOk);
-  EXPECT_THAT(Death(EntryType::kNormal, legacy("PUSH", "/1/key", "")), HasSubstr("does not parse"));
+  EXPECT_THAT(Death(EntryType::kNormal, legacy("PUSH", "/1/key", "")),
+              HasSubstr("cannot be parsed"));
 }
 
 // etcd up to 3.6 can write such a name to the Raft log.
@@ -161,12 +162,12 @@ TEST_F(EntryApplierTest, NameThatIsNotUtf8IsAppliedAndReadsAsOneThatIs) {
 
 TEST_F(EntryApplierTest, WhatCannotBeAppliedEndsTheProcess) {
   EXPECT_THAT(Death(EntryType::kConfChangeV2, ""), HasSubstr("unknown entry type"));
-  EXPECT_THAT(Death(EntryType::kNormal, "\xff\xff"), HasSubstr("does not parse"));
-  EXPECT_THAT(Death(EntryType::kConfChange, "\xff\xff"), HasSubstr("does not parse"));
+  EXPECT_THAT(Death(EntryType::kNormal, "\xff\xff"), HasSubstr("cannot be parsed"));
+  EXPECT_THAT(Death(EntryType::kConfChange, "\xff\xff"), HasSubstr("cannot be parsed"));
   EXPECT_THAT(Death(EntryType::kNormal, Request("put { key: 'a' }").SerializeAsString()),
               HasSubstr("could not find a header"));
   EXPECT_THAT(Death(EntryType::kNormal, Request("header { ID: 5 }").SerializeAsString()),
-              HasSubstr("kind that this build does not know"));
+              HasSubstr("request type is unknown to this version"));
 }
 
 // Lists the outcome of every kind of request that etcd 3.6 or 3.7 can propose. A kvorum leader must

@@ -101,11 +101,12 @@ TEST(JwtKeyTest, WhatCannotBeUsedIsRefused) {
       Refusal("ES256", PrivatePem(ec.get()), PublicPem(tls::KeyPtr(EVP_EC_gen("P-256")).get())),
       kNoPair);
   EXPECT_EQ(Refusal("ES384", PrivatePem(ec.get())),
-            "key is invalid: ES384 needs the curve secp384r1");
+            "key is invalid: ES384 requires the curve secp384r1");
   EXPECT_EQ(Refusal("ES512", "", PublicPem(ec.get())),
-            "key is invalid: ES512 needs the curve secp521r1");
+            "key is invalid: ES512 requires the curve secp521r1");
   const tls::KeyPtr tiny(EVP_RSA_gen(512));
-  EXPECT_EQ(Refusal("RS256", "", PublicPem(tiny.get())), "key is invalid: RSA keys need 1024 bits");
+  EXPECT_EQ(Refusal("RS256", "", PublicPem(tiny.get())),
+            "key is invalid: RSA keys must have at least 1024 bits");
   const tls::KeyPtr small(EVP_RSA_gen(1024));
   EXPECT_OK(Make("RS512", PrivatePem(small.get())));
   EXPECT_EQ(Refusal("PS512", PrivatePem(small.get())), "key is invalid")

@@ -132,8 +132,8 @@ TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) 
       const Status status = Boot().status();
       EXPECT_CODE(kResourceExhausted, status) << free;
       EXPECT_THAT(std::string(status.message()),
-                  ::testing::MatchesRegex("cannot open the state store: no space left on the disk "
-                                          "of /data/member \\([0-9]+ bytes are free, 1048576 are "
+                  ::testing::MatchesRegex("cannot open the RocksDB backend: not enough disk space "
+                                          "in /data/member \\([0-9]+ bytes are free, 1048576 are "
                                           "needed\\)\\. Free disk space.*"));
     }
   }

@@ -168,7 +168,7 @@ TEST_F(EtcdDirectoryTest, OtherReleasesAreRefusedBeforeAnythingChanges) {
     const auto before = Files(member.env, kMember);
     const Status refused = member.Open();
     EXPECT_CODE(kFailedPrecondition, refused);
-    EXPECT_THAT(std::string(refused.message()), HasSubstr("directories of 3.6 and 3.7"));
+    EXPECT_THAT(std::string(refused.message()), HasSubstr("directories of etcd 3.6 and 3.7"));
     EXPECT_EQ(Files(member.env, kMember), before);
   }
 }
@@ -190,7 +190,7 @@ TEST_F(EtcdDirectoryTest, ADatabaseThatTheLogDoesNotHoldIsRefused) {
     Leave(member, database);
     const Status refused = member.Open();
     EXPECT_CODE(kFailedPrecondition, refused);
-    EXPECT_THAT(std::string(refused.message()), HasSubstr("does not hold it"));
+    EXPECT_THAT(std::string(refused.message()), HasSubstr("does not contain that entry"));
     EXPECT_TRUE(member.env.Exists(kLeftDatabase));
     EXPECT_FALSE(member.env.Exists(std::string(kMember) + "/STORE"));
   }

@@ -110,7 +110,7 @@ TEST_F(ForceNewClusterTest, EachStartWithItNamesTheMembersItRemoves) {
     EXPECT_EQ(line.find(named) != std::string::npos, other != i) << line;
   }
   cluster_.Stop(i);
-  EXPECT_THAT(warning(), HasSubstr("this member is alone already"));
+  EXPECT_THAT(warning(), HasSubstr("this is already a single-member cluster"));
   AddTo(i);
   cluster_.Crash(i);
   line = warning();

@@ -155,8 +155,9 @@ TEST_F(RestoredDirectoryTest, AFirstStartWithoutRoomSaysWhatItNeedsAndLosesNothi
   for (int i = 0; i < 2; ++i) {
     const Status full = Boot(member_).status();
     EXPECT_CODE(kResourceExhausted, full);
-    EXPECT_THAT(std::string(full.message()),
-                HasSubstr("no room to build the state store from /data/member/snap/db"));
+    EXPECT_THAT(
+        std::string(full.message()),
+        HasSubstr("not enough disk space to build the RocksDB backend from /data/member/snap/db"));
     EXPECT_TRUE(member_.env.Exists(kDatabase));
     EXPECT_FALSE(member_.env.Exists("/data/member/store-1"));
   }
@@ -213,7 +214,7 @@ TEST_F(RestoredDirectoryTest, ARestoreThatWasCutShortIsNotStartedOn) {
       member_.env, "/data/member/wal",
       {.node = MemberId(0x8e9e05c52164694d), .cluster = ClusterId(0xcdf818194e3a8c32)}));
   EXPECT_THAT(std::string(Boot(member_).status().message()),
-              HasSubstr("a restore of a snapshot was cut short"));
+              HasSubstr("a snapshot restore into this directory was interrupted"));
   EXPECT_TRUE(member_.env.Exists(kDatabase));
 }
 

@@ -65,9 +65,11 @@ class ReturnedDirectoryTest : public ::testing::Test {
     const Status refused = member_.Open();
     ASSERT_FALSE(refused.ok());
     const std::string text(refused.message());
-    EXPECT_THAT(text, ::testing::HasSubstr("cannot be taken at index " + std::to_string(database)));
-    EXPECT_THAT(text, ::testing::HasSubstr("own store, at index " + std::to_string(store) +
-                                           ", move it away"));
+    EXPECT_THAT(text,
+                ::testing::HasSubstr("cannot be imported at index " + std::to_string(database)));
+    EXPECT_THAT(text,
+                ::testing::HasSubstr("RocksDB backend, which is at index " + std::to_string(store) +
+                                     ", move the file out of the data directory"));
     EXPECT_THAT(text, ::testing::HasSubstr(reason));
     EXPECT_EQ(*member_.env.ReadFile(kFile), before);
     EXPECT_FALSE(member_.env.Exists(kReplaced));
@@ -146,7 +148,7 @@ TEST_F(ReturnedDirectoryTest, ADatabaseOfAnotherClusterIsRefused) {
   Buckets rows = Rows(member_);
   rows["members"].clear();
   Leave(member_, rows);
-  ExpectRefused(Applied(rows), Applied(rows), "of another cluster");
+  ExpectRefused(Applied(rows), Applied(rows), "belongs to another cluster");
 }
 
 TEST_F(ReturnedDirectoryTest, ADatabaseOfAnotherReleaseIsRefused) {
@@ -154,7 +156,7 @@ TEST_F(ReturnedDirectoryTest, ADatabaseOfAnotherReleaseIsRefused) {
   Buckets rows = Rows(member_);
   rows["meta"]["storageVersion"] = "3.8.0";
   Leave(member_, rows);
-  ExpectRefused(Applied(rows), Applied(rows), "directories of 3.6 and 3.7");
+  ExpectRefused(Applied(rows), Applied(rows), "directories of etcd 3.6 and 3.7");
 }
 
 TEST_F(ReturnedDirectoryTest, ADamagedDatabaseIsRefused) {
@@ -162,7 +164,7 @@ TEST_F(ReturnedDirectoryTest, ADamagedDatabaseIsRefused) {
   Buckets rows = Rows(member_);
   rows["key"].rbegin()->second = "no row";
   Leave(member_, rows);
-  ExpectRefused(Applied(rows), Applied(rows), "damaged row");
+  ExpectRefused(Applied(rows), Applied(rows), "damaged record");
   member_.Stop();
   ASSERT_OK(member_.env.WriteFile(kFile, "no database"));
   EXPECT_CODE(kDataLoss, member_.Open());

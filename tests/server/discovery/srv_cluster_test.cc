@@ -122,8 +122,8 @@ TEST_F(SrvClusterTest, WithTheSystemsAuthoritiesHostsAreBelowTheDomain) {
   records_[kSecure].push_back({"not-example.com", 2480});
   EXPECT_EQ(ClusterOfDomain(query, service_).status(),
             absl::FailedPreconditionError(
-                "not-example.com:2480 in SRV records is not below --discovery-srv=example.com: "
-                "that needs --peer-trusted-ca-file"));
+                "not-example.com:2480 in SRV records is outside the domain "
+                "--discovery-srv=example.com, which requires --peer-trusted-ca-file"));
   query.by_system_cas = false;
   EXPECT_OK(ClusterOfDomain(query, service_));
 }

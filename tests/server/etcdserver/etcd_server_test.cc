@@ -406,7 +406,7 @@ TEST_F(ServerDeathTest, FailedSyncOfTheLog) {
   member_.env.Inject({.op = FaultEnv::Op::kSync,
                       .path_part = "/member/wal/",  // the store may be syncing its own files now
                       .status = absl::InternalError("EIO")});
-  EXPECT_DEATH(member_.Put("a", "1"), "failed to sync the raft log");
+  EXPECT_DEATH(member_.Put("a", "1"), "failed to sync the WAL");
 }
 
 TEST_F(ServerDeathTest, EntryOfAKindThatNobodyKnows) {
@@ -426,7 +426,7 @@ TEST_F(ServerDeathTest, EntryOfAKindThatNobodyKnows) {
     ASSERT_OK(opened.wal->Close());
   }
   ASSERT_OK(member_.Open());
-  EXPECT_DEATH(member_.StepUntilIdle(), "of a kind that this build does not know");
+  EXPECT_DEATH(member_.StepUntilIdle(), "request type is unknown to this version");
 }
 
 }  // namespace

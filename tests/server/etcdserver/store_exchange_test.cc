@@ -102,7 +102,7 @@ TEST_F(StoreExchangeTest, LeaderWithADamagedSstFileExitsInsteadOfRetryingForever
     cluster_.StepUntil([&] { return Caught(); });
     ADD_FAILURE() << "the leader is still running";
   } catch (const std::string& msg) {
-    EXPECT_EQ(msg, "the store is damaged");
+    EXPECT_EQ(msg, "the RocksDB backend is damaged");
   }
 }
 
@@ -208,7 +208,8 @@ TEST_F(StoreExchangeTest, AStartWithoutRoomSaysSoAndLosesNothing) {
   for (int i = 0; i < 3; ++i) {
     const Status full = cluster_.Open(late_);
     EXPECT_CODE(kResourceExhausted, full);
-    EXPECT_THAT(std::string(full.message()), HasSubstr("no room to build the state store from"));
+    EXPECT_THAT(std::string(full.message()),
+                HasSubstr("not enough disk space to build the RocksDB backend from"));
     EXPECT_THAT(Names("/data/member/snap", ".snap.db"), ::testing::SizeIs(1));
   }
   ASSERT_OK(env().RemoveFile("/others"));

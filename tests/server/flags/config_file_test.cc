@@ -251,8 +251,8 @@ TEST_F(ConfigFileTest, KeysOf36AreTakenByTheirOldNames) {
   EXPECT_TRUE(outcome.config->initial_corrupt_check);
   EXPECT_FALSE(outcome.config->lease_checkpoint) << "by its new name";
   EXPECT_THAT(MessagesOf(outcome),
-              Contains("--experimental-initial-corrupt-check is a flag of etcd 3.6 and gone in "
-                       "3.7. Use --feature-gates=InitialCorruptCheck=true instead."));
+              Contains("--experimental-initial-corrupt-check is an etcd 3.6 flag that was removed "
+                       "in 3.7. Use --feature-gates=InitialCorruptCheck=true instead."));
   EXPECT_THAT(MessagesOf(outcome), Not(Contains(HasSubstr("unknown keys"))));
   EXPECT_EQ(Error("experimental-compaction-batch-limit: a\n"),
             "invalid value for key experimental-compaction-batch-limit: expected a 64-bit integer "
@@ -265,7 +265,7 @@ TEST_F(ConfigFileTest, FilesThatCannotBeRead) {
   };
   EXPECT_EQ(error("/nosuch"), "open /nosuch: no such file or directory");
   EXPECT_EQ(error("/tmp"), "read /tmp: is a directory");
-  EXPECT_EQ(error("/dev/zero"), "read /dev/zero: more than 1 MiB");
+  EXPECT_EQ(error("/dev/zero"), "read /dev/zero: file is larger than 1 MiB");
 }
 
 TEST_F(ConfigFileTest, BadUrlsEndEtcdAtOnce) {

@@ -106,7 +106,8 @@ TEST(DiscoveryOptionsTest, AUserMayBringThePassword) {
   EXPECT_EQ(outcome.discovery.service.user, "root");
   EXPECT_EQ(outcome.discovery.service.password, "hush:hush");
   args.back() = "--discovery-user=root";
-  EXPECT_THAT(Logged(StartWith(args)), ::testing::HasSubstr("is asked without a user"));
+  EXPECT_THAT(Logged(StartWith(args)),
+              ::testing::HasSubstr("discovery service without authentication"));
 }
 
 TEST(DiscoveryOptionsTest, NoPasswordIsLogged) {

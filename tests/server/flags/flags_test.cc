@@ -353,11 +353,12 @@ TEST(FlagsTest, FlagsOf36AreTakenByTheirOldNames) {
   EXPECT_EQ(outcome.config->corrupt_check_time, std::chrono::minutes(1));
   EXPECT_FALSE(outcome.config->peer_tls.verify_client_san);
   EXPECT_THAT(Messages(outcome.lines),
-              Contains("--experimental-initial-corrupt-check is a flag of etcd 3.6 and gone in "
-                       "3.7. Use --feature-gates=InitialCorruptCheck=true instead."));
-  EXPECT_THAT(Messages(outcome.lines),
-              Contains("--experimental-corrupt-check-time is a flag of etcd 3.6 and gone in 3.7. "
-                       "Use --corrupt-check-time instead."));
+              Contains("--experimental-initial-corrupt-check is an etcd 3.6 flag that was removed "
+                       "in 3.7. Use --feature-gates=InitialCorruptCheck=true instead."));
+  EXPECT_THAT(
+      Messages(outcome.lines),
+      Contains("--experimental-corrupt-check-time is an etcd 3.6 flag that was removed in 3.7. "
+               "Use --corrupt-check-time instead."));
   EXPECT_EQ(SyntaxError({"--experimental-corrupt-check-time=5"}),
             "invalid value \"5\" for flag -experimental-corrupt-check-time: parse error");
   EXPECT_EQ(SyntaxError({"--experimental-initial-corrupt-check=x"}),
@@ -518,9 +519,9 @@ TEST(FlagsTest, Contradictions) {
 }
 
 TEST(FlagsTest, WhatTheMemberPublishesHasToBeUtf8) {
-  EXPECT_EQ(Refusal({"--name=caf\xe9"}), "--name \"caf\\xe9\" is not UTF-8");
+  EXPECT_EQ(Refusal({"--name=caf\xe9"}), "--name \"caf\\xe9\" is not valid UTF-8");
   EXPECT_THAT(Refusal({"--advertise-client-urls=http://a:2379?caf\xe9"}),
-              HasSubstr("is not UTF-8"));
+              HasSubstr("is not valid UTF-8"));
   EXPECT_EQ(Accept({"--name=caf\xc3\xa9"}).name, "caf\xc3\xa9");
 }
 

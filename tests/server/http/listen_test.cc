@@ -36,7 +36,8 @@ TEST(ListenTest, DecodesTheSocketPath) {
        {"unix://" + (dir / "a%20b"), "unix:" + (dir / "a b"), "UNIX://" + (dir / "a b?query")}) {
     EXPECT_EQ(ListenedAddress(url), dir / "a b") << url;
   }
-  EXPECT_THAT(ListenedAddress("unix://" + (dir / "a%00b")), testing::HasSubstr("unusable"));
+  EXPECT_THAT(ListenedAddress("unix://" + (dir / "a%00b")),
+              testing::HasSubstr("invalid socket path"));
 }
 
 TEST(ListenTest, DoesNotReplaceAFileWithContents) {

@@ -103,8 +103,9 @@ TEST_F(SameUrlsTest, ASharedAddressDoesNotSwapTheIdsOfMembers) {
 
 TEST_F(SameUrlsTest, AnAmbiguousOrUnknownMemberCannotJoin) {
   const List existing = {"http://both:1", "http://six:1"};
-  EXPECT_EQ(Join(existing, {"http://10.0.0.1:1", "http://10.0.0.2:1"}).status().message(),
-            "two members of --initial-cluster lead to the same one");
+  EXPECT_EQ(
+      Join(existing, {"http://10.0.0.1:1", "http://10.0.0.2:1"}).status().message(),
+      "the peer URLs of two members in --initial-cluster resolve to the same existing member");
   EXPECT_THAT(std::string(Join(existing, {"http://both:1", "http://a:1"}).status().message()),
               ::testing::StartsWith("PeerURLs: no match found for existing member (2, "));
 }

@@ -161,7 +161,8 @@ TEST_F(DiskFullTest, OneLineAndTheStatusSayHowMuchRoomWritesNeed) {
   EXPECT_TRUE(member_.StepUntil([&] { return member_.server->status().errors.empty(); }));
   EXPECT_EQ(member_.Put("b", "1"), Error::kOk);
   const std::string lines = testing::internal::GetCapturedStderr();
-  for (const char* line : {"little space left on the disk", "there is space again on the disk"}) {
+  for (const char* line :
+       {"disk space is low", "disk space is available again; accepting all requests"}) {
     const size_t first = lines.find(line);
     EXPECT_NE(first, std::string::npos) << line << " in " << lines;
     EXPECT_EQ(lines.find(line, first + 1), std::string::npos) << line << " in " << lines;

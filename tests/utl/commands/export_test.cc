@@ -60,7 +60,7 @@ TEST_F(ExportTest, ASnapshotHasItsSum) {
 
 TEST_F(ExportTest, ADirectoryOfNoKvorumIsTold) {
   EXPECT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 1);
-  EXPECT_THAT(err(), HasSubstr("no store of kvorum below " + data_));
+  EXPECT_THAT(err(), HasSubstr("no kvorum backend found in " + data_));
   EXPECT_FALSE(PosixEnv().Exists(out_dir_));
 }
 
@@ -107,7 +107,7 @@ TEST_F(ExportTest, RefusesABackendThatIsOlderThanTheWal) {
 TEST_F(ExportTest, SaveRefusesWritesThatOnlyTheWalOfASingleVoterHas) {
   Write(1, Stage::kLogged);
   EXPECT_EQ(RunSave(), 1);
-  EXPECT_THAT(err(), HasSubstr("ends at entry 1, but the raft log goes on to 2"));
+  EXPECT_THAT(err(), HasSubstr("ends at index 1, but the WAL is committed up to index 2"));
   EXPECT_EQ(RunExport(), 0) << err();
 }
 

@@ -119,7 +119,7 @@ TEST_F(MigrateTest, AStoreOfOursIsNotForOtherReleases) {
   ASSERT_OK(server::Bootstrap(config, PosixEnv(), clock_));
   EXPECT_EQ(Migrate("--target-version 3.7"), 0) << err();
   EXPECT_EQ(Migrate("--target-version 3.6"), 1);
-  EXPECT_THAT(err(), HasSubstr("is a store of kvorum's, which no release of etcd opens"));
+  EXPECT_THAT(err(), HasSubstr("is a kvorum RocksDB backend, which etcd cannot open"));
 }
 
 }  // namespace

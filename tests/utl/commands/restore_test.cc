@@ -115,7 +115,7 @@ TEST_F(RestoreTest, ABumpedRevisionIsMarkedAsCompacted) {
 TEST_F(RestoreTest, ABumpBeyondAllRevisionsIsRefused) {
   EXPECT_EQ(Run(std::string(kRestore) + "--bump-revision 18446744073709551615 --mark-compacted"),
             1);
-  EXPECT_THAT(err(), EndsWith("Error: --bump-revision leads beyond the last possible revision\n"));
+  EXPECT_THAT(err(), EndsWith("Error: --bump-revision would exceed the maximum revision\n"));
   EXPECT_FALSE(env_.Exists("/r"));
 }
 

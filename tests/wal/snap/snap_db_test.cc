@@ -124,7 +124,8 @@ TEST_F(SnapDbTest, ATransferEndsBeforeItHasFilledTheDisk) {
   ASSERT_OK(receiver->Append(std::string(700, 'x')));
   const Status refused = receiver->Append("x");
   EXPECT_TRUE(absl::IsResourceExhausted(refused)) << refused;
-  EXPECT_THAT(std::string(refused.message()), ::testing::HasSubstr("no room for the database in"));
+  EXPECT_THAT(std::string(refused.message()),
+              ::testing::HasSubstr("not enough disk space for the received snapshot in"));
   EXPECT_EQ(*env_.FreeBytes(dir_), 300u);
   receiver.reset();
   EXPECT_THAT(FileNames(), IsEmpty());
