@@ -45,7 +45,7 @@ TEST_F(CheckDeathTest, PrintsTheStack) {
   EXPECT_DEATH(CHECK(false), "\n    @ .*CheckDeathTest.* 0x[0-9a-f]+\n");
 }
 
-TEST_F(CheckDeathTest, ComparisonsPrintBothSides) {
+TEST_F(CheckDeathTest, ComparisonsPrintBothOperands) {
   EXPECT_DEATH(CHECK_EQ(2, 3) << "more", R"(CHECK failed: \(2\) == \(3\) \[2 vs. 3\] more)");
 }
 

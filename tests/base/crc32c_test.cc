@@ -22,7 +22,7 @@ TEST(Crc32cTest, KnownValues) {
   EXPECT_EQ(Crc32c(0, std::string(32, '\xff')), 0x62a8ab43u);
 }
 
-TEST(Crc32cTest, ChainingEqualsOneGo) {
+TEST(Crc32cTest, IncrementalEqualsSinglePass) {
   const std::string text = "The quick brown fox jumps over the lazy dog";
   for (size_t cut = 0; cut <= text.size(); ++cut) {
     const std::string_view whole = text;
@@ -30,12 +30,12 @@ TEST(Crc32cTest, ChainingEqualsOneGo) {
   }
 }
 
-TEST(Crc32cTest, EmptyInputKeepsTheSum) {
+TEST(Crc32cTest, EmptyInputKeepsTheChecksum) {
   EXPECT_EQ(Crc32c(0xdeadbeef, ""), 0xdeadbeefu);
   EXPECT_EQ(Crc32cPortable(0xdeadbeef, ""), 0xdeadbeefu);
 }
 
-TEST(Crc32cTest, InstructionAndPortableFormAgreeAtEveryLengthAndAlignment) {
+TEST(Crc32cTest, HardwareAndPortableAgreeAtEveryLengthAndAlignment) {
   const auto random = NewSeededRandom(1);
   const std::string bytes = RandomBytes(random.get(), 300);
   for (size_t begin = 0; begin < 9; ++begin) {
@@ -47,7 +47,7 @@ TEST(Crc32cTest, InstructionAndPortableFormAgreeAtEveryLengthAndAlignment) {
   }
 }
 
-TEST(Crc32cTest, TheyAgreeOnLongInputs) {
+TEST(Crc32cTest, HardwareAndPortableAgreeOnLongInputs) {
   const auto random = NewSeededRandom(2);
   const std::string bytes = RandomBytes(random.get(), 7000);
   for (size_t begin = 0; begin < bytes.size(); ++begin) {

@@ -7,7 +7,7 @@ namespace kvorum {
 namespace {
 
 // The examples of FIPS 180-2.
-TEST(Sha256Test, OfNothingAndOfAShortText) {
+TEST(Sha256Test, HashesEmptyAndShortInput) {
   EXPECT_EQ(absl::BytesToHexString(Sha256().Finish()),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
   Sha256 sum;
@@ -16,7 +16,7 @@ TEST(Sha256Test, OfNothingAndOfAShortText) {
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 }
 
-TEST(Sha256Test, PiecesCountAsTheWhole) {
+TEST(Sha256Test, IncrementalEqualsSinglePass) {
   Sha256 sum;
   for (int i = 0; i < 1000; ++i) sum.Update(std::string(1000, 'a'));
   EXPECT_EQ(absl::BytesToHexString(sum.Finish()),

@@ -8,7 +8,7 @@
 namespace kvorum {
 namespace {
 
-TEST(GoQuoteTest, WhatDoesNotPrintIsEscaped) {
+TEST(GoQuoteTest, EscapesNonPrintableCharacters) {
   EXPECT_EQ(GoQuote("a\"b\\"), R"("a\"b\\")");
   EXPECT_EQ(GoQuote("\a\b\f\n\r\t\v\x01\x7f"), R"("\a\b\f\n\r\t\v\x01\x7f")");
   EXPECT_EQ(GoQuote("\xc3\xa4\xe2\x82\xac"), "\"\xc3\xa4\xe2\x82\xac\"");
@@ -16,7 +16,7 @@ TEST(GoQuoteTest, WhatDoesNotPrintIsEscaped) {
   EXPECT_EQ(GoQuote("\xff\xc3"), R"("\xff\xc3")");
 }
 
-TEST(GoQuoteTest, BytesAreTakenForCharacters) {
+TEST(GoQuoteTest, QuotesBytesAsCodePoints) {
   EXPECT_EQ(GoQuoteByte('a'), "'a'");
   EXPECT_EQ(GoQuoteByte('\''), "'\\''");
   EXPECT_EQ(GoQuoteByte('"'), "'\"'");
@@ -39,7 +39,7 @@ TEST(Utf8Test, CharactersSurviveTheRoundTrip) {
   }
 }
 
-TEST(Utf8Test, WhatIsNoCharacterIsOneByte) {
+TEST(Utf8Test, InvalidSequenceConsumesOneByte) {
   for (const std::string& text :
        {std::string("\x80"), std::string("\xc3"), std::string("\xc0\x80"),
         std::string("\xe0\x80\x80"), std::string("\xed\xa0\x80"), std::string("\xf4\x90\x80\x80"),

@@ -16,7 +16,7 @@ TEST(Utf8Test, SequencesOfEveryLength) {
   EXPECT_EQ(TakeRune(std::string_view("\0", 1)).bytes, 1u);
 }
 
-TEST(Utf8Test, WhatIsNone) {
+TEST(Utf8Test, RejectsInvalidSequences) {
   for (const char* text : {"\x80", "\xbf", "\xc0\x80", "\xc1\xbf", "\xc2", "\xc2x", "\xe0\x9f\xbf",
                            "\xe2\x82", "\xed\xa0\x80", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80",
                            "\xf5\x80\x80\x80", "\xf0\x90\x80", "\xff"}) {
@@ -25,7 +25,7 @@ TEST(Utf8Test, WhatIsNone) {
   }
 }
 
-TEST(Utf8Test, WholeTexts) {
+TEST(Utf8Test, ValidatesWholeStrings) {
   EXPECT_TRUE(IsUtf8(""));
   EXPECT_TRUE(IsUtf8("3.7 \xc3\xa9 \xe2\x82\xac"));
   EXPECT_FALSE(IsUtf8("\xc3\xa9\xc3"));

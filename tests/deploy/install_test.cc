@@ -70,7 +70,7 @@ TEST_F(InstallTest, TheServiceStartsWithItsSettings) {
   EXPECT_EQ(Run("ETCDCTL_API=3 etcdctl --endpoints=" + client + " put a 1").out, "OK\n");
 }
 
-TEST_F(InstallTest, SettingsOutliveAnotherInstall) {
+TEST_F(InstallTest, SettingsSurviveAReinstall) {
   std::ofstream(Path("etc/default/kvorum"), std::ios::app) << "# mine\n";
   Install();
   EXPECT_THAT(Read("etc/default/kvorum"), HasSubstr("# mine\n"));
@@ -97,7 +97,7 @@ TEST_F(InstallTest, SystemdAcceptsTheUnits) {
   }
 }
 
-TEST_F(InstallTest, ManualPagesListWhatTheProgramsTake) {
+TEST_F(InstallTest, ManualPagesListTheProgramOptions) {
   const std::string server = Run("kvorum --help").out;
   const std::string page = Read("share/man/man8/kvorum.8");
   std::istringstream lines(server);

@@ -193,7 +193,7 @@ TEST_F(ManifestsTest, StatefulSet) {
   }
 }
 
-TEST_F(ManifestsTest, StaticPodOfKubeadm) {
+TEST_F(ManifestsTest, KubeadmStaticPod) {
   MakeCertificates({"node-1"});
   fs::create_directories(Path("pki"));
   const std::string made = Path("certs/members/node-1/");

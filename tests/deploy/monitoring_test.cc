@@ -67,7 +67,7 @@ std::set<std::string> Missing(const std::vector<std::string>& queries, const std
   return missing;
 }
 
-TEST(MonitoringTest, AClusterShowsWhatAlertsAndPanelsRead) {
+TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   const ScratchDir dir;
   Cluster cluster({.dir = dir.path(), .extra_args = {"--metrics=extensive"}});
   cluster.Start();
@@ -114,7 +114,7 @@ TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
   EXPECT_EQ(documented, defined);
 }
 
-TEST(MonitoringTest, NoPageHasAlertRulesOfItsOwn) {
+TEST(MonitoringTest, DocsDoNotDuplicateAlertRules) {
   const std::regex rule(R"(`[^`\n]*(etcd|kvorum|process)_[^`\n]* [<>]=? [0-9][0-9.e]*`)");
   for (const auto& entry : std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/docs")) {
     if (entry.path().extension() != ".md") continue;
@@ -146,12 +146,12 @@ class PromtoolTest : public ::testing::Test {
   std::string promtool_;
 };
 
-TEST_F(PromtoolTest, AlertsComeWhenTheyShould) {
+TEST_F(PromtoolTest, AlertsFireAsExpected) {
   ExpectPasses({"check", "rules", KVORUM_SOURCE_DIR "/deploy/monitoring/alerts.yaml"});
   ExpectPasses({"test", "rules", KVORUM_SOURCE_DIR "/tests/deploy/alerts_test.yaml"});
 }
 
-TEST_F(PromtoolTest, PanelsAskWhatPrometheusUnderstands) {
+TEST_F(PromtoolTest, PanelQueriesAreValidPromQl) {
   MonitoringJson rules = MonitoringJson::array();
   for (const std::string& query : PanelQueries()) {
     rules.push_back({{"record", "panel:" + std::to_string(rules.size())}, {"expr", query}});

@@ -12,7 +12,7 @@ std::vector<std::string> Retention(const std::string& text) {
   return {"--auto-compaction-retention=" + text};
 }
 
-TEST(AutoCompactionTest, HistoryOlderThanThePeriodIsForgotten) {
+TEST(AutoCompactionTest, CompactsHistoryOlderThanThePeriod) {
   const ScratchDir dir;
   Member member({.data_dir = dir.path() + "/m", .extra_args = Retention("1s")});
   Process& server = member.process();
@@ -30,7 +30,7 @@ TEST(AutoCompactionTest, HistoryOlderThanThePeriodIsForgotten) {
   EXPECT_EQ(member.Etcdctl({"get", "a", "--print-value-only"}).out, "4\n");
 }
 
-TEST(AutoCompactionTest, BadRetentionEndsTheStart) {
+TEST(AutoCompactionTest, InvalidRetentionFailsStartup) {
   const ScratchDir dir;
   Process server({ServerBinary(), "--data-dir=" + dir.path() + "/m",
                   "--listen-client-urls=http://127.0.0.1:" + std::to_string(FreePort()),
@@ -43,7 +43,7 @@ TEST(AutoCompactionTest, BadRetentionEndsTheStart) {
   EXPECT_TRUE(server.WaitForOutput("error parsing CompactionRetention: time: invalid duration"));
 }
 
-TEST(AutoCompactionTest, GatesOfLeasesAndChecksStart) {
+TEST(AutoCompactionTest, StartsWithLeaseAndCheckFeatureGates) {
   const ScratchDir dir;
   Member::Options options{.data_dir = dir.path() + "/m",
                           .extra_args = {"--feature-gates=InitialCorruptCheck=true,"

@@ -74,7 +74,7 @@ TEST_F(BackupTest, IsASnapshotOfTheClusterInATarFile) {
   EXPECT_EQ(restored.exit_code, 0) << restored.err;
 }
 
-TEST_F(BackupTest, OldOnesGoButNeverTheNewestFew) {
+TEST_F(BackupTest, DeletesOldBackupsButKeepsTheNewest) {
   const std::string oldest = Old(30);
   const std::string old = Old(20);
   const std::string recent = Old(3);
@@ -155,7 +155,7 @@ TEST_F(BackupTest, HelpListsTheSettings) {
   EXPECT_THAT(help.out, HasSubstr("BACKUP_KEEP_DAYS"));
 }
 
-TEST_F(BackupTest, SettingsThatMakeNoSenseAreRefused) {
+TEST_F(BackupTest, RejectsInvalidSettings) {
   Settings("BACKUP_KEEP_AT_LEAST=0\n");
   EXPECT_THAT(Backup().err, HasSubstr("BACKUP_KEEP_AT_LEAST is '0'"));
   Settings("BACKUP_KEEP_DAYS=week\n");

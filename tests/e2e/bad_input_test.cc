@@ -110,7 +110,7 @@ TEST_F(BadInputTest, AnEmptyKeyIsInvalidEverywhere) {
   ExpectError(Txn(txn), grpc::INVALID_ARGUMENT, text);
 }
 
-TEST_F(BadInputTest, ARangeThatEndsBeforeItBeginsIsEmpty) {
+TEST_F(BadInputTest, ReversedRangeIsEmpty) {
   ASSERT_TRUE(Put("b", "1").ok());
   etcdserverpb::RangeRequest request;
   request.set_key("c");
@@ -127,7 +127,7 @@ TEST_F(BadInputTest, AnUnknownSortOrderIsRefused) {
   ExpectError(Range(request), grpc::INVALID_ARGUMENT, "etcdserver: invalid sort option");
 }
 
-TEST_F(BadInputTest, A129thOperationIsTooMany) {
+TEST_F(BadInputTest, RejectsATxnWith129Operations) {
   etcdserverpb::TxnRequest txn;
   for (int i = 0; i < 128; ++i) {
     txn.add_success()->mutable_request_put()->set_key("k" + std::to_string(i));
@@ -156,7 +156,7 @@ TEST_F(BadInputTest, RequestsOverTheLimitsAreRefused) {
   ExpectAlive();
 }
 
-TEST_F(BadInputTest, FutureAndCompactedRevisionsHaveTheirTexts) {
+TEST_F(BadInputTest, FutureAndCompactedRevisionsHaveDistinctErrors) {
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(Put("k", std::to_string(i)).ok());
   const std::string future = "etcdserver: mvcc: required revision is a future revision";
   const std::string compacted = "etcdserver: mvcc: required revision has been compacted";
@@ -202,7 +202,7 @@ TEST_F(BadInputTest, AnUnknownMethodIsUnimplemented) {
   ExpectError(status, grpc::UNIMPLEMENTED, "unknown method Frobnicate for service etcdserverpb.KV");
 }
 
-TEST_F(BadInputTest, GarbageOnThePortEndsOnlyThatConnection) {
+TEST_F(BadInputTest, GarbageClosesOnlyItsConnection) {
   for (int i = 0; i < 20; ++i) {
     RawConnection connection(member_.options().client_port);
     connection.Send(std::string("\x00\x01\xfe\xff garbage \x80", 14));
@@ -210,7 +210,7 @@ TEST_F(BadInputTest, GarbageOnThePortEndsOnlyThatConnection) {
   ExpectAlive();
 }
 
-TEST_F(BadInputTest, HalfAPrefaceHoldsNobodyUp) {
+TEST_F(BadInputTest, PartialPrefaceDoesNotBlockOtherClients) {
   RawConnection half(member_.options().client_port);
   half.Send(std::string_view(kHttp2Preface, 9));
   RawConnection silent(member_.options().client_port);
@@ -221,7 +221,7 @@ TEST_F(BadInputTest, HalfAPrefaceHoldsNobodyUp) {
   ExpectAlive();
 }
 
-TEST_F(BadInputTest, AClientGoneInMidStreamLeavesTheMemberServing) {
+TEST_F(BadInputTest, SurvivesAClientDisconnectInMidStream) {
   for (int i = 0; i < 10; ++i) {
     auto channel =
         grpc::CreateCustomChannel(member_.endpoint(), grpc::InsecureChannelCredentials(), [i] {
@@ -252,7 +252,7 @@ TEST_F(BadInputTest, AClientGoneInMidStreamLeavesTheMemberServing) {
   ExpectAlive();
 }
 
-TEST_F(BadInputTest, HttpOnTheClientPortIsAnswered) {
+TEST_F(BadInputTest, ServesHttpOnTheClientPort) {
   RawConnection version(member_.options().client_port);
   version.Send("GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n");
   EXPECT_THAT(version.ReadUntil("}"),

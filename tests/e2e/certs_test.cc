@@ -81,7 +81,7 @@ class CertsTest : public ::testing::Test {
   ScratchDir scratch_;
 };
 
-TEST_F(CertsTest, MembersGetWhatServersAndPeersNeed) {
+TEST_F(CertsTest, MembersGetServerAndPeerCertificates) {
   Init();
   for (const std::string member : {"m1", "m2", "m3"}) {
     const std::string ca = "members/" + member + "/ca.pem";
@@ -111,7 +111,7 @@ TEST_F(CertsTest, NamesOfSeveralKindsAreInTheCertificates) {
               HasSubstr("IP address mismatch"));
 }
 
-TEST_F(CertsTest, AClientIsOnlyThatAndHasItsNameAsCommonName) {
+TEST_F(CertsTest, ClientCertificateIsClientOnlyWithItsNameAsCommonName) {
   Init();
   MustCerts({"client", "root", "backup"});
   const std::string certificate = "clients/root/client.pem";
@@ -122,7 +122,7 @@ TEST_F(CertsTest, AClientIsOnlyThatAndHasItsNameAsCommonName) {
   EXPECT_THAT(Text(certificate), AllOf(HasSubstr("CN = root"), Not(HasSubstr("Alternative"))));
 }
 
-TEST_F(CertsTest, KeysAreTheOwnersAlone) {
+TEST_F(CertsTest, KeysAreOwnerOnly) {
   Init();
   MustCerts({"client", "root"});
   const fs::perms owner = fs::perms::owner_read | fs::perms::owner_write;
@@ -137,7 +137,7 @@ TEST_F(CertsTest, KeysAreTheOwnersAlone) {
   EXPECT_THAT(Read("members/m1/ca.pem"), Not(HasSubstr("PRIVATE")));
 }
 
-TEST_F(CertsTest, WhatIsThereIsKept) {
+TEST_F(CertsTest, KeepsExistingFiles) {
   Init();
   const std::string authority = Read("ca/authority.pem");
   const std::string certificate = Read("members/m3/server.pem");
@@ -152,7 +152,7 @@ TEST_F(CertsTest, WhatIsThereIsKept) {
   EXPECT_EQ(Read("members/m3/server.pem"), certificate);
 }
 
-TEST_F(CertsTest, ARunThatEndedHalfwayIsMadeUpForWithTheKeyItMade) {
+TEST_F(CertsTest, InterruptedRunIsCompletedWithItsKey) {
   Init();
   const std::string key = Read("members/m2/peer-key.pem");
   fs::remove(Path("members/m2/peer.pem"));
@@ -165,7 +165,7 @@ TEST_F(CertsTest, ARunThatEndedHalfwayIsMadeUpForWithTheKeyItMade) {
   EXPECT_FALSE(fs::exists(Path("ca/.new.abcdef")));
 }
 
-TEST_F(CertsTest, ARenewedCertificateHasTheNamesAndTheKeyUnlessTold) {
+TEST_F(CertsTest, RenewalKeepsNamesAndKeyByDefault) {
   Init();
   const std::string names = "IP Address:10.0.0.1, IP Address:192.168.7.1, DNS:m1.test\n";
   const std::string key = Read("members/m1/peer-key.pem");
@@ -181,7 +181,7 @@ TEST_F(CertsTest, ARenewedCertificateHasTheNamesAndTheKeyUnlessTold) {
             Openssl({"pkey", "-in", Path("members/m1/peer-key.pem"), "-pubout"}));
 }
 
-TEST_F(CertsTest, ACertificateRenewedForOtherAddressesIsAsInitMakesIt) {
+TEST_F(CertsTest, RenewalForOtherAddressesMatchesInit) {
   Init();
   MustCerts({"renew", "members/m1/server=10.1.1.1", "members/m1/peer=10.1.1.1"});
   EXPECT_THAT(Text("members/m1/peer.pem"), HasSubstr("IP Address:10.1.1.1\n"));
@@ -190,7 +190,7 @@ TEST_F(CertsTest, ACertificateRenewedForOtherAddressesIsAsInitMakesIt) {
   MustCerts({"init", "m1=10.1.1.1"});
 }
 
-TEST_F(CertsTest, TheListRevokesWhatItWasTold) {
+TEST_F(CertsTest, CrlListsTheRevokedCertificates) {
   Init();
   MustCerts({"client", "thief", "honest"});
   EXPECT_THAT(List(), HasSubstr("No Revoked Certificates"));
@@ -261,7 +261,7 @@ TEST_F(CertsTest, RemovesOnlyItsOwnWorkDirectories) {
   EXPECT_TRUE(fs::exists(Path("ca/.new.authority")));
 }
 
-TEST_F(CertsTest, ANewAuthorityIsTrustedBesideTheOldOneUntilThatIsRetired) {
+TEST_F(CertsTest, OldAndNewCaAreTrustedUntilTheOldCaIsRetired) {
   Init();
   MustCerts({"client", "root"});
   fs::copy(Path("members/m1"), Path("old"));
@@ -280,7 +280,7 @@ TEST_F(CertsTest, ANewAuthorityIsTrustedBesideTheOldOneUntilThatIsRetired) {
   EXPECT_THAT(Verify("clients/root/ca.pem", "old/server.pem"), Not(EndsWith(": OK\n")));
 }
 
-TEST_F(CertsTest, ValidityIsAsAskedForButNotBeyondTheAuthoritys) {
+TEST_F(CertsTest, ValidityIsAsRequestedButCappedByTheCa) {
   MustCerts({"--ca-days", "40", "--days", "30", "init", "m1=10.0.0.1"});
   const std::string month = std::to_string(30 * 86400 - 3600);
   Openssl({"x509", "-in", Path("members/m1/peer.pem"), "-noout", "-checkend", month});
@@ -290,7 +290,7 @@ TEST_F(CertsTest, ValidityIsAsAskedForButNotBeyondTheAuthoritys) {
   EXPECT_FALSE(fs::exists(Path("members/m2/server-key.pem")));
 }
 
-TEST_F(CertsTest, WhatMakesNoSenseIsRefusedBeforeAnythingIsMade) {
+TEST_F(CertsTest, RejectsInvalidArgumentsBeforeCreatingFiles) {
   for (const Words& args :
        {Words{"init"}, Words{"init", "m1"}, Words{"init", "../m1=10.0.0.1"},
         Words{"init", "m1=10.0.0.1,no host"}, Words{"init", "m1=,"}, Words{"--days", "-1", "list"},
@@ -314,7 +314,7 @@ TEST_F(CertsTest, WhatMakesNoSenseIsRefusedBeforeAnythingIsMade) {
   EXPECT_EQ(Read("ca/authority.pem"), authority);
 }
 
-TEST_F(CertsTest, TheOverviewNamesWhatIsRevokedOrOld) {
+TEST_F(CertsTest, OverviewMarksRevokedAndOldCertificates) {
   Init();
   MustCerts({"client", "root"});
   MustCerts({"revoke", "clients/root/client"});

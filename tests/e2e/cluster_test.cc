@@ -37,7 +37,7 @@ class ClusterTest : public ::testing::Test {
                     }}};
 };
 
-TEST_F(ClusterTest, ALeaderWhoseDiskStallsHandsOver) {
+TEST_F(ClusterTest, LeaderWithAStalledDiskTransfersLeadership) {
   const size_t first = cluster_.WaitForLeader();
   const size_t other = (first + 1) % cluster_.size();
   Put(first, "1");

@@ -202,7 +202,7 @@ class CompactionCrashTest : public ::testing::Test {
   int in_files_ = 0;
 };
 
-TEST_F(CompactionCrashTest, KillsInsideCompactions) {
+TEST_F(CompactionCrashTest, SurvivesKillsDuringCompaction) {
   int round = 0;
   for (; in_index_ + in_files_ < kKills && round < kMaxRounds && !HasFailure(); ++round) {
     SCOPED_TRACE("round " + std::to_string(round));

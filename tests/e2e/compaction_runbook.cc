@@ -22,7 +22,7 @@ class CompactionRunbook : public Runbook {
   Cluster cluster_{{.dir = dir()}};
 };
 
-TEST_F(CompactionRunbook, TellsWhatItDidAndWhyNot) {
+TEST_F(CompactionRunbook, ReportsSuccessAndErrors) {
   EXPECT_EQ(Ok("etcdctl compact 5"), "compacted revision 5\n");
   Refused("etcdctl compact 5", kCompacted);
   Refused("etcdctl compact 4", kCompacted);
@@ -35,7 +35,7 @@ TEST_F(CompactionRunbook, TellsWhatItDidAndWhyNot) {
 }
 
 // Each member must reflect the compaction as soon as one member has acknowledged it.
-TEST_F(CompactionRunbook, HoldsAtEveryMember) {
+TEST_F(CompactionRunbook, AppliesToEveryMember) {
   Ok("etcdctl compact 6");
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const std::string etcdctl = EtcdctlAt(cluster_.endpoint(i));
@@ -45,7 +45,7 @@ TEST_F(CompactionRunbook, HoldsAtEveryMember) {
   }
 }
 
-TEST_F(CompactionRunbook, EndsAWatchThatStartsBelowIt) {
+TEST_F(CompactionRunbook, CancelsAWatchFromACompactedRevision) {
   Ok("etcdctl compact 6");
   const CommandResult watch = Run("timeout 60 etcdctl watch --rev=2 foo");
   EXPECT_NE(watch.exit_code, 0);

@@ -166,7 +166,7 @@ class DefragmentCrashTest : public ::testing::Test {
   Clock::duration slowest_start_{};
 };
 
-TEST_F(DefragmentCrashTest, KillsInsideDefragmentations) {
+TEST_F(DefragmentCrashTest, SurvivesKillsDuringDefragmentation) {
   int round = 0;
   for (; kills_ < kKills && round < kMaxRounds && !HasFailure(); ++round) {
     SCOPED_TRACE("round " + std::to_string(round));

@@ -93,7 +93,7 @@ TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByAToken) {
   EXPECT_EQ(Etcdctl(members[0], {"get", "key", "--print-value-only"}).out, "value\n");
 }
 
-TEST_F(DiscoveryTest, AMemberThatHasLostItsDataDoesNotComeBackByItsToken) {
+TEST_F(DiscoveryTest, WipedMemberCannotRejoinWithItsToken) {
   const Member service({.data_dir = dir_.path() + "/service"});
   ASSERT_EQ(service.Etcdctl({"put", kSizeKey, "3"}).exit_code, 0);
   const std::vector<std::string> args = {kToken, "--discovery-endpoints=" + service.endpoint()};
@@ -110,7 +110,7 @@ TEST_F(DiscoveryTest, AMemberThatHasLostItsDataDoesNotComeBackByItsToken) {
   EXPECT_THAT(members[0].process->output(), HasSubstr("has already been bootstrapped"));
 }
 
-TEST_F(DiscoveryTest, AServiceWithTlsAndUsersIsAskedByOneOfThem) {
+TEST_F(DiscoveryTest, LogsInToAServiceWithTlsAndAuth) {
   const CertificateAuthority authority("service");
   const CertificatePair pair =
       authority.Issue({.common_name = "localhost", .dns_names = {"localhost"}});
@@ -157,7 +157,7 @@ TEST_F(DiscoveryTest, AServiceWithTlsAndUsersIsAskedByOneOfThem) {
   EXPECT_THAT(member.process->output(), Not(HasSubstr("hush")));
 }
 
-TEST_F(DiscoveryTest, AMemberThatWaitsForOthersEndsWhenItIsToldTo) {
+TEST_F(DiscoveryTest, WaitingMemberExitsOnASignal) {
   const Member service({.data_dir = dir_.path() + "/service"});
   ASSERT_EQ(service.Etcdctl({"put", kSizeKey, "3"}).exit_code, 0);
   Newcomer member{"a"};
@@ -167,7 +167,7 @@ TEST_F(DiscoveryTest, AMemberThatWaitsForOthersEndsWhenItIsToldTo) {
   EXPECT_EQ(member.process->Wait(), 128 + SIGTERM);
 }
 
-TEST_F(DiscoveryTest, ThreeMembersFindEachOtherByTheRecordsOfADomain) {
+TEST_F(DiscoveryTest, ThreeMembersFindEachOtherBySrvRecords) {
   Newcomer members[] = {{"a"}, {"b"}, {"c"}};
   std::vector<NameServer::Srv> rows;
   for (const Newcomer& member : members) {

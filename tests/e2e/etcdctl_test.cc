@@ -60,7 +60,7 @@ TEST_F(EtcdctlTest, GetByPrefixFromKeyLimitOrderAndCount) {
               AllOf(HasSubstr("\"Count\" : 4"), HasSubstr("\"More\" : true")));
 }
 
-TEST_F(EtcdctlTest, GetAtAnOldRevisionShowsWhatStoodThere) {
+TEST_F(EtcdctlTest, GetAtAnOldRevisionReturnsTheOldValue) {
   Ok({"put", "k", "old"});  // revision 2
   Ok({"put", "k", "new"});
   EXPECT_EQ(Ok({"get", "k", "--rev=2"}), "k\nold\n");
@@ -68,7 +68,7 @@ TEST_F(EtcdctlTest, GetAtAnOldRevisionShowsWhatStoodThere) {
               HasSubstr("etcdserver: mvcc: required revision is a future revision"));
 }
 
-TEST_F(EtcdctlTest, DelCountsWhatItRemovedAndCanShowIt) {
+TEST_F(EtcdctlTest, DelCountsAndCanPrintTheDeletedKeys) {
   Ok({"put", "x1", "1"});
   Ok({"put", "x2", "2"});
   EXPECT_EQ(Ok({"del", "x", "--prefix", "--prev-kv"}), "2\nx1\n1\nx2\n2\n");
@@ -120,7 +120,7 @@ TEST_F(EtcdctlTest, WatchReplaysHistoryFromARevision) {
   EXPECT_THAT(watch.output(), StartsWith("PUT\nw/a\n1\nPUT\nw/b\n2\n"));
 }
 
-TEST_F(EtcdctlTest, LeaseTakesItsKeysAlongWhenRevoked) {
+TEST_F(EtcdctlTest, RevokingALeaseDeletesItsKeys) {
   const std::string granted = Ok({"lease", "grant", "600"});
   ASSERT_THAT(granted, HasSubstr("granted with TTL(600s)"));
   const std::string id = granted.substr(6, granted.find(" granted") - 6);
@@ -145,7 +145,7 @@ TEST_F(EtcdctlTest, AnExpiredLeaseDeletesItsKey) {
   EXPECT_EQ(Ok({"get", "short"}), "");
 }
 
-TEST_F(EtcdctlTest, StatusHealthHashAndMembersAreAnswered) {
+TEST_F(EtcdctlTest, ServesStatusHealthHashAndMemberList) {
   Ok({"put", "a", "1"});
   EXPECT_THAT(Ok({"endpoint", "status"}), HasSubstr(server::kServerVersion));
   EXPECT_THAT(member_->Etcdctl({"endpoint", "health"}).err, HasSubstr("is healthy"));
@@ -171,7 +171,7 @@ TEST_F(EtcdctlTest, AnEmptyKeyIsRefused) {
   EXPECT_THAT(Fails({"put", "", "v"}), HasSubstr("etcdserver: key is not provided"));
 }
 
-TEST_F(EtcdctlTest, WhatWasAcknowledgedIsThereAfterKillAndAfterAStop) {
+TEST_F(EtcdctlTest, AcknowledgedWritesSurviveKillAndStop) {
   Ok({"put", "a", "1"});
   const std::string granted = Ok({"lease", "grant", "600"});
   const std::string id = granted.substr(6, granted.find(" granted") - 6);
@@ -186,7 +186,7 @@ TEST_F(EtcdctlTest, WhatWasAcknowledgedIsThereAfterKillAndAfterAStop) {
   EXPECT_THAT(Ok({"lease", "timetolive", id, "--keys"}), HasSubstr("attached keys([b])"));
 }
 
-TEST_F(EtcdctlTest, SigtermEndsTheProcessByThatSignal) {
+TEST_F(EtcdctlTest, SigtermTerminatesTheProcessByThatSignal) {
   Ok({"put", "a", "1"});
   member_->process().Signal(SIGTERM);
   EXPECT_EQ(member_->process().Wait(), 128 + SIGTERM);

@@ -20,7 +20,7 @@ CommandResult RunServer(const std::vector<std::string>& args,
   return RunCommand(argv, env);
 }
 
-TEST(FlagsTest, VersionStartsAsToolsParseIt) {
+TEST(FlagsTest, VersionOutputStartsWithWhatToolsParse) {
   const CommandResult result = RunServer({"--version"});
   EXPECT_EQ(result.exit_code, 0);
   EXPECT_THAT(result.out,
@@ -33,7 +33,7 @@ TEST(FlagsTest, HelpListsFlagsAndSucceeds) {
   EXPECT_THAT(result.out, HasSubstr("--listen-client-urls"));
 }
 
-TEST(FlagsTest, AnUnknownFlagEndsWithItsTextAndTwo) {
+TEST(FlagsTest, UnknownFlagPrintsAnErrorAndExitsWith2) {
   const CommandResult result = RunServer({"--nosuch"});
   EXPECT_EQ(result.exit_code, 2);
   EXPECT_THAT(result.err, StartsWith("flag provided but not defined: -nosuch\n"));
@@ -54,7 +54,7 @@ TEST(FlagsTest, ABadNumberIsAParseError) {
               StartsWith("invalid value \"abc\" for flag -heartbeat-interval: parse error\n"));
 }
 
-TEST(FlagsTest, SettingsThatContradictEachOtherEndWithOne) {
+TEST(FlagsTest, ConflictingSettingsExitWith1) {
   const CommandResult result = RunServer({"--heartbeat-interval=300"});
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.err, HasSubstr("--election-timeout[1000ms] should be at least as 5 times as "
@@ -68,14 +68,14 @@ TEST(FlagsTest, AFlagAndItsVariableTogetherAreRefused) {
                                     "command-line flag"));
 }
 
-TEST(FlagsTest, ABadVariableEndsWithOne) {
+TEST(FlagsTest, InvalidVariableExitsWith1) {
   const CommandResult result = RunServer({}, {"ETCD_HEARTBEAT_INTERVAL=abc"});
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.err,
               HasSubstr("invalid value \\\"abc\\\" for ETCD_HEARTBEAT_INTERVAL: parse error"));
 }
 
-TEST(FlagsTest, TheSecondServerOnAPortIsTold) {
+TEST(FlagsTest, ReportsAPortInUse) {
   ScratchDir dir;
   const Member member({.data_dir = dir.path() + "/first"});
   const std::string client = "http://" + member.endpoint();
@@ -86,7 +86,7 @@ TEST(FlagsTest, TheSecondServerOnAPortIsTold) {
   EXPECT_THAT(result.err, HasSubstr("bind: address already in use"));
 }
 
-TEST(FlagsTest, APortThatIsNoneIsRefused) {
+TEST(FlagsTest, RejectsAnInvalidPort) {
   const ScratchDir dir;
   const std::vector<std::string> good = {
       "--data-dir=" + dir.path() + "/data", "--listen-peer-urls=http://127.0.0.1:0",

@@ -36,7 +36,7 @@ struct Format {
 
 class FormatTest : public ::testing::TestWithParam<Format> {};
 
-TEST_P(FormatTest, OfAFormerReleaseIsOpenedWhole) {
+TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
   const ScratchDir dir;
   const std::string path = kFormats + GetParam().name;
   ASSERT_EQ(RunCommand({"tar", "-C", dir.path(), "-xJf", path + ".tar.xz"}).exit_code, 0);

@@ -64,7 +64,7 @@ class FullDiskTest : public ::testing::TestWithParam<int> {
   std::set<std::string> acknowledged_;
 };
 
-TEST_P(FullDiskTest, TheMemberLivesAndACompactionMakesRoom) {
+TEST_P(FullDiskTest, MemberSurvivesAndCompactionFreesSpace) {
   for (int i = 0; i < 2 * kDeadMegabytes; ++i) ASSERT_TRUE(Put("hot"));
   ASSERT_TRUE(Put("stays"));
   disk_.LeaveFree(static_cast<uint64_t>(GetParam()) * kMegabyte);

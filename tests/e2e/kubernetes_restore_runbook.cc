@@ -68,7 +68,7 @@ class KubernetesRestoreRunbook : public Runbook {
   Cluster cluster_{{.dir = dir()}};
 };
 
-TEST_F(KubernetesRestoreRunbook, InItsOrder) {
+TEST_F(KubernetesRestoreRunbook, RestoresWithTheApiServerStopped) {
   {
     ApiServer api(environment());
     ASSERT_TRUE(api.Saw("api: 3 objects at revision 4\n")) << api.output();

@@ -107,7 +107,7 @@ class UnreadLogTest : public ::testing::Test {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(UnreadLogTest, HoldsUpNothingAndTakesLittleMemory) {
+TEST_F(UnreadLogTest, DoesNotBlockAndUsesLittleMemory) {
   const std::string key(kKeyBytes, 'k');
   ASSERT_TRUE(Get(key).ok());
   const uint64_t before = server_->ResidentBytes();
@@ -135,7 +135,7 @@ TEST_F(UnreadLogTest, HoldsUpNothingAndTakesLittleMemory) {
   }
 }
 
-TEST_F(UnreadLogTest, DoesNotKeepTheServerFromItsEnd) {
+TEST_F(UnreadLogTest, DoesNotBlockShutdown) {
   const std::string key(kKeyBytes, 'k');
   while (Dropped() == 0) ASSERT_TRUE(Get(key).ok());
   server_->Signal(SIGTERM);
@@ -148,7 +148,7 @@ CommandResult FailingStart(std::vector<std::string> args) {
   return RunCommand(args);
 }
 
-TEST(LogOutputsTest, TheConsoleFormIsForReaders) {
+TEST(LogOutputsTest, ConsoleFormatIsHumanReadable) {
   const ScratchDir dir;
   const std::string file = dir.path() + "/log";
   const CommandResult result =

@@ -92,7 +92,7 @@ TEST_F(MirrorRunbook, CopiesAndFollows) {
   mirror.Wait();
 }
 
-TEST_F(MirrorRunbook, APrefixToAnother) {
+TEST_F(MirrorRunbook, MapsOnePrefixToAnother) {
   PutMany("old/", 100);
   Ok("etcdctl put other 1");
   const std::unique_ptr<Process> watch = WatchTarget();

@@ -65,7 +65,7 @@ class PeerTlsClusterTest : public testing::Test {
   const CertificateAuthority ca_{"peers"};
 };
 
-TEST_F(PeerTlsClusterTest, AMemberThatLagsIsSentTheDatabase) {
+TEST_F(PeerTlsClusterTest, LaggingMemberReceivesASnapshot) {
   Cluster cluster(Options());
   cluster.Start();
   EXPECT_THAT(cluster.member(0).output(), HasSubstr("starting with peer TLS"));
@@ -86,7 +86,7 @@ TEST_F(PeerTlsClusterTest, AMemberThatLagsIsSentTheDatabase) {
 }
 
 // Follows the CA rotation procedure: trust both CAs, renew the certificates, then drop the old CA.
-TEST_F(PeerTlsClusterTest, CertificatesAndAuthorityChangeWhileWritesGoOn) {
+TEST_F(PeerTlsClusterTest, RotatesCertificatesAndCaDuringWrites) {
   const CertificateAuthority next("next");
   Cluster cluster(Options());
   cluster.Start();
@@ -109,7 +109,7 @@ TEST_F(PeerTlsClusterTest, CertificatesAndAuthorityChangeWhileWritesGoOn) {
   cluster.Stop();
 }
 
-TEST_F(PeerTlsClusterTest, AForeignMemberIsKeptOut) {
+TEST_F(PeerTlsClusterTest, RejectsAnUntrustedMember) {
   WritePair("m2", CertificateAuthority("foreign"));
   Cluster cluster(Options());
   for (size_t i = 0; i < kMembers; ++i) cluster.StartMember(i, "new");
@@ -130,7 +130,7 @@ TEST_F(PeerTlsClusterTest, AForeignMemberIsKeptOut) {
   cluster.Stop();
 }
 
-TEST_F(PeerTlsClusterTest, MembersMakeTheirOwnCertificates) {
+TEST_F(PeerTlsClusterTest, MembersGenerateSelfSignedCertificates) {
   Cluster::Options options = Options();
   options.member_args = [](size_t) { return std::vector<std::string>{"--peer-auto-tls"}; };
   Cluster cluster(options);
@@ -141,7 +141,7 @@ TEST_F(PeerTlsClusterTest, MembersMakeTheirOwnCertificates) {
   cluster.Stop();
 }
 
-TEST_F(PeerTlsClusterTest, WhatCannotBeUsedEndsTheStart) {
+TEST_F(PeerTlsClusterTest, InvalidTlsSettingsFailStartup) {
   const auto failure = [&](const std::vector<std::string>& args) {
     Cluster::Options options = Options();
     options.member_args = [&](size_t) { return args; };

@@ -44,14 +44,14 @@ class ProgressTest : public Runbook {
   }
 };
 
-TEST_F(ProgressTest, OfASnapshotsStatusAndHash) {
+TEST_F(ProgressTest, IsShownForSnapshotStatusAndHash) {
   ExpectProgress("kvorumutl snapshot status saved.db", "reading saved.db: [0-9]+ %");
   EXPECT_EQ(InPipe("kvorumutl snapshot status saved.db"), "");
   ExpectProgress("kvorumutl hashkv saved.db", "hashing saved.db: [0-9]+ %");
   EXPECT_EQ(InPipe("kvorumutl hashkv saved.db"), "");
 }
 
-TEST_F(ProgressTest, OfARestoreAndWhatFollowsIt) {
+TEST_F(ProgressTest, IsShownForARestoreAndLaterSteps) {
   ExpectProgress("kvorumutl snapshot restore saved.db --data-dir one",
                  "restoring saved.db: [0-9]+ %");
   EXPECT_THAT(InPipe("kvorumutl snapshot restore saved.db --data-dir two"),
@@ -64,7 +64,7 @@ TEST_F(ProgressTest, OfARestoreAndWhatFollowsIt) {
               Not(ContainsRegex("[\r\033]")));
 }
 
-TEST_F(ProgressTest, OfADefragmentationOfAStoreOfOurs) {
+TEST_F(ProgressTest, IsShownForABackendDefragmentation) {
   ExpectProgress("kvorumutl defrag --data-dir kvorum", "defragmenting: [0-9]+ s");
   EXPECT_THAT(InPipe("kvorumutl defrag --data-dir kvorum"), Not(ContainsRegex("[\r\033]")));
 }

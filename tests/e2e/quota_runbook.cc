@@ -106,7 +106,7 @@ class LowerQuotaRunbook : public Runbook {
                     }}};
 };
 
-TEST_F(LowerQuotaRunbook, OneMemberWithoutSpaceStopsTheWritesOfAll) {
+TEST_F(LowerQuotaRunbook, OneMemberOverQuotaBlocksWritesClusterWide) {
   cluster_.Start();
   Set("ETCDCTL_ENDPOINTS", cluster_.endpoint(0));
   const CommandResult full = Run(
@@ -127,7 +127,7 @@ TEST_F(LowerQuotaRunbook, OneMemberWithoutSpaceStopsTheWritesOfAll) {
   }
 }
 
-TEST_F(QuotaRunbook, TheAlarmSurvivesARestartOfAll) {
+TEST_F(QuotaRunbook, AlarmSurvivesAFullClusterRestart) {
   Ok("for n in 0 1 2; do etcdctl put key$n v; done");
   FillWith("head -c 1048576 /dev/urandom");
   const std::string raised = Ok("etcdctl alarm list | sort");

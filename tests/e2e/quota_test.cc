@@ -107,7 +107,7 @@ TEST_F(QuotaTest, FarBeyondEightGibibytes) {
   EXPECT_TRUE(Put("first", "1"));
 }
 
-TEST_F(QuotaTest, AListThatTheMemoryLimitHasNoRoomForIsRefused) {
+TEST_F(QuotaTest, RejectsARangeReadOverTheMemoryLimit) {
   constexpr int64_t kLimit = 128 << 20;
   member_ = std::make_unique<Member>(
       Member::Options{.data_dir = dir_.path() + "/data",

@@ -180,7 +180,7 @@ class RestoreCrashTest : public ::testing::Test {
   std::map<std::string, int> outcomes_;
 };
 
-TEST_F(RestoreCrashTest, KillsOfTheRestore) {
+TEST_F(RestoreCrashTest, SurvivesKillsDuringRestore) {
   int kills = 0;
   int round = 0;
   for (; kills < kKills && round < kMaxRounds && !HasFailure(); ++round) {
@@ -202,7 +202,7 @@ TEST_F(RestoreCrashTest, KillsOfTheRestore) {
   ExpectServes(target_, fs::exists(dir_.path() + "/target-wal") ? dir_.path() + "/target-wal" : "");
 }
 
-TEST_F(RestoreCrashTest, KillsOfTheFirstStart) {
+TEST_F(RestoreCrashTest, SurvivesKillsDuringTheFirstStart) {
   const std::string restored = dir_.path() + "/restored";
   ASSERT_EQ(RunCommand(RestoreCommand(restored)).exit_code, 0);
   int kills = 0;
@@ -257,9 +257,9 @@ class DefragCrashTest : public RestoreCrashTest {
   }
 };
 
-TEST_F(DefragCrashTest, OfAMembersStore) { Kill(source_->data_dir(), kKills / 2); }
+TEST_F(DefragCrashTest, MemberBackendSurvivesKills) { Kill(source_->data_dir(), kKills / 2); }
 
-TEST_F(DefragCrashTest, OfARestoredDatabase) {
+TEST_F(DefragCrashTest, RestoredDatabaseSurvivesKills) {
   const std::string restored = dir_.path() + "/restored";
   ASSERT_EQ(RunCommand(RestoreCommand(restored)).exit_code, 0);
   Kill(restored, kKills / 2);

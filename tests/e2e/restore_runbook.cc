@@ -98,7 +98,7 @@ TEST_P(RestoreRunbook, OneMember) {
 }
 
 // Places the WAL apart from the data, with --wal-dir for both the restore tool and the server.
-TEST_P(RestoreRunbook, TheLogInAnotherDirectory) {
+TEST_P(RestoreRunbook, SeparateWalDirectory) {
   const std::string wal_dir = dir() + "/elsewhere/log";
   Cluster cluster(
       {.members = 1, .dir = dir() + "/elsewhere", .extra_args = {"--wal-dir=" + wal_dir}});
@@ -139,7 +139,7 @@ TEST_P(RestoreRunbook, ThreeMembers) {
   EXPECT_EQ(Ok("etcdctl get /registry/new"), "/registry/new\n1\n");
 }
 
-TEST_P(RestoreRunbook, DoesNotOverwriteAndChecksTheSum) {
+TEST_P(RestoreRunbook, DoesNotOverwriteAndVerifiesTheChecksum) {
   const std::string restore = GetParam() + " snapshot restore ";
   Ok(restore + "snapshot.db --data-dir once");
   const CommandResult again = Run(restore + "snapshot.db --data-dir once");

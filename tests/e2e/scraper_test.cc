@@ -51,7 +51,7 @@ class StuckScraper {
   const int fd_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 };
 
-TEST(ScraperTest, OneThatStopsReadingHoldsUpNothingAndTakesLittleMemory) {
+TEST(ScraperTest, StalledScraperDoesNotBlockAndUsesLittleMemory) {
   const ScratchDir dir;
   Member member({.data_dir = dir.path() + "/data"});
   // The memory baseline: a member with the same workload but no scrapers.

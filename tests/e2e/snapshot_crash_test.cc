@@ -222,7 +222,7 @@ class SnapshotCrashTest : public ::testing::Test {
   int sender_kills_ = 0;
 };
 
-TEST_F(SnapshotCrashTest, KillsOfReceiversAndOfSenders) {
+TEST_F(SnapshotCrashTest, SurvivesKillsOfReceiversAndSenders) {
   int round = 0;
   while ((TotalKills() < kKills || sender_kills_ < kSenderKills) && round < kMaxRounds &&
          !HasFailure()) {

@@ -78,7 +78,7 @@ class SnapshotSpaceTest : public ::testing::Test {
   std::unique_ptr<Client> client_;
 };
 
-TEST_F(SnapshotSpaceTest, RoomForTwoCopiesIsEnoughWhereverItIsKilled) {
+TEST_F(SnapshotSpaceTest, SpaceForTwoCopiesSufficesAfterAKillAtAnyPoint) {
   disk_.LeaveFree(kCopyBytes + 2 * kSegmentBytes + 30 * kMegabyte);
   int kills = 0;
   while (kills < kKills) {
@@ -96,7 +96,7 @@ TEST_F(SnapshotSpaceTest, RoomForTwoCopiesIsEnoughWhereverItIsKilled) {
   ExpectEqual();
 }
 
-TEST_F(SnapshotSpaceTest, WithoutRoomForTheDatabaseAFollowerIsSentItAgainLater) {
+TEST_F(SnapshotSpaceTest, SnapshotIsResentLaterToAFollowerWithoutSpace) {
   disk_.LeaveFree(kCopyBytes / 2 + kSegmentBytes);
   Start();
   Process& process = cluster_.member(kSmall);

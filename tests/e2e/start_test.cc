@@ -40,7 +40,7 @@ class StartTest : public ::testing::Test {
   const std::string data_ = dir_.path() + "/data";
 };
 
-TEST_F(StartTest, AServerWaitsForTheOneItReplacesAndGoesOnWithItsData) {
+TEST_F(StartTest, ServerWaitsForItsPredecessorAndReusesItsData) {
   Member first({.data_dir = data_});
   const int port = FreePort();
   Process second(ServerOn(data_, port), {});
@@ -52,7 +52,7 @@ TEST_F(StartTest, AServerWaitsForTheOneItReplacesAndGoesOnWithItsData) {
   EXPECT_EQ(Get(port, "a").out, "written meanwhile\n");
 }
 
-TEST_F(StartTest, AServerThatWaitsEndsWhenItIsToldTo) {
+TEST_F(StartTest, WaitingServerExitsOnASignal) {
   const Member first({.data_dir = data_});
   Process second(ServerOn(data_, FreePort()), {});
   ASSERT_TRUE(second.WaitForOutput(kWaits)) << second.output();
@@ -63,7 +63,7 @@ TEST_F(StartTest, AServerThatWaitsEndsWhenItIsToldTo) {
 
 // If two servers start on one empty directory, the second must not mistake the files of the first
 // for an interrupted bootstrap.
-TEST_F(StartTest, TwoThatStartTogetherAreOneAfterTheOther) {
+TEST_F(StartTest, ConcurrentStartsAreSerialized) {
   const int ports[] = {FreePort(), FreePort()};
   Process one(ServerOn(data_, ports[0]), {});
   Process other(ServerOn(data_, ports[1]), {});
@@ -77,7 +77,7 @@ TEST_F(StartTest, TwoThatStartTogetherAreOneAfterTheOther) {
   EXPECT_TRUE(second.WaitForOutput(kReady)) << second.output();
 }
 
-TEST_F(StartTest, AShellsSoftLimitOfFilesIsNoLimit) {
+TEST_F(StartTest, RaisesTheSoftDescriptorLimit) {
   std::vector<std::string> argv = ServerOn(data_, FreePort());
   argv.insert(argv.begin(), {"prlimit", "--nofile=100:2000"});
   Process server(argv, {});
@@ -87,7 +87,7 @@ TEST_F(StartTest, AShellsSoftLimitOfFilesIsNoLimit) {
   EXPECT_THAT(limits.str(), ::testing::ContainsRegex("Max open files +2000 +2000"));
 }
 
-TEST_F(StartTest, WithoutSyncsADiskThatStallsHoldsNothingUp) {
+TEST_F(StartTest, StalledDiskDoesNotBlockWithoutFsync) {
   const std::string file = dir_.path() + "/stalled";
   const int disk = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   ASSERT_EQ(flock(disk, LOCK_EX), 0);
@@ -105,7 +105,7 @@ TEST_F(StartTest, WithoutSyncsADiskThatStallsHoldsNothingUp) {
 }
 
 // The thread that reads a lone put also syncs it inline.
-TEST_F(StartTest, ASyncThatStallsHoldsNoReadUp) {
+TEST_F(StartTest, StalledSyncDoesNotBlockReads) {
   const std::string file = dir_.path() + "/stalled";
   const int disk = open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   Member member(
@@ -120,7 +120,7 @@ TEST_F(StartTest, ASyncThatStallsHoldsNoReadUp) {
 }
 
 #ifndef KVORUM_FAILPOINTS
-TEST_F(StartTest, AReleaseHasNoFailpoints) {
+TEST_F(StartTest, ReleaseBuildHasNoFailpoints) {
   const Member member({.data_dir = data_,
                        .env = {"GOFAIL_FAILPOINTS=raftBeforeSave=panic", "GOFAIL_HTTP=nowhere"}});
   EXPECT_EQ(member.Etcdctl({"put", "a", "b"}).exit_code, 0);

@@ -54,7 +54,7 @@ grpc::Status TracedGet(etcdserverpb::KV::Stub* kv, const std::string& key) {
   return kv->Range(&context, request, &response);
 }
 
-TEST(TracingTest, APutIsATreeOfItsStages) {
+TEST(TracingTest, PutHasASpanForEachStage) {
   TraceCollector collector;
   const ScratchDir dir;
   const Member member(Traced(dir, collector.address()));
@@ -83,7 +83,7 @@ TEST(TracingTest, APutIsATreeOfItsStages) {
   EXPECT_LE(before, call.end_time_unix_nano());
 }
 
-TEST(TracingTest, WithoutACollectorTheMemberServesAndStopsAsEver) {
+TEST(TracingTest, MemberServesAndStopsWithoutACollector) {
   const ScratchDir dir;
   Member member(Traced(dir, "127.0.0.1:" + std::to_string(FreePort())));
   const auto kv = Connect(member.endpoint());
@@ -93,7 +93,7 @@ TEST(TracingTest, WithoutACollectorTheMemberServesAndStopsAsEver) {
   EXPECT_TRUE(member.process().WaitForOutput("dropped trace spans"));
 }
 
-TEST(TracingTest, ACollectorThatStopsAnsweringHoldsUpNothingAndTakesLittleMemory) {
+TEST(TracingTest, UnresponsiveCollectorDoesNotBlockAndUsesLittleMemory) {
   TraceCollector collector;
   const ScratchDir dir;
   Member member(Traced(dir, collector.address()));

@@ -89,7 +89,7 @@ class UnitsTest : public ::testing::Test {
   std::unique_ptr<Process> process_;
 };
 
-TEST_F(UnitsTest, SimpleTypeWithVariablesOfTheServer) {
+TEST_F(UnitsTest, SimpleTypeWithServerVariables) {
   Write("etcd.conf",
         "# [member]\nETCD_NAME=\"node1\"\nETCD_DATA_DIR=" + Path("data/") +
             "\nETCD_LISTEN_PEER_URLS=" + peer_ + "\nETCD_LISTEN_CLIENT_URLS=" + client_ +
@@ -144,7 +144,7 @@ std::string EnvironmentFileWith(const std::vector<std::string>& names) {
   return variables;
 }
 
-TEST_F(UnitsTest, OursWithItsEnvironmentFile) {
+TEST_F(UnitsTest, PackagedUnitWithItsEnvironmentFile) {
   std::string variables = EnvironmentFileWith(
       {"DATA_DIR", "LISTEN_CLIENT_URLS", "ADVERTISE_CLIENT_URLS", "LISTEN_PEER_URLS",
        "INITIAL_ADVERTISE_PEER_URLS", "INITIAL_CLUSTER_TOKEN", "QUOTA_BACKEND_BYTES",
@@ -166,7 +166,7 @@ TEST_F(UnitsTest, OursWithItsEnvironmentFile) {
   EXPECT_THAT(Etcdctl({"member", "list"}), HasSubstr(", this-host, "));
 }
 
-TEST_F(UnitsTest, OursWithTheCertificatesOfItsEnvironmentFile) {
+TEST_F(UnitsTest, PackagedUnitWithCertificatesFromItsEnvironmentFile) {
   const std::string certs = KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs";
   for (const std::vector<std::string>& made : {std::vector<std::string>{"init", "m1=127.0.0.1"},
                                                std::vector<std::string>{"client", "root"}}) {
@@ -202,7 +202,7 @@ TEST_F(UnitsTest, OursWithTheCertificatesOfItsEnvironmentFile) {
   EXPECT_TRUE(process_->WaitForOutput("tls: client didn't provide a certificate"));
 }
 
-TEST_F(UnitsTest, AnInitDaemonThatIsGoneIsAnErrorLineAndNoMore) {
+TEST_F(UnitsTest, MissingInitDaemonOnlyLogsAnError) {
   Start("[Service]\nType=simple\nEnvironment=NOTIFY_SOCKET=" + Path("nobody") +
         "\nExecStart=/usr/bin/etcd --data-dir=" + Path("data") + " --listen-client-urls=" +
         client_ + " --advertise-client-urls=" + client_ + " --listen-peer-urls=" + peer_ +

@@ -66,7 +66,7 @@ class WaiterQueueTest : public testing::Test {
   const std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(WaiterQueueTest, ALockGoesToThoseWhoWaitInTheirOrder) {
+TEST_F(WaiterQueueTest, LockIsGrantedInFifoOrder) {
   grpc::ClientContext contexts[4];
   const std::string first = Lock(&contexts[0]);
   std::future<std::string> second = LockLater(&contexts[1]);
@@ -84,7 +84,7 @@ TEST_F(WaiterQueueTest, ALockGoesToThoseWhoWaitInTheirOrder) {
   AwaitContenders(0);
 }
 
-TEST_F(WaiterQueueTest, AMemberThatStopsLeavesNobodyWaiting) {
+TEST_F(WaiterQueueTest, ShutdownReleasesAllWaiters) {
   grpc::ClientContext held;
   Lock(&held);
   grpc::ClientContext waiting;

@@ -62,7 +62,7 @@ class EventLoopTest : public testing::Test {
   std::vector<std::string> resumed_;  // Accessed only on the event loop.
 };
 
-TEST_F(EventLoopTest, AlarmsRingInTheOrderOfTheirTimes) {
+TEST_F(EventLoopTest, TimersFireInDeadlineOrder) {
   const TimePoint now = SystemClock().Now();
   Timer first;
   Timer second;
@@ -80,7 +80,7 @@ TEST_F(EventLoopTest, AlarmsRingInTheOrderOfTheirTimes) {
 }
 
 // Between two timers, the event loop sleeps without a timeout.
-TEST_F(EventLoopTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
+TEST_F(EventLoopTest, TimerSetByAnotherThreadWakesAnIdleLoop) {
   for (int i = 0; i < 100; ++i) {
     absl::Notification done;
     NotifyAfter(&loop_, std::chrono::milliseconds(1), &done);
@@ -89,7 +89,7 @@ TEST_F(EventLoopTest, AnAlarmOfAnotherThreadWakesAnIdleQueue) {
   loop_.Finish();
 }
 
-TEST_F(EventLoopTest, AlarmsRingThoughTheQueueIsNeverIdle) {
+TEST_F(EventLoopTest, TimersFireWhileTheLoopIsBusy) {
   absl::Notification done;
   Busy(&done);
   NotifyAfter(&loop_, std::chrono::milliseconds(5), &done);
@@ -97,7 +97,7 @@ TEST_F(EventLoopTest, AlarmsRingThoughTheQueueIsNeverIdle) {
   loop_.Finish();
 }
 
-TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesAreGone) {
+TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesFinish) {
   absl::Notification stop;
   Busy(&stop);
   EXPECT_FALSE(loop_.AwaitIdle(std::chrono::milliseconds(1)));
@@ -106,12 +106,12 @@ TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesAreGone) {
   loop_.Finish();
 }
 
-TEST(CallQueueLifeTest, EndsWithoutHavingStarted) {
+TEST(CallQueueLifeTest, CanBeDestroyedWithoutStarting) {
   EventLoop loop({"queue-test", 0});
   loop.Finish();
 }
 
-TEST_F(EventLoopTest, APostInABatchRunsOnceThatIsFlushedOrAtOnceWithoutOne) {
+TEST_F(EventLoopTest, PostRunsAtBatchFlushOrImmediatelyWithoutABatch) {
   for (int i = 0; i < 200; ++i) {
     std::optional<WakeupBatch> batch;
     if (i % 2 == 0) batch.emplace();
@@ -161,7 +161,7 @@ class EventLoopInlineTest : public testing::Test {
   std::atomic<int> counted_ = 0;
 };
 
-TEST_F(EventLoopInlineTest, OnlyAThreadThatOffersItStandsIn) {
+TEST_F(EventLoopInlineTest, RunsInlineOnlyOnThreadsThatAllowIt) {
   for (int ran_inline = 0; ran_inline < 20;) {
     EXPECT_FALSE(RunInBatch(InlinePolicy::kNone));
     if (RunInBatch(InlinePolicy::kWithoutBlocking)) ++ran_inline;
@@ -169,7 +169,7 @@ TEST_F(EventLoopInlineTest, OnlyAThreadThatOffersItStandsIn) {
 }
 
 // The thread that runs the event loop inline wakes the loop's own thread and then yields the CPU.
-TEST_F(EventLoopInlineTest, TheQueuesThreadWaitsForItsStandIn) {
+TEST_F(EventLoopInlineTest, LoopThreadWaitsForAnInlineRun) {
   int posted = 0;
   const std::function<void()> post = [&] {
     CountOnQueue();
@@ -235,7 +235,7 @@ class CallQueueSecondThreadTest : public testing::Test {
   EventLoop loop_{{.thread_name = "queue-test", .second_thread = true}};
 };
 
-TEST_F(CallQueueSecondThreadTest, CoroutinesGoOnWhileAThreadIsBlocked) {
+TEST_F(CallQueueSecondThreadTest, CoroutinesContinueWhileAThreadIsBlocked) {
   int counted = 0;  // Needs no lock, because only one thread runs the event loop at a time.
   for (int i = 0; i < 200; ++i) {
     BlockingStage* const stage = Block([&] { ++counted; });
@@ -271,7 +271,7 @@ TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
   });
 }
 
-TEST_F(CallQueueSecondThreadTest, AnAlarmOfBeforeRingsWhileAThreadIsBlocked) {
+TEST_F(CallQueueSecondThreadTest, EarlierTimerFiresWhileAThreadIsBlocked) {
   std::deque<absl::Notification> fired;
   BlockingStage* const stage =
       Block([&] { NotifyAfter(&loop_, std::chrono::milliseconds(20), &fired.emplace_back()); });
@@ -281,7 +281,7 @@ TEST_F(CallQueueSecondThreadTest, AnAlarmOfBeforeRingsWhileAThreadIsBlocked) {
   stage->LetGo();
 }
 
-TEST_F(CallQueueSecondThreadTest, TheLastThreadStays) {
+TEST_F(CallQueueSecondThreadTest, LastThreadRefusesBlockingWork) {
   BlockingStage* const first = Block();
   BlockingStage* const second = Offer();
   EXPECT_EQ(second, nullptr);

@@ -16,13 +16,13 @@ http::Request RequestFrom(const std::string& host, const std::string& origin = "
   return request;
 }
 
-TEST(AccessPolicyTest, WithoutAListEveryHostMayBeNamed) {
+TEST(AccessPolicyTest, AllowsEveryHostWithoutAnAllowlist) {
   EXPECT_EQ(AccessPolicy({}, {}).RefusalOf(RequestFrom("evil.com")), "");
   EXPECT_EQ(AccessPolicy({}, {"*"}).RefusalOf(RequestFrom("evil.com")), "");
   EXPECT_EQ(AccessPolicy({}, {"a.b", "*"}).RefusalOf(RequestFrom("evil.com")), "");
 }
 
-TEST(AccessPolicyTest, AListedHostMayBeNamedWithAnyPort) {
+TEST(AccessPolicyTest, AllowsAListedHostOnAnyPort) {
   const AccessPolicy policy({}, {"127.0.0.1", "::1", "a.b"});
   EXPECT_EQ(policy.RefusalOf(RequestFrom("a.b")), "");
   EXPECT_EQ(policy.RefusalOf(RequestFrom("127.0.0.1:2379")), "");
@@ -32,7 +32,7 @@ TEST(AccessPolicyTest, AListedHostMayBeNamedWithAnyPort) {
   EXPECT_NE(policy.RefusalOf(RequestFrom("A.B")), "") << "case counts, as in etcd";
 }
 
-TEST(AccessPolicyTest, TheRefusalQuotesTheHost) {
+TEST(AccessPolicyTest, ErrorQuotesTheRejectedHost) {
   EXPECT_EQ(AccessPolicy({}, {"a.b"}).RefusalOf(RequestFrom("evil\"\x01.com:80")),
             "\netcd received your request, but the Host header was unrecognized.\n\n"
             "To fix this, choose one of the following options:\n"

@@ -8,7 +8,7 @@
 namespace kvorum::api {
 namespace {
 
-TEST(GzipTest, IsChosenAsGoChooses) {
+TEST(GzipTest, NegotiationMatchesGo) {
   EXPECT_TRUE(PrefersGzip("gzip"));
   EXPECT_TRUE(PrefersGzip("deflate, GZIP;q=0.5"));
   EXPECT_TRUE(PrefersGzip("gzip;q=1.0, identity; q=0.5"));
@@ -34,7 +34,7 @@ std::string Gunzip(const std::string& compressed, size_t size) {
   return text;
 }
 
-TEST(GzipTest, WhatIsCompressedComesBack) {
+TEST(GzipTest, CompressedDataRoundTrips) {
   std::string text;
   for (int i = 0; i < 100000; ++i) text += std::to_string(i * 7919);
   const std::string compressed = Gzip(text);

@@ -115,7 +115,7 @@ class Http2Test : public HttpTest {
   int bodies_read_ = 0;
 };
 
-TEST_F(Http2Test, ARequestIsAnswered) {
+TEST_F(Http2Test, ServesARequest) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const auto& response = client->Ask("GET", "/show/%41?b=c");
@@ -146,7 +146,7 @@ TEST_F(Http2Test, BodiesLargerThanAnyWindow) {
   EXPECT_TRUE(client->Ask("POST", "/echo/", large).body == large) << "windows open again";
 }
 
-TEST_F(Http2Test, PiecesAreAnsweredWhileTheBodyIsStillComing) {
+TEST_F(Http2Test, RespondsToChunksWhileTheBodyIsStreaming) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/pieces/", "a", {}, /*open=*/true);
@@ -166,7 +166,7 @@ TEST_F(Http2Test, OneStreamDoesNotWaitForAnother) {
   EXPECT_EQ(client->Ask("POST", "/echo/", full + full).body.size(), 2 * full.size());
 }
 
-TEST_F(Http2Test, AClientThatExpectsItIsToldToContinue) {
+TEST_F(Http2Test, Sends100ContinueWhenExpected) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream =
@@ -177,7 +177,7 @@ TEST_F(Http2Test, AClientThatExpectsItIsToldToContinue) {
   EXPECT_THAT(client->response(stream).informational, ElementsAre("100"));
 }
 
-TEST_F(Http2Test, AnAnswerDoesNotWaitForTheRestOfTheBody) {
+TEST_F(Http2Test, ResponseDoesNotWaitForTheRestOfTheBody) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/show/", "a", {}, /*open=*/true);
@@ -185,7 +185,7 @@ TEST_F(Http2Test, AnAnswerDoesNotWaitForTheRestOfTheBody) {
   EXPECT_EQ(client->response(stream).error_code, 0u);
 }
 
-TEST_F(Http2Test, AnAnswersChargeIsHeldWhileItIsNotTaken) {
+TEST_F(Http2Test, ResponseStaysChargedUntilItIsRead) {
   std::atomic<int> charges = 0;
   OnHttpThread([&] {
     router_.Mount("/large/", [&](auto exchange) {
@@ -209,7 +209,7 @@ TEST_F(Http2Test, AnAnswersChargeIsHeldWhileItIsNotTaken) {
   while (charges > 0) std::this_thread::yield();
 }
 
-TEST_F(Http2Test, AHandlerLearnsThatTheClientHasGone) {
+TEST_F(Http2Test, NotifiesTheHandlerOfAClientDisconnect) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/held/", "a");
@@ -222,7 +222,7 @@ TEST_F(Http2Test, AHandlerLearnsThatTheClientHasGone) {
   LetGo();
 }
 
-TEST_F(Http2Test, ABodyThatIsCutIsBroken) {
+TEST_F(Http2Test, TruncatedBodyIsAnError) {
   auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   std::promise<void> reading;
@@ -246,7 +246,7 @@ TEST_F(Http2Test, ABodyThatIsCutIsBroken) {
   EXPECT_EQ(state.get_future().get(), State::kBroken);
 }
 
-TEST_F(Http2Test, AHeadThatIsTooLargeIsRefused) {
+TEST_F(Http2Test, RejectsOversizedHeaders) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const std::string large(20 << 10, 'a');
@@ -257,7 +257,7 @@ TEST_F(Http2Test, AHeadThatIsTooLargeIsRefused) {
   EXPECT_EQ(client->Ask("GET", "/show/a").headers.at(":status"), "200");
 }
 
-TEST_F(Http2Test, EndDuringAWriteResetsOnlyThatStream) {
+TEST_F(Http2Test, FinishingDuringAWriteResetsOnlyThatStream) {
   std::promise<Status> written;
   OnHttpThread([&] {
     router_.Mount("/cut/", [&](auto exchange) {
@@ -342,7 +342,7 @@ TEST_F(Http2Test, UploadsBeyondTheBudgetWaitForTheirHandlers) {
   for (const int32_t stream : streams) ASSERT_EQ(client->Await(stream).error_code, 0u);
 }
 
-TEST_F(Http2Test, BodiesThatNobodyWillReadDoNotBlockTheConnection) {
+TEST_F(Http2Test, DiscardedBodiesDoNotBlockTheConnection) {
   OnHttpThread([this] {
     router_.Mount("/later/", [this](auto exchange) { held_.push_back(exchange); });
     router_.Mount("/stuck/", [this](auto exchange) {
@@ -402,7 +402,7 @@ TEST_F(Http2Test, HttpAndGrpcShareAConnectionInAnyOrder) {
   }
 }
 
-TEST_F(Http2Test, HeadersOfGrpcReachAnHttpHandlerUnchecked) {
+TEST_F(Http2Test, GrpcHeadersReachAnHttpHandlerUnchecked) {
   OnHttpThread([this] {
     router_.Mount("/headers/", [](auto exchange) {
       http::Reply reply;
@@ -416,14 +416,14 @@ TEST_F(Http2Test, HeadersOfGrpcReachAnHttpHandlerUnchecked) {
   EXPECT_EQ(Client(raw.get())->Ask("PUT", "/headers/", "", headers).body, "x;soon;?;text/plain;");
 }
 
-TEST_F(Http2Test, WithoutGrpcEveryRequestIsTheRouters) {
+TEST_F(Http2Test, RouterGetsEveryRequestWithoutGrpc) {
   const auto raw = ConnectHttp2(/*serves_grpc=*/false);
   EXPECT_EQ(
       Client(raw.get())->Ask("POST", "/echo/", "a", {{"content-type", "application/grpc"}}).body,
       "a");
 }
 
-TEST_F(Http2Test, EndingWaitsForAnswers) {
+TEST_F(Http2Test, ShutdownWaitsForResponses) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   const int32_t stream = client->Submit("POST", "/held/", "a");
@@ -437,7 +437,7 @@ TEST_F(Http2Test, EndingWaitsForAnswers) {
 
 // -- hostile clients -------------------------------------------------------------------------
 
-TEST_F(Http2Test, WhatIsNoHttp2IsCut) {
+TEST_F(Http2Test, ClosesNonHttp2Connections) {
   ExpectCut("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
   ExpectCut(std::string(kPreface) + std::string(4096, '\xff'));
   ExpectCut(std::string(kPreface) + Frame(FrameType::kData, 0, 1, "data before any request"));
@@ -446,7 +446,7 @@ TEST_F(Http2Test, WhatIsNoHttp2IsCut) {
   ExpectCut(kPreface + kNoSettings + Frame(FrameType::kHeaders, 4, 2, "\x82"));
 }
 
-TEST_F(Http2Test, FloodsOfControlFramesAreCut) {
+TEST_F(Http2Test, ClosesOnAControlFrameFlood) {
   std::string settings;
   std::string pings;
   for (int i = 0; i < 3000; ++i) {
@@ -457,7 +457,7 @@ TEST_F(Http2Test, FloodsOfControlFramesAreCut) {
   ExpectCut(kPreface + kNoSettings + pings);
 }
 
-TEST_F(Http2Test, AHeadWithoutEndIsCut) {
+TEST_F(Http2Test, ClosesOnAnEndlessHeaderBlock) {
   std::string more;
   for (int i = 0; i < 100; ++i) more += Frame(kContinuation, 0, 1, "");
   ExpectCut(kPreface + kNoSettings + Frame(FrameType::kHeaders, 0, 1, "\x82") + more);
@@ -466,7 +466,7 @@ TEST_F(Http2Test, AHeadWithoutEndIsCut) {
   ExpectCut(bytes);
 }
 
-TEST_F(Http2Test, AClientThatHasUsResetItsStreamsIsCut) {
+TEST_F(Http2Test, ClosesOnTooManyProvokedStreamResets) {
   const auto raw = ConnectHttp2();
   const auto client = Client(raw.get());
   std::string requests = client->TakeOutput();

@@ -37,7 +37,7 @@ class HttpServerTest : public HttpTest {
   }
 };
 
-TEST_F(HttpServerTest, ABodyOfKnownLength) {
+TEST_F(HttpServerTest, ReadsABodyWithContentLength) {
   const std::string response = Talk(
       "POST /echo/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
       "Content-Length: 5\r\n\r\nhello");
@@ -48,7 +48,7 @@ TEST_F(HttpServerTest, ABodyOfKnownLength) {
   EXPECT_EQ(Body(response), "hello");
 }
 
-TEST_F(HttpServerTest, AChunkedBodyThatIsLargerThanAPiece) {
+TEST_F(HttpServerTest, ReadsAChunkedBodyLargerThanOneChunk) {
   const std::string large(3 * http::kChunkBytes + 17, 'x');
   const std::string response = Talk(
       "POST /echo/ HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
@@ -57,7 +57,7 @@ TEST_F(HttpServerTest, AChunkedBodyThatIsLargerThanAPiece) {
   EXPECT_EQ(Body(response), "abc" + large);
 }
 
-TEST_F(HttpServerTest, PiecesAreAnsweredWhileTheBodyIsStillComing) {
+TEST_F(HttpServerTest, RespondsToChunksWhileTheBodyIsStreaming) {
   RawClient client = Connect();
   client.Send("POST /pieces/ HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n");
   EXPECT_EQ(Body(client.ReadUntil("[a]\r\n")), "3\r\n[a]\r\n");
@@ -67,14 +67,14 @@ TEST_F(HttpServerTest, PiecesAreAnsweredWhileTheBodyIsStillComing) {
   EXPECT_EQ(client.ReadAll(), "2\r\n[]\r\n0\r\n\r\n");
 }
 
-TEST_F(HttpServerTest, Http10GetsTheBytesAsTheyAre) {
+TEST_F(HttpServerTest, Http10ResponsesAreNotChunked) {
   const std::string response = Talk("POST /pieces/ HTTP/1.0\r\nContent-Length: 2\r\n\r\nab");
   EXPECT_EQ(response.substr(0, 17), "HTTP/1.0 200 OK\r\n");
   EXPECT_EQ(response.find("Transfer-Encoding"), std::string::npos);
   EXPECT_EQ(Body(response), "[ab]");
 }
 
-TEST_F(HttpServerTest, AClientThatExpectsItIsToldToContinue) {
+TEST_F(HttpServerTest, Sends100ContinueWhenExpected) {
   RawClient client = Connect();
   client.Send(
       "POST /echo/ HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n");
@@ -83,7 +83,7 @@ TEST_F(HttpServerTest, AClientThatExpectsItIsToldToContinue) {
   EXPECT_EQ(Body(client.ReadUntil("hi")), "hi");
 }
 
-TEST_F(HttpServerTest, ABodyNobodyReadIsDrainedAndTheConnectionUsedAgain) {
+TEST_F(HttpServerTest, DrainsAnUnreadBodyAndReusesTheConnection) {
   RawClient client = Connect();
   client.Send("POST /path/a HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n" +
               std::string(100000, 'x') + "GET /path/b HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -91,7 +91,7 @@ TEST_F(HttpServerTest, ABodyNobodyReadIsDrainedAndTheConnectionUsedAgain) {
   EXPECT_EQ(Body(client.ReadUntil("/path/b?")), "/path/b?");
 }
 
-TEST_F(HttpServerTest, ABodyTooLargeToDrainEndsTheConnection) {
+TEST_F(HttpServerTest, ClosesTheConnectionIfTheBodyIsTooLargeToDrain) {
   const size_t size = 2 * http::kDrainBytes + 4 * http::kChunkBytes;
   const std::string response = Talk(
       "POST /path/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999\r\n"
@@ -101,13 +101,13 @@ TEST_F(HttpServerTest, ABodyTooLargeToDrainEndsTheConnection) {
   EXPECT_NE(response.find("Connection: close"), std::string::npos);
 }
 
-TEST_F(HttpServerTest, AnUnreadBodyThatWasNotAskedForIsNotWaitedFor) {
+TEST_F(HttpServerTest, DoesNotWaitForABodyWithout100Continue) {
   const std::string response =
       Talk("POST /path/a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n");
   EXPECT_EQ(Body(response), "/path/a?");
 }
 
-TEST_F(HttpServerTest, TruncatedAndBrokenBodiesAreTold) {
+TEST_F(HttpServerTest, ReportsTruncatedAndMalformedBodies) {
   RawClient client = Connect();
   client.Send("POST /echo/ HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n\r\nhello");
   client.HalfClose();
@@ -124,7 +124,7 @@ TEST_F(HttpServerTest, PathsAreDecoded) {
             "/path/a?");
 }
 
-TEST_F(HttpServerTest, HeadsThatMakeNoSense) {
+TEST_F(HttpServerTest, RejectsMalformedHeaders) {
   EXPECT_EQ(Talk("GET /path/%4 HTTP/1.1\r\nHost: x\r\n\r\n").substr(0, 26),
             "HTTP/1.1 400 Bad Request\r\n");
   EXPECT_EQ(Talk("garbage without any sense\r\n\r\n").substr(0, 26),
@@ -154,7 +154,7 @@ TEST_F(HttpServerTest, FieldsAndTrailersMayBeLong) {
   EXPECT_EQ(Body(other.ReadUntil("/path/c?")), "/path/c?");
 }
 
-TEST_F(HttpServerTest, ARequestNamesItsHost) {
+TEST_F(HttpServerTest, RequiresAHostHeader) {
   EXPECT_EQ(Talk("GET /path/a HTTP/1.1\r\n\r\n"),
             "HTTP/1.1 400 Bad Request: missing required Host header\r\n"
             "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
@@ -162,12 +162,12 @@ TEST_F(HttpServerTest, ARequestNamesItsHost) {
   EXPECT_EQ(Body(Talk("GET /path/a HTTP/1.0\r\n\r\n")), "/path/a?");
 }
 
-TEST_F(HttpServerTest, WhatElseAClientExpectsIsRefused) {
+TEST_F(HttpServerTest, RejectsOtherExpectHeaders) {
   EXPECT_EQ(Talk("POST /echo/ HTTP/1.1\r\nHost: x\r\nExpect: 200-ok\r\n\r\n"),
             "HTTP/1.1 417 Expectation Failed\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
 }
 
-TEST_F(HttpServerTest, UncleanPathsAreSentElsewhere) {
+TEST_F(HttpServerTest, RedirectsNonCanonicalPaths) {
   const auto location = [this](const std::string& path) {
     const std::string response =
         Talk("POST " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
@@ -189,7 +189,7 @@ TEST_F(HttpServerTest, UncleanPathsAreSentElsewhere) {
             "<a href=\"/%3Cb%3E?a&amp;&#39;b\">Temporary Redirect</a>.\n\n");
 }
 
-TEST_F(HttpServerTest, AHandlerIsToldThatItsClientIsGone) {
+TEST_F(HttpServerTest, NotifiesTheHandlerOfAClientDisconnect) {
   std::promise<void> called;
   std::promise<void> gone;
   OnHttpThread([&] {
@@ -210,7 +210,7 @@ TEST_F(HttpServerTest, AHandlerIsToldThatItsClientIsGone) {
 }
 
 // The handler writes until the socket is full, and resumes when the client reads.
-TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
+TEST_F(HttpServerTest, StalledClientAppliesBackpressureToTheWriter) {
   constexpr size_t kChunk = 1 << 20;
   std::atomic<int> written{0};
   std::shared_ptr<http::Exchange> held;
@@ -240,7 +240,7 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadHoldsTheWriterBack) {
   EXPECT_GT(all.size(), 64 * kChunk);
 }
 
-TEST_F(HttpServerTest, ClosingFailsAWriteThatTheClientDoesNotTake) {
+TEST_F(HttpServerTest, CloseFailsABlockedWrite) {
   std::promise<bool> result;
   OnHttpThread([&] {
     router_.Mount("/large/", [&](std::shared_ptr<http::Exchange> exchange) {
@@ -258,7 +258,7 @@ TEST_F(HttpServerTest, ClosingFailsAWriteThatTheClientDoesNotTake) {
   EXPECT_FALSE(result.get_future().get());
 }
 
-TEST_F(HttpServerTest, EndWhenIdleClosesIdleConnectionsAndAnswersTheOthers) {
+TEST_F(HttpServerTest, EndWhenIdleClosesIdleConnectionsAndDrainsTheOthers) {
   RawClient idle = Connect();
   idle.Send("GET /path/a HTTP/1.1\r\nHost: x\r\n\r\n");
   idle.ReadUntil("/path/a?");

@@ -68,7 +68,7 @@ bool ShowsTheWay(const std::vector<void*>& stack) {
          names.find("testing::Test::Run") != std::string::npos;
 }
 
-TEST(CpuProfileTest, ShowsWhoWasBusyAndWhoHadCalledIt) {
+TEST(CpuProfileTest, ShowsBusyFunctionsAndTheirCallers) {
   if (!CpuProfile::Available()) GTEST_SKIP() << "not in this build";
   for (int round = 0; round < 2; ++round) {
     auto profile = CpuProfile::Begin();
@@ -87,7 +87,7 @@ TEST(CpuProfileTest, ShowsWhoWasBusyAndWhoHadCalledIt) {
   }
 }
 
-TEST(ProfileTimeTest, IsReadAsGoDoes) {
+TEST(ProfileTimeTest, ParsingMatchesGo) {
   const auto seconds = [](const char* query) {
     http::Request request;
     request.query = query;
@@ -125,7 +125,7 @@ class ProfilesTest : public HttpTest {
   const std::unique_ptr<Profiles> profiles_ = std::move(Profiles::New()).value();
 };
 
-TEST_F(ProfilesTest, OneAtATimeUntilTheServerStops) {
+TEST_F(ProfilesTest, RunsOneProfileAtATimeUntilShutdown) {
   RawClient first = Ask("/debug/pprof/profile?seconds=1000");
   AwaitRunning(true);
   const std::string second = Ask("/debug/pprof/profile").ReadAll();
@@ -143,7 +143,7 @@ TEST_F(ProfilesTest, OneAtATimeUntilTheServerStops) {
   EXPECT_THAT(response.substr(response.find("\r\n\r\n") + 4), StartsWith("\x1f\x8b")) << "gzip";
 }
 
-TEST_F(ProfilesTest, AClientThatLeavesEndsItsOwn) {
+TEST_F(ProfilesTest, ClientDisconnectCancelsItsProfile) {
   {
     const RawClient client = Ask("/debug/pprof/profile?seconds=1000");
     AwaitRunning(true);
@@ -151,7 +151,7 @@ TEST_F(ProfilesTest, AClientThatLeavesEndsItsOwn) {
   AwaitRunning(false);
 }
 
-TEST_F(ProfilesTest, OthersAreOfGo) {
+TEST_F(ProfilesTest, GoRuntimeProfilesAreNotFound) {
   for (const char* path : {"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/profile/"}) {
     const std::string response = Ask(path).ReadAll();
     EXPECT_THAT(response, StartsWith("HTTP/1.1 404 Not Found\r\n")) << path;

@@ -12,7 +12,7 @@ FrontEndOptions WithTls() {
   return options;
 }
 
-TEST(EndpointsTest, UrlsOfOneAddressAreOneListener) {
+TEST(EndpointsTest, UrlsWithTheSameAddressShareAListener) {
   FrontEndOptions options = WithTls();
   options.client_urls = {"http://a:1", "https://a:1", "https://a:2", "unixs://s:3", "unix://s:3"};
   const auto endpoints = ClientEndpoints(options);
@@ -27,7 +27,7 @@ TEST(EndpointsTest, UrlsOfOneAddressAreOneListener) {
   for (const Endpoint& endpoint : *endpoints) EXPECT_TRUE(endpoint.grpc && endpoint.http);
 }
 
-TEST(EndpointsTest, ListenersOfHttpLeaveTheOthersToGrpc) {
+TEST(EndpointsTest, HttpListenersMakeTheOthersGrpcOnly) {
   FrontEndOptions options = WithTls();
   options.client_urls = {"https://a:1"};
   options.client_http_urls = {"https://a:2", "http://a:2"};

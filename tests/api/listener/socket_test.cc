@@ -12,7 +12,7 @@ namespace kvorum::api {
 namespace {
 
 // epoll rejects a descriptor that is already registered, which simulates reaching its limit.
-TEST(SocketTest, ASocketThatCannotBeWatchedIsClosedAndAnError) {
+TEST(SocketTest, FailedRegistrationClosesTheSocketAndReturnsAnError) {
   boost::asio::io_context io;
   boost::asio::posix::stream_descriptor first(io);
   boost::asio::posix::stream_descriptor second(io);

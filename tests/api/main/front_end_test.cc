@@ -28,7 +28,7 @@ namespace {
 using grpc::StatusCode;
 using server::Error;
 
-TEST(PortMuxTest, ThreeBytesDecide) {
+TEST(PortMuxTest, DetectsTheProtocolFromThreeBytes) {
   EXPECT_EQ(Sniff(""), Protocol::kUnknown);
   EXPECT_EQ(Sniff("P"), Protocol::kUnknown);
   EXPECT_EQ(Sniff("PR"), Protocol::kUnknown);
@@ -205,7 +205,7 @@ TEST_F(FrontEndSocketTest, GarbageClosesOnlyItsConnection) {
 }
 
 // No gRPC client library sends these bytes.
-TEST_F(FrontEndSocketTest, ClientVersionThatIsNoTextIsRefused) {
+TEST_F(FrontEndSocketTest, RejectsANonUtf8ClientVersion) {
   RawClient socket = RawClient::Connect(address());
   Http2Client client([&](const std::string& bytes) { socket.Send(bytes); },
                      [&] { return socket.ReadSome(); });
@@ -216,12 +216,12 @@ TEST_F(FrontEndSocketTest, ClientVersionThatIsNoTextIsRefused) {
   EXPECT_EQ(response.headers.at("grpc-message"), "etcdserver: invalid client api version");
 }
 
-TEST_F(FrontEndSocketTest, ManyConnectionsThatGoAway) {
+TEST_F(FrontEndSocketTest, HandlesManyDisconnects) {
   for (int i = 0; i < 200; ++i) ClientSocket(address()).Send("PRI");
   ExpectServing();
 }
 
-TEST_F(FrontEndSocketTest, CallsWaitingForTheServerEndWhenItStops) {
+TEST_F(FrontEndSocketTest, ShutdownFailsRequestsWaitingForTheServer) {
   server_.hold = true;
   auto kv = etcdserverpb::KV::NewStub(NewChannel());
   grpc::Status status;
@@ -241,7 +241,7 @@ TEST_F(FrontEndSocketTest, CallsWaitingForTheServerEndWhenItStops) {
   front_end_.reset();
 }
 
-TEST_F(FrontEndSocketTest, RunningCallsFinishWithinTheGrace) {
+TEST_F(FrontEndSocketTest, InFlightRequestsFinishWithinTheGracePeriod) {
   server_.hold = true;
   auto kv = etcdserverpb::KV::NewStub(NewChannel());
   grpc::Status status;
@@ -294,7 +294,7 @@ TEST(FrontEndShutdownTest, UnderLoad) {
   }
 }
 
-TEST(FrontEndListenTest, ErrorsNameTheAddressAsGoWordsIt) {
+TEST(FrontEndListenTest, ErrorsNameTheAddressAsInGo) {
   FrontEndOptions options;
   options.client_urls = {"http://127.0.0.1:0"};
   auto first = FrontEnd::Listen(options);
@@ -308,7 +308,7 @@ TEST(FrontEndListenTest, ErrorsNameTheAddressAsGoWordsIt) {
   EXPECT_FALSE(FrontEnd::Listen(options).ok());
 }
 
-TEST(FrontEndListenTest, AnAddressCannotServeBothApart) {
+TEST(FrontEndListenTest, RejectsOneAddressForSeparateGrpcAndHttpListeners) {
   FrontEndOptions options;
   options.client_urls = {"http://127.0.0.1:0"};
   options.client_http_urls = options.client_urls;
@@ -317,7 +317,7 @@ TEST(FrontEndListenTest, AnAddressCannotServeBothApart) {
             "http://127.0.0.1:0");
 }
 
-TEST(FrontEndListenTest, APortIsSharedOnlyIfBothSaySo) {
+TEST(FrontEndListenTest, SharesAPortOnlyIfBothListenersAllowIt) {
   FrontEndOptions options;
   options.client_urls = {"http://127.0.0.1:0"};
   options.reuse_port = true;
@@ -330,7 +330,7 @@ TEST(FrontEndListenTest, APortIsSharedOnlyIfBothSaySo) {
   EXPECT_FALSE(FrontEnd::Listen(options).ok());
 }
 
-TEST(FrontEndListenTest, HttpOnListenersOfItsOwn) {
+TEST(FrontEndListenTest, ServesHttpOnSeparateListeners) {
   FakeServer server;
   FrontEndOptions options;
   options.client_urls = {"http://127.0.0.1:0"};
@@ -354,7 +354,7 @@ TEST(FrontEndListenTest, HttpOnListenersOfItsOwn) {
   EXPECT_TRUE(maintenance->Status(&context, etcdserverpb::StatusRequest(), &response).ok());
 }
 
-TEST(FrontEndListenTest, UnixSocketsServeToo) {
+TEST(FrontEndListenTest, ServesUnixSockets) {
   const std::string path =
       testing::TempDir() + "front_end_test." + std::to_string(getpid()) + ".sock";
   FakeServer server;

@@ -212,7 +212,7 @@ class GracefulCloseTest : public FrontEndTest {
   std::thread stopper_;
 };
 
-TEST_F(GracefulCloseTest, ACallThatCrossesTheFirstGoAwayIsServed) {
+TEST_F(GracefulCloseTest, ServesAnRpcThatRacesWithTheFirstGoAway) {
   std::vector<FrameClient> clients;
   for (const ClientPort port : kAllClientPorts) clients.push_back(ConnectHttp2(port));
   StartShutdown(kLongGrace);
@@ -297,17 +297,17 @@ TEST_F(GracefulCloseTest, IdleClientsDoNotUseUpTheGracePeriod) {
   }
 }
 
-TEST_F(GracefulCloseTest, AClientsGoAwayDoesNotCutAResponse) {
+TEST_F(GracefulCloseTest, ClientGoAwayDoesNotTruncateAResponse) {
   ExpectDeliveryDespite([](FrameClient& client) {
     client.Send(Frame(FrameType::kGoAway, 0, 0, FrameClient::GoAwayPayload(0)));
   });
 }
 
-TEST_F(GracefulCloseTest, AHalfCloseDoesNotCutAResponse) {
+TEST_F(GracefulCloseTest, HalfCloseDoesNotTruncateAResponse) {
   ExpectDeliveryDespite([](FrameClient& client) { client.channel.half_close(); });
 }
 
-TEST_F(GracefulCloseTest, AProtocolErrorDoesNotCutAFramedResponse) {
+TEST_F(GracefulCloseTest, ProtocolErrorDoesNotTruncateAFramedResponse) {
   ExpectDeliveryDespite(
       [](FrameClient& client) { client.Send(Frame(FrameType::kData, 0, 0, "on stream 0")); });
 }

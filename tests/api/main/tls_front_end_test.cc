@@ -158,7 +158,7 @@ TEST_F(TlsFrontEndTest, GrpcCalls) {
   EXPECT_EQ(response.kvs(0).value().size(), 1u << 20);
 }
 
-TEST_F(TlsFrontEndTest, ManyGrpcClientsAtATime) {
+TEST_F(TlsFrontEndTest, ServesConcurrentGrpcClients) {
   Start();
   std::vector<std::thread> clients;
   for (int i = 0; i < 8; ++i) {
@@ -173,7 +173,7 @@ TEST_F(TlsFrontEndTest, ManyGrpcClientsAtATime) {
   for (std::thread& client : clients) client.join();
 }
 
-TEST_F(TlsFrontEndTest, HttpOfAnyVersion) {
+TEST_F(TlsFrontEndTest, ServesEveryHttpVersion) {
   Start();
   const std::string version = StrCat("\"etcdserver\":\"", server::kServerVersion, "\"");
   for (const std::vector<std::string>& alpn :
@@ -207,7 +207,7 @@ TEST_F(TlsFrontEndTest, GatewayStreamsOverHttp2) {
 }
 
 // Clients that do not use gRPC's own libraries may also offer HTTP/1.1.
-TEST_F(TlsFrontEndTest, GrpcOfAClientThatOffersBoth) {
+TEST_F(TlsFrontEndTest, ServesGrpcWhenAlpnOffersBothProtocols) {
   Start();
   const auto client = Connect({"h2", "http/1.1"});
   const auto http2 = Http2(client.get());
@@ -327,7 +327,7 @@ TEST_F(TlsFrontEndTest, UnixSockets) {
       Put(grpc::CreateCustomChannel("unix:" + path, grpc::SslCredentials(trust), arguments)).ok());
 }
 
-TEST_F(TlsFrontEndTest, HttpOnListenersOfItsOwn) {
+TEST_F(TlsFrontEndTest, ServesHttpOnSeparateListeners) {
   options_.client_http_urls = {"https://localhost:0"};
   const std::string log = LogOf([this] { Start(); });
   EXPECT_THAT(log, HasSubstr("\"traffic\":\"grpc\""));
@@ -353,7 +353,7 @@ TEST_F(TlsFrontEndTest, HostsAreNotCheckedOverTls) {
 
 // -- Rejected clients --
 
-TEST_F(TlsFrontEndTest, AnAuthorityMakesCertificatesMandatory) {
+TEST_F(TlsFrontEndTest, TrustedCaMakesClientCertificatesMandatory) {
   options_.tls.trusted_ca_file = client_.trusted_ca_file;
   Start();
   const std::string log = LogOfRefused();
@@ -384,7 +384,7 @@ TEST_F(TlsFrontEndTest, RevokedCertificatesAreRefusedFromTheNextHandshakeOn) {
   EXPECT_TRUE(Put(channel).ok()) << "a connection that is there stays";
 }
 
-TEST_F(TlsFrontEndTest, PlainBytesWhereThereIsTls) {
+TEST_F(TlsFrontEndTest, RejectsPlaintextOnATlsPort) {
   Start();
   for (const std::string bytes : {kGet, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"}) {
     const std::string reason =
@@ -401,13 +401,13 @@ TEST_F(TlsFrontEndTest, PlainBytesWhereThereIsTls) {
   }
 }
 
-TEST_F(TlsFrontEndTest, TlsWhereThereIsNone) {
+TEST_F(TlsFrontEndTest, RejectsTlsOnAPlaintextPort) {
   options_.client_urls = {"http://127.0.0.1:0"};
   Start();
   EXPECT_NE(Connect({"h2"})->session().error(), "");
 }
 
-TEST_F(TlsFrontEndTest, WhoSaysNothingIsNoNews) {
+TEST_F(TlsFrontEndTest, SilentConnectionIsNotLoggedAsRejected) {
   Start();
   const std::string log = LogOf([this] {
     RawClient probe = RawClient::Connect(address());
@@ -427,7 +427,7 @@ TEST_F(TlsFrontEndTest, HandshakesDoNotWaitForEachOther) {
   EXPECT_TRUE(Put(NewChannel()).ok());
 }
 
-TEST_F(TlsFrontEndTest, MetricsAreForAddressesInTheirCertificates) {
+TEST_F(TlsFrontEndTest, MetricsPortChecksTheClientAddressAgainstItsCertificate) {
   options_.tls.trusted_ca_file = client_.trusted_ca_file;
   options_.metrics_urls = {"https://127.0.0.1:0"};
   Start();
@@ -472,7 +472,7 @@ TEST_F(TlsFrontEndTest, MetricsOverHttp2BeforeTheMemberIsReady) {
 
 // An RPC is rejected as soon as its length prefix exceeds the limit, and the next RPC still gets a
 // response.
-TEST_F(TlsFrontEndTest, TooLargeMessagesAreRefusedByTheirLengthAlone) {
+TEST_F(TlsFrontEndTest, RejectsOversizedMessagesByTheirLengthPrefix) {
   options_.client_urls = {"https://127.0.0.1:0", "http://127.0.0.1:0"};
   Start();
   const Http2Client::Headers grpc = {{"content-type", "application/grpc"}, {"te", "trailers"}};
@@ -497,7 +497,7 @@ TEST_F(TlsFrontEndTest, TooLargeMessagesAreRefusedByTheirLengthAlone) {
   expect_refused(&http2);
 }
 
-TEST_F(TlsFrontEndTest, EndlessHeadsEndTheirConnectionAlone) {
+TEST_F(TlsFrontEndTest, EndlessHeadersCloseOnlyTheirConnection) {
   options_.client_urls = {"https://127.0.0.1:0", "http://127.0.0.1:0"};
   Start();
   const auto other = NewChannel();
@@ -524,7 +524,7 @@ TEST_F(TlsFrontEndTest, EndlessHeadsEndTheirConnectionAlone) {
 
 // -- Other cases --
 
-TEST_F(TlsFrontEndTest, TheLogShowsWhereACallCameFrom) {
+TEST_F(TlsFrontEndTest, LogsTheClientAddress) {
   server_.settings.warning_unary_request_duration = Duration::zero();
   Start();
   const auto channel = NewChannel();
@@ -547,7 +547,7 @@ TEST_F(TlsFrontEndTest, ANewCertificateIsUsedFromTheNextHandshakeOn) {
   EXPECT_TRUE(Put(channel).ok()) << "a connection that is there stays";
 }
 
-TEST_F(TlsFrontEndTest, WhatCannotBeUsedEndsTheStart) {
+TEST_F(TlsFrontEndTest, InvalidTlsSettingsFailStartup) {
   const auto error = [this] { return std::string(FrontEnd::Listen(options_).status().message()); };
   options_.tls.cipher_suites = {"TLS_MADE_UP"};
   EXPECT_EQ(error(), "unexpected TLS cipher suite \"TLS_MADE_UP\"");
@@ -564,7 +564,7 @@ TEST_F(TlsFrontEndTest, WhatCannotBeUsedEndsTheStart) {
   EXPECT_EQ(error(), "");
 }
 
-TEST_F(TlsFrontEndTest, CallsWaitingForTheServerEndWhenItStops) {
+TEST_F(TlsFrontEndTest, ShutdownFailsRequestsWaitingForTheServer) {
   Start();
   server_.hold = true;
   const auto channel = NewChannel();
@@ -577,7 +577,7 @@ TEST_F(TlsFrontEndTest, CallsWaitingForTheServerEndWhenItStops) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::UNAVAILABLE);
 }
 
-TEST_F(TlsFrontEndTest, RunningCallsFinishWithinTheGrace) {
+TEST_F(TlsFrontEndTest, InFlightRequestsFinishWithinTheGracePeriod) {
   Start();
   server_.hold = true;
   const auto channel = NewChannel();

@@ -94,7 +94,7 @@ class SlowReader {
 
 // If an RPC ends in the middle of a message, etcd's clients report a different error than a
 // deadline.
-TEST_F(DeadlineTest, AMessageOnItsWayIsNotCutOff) {
+TEST_F(DeadlineTest, DoesNotTruncateAMessageInFlight) {
   constexpr int kRows = 24;  // 1 MiB each, which exceeds the client's window.
   const auto kv = etcdserverpb::KV::NewStub(NewChannel());
   for (int i = 0; i < kRows; ++i) {
@@ -139,7 +139,7 @@ TEST_F(DeadlineTest, RequestsThatArriveExpiredOrResetAreNotExecuted) {
   EXPECT_EQ(server_.proposals().size(), 1u);
 }
 
-TEST_F(DeadlineTest, EndsAWatch) {
+TEST_F(DeadlineTest, CancelsAWatch) {
   const auto watch = etcdserverpb::Watch::NewStub(channel_);
   const auto stream = watch->Watch(&context_);
   etcdserverpb::WatchRequest create;
@@ -151,7 +151,7 @@ TEST_F(DeadlineTest, EndsAWatch) {
   EXPECT_STATUS(stream->Finish(), StatusCode::DEADLINE_EXCEEDED, kExceeded);
 }
 
-TEST_F(DeadlineTest, EndsAKeepAlive) {
+TEST_F(DeadlineTest, CancelsAKeepAlive) {
   const auto lease = etcdserverpb::Lease::NewStub(channel_);
   const auto stream = lease->LeaseKeepAlive(&context_);
   etcdserverpb::LeaseKeepAliveResponse response;
@@ -160,7 +160,7 @@ TEST_F(DeadlineTest, EndsAKeepAlive) {
   EXPECT_STATUS(stream->Finish(), StatusCode::DEADLINE_EXCEEDED, kExceeded);
 }
 
-TEST_F(DeadlineTest, EndsTheWaitForADefragmentation) {
+TEST_F(DeadlineTest, CancelsTheWaitForADefragmentation) {
   server_.hold = true;
   const auto maintenance = etcdserverpb::Maintenance::NewStub(channel_);
   etcdserverpb::DefragmentResponse response;
@@ -169,7 +169,7 @@ TEST_F(DeadlineTest, EndsTheWaitForADefragmentation) {
   server_.AwaitHeldAtMost(0);
 }
 
-TEST_F(DeadlineTest, LeavesACallThatEndedBeforeItAlone) {
+TEST_F(DeadlineTest, DoesNotAffectACompletedRpc) {
   context_.set_deadline(After(std::chrono::hours(1)));
   const auto maintenance = etcdserverpb::Maintenance::NewStub(channel_);
   etcdserverpb::DefragmentResponse response;

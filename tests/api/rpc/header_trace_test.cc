@@ -8,7 +8,7 @@
 namespace kvorum::api {
 namespace {
 
-TEST(HeaderTraceTest, WantedOnlyAtLevelTwo) {
+TEST(HeaderTraceTest, IsEnabledOnlyAtLevelTwo) {
   EXPECT_FALSE(WantsHeaderTrace(nullptr));
   EXPECT_FALSE(WantsHeaderTrace(""));
   EXPECT_FALSE(WantsHeaderTrace("http2debug=1"));
@@ -16,7 +16,7 @@ TEST(HeaderTraceTest, WantedOnlyAtLevelTwo) {
   EXPECT_TRUE(WantsHeaderTrace("madvdontneed=1,http2debug=2"));
 }
 
-TEST(HeaderTraceTest, LinesAreGos) {
+TEST(HeaderTraceTest, LinesMatchGo) {
   ::setenv("TZ", "UTC", 1);
   const WallTime time{std::chrono::seconds(1'700'000'000)};
   CallContext context;
@@ -51,7 +51,7 @@ class TracedCallTest : public FrontEndTest {
   }
 };
 
-TEST_F(TracedCallTest, AuthorityIsTheClients) {
+TEST_F(TracedCallTest, ShowsTheClientsAuthorityHeader) {
   auto cluster = etcdserverpb::Cluster::NewStub(NewChannel());
   grpc::ClientContext context;
   context.set_authority("some.host:1");

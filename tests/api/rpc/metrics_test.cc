@@ -75,7 +75,7 @@ TEST_F(MetricsTest, CallsAreCountedByMethodAndCode) {
   EXPECT_EQ(Change("etcd_network_client_grpc_sent_bytes_total"), sent_bytes);
 }
 
-TEST_F(MetricsTest, MethodsThatNobodyCalledAreThere) {
+TEST_F(MetricsTest, ExportsSeriesForUnusedMethods) {
   const auto values = Values();
   EXPECT_TRUE(values.contains(
       "grpc_server_handled_total{grpc_code=\"Unauthenticated\",grpc_method=\"AuthEnable\","
@@ -88,7 +88,7 @@ TEST_F(MetricsTest, MethodsThatNobodyCalledAreThere) {
                       "grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"}"));
 }
 
-TEST_F(MetricsTest, MessagesThatEndTheirStreamAreFailuresOfIt) {
+TEST_F(MetricsTest, RejectedMessagesCountAsStreamFailures) {
   const std::string message = "\"msg\":\"failed to receive watch request from gRPC stream\"";
   const std::string lines = LogOf(
       [&] {
@@ -107,7 +107,7 @@ TEST_F(MetricsTest, MessagesThatEndTheirStreamAreFailuresOfIt) {
   EXPECT_EQ(Change("etcd_network_server_stream_failures_total{API=\"watch\",Type=\"receive\"}"), 1);
 }
 
-TEST_F(MetricsTest, StreamsThatClientsEndAreNoFailures) {
+TEST_F(MetricsTest, StreamsClosedByClientsAreNotFailures) {
   const auto lease = etcdserverpb::Lease::NewStub(NewChannel());
   grpc::ClientContext context;
   const auto stream = lease->LeaseKeepAlive(&context);
@@ -120,7 +120,7 @@ TEST_F(MetricsTest, StreamsThatClientsEndAreNoFailures) {
       "etcd_network_server_stream_failures_total{API=\"lease-keepalive\",Type=\"receive\"}"));
 }
 
-TEST_F(MetricsTest, WhatIsRefusedBeforeTheHandlerIsNoCallOfTheMethod) {
+TEST_F(MetricsTest, RequestsRejectedBeforeTheHandlerAreNotCounted) {
   server_.version_known = false;
   ASSERT_FALSE(Put("a").ok());
   EXPECT_EQ(Change(PutSeries("grpc_server_started_total")), 0);
@@ -139,7 +139,7 @@ TEST_F(MetricsTest, LongVersionsAreNotKept) {
   EXPECT_EQ(Change(of + "other\",type=\"unary\"}"), 1);
 }
 
-TEST_F(MetricsTest, ClientsCannotMakeUpMoreVersionsThanTheLimit) {
+TEST_F(MetricsTest, BoundsTheNumberOfClientVersionLabels) {
   const std::string of = "etcd_server_client_requests_total{client_api_version=\"";
   for (size_t i = 0; i < 2 * kClientVersionsMax; ++i) {
     ASSERT_TRUE(Put("a", "made-up-" + std::to_string(i)).ok());
@@ -151,7 +151,7 @@ TEST_F(MetricsTest, ClientsCannotMakeUpMoreVersionsThanTheLimit) {
   EXPECT_GE(Change(of + "other\",type=\"unary\"}"), kClientVersionsMax);
 }
 
-TEST_F(MetricsTest, TheClientPortShowsThem) {
+TEST_F(MetricsTest, AreServedOnTheClientPort) {
   const std::string response = HttpGet(address(), "/metrics");
   EXPECT_THAT(response, StartsWith("HTTP/1.1 200 OK\r\n"));
   EXPECT_THAT(response,
@@ -189,7 +189,7 @@ class MetricsPortTest : public ::testing::Test {
   std::unique_ptr<FrontEnd> front_end_;
 };
 
-TEST_F(MetricsPortTest, AnswersBeforeTheMemberIsReady) {
+TEST_F(MetricsPortTest, RespondsBeforeTheMemberIsReady) {
   EXPECT_THAT(Get("/livez"), StartsWith("HTTP/1.1 200 OK\r\n"));
   EXPECT_THAT(Get("/metrics"), HasSubstr("\netcd_server_has_leader 1\n"));
   server_.leader = false;

@@ -79,7 +79,7 @@ TEST(RequestStatsTest, TxnCountsTheBranchTaken) {
   EXPECT_EQ(stats.request_content, "");
 }
 
-TEST(RequestStatsTest, OtherMethodsHaveNoNumbers) {
+TEST(RequestStatsTest, OtherMethodsHaveNoCounts) {
   const MessageStats stats =
       Stats("/etcdserverpb.Lease/LeaseGrant", etcdserverpb::LeaseGrantRequest(),
             etcdserverpb::LeaseGrantResponse());
@@ -133,20 +133,22 @@ TEST_F(SlowCallTest, IsLogged) {
   }
 }
 
-TEST_F(SlowCallTest, LargePutIsLoggedThoughItsRequestIsGone) {
+TEST_F(SlowCallTest, LargePutIsLoggedAfterItsRequestIsFreed) {
   const std::string line = LogOfPut(Duration::zero(), "a", std::string(100'000, 'x'));
   EXPECT_NE(line.find("\"request size\":100007,"), std::string::npos) << line;
   EXPECT_NE(line.find("value_size:100000\"}"), std::string::npos) << line;
 }
 
-TEST_F(SlowCallTest, ListSaysHowManyKeysThereAre) {
+TEST_F(SlowCallTest, RangeReadLogsTheKeyCount) {
   LogOfPut(Duration::zero(), "a");
   LogOfPut(Duration::zero(), "b");
   EXPECT_THAT(LogOfList(/*limit=*/1), HasSubstr("\"response count\":2,"));
   EXPECT_THAT(LogOfList(/*limit=*/0), HasSubstr("\"response count\":2,"));
 }
 
-TEST_F(SlowCallTest, OthersAreNot) { EXPECT_EQ(LogOfPut(std::chrono::minutes(1)), ""); }
+TEST_F(SlowCallTest, OtherRequestsAreNotLogged) {
+  EXPECT_EQ(LogOfPut(std::chrono::minutes(1)), "");
+}
 
 }  // namespace
 }  // namespace kvorum::api

@@ -115,7 +115,7 @@ class AuthServiceTest : public FrontEndTest {
 };
 
 // Clients match this exact text to learn that they need no token.
-TEST_F(AuthServiceTest, LoginIsToldThatNoneIsNeeded) {
+TEST_F(AuthServiceTest, LoginFailsWhileAuthIsDisabled) {
   EXPECT_STATUS(LogIn("postgres", "secret"), StatusCode::FAILED_PRECONDITION,
                 "etcdserver: authentication is not enabled");
   EXPECT_TRUE(Get("", "a").ok());
@@ -137,7 +137,7 @@ TEST_F(AuthServiceTest, OnlyTheRightPasswordGivesAToken) {
 }
 
 // Each attempt of a password guesser is delayed after its previous failure.
-TEST_F(AuthServiceTest, GuessesAreSlowedDownAndOthersAreNot) {
+TEST_F(AuthServiceTest, ThrottlesOnlyPasswordGuessing) {
   Enable();
   for (uint64_t i = 0; i < server::LoginLimiter::kFreeFailures; ++i) LogIn("root", "guess");
   const TimePoint begin = SystemClock().Now();
@@ -255,7 +255,7 @@ TEST_F(AuthServiceTest, ReadsNeedAPermission) {
   EXPECT_STATUS(stream->Finish(), StatusCode::PERMISSION_DENIED, kDenied);
 }
 
-TEST_F(AuthServiceTest, WritesSayWhoseTheyAre) {
+TEST_F(AuthServiceTest, WritesCarryTheirUser) {
   Enable();
   const std::string token = TokenFor("reader");
   etcdserverpb::PutRequest put;
@@ -276,7 +276,7 @@ TEST_F(AuthServiceTest, WritesSayWhoseTheyAre) {
   EXPECT_EQ(server_.proposals().back().header().username(), "reader");
 }
 
-TEST_F(AuthServiceTest, CallsOfRootAndOfUsers) {
+TEST_F(AuthServiceTest, DistinguishesRootRpcsFromUserRpcs) {
   Enable();
   const std::string reader = TokenFor("reader");
   const std::string root = TokenFor("root");
@@ -332,7 +332,7 @@ TEST_F(AuthServiceTest, OnlyHashesOfPasswordsAreLogged) {
                 "bcrypt: password length exceeds 72 bytes");
 }
 
-TEST_F(AuthServiceTest, UsersMayAskForThemselves) {
+TEST_F(AuthServiceTest, UsersMayQueryThemselves) {
   Enable();
   const std::string reader = TokenFor("reader");
   etcdserverpb::AuthUserGetResponse user;
@@ -389,7 +389,7 @@ TEST_F(WatchUnderAuthTest, AWatchNeedsThePermissionToRead) {
   EXPECT_FALSE(response.canceled());
 }
 
-TEST_F(WatchUnderAuthTest, EndsWhenItsRoleIsTakenAway) {
+TEST_F(WatchUnderAuthTest, IsCancelledWhenItsRoleIsRevoked) {
   Enable();
   const auto context = With(TokenFor("reader"));
   const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(context.get());
@@ -406,7 +406,7 @@ TEST_F(WatchUnderAuthTest, EndsWhenItsRoleIsTakenAway) {
   EXPECT_EQ(response.watch_id(), in_dir);
 }
 
-TEST_F(WatchUnderAuthTest, OfNobodyEndsWhenAuthenticationBegins) {
+TEST_F(WatchUnderAuthTest, AnonymousWatchIsCancelledWhenAuthIsEnabled) {
   grpc::ClientContext context;
   const auto watch = etcdserverpb::Watch::NewStub(channel_)->Watch(&context);
   etcdserverpb::WatchResponse response;

@@ -21,7 +21,7 @@ using server::Error;
 constexpr char kBusyText[] = "etcdserver: too many requests";
 constexpr uint64_t kHugeBytes = uint64_t{1} << 40;  // More than a test can transfer.
 
-TEST(SnapshotTimeoutTest, HundredMebibytesASecondAndHalfAMinuteAtLeast) {
+TEST(SnapshotTimeoutTest, Allows100MiBPerSecondAndAtLeast30Seconds) {
   EXPECT_EQ(SnapshotTimeout(0), std::chrono::seconds(30));
   EXPECT_EQ(SnapshotTimeout(uint64_t{3000} << 20), std::chrono::seconds(30));
   EXPECT_EQ(SnapshotTimeout(uint64_t{8000} << 20), std::chrono::seconds(80));
@@ -63,7 +63,7 @@ class BackupStreamTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::Maintenance::Stub> maintenance_;
 };
 
-TEST_F(BackupStreamTest, PiecesCountDownAndTheChecksumIsLast) {
+TEST_F(BackupStreamTest, RemainingBytesDecreaseAndTheChecksumComesLast) {
   using Shapes = std::vector<std::pair<uint64_t, size_t>>;
   server_.database_bytes = 2 * kSnapshotChunkBytes + 4096;
   EXPECT_EQ(RemainingAndSize(), (Shapes{{36864, 32768}, {4096, 32768}, {0, 4096}, {0, 32}}));
@@ -72,20 +72,20 @@ TEST_F(BackupStreamTest, PiecesCountDownAndTheChecksumIsLast) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, ManyBatchesArriveWholeAfterManyStepsOfPlanning) {
+TEST_F(BackupStreamTest, SendsManyBatchesIntactAfterManyPlanningSteps) {
   server_.database_bytes = 5 * kSnapshotBatchBytes + kSnapshotChunkBytes;
   server_.database_plan_steps = 9;
   EXPECT_EQ(RemainingAndSize().size(), 5 * kSnapshotBatchBytes / kSnapshotChunkBytes + 2);
   EXPECT_EQ(server_.pool_runs(), 1 + 9 + 6 + 1) << "all that touches the disk is the pool's";
 }
 
-TEST_F(BackupStreamTest, LearnersServeIt) {
+TEST_F(BackupStreamTest, LearnersServeSnapshots) {
   server_.learner = true;
   server_.database_bytes = 4096;
   EXPECT_EQ(RemainingAndSize().size(), 2u);
 }
 
-TEST_F(BackupStreamTest, LogSaysWhatIsSent) {
+TEST_F(BackupStreamTest, LogsTheTransfer) {
   server_.database_bytes = 40960;
   testing::internal::CaptureStderr();
   RemainingAndSize();
@@ -100,7 +100,7 @@ TEST_F(BackupStreamTest, LogSaysWhatIsSent) {
                                       R"("total-bytes":40960,"size":"41 kB","took":")"));
 }
 
-TEST_F(BackupStreamTest, FaultsWhilePlanningAndWhileReadingEndTheStream) {
+TEST_F(BackupStreamTest, PlanningAndReadErrorsFailTheStream) {
   std::vector<SnapshotResponse> messages;
   server_.read_error = Error::kInternal;
   EXPECT_EQ(Fetch(&messages).error_code(), ToStatus(Error::kInternal).error_code());
@@ -112,7 +112,7 @@ TEST_F(BackupStreamTest, FaultsWhilePlanningAndWhileReadingEndTheStream) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, FullReadPoolRefuses) {
+TEST_F(BackupStreamTest, FailsWhenTheReadPoolIsFull) {
   server_.database_bytes = 4096;
   server_.pool_full = true;
   std::vector<SnapshotResponse> messages;
@@ -120,7 +120,7 @@ TEST_F(BackupStreamTest, FullReadPoolRefuses) {
   EXPECT_TRUE(messages.empty());
 }
 
-TEST_F(BackupStreamTest, ClientsPaceTheReadingAndTakeItWithThemWhenTheyGo) {
+TEST_F(BackupStreamTest, ClientsApplyBackpressureAndCancelByDisconnecting) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   const auto stream = Open(&context);
@@ -134,7 +134,7 @@ TEST_F(BackupStreamTest, ClientsPaceTheReadingAndTakeItWithThemWhenTheyGo) {
   EXPECT_LT(server_.database_read_bytes, uint64_t{64} << 20);
 }
 
-TEST_F(BackupStreamTest, GoneClientsEndThePlanning) {
+TEST_F(BackupStreamTest, ClientDisconnectCancelsPlanning) {
   server_.database_plan_steps = 0;  // Planning never finishes.
   grpc::ClientContext context;
   const auto stream = Open(&context);
@@ -144,7 +144,7 @@ TEST_F(BackupStreamTest, GoneClientsEndThePlanning) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, DeadlineEndsATransferThatNobodyReads) {
+TEST_F(BackupStreamTest, DeadlineCancelsAStalledTransfer) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(300));
@@ -153,7 +153,7 @@ TEST_F(BackupStreamTest, DeadlineEndsATransferThatNobodyReads) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, NoMoreThanAFewAtOnce) {
+TEST_F(BackupStreamTest, LimitsConcurrentTransfers) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext contexts[kMaxSnapshots];
   std::vector<std::unique_ptr<Reader>> streams;
@@ -166,7 +166,7 @@ TEST_F(BackupStreamTest, NoMoreThanAFewAtOnce) {
   server_.AwaitExports(0);
 }
 
-TEST_F(BackupStreamTest, StopOfTheMemberEndsTheTransfer) {
+TEST_F(BackupStreamTest, ShutdownCancelsTheTransfer) {
   server_.database_bytes = kHugeBytes;
   grpc::ClientContext context;
   const auto stream = Open(&context);

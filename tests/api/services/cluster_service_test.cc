@@ -33,7 +33,7 @@ class ClusterServiceTest : public FrontEndTest {
   grpc::ClientContext context_;
 };
 
-TEST_F(ClusterServiceTest, UpdateAnswersWithAllMembersAndNoRevision) {
+TEST_F(ClusterServiceTest, UpdateReturnsAllMembersAndNoRevision) {
   etcdserverpb::MemberUpdateResponse response;
   ASSERT_TRUE(Update(8, "http://c", &response).ok());
   EXPECT_EQ(response.header().member_id(), 7u);

@@ -21,7 +21,7 @@ TEST(DowngradeTargetTest, IsAMinorReleaseOrASemanticVersion) {
   }
 }
 
-TEST(DowngradeTargetTest, IsTheReleaseBeforeAndOneAtATime) {
+TEST(DowngradeTargetTest, MustBeThePreviousReleaseWithNoDowngradeInProgress) {
   const DowngradeTarget to_36{.major = 3, .minor = 6};
   EXPECT_TRUE(CheckDowngrade(to_36, "3.7.0", /*under_way=*/false).ok());
   EXPECT_STATUS(CheckDowngrade(to_36, "3.7.0", /*under_way=*/true), StatusCode::FAILED_PRECONDITION,

@@ -51,7 +51,7 @@ class KvServiceTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(KvServiceTest, PutAnswersWithAFullHeader) {
+TEST_F(KvServiceTest, PutReturnsAFullHeader) {
   etcdserverpb::PutResponse response;
   ASSERT_TRUE(Put("a", "1", &response).ok());
   EXPECT_EQ(response.header().cluster_id(), 9u);
@@ -71,7 +71,7 @@ TEST_F(KvServiceTest, MalformedRequestsNeverReachTheServer) {
   EXPECT_TRUE(server_.proposals().empty());
 }
 
-TEST_F(KvServiceTest, LackOfSpaceComesBeforeWhatIsWrongWithAWrite) {
+TEST_F(KvServiceTest, NoSpaceTakesPrecedenceOverValidationErrors) {
   server_.no_space = true;
   const char* const text = "etcdserver: mvcc: database space exceeded";
   EXPECT_STATUS(Put("", "1"), StatusCode::RESOURCE_EXHAUSTED, text);
@@ -86,7 +86,7 @@ TEST_F(KvServiceTest, LackOfSpaceComesBeforeWhatIsWrongWithAWrite) {
   EXPECT_TRUE(server_.proposals().empty());
 }
 
-TEST_F(KvServiceTest, ErrorsOfTheServerReachTheClient) {
+TEST_F(KvServiceTest, ServerErrorsReachTheClient) {
   server_.propose_error = Error::kNoSpace;
   EXPECT_STATUS(Put("a", "1"), StatusCode::RESOURCE_EXHAUSTED,
                 "etcdserver: mvcc: database space exceeded");
@@ -117,7 +117,7 @@ TEST_F(KvServiceTest, RangeIsSplicedFromStoredBytes) {
   EXPECT_EQ(response.header().member_id(), 7u);
 }
 
-TEST_F(KvServiceTest, AnEmptyRangeAndACountHaveNoRows) {
+TEST_F(KvServiceTest, EmptyRangeAndCountReturnNoKeys) {
   RangeRequest request;
   request.set_key("none");
   RangeResponse response;
@@ -160,7 +160,7 @@ TEST_F(KvServiceTest, LongReadsGoToThePoolWhichMayBeFull) {
                 "etcdserver: too many requests");
 }
 
-TEST_F(KvServiceTest, ALongListIsReadInPiecesAtOneRevision) {
+TEST_F(KvServiceTest, LargeRangeIsReadInChunksAtOneRevision) {
   server_.wants_pool = true;
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Put("k" + std::to_string(1000 + i), "v").ok());
   RangeResponse response;
@@ -184,7 +184,7 @@ TEST_F(KvServiceTest, ALongListIsReadInPiecesAtOneRevision) {
   EXPECT_EQ(response.count(), 300);
 }
 
-TEST_F(KvServiceTest, ACompactionThatOvertakesAListOfTheCurrentRevisionIsNotSeen) {
+TEST_F(KvServiceTest, ConcurrentCompactionDoesNotFailARangeAtTheCurrentRevision) {
   server_.wants_pool = true;
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Put("k" + std::to_string(1000 + i), "v").ok());
   server_.compacted_after = 1;
@@ -197,7 +197,7 @@ TEST_F(KvServiceTest, ACompactionThatOvertakesAListOfTheCurrentRevisionIsNotSeen
                 "etcdserver: mvcc: required revision has been compacted");
 }
 
-TEST_F(KvServiceTest, WhatIsNotInKeyOrderIsReadWhole) {
+TEST_F(KvServiceTest, RangeNotInKeyOrderIsNotChunked) {
   server_.wants_pool = true;
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Put("k" + std::to_string(1000 + i), "v").ok());
   RangeRequest request = Everything();
@@ -209,7 +209,7 @@ TEST_F(KvServiceTest, WhatIsNotInKeyOrderIsReadWhole) {
 }
 
 // A few large records are not copied on the event loop, even if they are all in memory.
-TEST_F(KvServiceTest, ManyBytesFromMemoryGoToThePool) {
+TEST_F(KvServiceTest, LargeCachedReadsGoToThePool) {
   ASSERT_TRUE(Put("a", std::string(100000, 'x')).ok());
   ASSERT_TRUE(Put("b", "1").ok());
   const int64_t before = server_.pool_runs();
@@ -221,7 +221,7 @@ TEST_F(KvServiceTest, ManyBytesFromMemoryGoToThePool) {
   EXPECT_EQ(server_.ranges().size(), 1u) << "read once";
 }
 
-TEST_F(KvServiceTest, AReadOnlyTxnGoesToThePoolOnlyIfMemoryDoesNotDo) {
+TEST_F(KvServiceTest, ReadOnlyTxnUsesThePoolOnlyIfNotServedFromMemory) {
   etcdserverpb::TxnRequest request;
   request.add_success()->mutable_request_range()->set_key("a");
   etcdserverpb::TxnResponse response;
@@ -306,7 +306,7 @@ TEST_F(KvServiceTest, ALargeRequestIsDecodedOnTheReadPool) {
   EXPECT_EQ(server_.proposals().size(), 3u);
 }
 
-TEST_F(KvServiceTest, TooLargeRequestsGetTheOriginalsTwoTexts) {
+TEST_F(KvServiceTest, OversizedRequestsGetEtcdsTwoErrorMessages) {
   EXPECT_STATUS(Put("a", std::string(1572865, 'x')), StatusCode::INVALID_ARGUMENT,
                 "etcdserver: request is too large");
   etcdserverpb::PutRequest request;
@@ -318,7 +318,7 @@ TEST_F(KvServiceTest, TooLargeRequestsGetTheOriginalsTwoTexts) {
                     std::to_string(request.ByteSizeLong()) + " vs. 2097152)");
 }
 
-TEST_F(KvServiceTest, ABatchOfHeldCallsIsAnsweredByOneAlarm) {
+TEST_F(KvServiceTest, CompletesABatchOfHeldRequestsTogether) {
   server_.hold = true;
   constexpr int kCalls = 50;
   std::vector<std::thread> clients;

@@ -21,7 +21,7 @@ class LeaseServiceTest : public FrontEndTest {
   grpc::ClientContext context_;
 };
 
-TEST_F(LeaseServiceTest, GrantChoosesAnIdWhenAskedTo) {
+TEST_F(LeaseServiceTest, GrantGeneratesAnIdOnRequest) {
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(60);
   etcdserverpb::LeaseGrantResponse response;
@@ -73,7 +73,7 @@ TEST_F(LeaseServiceTest, Leases) {
   EXPECT_EQ(response.leases(0).id(), 1);
 }
 
-TEST_F(LeaseServiceTest, KeepAliveAnswersEachRequestInOrder) {
+TEST_F(LeaseServiceTest, KeepAliveRespondsToEachRequestInOrder) {
   auto stream = lease_->LeaseKeepAlive(&context_);
   for (const int64_t id : {1, 404, 2}) {
     etcdserverpb::LeaseKeepAliveRequest request;
@@ -92,7 +92,7 @@ TEST_F(LeaseServiceTest, KeepAliveAnswersEachRequestInOrder) {
   EXPECT_TRUE(stream->Finish().ok());
 }
 
-TEST_F(LeaseServiceTest, KeepAliveEndsWithTheServersError) {
+TEST_F(LeaseServiceTest, KeepAliveFailsWithTheServerError) {
   server_.renew_error = Error::kTimeout;
   auto stream = lease_->LeaseKeepAlive(&context_);
   ASSERT_TRUE(stream->Write(etcdserverpb::LeaseKeepAliveRequest()));
@@ -101,7 +101,7 @@ TEST_F(LeaseServiceTest, KeepAliveEndsWithTheServersError) {
   EXPECT_STATUS(stream->Finish(), StatusCode::UNAVAILABLE, "etcdserver: request timed out");
 }
 
-TEST_F(LeaseServiceTest, ARenewalThatWaitsIsAnsweredFromAnotherThread) {
+TEST_F(LeaseServiceTest, PendingRenewalCompletesFromAnotherThread) {
   server_.hold = true;
   auto stream = lease_->LeaseKeepAlive(&context_);
   etcdserverpb::LeaseKeepAliveRequest request;
@@ -115,7 +115,7 @@ TEST_F(LeaseServiceTest, ARenewalThatWaitsIsAnsweredFromAnotherThread) {
   context_.TryCancel();
 }
 
-TEST_F(LeaseServiceTest, ClientThatVanishesDuringARenewalIsForgotten) {
+TEST_F(LeaseServiceTest, ClientDisconnectAbandonsItsRenewal) {
   server_.hold = true;
   {
     auto lease = etcdserverpb::Lease::NewStub(NewChannel());

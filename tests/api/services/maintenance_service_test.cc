@@ -63,7 +63,7 @@ TEST_F(MaintenanceServiceTest, StatusHasEveryField) {
   EXPECT_EQ(response.header().revision(), 1);
 }
 
-TEST_F(MaintenanceServiceTest, StatusNamesWhatIsWrong) {
+TEST_F(MaintenanceServiceTest, StatusReportsErrors) {
   server_.leader = false;
   etcdserverpb::StatusResponse response;
   ASSERT_TRUE(Status(&response).ok());
@@ -87,7 +87,7 @@ TEST_F(MaintenanceServiceTest, HashKv) {
                 "etcdserver: mvcc: required revision is a future revision");
 }
 
-TEST_F(MaintenanceServiceTest, HashIsOfThePool) {
+TEST_F(MaintenanceServiceTest, HashRunsOnTheReadPool) {
   etcdserverpb::HashResponse response;
   ASSERT_TRUE(maintenance_->Hash(&context_, etcdserverpb::HashRequest(), &response).ok());
   EXPECT_EQ(response.header().revision(), 1);
@@ -95,7 +95,7 @@ TEST_F(MaintenanceServiceTest, HashIsOfThePool) {
   EXPECT_EQ(server_.pool_runs(), 1);
 }
 
-TEST_F(MaintenanceServiceTest, DefragmentAnswersWhenItIsDoneAndWithoutAHeader) {
+TEST_F(MaintenanceServiceTest, DefragmentRespondsOnCompletionWithoutAHeader) {
   server_.hold = true;
   std::thread releaser([this] {
     server_.AwaitHeld(1);
@@ -116,7 +116,7 @@ TEST_F(MaintenanceServiceTest, DefragmentAnswersWhenItIsDoneAndWithoutAHeader) {
   stopper.join();
 }
 
-TEST_F(MaintenanceServiceTest, AClientThatGoesAwayAbandonsItsDefragmentation) {
+TEST_F(MaintenanceServiceTest, ClientDisconnectAbandonsItsDefragmentation) {
   server_.hold = true;
   for (int i = 0; i < 50; ++i) {
     grpc::ClientContext context;
@@ -133,7 +133,7 @@ TEST_F(MaintenanceServiceTest, AClientThatGoesAwayAbandonsItsDefragmentation) {
 }
 
 // The cancellation races with the response. In either order, the RPC must complete exactly once.
-TEST_F(MaintenanceServiceTest, AClientThatGoesAwayWhileItIsAnswered) {
+TEST_F(MaintenanceServiceTest, HandlesAClientDisconnectDuringTheResponse) {
   for (int i = 0; i < 50; ++i) {
     server_.hold = true;
     grpc::ClientContext context;
@@ -150,7 +150,7 @@ TEST_F(MaintenanceServiceTest, AClientThatGoesAwayWhileItIsAnswered) {
   EXPECT_TRUE(Status(&status).ok());
 }
 
-TEST_F(MaintenanceServiceTest, AlarmGoesThroughTheLog) {
+TEST_F(MaintenanceServiceTest, AlarmGoesThroughRaft) {
   AddAlarm(5, etcdserverpb::CORRUPT);
   etcdserverpb::AlarmRequest request;
   etcdserverpb::AlarmResponse response;
@@ -206,7 +206,7 @@ TEST_F(MaintenanceServiceTest, MemberListWaitsOnlyIfLinearizable) {
                 "etcdserver: request timed out");
 }
 
-TEST_F(MaintenanceServiceTest, HealthServesTheServerAsAWhole) {
+TEST_F(MaintenanceServiceTest, HealthReportsTheOverallServerStatus) {
   auto health = grpc::health::v1::Health::NewStub(channel_);
   grpc::health::v1::HealthCheckRequest request;
   grpc::health::v1::HealthCheckResponse response;
@@ -224,7 +224,7 @@ TEST_F(MaintenanceServiceTest, HealthServesTheServerAsAWhole) {
 }
 
 // This behavior requires the feature gate.
-TEST_F(MaintenanceServiceTest, HealthSaysNotServingWhileDefragmenting) {
+TEST_F(MaintenanceServiceTest, HealthReportsNotServingWhileDefragmenting) {
   server_.settings.stop_grpc_service_on_defrag = true;
   auto health = grpc::health::v1::Health::NewStub(channel_);
   const auto check = [&] {
@@ -258,7 +258,7 @@ TEST_F(MaintenanceServiceTest, HealthSaysNotServingWhileDefragmenting) {
   EXPECT_EQ(watch->Finish().error_code(), StatusCode::CANCELLED);
 }
 
-TEST_F(MaintenanceServiceTest, DefragmentationIsNoMatterOfHealthWithoutTheGate) {
+TEST_F(MaintenanceServiceTest, DefragmentationDoesNotAffectHealthWithoutTheGate) {
   server_.hold = true;
   std::thread client([&] {
     grpc::ClientContext context;
@@ -274,7 +274,7 @@ TEST_F(MaintenanceServiceTest, DefragmentationIsNoMatterOfHealthWithoutTheGate) 
   client.join();
 }
 
-TEST_F(MaintenanceServiceTest, BytesThatAreNoMessageAreRefusedAlsoWhereNothingIsRead) {
+TEST_F(MaintenanceServiceTest, RejectsMalformedRequestsEvenIfNoFieldIsUsed) {
   grpc::GenericStub stub(channel_);
   grpc::CompletionQueue queue;
   const grpc::Slice bytes("\xff");
@@ -318,7 +318,7 @@ TEST_F(MaintenanceServiceTest, InterceptorsComeBeforeHandlers) {
   EXPECT_TRUE(kv->Range(&fourth, range, &response).ok());
 }
 
-TEST_F(MaintenanceServiceTest, MoveLeaderAnswersWithoutAHeader) {
+TEST_F(MaintenanceServiceTest, MoveLeaderRespondsWithoutAHeader) {
   etcdserverpb::MoveLeaderRequest request;
   request.set_targetid(7);
   etcdserverpb::MoveLeaderResponse response;
@@ -330,7 +330,7 @@ TEST_F(MaintenanceServiceTest, MoveLeaderAnswersWithoutAHeader) {
                 StatusCode::FAILED_PRECONDITION, "etcdserver: bad leader transferee");
 }
 
-TEST_F(MaintenanceServiceTest, MoveLeaderEndsWithItsClient) {
+TEST_F(MaintenanceServiceTest, ClientDisconnectCancelsMoveLeader) {
   server_.hold = true;
   etcdserverpb::MoveLeaderResponse response;
   std::thread caller([&] {
@@ -390,7 +390,7 @@ TEST_F(MaintenanceServiceTest, ADowngradeIsCheckedAnnouncedAndCancelled) {
   EXPECT_EQ(server_.proposals()[1].downgrade_info_set().ver(), "");
 }
 
-TEST_F(MaintenanceServiceTest, ADowngradeThatCannotBeAgreedOnIsAnError) {
+TEST_F(MaintenanceServiceTest, DowngradeFailsIfItCannotBeCommitted) {
   server_.read_index_now = false;
   server_.read_error = Error::kTimeout;
   for (const auto action :
@@ -406,7 +406,7 @@ TEST_F(MaintenanceServiceTest, ADowngradeThatCannotBeAgreedOnIsAnError) {
   EXPECT_TRUE(server_.proposals().empty());
 }
 
-TEST(CatchAllTest, TextsForWhatIsNotThere) {
+TEST(CatchAllTest, ReportsUnknownServicesAndMethods) {
   EXPECT_STATUS(UnservedMethod("/x.Y/Z"), StatusCode::UNIMPLEMENTED, "unknown service x.Y");
   EXPECT_STATUS(UnservedMethod("/etcdserverpb.KV/Foo"), StatusCode::UNIMPLEMENTED,
                 "unknown method Foo for service etcdserverpb.KV");

@@ -52,7 +52,7 @@ class FrontEndMemoryTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(FrontEndMemoryTest, LongListsAreRefusedAndShortOnesAreNot) {
+TEST_F(FrontEndMemoryTest, RejectsOnlyLargeRangeReads) {
   int rows = 0;
   EXPECT_TRUE(Get("k", "l", &rows).ok());
   EXPECT_EQ(rows, 1000);
@@ -64,7 +64,7 @@ TEST_F(FrontEndMemoryTest, LongListsAreRefusedAndShortOnesAreNot) {
   EXPECT_EQ(rows, 111);
 }
 
-TEST_F(FrontEndMemoryTest, RequestsThatWouldExceedTheLimitAreRejectedBeforeAnyRowIsRead) {
+TEST_F(FrontEndMemoryTest, RejectsRequestsOverTheLimitBeforeReadingAnyRecord) {
   resident_ = kLimitBytes - (8 << 20);  // The limit is not reached, but a copy does not fit.
   const size_t proposals = server_.proposals().size();
   RangeRequest sorted;
@@ -100,7 +100,7 @@ TEST_F(FrontEndMemoryTest, RequestsThatWouldExceedTheLimitAreRejectedBeforeAnyRo
   EXPECT_TRUE(kv_->DeleteRange(&without_values, deletion, &deleted).ok());
 }
 
-TEST_F(FrontEndMemoryTest, AStreamedListGoesOn) {
+TEST_F(FrontEndMemoryTest, StreamedRangeReadContinues) {
   resident_ = kLimitBytes;
   while (!limit_.Reached()) {
   }
@@ -116,7 +116,7 @@ TEST_F(FrontEndMemoryTest, AStreamedListGoesOn) {
   EXPECT_EQ(rows, 1000);
 }
 
-TEST_F(FrontEndMemoryTest, LargeRequestsAreRefusedBeforeTheyAreThere) {
+TEST_F(FrontEndMemoryTest, RejectsLargeRequestsBeforeReceivingThem) {
   resident_ = kLimitBytes;
   while (!limit_.Reached()) {
   }

@@ -91,7 +91,7 @@ class RangeStreamTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(RangeStreamTest, SmallRowsComeInMessagesThatDouble) {
+TEST_F(RangeStreamTest, SmallRecordsDoubleTheMessageSize) {
   Fill(100, 1);
   std::vector<RangeResponse> messages;
   ASSERT_TRUE(Stream(Everything(), &messages).ok());
@@ -110,7 +110,7 @@ TEST_F(RangeStreamTest, SmallRowsComeInMessagesThatDouble) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(merged.kvs(i).key(), "k" + std::to_string(10000 + i));
 }
 
-TEST_F(RangeStreamTest, LargeRowsHalveTheMessages) {
+TEST_F(RangeStreamTest, LargeRecordsHalveTheMessageSize) {
   server_.settings.max_request_bytes = 10000;
   Fill(20, 3000);
   std::vector<RangeResponse> messages;
@@ -120,7 +120,7 @@ TEST_F(RangeStreamTest, LargeRowsHalveTheMessages) {
 
 // Counts the range reads that the API layer performs. The server counts the ones that it serves
 // inline.
-TEST_F(RangeStreamTest, EachMessageIsARangeAndALongListIsOne) {
+TEST_F(RangeStreamTest, CountsOneRangePerMessageAndOnePerLargeUnaryRead) {
   Fill(100, 1);
   const auto ranges = [](const std::function<void()>& work) {
     const uint64_t before = mvcc::range_total.value();
@@ -146,7 +146,7 @@ TEST_F(RangeStreamTest, EachMessageIsARangeAndALongListIsOne) {
   EXPECT_EQ(ranges([&] { ASSERT_FALSE(Stream(Everything(), &messages).ok()); }), 1u);
 }
 
-TEST_F(RangeStreamTest, LaterMessagesAreReadAtTheFirstOnesRevision) {
+TEST_F(RangeStreamTest, LaterMessagesAreReadAtTheFirstRevision) {
   Fill(30, 1);
   std::vector<RangeResponse> messages;
   ASSERT_TRUE(Stream(Everything(), &messages).ok());
@@ -160,7 +160,7 @@ TEST_F(RangeStreamTest, LaterMessagesAreReadAtTheFirstOnesRevision) {
   EXPECT_EQ(server_.pool_runs(), 2);
 }
 
-TEST_F(RangeStreamTest, ALimitEndsItWithMoreAndTheWholeCount) {
+TEST_F(RangeStreamTest, LimitStopsTheStreamWithMoreAndTheTotalCount) {
   Fill(100, 1);
   RangeRequest request = Everything();
   for (const int limit : {5, 10, 35, 100, 200}) {
@@ -175,7 +175,7 @@ TEST_F(RangeStreamTest, ALimitEndsItWithMoreAndTheWholeCount) {
   }
 }
 
-TEST_F(RangeStreamTest, ATargetWithoutOrderIsSortedAsAWhole) {
+TEST_F(RangeStreamTest, SortTargetWithoutOrderSortsTheWholeResult) {
   Fill(100, 1);
   RangeRequest request = Everything();
   request.set_sort_target(RangeRequest::VALUE);
@@ -205,7 +205,7 @@ TEST_F(RangeStreamTest, ACountAndAnEmptyRangeAreOneMessage) {
   EXPECT_EQ(messages[0].header().revision(), 51);
 }
 
-TEST_F(RangeStreamTest, RefusalsComeInTheOriginalsOrder) {
+TEST_F(RangeStreamTest, ErrorPrecedenceMatchesEtcd) {
   RangeRequest request;
   std::vector<RangeResponse> messages;
   EXPECT_STATUS(Stream(request, &messages), StatusCode::INVALID_ARGUMENT,
@@ -219,7 +219,7 @@ TEST_F(RangeStreamTest, RefusalsComeInTheOriginalsOrder) {
   EXPECT_TRUE(messages.empty());
 }
 
-TEST_F(RangeStreamTest, ACompactionMayEndItAfterItHasBegun) {
+TEST_F(RangeStreamTest, CompactionCanFailAStartedStream) {
   Fill(30, 1);
   server_.compacted_after = 1;
   std::vector<RangeResponse> messages;
@@ -244,7 +244,7 @@ TEST_F(RangeStreamTest, WaitsForItsReadIndexAndMayFindThePoolFull) {
 
 // The response budget also applies backpressure: the server reads no further ahead for a stalled
 // client.
-TEST_F(RangeStreamTest, AStreamNobodyReadsIsReadNoFurther) {
+TEST_F(RangeStreamTest, StalledStreamStopsReading) {
   server_.settings.max_request_bytes = 1 << 20;
   Fill(60, 1 << 19);
   grpc::ClientContext context;

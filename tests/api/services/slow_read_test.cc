@@ -66,7 +66,7 @@ class SlowReadTest : public FrontEndTest {
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 
-TEST_F(SlowReadTest, RangeSaysHowManyRowsAndBytes) {
+TEST_F(SlowReadTest, RangeLogsKeyCountAndSize) {
   Put("a", "1");
   Put("b", std::string(2000, 'x'));
   for (const bool wants_pool : {false, true}) {
@@ -82,7 +82,7 @@ TEST_F(SlowReadTest, RangeSaysHowManyRowsAndBytes) {
   }
 }
 
-TEST_F(SlowReadTest, CountedRowsAreNotRowsOfTheAnswer) {
+TEST_F(SlowReadTest, CountOnlyRangeLogsZeroReturnedKeys) {
   Put("a", "1");
   RangeRequest request = List();
   request.set_count_only(true);
@@ -91,7 +91,7 @@ TEST_F(SlowReadTest, CountedRowsAreNotRowsOfTheAnswer) {
   EXPECT_THAT(line, HasSubstr(StrCat("range_response_count:0 size:", SizeOfBare(response), "\"}")));
 }
 
-TEST_F(SlowReadTest, FailedRangeHasAnErrorInPlaceOfAnAnswer) {
+TEST_F(SlowReadTest, FailedRangeLogsTheErrorInsteadOfTheResponse) {
   server_.read_error = Error::kCompacted;
   RangeResponse response;
   EXPECT_THAT(LinesOfRange(List(), &response),
@@ -99,7 +99,7 @@ TEST_F(SlowReadTest, FailedRangeHasAnErrorInPlaceOfAnAnswer) {
                         "compacted\"}"));
 }
 
-TEST_F(SlowReadTest, TxnSaysItForEachRange) {
+TEST_F(SlowReadTest, TxnLogsEachRange) {
   TxnRequest request;
   *request.add_success()->mutable_request_range() = List();
   *request.add_success()->mutable_request_range() = List();
@@ -116,7 +116,7 @@ TEST_F(SlowReadTest, TxnSaysItForEachRange) {
                                      SizeOfBare(response), "\"}")));
 }
 
-TEST_F(SlowReadTest, ReadsWithinTheLimitAndWritesSayNothing) {
+TEST_F(SlowReadTest, FastReadsAndWritesAreNotLogged) {
   RangeResponse response;
   EXPECT_EQ(LinesOf([&] { Put("a", "1"); }), "") << "the apply stage says it";
   server_.settings.warning_apply_duration = std::chrono::hours(1);

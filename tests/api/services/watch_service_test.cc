@@ -55,7 +55,7 @@ class WatchServiceTest : public FrontEndTest {
   std::unique_ptr<grpc::ClientReaderWriter<WatchRequest, WatchResponse>> stream_;
 };
 
-TEST_F(WatchServiceTest, CreateIsAnsweredWithAFullHeader) {
+TEST_F(WatchServiceTest, CreateResponseHasAFullHeader) {
   const WatchResponse first = Create("a");
   EXPECT_TRUE(first.created());
   EXPECT_EQ(first.watch_id(), 0);
@@ -163,7 +163,7 @@ TEST_F(WatchServiceTest, WatchesOutliveTheClientsHalfClose) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(WatchServiceTest, AClientThatIsGoneIsForgotten) {
+TEST_F(WatchServiceTest, ClientDisconnectReleasesTheStream) {
   Create("k");
   context_.TryCancel();
   server_.watches.AwaitStreams(0);
@@ -183,7 +183,7 @@ TEST_F(WatchServiceTest, AStalledReaderFillsItsQueueAndNoMore) {
 }
 
 // One revision, such as a large delete with prev_kv, is never split without the fragment option.
-TEST_F(WatchServiceTest, AResponseOfTwoGibibytesEndsTheStreamWithAnError) {
+TEST_F(WatchServiceTest, TwoGibibyteResponseFailsTheStream) {
   Create("k");
   mvcc::WatchResponse huge = EventResponse(0, 6, 1 << 20);
   huge.events.resize(2048, mvcc::WatchEvent(huge.events.front()));  // They share one value.
@@ -196,7 +196,7 @@ TEST_F(WatchServiceTest, AResponseOfTwoGibibytesEndsTheStreamWithAnError) {
       << status.error_message();
 }
 
-TEST_F(WatchServiceTest, AStalledReaderIsCutOffWhenTheServerStops) {
+TEST_F(WatchServiceTest, ShutdownDisconnectsAStalledReader) {
   Create("k");
   int accepted = 0;
   while (server_.watches.Send(EventResponse(0, 6 + accepted, 256 << 10))) ++accepted;
@@ -204,7 +204,7 @@ TEST_F(WatchServiceTest, AStalledReaderIsCutOffWhenTheServerStops) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(WatchServiceTest, OpenStreamsEndWhenTheServerStops) {
+TEST_F(WatchServiceTest, ShutdownClosesOpenStreams) {
   Create("k");
   front_end_->Shutdown(std::chrono::seconds(5));
   WatchResponse response;
@@ -212,7 +212,7 @@ TEST_F(WatchServiceTest, OpenStreamsEndWhenTheServerStops) {
   EXPECT_STATUS(stream_->Finish(), StatusCode::UNAVAILABLE, "etcdserver: server stopped");
 }
 
-TEST_F(WatchServiceTest, AClientThatOnlyAsksIsReadNoFurther) {
+TEST_F(WatchServiceTest, StopsReadingFromAClientThatOnlySends) {
   // These responses are small and bounded by the connection's flow control, so the test checks only
   // that every request eventually gets its response.
   WatchRequest request;
@@ -222,7 +222,7 @@ TEST_F(WatchServiceTest, AClientThatOnlyAsksIsReadNoFurther) {
   for (int i = 0; i < kRequests; ++i) EXPECT_EQ(Read().watch_id(), -1);
 }
 
-TEST_F(WatchServiceTest, AStageThatAnswersNoMoreHoldsNobodyUp) {
+TEST_F(WatchServiceTest, UnresponsiveStageDoesNotBlockCancellation) {
   Create("k");
   server_.watches.mute = true;
   WatchRequest request;
@@ -232,7 +232,7 @@ TEST_F(WatchServiceTest, AStageThatAnswersNoMoreHoldsNobodyUp) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(WatchServiceTest, StreamsThatWantALeaderEndWithoutOne) {
+TEST_F(WatchServiceTest, RequireLeaderStreamsFailWithoutALeader) {
   grpc::ClientContext context;
   context.AddMetadata("hasleader", "true");
   auto stream = watch_->Watch(&context);

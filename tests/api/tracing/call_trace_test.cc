@@ -40,7 +40,7 @@ class CallTraceTest : public ::testing::Test {
   KeptSpans sink_;
 };
 
-TEST_F(CallTraceTest, StepsAreBelowTheirCall) {
+TEST_F(CallTraceTest, StepsAreChildSpansOfTheRpc) {
   const auto trace = Begin();
   {
     const OpenSpan outer(trace.get(), "outer");
@@ -69,7 +69,7 @@ TEST_F(CallTraceTest, StepsAreBelowTheirCall) {
   EXPECT_FALSE(ids.contains(0));
 }
 
-TEST_F(CallTraceTest, NothingIsNotedWithoutATrace) {
+TEST_F(CallTraceTest, RecordsNothingWithoutATrace) {
   OpenSpan span(nullptr, "outer");
   EXPECT_FALSE(span);
   EXPECT_EQ(span.id(), 0u);
@@ -79,7 +79,7 @@ TEST_F(CallTraceTest, NothingIsNotedWithoutATrace) {
   watches.OnResponse({.created = true});
 }
 
-TEST_F(CallTraceTest, OnlyFaultsOfTheServerAreErrors) {
+TEST_F(CallTraceTest, OnlyServerFaultsAreErrors) {
   const auto trace = Begin();
   const std::vector<Span> spans =
       End(trace.get(), grpc::Status(grpc::StatusCode::UNAVAILABLE, "no leader"));
@@ -91,7 +91,7 @@ TEST_F(CallTraceTest, OnlyFaultsOfTheServerAreErrors) {
             std::nullopt);
 }
 
-TEST_F(CallTraceTest, SpansOfAStreamDoNotWaitForItsEnd) {
+TEST_F(CallTraceTest, StreamSpansAreExportedBeforeTheStreamCloses) {
   const auto trace = Begin(/*is_stream=*/true);
   { const OpenSpan span = OpenLeaseRenewal(trace.get(), 7); }
   ASSERT_EQ(sink_.batches.size(), 1u);
@@ -102,7 +102,7 @@ TEST_F(CallTraceTest, SpansOfAStreamDoNotWaitForItsEnd) {
   EXPECT_EQ(sink_.batches[0].spans[0].parent, sink_.batches[1].spans[0].id);
 }
 
-TEST_F(CallTraceTest, LongTextsAreCutBetweenCharacters) {
+TEST_F(CallTraceTest, TruncatesLongStringsAtCharacterBoundaries) {
   const auto trace = Begin();
   {
     OpenSpan span(trace.get(), "x");
@@ -118,7 +118,7 @@ TEST_F(CallTraceTest, LongTextsAreCutBetweenCharacters) {
   EXPECT_EQ(std::get<std::string>(attributes["euros"]).size(), Span::kMaxTextBytes / 3 * 3);
 }
 
-TEST_F(CallTraceTest, StagesWhoseTimesAreKnownAreBelowTheirWrite) {
+TEST_F(CallTraceTest, TimedStagesAreChildSpansOfTheWrite) {
   const auto trace = Begin();
   etcdserverpb::InternalRaftRequest request;
   request.mutable_put()->set_key("k");

@@ -13,7 +13,7 @@ using std::chrono::nanoseconds;
 const ClockPair kClocks = {.now = TimePoint(nanoseconds(1000)),
                            .wall_now = WallTime(nanoseconds(5'000'001'000))};
 
-TEST(OtlpTest, SpansOfAllTracesAreOneRequestOfThisProcess) {
+TEST(OtlpTest, EncodesSpansOfAllTracesInOneRequest) {
   Span call;
   call.name = "etcdserverpb.KV/Put";
   call.id = 0x0102030405060708;

@@ -9,7 +9,7 @@ namespace {
 
 constexpr char kValid[] = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-TEST(TraceParentTest, IsTakenApart) {
+TEST(TraceParentTest, ParsesAllFields) {
   const std::optional<TraceParent> parent = ParseTraceParent(kValid);
   ASSERT_TRUE(parent.has_value());
   EXPECT_EQ(parent->trace.high, 0x0af7651916cd43ddu);
@@ -18,7 +18,7 @@ TEST(TraceParentTest, IsTakenApart) {
   EXPECT_TRUE(parent->sampled);
 }
 
-TEST(TraceParentTest, OnlyTheLastFlagIsTheDecision) {
+TEST(TraceParentTest, OnlyTheLowestFlagBitMeansSampled) {
   std::string header = kValid;
   header.back() = '0';
   EXPECT_FALSE(ParseTraceParent(header)->sampled);
@@ -28,14 +28,14 @@ TEST(TraceParentTest, OnlyTheLastFlagIsTheDecision) {
   EXPECT_TRUE(ParseTraceParent(header)->sampled);
 }
 
-TEST(TraceParentTest, LaterVersionsMayHaveMoreParts) {
+TEST(TraceParentTest, LaterVersionsMayHaveMoreFields) {
   const std::string parts = std::string(kValid).substr(2);
   EXPECT_TRUE(ParseTraceParent("01" + parts).has_value());
   EXPECT_TRUE(ParseTraceParent("fe" + parts + "-more").has_value());
   EXPECT_FALSE(ParseTraceParent("01" + parts + "more").has_value());
 }
 
-TEST(TraceParentTest, MalformedOnesAreIgnored) {
+TEST(TraceParentTest, IgnoresMalformedHeaders) {
   const std::string valid = kValid;
   for (const std::string& header :
        {std::string(), std::string("00"), valid.substr(0, 54), valid + "-", valid + "-more",
@@ -51,7 +51,7 @@ TEST(TraceParentTest, MalformedOnesAreIgnored) {
   }
 }
 
-TEST(SamplerTest, TakesItsShareByTheId) {
+TEST(SamplerTest, SamplesByTraceId) {
   const TraceId lowest = {.high = ~uint64_t{0}, .low = 1};
   const TraceId middle = {.low = uint64_t{1} << 63};
   const TraceId highest = {.low = ~uint64_t{0}};

@@ -63,7 +63,7 @@ class SpanExporterTest : public ::testing::Test {
   const uint64_t dropped_before_ = Dropped();
 };
 
-TEST_F(SpanExporterTest, SendsWithoutBeingAskedTo) {
+TEST_F(SpanExporterTest, ExportsWithoutAnExplicitFlush) {
   SpanExporter exporter(Options());
   exporter.Take(Spans(2, "first"));
   EXPECT_EQ(collector_.AwaitSpan("first").size(), 2u);
@@ -73,7 +73,7 @@ TEST_F(SpanExporterTest, SendsWithoutBeingAskedTo) {
   EXPECT_EQ(Dropped(), dropped_before_);
 }
 
-TEST_F(SpanExporterTest, StopSendsWhatIsQueued) {
+TEST_F(SpanExporterTest, StopFlushesQueuedSpans) {
   SpanExporter::Options options = Options();
   options.interval = std::chrono::hours(1);
   options.batch_bytes = 1000;  // Forces several batches.
@@ -85,7 +85,7 @@ TEST_F(SpanExporterTest, StopSendsWhatIsQueued) {
   EXPECT_EQ(Dropped(), dropped_before_ + 3);
 }
 
-TEST_F(SpanExporterTest, ASilentCollectorCostsSpansAndNothingElse) {
+TEST_F(SpanExporterTest, UnresponsiveCollectorOnlyLosesSpans) {
   collector_.SetSilent(true);
   SpanExporter::Options options = Options();
   options.queue_bytes = 100'000;
@@ -105,7 +105,7 @@ TEST_F(SpanExporterTest, ASilentCollectorCostsSpansAndNothingElse) {
   EXPECT_EQ(collector_.spans().size(), kCalls - dropped_in_all);
 }
 
-TEST_F(SpanExporterTest, StopWaitsForASilentCollectorNoLongerThanItMay) {
+TEST_F(SpanExporterTest, StopTimesOutOnAnUnresponsiveCollector) {
   collector_.SetSilent(true);
   SpanExporter::Options options = Options();
   options.batch_bytes = 1000;
@@ -116,7 +116,7 @@ TEST_F(SpanExporterTest, StopWaitsForASilentCollectorNoLongerThanItMay) {
   EXPECT_EQ(Dropped(), dropped_before_ + 100);
 }
 
-TEST_F(SpanExporterTest, AnAbsentCollectorHoldsUpNoStop) {
+TEST_F(SpanExporterTest, UnreachableCollectorDoesNotBlockStop) {
   const ClosedPort port;
   SpanExporter::Options options = Options();
   options.settings.address = port.address();
@@ -126,7 +126,7 @@ TEST_F(SpanExporterTest, AnAbsentCollectorHoldsUpNoStop) {
   EXPECT_EQ(Dropped(), dropped_before_ + 5);
 }
 
-TEST_F(SpanExporterTest, CountsWhatTheCollectorRefuses) {
+TEST_F(SpanExporterTest, CountsRejectedSpans) {
   collector_.Reject(2);
   SpanExporter exporter(Options());
   exporter.Take(Spans(5));

@@ -71,7 +71,7 @@ TEST_F(TracerTest, ACallContinuesTheTraceOfItsClient) {
             (Texts{{"service.name", "test"}, {"service.instance.id", "m1"}}));
 }
 
-TEST_F(TracerTest, NobodyElseIsTracedAtRateZero) {
+TEST_F(TracerTest, OtherRequestsAreNotTracedAtRateZero) {
   std::string unsampled = kTraceParent;
   unsampled.back() = '0';
   ASSERT_TRUE(Put("a").ok());
@@ -89,7 +89,7 @@ TEST_F(TracerTest, NobodyElseIsTracedAtRateZero) {
   EXPECT_EQ(puts, 1);
 }
 
-TEST_F(EveryCallTest, ButNotThoseThatTheClientHasDecidedAgainst) {
+TEST_F(EveryCallTest, SkipsRequestsThatTheClientDidNotSample) {
   std::string unsampled = kTraceParent;
   unsampled.back() = '0';
   ASSERT_TRUE(Put("a").ok());
@@ -107,7 +107,7 @@ TEST_F(EveryCallTest, ButNotThoseThatTheClientHasDecidedAgainst) {
   EXPECT_EQ(keys, "ac");
 }
 
-TEST_F(EveryCallTest, AReadShowsItsWaitAndItsReading) {
+TEST_F(EveryCallTest, ReadHasWaitAndReadSpans) {
   etcdserverpb::RangeRequest request;
   request.set_key("k");
   request.set_limit(3);
@@ -130,7 +130,7 @@ TEST_F(EveryCallTest, AReadShowsItsWaitAndItsReading) {
   }
 }
 
-TEST_F(EveryCallTest, AStreamAndItsRenewals) {
+TEST_F(EveryCallTest, TracesAStreamAndItsRenewals) {
   const auto lease = etcdserverpb::Lease::NewStub(NewChannel());
   grpc::ClientContext context;
   const auto stream = lease->LeaseKeepAlive(&context);

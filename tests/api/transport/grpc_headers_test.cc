@@ -32,7 +32,7 @@ TEST(GrpcHeadTest, Timeouts) {
   EXPECT_EQ(error, "");
 }
 
-TEST(GrpcHeadTest, TimeoutsThatAreNone) {
+TEST(GrpcHeadTest, RejectsInvalidTimeouts) {
   const struct {
     const char* text;
     const char* error;
@@ -49,7 +49,7 @@ TEST(GrpcHeadTest, TimeoutsThatAreNone) {
   }
 }
 
-TEST(GrpcHeadTest, MessagesAreEncodedWhereTheyHaveTo) {
+TEST(GrpcHeadTest, EncodesStatusMessagesWhereRequired) {
   EXPECT_EQ(EncodeGrpcMessage("etcdserver: no leader"), "etcdserver: no leader");
   EXPECT_EQ(EncodeGrpcMessage("100 %\n\xc3\xa4"), "100 %25%0A%C3%A4");
 }

@@ -89,7 +89,7 @@ class GrpcSessionTest : public testing::Test, protected GrpcEvents {
       [this] { return TakeOutput(); }};
 };
 
-TEST_F(GrpcSessionTest, ACallAndItsAnswer) {
+TEST_F(GrpcSessionTest, ServesARequest) {
   const int32_t stream = Begin(Message("one"), {{"grpc-timeout", "10S"}, {"hasleader", "true"}});
   ASSERT_EQ(calls_.size(), 1u);
   Call& call = *calls_[0];
@@ -123,7 +123,7 @@ TEST_F(GrpcSessionTest, AnErrorNeedsNoMessage) {
   EXPECT_EQ(response.body, "");
 }
 
-TEST_F(GrpcSessionTest, MessagesInPieces) {
+TEST_F(GrpcSessionTest, ReassemblesFragmentedMessages) {
   const std::string body = Message("first") + Message("") + Message(std::string(100000, 'x'));
   const int32_t stream = Begin("", {}, /*open=*/true);
   for (size_t at = 0; at < body.size();) {
@@ -139,13 +139,13 @@ TEST_F(GrpcSessionTest, MessagesInPieces) {
   EXPECT_EQ(messages_.taken(), 0u);
 }
 
-TEST_F(GrpcSessionTest, TheLargestMessageFindsItsWindow) {
+TEST_F(GrpcSessionTest, LargestMessageGetsAFlowControlWindow) {
   Begin(Message(std::string(kMaxMessageBytes, 'x')));
   ASSERT_EQ(calls_[0]->messages.size(), 1u);
   EXPECT_TRUE(calls_[0]->half_closed);
 }
 
-TEST_F(GrpcSessionTest, WhatNobodyReadsStopsAtTheWindow) {
+TEST_F(GrpcSessionTest, UnreadDataStopsAtTheFlowControlWindow) {
   handlers_read_ = false;
   std::string body;
   for (int i = 0; i < 200; ++i) body += Message(std::string(1000, 'x'));
@@ -298,7 +298,7 @@ TEST_F(RawGrpcSessionTest, TrailersMustEndTheStreamAndHaveNoPseudoHeaders) {
   EXPECT_TRUE(calls_.at(2)->half_closed);
 }
 
-TEST_F(GrpcSessionTest, ATooLargeMessageIsRefusedByItsLengthAlone) {
+TEST_F(GrpcSessionTest, RejectsAnOversizedMessageByItsLengthPrefix) {
   const std::string begun("\0\x2b\xc0\0\0some of 700 MiB", 20);
   const int32_t stream = Begin(begun, {}, /*open=*/true);
   ASSERT_EQ(calls_[0]->refusals.size(), 1u);
@@ -310,7 +310,7 @@ TEST_F(GrpcSessionTest, ATooLargeMessageIsRefusedByItsLengthAlone) {
   EXPECT_EQ(response.error_code, 0u) << "no error of HTTP/2's";
 }
 
-TEST_F(GrpcSessionTest, AMessageThatBreaksOffIsNone) {
+TEST_F(GrpcSessionTest, RejectsATruncatedMessage) {
   Begin(Message("whole") + Message("cut off").substr(0, 8));
   EXPECT_THAT(calls_[0]->messages, ElementsAre("whole"));
   ASSERT_EQ(calls_[0]->refusals.size(), 1u);
@@ -366,7 +366,7 @@ TEST_F(GrpcSessionTest, UnreadResponsesAreBoundedByAShareOfTheCallBudget) {
   EXPECT_LT(call_costs_.taken(), 29u << 20) << "an eighth of 32 MiB is left for other clients";
 }
 
-TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
+TEST_F(GrpcSessionTest, RejectsNonGrpcHeaders) {
   const struct {
     std::string method;
     Http2Client::Headers headers;
@@ -402,7 +402,7 @@ TEST_F(GrpcSessionTest, HeadsThatAreNotGrpcs) {
 }
 
 // etcd clients before 3.5 send this :authority.
-TEST_F(GrpcSessionTest, AnyAuthorityWillDo) {
+TEST_F(GrpcSessionTest, AcceptsAnyAuthorityHeader) {
   const std::string authority = "#initially=[http://127.0.0.1:2379]";
   const std::string head = HeadLine(":method", "POST") + HeadLine(":scheme", "http") +
                            HeadLine(":path", "/a/B") + HeadLine(":authority", authority) +
@@ -413,7 +413,7 @@ TEST_F(GrpcSessionTest, AnyAuthorityWillDo) {
   EXPECT_TRUE(calls_[0]->half_closed);
 }
 
-TEST_F(GrpcSessionTest, AnEndlessHeadEndsTheConnection) {
+TEST_F(GrpcSessionTest, EndlessHeadersCloseTheConnection) {
   Http2Client::Headers many = kGrpc;
   for (size_t i = 0; i < kMaxHeaderFields; ++i) many.emplace_back("x", "y");
   client_.Submit("POST", "/a.Service/Method", "", many);
@@ -438,7 +438,7 @@ TEST_F(GrpcSessionTest, LargeMetadataIsChargedToTheBudgetOfCalls) {
   EXPECT_EQ(call_costs_.taken(), 0u);
 }
 
-TEST_F(GrpcSessionTest, AClientThatLeavesEndsItsCall) {
+TEST_F(GrpcSessionTest, ClientDisconnectCancelsItsRpc) {
   const int32_t stream = Begin(Message("one"), {}, /*open=*/true);
   session_.SendMessage(calls_[0].get(), ByteBuffer(std::string("two")));
   client_.Reset(stream);
@@ -448,7 +448,7 @@ TEST_F(GrpcSessionTest, AClientThatLeavesEndsItsCall) {
   EXPECT_FALSE(session_.over());
 }
 
-TEST_F(GrpcSessionTest, PingsTooOftenEndTheConnection) {
+TEST_F(GrpcSessionTest, TooManyPingsCloseTheConnection) {
   Begin("", {}, /*open=*/true);
   for (int i = 0; i < 4; ++i) {
     EXPECT_TRUE(goes_on_) << i;
@@ -459,7 +459,7 @@ TEST_F(GrpcSessionTest, PingsTooOftenEndTheConnection) {
   EXPECT_EQ(session_.end_reason(), "too_many_pings");
 }
 
-TEST_F(GrpcSessionTest, PingsThatMeasureOurAnswersAreExcused) {
+TEST_F(GrpcSessionTest, PingsAfterResponseDataAreNotCounted) {
   Begin("", {}, /*open=*/true);
   for (int i = 0; i < 10; ++i) {
     session_.SendMessage(calls_[0].get(), ByteBuffer(std::string("more")));
@@ -470,7 +470,7 @@ TEST_F(GrpcSessionTest, PingsThatMeasureOurAnswersAreExcused) {
   EXPECT_TRUE(goes_on_);
 }
 
-TEST_F(GrpcSessionTest, APingIsAnsweredWhenItsOwnerSaysSoOrTheNextComes) {
+TEST_F(GrpcSessionTest, DefersAPingAckUntilReleasedOrTheNextPing) {
   Begin("", {}, /*open=*/true);
   ASSERT_TRUE(session_.Receive(Frame(FrameType::kPing, 0, 0, "the 1st.")));
   EXPECT_TRUE(session_.owes_ping());
@@ -483,7 +483,7 @@ TEST_F(GrpcSessionTest, APingIsAnsweredWhenItsOwnerSaysSoOrTheNextComes) {
   EXPECT_FALSE(session_.owes_ping());
 }
 
-TEST_F(GrpcSessionTest, AnswersToPingsDoNotPileUp) {
+TEST_F(GrpcSessionTest, PingAcksDoNotAccumulate) {
   GrpcSession::Options long_timeouts = options_;
   long_timeouts.keepalive_min_time = Duration::zero();
   GrpcSession session(&long_timeouts, this);
@@ -496,7 +496,7 @@ TEST_F(GrpcSessionTest, AnswersToPingsDoNotPileUp) {
   session.EndAll();
 }
 
-TEST_F(GrpcSessionTest, GoesAwayAfterTheLastCall) {
+TEST_F(GrpcSessionTest, ClosesAfterTheLastRpc) {
   const int32_t stream = Begin(Message("one"));
   session_.GoAway();
   Talk();
@@ -507,7 +507,7 @@ TEST_F(GrpcSessionTest, GoesAwayAfterTheLastCall) {
 }
 
 // GOAWAY tells the client that the RPC was not processed, so it retries on another connection.
-TEST_F(GrpcSessionTest, ACallAfterTheGoodbyeDoesNotBegin) {
+TEST_F(GrpcSessionTest, DoesNotStartAnRpcAfterGoAway) {
   Begin(Message("one"));
   session_.GoAway();  // not sent yet
   const int32_t late = client_.Submit("POST", "/a.Service/Method", Message("two"), kGrpc);
@@ -518,7 +518,7 @@ TEST_F(GrpcSessionTest, ACallAfterTheGoodbyeDoesNotBegin) {
   EXPECT_FALSE(calls_[0]->over);
 }
 
-TEST_F(GrpcSessionTest, ACallBehindOnePingTooManyDoesNotBegin) {
+TEST_F(GrpcSessionTest, DoesNotStartAnRpcAfterTooManyPings) {
   Begin("", {}, /*open=*/true);
   for (int i = 0; i < 4; ++i) nghttp2_submit_ping(client_.session(), NGHTTP2_FLAG_NONE, nullptr);
   client_.Submit("POST", "/a.Service/Method", Message("two"), kGrpc);

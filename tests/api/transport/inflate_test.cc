@@ -26,7 +26,7 @@ grpc::Status InflateAtMost(size_t max_bytes, const std::string& data) {
   return status;
 }
 
-TEST(InflateTest, GivesBackWhatWasCompressed) {
+TEST(InflateTest, RoundTrips) {
   for (const size_t size : {size_t{0}, size_t{1}, kMaxInflated - 1, kMaxInflated}) {
     const std::string text(size, 'x');
     std::string out;
@@ -43,13 +43,13 @@ TEST(InflateTest, StopsAtTheLimit) {
                 StatusCode::RESOURCE_EXHAUSTED, text);
 }
 
-TEST(InflateTest, PartsAreOneMessage) {
+TEST(InflateTest, ConcatenatedPartsFormOneMessage) {
   std::string out;
   EXPECT_TRUE(Inflate(Gzip("one ") + Gzip("") + Gzip("message"), kMaxInflated, &out).ok());
   EXPECT_EQ(out, "one message");
 }
 
-TEST(InflateTest, TakesTheHeadOfZlib) {
+TEST(InflateTest, AcceptsAZlibHeader) {
   const std::string text(100, 'x');
   std::string data(200, '\0');
   uLongf size = data.size();
@@ -62,7 +62,7 @@ TEST(InflateTest, TakesTheHeadOfZlib) {
   EXPECT_EQ(out, text);
 }
 
-TEST(InflateTest, SaysWhatIsWrongAsGoDoes) {
+TEST(InflateTest, ErrorMessagesMatchGo) {
   const std::string good = Gzip("hello, hello, hello");
   const std::string head = good.substr(0, 10);
   std::string bad_sum = good;
@@ -115,7 +115,7 @@ class CompressedMessageTest : public FrontEndTest {
   }
 };
 
-TEST_F(CompressedMessageTest, IsExpandedAndHandled) {
+TEST_F(CompressedMessageTest, IsDecompressedAndHandled) {
   for (const auto algorithm : {GRPC_COMPRESS_GZIP, GRPC_COMPRESS_DEFLATE}) {
     const grpc::Status status = PutCompressed(1000, algorithm);
     EXPECT_TRUE(status.ok()) << status.error_message();
@@ -124,13 +124,13 @@ TEST_F(CompressedMessageTest, IsExpandedAndHandled) {
   EXPECT_EQ(server_.proposals().front().put().value().size(), 1000u);
 }
 
-TEST_F(CompressedMessageTest, IsNotExpandedBeyondTheLimit) {
+TEST_F(CompressedMessageTest, IsNotDecompressedBeyondTheLimit) {
   EXPECT_STATUS(PutCompressed(8 << 20, GRPC_COMPRESS_GZIP), StatusCode::RESOURCE_EXHAUSTED,
                 kTooLarge);
   EXPECT_TRUE(server_.proposals().empty());
 }
 
-TEST_F(CompressedMessageTest, EndsItsStreamBeyondTheLimit) {
+TEST_F(CompressedMessageTest, FailsItsStreamBeyondTheLimit) {
   auto watch = etcdserverpb::Watch::NewStub(NewChannel());
   grpc::ClientContext context;
   context.set_compression_algorithm(GRPC_COMPRESS_GZIP);
@@ -147,14 +147,14 @@ TEST_F(CompressedMessageTest, EndsItsStreamBeyondTheLimit) {
   EXPECT_STATUS(stream->Finish(), StatusCode::RESOURCE_EXHAUSTED, kTooLarge);
 }
 
-TEST_F(CompressedMessageTest, IsRefusedIfItIsNone) {
+TEST_F(CompressedMessageTest, IsRejectedIfMalformed) {
   EXPECT_EQ(ResponseTo("gzip", "no gzip"),
             "grpc: failed to decompress the message: gzip: invalid header");
   EXPECT_TRUE(server_.proposals().empty());
 }
 
 // This holds even if the bytes form a valid uncompressed request.
-TEST_F(CompressedMessageTest, IsNeverTakenForAPlainOne) {
+TEST_F(CompressedMessageTest, IsNeverTreatedAsUncompressed) {
   etcdserverpb::PutRequest request;
   request.set_key("a");
   const std::string message = request.SerializeAsString();

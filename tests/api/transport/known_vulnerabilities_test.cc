@@ -47,7 +47,7 @@ class KnownHolesTest : public FrontEndTest {
 };
 
 // CVE-2023-44487 (Rapid Reset): RPCs that are reset as soon as they start.
-TEST_F(KnownHolesTest, CallsThatAreResetAtOnce) {
+TEST_F(KnownHolesTest, SurvivesRapidReset) {
   for (const char* const method : {"/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch"}) {
     RawHttp2Client client(address());
     const std::string head = CallHead(method);
@@ -82,7 +82,7 @@ class FewDescriptorsTest : public KnownHolesTest {
   rlimit before_ = {};
 };
 
-TEST_F(FewDescriptorsTest, AcceptingGoesOnOnceThereAreSome) {
+TEST_F(FewDescriptorsTest, AcceptResumesWhenDescriptorsAreAvailable) {
   std::vector<std::unique_ptr<RawHttp2Client>> clients;
   for (int i = 0; i < 2 * kFew; ++i) {
     clients.push_back(std::make_unique<RawHttp2Client>(address()));

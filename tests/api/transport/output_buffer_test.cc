@@ -20,7 +20,7 @@ std::string Take(OutputBuffer* buffer, size_t limit) {
   return bytes;
 }
 
-TEST(OutputBufferTest, GivesBackWhatItWasGivenInAnyPieces) {
+TEST(OutputBufferTest, ReturnsItsInputInChunksOfAnySize) {
   const std::string large(Slice::kLargeBytes, 'l');
   for (const size_t limit : {size_t{1}, size_t{7}, size_t{5000}, size_t{100000}}) {
     OutputBuffer buffer;
@@ -40,7 +40,7 @@ TEST(OutputBufferTest, GivesBackWhatItWasGivenInAnyPieces) {
   }
 }
 
-TEST(OutputBufferTest, LargeSlicesAreShownAndLetGoOf) {
+TEST(OutputBufferTest, ReferencesAndReleasesLargeSlices) {
   auto owner = std::make_shared<const std::string>(std::string(10000, 'x'));
   OutputBuffer buffer;
   buffer.Append(Slice(*owner, owner));

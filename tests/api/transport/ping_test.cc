@@ -25,9 +25,11 @@ class PingTest : public FrontEndTest {
   const std::string response_ = Frame(FrameType::kPing, kAck, 0, "12345678");
 };
 
-TEST_F(PingTest, OneAloneIsAnswered) { EXPECT_THAT(PingBehind(""), testing::HasSubstr(response_)); }
+TEST_F(PingTest, AcksAStandalonePing) {
+  EXPECT_THAT(PingBehind(""), testing::HasSubstr(response_));
+}
 
-TEST_F(PingTest, OneThatComesWithACallIsAnsweredBehindIt) {
+TEST_F(PingTest, AcksAPingSentWithARequestAfterTheResponse) {
   const std::string received = PingBehind(
       Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/grpc.health.v1.Health/Check")) +
       Frame(FrameType::kData, kEndStream, 1, Message("")));
@@ -35,7 +37,7 @@ TEST_F(PingTest, OneThatComesWithACallIsAnsweredBehindIt) {
   EXPECT_THAT(received, testing::HasSubstr(Message("\x08\x01"))) << "SERVING";
 }
 
-TEST_F(PingTest, OneThatComesWithASilentCallIsAnsweredAllTheSame) {
+TEST_F(PingTest, AcksAPingSentWithAPendingRequest) {
   const std::string watch =
       Frame(FrameType::kHeaders, kEndHeaders, 1, CallHead("/etcdserverpb.Watch/Watch"));
   EXPECT_THAT(PingBehind(watch), testing::HasSubstr(response_));

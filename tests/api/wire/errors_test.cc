@@ -10,7 +10,7 @@ using server::Error;
 
 TEST(ErrorsTest, OkIsOk) { EXPECT_TRUE(ToStatus(Error::kOk).ok()); }
 
-TEST(ErrorsTest, CodeAndTextAreEtcds) {
+TEST(ErrorsTest, CodeAndMessageMatchEtcd) {
   struct Case {
     Error error;
     StatusCode code;
@@ -39,14 +39,14 @@ TEST(ErrorsTest, CodeAndTextAreEtcds) {
 }
 
 // etcd returns these errors without a specific status code, and clients match on their text.
-TEST(ErrorsTest, SomeTravelAsUnknown) {
+TEST(ErrorsTest, SomeErrorsMapToCodeUnknown) {
   for (const Error error : {Error::kTooManyRequests, Error::kMemberNotEnoughStarted,
                             Error::kNotPrimaryLessor, Error::kProposalDropped}) {
     EXPECT_EQ(ToStatus(error).error_code(), StatusCode::UNKNOWN) << ToStatus(error).error_message();
   }
 }
 
-TEST(ErrorsTest, EveryErrorHasAText) {
+TEST(ErrorsTest, EveryErrorHasAMessage) {
   for (int i = 1; i <= static_cast<int>(Error::kInternal); ++i) {
     const ErrorEntry entry = DescribeError(static_cast<Error>(i));
     EXPECT_NE(entry.code, StatusCode::OK) << i;

@@ -9,7 +9,7 @@
 namespace kvorum::api {
 namespace {
 
-TEST(PageBlocksTest, BlocksCanBeWrittenToTheirEndAndAreUsedAgain) {
+TEST(PageBlocksTest, BlocksAreFullyWritableAndReused) {
   PageBlocks blocks;
   char* const block = blocks.Take();
   std::fill_n(block, PageBlocks::kBlockBytes, 'x');
@@ -19,7 +19,7 @@ TEST(PageBlocksTest, BlocksCanBeWrittenToTheirEndAndAreUsedAgain) {
   blocks.Give(block);
 }
 
-TEST(PageBlocksTest, NoTwoTakersGetTheSame) {
+TEST(PageBlocksTest, NeverHandsOutABlockTwice) {
   PageBlocks blocks;
   for (int round = 0; round < 3; ++round) {
     std::vector<char*> taken;
@@ -31,7 +31,7 @@ TEST(PageBlocksTest, NoTwoTakersGetTheSame) {
 }
 
 // Blocks beyond kKept are unmapped, so querying their addresses finds no pages.
-TEST(PageBlocksTest, MoreThanAFewGoBack) {
+TEST(PageBlocksTest, FreesBlocksBeyondTheCacheLimit) {
   PageBlocks blocks;
   std::vector<char*> taken;
   for (size_t i = 0; i < PageBlocks::kKept + 8; ++i) taken.push_back(blocks.Take());

@@ -127,7 +127,7 @@ TEST_F(ResponseBudgetTest, AReplacedReservationKeepsItsTurn) {
   EXPECT_EQ(budget_.held_bytes(), 20 * kBudgetMiB);
 }
 
-TEST_F(ResponseBudgetTest, LargeSlicesCanBeWrittenToTheirEnd) {
+TEST_F(ResponseBudgetTest, LargeSlicesAreFullyWritable) {
   Reservation& reservation = Reserve(0, 0);
   for (const size_t size : {size_t{1}, size_t{128 << 10}, size_t{256 << 10} + 1}) {
     char* bytes = nullptr;

@@ -50,7 +50,7 @@ std::vector<mvcc::Row> Rows(const std::vector<size_t>& value_bytes,
   return rows;
 }
 
-TEST(SpliceTest, ShortRangeResponseIsWhatProtobufWrites) {
+TEST(SpliceTest, ShortRangeResponseMatchesProtobuf) {
   etcdserverpb::RangeResponse expected = Rest();
   const std::vector<mvcc::Row> rows = Rows({0, 1, 127, 128, 20000, 5}, &expected);
   EXPECT_EQ(EncodeRangeResponse(Rest(), rows).ToString(), expected.SerializeAsString());
@@ -58,7 +58,7 @@ TEST(SpliceTest, ShortRangeResponseIsWhatProtobufWrites) {
 }
 
 // Covers sizes on both sides of the zero-copy threshold, and records that span slices.
-TEST(RangeEncoderTest, PiecesTogetherAreWhatProtobufWrites) {
+TEST(RangeEncoderTest, ConcatenatedChunksMatchProtobuf) {
   ResponseBudget budget{1 << 20};
   ResponseBudget::Reservation reservation(nullptr);
   reservation.Force(&budget);
@@ -73,7 +73,7 @@ TEST(RangeEncoderTest, PiecesTogetherAreWhatProtobufWrites) {
   EXPECT_EQ(message.ToString(), expected.SerializeAsString());
 }
 
-TEST(RangeEncoderTest, AChunkOfAStreamIsWrapped) {
+TEST(RangeEncoderTest, WrapsAStreamChunk) {
   ResponseBudget budget{1 << 20};
   ResponseBudget::Reservation reservation(nullptr);
   reservation.Force(&budget);
@@ -89,7 +89,7 @@ TEST(RangeEncoderTest, AChunkOfAStreamIsWrapped) {
   }
 }
 
-TEST(RangeEncoderTest, LargeRowsAreSharedAndRowsAreLetGoOneByOne) {
+TEST(RangeEncoderTest, SharesLargeRecordsAndReleasesRecordsIncrementally) {
   ResponseBudget budget{1 << 20};
   ResponseBudget::Reservation reservation(nullptr);
   reservation.Force(&budget);
@@ -131,7 +131,7 @@ mvcc::WatchEvent PutEvent(const std::string& key, size_t value_bytes) {
   return event;
 }
 
-TEST(SpliceTest, WatchResponseIsWhatProtobufWrites) {
+TEST(SpliceTest, WatchResponseMatchesProtobuf) {
   mvcc::WatchResponse response;
   response.watch_id = -1;
   response.canceled = true;
@@ -159,7 +159,7 @@ TEST(SpliceTest, WatchResponseIsWhatProtobufWrites) {
   EXPECT_EQ(chunks[0].ToString(), expected.SerializeAsString());
 }
 
-TEST(SpliceTest, FragmentsStayBelowTheBoundAndSaySo) {
+TEST(SpliceTest, FragmentsStayBelowTheLimitAndAreFlagged) {
   mvcc::WatchResponse response;
   for (int i = 0; i < 10; ++i) response.events.push_back(PutEvent("k", 100));
   response.events.push_back(PutEvent("large", 5000));
@@ -180,14 +180,14 @@ TEST(SpliceTest, FragmentsStayBelowTheBoundAndSaySo) {
   EXPECT_EQ(events, 12);
 }
 
-TEST(SpliceTest, OneEventIsNeverCut) {
+TEST(SpliceTest, NeverSplitsAnEvent) {
   mvcc::WatchResponse response;
   response.may_fragment = true;
   response.events.push_back(PutEvent("large", 5000));
   EXPECT_EQ(EncodeWatchResponse(Header(), response, 600).size(), 1u);
 }
 
-TEST(WireTest, MessagesComeBackAlsoFromSeveralSlices) {
+TEST(WireTest, ParsesMessagesFromSeveralSlices) {
   const mvccpb::KeyValue kv = KeyValue("key", 100);
   const std::string bytes = kv.SerializeAsString();
   ByteBuffer chunks(bytes.substr(0, 7));
@@ -201,13 +201,13 @@ TEST(WireTest, MessagesComeBackAlsoFromSeveralSlices) {
   }
 }
 
-TEST(WireTest, AnEmptyMessageIsAMessage) {
+TEST(WireTest, AcceptsAnEmptyMessage) {
   mvccpb::KeyValue parsed = KeyValue("left over", 1);
   ASSERT_TRUE(Decode(ByteBuffer(), &parsed).ok());
   EXPECT_TRUE(parsed.key().empty());
 }
 
-TEST(WireTest, GarbageAndSizeAreToldInTheOriginalsWords) {
+TEST(WireTest, ParseAndSizeErrorsMatchEtcd) {
   mvccpb::KeyValue parsed;
   const ByteBuffer garbage(std::string("\x0a\x7f zu kurz"));
   grpc::Status status = Decode(garbage, &parsed);
@@ -223,7 +223,7 @@ TEST(WireTest, GarbageAndSizeAreToldInTheOriginalsWords) {
   EXPECT_EQ(status.error_message(), "grpc: received message larger than max (10 vs. 3)");
 }
 
-TEST(SpliceSnapshotTest, HasTheBytesThatProtobufMakes) {
+TEST(SpliceSnapshotTest, MatchesProtobuf) {
   for (const uint64_t remaining : {0, 1 << 30}) {
     etcdserverpb::SnapshotResponse expected;
     expected.set_remaining_bytes(remaining);

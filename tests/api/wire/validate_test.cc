@@ -100,7 +100,7 @@ TEST(ValidateTest, LongestListOfATxnCounts) {
   EXPECT_EQ(Check("success { } success { }", 1), Error::kTooManyOps);
 }
 
-TEST(ValidateTest, DepthTakesFromTheBudgetSiblingsDoNot) {
+TEST(ValidateTest, NestingConsumesTheBudgetAndSiblingsDoNot) {
   const std::string leaf = "request_range { key: 'a' }";
   const std::string nested = "request_txn { success { " + leaf + " } }";
   EXPECT_EQ(Check("success { " + nested + " }", 2), Error::kOk);

@@ -38,7 +38,7 @@ std::optional<Value> PassOnce(const std::string& text) {
   return (*terms)->Pass();
 }
 
-TEST(FailpointTermsTest, ATermIsPassedOnToTheNextWhenItsCountIsUsedUp) {
+TEST(FailpointTermsTest, AdvancesToTheNextTermWhenTheCountIsExhausted) {
   EXPECT_THAT(PassTexts(R"(2*return("a")->1*return("b c"))", 4), ElementsAre("a", "a", "b c", "-"));
   EXPECT_THAT(PassTexts(R"(1*return("a")->return("b"))", 3), ElementsAre("a", "b", "b"));
   EXPECT_THAT(PassTexts(R"(1*off->return("b"))", 2), ElementsAre("-", "b"));
@@ -53,14 +53,14 @@ TEST(FailpointTermsTest, ValuesHaveTypes) {
   EXPECT_THAT(PassOnce(R"(return(""))"), Optional(Value(std::string())));
 }
 
-TEST(FailpointTermsTest, CountsThePassesThatATermTook) {
+TEST(FailpointTermsTest, CountsHits) {
   ASSERT_OK_AND_ASSIGN(const auto terms, Terms::Parse("test", "10*sleep(0)->1*return"));
   EXPECT_EQ(terms->count(), 0);
   for (int i = 0; i < 12; ++i) (void)terms->Pass();
   EXPECT_EQ(terms->count(), 11);
 }
 
-TEST(FailpointTermsTest, PercentagesHitAsOften) {
+TEST(FailpointTermsTest, PercentageSetsTheHitRate) {
   constexpr int kPasses = 2000;
   const auto hits = [](const std::string& text) {
     const auto terms = Terms::Parse("test", text);
@@ -76,7 +76,7 @@ TEST(FailpointTermsTest, PercentagesHitAsOften) {
   EXPECT_LT(hits("50%off"), kPasses * 3 / 4);
 }
 
-TEST(FailpointTermsTest, SleepsAtLeastThatLong) {
+TEST(FailpointTermsTest, SleepsAtLeastTheGivenDuration) {
   for (const char* const text : {"sleep(20)", R"(sleep("20ms"))"}) {
     const TimePoint begin = std::chrono::steady_clock::now();
     EXPECT_EQ(PassOnce(text), std::nullopt);
@@ -90,7 +90,7 @@ TEST(FailpointTermsTest, Prints) {
   EXPECT_EQ(testing::internal::GetCapturedStdout(), "failpoint print: test\n");
 }
 
-TEST(FailpointTermsTest, OtherTextsAreRefused) {
+TEST(FailpointTermsTest, RejectsInvalidTerms) {
   for (const char* const text : {"",
                                  "of",
                                  "5*",
@@ -123,12 +123,12 @@ class FailpointPanicDeathTest : public ::testing::Test {
   FailpointPanicDeathTest() { GTEST_FLAG_SET(death_test_style, "threadsafe"); }
 };
 
-TEST_F(FailpointPanicDeathTest, EndsAsAPanicInGo) {
+TEST_F(FailpointPanicDeathTest, ExitsLikeAGoPanic) {
   EXPECT_EXIT((void)PassOnce("panic"), ExitedWithCode(2), "^panic: failpoint panic: test\n$");
   EXPECT_EXIT((void)PassOnce(R"(panic("why"))"), ExitedWithCode(2), "failpoint panic: why\n");
 }
 
-TEST_F(FailpointPanicDeathTest, WaitsForWhoeverHoldsItUp) {
+TEST_F(FailpointPanicDeathTest, WaitsUntilHoldsAreReleased) {
   const auto work = [] {
     std::shared_ptr<const void> held = HoldUpPanics();
     std::thread thread([] { (void)PassOnce("panic"); });

@@ -33,13 +33,13 @@ std::thread::id PassAsideOnce() {
   return id;
 }
 
-TEST(FailpointTest, IsKnownBeforeItIsPassed) {
+TEST(FailpointTest, IsRegisteredBeforeItIsReached) {
   EXPECT_THAT(Names(), Contains("testPlain"));
   EXPECT_EQ(Find("testPlain").status(),
             absl::FailedPreconditionError("failpoint: failpoint is disabled"));
 }
 
-TEST(FailpointTest, DoesAsItsTermsSayUntilItIsOff) {
+TEST(FailpointTest, FollowsItsTermsUntilDisabled) {
   PassPlain();
   ASSERT_OK(Enable("testPlain", "return"));
   PassPlain();
@@ -52,7 +52,7 @@ TEST(FailpointTest, DoesAsItsTermsSayUntilItIsOff) {
   EXPECT_CODE(kFailedPrecondition, Disable("testPlain"));
 }
 
-TEST(FailpointTest, HandsATextToItsPlace) {
+TEST(FailpointTest, ReturnsAStringToTheCallSite) {
   EXPECT_EQ(PassText(), std::nullopt);
   ASSERT_OK(Enable("testText", R"(1*return("no space")->return(1))"));
   EXPECT_THAT(PassText(), Optional(std::string("no space")));
@@ -60,14 +60,14 @@ TEST(FailpointTest, HandsATextToItsPlace) {
   ASSERT_OK(Disable("testText"));
 }
 
-TEST(FailpointTest, HoldsUpNoThreadThatCallsShare) {
+TEST(FailpointTest, SleepsOnASeparateThread) {
   EXPECT_EQ(PassAsideOnce(), std::this_thread::get_id());
   ASSERT_OK(Enable("testAside", "sleep(1)"));
   EXPECT_NE(PassAsideOnce(), std::this_thread::get_id());
   ASSERT_OK(Disable("testAside"));
 }
 
-TEST(FailpointTest, ListsSetSeveral) {
+TEST(FailpointTest, ListEnablesSeveralFailpoints) {
   ASSERT_OK(EnableAll(R"(;testPlain=off;;testText=return("x");)"));
   EXPECT_OK(Find("testPlain").status());
   EXPECT_OK(Find("testText").status());

@@ -8,7 +8,7 @@
 namespace kvorum {
 namespace {
 
-TEST(MoveFileTest, KeepsOneWholeCopyAtEveryStepAcrossFileSystems) {
+TEST(MoveFileTest, KeepsOneCompleteCopyAtEveryStepAcrossFileSystems) {
   for (int64_t step = 1;; ++step) {
     FaultEnv env;
     ASSERT_OK(env.CreateDirs("/a"));

@@ -6,7 +6,7 @@
 namespace kvorum {
 namespace {
 
-TEST(DescriptorLimitTest, IsRaisedToTheHardOne) {
+TEST(DescriptorLimitTest, IsRaisedToTheHardLimit) {
   rlimit before = {};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
   ASSERT_GT(before.rlim_max, 100u);

@@ -8,7 +8,7 @@
 namespace kvorum {
 namespace {
 
-TEST(ParentDirTest, OfAPath) {
+TEST(ParentDirTest, ReturnsTheParentOfAPath) {
   EXPECT_EQ(ParentDir("/a/b"), "/a");
   EXPECT_EQ(ParentDir("/a/b//"), "/a");
   EXPECT_EQ(ParentDir("/a"), "/");
@@ -17,7 +17,7 @@ TEST(ParentDirTest, OfAPath) {
   EXPECT_EQ(ParentDir("a/b"), "a");
 }
 
-TEST(CreateDurableDirsTest, APowerCutLeavesAllOfThem) {
+TEST(CreateDurableDirsTest, AllDirectoriesSurvivePowerLoss) {
   FaultEnv env;
   ASSERT_OK(CreateDurableDirs(env, "/data/member/wal"));
   ASSERT_OK(CreateDurableDirs(env, "/data/member/snap/"));
@@ -26,7 +26,7 @@ TEST(CreateDurableDirsTest, APowerCutLeavesAllOfThem) {
   EXPECT_TRUE(env.Exists("/data/member/snap"));
 }
 
-TEST(CreateDurableDirsTest, AnErrorIsTold) {
+TEST(CreateDurableDirsTest, ReportsErrors) {
   FaultEnv env;
   env.Inject({.op = FaultEnv::Op::kSyncDir, .path_part = "data"});
   EXPECT_FALSE(CreateDurableDirs(env, "/data/member").ok());

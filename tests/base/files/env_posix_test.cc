@@ -21,7 +21,7 @@ struct stat StatOf(const std::string& path) {
   return info;
 }
 
-TEST(PosixEnvTest, FilesAndDirectoriesAreTheOwnersAloneUnlessSaidOtherwise) {
+TEST(PosixEnvTest, FilesAndDirectoriesAreOwnerOnlyByDefault) {
   const TempDir dir;
   Env& env = PosixEnv();
   ASSERT_OK(env.WriteFile(dir / "f", ""));
@@ -47,7 +47,7 @@ TEST(PosixEnvTest, PreallocateReservesBlocks) {
   }
 }
 
-TEST(PosixEnvTest, TryReadAtGivesAllOrNothingUntilTheDiskHasRead) {
+TEST(PosixEnvTest, TryReadAtReturnsAllOrNothingUntilTheDataIsCached) {
   const TempDir dir;
   const std::string bytes = std::string(100'000, 'a') + std::string(100'000, 'b');
   ASSERT_OK(PosixEnv().WriteFile(dir / "file", bytes));
@@ -109,7 +109,7 @@ TEST(PosixEnvTest, DescriptorsDoNotLeakIntoChildren) {
   EXPECT_NE(std::system(command.c_str()), 0);
 }
 
-TEST(TempDirTest, GoesAwayWithEverythingInIt) {
+TEST(TempDirTest, IsRemovedWithItsContents) {
   std::string path;
   {
     const TempDir dir;

@@ -131,7 +131,7 @@ TEST_P(EnvTest, WritesAnywhereAndReadsUpToTheEnd) {
   EXPECT_EQ(*file->Size(), 16u);
 }
 
-TEST_P(EnvTest, WritesPiecesOneAfterTheOther) {
+TEST_P(EnvTest, WritesChunksConsecutively) {
   const auto file = MustOpen("f", OpenMode::kCreate);
   const std::vector<std::string_view> chunks = {"ab", "", "cde", "f", ""};
   ASSERT_OK(file->WriteAt(1, chunks));
@@ -140,7 +140,7 @@ TEST_P(EnvTest, WritesPiecesOneAfterTheOther) {
   EXPECT_EQ(*file->Size(), 7u);
 }
 
-TEST_P(EnvTest, WritesMorePiecesThanOneCallTakes) {
+TEST_P(EnvTest, WritesMoreChunksThanOneSyscallAccepts) {
   std::vector<std::string> owned;
   std::string expected;
   for (int i = 0; i < 3000; ++i) owned.push_back(StrCat(i, ","));
@@ -150,7 +150,7 @@ TEST_P(EnvTest, WritesMorePiecesThanOneCallTakes) {
   EXPECT_EQ(Get("f"), expected);
 }
 
-TEST_P(EnvTest, TruncateCutsAndExtendsWithZeros) {
+TEST_P(EnvTest, TruncateShrinksAndExtendsWithZeros) {
   const auto file = MustOpen("f", OpenMode::kCreate);
   ASSERT_OK(file->WriteAt(0, "abcdef"));
   ASSERT_OK(file->Truncate(2));
@@ -237,7 +237,7 @@ TEST_P(EnvTest, ListIsSortedBytewise) {
   EXPECT_CODE(kInternal, env().List(Path("a")));
 }
 
-TEST_P(EnvTest, StatTellsSizeKindAndTime) {
+TEST_P(EnvTest, StatReturnsSizeTypeAndTime) {
   Put("f", "abc");
   ASSERT_OK_AND_ASSIGN(const FileInfo file, env().Stat(Path("f")));
   EXPECT_EQ(file.size, 3u);
@@ -272,7 +272,7 @@ TEST_P(EnvTest, RenameReplacesAFile) {
   EXPECT_CODE(kNotFound, env().Rename(Path("from"), Path("to")));
 }
 
-TEST_P(EnvTest, RenameMovesADirectoryWithWhatIsInIt) {
+TEST_P(EnvTest, RenameMovesADirectoryWithItsContents) {
   ASSERT_OK(env().CreateDirs(Path("wal.tmp/sub")));
   Put("wal.tmp/f", "abc");
   ASSERT_OK(env().Rename(Path("wal.tmp"), Path("wal")));
@@ -322,7 +322,7 @@ TEST_P(EnvTest, RemovedFileStaysUsableWhileOpen) {
   EXPECT_EQ(ReadAt(file.get(), 0, 10), "abcd");
 }
 
-TEST_P(EnvTest, RemoveKeepsFilesAndDirectoriesApart) {
+TEST_P(EnvTest, RemoveDistinguishesFilesFromDirectories) {
   Put("f", "");
   ASSERT_OK(env().CreateDirs(Path("full/sub")));
   EXPECT_CODE(kInternal, env().RemoveDir(Path("f")));
@@ -335,7 +335,7 @@ TEST_P(EnvTest, RemoveKeepsFilesAndDirectoriesApart) {
   EXPECT_CODE(kNotFound, env().RemoveFile(Path("f")));
 }
 
-TEST_P(EnvTest, CreateDirsMakesParentsAndAcceptsWhatIsThere) {
+TEST_P(EnvTest, CreateDirsCreatesParentsAndAcceptsExistingDirectories) {
   ASSERT_OK(env().CreateDirs(Path("a/b/c")));
   EXPECT_TRUE(env().Stat(Path("a/b/c"))->is_directory);
   EXPECT_OK(env().CreateDirs(Path("a/b/c")));
@@ -345,7 +345,7 @@ TEST_P(EnvTest, CreateDirsMakesParentsAndAcceptsWhatIsThere) {
   EXPECT_FALSE(env().CreateDirs(Path("f/x")).ok());
 }
 
-TEST_P(EnvTest, RemoveAllTakesTreesFilesAndNothing) {
+TEST_P(EnvTest, RemoveAllAcceptsTreesFilesAndMissingPaths) {
   ASSERT_OK(env().CreateDirs(Path("a/b/c")));
   Put("a/f", "");
   Put("a/b/g", "");
@@ -357,7 +357,7 @@ TEST_P(EnvTest, RemoveAllTakesTreesFilesAndNothing) {
   EXPECT_THAT(Names(), IsEmpty());
 }
 
-TEST_P(EnvTest, ReadFileAndWriteFileTakeWholeContents) {
+TEST_P(EnvTest, ReadFileAndWriteFileRoundTrip) {
   const std::string large(100000, 'x');
   Put("f", large);
   EXPECT_EQ(Get("f"), large);

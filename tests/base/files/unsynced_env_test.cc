@@ -9,7 +9,7 @@ namespace kvorum {
 namespace {
 
 // These syncs fail on the real file system, so their success shows that they were skipped.
-TEST(UnsyncedEnvTest, SyncsAreNotTried) {
+TEST(UnsyncedEnvTest, SkipsSyncs) {
   EXPECT_FALSE(PosixEnv().SyncDir("/no/such/directory").ok());
   EXPECT_OK(UnsyncedEnv().SyncDir("/no/such/directory"));
   const auto sync_of_a_device = [](Env& env) {
@@ -21,7 +21,7 @@ TEST(UnsyncedEnvTest, SyncsAreNotTried) {
   EXPECT_EQ(sync_of_a_device(UnsyncedEnv()), std::pair(true, true));
 }
 
-TEST(UnsyncedEnvTest, FilesAreTheMachines) {
+TEST(UnsyncedEnvTest, UsesTheRealFileSystem) {
   const TempDir dir;
   Env& env = UnsyncedEnv();
   ASSERT_OK(env.CreateDirs(dir / "a/b"));

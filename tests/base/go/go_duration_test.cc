@@ -93,7 +93,7 @@ TEST(GoDurationTest, Parses) {
   }
 }
 
-TEST(GoDurationTest, RefusesInGosWords) {
+TEST(GoDurationTest, ErrorMessagesMatchGo) {
   const struct {
     const char* text;
     const char* error;
@@ -130,7 +130,7 @@ TEST(GoDurationTest, RefusesInGosWords) {
   }
 }
 
-TEST(GoDurationTest, ParsingUndoesFormatting) {
+TEST(GoDurationTest, RoundTrips) {
   const auto random = NewSeededRandom(3);
   for (int i = 0; i < 20000; ++i) {
     // A random shift makes all magnitudes equally likely.

@@ -6,7 +6,7 @@ namespace kvorum {
 namespace {
 
 // Values as Go's humanize.Bytes gives them.
-TEST(HumanBytesTest, WritesWhatGoWrites) {
+TEST(HumanBytesTest, FormatMatchesGo) {
   EXPECT_EQ(HumanBytes(0), "0 B");
   EXPECT_EQ(HumanBytes(9), "9 B");
   EXPECT_EQ(HumanBytes(999), "999 B");

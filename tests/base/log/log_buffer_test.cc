@@ -97,7 +97,7 @@ class LogBufferTest : public ::testing::Test {
   std::unique_ptr<Buffer> buffer_ = *Buffer::Start(gate_.NewSink(), LineFormat::kJson, kCapacity);
 };
 
-TEST_F(LogBufferTest, LinesArriveInTheirOrder) {
+TEST_F(LogBufferTest, PreservesLineOrder) {
   Write("a");
   Write("b");
   EXPECT_TRUE(buffer_->FlushBefore(kForEver));
@@ -112,7 +112,7 @@ TEST_F(LogBufferTest, AnExceptionFromTheOutputLosesOnlyOneLine) {
   EXPECT_EQ(Dropped(), 1u);
 }
 
-TEST_F(LogBufferTest, AnOutputThatStandsStillStopsNobody) {
+TEST_F(LogBufferTest, BlockedOutputDoesNotBlockWriters) {
   gate_.Close();
   Write("first");
   gate_.AwaitWriter();
@@ -134,7 +134,7 @@ TEST_F(LogBufferTest, AnOutputThatStandsStillStopsNobody) {
   EXPECT_THAT(lines.back(), EndsWith("\"dropped-lines\":" + std::to_string(dropped)));
 }
 
-TEST_F(LogBufferTest, LinesGoOnAfterSomeWereDropped) {
+TEST_F(LogBufferTest, ResumesAfterDroppingLines) {
   gate_.Close();
   Write("first");
   gate_.AwaitWriter();
@@ -148,14 +148,14 @@ TEST_F(LogBufferTest, LinesGoOnAfterSomeWereDropped) {
   EXPECT_EQ(Dropped(), dropped);
 }
 
-TEST_F(LogBufferTest, ALineLargerThanTheBufferStillFitsAnEmptyOne) {
+TEST_F(LogBufferTest, EmptyBufferAcceptsAnOversizedLine) {
   Write(std::string(2 * kCapacity, 'x'));
   EXPECT_TRUE(buffer_->FlushBefore(kForEver));
   EXPECT_EQ(gate_.lines().size(), 1u);
   EXPECT_EQ(Dropped(), 0u);
 }
 
-TEST_F(LogBufferTest, WhatIsBufferedOutlivesTheBuffer) {
+TEST_F(LogBufferTest, DestructorFlushesBufferedLines) {
   gate_.Close();
   Write("a");
   Write("b");
@@ -165,7 +165,7 @@ TEST_F(LogBufferTest, WhatIsBufferedOutlivesTheBuffer) {
   EXPECT_THAT(gate_.lines(), ElementsAre("a\n", "b\n"));
 }
 
-TEST_F(LogBufferTest, ThreadsMayWriteAtOnce) {
+TEST_F(LogBufferTest, SupportsConcurrentWriters) {
   std::vector<std::thread> threads;
   for (int t = 0; t < 4; ++t) {
     threads.emplace_back([this] {

@@ -17,7 +17,7 @@ namespace {
 std::atomic<int> signals{0};
 
 // The CPU profiler interrupts the process 100 times per second of CPU time.
-TEST(WriteToStderrBeforeTest, SignalsDoNotCutItShort) {
+TEST(WriteToStderrBeforeTest, SignalsDoNotTruncateTheWrite) {
   int pipe_ends[2];
   ASSERT_EQ(pipe2(pipe_ends, O_CLOEXEC | O_NONBLOCK), 0);
   const std::string filler(4096, '.');

@@ -30,7 +30,7 @@ std::string Console(const ConsoleEntry& entry) {
   return line.substr(at + begin.size());
 }
 
-TEST(ConsoleFormatTest, TabsStandBetweenTheParts) {
+TEST(ConsoleFormatTest, SeparatesColumnsWithTabs) {
   EXPECT_EQ(Console({.msg = "m"}), "main/main.cc:12\tm\n");
   EXPECT_EQ(Console({.logger = "raft", .msg = "m"}), "raft\tmain/main.cc:12\tm\n");
 }
@@ -44,7 +44,7 @@ TEST(ConsoleFormatTest, FieldsAreSpacedJson) {
             "\n");
 }
 
-TEST(ConsoleFormatTest, AStackHasLinesOfItsOwn) {
+TEST(ConsoleFormatTest, PrintsTheStackOnSeparateLines) {
   EXPECT_EQ(Console({.msg = "m", .stack = "f\ng"}), "main/main.cc:12\tm\nf\ng\n");
 }
 

@@ -43,7 +43,7 @@ class LogRotationTest : public ::testing::Test {
   std::unique_ptr<Output> sink_;
 };
 
-TEST_F(LogRotationTest, AFullFileIsSetAside) {
+TEST_F(LogRotationTest, RotatesAFullFile) {
   Open({.file_bytes_max = 10});
   Write("12345\n");
   Write("789\n");
@@ -54,7 +54,7 @@ TEST_F(LogRotationTest, AFullFileIsSetAside) {
   EXPECT_EQ(Read("etcd.log"), "next\n");
 }
 
-TEST_F(LogRotationTest, TwoInOneMomentDoNotReplaceEachOther) {
+TEST_F(LogRotationTest, SimultaneousRotationsKeepBothBackups) {
   Open({.file_bytes_max = 1});
   for (const char* line : {"a\n", "b\n", "c\n"}) Write(line);
   EXPECT_THAT(Names(), ElementsAre("etcd-2024-01-01T00-00-00.000.log",
@@ -62,7 +62,7 @@ TEST_F(LogRotationTest, TwoInOneMomentDoNotReplaceEachOther) {
   EXPECT_EQ(Read("etcd-2024-01-01T00-00-00.001.log"), "b\n");
 }
 
-TEST_F(LogRotationTest, GoesOnWithTheFileThatIsThere) {
+TEST_F(LogRotationTest, AppendsToAnExistingFile) {
   Make("etcd.log", "12345\n");
   ASSERT_EQ(chmod(path_.c_str(), 0640), 0);
   Open({.file_bytes_max = 10});
@@ -74,7 +74,7 @@ TEST_F(LogRotationTest, GoesOnWithTheFileThatIsThere) {
   EXPECT_EQ(info.st_mode & 0777, 0640u);
 }
 
-TEST_F(LogRotationTest, OnlyTheNewestBackupsStay) {
+TEST_F(LogRotationTest, KeepsOnlyTheNewestBackups) {
   for (const char* name : {"etcd-2023-12-01T00-00-00.000.log", "etcd-2023-12-02T00-00-00.000.log",
                            "etcd-2023-12-03T00-00-00.000.log.gz",
                            "etcd-2023-12-03T00-00-00.000.log", "etcd-2023-12-04T00-00-00.000.log",
@@ -88,7 +88,7 @@ TEST_F(LogRotationTest, OnlyTheNewestBackupsStay) {
                                             "other-2023-12-01T00-00-00.000.log"));
 }
 
-TEST_F(LogRotationTest, BackupsGoWhenTheyAreTooOld) {
+TEST_F(LogRotationTest, DeletesExpiredBackups) {
   Open({.file_bytes_max = 1, .age_days_max = 2});
   Write("a\n");
   Write("b\n");
@@ -118,7 +118,7 @@ TEST_F(LogRotationTest, BackupsAreCompressed) {
   EXPECT_EQ(read, text + "\n");
 }
 
-TEST_F(LogRotationTest, AFileThatCannotBeSetAsideGoesOn) {
+TEST_F(LogRotationTest, KeepsWritingIfRotationFails) {
   // The name is too long to add a timestamp.
   const std::string name(250, 'x');
   sink_ = *OpenRotatingOutput(dir_ / name, {.file_bytes_max = 2}, clock_);
@@ -130,7 +130,7 @@ TEST_F(LogRotationTest, AFileThatCannotBeSetAsideGoesOn) {
 }
 
 // Otherwise /dev/null would be renamed after 100 MB.
-TEST_F(LogRotationTest, OnlyFilesAreSetAside) {
+TEST_F(LogRotationTest, RotatesOnlyRegularFiles) {
   ASSERT_EQ(mkfifo(path_.c_str(), 0600), 0);
   const int reader = open(path_.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   ASSERT_GE(reader, 0);

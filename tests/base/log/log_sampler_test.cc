@@ -29,7 +29,7 @@ TEST_F(LogSamplerTest, FirstHundredPassThenEveryHundredth) {
   EXPECT_EQ(AdmittedOf(1000, 1, "m"), 10);
 }
 
-TEST_F(LogSamplerTest, StartsAnewAfterASecond) {
+TEST_F(LogSamplerTest, ResetsAfterOneSecond) {
   EXPECT_EQ(AdmittedOf(200, 1, "m"), 101);
   now_ += milliseconds(999);
   EXPECT_EQ(AdmittedOf(99, 1, "m"), 0);
@@ -37,7 +37,7 @@ TEST_F(LogSamplerTest, StartsAnewAfterASecond) {
   EXPECT_EQ(AdmittedOf(100, 1, "m"), 100);
 }
 
-TEST_F(LogSamplerTest, MessagesAndLevelsCountOnTheirOwn) {
+TEST_F(LogSamplerTest, CountsEachMessageAndLevelSeparately) {
   EXPECT_EQ(AdmittedOf(150, 1, "a"), 100);
   EXPECT_EQ(AdmittedOf(100, 1, "b"), 100);
   EXPECT_EQ(AdmittedOf(100, 2, "a"), 100);

@@ -32,7 +32,7 @@ TEST_F(LogSetupTest, EachOutputHasAllLines) {
   EXPECT_EQ(Read("a"), Read("b"));
 }
 
-TEST_F(LogSetupTest, LastWordsAreThereAtOnce) {
+TEST_F(LogSetupTest, FatalLineFlushesImmediately) {
   ASSERT_OK(Install({.outputs = {dir_ / "a"}}));
   LOG_INFO("what came before");
   Write(Level::kFatal, "the end", {});
@@ -48,7 +48,7 @@ TEST_F(LogSetupTest, ARotatedFileIsOneOfTheOutputs) {
   EXPECT_EQ(PosixEnv().List(dir_.path())->size(), 2u);
 }
 
-TEST_F(LogSetupTest, WhatCannotBeOpenedLeavesTheOldLogger) {
+TEST_F(LogSetupTest, OpenFailureKeepsTheOldLogger) {
   ASSERT_OK(Install({.outputs = {dir_ / "a"}}));
   EXPECT_EQ(std::string(Install({.outputs = {dir_.path()}}).message()),
             "open sink \"" + dir_.path() + "\": open " + dir_.path() + ": is a directory");

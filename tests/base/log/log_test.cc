@@ -55,7 +55,7 @@ std::string FieldsOf(Fields fields) {
   return line.substr(end, line.size() - end - 1);
 }
 
-TEST(LogFormatTest, KeysComeInZapsOrder) {
+TEST(LogFormatTest, KeyOrderMatchesZap) {
   const ZoneGuard utc("UTC");
   EXPECT_EQ(
       Format(Level::kInfo, kTime, "server/main/main.cc:12", "saved snapshot to disk",
@@ -144,7 +144,7 @@ TEST(LogFormatTest, CallerIsTheFileWithItsFolder) {
   EXPECT_EQ(Caller("/raft_loop.cc", 7), "/raft_loop.cc:7");
 }
 
-TEST(LogLevelTest, NamesAreZaps) {
+TEST(LogLevelTest, NamesMatchZap) {
   for (const char* name : {"debug", "info", "warn", "error", "dpanic", "panic", "fatal"}) {
     const auto level = ParseLevel(name);
     ASSERT_OK(level);
@@ -177,7 +177,7 @@ class LogWriteTest : public ::testing::Test {
   const std::string path_ = dir_ / "log.json";
 };
 
-TEST_F(LogWriteTest, LinesGoOutAtOnceWithTheirCaller) {
+TEST_F(LogWriteTest, WritesLinesImmediatelyWithTheirCaller) {
   LogToFile(Level::kInfo);
   LOG_INFO("hello {} %s", {"n", 1}, {"name", "x"});
   LOG_WARN("no fields");
@@ -214,7 +214,7 @@ TEST_F(LogWriteTest, NamedLoggerAndAnyLevelByWrite) {
                            R"(.*"logger":"raft","caller":"log/log_test.cc:[0-9]+",.*"term":2\})")));
 }
 
-TEST_F(LogWriteTest, StackFollowsFromErrorOnAndIsTheLastField) {
+TEST_F(LogWriteTest, StackIsTheLastFieldAtErrorLevelAndAbove) {
   LogToFile(Level::kInfo);
   LOG_ERROR("bad", {"k", "v"});
   const auto lines = Lines();
@@ -248,7 +248,7 @@ TEST_F(LogWriteTest, EachOutputGetsEveryLine) {
   EXPECT_THAT(*PosixEnv().ReadFile(second), HasSubstr("twice"));
 }
 
-TEST_F(LogWriteTest, OutputThatCannotBeOpenedLeavesTheOldOne) {
+TEST_F(LogWriteTest, OpenFailureKeepsTheOldOutput) {
   LogToFile(Level::kInfo);
   ASSERT_OK(PosixEnv().CreateDir(dir_ / "folder"));
   EXPECT_FALSE(Configure({.level = Level::kError, .outputs = {dir_ / "folder"}}).ok());
@@ -270,7 +270,7 @@ TEST_F(LogWriteTest, ThreadsDoNotMixTheirLines) {
   for (const std::string& line : lines) EXPECT_TRUE(nlohmann::json::accept(line)) << line;
 }
 
-TEST_F(LogWriteTest, FloodOfOneMessageIsThinned) {
+TEST_F(LogWriteTest, SamplesAFloodOfOneMessage) {
   LogToFile(Level::kInfo);
   for (int i = 0; i < 1000; ++i) LOG_INFO("flood");
   // 100 and every 100th after, with a further 100 for each full second a slow machine takes.

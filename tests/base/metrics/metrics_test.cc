@@ -41,7 +41,7 @@ TEST(ExponentialBoundsTest, MultipliesStepByStep) {
   EXPECT_EQ(FormatGoFloat(ExponentialBounds(0.0001, 2, 20).back()), "52.4288");
 }
 
-TEST(RegistryTest, AskingAgainGivesTheSameInstrument) {
+TEST(RegistryTest, RepeatedRegistrationReturnsTheSameInstrument) {
   Registry registry;
   Counter& first = registry.AddCounter("a", "help", {{"x", "1"}});
   EXPECT_EQ(&first, &registry.AddCounter("a", "help", {{"x", "1"}}));
@@ -97,7 +97,7 @@ TEST(RegistryTest, HelpAndLabelValuesAreEscaped) {
             "g{l=\"a\\\"b\\\\c\\nd\"} 0\n");
 }
 
-TEST(RegistryTest, CollectorsAreAskedAtEachScrape) {
+TEST(RegistryTest, RunsCollectorsAtEachScrape) {
   Registry registry;
   int scrapes = 0;
   const std::vector<Collector> collectors = {
@@ -111,7 +111,7 @@ TEST(RegistryTest, CollectorsAreAskedAtEachScrape) {
             "# HELP z Scrapes.\n# TYPE z gauge\nz 2\n");
 }
 
-TEST(RegistryTest, NothingIsLostWhenThreadsCountAtOnce) {
+TEST(RegistryTest, ConcurrentIncrementsAreNotLost) {
   constexpr int kThreads = 4;
   constexpr int kTimes = 10000;
   Registry registry;
@@ -136,7 +136,7 @@ TEST(RegistryTest, NothingIsLostWhenThreadsCountAtOnce) {
   EXPECT_EQ(histogram.sum(), kThreads * 9999);  // of 0, 1, 2, 0, 1, 2, ...
 }
 
-TEST(ProcessMetricsTest, TheKernelKnowsThisProcess) {
+TEST(ProcessMetricsTest, ReadsProcessStatisticsFromTheKernel) {
   const std::vector<Collector> collectors = {CollectProcess};
   const std::string text = Registry().Text(collectors);
   for (const char* name :
@@ -159,7 +159,7 @@ double ThreadSeconds(const std::string& name) {
   return at == std::string::npos ? -1 : std::stod(text.substr(at + series.size()));
 }
 
-TEST(ProcessMetricsTest, AThreadsTimeStaysWhenItHasEnded) {
+TEST(ProcessMetricsTest, KeepsTheCpuTimeOfExitedThreads) {
   const std::string name = "burner ) 1";
   EXPECT_EQ(ThreadSeconds(name), -1);
   double seen = 0;

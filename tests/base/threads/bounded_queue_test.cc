@@ -13,7 +13,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-TEST(BoundedQueueTest, HandsOutEverythingInOrder) {
+TEST(BoundedQueueTest, PopsAllItemsInOrder) {
   BoundedQueue<int> queue(10);
   EXPECT_TRUE(queue.TryPush(1));
   EXPECT_TRUE(queue.TryPush(2));
@@ -60,7 +60,7 @@ TEST(BoundedQueueTest, PushIgnoresTheBound) {
   EXPECT_THAT(queue.PopAll(), ElementsAre(1, 2));
 }
 
-TEST(BoundedQueueTest, CloseRefusesPushesAndHandsOutTheRest) {
+TEST(BoundedQueueTest, CloseRejectsPushesAndDrainsTheRest) {
   BoundedQueue<int> queue(10);
   EXPECT_TRUE(queue.TryPush(1));
   queue.Close();
@@ -71,7 +71,7 @@ TEST(BoundedQueueTest, CloseRefusesPushesAndHandsOutTheRest) {
   EXPECT_THAT(queue.PopAll(), IsEmpty());
 }
 
-TEST(BoundedQueueTest, WakeEndsTheNextPopOnce) {
+TEST(BoundedQueueTest, WakeInterruptsTheNextPopOnce) {
   BoundedQueue<int> queue(10);
   queue.Wake();
   EXPECT_THAT(queue.PopAll(), IsEmpty());
@@ -79,12 +79,12 @@ TEST(BoundedQueueTest, WakeEndsTheNextPopOnce) {
   EXPECT_THAT(queue.PopAll(), ElementsAre(1));
 }
 
-TEST(BoundedQueueTest, DeadlineInThePastReturnsAtOnce) {
+TEST(BoundedQueueTest, PastDeadlineReturnsImmediately) {
   BoundedQueue<int> queue(10);
   EXPECT_THAT(queue.PopAll(SystemClock().Now()), IsEmpty());
 }
 
-TEST(BoundedQueueTest, TheEarliestDeadlineThereIsReturnsAtOnceToo) {
+TEST(BoundedQueueTest, MinimumDeadlineReturnsImmediately) {
   BoundedQueue<int> queue(10);
   EXPECT_TRUE(queue.PopAll(TimePoint::min()).empty());
 }

@@ -13,7 +13,7 @@ namespace {
 int Niceness() { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); }
 
 // This must also hold for a server that was started with `nice`.
-TEST(LowPriorityThreadTest, IsNicerThanItWas) {
+TEST(LowPriorityThreadTest, RaisesTheNiceValue) {
   static constexpr int kMax = 19;
   for (const int before : {0, 12, kMax}) {
     std::thread thread([before] {

@@ -15,7 +15,7 @@ TEST(StartThreadTest, RunsTheWork) {
   EXPECT_TRUE(ran);
 }
 
-TEST(StartThreadTest, NoRoomForOneMoreIsAnError) {
+TEST(StartThreadTest, ThreadLimitIsAnError) {
   const NoMoreThreads full;
   EXPECT_CODE(kResourceExhausted, StartThread("test", [] {}));
 }

@@ -18,7 +18,7 @@ struct CountingTarget final : public WakeupBatch::Target {
   int woken = 0;
 };
 
-TEST(WakeupBatchTest, WakesEachTargetOnceForMany) {
+TEST(WakeupBatchTest, CoalescesWakeupsPerTarget) {
   CountingTarget first, second;
   WakeupBatch batch;
   EXPECT_TRUE(batch.empty());
@@ -34,7 +34,7 @@ TEST(WakeupBatchTest, WakesEachTargetOnceForMany) {
   EXPECT_EQ(second.woken, 1);
 }
 
-TEST(WakeupBatchTest, EndOfABatchWakesWhatItHolds) {
+TEST(WakeupBatchTest, DestructorWakesPendingTargets) {
   CountingTarget target;
   {
     WakeupBatch batch;
@@ -43,7 +43,7 @@ TEST(WakeupBatchTest, EndOfABatchWakesWhatItHolds) {
   EXPECT_EQ(target.woken, 1);
 }
 
-TEST(WakeupBatchTest, WithoutABatchNothingIsPutOff) {
+TEST(WakeupBatchTest, DefersNothingWithoutABatch) {
   CountingTarget target;
   EXPECT_FALSE(WakeupBatch::Add(&target));
   { WakeupBatch batch; }
@@ -53,7 +53,7 @@ TEST(WakeupBatchTest, WithoutABatchNothingIsPutOff) {
 }
 
 // This test hangs if an immediate push after a deferred one does not wake the consumer.
-TEST(WakeupBatchTest, ConsumerIsWokenByTheFirstPushThatMayNotWait) {
+TEST(WakeupBatchTest, FirstNonDeferrablePushWakesTheConsumer) {
   BoundedQueue<int> queue(10);
   int taken = 0;
   std::thread consumer([&] {
@@ -79,7 +79,7 @@ TEST(WakeupBatchTest, ConsumerIsWokenByTheFlush) {
   consumer.join();
 }
 
-TEST(WakeupBatchTest, PushWithoutABatchWakesTheConsumerWhateverItAllows) {
+TEST(WakeupBatchTest, PushWithoutABatchAlwaysWakesTheConsumer) {
   BoundedQueue<int> queue(10);
   std::thread consumer([&] {
     while (queue.PopAll().empty()) {
@@ -102,7 +102,7 @@ TEST(WakeupBatchTest, ATargetThatAddsItselfDuringTheFlushIsWokenAgain) {
   EXPECT_EQ(target.woken, 2);
 }
 
-TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
+TEST(WakeupBatchTest, LastTargetRunsAfterTargetsAddedDuringTheFlush) {
   struct Doing final : public WakeupBatch::Target {
     void WakeIfFilled(InlinePolicy) override { work(); }
     std::function<void()> work;
@@ -120,7 +120,7 @@ TEST(WakeupBatchTest, TheLastTargetComesBehindThoseThatTheFlushAdds) {
   EXPECT_EQ(order, "first second last");
 }
 
-TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
+TEST(WakeupBatchTest, BusyConsumerIsNotRunInline) {
   BoundedQueue<int> queue(10, {.max_items = 1, .handle = [](const auto&) { ADD_FAILURE(); }});
   WakeupBatch batch;
   queue.Push(1, 1, Wakeup::kMayWait);
@@ -128,7 +128,7 @@ TEST(WakeupBatchTest, NobodyStandsInForAConsumerThatIsAtWork) {
   EXPECT_EQ(queue.PopAll().size(), 1);
 }
 
-TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
+TEST(WakeupBatchTest, BlockingConsumerRunsInlineOnlyOnAThreadThatMayBlock) {
   int ran_inline = 0;
   std::atomic<size_t> handled = 0;
   BoundedQueue<int> queue(10,
@@ -157,7 +157,7 @@ TEST(WakeupBatchTest, OnlyAThreadThatMayBlockStandsInForAConsumerThatMay) {
   consumer.join();
 }
 
-TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
+TEST(WakeupBatchTest, OnlyFlushButOneAcceptsAHandBackAndOnlyOnce) {
   struct Blocking final : public WakeupBatch::Target {
     void WakeIfFilled(InlinePolicy) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
     int woken = 0;
@@ -176,7 +176,7 @@ TEST(WakeupBatchTest, OneTargetMayHandItselfBackAndOnlyToAFlushThatTakesIt) {
 }
 
 // The inline handler itself pushes an item that wakes the consumer, and then yields the CPU.
-TEST(WakeupBatchTest, ConsumerAndStandInTakeTurnsAndKeepTheOrder) {
+TEST(WakeupBatchTest, ConsumerAndInlineRunsAlternateInOrder) {
   int pushed = 0;
   int ran_inline = 0;
   std::atomic<int> handled = 0;

@@ -41,7 +41,7 @@ class GatewayTest : public FrontEndTest {
   static std::string Status(const std::string& response) { return response.substr(0, 12); }
 };
 
-TEST_F(GatewayTest, AnswersAreTheServicesInJson) {
+TEST_F(GatewayTest, ReturnsServiceResponsesAsJson) {
   const std::string response = Ask("/v3/kv/put", R"({"key":"YQ==","value":"Yg=="})");
   EXPECT_EQ(Status(response), "HTTP/1.1 200");
   EXPECT_NE(response.find("\r\nContent-Type: application/json\r\n"), std::string::npos);
@@ -53,7 +53,7 @@ TEST_F(GatewayTest, AnswersAreTheServicesInJson) {
   EXPECT_EQ(server_.proposals().at(0).put().value(), "b");
 }
 
-TEST_F(GatewayTest, OldPathsAndTheFirstValueOfABody) {
+TEST_F(GatewayTest, AcceptsLegacyPathsAndReadsTheFirstJsonValue) {
   Ask("/v3beta/kv/put", "  {\"key\":\"YQ==\"} trailing");
   EXPECT_EQ(server_.proposals().at(0).put().key(), "a");
   EXPECT_EQ(Status(Ask("/v3alpha/kv/put", "{}")), "HTTP/1.1 404");
@@ -123,7 +123,7 @@ TEST_F(GatewayTest, Timeouts) {
   EXPECT_EQ(server_.proposals().size(), proposals);
 }
 
-TEST_F(GatewayTest, RequestsOverTheBoundAreRefusedUnread) {
+TEST_F(GatewayTest, RejectsOversizedRequestsWithoutReadingThem) {
   const std::string value(8 << 20, 'A');
   const std::string response = Ask("/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"" + value + "\"}");
   EXPECT_EQ(Status(response), "HTTP/1.1 429");
@@ -134,7 +134,7 @@ TEST_F(GatewayTest, RequestsOverTheBoundAreRefusedUnread) {
             "(2359304 vs. 2097152)\"}");
 }
 
-TEST_F(GatewayTest, AWatchOverABodyThatKeepsComing) {
+TEST_F(GatewayTest, ServesAWatchOverAStreamingBody) {
   RawClient client = RawClient::Connect(address());
   client.Send("POST /v3/watch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
   const auto send = [&](const std::string& json) {
@@ -154,7 +154,7 @@ TEST_F(GatewayTest, AWatchOverABodyThatKeepsComing) {
   EXPECT_NE(client.ReadUntil("true}}\n").find(R"("canceled":true)"), std::string::npos);
 }
 
-TEST_F(GatewayTest, AWatchStaysOpenBehindItsBodyAndEndsWithItsConnection) {
+TEST_F(GatewayTest, WatchOutlivesItsBodyAndClosesWithItsConnection) {
   {
     RawClient client = RawClient::Connect(address());
     client.Send(Post("/v3/watch", R"({"create_request":{"key":"aw=="}})"));
@@ -173,7 +173,7 @@ TEST_F(GatewayTest, AWatchStaysOpenBehindItsBodyAndEndsWithItsConnection) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(GatewayTest, NonsenseInAWatchIsNotAnsweredAndHarmsNobody) {
+TEST_F(GatewayTest, MalformedWatchRequestGetsNoResponseAndIsHarmless) {
   RawClient empty = RawClient::Connect(address());
   empty.Send(Post("/v3/watch", ""));
   RawClient malformed = RawClient::Connect(address());
@@ -183,7 +183,7 @@ TEST_F(GatewayTest, NonsenseInAWatchIsNotAnsweredAndHarmsNobody) {
   EXPECT_EQ(Status(Ask("/v3/kv/put", R"({"key":"YQ=="})")), "HTTP/1.1 200");
 }
 
-TEST_F(GatewayTest, KeepAliveAnswersEachRequestAndEnds) {
+TEST_F(GatewayTest, KeepAliveRespondsToEachRequestAndFinishes) {
   const std::string response = Ask("/v3/lease/keepalive", R"({"ID":1}{"ID":"2"})");
   EXPECT_EQ(Status(response), "HTTP/1.1 200");
   EXPECT_NE(response.find(R"("ID":"1")"), std::string::npos);
@@ -199,7 +199,7 @@ TEST_F(GatewayTest, KeepAliveAnswersEachRequestAndEnds) {
             std::string::npos);
 }
 
-TEST_F(GatewayTest, ShutdownEndsWatchesAndLetsCallsFinish) {
+TEST_F(GatewayTest, ShutdownClosesWatchesAndDrainsRequests) {
   RawClient watch = RawClient::Connect(address());
   watch.Send(Post("/v3/watch", R"({"create_request":{"key":"aw=="}})"));
   watch.ReadUntil("true}}\n");
@@ -216,7 +216,7 @@ TEST_F(GatewayTest, ShutdownEndsWatchesAndLetsCallsFinish) {
   stopper.join();
 }
 
-TEST_F(GatewayTest, ABodyThatDoesNotComeIsNotWaitedFor) {
+TEST_F(GatewayTest, DoesNotWaitForAMissingBody) {
   RawClient stalled = RawClient::Connect(address());
   stalled.Send(
       "POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n");
@@ -224,7 +224,7 @@ TEST_F(GatewayTest, ABodyThatDoesNotComeIsNotWaitedFor) {
   front_end_->Shutdown(std::chrono::hours(1));
 }
 
-TEST_F(GatewayTest, AClientThatDoesNotReadDoesNotHoldUpTheEnd) {
+TEST_F(GatewayTest, StalledClientDoesNotBlockShutdown) {
   server_.hold = true;
   RawClient client = RawClient::Connect(address());
   client.Send("POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{");
@@ -294,7 +294,7 @@ class LimitedGatewayTest : public GatewayTest {
   LimitedGatewayTest() { options_.max_concurrent_streams = 1; }
 };
 
-TEST_F(LimitedGatewayTest, WhoComesLaterWaits) {
+TEST_F(LimitedGatewayTest, RequestsAboveTheLimitWait) {
   RawClient later = RawClient::Connect(address());
   {
     RawClient watch = RawClient::Connect(address());
@@ -306,7 +306,7 @@ TEST_F(LimitedGatewayTest, WhoComesLaterWaits) {
   EXPECT_EQ(Status(later.ReadUntil("\r\n\r\n")), "HTTP/1.1 200");
 }
 
-TEST_F(LimitedGatewayTest, ACallOfAClientThatIsGoneIsGivenUp) {
+TEST_F(LimitedGatewayTest, CancelsTheRequestOfADisconnectedClient) {
   server_.hold = true;
   {
     RawClient client = RawClient::Connect(address());
@@ -325,7 +325,7 @@ class SmallGatewayTest : public GatewayTest {
   }
 };
 
-TEST_F(SmallGatewayTest, BodiesTogetherAreBounded) {
+TEST_F(SmallGatewayTest, BoundsTheTotalSizeOfBodies) {
   const std::string large(60000, 'A');
   const std::string body = "{\"key\":\"YQ==\",\"value\":\"" + large + "\"}";
   EXPECT_EQ(Status(Ask("/v3/kv/put", body)), "HTTP/1.1 200");
@@ -374,7 +374,7 @@ class NoGatewayTest : public GatewayTest {
   NoGatewayTest() { options_.json_gateway = false; }
 };
 
-TEST_F(NoGatewayTest, ItsPathsAreUnknown) {
+TEST_F(NoGatewayTest, GatewayPathsAreNotFound) {
   for (const std::string path : {"/v3/kv/put", "/v3beta/kv/put", "/v3/"}) {
     const std::string response = Ask(path, "{}");
     EXPECT_EQ(Status(response), "HTTP/1.1 404");
@@ -382,7 +382,7 @@ TEST_F(NoGatewayTest, ItsPathsAreUnknown) {
   }
 }
 
-TEST(GatewayRoutesTest, TheTableIsThatOfTheProtoFiles) {
+TEST(GatewayRoutesTest, RouteTableMatchesTheProtoFiles) {
   const GatewayRoutes routes = MakeGatewayRoutes();
   EXPECT_EQ(routes.size(), 51u);
   EXPECT_EQ(routes.at("/v3/kv/lease/revoke").method, "/etcdserverpb.Lease/LeaseRevoke");

@@ -30,7 +30,7 @@ std::vector<std::string> Cut(const std::string& body, size_t chunk = kMax, size_
 
 using CutValues = std::vector<std::string>;
 
-TEST(JsonFramerTest, ValuesOneAfterTheOther) {
+TEST(JsonFramerTest, SplitsConsecutiveValues) {
   EXPECT_EQ(Cut(""), CutValues());
   EXPECT_EQ(Cut(" \t\r\n"), CutValues());
   EXPECT_EQ(Cut(" {} "), CutValues({"{}"}));
@@ -43,7 +43,7 @@ TEST(JsonFramerTest, ValuesOneAfterTheOther) {
 }
 
 // The expected texts come from etcd's responses.
-TEST(JsonFramerTest, ErrorsInGoWords) {
+TEST(JsonFramerTest, ErrorMessagesMatchGo) {
   const std::pair<std::string, std::string> cases[] = {
       {"{", "unexpected EOF"},
       {"{\"a", "unexpected EOF"},
@@ -75,7 +75,7 @@ TEST(JsonFramerTest, ErrorsInGoWords) {
   for (const auto& [body, error] : cases) EXPECT_EQ(Cut(body), CutValues({"! " + error})) << body;
 }
 
-TEST(JsonFramerTest, HowTheBodyIsCutIntoPiecesDoesNotMatter) {
+TEST(JsonFramerTest, ResultIsIndependentOfChunkBoundaries) {
   const std::string bodies[] = {
       "{}{}\n[1,2]", R"( {"a":"}\"{\u12aB"} "x" 1 2.5e-3 -0 true null{"b":[{},[[]]]})",
       "{\"a\":1,}",  "[1 2]",
@@ -96,7 +96,7 @@ TEST(JsonFramerTest, NestingIsBounded) {
             CutValues({"! invalid character '{' looking for beginning of object key string"}));
 }
 
-TEST(JsonFramerTest, AValueIsBoundedAndTheSpaceAroundItIsNotKept) {
+TEST(JsonFramerTest, BoundsValueSizeAndDiscardsWhitespace) {
   EXPECT_EQ(Cut(std::string(1000, ' ') + "[1,2]" + std::string(1000, ' ') + "[3,4]", 7, 5),
             CutValues({"[1,2]", "[3,4]"}));
   EXPECT_EQ(Cut("[1,2,3]", 7, 5), CutValues({"! large"}));

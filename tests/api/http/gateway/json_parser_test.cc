@@ -33,14 +33,14 @@ std::string Error(const std::string& json) {
   return status.ok() ? "ok" : std::string(ToStd(status.message()));
 }
 
-TEST(JsonParserTest, NamesAreTheProtoFilesOrLowerCamel) {
+TEST(JsonParserTest, AcceptsProtoAndLowerCamelFieldNames) {
   EXPECT_EQ(Parse<RangeRequest>(R"({"range_end":"Yg=="})").range_end(), "b");
   EXPECT_EQ(Parse<RangeRequest>(R"({"rangeEnd":"Yg=="})").range_end(), "b");
   EXPECT_EQ(Parse<etcdserverpb::LeaseGrantRequest>(R"({"ID":"7","TTL":5})").id(), 7);
   EXPECT_EQ(Parse<etcdserverpb::MemberAddRequest>(R"({"peerURLs":["a","b"]})").peerurls_size(), 2);
 }
 
-TEST(JsonParserTest, WhatIsUnknownIsSkipped) {
+TEST(JsonParserTest, SkipsUnknownInput) {
   const auto request = Parse<RangeRequest>(
       R"({"new":{"a":[1,{"b":null}],"c":"}"},"key":"YQ==","x":[],"y":1,"sort_order":"SIDEWAYS"})");
   EXPECT_EQ(request.key(), "a");
@@ -53,7 +53,7 @@ TEST(JsonParserTest, NullLeavesAFieldUnset) {
   EXPECT_EQ(request.success(0).request_case(), etcdserverpb::RequestOp::REQUEST_NOT_SET);
 }
 
-TEST(JsonParserTest, IntegersInAllTheirForms) {
+TEST(JsonParserTest, ParsesAllIntegerForms) {
   const std::pair<std::string, int64_t> cases[] = {{"5", 5},
                                                    {"\"5\"", 5},
                                                    {"-5", -5},
@@ -104,7 +104,7 @@ TEST(JsonParserTest, IntegersInAllTheirForms) {
             "proto: (line 1:7): invalid value for uint64 field ID: -1");
 }
 
-TEST(JsonParserTest, BytesInAllTheirForms) {
+TEST(JsonParserTest, ParsesAllBytesForms) {
   const std::pair<std::string, std::string> cases[] = {{"", ""},
                                                        {"Zm9v", "foo"},
                                                        {"Zm8=", "fo"},
@@ -155,7 +155,7 @@ TEST(JsonParserTest, EnumsByNameOrNumber) {
 }
 
 // The expected texts come from etcd's responses.
-TEST(JsonParserTest, ErrorsSayWhere) {
+TEST(JsonParserTest, ErrorsIncludeTheLocation) {
   EXPECT_EQ(Error<RangeRequest>("null"), "proto: syntax error (line 1:1): unexpected token null");
   EXPECT_EQ(Error<RangeRequest>("[]"), "proto: syntax error (line 1:1): unexpected token [");
   EXPECT_EQ(Error<RangeRequest>("5"), "proto: syntax error (line 1:1): unexpected token 5");
@@ -198,7 +198,7 @@ TEST(JsonParserTest, NestingIsBounded) {
 
 // The response to the deepest accepted request must be printable. Protobuf's print depth limit is
 // 64.
-TEST(JsonPrinterTest, PrintsAnswersAsDeepAsRequests) {
+TEST(JsonPrinterTest, PrintsResponsesNestedAsDeepAsRequests) {
   etcdserverpb::TxnResponse response;
   etcdserverpb::TxnResponse* inner = &response;
   for (int i = 1; i < 29; ++i) inner = inner->add_responses()->mutable_response_txn();
@@ -206,7 +206,7 @@ TEST(JsonPrinterTest, PrintsAnswersAsDeepAsRequests) {
   EXPECT_TRUE(PrintJson(response).ok());
 }
 
-TEST(JsonPrinterTest, FormOfTheOriginal) {
+TEST(JsonPrinterTest, OutputMatchesEtcd) {
   etcdserverpb::RangeResponse response;
   response.mutable_header()->set_cluster_id(UINT64_MAX);
   response.mutable_header()->set_revision(-1);
@@ -235,7 +235,7 @@ TEST(JsonPrinterTest, Errors) {
 
 // Every mutated body must be either accepted or rejected, and an accepted body must survive a print
 // and parse round trip.
-TEST(JsonFuzzTest, DamagedBodiesGetAVerdict) {
+TEST(JsonFuzzTest, ParsesOrRejectsCorruptBodies) {
   const std::string seeds[] = {
       R"({"key":"YQ==","range_end":"Yg==","limit":"5","sort_order":"DESCEND","keys_only":true})",
       R"({"compare":[{"key":"YQ==","version":"1e2","target":"MOD","result":2}],"success":[)"

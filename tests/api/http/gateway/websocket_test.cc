@@ -66,7 +66,7 @@ class WebSocketTest : public FrontEndTest {
   }
 };
 
-TEST_F(WebSocketTest, MessagesAreRequestsAndAnswers) {
+TEST_F(WebSocketTest, MessagesCarryRequestsAndResponses) {
   Browser browser(address(), "/v3/watch");
   browser.Send(R"({"create_request":{"key":"YQ=="}})");
   EXPECT_EQ(browser.Read(),
@@ -78,7 +78,7 @@ TEST_F(WebSocketTest, MessagesAreRequestsAndAnswers) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(WebSocketTest, AMessageLargerThanAPieceOfTheBody) {
+TEST_F(WebSocketTest, AcceptsAMessageLargerThanABodyChunk) {
   Browser browser(address(), "/v3/watch");
   const std::string key(200'000, 'A');
   browser.Send(R"({"create_request":{"key":")" + key + R"("}})");
@@ -86,7 +86,7 @@ TEST_F(WebSocketTest, AMessageLargerThanAPieceOfTheBody) {
   EXPECT_EQ(server_.watches.creates().at(0).key.size(), key.size() / 4 * 3);
 }
 
-TEST_F(WebSocketTest, AClientThatVanishesEndsItsCall) {
+TEST_F(WebSocketTest, ClientDisconnectCancelsTheRpc) {
   {
     Browser browser(address(), "/v3/watch");
     browser.Send(R"({"create_request":{"key":"YQ=="}})");
@@ -95,14 +95,14 @@ TEST_F(WebSocketTest, AClientThatVanishesEndsItsCall) {
   server_.watches.AwaitStreams(0);
 }
 
-TEST_F(WebSocketTest, ErrorsAreMessagesAndThenItIsClosed) {
+TEST_F(WebSocketTest, SendsErrorsAsMessagesAndCloses) {
   Browser browser(address(), "/v3/kv/nothing");
   EXPECT_EQ(browser.Read(), R"({"code":5,"message":"Not Found"})");
   browser.Read();
   EXPECT_EQ(browser.closed_with(), websocket::close_code::normal);
 }
 
-TEST_F(WebSocketTest, AServerThatStopsSaysSo) {
+TEST_F(WebSocketTest, ReportsServerShutdown) {
   Browser browser(address(), "/v3beta/watch");
   browser.Send(R"({"create_request":{"key":"YQ=="}})");
   browser.Read();
@@ -113,7 +113,7 @@ TEST_F(WebSocketTest, AServerThatStopsSaysSo) {
   stopper.join();
 }
 
-TEST_F(WebSocketTest, AUnaryCallWaitsForItsClientsEndButNobodyForIt) {
+TEST_F(WebSocketTest, IncompleteUnaryRequestDoesNotBlockShutdown) {
   Browser browser(address(), "/v3/kv/put");
   browser.Send(R"({"key":"YQ=="})");
   front_end_->Shutdown(std::chrono::hours(1));
@@ -146,7 +146,7 @@ TEST_F(WebSocketTest, Handshakes) {
   EXPECT_EQ(Ask("GET /version", kHandshake).substr(0, 12), "HTTP/1.1 200");
 }
 
-TEST(RequestOfWebSocketTest, OnlyATokenGetsThrough) {
+TEST(RequestOfWebSocketTest, ForwardsOnlyTheToken) {
   const auto token = [](const http::Headers& headers) {
     const http::Request request =
         RequestOfWebSocket({.method = "GET", .path = "/v3/watch", .query = "", .headers = headers});
