@@ -1,5 +1,7 @@
 #include "mvcc/backend/no_space_recovery.h"
 
+#include <rocksdb/version.h>
+
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/reserving_file_system.h"
@@ -21,6 +23,19 @@ uint64_t BytesInMemory(rocksdb::DB& db) {
   uint64_t bytes = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
   return bytes;
+}
+
+rocksdb::Status ResumeRocksDb(rocksdb::DB& db) {
+#if ROCKSDB_MAJOR >= 9
+  return db.Resume();  // RocksDB quarantines the files that a failed MANIFEST write refers to.
+#else
+  // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not
+  // disable them itself. Resume enables them again.
+  db.DisableFileDeletions();
+  const rocksdb::Status status = db.Resume();
+  db.EnableFileDeletions(/*force=*/false);
+  return status;
+#endif
 }
 
 }  // namespace
@@ -57,11 +72,7 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
         StrCat("not enough disk space to flush the RocksDB memtables: ", free, " bytes are free, ",
                in_memory, " are needed"));
   }
-  // After a failed MANIFEST write, RocksDB requires file deletions to be disabled but does not
-  // disable them itself. Resume enables them again.
-  db.DisableFileDeletions();
-  const rocksdb::Status status = db.Resume();
-  db.EnableFileDeletions(/*force=*/false);
+  const rocksdb::Status status = ResumeRocksDb(db);
   if (!status.ok()) {
     tried_with_ = free;
     return WithContext(FromRocksDb(status), "failed to flush the RocksDB memtables");

@@ -72,8 +72,8 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
       AppendBigEndian64(&value, static_cast<uint64_t>(v));
     }
     properties->insert({kHistoryProperty, value});
-    // The first call writes the file. RocksDB calls again for its listeners, which need no
-    // summaries.
+    // The first call writes the file. RocksDB before 8.9 calls again for its listeners, which need
+    // no summaries.
     if (std::optional<std::string> summaries = summaries_.Finish()) {
       properties->insert({kSummariesProperty, *std::move(summaries)});
     }

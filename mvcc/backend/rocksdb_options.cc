@@ -55,6 +55,18 @@ class ForwardingLogger : public rocksdb::Logger {
   std::map<std::string, TimePoint> written_ ABSL_GUARDED_BY(mutex_);  // When each was last logged.
 };
 
+// Sets the options whose defaults differ between RocksDB 7.8 and 9.10 to those of 7.8, so that all
+// builds behave alike and open each other's data directories.
+void PinDefaults(rocksdb::Options* o, rocksdb::BlockBasedTableOptions* table) {
+  table->format_version = 5;  // RocksDB before 8.6 cannot read version 6.
+  o->write_dbid_to_manifest = false;
+  // file_purger.h relies on level 0 being compacted into level 1.
+  o->level_compaction_dynamic_level_bytes = false;
+  // Nothing reads the OPTIONS file, so a disk that is too full for it must not prevent a start.
+  o->fail_if_options_file_error = false;
+  o->compaction_readahead_size = 0;  // The kernel reads ahead.
+}
+
 }  // namespace
 
 rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env* rocksdb_env) {
@@ -99,13 +111,13 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions table;
   table.block_size = 16 << 10;
-  table.format_version = 5;
   // Store each block's first key in the index. A seek also positions the iterator in every newer
   // file, and would otherwise read a block from each, however large its first value is.
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
   table.max_auto_readahead_size = 0;
   table.checksum = rocksdb::kXXH3;  // The packaged build has only a slow software CRC-32C.
   table.block_cache = rocksdb::NewLRUCache(static_cast<size_t>(options.block_cache_bytes));
+  PinDefaults(&o, &table);
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return o;
 }

@@ -1,6 +1,6 @@
 #pragma once
 // The RocksDB configuration. The source file explains the settings, which are based on measurements
-// with the packaged RocksDB 7.8.3.
+// with RocksDB 7.8.3. The files that it produces must stay readable by that version.
 
 #include <rocksdb/options.h>
 

@@ -36,6 +36,24 @@ TEST_F(RocksDbOptionsTest, NoFileIsRewrittenForItsAge) {
   EXPECT_EQ(db_->GetOptions().ttl, 0u);
 }
 
+// Newer RocksDB versions default to a format that 7.8 rejects, and to compacting into the last level.
+TEST_F(RocksDbOptionsTest, FormatAndLevelsDoNotDependOnRocksDbVersion) {
+  for (const char* value : {"old", "new"}) {
+    ASSERT_TRUE(db_->Put(rocksdb::WriteOptions(), "key", value).ok());
+    ASSERT_TRUE(db_->Flush(rocksdb::FlushOptions()).ok());
+  }
+  ASSERT_TRUE(db_->CompactRange(rocksdb::CompactRangeOptions(), nullptr, nullptr).ok());
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db_->GetLiveFilesMetaData(&files);
+  ASSERT_EQ(files.size(), 1u);
+  EXPECT_EQ(files[0].level, 1);
+
+  // An SST file ends with its little-endian format version and an 8-byte magic number.
+  ASSERT_OK_AND_ASSIGN(const std::string table,
+                       files_.ReadFile("/store/" + files[0].relative_filename));
+  EXPECT_EQ(table.substr(table.size() - 12, 4), std::string("\5\0\0\0", 4));
+}
+
 TEST_F(RocksDbOptionsTest, WhatIsRewrittenOnDemandIsWrittenLikeAllElse) {
   constexpr int kRows = 40'000;
   const std::unique_ptr<Random> random = NewSeededRandom(1);
