@@ -13,6 +13,8 @@
 
 #include <type_traits>
 
+#include <boost/config/helper_macros.hpp>
+
 #include "base/check.h"
 
 namespace {
@@ -35,10 +37,10 @@ void Release(Mutex* mutex) { __tsan_release(mutex); }
 }  // namespace
 
 // Calls member functions as free functions whose first argument is `this`. The mangled name
-// contains the inline namespace of Debian's build.
-#define KVORUM_ORIGINAL(function, prefix, mangled)        \
-  static std::type_identity_t<function>* const original = \
-      Original<function>(prefix "4absl7debian3" mangled)
+// contains the inline namespace of Debian's build, such as "debian3".
+#define KVORUM_ORIGINAL(function, prefix, mangled)                            \
+  static std::type_identity_t<function>* const original = Original<function>( \
+      prefix "4absl7" BOOST_STRINGIZE(ABSL_OPTION_INLINE_NAMESPACE_NAME) mangled)
 
 namespace absl {
 ABSL_NAMESPACE_BEGIN
@@ -80,6 +82,27 @@ bool Mutex::ReaderTryLock() {
 // Waiting releases and reacquires the lock inside Abseil. The unlocking thread evaluates a
 // Condition after the Release annotation, which looks like a race. Code that is tested under
 // ThreadSanitizer should wait on a CondVar instead.
+#if ABSL_LTS_RELEASE_VERSION >= 20240722  // The public functions are inline wrappers of these.
+using synchronization_internal::KernelTimeout;
+bool Mutex::AwaitCommon(const Condition& condition, KernelTimeout timeout) {
+  KVORUM_ORIGINAL(bool(Mutex*, const Condition&, KernelTimeout), "_ZN",
+                  "5Mutex11AwaitCommonERKNS0_9ConditionENS0_24synchronization_internal"
+                  "13KernelTimeoutE");
+  Release(this);
+  const bool satisfied = original(this, condition, timeout);
+  Acquire(this);
+  return satisfied;
+}
+bool CondVar::WaitCommon(Mutex* mutex, KernelTimeout timeout) {
+  KVORUM_ORIGINAL(
+      bool(CondVar*, Mutex*, KernelTimeout), "_ZN",
+      "7CondVar10WaitCommonEPNS0_5MutexENS0_24synchronization_internal13KernelTimeoutE");
+  Release(mutex);
+  const bool timed_out = original(this, mutex, timeout);
+  Acquire(mutex);
+  return timed_out;
+}
+#else
 void Mutex::Await(const Condition& condition) {
   KVORUM_ORIGINAL(void(Mutex*, const Condition&), "_ZN", "5Mutex5AwaitERKNS0_9ConditionE");
   Release(this);
@@ -108,6 +131,7 @@ bool CondVar::WaitWithDeadline(Mutex* mutex, absl::Time deadline) {
   Acquire(mutex);
   return timed_out;
 }
+#endif
 
 void Notification::Notify() {
   KVORUM_ORIGINAL(void(Notification*), "_ZN", "12Notification6NotifyEv");

@@ -13,7 +13,7 @@
 namespace kvorum::server::tls {
 namespace {
 
-// Go's key exchange groups, except for the post-quantum ones, which this OpenSSL version lacks.
+// Go's key exchange groups, except for the post-quantum ones, which OpenSSL 3.0 lacks.
 constexpr char kGroups[] = "X25519:P-256:P-384:P-521";
 // Matches Go: RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
 constexpr int kSecurityLevel = 1;
