@@ -1,5 +1,6 @@
 # Tests the files of deploy/ on this host. `./dev release` tests the release files separately.
 set(parts
+  dev_test dev_test.cc 120
   environment_file_test environment_file_test.cc 120
   lint_scripts_test lint_scripts_test.cc 600
   manifests_test manifests_test.cc 300

@@ -1,5 +1,5 @@
-// Tests migration from etcd 3.4 without downtime: `make-mirror` copies a single node of Debian's
-// etcd-server to a three-member kvorum cluster and keeps replicating.
+// Tests migration from etcd 3.4 or 3.5 without downtime: `make-mirror` copies a single node of
+// Debian's etcd-server to a three-member kvorum cluster and keeps replicating.
 
 #include <cstdlib>
 #include <filesystem>
@@ -13,7 +13,10 @@ namespace {
 // Returns the etcd binary that ./dev unpacks from Debian's package, or $ETCD_3_4 if set.
 std::string OldEtcd() {
   const char* other = std::getenv("ETCD_3_4");
-  return other != nullptr ? other : KVORUM_SOURCE_DIR "/build/etcd-3.4/usr/bin/etcd";
+  if (other != nullptr) return other;
+  const std::string of_debian_13 = KVORUM_SOURCE_DIR "/build/etcd-3.5/usr/bin/etcd";
+  if (std::filesystem::exists(of_debian_13)) return of_debian_13;
+  return KVORUM_SOURCE_DIR "/build/etcd-3.4/usr/bin/etcd";
 }
 
 class MirrorRunbook : public Runbook {
@@ -34,7 +37,8 @@ class MirrorRunbook : public Runbook {
     ASSERT_TRUE(source_->WaitForOutput("ready to serve client requests", kWaitTimeout))
         << source_->output();
     Set("ETCDCTL_ENDPOINTS", source_at_);
-    ASSERT_THAT(Ok("etcdctl endpoint status | cut -d , -f 3"), ::testing::StartsWith(" 3.4."));
+    ASSERT_THAT(Ok("etcdctl endpoint status | cut -d , -f 3"),
+                ::testing::ContainsRegex(R"(^ 3\.[45]\.)"));
     target_.Start();
   }
 
