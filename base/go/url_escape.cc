@@ -57,7 +57,8 @@ StatusOr<std::string> UnescapeUrlPart(std::string_view text, UrlPart part) {
     const std::string_view escape = text.substr(i, 3);
     const bool complete =
         escape.size() == 3 && absl::ascii_isxdigit(escape[1]) && absl::ascii_isxdigit(escape[2]);
-    if (complete) decoded += absl::HexStringToBytes(ToAbsl(escape.substr(1)));
+    if (complete)
+      decoded += static_cast<char>(std::stoi(std::string(escape.substr(1)), nullptr, 16));
     if (!complete || !MayBeEscaped(decoded.back(), part)) {
       return absl::InvalidArgumentError("invalid URL escape " + GoQuote(escape));
     }

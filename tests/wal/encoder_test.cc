@@ -6,6 +6,8 @@
 
 #include <absl/strings/escaping.h>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "base/crc32c.h"
 #include "base/strings.h"
 #include "tests/wal/wal_fixture.h"
@@ -37,10 +39,10 @@ constexpr char kReferenceHex[] =
     "1a04100218020000";
 constexpr size_t kNoOpOffset = 0x100;  // The offset of the last record, the only Normal entry.
 
-std::string ReferenceBytes() { return absl::HexStringToBytes(kReferenceHex); }
+std::string ReferenceBytes() { return boost::algorithm::unhex(std::string(kReferenceHex)); }
 
 const std::string kBootstrapChange =
-    absl::HexStringToBytes("100018f6f8d7c1e394b4dc1d224c") +
+    boost::algorithm::unhex(std::string("100018f6f8d7c1e394b4dc1d224c")) +
     R"({"id":2141691035140881526,"peerURLs":["http://127.0.0.1:32380"],"name":"n1"})";
 
 LogEntry BootstrapEntry() {
@@ -99,7 +101,7 @@ TEST_F(EncoderTest, SyncMarkHasTheDocumentedBytes) {
 // checksum.
 TEST_F(EncoderTest, NormalEntryCarriesItsTypeExplicitly) {
   Encoder encoder(0);
-  const std::string data = absl::HexStringToBytes("080010021802");
+  const std::string data = boost::algorithm::unhex(std::string("080010021802"));
   walpb::Record record;
   const std::string bytes = Joined(encoder.EntryFrame(Entry(2, 2)));
   ASSERT_TRUE(record.ParseFromString(
@@ -115,8 +117,9 @@ TEST_F(EncoderTest, SnapshotRecordWithConfStateHasTheReferenceBytes) {
   Encoder encoder(0);
   const std::string bytes = Joined(
       encoder.SnapshotFrame({.index = Index(21), .term = Term(2), .conf_state = conf_state}));
-  EXPECT_NE(bytes.find(absl::HexStringToBytes("081510021a0c08f6f8d7c1e394b4dc1d2800")),
-            std::string::npos);
+  EXPECT_NE(
+      bytes.find(boost::algorithm::unhex(std::string("081510021a0c08f6f8d7c1e394b4dc1d2800"))),
+      std::string::npos);
 }
 
 TEST_F(EncoderTest, EveryFrameIsAlignedAndPaddedWithZeros) {

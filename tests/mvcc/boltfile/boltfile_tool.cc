@@ -17,6 +17,8 @@
 #include <string>
 #include <vector>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "base/files/env.h"
 #include "base/log/log.h"
 #include "mvcc/boltfile/checker.h"
@@ -83,7 +85,7 @@ Status Feed(const std::vector<std::string>& lines, Writer* writer) {
       RETURN_IF_ERROR(writer->StartBucket(fields[0]));
     } else {
       RETURN_IF_ERROR(
-          writer->Add(absl::HexStringToBytes(fields[1]), absl::HexStringToBytes(fields.at(2))));
+          writer->Add(boost::algorithm::unhex(fields[1]), boost::algorithm::unhex(fields.at(2))));
     }
   }
   return absl::OkStatus();
