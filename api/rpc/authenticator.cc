@@ -67,13 +67,6 @@ Task<Error> Authenticator::Admit(Source call, RequiredRole required_role) {
   co_return user.revision == 0 ? Error::kUserEmpty : Error::kOk;
 }
 
-Task<Error> Authenticator::AdmitRead(Source call, std::string_view key, std::string_view end,
-                                     AuthInfo* user) {
-  const Error error = co_await Identify(call, user);
-  if (error != Error::kOk) co_return error;
-  co_return auth().MayRead(*user, key, end);
-}
-
 Task<Error> Authenticator::Sign(Source call, etcdserverpb::InternalRaftRequest* request) {
   AuthInfo user;
   const Error error = co_await Identify(call, &user);

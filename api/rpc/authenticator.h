@@ -68,12 +68,6 @@ class Authenticator {
   Task<server::Error> Admit(Call& call, RequiredRole required_role) {
     return Admit({call.context, call.loop(), call.deadline()}, required_role);
   }
-  // Identifies the user and checks read permission for the range, which is given as in KeyRanges.
-  template <typename Call>
-  Task<server::Error> AdmitRead(Call& call, std::string_view key, std::string_view end,
-                                server::AuthInfo* user) {
-    return AdmitRead({call.context, call.loop(), call.deadline()}, key, end, user);
-  }
   // Identifies the user and records it in the header of `request`.
   template <typename Call>
   Task<server::Error> Sign(Call& call, etcdserverpb::InternalRaftRequest* request) {
@@ -98,8 +92,6 @@ class Authenticator {
 
   Task<server::Error> Identify(Source call, server::AuthInfo* user);
   Task<server::Error> Admit(Source call, RequiredRole required_role);
-  Task<server::Error> AdmitRead(Source call, std::string_view key, std::string_view end,
-                                server::AuthInfo* user);
   Task<server::Error> Sign(Source call, etcdserverpb::InternalRaftRequest* request);
 
   const server::AuthStore& auth() const { return server_.auth(); }

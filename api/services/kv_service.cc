@@ -40,6 +40,19 @@ Error CheckWritePermission(const server::Permissions& permissions,
   return permissions.MayDelete(request.delete_range());
 }
 
+bool NeedsReadIndex(const etcdserverpb::RangeRequest& request) { return !request.serializable(); }
+bool NeedsReadIndex(const etcdserverpb::TxnRequest& request) { return !IsSerializable(request); }
+
+Error CheckReadPermission(const server::Server& server, const server::AuthInfo& user,
+                          const etcdserverpb::RangeRequest& request) {
+  return server.auth().MayRead(user, request.key(), request.range_end());
+}
+
+Error CheckReadPermission(const server::Server& server, const server::AuthInfo& user,
+                          const etcdserverpb::TxnRequest& request) {
+  return server::Permissions(server.auth(), server.lessor(), user).MayTxn(request);
+}
+
 Reply Charged(Reply reply, Admission& admission) {
   reply.bytes = admission.reservation().Attach(std::move(reply.bytes));
   reply.charged = true;
@@ -81,6 +94,21 @@ ReadTime KvService::TimeOf(const server::RequestMeter& meter) {
   return {.took = meter.elapsed(), .limit = server().config().warning_apply_duration};
 }
 
+// The read index comes first, so that a permission revoked before the read began does not apply.
+template <typename Call, typename Request>
+Task<Error> KvService::AdmitRead(Call& call, const Request& request, SpanId parent,
+                                 server::AuthInfo* user) {
+  if (NeedsReadIndex(request)) {
+    const OpenSpan wait(call.trace.get(), "read index", parent);
+    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
+    if (error != Error::kOk) co_return error;
+  }
+  if (!authenticator().enabled()) co_return Error::kOk;
+  const Error error = co_await authenticator().Identify(call, user);
+  if (error != Error::kOk) co_return error;
+  co_return CheckReadPermission(server(), *user, request);
+}
+
 Task<Reply> KvService::Range(UnaryCall& call) {
   etcdserverpb::RangeRequest request;
   const grpc::Status parsed = call.Parse(&request);
@@ -90,15 +118,8 @@ Task<Reply> KvService::Range(UnaryCall& call) {
 
   const OpenSpan span = OpenRange(call.trace.get(), request);
   server::RequestMeter meter(server::Operation::kRange);
-  Error error = Error::kOk;
-  if (!request.serializable()) {
-    const OpenSpan wait(call.trace.get(), "read index", span.id());
-    error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-  }
   server::AuthInfo user;
-  if (error == Error::kOk && authenticator().enabled()) {
-    error = co_await authenticator().AdmitRead(call, request.key(), request.range_end(), &user);
-  }
+  const Error error = co_await AdmitRead(call, request, span.id(), &user);
   Reply reply = error;
   if (error == Error::kOk) {
     const OpenSpan read(call.trace.get(), "read", span.id());
@@ -120,16 +141,9 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   if (status.ok()) status = CheckRangeStream(request);
   if (!status.ok()) co_return status;
   const OpenSpan span = OpenRangeStream(call.trace.get(), request);
-  if (!request.serializable()) {
-    const OpenSpan wait(call.trace.get(), "read index", span.id());
-    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-    if (error != Error::kOk) co_return ToStatus(error);
-  }
-  if (!authenticator().enabled()) co_return co_await ranges_.RangeStream(call, std::move(request));
   server::AuthInfo user;
-  const Error denied =
-      co_await authenticator().AdmitRead(call, request.key(), request.range_end(), &user);
-  if (denied != Error::kOk) co_return ToStatus(denied);
+  const Error error = co_await AdmitRead(call, request, span.id(), &user);
+  if (error != Error::kOk) co_return ToStatus(error);
   status = co_await ranges_.RangeStream(call, std::move(request));
   co_return authenticator().IsStale(user) ? ToStatus(Error::kAuthOldRevision) : status;
 }
@@ -208,18 +222,9 @@ Task<Reply> KvService::WriteWithLargeResponse(UnaryCall& call, RaftRequest reque
 
 Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request) {
   const OpenSpan span = OpenTxn(call.trace.get(), request, /*read_only=*/true);
-  if (!IsSerializable(request)) {
-    const OpenSpan wait(call.trace.get(), "read index", span.id());
-    const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-    if (error != Error::kOk) co_return error;
-  }
   server::AuthInfo user;
-  if (authenticator().enabled()) {
-    Error error = co_await authenticator().Identify(call, &user);
-    const server::Permissions permissions(server().auth(), server().lessor(), user);
-    if (error == Error::kOk) error = permissions.MayTxn(request);
-    if (error != Error::kOk) co_return error;
-  }
+  const Error rejected = co_await AdmitRead(call, request, span.id(), &user);
+  if (rejected != Error::kOk) co_return rejected;
   const OpenSpan read(call.trace.get(), "read", span.id());
   // Unlike in Range, the latency excludes the read index wait.
   server::RequestMeter meter(server::Operation::kReadonlyTxn);

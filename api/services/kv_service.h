@@ -5,6 +5,7 @@
 #include "api/rpc/service.h"
 #include "api/services/range_calls.h"
 #include "api/services/slow_read.h"
+#include "api/tracing/call_trace.h"
 #include "server/metrics.h"
 
 namespace kvorum::api {
@@ -27,6 +28,11 @@ class KvService final : public Service {
   // Like Propose, but applies backpressure to large requests.
   Task<Reply> ProposeInTurn(UnaryCall& call, RaftRequest request);
   Task<Reply> ProposeLarge(UnaryCall& call, RaftRequest request);
+  // Waits for the read index unless `request`, a range or a read-only txn, is serializable. Then
+  // sets `*user` and checks that user's permissions. The wait is traced as a child of `parent`.
+  template <typename Call, typename Request>
+  Task<server::Error> AdmitRead(Call& call, const Request& request, SpanId parent,
+                                server::AuthInfo* user);
   Task<Reply> ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnRequest& request);
   // Returns the elapsed time of a read and the threshold for the slow-read warning.
   ReadTime TimeOf(const server::RequestMeter& meter);

@@ -237,6 +237,8 @@ Task<Error> WaiterQueue::Delete(std::string key, etcdserverpb::ResponseHeader* h
 
 // ---- Reads --------------------------------------------------------------------------------------
 
+// Same order as KvService::AdmitRead, but an RPC that is already waiting keeps its user, because
+// its token may have expired since.
 Task<Error> WaiterQueue::BeginLinearizableRead() {
   Error error = co_await WaitLinearizable(server_, call_.loop(), call_.deadline());
   if (error == Error::kOk) error = co_await Identify();
