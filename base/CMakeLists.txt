@@ -15,6 +15,7 @@ kvorum_library(kvorum_base
     go/human_bytes.cc
     go/url_escape.cc
     go/urls.cc
+    json_string.cc
     log/check_failure.cc
     log/crash_handler.cc
     log/crash_line.cc

@@ -1,53 +1,18 @@
 #include "server/member.h"
 
-#include <absl/strings/str_format.h>
-
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "base/json_string.h"
 #include "base/sha1.h"
 #include "base/strings.h"
-#include "base/utf8.h"
 
 namespace kvorum::server {
 namespace {
 
 using Json = nlohmann::json;
-
-void AppendEscapedAscii(std::string* out, char c) {
-  switch (c) {
-    case '"':
-      out->append("\\\"");
-      return;
-    case '\\':
-      out->append("\\\\");
-      return;
-    case '\b':
-      out->append("\\b");
-      return;
-    case '\f':
-      out->append("\\f");
-      return;
-    case '\n':
-      out->append("\\n");
-      return;
-    case '\r':
-      out->append("\\r");
-      return;
-    case '\t':
-      out->append("\\t");
-      return;
-    default:
-      break;
-  }
-  if (static_cast<unsigned char>(c) < 0x20 || c == '<' || c == '>' || c == '&') {
-    absl::StrAppendFormat(out, "\\u%04x", static_cast<unsigned char>(c));
-  } else {
-    out->push_back(c);
-  }
-}
 
 // Encodes a list of strings as Go does. An empty vector stands for a nil slice, which is `null`.
 std::string UrlList(const std::vector<std::string>& urls) {
@@ -95,26 +60,6 @@ bool ReadMember(const Json& object, MemberInfo* member) {
 }
 
 }  // namespace
-
-std::string GoJsonString(std::string_view text) {
-  std::string out = "\"";
-  while (!text.empty()) {
-    const Rune rune = TakeRune(text);
-    const std::string_view chunk = text.substr(0, rune.bytes);
-    if (!rune.valid) {
-      out.append("\\ufffd");
-    } else if (rune.bytes == 1) {
-      AppendEscapedAscii(&out, chunk[0]);
-    } else if (chunk == "\u2028" || chunk == "\u2029") {  // JavaScript line terminators.
-      out.append(chunk == "\u2028" ? "\\u2028" : "\\u2029");
-    } else {
-      out.append(chunk);
-    }
-    text.remove_prefix(chunk.size());
-  }
-  out.push_back('"');
-  return out;
-}
 
 std::string EncodeMemberJson(const MemberInfo& member) {
   std::string out =

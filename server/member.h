@@ -51,7 +51,4 @@ MemberId ComputeMemberId(std::vector<std::string> peer_urls, std::string_view cl
 // Hashes the IDs of the initial members, which may be given in any order.
 ClusterId ComputeClusterId(std::vector<MemberId> members);
 
-// Returns `text` as a quoted JSON string with Go's escapes.
-std::string GoJsonString(std::string_view text);
-
 }  // namespace kvorum::server

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/go/go_duration.h"
+#include "base/json_string.h"
 #include "base/strings.h"
-#include "base/utf8.h"
 
 namespace kvorum::log {
 namespace {
@@ -21,45 +21,8 @@ constexpr std::pair<Level, std::string_view> kLevelNames[] = {
 
 std::string_view LevelName(Level level) { return kLevelNames[static_cast<int>(level)].second; }
 
-void AppendEscapedAscii(std::string* out, char c) {
-  switch (c) {
-    case '"':
-    case '\\':
-      out->push_back('\\');
-      out->push_back(c);
-      return;
-    case '\n':
-      out->append("\\n");
-      return;
-    case '\r':
-      out->append("\\r");
-      return;
-    case '\t':
-      out->append("\\t");
-      return;
-    default:
-      if (c >= 0x20) {
-        out->push_back(c);
-      } else {
-        StrAppend(out, "\\u00", absl::Hex(static_cast<uint8_t>(c), absl::kZeroPad2));
-      }
-  }
-}
-
 void AppendString(std::string* out, std::string_view text) {
-  out->push_back('"');
-  while (!text.empty()) {
-    const Rune rune = TakeRune(text);
-    if (!rune.valid) {
-      out->append("\\ufffd");
-    } else if (rune.bytes == 1) {
-      AppendEscapedAscii(out, text.front());
-    } else {
-      out->append(text.substr(0, rune.bytes));
-    }
-    text.remove_prefix(rune.bytes);
-  }
-  out->push_back('"');
+  AppendJsonString(out, text, JsonDialect::kZap);
 }
 
 void AppendDouble(std::string* out, double v) {

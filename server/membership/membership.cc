@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_string.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/version.h"

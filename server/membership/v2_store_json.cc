@@ -1,5 +1,6 @@
 #include "server/membership/v2_store_json.h"
 
+#include "base/json_string.h"
 #include "base/strings.h"
 
 namespace kvorum::server {

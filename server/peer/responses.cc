@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_string.h"
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/lease.pb.h"

@@ -11,6 +11,7 @@ kvorum_test(base_test
     files/unsynced_env_test.cc
     go/go_duration_test.cc
     go/human_bytes_test.cc
+    json_string_test.cc
     log/log_buffer_test.cc
     log/log_descriptor_test.cc
     log/log_format_test.cc

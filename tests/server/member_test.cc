@@ -55,17 +55,6 @@ TEST(MemberJsonTest, RoundTripsIdsBeyondDoublePrecision) {
   EXPECT_EQ(*parsed, member);
 }
 
-TEST(MemberJsonTest, StringsAreEscapedAsGoDoes) {
-  EXPECT_EQ(GoJsonString("<a&b>"), R"("\u003ca\u0026b\u003e")");
-  EXPECT_EQ(GoJsonString("\b\f\n\r\t\x01\x7f"), "\"\\b\\f\\n\\r\\t\\u0001\x7f\"");
-  EXPECT_EQ(GoJsonString("\u2028\u2029"), R"("\u2028\u2029")");
-  EXPECT_EQ(GoJsonString("\xff"
-                         "a\xc3"),
-            R"("\ufffda\ufffd")");
-  EXPECT_EQ(GoJsonString("\xed\xa0\x80"), R"("\ufffd\ufffd\ufffd")");
-  EXPECT_EQ(GoJsonString("\u00e9\U0001F600"), "\"\u00e9\U0001F600\"");
-}
-
 TEST(MemberJsonTest, RefusesWhatIsNoMember) {
   for (const char* json : {"", "[]", "{", R"({"id":-1})", R"({"id":"1"})", R"({"peerURLs":"x"})",
                            R"({"peerURLs":[1]})", R"({"name":1})", R"({"isLearner":1})"}) {

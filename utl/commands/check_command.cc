@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/json_string.h"
 #include "base/strings.h"
 #include "server/member.h"
 #include "utl/commands/commands.h"
@@ -41,9 +42,9 @@ std::string CheckText(const DirectoryReport& report) {
 
 std::string FindingsJson(const std::vector<Finding>& findings) {
   const auto append = [](std::string* json, const Finding& finding) {
-    StrAppend(json, "{\"file\":", server::GoJsonString(finding.file),
-              ",\"cause\":", server::GoJsonString(finding.cause),
-              ",\"nextStep\":", server::GoJsonString(finding.next_step), "}");
+    StrAppend(json, "{\"file\":", GoJsonString(finding.file),
+              ",\"cause\":", GoJsonString(finding.cause),
+              ",\"nextStep\":", GoJsonString(finding.next_step), "}");
   };
   return StrCat("[", absl::StrJoin(findings, ",", append), "]");
 }

@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/go/go_quote.h"
 #include "base/go/human_bytes.h"
+#include "base/json_string.h"
 #include "base/strings.h"
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/checker.h"
@@ -105,7 +106,7 @@ Report ReportOf(const DatabaseStatus& status) {
       {"version", status.version, "Version", status.version}};
   report.json = StrCat("{\"hash\":", status.hash, ",\"revision\":", status.revision,
                        ",\"totalKey\":", status.total_keys, ",\"totalSize\":", status.total_bytes,
-                       ",\"version\":", server::GoJsonString(status.version), "}");
+                       ",\"version\":", GoJsonString(status.version), "}");
   return report;
 }
 
