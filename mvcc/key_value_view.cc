@@ -1,6 +1,6 @@
 #include "mvcc/key_value_view.h"
 
-#include "mvcc/varint.h"
+#include "base/varint.h"
 
 namespace kvorum::mvcc {
 

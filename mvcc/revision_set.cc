@@ -4,7 +4,7 @@
 #include <cstring>
 #include <iterator>
 
-#include "mvcc/varint.h"
+#include "base/varint.h"
 
 namespace kvorum::mvcc {
 

@@ -3,17 +3,10 @@
 #include <algorithm>
 #include <array>
 
+#include "base/varint.h"
+
 namespace kvorum::raft {
 namespace {
-
-uint64_t VarintSize(uint64_t v) {
-  uint64_t n = 1;
-  while (v >= 0x80) {
-    v >>= 7;
-    ++n;
-  }
-  return n;
-}
 
 template <typename Repeated>
 std::vector<uint64_t> Sorted(const Repeated& ids) {

@@ -9,7 +9,7 @@
 
 #include "api/http/gzip.h"
 #include "base/strings.h"
-#include "mvcc/varint.h"
+#include "base/varint.h"
 
 namespace kvorum::api {
 namespace {
@@ -18,12 +18,12 @@ namespace {
 class PprofMessage {
  public:
   void Add(int field, uint64_t value) {
-    mvcc::AppendVarint(&bytes_, static_cast<uint64_t>(field) << 3);
-    mvcc::AppendVarint(&bytes_, value);
+    AppendVarint(&bytes_, static_cast<uint64_t>(field) << 3);
+    AppendVarint(&bytes_, value);
   }
   void Add(int field, std::string_view bytes) {
-    mvcc::AppendVarint(&bytes_, static_cast<uint64_t>(field) << 3 | 2);
-    mvcc::AppendVarint(&bytes_, bytes.size());
+    AppendVarint(&bytes_, static_cast<uint64_t>(field) << 3 | 2);
+    AppendVarint(&bytes_, bytes.size());
     bytes_ += bytes;
   }
   void Add(int field, const PprofMessage& message) { Add(field, message.bytes()); }

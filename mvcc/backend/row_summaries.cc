@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/varint.h"
 #include "mvcc/key_value_view.h"
-#include "mvcc/varint.h"
 
 namespace kvorum::mvcc {
 

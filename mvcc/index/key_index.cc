@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/varint.h"
 #include "mvcc/backend/schema.h"
 
 namespace kvorum::mvcc {
@@ -118,9 +119,7 @@ void KeyIndex::DropAll(const Dropped& dropped) {
 int64_t KeyIndex::RowBytes(const Entry& entry) const {
   if (!entry.tombstone) return LogicalRowBytes(kRowKeyBytes, entry.row_bytes);
   // A KeyValue with only a key: tag, length as a varint, key.
-  size_t length_bytes = 1;
-  for (size_t n = key_.size(); n >= 0x80; n >>= 7) ++length_bytes;
-  return LogicalRowBytes(kTombstoneRowKeyBytes, 1 + length_bytes + key_.size());
+  return LogicalRowBytes(kTombstoneRowKeyBytes, 1 + VarintSize(key_.size()) + key_.size());
 }
 
 std::optional<RowRevision> KeyIndex::KeptForHash(Revision at) const {

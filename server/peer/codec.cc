@@ -5,6 +5,7 @@
 
 #include "base/serialize.h"
 #include "base/strings.h"
+#include "base/varint.h"
 #include "server/peer/limits.h"
 
 namespace kvorum::server::peer {
@@ -15,7 +16,6 @@ using raft::Message;
 using raft::MessageType;
 
 enum WireType : uint32_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
-constexpr int kMaxVarintBytes = 10;
 
 // Field numbers of raftpb.Message and raftpb.Entry.
 enum MessageField : uint32_t {
@@ -33,17 +33,6 @@ enum MessageField : uint32_t {
   kContext = 12,
 };
 enum EntryField : uint32_t { kEntryType = 1, kEntryTerm = 2, kEntryIndex = 3, kEntryData = 4 };
-
-size_t VarintSize(uint64_t v) {
-  size_t n = 1;
-  for (; v >= 0x80; v >>= 7) ++n;
-  return n;
-}
-
-void AppendVarint(std::string* out, uint64_t v) {
-  for (; v >= 0x80; v >>= 7) out->push_back(static_cast<char>(v | 0x80));
-  out->push_back(static_cast<char>(v));
-}
 
 // All field numbers here are below 16, so a tag takes one byte.
 size_t NumberSize(uint64_t v) { return v == 0 ? 0 : 1 + VarintSize(v); }
@@ -127,9 +116,10 @@ class FieldReader {
   }
 
  private:
+  // Unlike ReadVarint, this rejects a value that overflows 64 bits, as Go does.
   bool TakeVarint(uint64_t* v) {
     *v = 0;
-    for (int i = 0; i < kMaxVarintBytes && !rest_.empty(); ++i) {
+    for (size_t i = 0; i < kMaxVarintBytes && !rest_.empty(); ++i) {
       const auto byte = static_cast<unsigned char>(rest_.front());
       rest_.remove_prefix(1);
       *v |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);

@@ -34,6 +34,7 @@ kvorum_test(base_test
     threads/start_thread_test.cc
     threads/wakeup_batch_test.cc
     utf8_test.cc
+    varint_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
     kvorum_spdlog ZLIB::ZLIB)
 if(NOT KVORUM_SANITIZE)  # the sanitizers handle these signals themselves
