@@ -36,6 +36,7 @@ kvorum_library(kvorum_base
     net/socket_address.cc
     net/socket_file.cc
     random.cc
+    release.cc
     sha1.cc
     sha256.cc
     stack_trace.cc

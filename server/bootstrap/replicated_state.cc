@@ -1,11 +1,9 @@
 #include "server/bootstrap/replicated_state.h"
 
-#include <absl/strings/numbers.h>
-#include <absl/strings/str_split.h>
-
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/release.h"
 #include "mvcc/store/placeholder_store.h"
 
 namespace kvorum::server {
@@ -21,11 +19,8 @@ LessorOptions TimesOf(const Config& config) {
 // Returns true from cluster version 3.6 on. Older members do not support a persisted remaining TTL
 // in a lease record.
 bool SupportsRemainingTtl(const std::string& cluster_version) {
-  const std::vector<std::string> parts = absl::StrSplit(cluster_version, '.');
-  int major = 0;
-  int minor = 0;
-  return parts.size() >= 2 && absl::SimpleAtoi(parts[0], &major) &&
-         absl::SimpleAtoi(parts[1], &minor) && std::pair(major, minor) >= std::pair(3, 6);
+  const std::optional<Release> release = ParseMajorMinor(cluster_version);
+  return release && *release >= Release{.major = 3, .minor = 6};
 }
 
 }  // namespace

@@ -1,8 +1,6 @@
 #include "server/membership/membership.h"
 
-#include <absl/strings/numbers.h>
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_split.h>
 
 #include <algorithm>
 
@@ -10,6 +8,7 @@
 
 #include "base/json_string.h"
 #include "base/log/log.h"
+#include "base/release.h"
 #include "base/strings.h"
 #include "server/version.h"
 
@@ -57,14 +56,9 @@ StatusOr<Downgrade> ParseDowngradeJson(std::string_view json) {
 }  // namespace
 
 std::optional<int> ParseMinorVersion(std::string_view version) {
-  const std::vector<std::string> parts = absl::StrSplit(ToAbsl(version), '.');
-  int major = 0;
-  int minor = 0;
-  if (parts.size() < 2 || !absl::SimpleAtoi(parts[0], &major) ||
-      !absl::SimpleAtoi(parts[1], &minor)) {
-    return std::nullopt;
-  }
-  return major * 1000 + minor;
+  const std::optional<Release> release = ParseMajorMinor(version);
+  if (!release) return std::nullopt;
+  return release->major * 1000 + release->minor;
 }
 
 std::string EncodeConfStateJson(const raftpb::ConfState& state) {

@@ -25,6 +25,7 @@ kvorum_test(base_test
     net/socket_address_test.cc
     net/socket_file_test.cc
     random_test.cc
+    release_test.cc
     sha256_test.cc
     status_test.cc
     text_test.cc

@@ -1,7 +1,5 @@
 #include "utl/database/log_version.h"
 
-#include <absl/strings/numbers.h>
-#include <absl/strings/str_split.h>
 #include <google/protobuf/message.h>
 
 #include <algorithm>
@@ -79,20 +77,6 @@ Status VisitRequest(const LogEntry& entry, Highest* highest) {
 }
 
 }  // namespace
-
-std::string Release::text() const { return StrCat(major, ".", minor, ".", patch); }
-std::string Release::minor_text() const { return StrCat(major, ".", minor); }
-
-std::optional<Release> ParseRelease(std::string_view text) {
-  const std::vector<std::string> parts = absl::StrSplit(ToAbsl(text), '.');
-  Release release;
-  int* const numbers[] = {&release.major, &release.minor, &release.patch};
-  if (parts.size() < 2 || parts.size() > std::size(numbers)) return std::nullopt;
-  for (size_t i = 0; i < parts.size(); ++i) {
-    if (!absl::SimpleAtoi(parts[i], numbers[i]) || *numbers[i] < 0) return std::nullopt;
-  }
-  return release;
-}
 
 StatusOr<std::optional<Release>> MinimalRelease(std::span<const LogEntry> entries) {
   Highest highest;

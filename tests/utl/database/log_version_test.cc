@@ -52,14 +52,5 @@ TEST(LogVersionTest, AnEntryThatIsNoRequestIsTold) {
   EXPECT_CODE(kDataLoss, MinimalRelease(entries));
 }
 
-TEST(LogVersionTest, ReleasesAreReadAndOrdered) {
-  EXPECT_EQ(ParseRelease("3.7")->text(), "3.7.0");
-  EXPECT_EQ(ParseRelease("3.7.12")->minor_text(), "3.7");
-  EXPECT_LT(*ParseRelease("3.9"), *ParseRelease("3.10"));
-  for (const char* text : {"", "3", "3.x", "3.7.1.1", "-3.7", "3."}) {
-    EXPECT_EQ(ParseRelease(text), std::nullopt) << text;
-  }
-}
-
 }  // namespace
 }  // namespace kvorum::utl
