@@ -20,7 +20,7 @@ std::set<std::string> Listed(const std::vector<std::string>& values) {
 std::string HostOf(const http::Request& request) {
   const std::string* const header = request.Header("Host");
   if (header == nullptr) return "";
-  const StatusOr<server::flags::HostPort> parts = server::flags::SplitHostPort(*header);
+  const StatusOr<HostPort> parts = SplitHostPort(*header);
   return parts.ok() ? parts->host : *header;
 }
 

@@ -21,8 +21,8 @@ std::string Unsecured(const std::string& url) {
 
 // Returns true if two URLs without TLS differ at most in parts that a listener ignores.
 bool SameListenAddress(const std::string& a, const std::string& b) {
-  const StatusOr<server::flags::Url> one = server::flags::ParseUrl(a);
-  const StatusOr<server::flags::Url> other = server::flags::ParseUrl(b);
+  const StatusOr<Url> one = ParseUrl(a);
+  const StatusOr<Url> other = ParseUrl(b);
   if (!one.ok() || !other.ok() || one->scheme != other->scheme) return false;
   return one->is_unix() ? one->socket_path() == other->socket_path() : one->host == other->host;
 }

@@ -19,7 +19,7 @@ std::optional<std::string_view> TokenOf(const CallContext& context) {
 // Trusts kForwardedFor only from the built-in gateway, because other clients could forge it.
 std::string Authenticator::HostOf(const CallContext& context) const {
   if (context.client->is_gateway) return std::string(context.Find(kForwardedFor).value_or(""));
-  const auto parts = server::flags::SplitHostPort(context.client->remote_address);
+  const auto parts = SplitHostPort(context.client->remote_address);
   return parts.ok() ? parts->host : "";
 }
 

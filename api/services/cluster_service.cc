@@ -76,13 +76,12 @@ Task<Reply> ClusterService::MemberAdd(UnaryCall& call) {
   etcdserverpb::MemberAddRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  const auto urls =
-      server::flags::ParseUrlList({request.peerurls().begin(), request.peerurls().end()});
+  const auto urls = ParseUrlList({request.peerurls().begin(), request.peerurls().end()});
   if (!urls.ok()) co_return Error::kMemberBadUrls;
   server::MemberChange change;
   change.kind = request.islearner() ? server::MemberChange::Kind::kAddLearner
                                     : server::MemberChange::Kind::kAdd;
-  change.peer_urls = server::flags::Texts(*urls);
+  change.peer_urls = UrlTexts(*urls);
   change.id = server::ComputeMemberId(change.peer_urls, "", SystemClock().WallNow());
   WaitFor<server::ProposalWaiter> wait(call.loop());
   const TimePoint deadline = call.deadline();

@@ -1,16 +1,17 @@
 #include "base/go/go_value.h"
 
+#include <absl/strings/ascii.h>
+
 #include <limits>
 #include <optional>
 
-namespace kvorum::server::flags {
+namespace kvorum {
 namespace {
 
 Status SyntaxError() { return absl::InvalidArgumentError("parse error"); }
 Status RangeError() { return absl::OutOfRangeError("value out of range"); }
 
 char Lower(char c) { return static_cast<char>(c | ('a' - 'A')); }
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
 // Returns true if every underscore is between two digits. A base prefix counts as a digit.
 bool UnderscoresAreFine(std::string_view s) {
@@ -26,7 +27,7 @@ bool UnderscoresAreFine(std::string_view s) {
     }
   }
   for (const char c : s) {
-    if (IsDigit(c) || (hex && Lower(c) >= 'a' && Lower(c) <= 'f')) {
+    if (absl::ascii_isdigit(c) || (hex && Lower(c) >= 'a' && Lower(c) <= 'f')) {
       last = '0';
     } else if (c == '_') {
       if (last != '0') return false;
@@ -54,7 +55,7 @@ uint64_t TakeBase(std::string_view* digits) {
 }
 
 std::optional<uint64_t> DigitValue(char c) {
-  if (IsDigit(c)) return c - '0';
+  if (absl::ascii_isdigit(c)) return c - '0';
   if (Lower(c) >= 'a' && Lower(c) <= 'z') return Lower(c) - 'a' + 10;
   return std::nullopt;
 }
@@ -113,4 +114,4 @@ StatusOr<uint32_t> ParseGoUint32(std::string_view text) {
                                            (range ? "value out of range" : "invalid syntax"));
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

@@ -9,7 +9,7 @@
 #include "base/go/go_quote.h"  // callers quote what they could not parse
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum {
 
 // Accepts 1, t, T, TRUE, true, True and their opposites. Otherwise returns InvalidArgument "parse
 // error".
@@ -23,4 +23,4 @@ StatusOr<uint64_t> ParseGoUint(std::string_view text);
 // Like ParseGoUint, but with strconv's messages: `strconv.ParseUint: parsing "-1": invalid syntax`.
 StatusOr<uint32_t> ParseGoUint32(std::string_view text);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

@@ -8,7 +8,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum {
 namespace {
 
 // Returns the characters that `part` allows besides letters, digits and "-_.~".
@@ -86,4 +86,4 @@ std::string ReescapeUrlPart(std::string_view written, std::string_view decoded, 
   return valid ? std::string(written) : EscapeUrlPart(decoded, part);
 }
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

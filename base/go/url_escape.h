@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum {
 
 enum class UrlPart { kUserinfo, kHost, kZone, kPath, kFragment };
 
@@ -20,4 +20,4 @@ std::string EscapeUrlPart(std::string_view decoded, UrlPart part);
 // Returns `written`, a path or a fragment, if it is a valid encoding. Otherwise encodes `decoded`.
 std::string ReescapeUrlPart(std::string_view written, std::string_view decoded, UrlPart part);
 
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <cctype>
 
-#include "base/go/go_value.h"
+#include "base/go/go_quote.h"
 #include "base/go/url_escape.h"
 #include "base/strings.h"
 
-namespace kvorum::server::flags {
+namespace kvorum {
 namespace {
+
+Status InvalidUrl(const std::string& reason) { return absl::InvalidArgumentError(reason); }
 
 // The text before and after a separator. `found` is false if the separator does not occur.
 struct Cut {
@@ -49,7 +51,7 @@ StatusOr<Cut> CutScheme(std::string_view text) {
     const char c = text[i];
     if (std::isalpha(static_cast<unsigned char>(c)) != 0) continue;
     if (c == ':') {
-      if (i == 0) return Invalid("missing protocol scheme");
+      if (i == 0) return InvalidUrl("missing protocol scheme");
       return Cut{text.substr(0, i), text.substr(i + 1), true};
     }
     const bool inner = IsAlnum(c) || c == '+' || c == '-' || c == '.';
@@ -63,7 +65,7 @@ Status CheckPort(std::string_view colon_port) {
   const bool digits = std::all_of(colon_port.begin() + 1, colon_port.end(),
                                   [](char c) { return c >= '0' && c <= '9'; });
   if (colon_port[0] == ':' && digits) return absl::OkStatus();
-  return Invalid("invalid port " + GoQuote(colon_port) + " after host");
+  return InvalidUrl("invalid port " + GoQuote(colon_port) + " after host");
 }
 
 bool IsIp(int family, std::string_view text) {
@@ -72,9 +74,9 @@ bool IsIp(int family, std::string_view text) {
 }
 
 StatusOr<std::string> DecodeBracketedHost(std::string_view host) {
-  if (host.rfind('[') != 0) return Invalid("invalid IP-literal");
+  if (host.rfind('[') != 0) return InvalidUrl("invalid IP-literal");
   const size_t close = host.rfind(']');
-  if (close == std::string_view::npos) return Invalid("missing ']' in host");
+  if (close == std::string_view::npos) return InvalidUrl("missing ']' in host");
   RETURN_IF_ERROR(CheckPort(host.substr(close + 1)));
   const std::string_view literal = host.substr(1, close - 1);
   const size_t zone_at = std::min(literal.find("%25"), literal.size());
@@ -82,10 +84,11 @@ StatusOr<std::string> DecodeBracketedHost(std::string_view host) {
                    UnescapeUrlPart(literal.substr(0, zone_at), UrlPart::kHost));
   ASSIGN_OR_RETURN(const std::string zone,
                    UnescapeUrlPart(literal.substr(zone_at), UrlPart::kZone));
-  if (zone.empty() && IsIp(AF_INET, ip)) return Invalid("invalid IP-literal");
+  if (zone.empty() && IsIp(AF_INET, ip)) return InvalidUrl("invalid IP-literal");
   if (zone == "%" || !IsIp(AF_INET6, ip)) {
-    return Invalid(StrCat("invalid host: ParseAddr(", GoQuote(ip + zone), "): ",
-                          zone == "%" ? "zone must be a non-empty string" : "unable to parse IP"));
+    return InvalidUrl(
+        StrCat("invalid host: ParseAddr(", GoQuote(ip + zone),
+               "): ", zone == "%" ? "zone must be a non-empty string" : "unable to parse IP"));
   }
   return StrCat("[", ip, zone, host.substr(close));
 }
@@ -104,7 +107,7 @@ StatusOr<std::string> CanonicalUserinfo(std::string_view userinfo) {
     return IsAlnum(c) || std::string_view("-._:~!$&'()*+,;=%@").find(c) != std::string_view::npos;
   };
   if (!std::all_of(userinfo.begin(), userinfo.end(), allowed)) {
-    return Invalid("net/url: invalid userinfo");
+    return InvalidUrl("net/url: invalid userinfo");
   }
   const Cut parts = CutAt(userinfo, ':');
   ASSIGN_OR_RETURN(const std::string user, UnescapeUrlPart(parts.before, UrlPart::kUserinfo));
@@ -135,7 +138,7 @@ Status ParseHierarchy(std::string_view rest, Url* url) {
     return absl::OkStatus();
   }
   if (CutAt(rest, '/').before.find(':') != std::string_view::npos) {
-    return Invalid("first path segment in URL cannot contain colon");
+    return InvalidUrl("first path segment in URL cannot contain colon");
   }
   if (rest.starts_with("//") && (has_scheme || !rest.starts_with("///"))) {
     if (rest != "//") url->text += "//";
@@ -151,7 +154,7 @@ Status ParseHierarchy(std::string_view rest, Url* url) {
 StatusOr<Url> ParseWithoutFragment(std::string_view text) {
   const auto control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (std::any_of(text.begin(), text.end(), control)) {
-    return Invalid("net/url: invalid control character in URL");
+    return InvalidUrl("net/url: invalid control character in URL");
   }
   ASSIGN_OR_RETURN(const Cut scheme, CutScheme(text));
   Url url{.scheme = absl::AsciiStrToLower(ToAbsl(scheme.before))};
@@ -167,29 +170,39 @@ StatusOr<Url> ParseServerUrl(std::string_view text) {
   ASSIGN_OR_RETURN(Url url, ParseUrl(text));
   if (url.is_unix()) return url;
   if (url.scheme != "http" && url.scheme != "https") {
-    return Invalid("URL scheme must be http, https, unix, or unixs: " + std::string(text));
+    return InvalidUrl("URL scheme must be http, https, unix, or unixs: " + std::string(text));
   }
   if (!SplitHostPort(url.host).ok()) {
-    return Invalid("URL address does not have the form \"host:port\": " + std::string(text));
+    return InvalidUrl("URL address does not have the form \"host:port\": " + std::string(text));
   }
-  if (!url.path.empty()) return Invalid("URL must not contain a path: " + std::string(text));
+  if (!url.path.empty()) return InvalidUrl("URL must not contain a path: " + std::string(text));
   return url;
 }
 
 }  // namespace
 
+std::string Url::hostname() const {
+  const StatusOr<HostPort> address = SplitHostPort(host);
+  return address.ok() ? address->host : host;
+}
+
+std::string Url::port() const {
+  const StatusOr<HostPort> address = SplitHostPort(host);
+  return address.ok() ? address->port : "";
+}
+
 StatusOr<HostPort> SplitHostPort(std::string_view text) {
   const size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos) return Invalid("missing port in address");
+  if (colon == std::string_view::npos) return InvalidUrl("missing port in address");
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[')) {
-    if (!host.ends_with(']')) return Invalid("missing port in address");
+    if (!host.ends_with(']')) return InvalidUrl("missing port in address");
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return Invalid("too many colons in address");
+    return InvalidUrl("too many colons in address");
   }
   if (host.find_first_of("[]") != std::string_view::npos) {
-    return Invalid("unexpected bracket in address");
+    return InvalidUrl("unexpected bracket in address");
   }
   return HostPort{std::string(host), std::string(text.substr(colon + 1))};
 }
@@ -219,7 +232,7 @@ StatusOr<std::vector<Url>> ParseUrls(std::string_view list) {
 }
 
 StatusOr<std::vector<Url>> ParseUrlList(const std::vector<std::string>& list) {
-  if (list.empty()) return Invalid("no valid URLs given");
+  if (list.empty()) return InvalidUrl("no valid URLs given");
   std::vector<Url> urls;
   for (const std::string& text : list) {
     ASSIGN_OR_RETURN(Url url, ParseServerUrl(Trim(text)));
@@ -229,33 +242,10 @@ StatusOr<std::vector<Url>> ParseUrlList(const std::vector<std::string>& list) {
   return urls;
 }
 
-std::vector<std::string> Texts(const std::vector<Url>& urls) {
+std::vector<std::string> UrlTexts(const std::vector<Url>& urls) {
   std::vector<std::string> texts;
   for (const Url& url : urls) texts.push_back(url.text);
   return texts;
 }
 
-Status CheckBindUrls(const std::vector<std::string>& urls) {
-  for (const std::string& text : urls) {
-    ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
-    if (url.is_unix()) continue;
-    ASSIGN_OR_RETURN(const HostPort address, SplitHostPort(url.host));
-    if (address.host == "localhost") continue;
-    if (!IsIp(AF_INET, address.host) && !IsIp(AF_INET6, address.host)) {
-      return Invalid("expected IP in URL for binding (" + text + ")");
-    }
-  }
-  return absl::OkStatus();
-}
-
-Status CheckHostUrls(const std::vector<std::string>& urls) {
-  for (const std::string& text : urls) {
-    ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
-    if (url.is_unix()) continue;
-    ASSIGN_OR_RETURN(const HostPort address, SplitHostPort(url.host));
-    if (address.host.empty()) return Invalid("unexpected empty host (" + text + ")");
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

@@ -5,12 +5,11 @@
 
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/status.h"
 
-namespace kvorum::server::flags {
+namespace kvorum {
 
 struct Url {
   std::string scheme;  // In lower case.
@@ -20,6 +19,11 @@ struct Url {
   std::string text;    // The whole URL as Go prints it. Member IDs are hashes of this form.
 
   bool is_unix() const { return scheme == "unix" || scheme == "unixs"; }
+  bool is_secure() const { return scheme == "https" || scheme == "unixs"; }
+  // Returns `host` without its port and brackets, or unchanged if it has no port.
+  std::string hostname() const;
+  // Returns the port as written, which may be empty.
+  std::string port() const;
   // The file name of a unix socket.
   std::string socket_path() const { return opaque + host + path; }
 };
@@ -28,9 +32,6 @@ struct HostPort {
   std::string host;  // Without brackets.
   std::string port;
 };
-
-// Returns the error for an invalid flag value.
-inline Status Invalid(std::string text) { return absl::InvalidArgumentError(std::move(text)); }
 
 // Splits "host:port". Returns InvalidArgument if the port is missing or there are too many colons.
 StatusOr<HostPort> SplitHostPort(std::string_view text);
@@ -44,12 +45,6 @@ StatusOr<std::vector<Url>> ParseUrls(std::string_view list);
 StatusOr<std::vector<Url>> ParseUrlList(const std::vector<std::string>& list);
 
 // Returns the `text` of each URL.
-std::vector<std::string> Texts(const std::vector<Url>& urls);
+std::vector<std::string> UrlTexts(const std::vector<Url>& urls);
 
-// Checks listen URLs, whose hosts must be IP addresses or "localhost". Returns InvalidArgument with
-// etcd's message.
-Status CheckBindUrls(const std::vector<std::string>& urls);
-// Checks advertised URLs, whose hosts must not be empty.
-Status CheckHostUrls(const std::vector<std::string>& urls);
-
-}  // namespace kvorum::server::flags
+}  // namespace kvorum

@@ -215,7 +215,7 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
       break;
     case MemberChange::Kind::kUpdate:
       // An etcd member panics when it applies invalid URLs of a peer, and again at every restart.
-      if (deps_.membership->Find(change.id) && !flags::ParseUrlList(change.peer_urls).ok()) {
+      if (deps_.membership->Find(change.id) && !ParseUrlList(change.peer_urls).ok()) {
         error = Error::kMemberBadUrls;
       }
       break;

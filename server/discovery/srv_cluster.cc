@@ -34,7 +34,7 @@ class DomainReader {
  public:
   DomainReader(const DomainQuery& query, const NameService& names) : query_(query), names_(names) {
     for (const std::string& url : query.advertised_urls) {
-      const StatusOr<flags::Url> parsed = flags::ParseUrl(url);
+      const StatusOr<Url> parsed = ParseUrl(url);
       if (!parsed.ok() || parsed->is_unix()) continue;
       own_.push_back({.scheme = parsed->scheme, .places = PlacesOf(parsed->host), .url = url});
     }
@@ -80,7 +80,7 @@ class DomainReader {
 
   // Returns the canonical "host:port" of the host itself and of each address that it has now.
   std::set<std::string> PlacesOf(const std::string& host_port) const {
-    const StatusOr<flags::HostPort> parts = flags::SplitHostPort(host_port);
+    const StatusOr<HostPort> parts = SplitHostPort(host_port);
     if (!parts.ok()) return {};
     std::set<std::string> places = {CanonicalPlace(parts->host, parts->port)};
     const StatusOr<std::vector<std::string>> addresses = names_.addresses(parts->host);

@@ -20,6 +20,7 @@ kvorum_library(kvorum_server_flags
     passwords.cc
     removed_flags.cc
     tls_config.cc
+    url_checks.cc
     validate.cc
     yaml.cc
     yaml_scalar.cc

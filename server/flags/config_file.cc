@@ -14,6 +14,7 @@
 #include "server/flags/config_settings.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_table.h"
+#include "server/flags/flag_values.h"
 #include "server/flags/yaml.h"
 
 namespace kvorum::server::flags {
@@ -61,7 +62,7 @@ std::string TakeUrls(ConfigSettings* settings, FlagValues* values) {
       const bool client = flag == "advertise-client-urls";
       return last_words(client ? "advertise-peer-urls" : flag, urls.status());
     }
-    values->PutList(flag, Texts(*urls));
+    values->PutList(flag, UrlTexts(*urls));
   }
   for (const std::string_view flag : {"cors", "host-whitelist"}) {
     const std::string text = TakeText(flag, settings);

@@ -42,7 +42,7 @@ StatusOr<std::string> CanonicalUrls(std::string_view before, std::string_view te
     return std::string(before);
   }
   ASSIGN_OR_RETURN(const std::vector<Url> urls, ParseUrls(text));
-  return absl::StrJoin(Texts(urls), ",");
+  return absl::StrJoin(UrlTexts(urls), ",");
 }
 
 StatusOr<std::string> CanonicalChoices(const FlagDefinition& flag, std::string_view before,

@@ -20,6 +20,9 @@ inline constexpr std::string_view kClientCertAllowedCn = "client-cert-allowed-cn
 inline constexpr std::string_view kDiscoveryServerName = "discovery-server-name";
 inline constexpr std::string_view kDiscoveryAuthToken = "discovery-auth-token";
 
+// Returns the error for an invalid flag value.
+inline Status Invalid(const std::string& text) { return absl::InvalidArgumentError(text); }
+
 class FlagValues {
  public:
   // Initializes every flag to its default.

@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/go/go_quote.h"
-#include "base/go/urls.h"
 #include "base/strings.h"
+#include "server/flags/flag_values.h"
 
 namespace kvorum::server::flags {
 namespace {

@@ -5,13 +5,13 @@
 
 #include "base/go/go_duration.h"
 #include "base/go/go_value.h"
-#include "base/go/urls.h"
 #include "base/strings.h"
 #include "base/utf8.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_values.h"
 #include "server/flags/tls_config.h"
+#include "server/flags/url_checks.h"
 
 namespace kvorum::server::flags {
 namespace {

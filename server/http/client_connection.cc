@@ -56,14 +56,14 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     http_.SetOwner(weak_from_this());
     done_ = std::move(done);
     url_ = url;
-    where_ = url.is_unix ? "dial unix " + url.path
-                         : "dial tcp " + JoinHostPort(url.host, url.DialPort());
+    where_ = url.is_unix() ? "dial unix " + url.socket_path()
+                           : "dial tcp " + JoinHostPort(url.hostname(), DialPort(url));
     if (loop_->finishing()) closed_ = true;
     if (closed_) {
       loop_->Post([self = shared_from_this()] { self->Connected(asio::error::operation_aborted); });
       return;
     }
-    const StatusOr<uint16_t> port = ParsePort(url.DialPort());
+    const StatusOr<uint16_t> port = ParsePort(DialPort(url));
     if (!port.ok()) {
       loop_->Post([self = shared_from_this(), why = port.status()] {
         self->Close();
@@ -78,24 +78,25 @@ class Connection final : public ClientConnection, public std::enable_shared_from
       self->timed_out_ = true;
       self->Close();
     });
-    if (url.is_unix) {
-      endpoints_ = {asio::local::stream_protocol::endpoint(url.path)};
+    if (url.is_unix()) {
+      endpoints_ = {asio::local::stream_protocol::endpoint(url.socket_path())};
       TryNext(asio::error::host_not_found);
       return;
     }
-    if (auto literal = LiteralAddresses(url.host); !literal.empty()) {
+    if (auto literal = LiteralAddresses(url.hostname()); !literal.empty()) {
       TryAddresses({.error = {}, .addresses = std::move(literal)});
       return;
     }
     looking_up_ = true;
-    options_.resolver->Find(url.host, [weak_loop = std::weak_ptr(loop_),
-                                       weak = weak_from_this()](const Resolver::Found& found) {
-      const auto loop = weak_loop.lock();
-      if (loop == nullptr) return;
-      loop->Post([weak, found] {
-        if (const auto self = weak.lock()) self->OnFound(found);
-      });
-    });
+    options_.resolver->Find(
+        url.hostname(),
+        [weak_loop = std::weak_ptr(loop_), weak = weak_from_this()](const Resolver::Found& found) {
+          const auto loop = weak_loop.lock();
+          if (loop == nullptr) return;
+          loop->Post([weak, found] {
+            if (const auto self = weak.lock()) self->OnFound(found);
+          });
+        });
   }
 
   void Send(std::shared_ptr<const std::string> bytes, Duration timeout, Done done) override {
@@ -201,7 +202,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     Status status = Failed(error);
     if (!error) SetPeerSocketOptions(http_.socket().native_handle());
     if (timed_out_) status = absl::DeadlineExceededError("i/o timeout");
-    if (status.ok() && url_.is_secure) {
+    if (status.ok() && url_.is_secure()) {
       Handshake();
     } else {
       std::exchange(done_, nullptr)(WithContext(status, where_));
@@ -228,7 +229,7 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   StatusOr<std::unique_ptr<tls::Session>> NewSession() {
     if (options_.tls == nullptr) return absl::FailedPreconditionError("peer TLS is not configured");
     return tls::Session::NewClient(options_.tls.get(), http_.socket().native_handle(),
-                                   std::string(WithoutZone(url_.host)));
+                                   TlsServerName(url_));
   }
 
   void OnHead(error_code error, Duration timeout, const Done& done) {

@@ -71,10 +71,10 @@ bool KernelHasIpv6() {
 }
 
 StatusOr<BoundSocket> ListenTcp(const Url& url, bool reuse_port) {
-  const StatusOr<uint16_t> port = ParsePort(url.port);
+  const StatusOr<uint16_t> port = ParsePort(url.port());
   RETURN_IF_ERROR(port.status(), "listen tcp");
-  ASSIGN_OR_RETURN(const boost::asio::ip::address address, AddressToBind(url.host));
-  const std::string where = "tcp " + JoinHostPort(url.host, url.port);
+  ASSIGN_OR_RETURN(const boost::asio::ip::address address, AddressToBind(url.hostname()));
+  const std::string where = "tcp " + JoinHostPort(url.hostname(), url.port());
   if (!address.is_unspecified()) return ListenAt(tcp::endpoint(address, *port), where, reuse_port);
   if (KernelHasIpv6()) {
     StatusOr<BoundSocket> both = ListenAt(tcp::endpoint(tcp::v6(), *port), where, reuse_port);
@@ -86,9 +86,10 @@ StatusOr<BoundSocket> ListenTcp(const Url& url, bool reuse_port) {
 }  // namespace
 
 StatusOr<BoundSocket> Listen(const Url& url, bool reuse_port) {
-  if (!url.is_unix) return ListenTcp(url, reuse_port);
-  RemoveSocketFile(url.path);
-  return ListenAt(boost::asio::local::stream_protocol::endpoint(url.path), "unix " + url.path,
+  if (!url.is_unix()) return ListenTcp(url, reuse_port);
+  RemoveSocketFile(url.socket_path());
+  return ListenAt(boost::asio::local::stream_protocol::endpoint(url.socket_path()),
+                  "unix " + url.socket_path(),
                   /*reuse_port=*/false);
 }
 

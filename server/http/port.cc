@@ -14,11 +14,11 @@ StatusOr<std::unique_ptr<Port>> Port::Bind(const std::vector<std::string>& urls,
                                            const PortOptions& options) {
   auto port = std::make_unique<Port>();
   for (const std::string& text : urls) {
-    ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
+    ASSIGN_OR_RETURN(const Url url, ParseEndpointUrl(text));
     ASSIGN_OR_RETURN(BoundSocket bound, Listen(url, options.reuse_port));
-    port->sockets_.push_back({.fd = bound.fd, .is_secure = url.is_secure});
+    port->sockets_.push_back({.fd = bound.fd, .is_secure = url.is_secure()});
     port->addresses_.push_back(std::move(bound.address));
-    if (url.is_secure && (options.tls == nullptr || options.tls->options().empty())) {
+    if (url.is_secure() && (options.tls == nullptr || options.tls->options().empty())) {
       return absl::InvalidArgumentError(StrCat("cannot listen on TLS for ", port->addresses_.back(),
                                                ": KeyFile and CertFile are not presented"));
     }

@@ -5,53 +5,50 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/go/urls.h"
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 
 namespace kvorum::server::http {
 
-std::string Url::HostHeader() const {
-  if (is_unix) return "localhost";
-  return JoinHostPort(WithoutZone(host), DialPort());
-}
-
-std::string Url::DialPort() const { return !port.empty() ? port : is_secure ? "443" : "80"; }
-
-StatusOr<Url> ParseUrl(std::string_view url) {
-  ASSIGN_OR_RETURN(const std::vector<flags::Url> parsed, flags::ParseUrlList({std::string(url)}));
-  const flags::Url& one = parsed.front();
-  Url result;
-  result.text = url;
-  result.is_secure = one.scheme == "https" || one.scheme == "unixs";
-  result.is_unix = one.is_unix();
-  if (result.is_unix) {
-    result.path = one.socket_path();
-    if (result.path.empty() || result.path.size() >= sizeof(sockaddr_un::sun_path) ||
-        result.path.find('\0') != std::string::npos) {
-      return absl::InvalidArgumentError(StrCat("invalid socket path \"", result.path, "\""));
-    }
-    const StatusOr<flags::HostPort> host_port = flags::SplitHostPort(one.host);
-    result.host = host_port.ok() ? host_port->host : one.host;
-    if (result.host.empty()) result.host = "localhost";
-    return result;
+StatusOr<Url> ParseEndpointUrl(std::string_view text) {
+  ASSIGN_OR_RETURN(std::vector<Url> parsed, ParseUrlList({std::string(text)}));
+  Url url = std::move(parsed.front());
+  url.text = text;
+  if (!url.is_unix()) return url;
+  const std::string path = url.socket_path();
+  if (path.empty() || path.size() >= sizeof(sockaddr_un::sun_path) ||
+      path.find('\0') != std::string::npos) {
+    return absl::InvalidArgumentError(StrCat("invalid socket path \"", path, "\""));
   }
-  ASSIGN_OR_RETURN(flags::HostPort host_port, flags::SplitHostPort(one.host));
-  result.host = std::move(host_port.host);
-  result.port = std::move(host_port.port);
-  return result;
+  return url;
 }
 
-StatusOr<std::vector<Url>> ParseUrls(const std::vector<std::string>& urls) {
+StatusOr<std::vector<Url>> ParseEndpointUrls(const std::vector<std::string>& urls) {
   if (urls.empty()) return absl::InvalidArgumentError("the member has no peer URLs");
   std::vector<Url> parsed;
   for (const std::string& url : urls) {
-    ASSIGN_OR_RETURN(Url one, ParseUrl(url));
+    ASSIGN_OR_RETURN(Url one, ParseEndpointUrl(url));
     parsed.push_back(std::move(one));
   }
   std::sort(parsed.begin(), parsed.end(),
             [](const Url& a, const Url& b) { return a.text < b.text; });
   return parsed;
+}
+
+std::string HostHeader(const Url& url) {
+  if (url.is_unix()) return "localhost";
+  return JoinHostPort(WithoutZone(url.hostname()), DialPort(url));
+}
+
+std::string TlsServerName(const Url& url) {
+  const std::string host = url.hostname();
+  return url.is_unix() && host.empty() ? "localhost" : std::string(WithoutZone(host));
+}
+
+std::string DialPort(const Url& url) {
+  std::string port = url.is_unix() ? "" : url.port();
+  if (!port.empty()) return port;
+  return url.is_secure() ? "443" : "80";
 }
 
 }  // namespace kvorum::server::http

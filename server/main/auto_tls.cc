@@ -14,7 +14,7 @@ namespace {
 std::vector<std::string> HostsOf(const std::vector<std::string>& urls) {
   std::vector<std::string> hosts;
   for (const std::string& text : urls) {
-    const StatusOr<flags::Url> url = flags::ParseUrl(text);
+    const StatusOr<Url> url = ParseUrl(text);
     if (url.ok()) hosts.push_back(url->host);
   }
   return hosts;

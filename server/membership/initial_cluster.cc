@@ -19,8 +19,8 @@ StatusOr<InitialCluster> ParseInitialCluster(std::string_view text) {
     cluster[name_and_url.first].push_back(name_and_url.second);
   }
   for (auto& [name, urls] : cluster) {
-    ASSIGN_OR_RETURN(const auto parsed, flags::ParseUrlList(urls));
-    urls = flags::Texts(parsed);
+    ASSIGN_OR_RETURN(const auto parsed, ParseUrlList(urls));
+    urls = UrlTexts(parsed);
   }
   return cluster;
 }

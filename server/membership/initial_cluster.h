@@ -12,10 +12,10 @@
 
 namespace kvorum::server {
 
-// Maps each member name to its peer URLs, sorted and normalized by flags::ParseUrlList.
+// Maps each member name to its peer URLs, sorted and normalized by ParseUrlList.
 using InitialCluster = std::map<std::string, std::vector<std::string>>;
 
-// Returns InvalidArgument, with the message of flags::ParseUrlList, if any URL is invalid.
+// Returns InvalidArgument, with the message of ParseUrlList, if any URL is invalid.
 StatusOr<InitialCluster> ParseInitialCluster(std::string_view text);
 // Formats the cluster as "name=url,name=url", sorted.
 std::string TextOf(const InitialCluster& cluster);

@@ -39,9 +39,9 @@ bool IsLocal(const std::string& host) {
 // Returns the host of a URL in lower case and without a trailing dot, or nullopt for a unix socket
 // or an invalid URL.
 std::optional<std::string> HostOf(const std::string& text) {
-  const StatusOr<flags::Url> url = flags::ParseUrl(text);
+  const StatusOr<Url> url = ParseUrl(text);
   if (!url.ok() || url->is_unix()) return std::nullopt;
-  const StatusOr<flags::HostPort> address = flags::SplitHostPort(url->host);
+  const StatusOr<HostPort> address = SplitHostPort(url->host);
   return absl::AsciiStrToLower(absl::StripSuffix(address.ok() ? address->host : url->host, "."));
 }
 

@@ -32,8 +32,8 @@ std::string Listed(const std::vector<std::string>& urls) {
 class ComparedUrl {
  public:
   explicit ComparedUrl(const std::string& text) : text_(text) {
-    const StatusOr<flags::Url> url = flags::ParseUrl(text);
-    const StatusOr<flags::HostPort> address = flags::SplitHostPort(url.ok() ? url->host : "");
+    const StatusOr<Url> url = ParseUrl(text);
+    const StatusOr<HostPort> address = SplitHostPort(url.ok() ? url->host : "");
     if (url.ok() && url->is_unix()) {
       forms_.insert(StrCat(url->scheme, "://", url->socket_path()));
     } else if (!address.ok()) {

@@ -17,7 +17,7 @@ void LogDropped(const PeerContext& context, MemberId to, const raft::Message& me
 
 }  // namespace
 
-Peer::Peer(const PeerContext* context, MemberId id, std::vector<http::Url> urls)
+Peer::Peer(const PeerContext* context, MemberId id, std::vector<Url> urls)
     : context_(context),
       id_(id),
       status_(std::make_shared<PeerStatus>(context->self(), id)),
@@ -56,7 +56,7 @@ void Peer::Stop() {
   LOG_INFO("stopped remote peer", {"remote-peer-id", HexId(id_)});
 }
 
-void Peer::Update(std::vector<http::Url> urls) {
+void Peer::Update(std::vector<Url> urls) {
   picker_->Update(urls);
   context_->dial_loop->PostAndWait([this, &urls] {
     for (const auto& prober : probers_) prober->Start(urls);
@@ -94,7 +94,7 @@ void Peer::Attach(StreamKind kind, std::shared_ptr<http::Exchange> exchange) {
   writer->Attach(std::move(exchange));
 }
 
-Remote::Remote(const PeerContext* context, MemberId id, std::vector<http::Url> urls)
+Remote::Remote(const PeerContext* context, MemberId id, std::vector<Url> urls)
     : context_(context),
       id_(id),
       status_(std::make_shared<PeerStatus>(context->self(), id)),

@@ -22,13 +22,13 @@ namespace kvorum::server::peer {
 
 class Peer {
  public:
-  Peer(const PeerContext* context, MemberId id, std::vector<http::Url> urls);
+  Peer(const PeerContext* context, MemberId id, std::vector<Url> urls);
 
   // Starts dialing and probing.
   void Start();
   // Closes all channels. The handler receives nothing from this peer afterwards.
   void Stop();
-  void Update(std::vector<http::Url> urls);
+  void Update(std::vector<Url> urls);
 
   // Sends `message` without blocking. If the queue is full, drops it and reports the loss.
   void Send(raft::Message message);
@@ -58,7 +58,7 @@ class Peer {
 // A member that is not yet a known peer. It has no streams and is reached only by POST.
 class Remote {
  public:
-  Remote(const PeerContext* context, MemberId id, std::vector<http::Url> urls);
+  Remote(const PeerContext* context, MemberId id, std::vector<Url> urls);
 
   void Stop();
   void Send(raft::Message message);

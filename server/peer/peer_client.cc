@@ -141,7 +141,7 @@ PeerClient::PeerClient(const Options& options)
 
 void PeerClient::Ask(const std::string& url, const Request& request, Duration timeout,
                      http::Client::Done done) {
-  const StatusOr<http::Url> target = http::ParseUrl(url);
+  const StatusOr<Url> target = http::ParseEndpointUrl(url);
   if (!target.ok()) return done(target.status());
   struct Limit {
     explicit Limit(http::IoLoop* loop) : timer(loop) {}
@@ -149,7 +149,7 @@ void PeerClient::Ask(const std::string& url, const Request& request, Duration ti
     bool reached = false;
   };
   const auto limit = std::make_shared<Limit>(&io_.loop());
-  std::string bytes = http::RequestHead(request.method, request.path, target->HostHeader(),
+  std::string bytes = http::RequestHead(request.method, request.path, http::HostHeader(*target),
                                         request.headers, {.bytes = request.body.size()}) +
                       request.body;
   http::Client& client = request.is_renewal ? renewal_client_ : client_;

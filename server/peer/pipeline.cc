@@ -18,7 +18,7 @@ constexpr Duration kPostTimeout = std::chrono::seconds(30);
 
 struct Pipeline::Sending {
   uint64_t id;
-  http::Url url;
+  Url url;
   bool is_snapshot;
   size_t bytes;
 };
@@ -71,7 +71,7 @@ void Pipeline::Post(raft::Message message) {
                      .bytes = MessageSize(message)};
   http::Headers headers = context_->identity.request_headers();
   headers.emplace_back("Content-Type", "application/protobuf");
-  std::string request = http::RequestHead("POST", "/raft", sending.url.HostHeader(), headers,
+  std::string request = http::RequestHead("POST", "/raft", http::HostHeader(sending.url), headers,
                                           {.bytes = sending.bytes});
   request.reserve(request.size() + sending.bytes);
   AppendMessage(&request, message);

@@ -44,7 +44,7 @@ Prober::Prober(const PeerContext* context, MemberId peer, std::string name,
       probe_timer_(context->dial_loop.get()),
       report_timer_(context->dial_loop.get()) {}
 
-void Prober::Start(std::vector<http::Url> urls) {
+void Prober::Start(std::vector<Url> urls) {
   if (stopped_) return;
   picker_ = std::make_unique<UrlPicker>(std::move(urls));
   Schedule();
@@ -67,7 +67,7 @@ void Prober::Probe() {
   url_ = picker_->Pick();
   http::Client::Call call;
   call.request = std::make_shared<const std::string>(
-      http::RequestHead("GET", "/raft/probing", url_.HostHeader(), {}, http::BodyFraming()));
+      http::RequestHead("GET", "/raft/probing", http::HostHeader(url_), {}, http::BodyFraming()));
   call.response_timeout = context_->timing.io_timeout;
   call.max_body_bytes = kMaxResponseBytes;
   request_ = context_->client->Send(

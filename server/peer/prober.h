@@ -29,7 +29,7 @@ class Prober : public std::enable_shared_from_this<Prober> {
          std::shared_ptr<PeerStatus> status);
 
   // Starts probing, or restarts with new URLs.
-  void Start(std::vector<http::Url> urls);
+  void Start(std::vector<Url> urls);
   void Stop();
 
  private:
@@ -43,7 +43,7 @@ class Prober : public std::enable_shared_from_this<Prober> {
   const std::string name_;
   const std::shared_ptr<PeerStatus> status_;
   std::unique_ptr<UrlPicker> picker_;
-  http::Url url_;  // The URL being probed.
+  Url url_;  // The URL being probed.
   std::weak_ptr<http::Closable> request_;
   http::Timer probe_timer_;
   http::Timer report_timer_;

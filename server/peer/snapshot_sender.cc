@@ -23,7 +23,7 @@ constexpr Duration kResponseTimeout = std::chrono::minutes(5);
 // One upload, which runs on its own event loop.
 class Upload : public std::enable_shared_from_this<Upload> {
  public:
-  Upload(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job* job, http::Url url)
+  Upload(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job* job, Url url)
       : context_(context),
         loop_(loop),
         job_(*job),
@@ -60,9 +60,9 @@ class Upload : public std::enable_shared_from_this<Upload> {
     std::string envelope;
     AppendBigEndian64(&envelope, MessageSize(job_.message));
     AppendMessage(&envelope, job_.message);
-    std::string bytes =
-        http::RequestHead("POST", "/raft/snapshot", url_.HostHeader(), headers, {.chunked = true}) +
-        http::Chunk(envelope);
+    std::string bytes = http::RequestHead("POST", "/raft/snapshot", http::HostHeader(url_), headers,
+                                          {.chunked = true}) +
+                        http::Chunk(envelope);
     connection_->Send(std::make_shared<const std::string>(std::move(bytes)), kWriteTimeout,
                       ThenOrReadResponse([this] { SendChunk(); }));
   }
@@ -117,7 +117,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   const PeerContext* const context_;
   http::IoLoop* const loop_;
   SnapshotSenders::Job& job_;
-  const http::Url url_;
+  const Url url_;
   const std::shared_ptr<http::ClientConnection> connection_;
   uint64_t left_bytes_ = 0;
   Status write_error_;
@@ -126,7 +126,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
 };
 
 Status UploadOver(http::IoLoop* loop, const PeerContext* context, SnapshotSenders::Job* job,
-                  const http::Url& url, uint64_t size_bytes) {
+                  const Url& url, uint64_t size_bytes) {
   const auto upload = std::make_shared<Upload>(context, loop, job, url);
   loop->Post([upload, size_bytes] { upload->Start(size_bytes); });
   loop->Run();
@@ -139,7 +139,7 @@ void Run(const PeerContext* context, http::IoLoop* loop, SnapshotSenders::Job jo
   const MemberId to = job.message.to;
   const uint64_t index = job.message.snapshot->metadata.index.value();
   SnapshotMeter meter(SnapshotMeter::Direction::kSend, HexId(to));
-  const http::Url url = job.picker->Pick();
+  const Url url = job.picker->Pick();
   const StatusOr<uint64_t> size = job.source->Open();
   const uint64_t bytes = size.value_or(0);
   LOG_INFO("sending database snapshot", {"snapshot-index", index}, {"remote-peer-id", HexId(to)},

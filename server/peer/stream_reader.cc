@@ -64,8 +64,9 @@ void StreamReader::Dial() {
 void StreamReader::SendRequest() {
   http::Headers headers = context_->identity.request_headers();
   headers.emplace_back("X-Raft-To", HexId(from_));
-  auto request = std::make_shared<const std::string>(http::RequestHead(
-      "GET", StreamPath(kind_, context_->self()), url_.HostHeader(), headers, http::BodyFraming()));
+  auto request = std::make_shared<const std::string>(
+      http::RequestHead("GET", StreamPath(kind_, context_->self()), http::HostHeader(url_), headers,
+                        http::BodyFraming()));
   connection_->Send(
       request, context_->timing.io_timeout, [self = shared_from_this()](const Status& status) {
         if (!status.ok()) {

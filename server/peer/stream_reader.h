@@ -53,7 +53,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   const std::shared_ptr<UrlPicker> picker_;
   const std::shared_ptr<PeerStatus> status_;
 
-  http::Url url_;  // The URL in use.
+  Url url_;  // The URL in use.
   std::shared_ptr<http::ClientConnection> connection_;
   std::unique_ptr<StreamDecoder> decoder_;
   std::vector<raft::Message> messages_;  // Decoded but not yet delivered.

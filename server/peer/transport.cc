@@ -38,8 +38,8 @@ void LogTls(const Config& config) {
 }
 
 // Parses `urls`. If any cannot be dialed, logs a warning and returns an empty list.
-std::vector<http::Url> Dialable(MemberId id, const Peers::Urls& urls) {
-  StatusOr<std::vector<http::Url>> parsed = http::ParseUrls(urls);
+std::vector<Url> Dialable(MemberId id, const Peers::Urls& urls) {
+  StatusOr<std::vector<Url>> parsed = http::ParseEndpointUrls(urls);
   if (parsed.ok()) return *std::move(parsed);
   LOG_WARN("cannot connect to a peer because its URLs are invalid", {"remote-peer-id", HexId(id)},
            {"remote-peer-urls", urls}, {"error", parsed.status()});
@@ -139,7 +139,7 @@ void Transport::Stop() {
 // ---- Peers --------------------------------------------------------------------------------------
 
 void Transport::AddPeer(MemberId id, const Urls& urls) {
-  std::vector<http::Url> dialable = Dialable(id, urls);
+  std::vector<Url> dialable = Dialable(id, urls);
   if (dialable.empty()) return;
   {
     absl::MutexLock lock(&mutex_);
@@ -155,7 +155,7 @@ void Transport::AddPeer(MemberId id, const Urls& urls) {
 }
 
 void Transport::UpdatePeer(MemberId id, const Urls& urls) {
-  std::vector<http::Url> dialable = Dialable(id, urls);
+  std::vector<Url> dialable = Dialable(id, urls);
   const std::shared_ptr<Peer> peer = Find(id);
   if (dialable.empty() || peer == nullptr) return;
   peer->Update(std::move(dialable));
@@ -186,7 +186,7 @@ void Transport::RemovePeer(MemberId id) {
 
 void Transport::AddRemote(MemberId id, const Urls& urls) {
   if (id == context_.self() || id == raft::kNone) return;
-  std::vector<http::Url> dialable = Dialable(id, urls);
+  std::vector<Url> dialable = Dialable(id, urls);
   absl::MutexLock lock(&mutex_);
   const bool known = peers_.contains(id) || remotes_.contains(id);
   if (dialable.empty() || !running_ || known) return;

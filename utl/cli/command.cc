@@ -24,13 +24,13 @@ Status CheckValue(FlagKind kind, std::string_view text) {
     case FlagKind::kString:
       return absl::OkStatus();
     case FlagKind::kBool:
-      status = server::flags::ParseGoBool(text).status();
+      status = ParseGoBool(text).status();
       return status.ok() ? status : ConversionError(status, "ParseBool", text);
     case FlagKind::kInt:
-      status = server::flags::ParseGoInt(text).status();
+      status = ParseGoInt(text).status();
       return status.ok() ? status : ConversionError(status, "ParseInt", text);
     case FlagKind::kUint:
-      status = server::flags::ParseGoUint(text).status();
+      status = ParseGoUint(text).status();
       return status.ok() ? status : ConversionError(status, "ParseUint", text);
     case FlagKind::kDuration:
       return ParseGoDuration(text).status();
@@ -60,15 +60,9 @@ Status FlagValues::Set(const FlagSpec& flag, std::string_view text) {
   return absl::OkStatus();
 }
 
-bool FlagValues::Bool(std::string_view name) const {
-  return *server::flags::ParseGoBool(Text(name));
-}
-int64_t FlagValues::Int(std::string_view name) const {
-  return *server::flags::ParseGoInt(Text(name));
-}
-uint64_t FlagValues::Uint(std::string_view name) const {
-  return *server::flags::ParseGoUint(Text(name));
-}
+bool FlagValues::Bool(std::string_view name) const { return *ParseGoBool(Text(name)); }
+int64_t FlagValues::Int(std::string_view name) const { return *ParseGoInt(Text(name)); }
+uint64_t FlagValues::Uint(std::string_view name) const { return *ParseGoUint(Text(name)); }
 Duration FlagValues::Time(std::string_view name) const {
   return std::min(*ParseGoDuration(Text(name)), kLongestWait);
 }

@@ -22,14 +22,14 @@ constexpr Term kTerm{1};
 StatusOr<server::ClusterPlan> MakePlan(const ClusterFlags& flags, const Clock& clock) {
   const std::vector<std::string> advertised =
       absl::StrSplit(flags.initial_advertise_peer_urls, ',');
-  ASSIGN_OR_RETURN(const auto urls, server::flags::ParseUrlList(advertised));
+  ASSIGN_OR_RETURN(const auto urls, ParseUrlList(advertised));
   // PlanCluster would reject a bad URL too, but with the message of a server's startup.
   ASSIGN_OR_RETURN(const auto cluster, server::ParseInitialCluster(flags.initial_cluster));
   server::Config config;
   config.name = flags.name;
   config.initial_cluster = server::TextOf(cluster);
   config.initial_cluster_token = flags.initial_cluster_token;
-  config.initial_advertise_peer_urls = server::flags::Texts(urls);
+  config.initial_advertise_peer_urls = UrlTexts(urls);
   return server::PlanCluster(config, {.clock = &clock});
 }
 

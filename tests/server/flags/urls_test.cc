@@ -7,6 +7,7 @@
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
+#include "server/flags/url_checks.h"
 #include "tests/server/flags/expectations.h"
 
 namespace kvorum::server::flags {
@@ -19,11 +20,11 @@ std::string Error(std::string_view list) { return std::string(ParseUrls(list).st
 TEST(UrlsTest, SortedAndWithoutRepetitions) {
   const auto urls = ParseUrls(" http://b:1 , http://a:1,http://b:1");
   ASSERT_TRUE(urls.ok()) << urls.status();
-  EXPECT_THAT(Texts(*urls), ElementsAre("http://a:1", "http://b:1"));
+  EXPECT_THAT(UrlTexts(*urls), ElementsAre("http://a:1", "http://b:1"));
 }
 
 TEST(UrlsTest, OnlyTheSchemeIsLowered) {
-  EXPECT_THAT(Texts(*ParseUrls("HTTP://A:1")), ElementsAre("http://A:1"));
+  EXPECT_THAT(UrlTexts(*ParseUrls("HTTP://A:1")), ElementsAre("http://A:1"));
 }
 
 TEST(UrlsTest, EachUrlIsParsedAndPrintedAsInGo) {
@@ -37,7 +38,7 @@ TEST(UrlsTest, EachUrlIsParsedAndPrintedAsInGo) {
 }
 
 TEST(UrlsTest, UnicodeSpacesAreTrimmed) {
-  EXPECT_THAT(Texts(ParseUrls("\u00a0 http://a:1\u3000").value_or(std::vector<Url>())),
+  EXPECT_THAT(UrlTexts(ParseUrls("\u00a0 http://a:1\u3000").value_or(std::vector<Url>())),
               ElementsAre("http://a:1"));
 }
 

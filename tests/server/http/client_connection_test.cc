@@ -29,7 +29,7 @@ class ClientConnectionTest : public testing::Test {
     return ConnectTo(host + address.substr(address.find(':')), timeout);
   }
   std::future<Status> ConnectTo(const std::string& address, Duration timeout) {
-    const auto url = http::ParseUrl("http://" + address);
+    const auto url = http::ParseEndpointUrl("http://" + address);
     const auto connected = std::make_shared<std::promise<Status>>();
     io_.loop().Post([this, url, timeout, connected] {
       const auto connection = http::ClientConnection::New(&io_.loop(), {.resolver = resolver_});
@@ -80,7 +80,7 @@ TEST_F(ClientConnectionTest, EverySpellingOfAnAddressIsDialedWithoutALookup) {
 
 TEST_F(ClientConnectionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
   const std::string& address = listener_.address();
-  const auto url = http::ParseUrl("http://127.0.0.2" + address.substr(address.find(':')));
+  const auto url = http::ParseEndpointUrl("http://127.0.0.2" + address.substr(address.find(':')));
   ASSERT_OK_AND_ASSIGN(const http::BoundSocket full, http::Listen(*url, false));
   // With a backlog of 0, the kernel queues one connection and drops the SYNs of further ones.
   ASSERT_EQ(listen(full.fd, 0), 0);
@@ -90,10 +90,28 @@ TEST_F(ClientConnectionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
 }
 
 TEST(DialedUrlTest, TheZoneIsDecodedAndThePortHasADefault) {
-  ASSERT_OK_AND_ASSIGN(const http::Url url, http::ParseUrl("https://[fe80::1%25eth0]:"));
-  EXPECT_EQ(url.host, "fe80::1%eth0");
-  EXPECT_EQ(url.HostHeader(), "[fe80::1]:443");
-  EXPECT_EQ(http::ParseUrl("http://a:")->DialPort(), "80");
+  ASSERT_OK_AND_ASSIGN(const Url url, http::ParseEndpointUrl("https://[fe80::1%25eth0]:"));
+  EXPECT_EQ(url.hostname(), "fe80::1%eth0");
+  EXPECT_EQ(http::HostHeader(url), "[fe80::1]:443");
+  EXPECT_EQ(http::TlsServerName(url), "fe80::1");
+  EXPECT_EQ(http::DialPort(*http::ParseEndpointUrl("http://a:")), "80");
+}
+
+TEST(EndpointUrlTest, KeepsTheTextAsGiven) {
+  ASSERT_OK_AND_ASSIGN(const Url url, http::ParseEndpointUrl("HTTPS://a:1"));
+  EXPECT_EQ(url.text, "HTTPS://a:1");
+  EXPECT_TRUE(url.is_secure());
+  EXPECT_EQ(url.port(), "1");
+}
+
+TEST(EndpointUrlTest, UnixSocketNameIsNotATcpAddress) {
+  ASSERT_OK_AND_ASSIGN(const Url url, http::ParseEndpointUrl("unixs://name:99999"));
+  EXPECT_EQ(url.socket_path(), "name:99999");
+  EXPECT_EQ(http::DialPort(url), "443");
+  EXPECT_EQ(http::HostHeader(url), "localhost");
+  EXPECT_EQ(http::TlsServerName(url), "name");
+  EXPECT_EQ(http::TlsServerName(*http::ParseEndpointUrl("unixs:///run/a")), "localhost");
+  EXPECT_FALSE(http::ParseEndpointUrl("unix://").ok());
 }
 
 TEST_F(ClientConnectionTest, APortThatIsNoneIsNotCutToAnother) {

@@ -15,7 +15,7 @@ namespace {
 
 // Returns the address that a listener on `url` gets, or the error.
 std::string ListenedAddress(const std::string& url) {
-  const StatusOr<Url> parsed = ParseUrl(url);
+  const StatusOr<Url> parsed = ParseEndpointUrl(url);
   const StatusOr<BoundSocket> bound = parsed.ok() ? Listen(*parsed, false) : parsed.status();
   if (!bound.ok()) return std::string(bound.status().message());
   close(bound->fd);

@@ -1,0 +1,17 @@
+#pragma once
+// Validates the hosts in the listen and advertise URL flags.
+
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+
+namespace kvorum::server::flags {
+
+// Checks listen URLs, whose hosts must be IP addresses or "localhost". Returns InvalidArgument with
+// etcd's message.
+Status CheckBindUrls(const std::vector<std::string>& urls);
+// Checks advertised URLs, whose hosts must not be empty.
+Status CheckHostUrls(const std::vector<std::string>& urls);
+
+}  // namespace kvorum::server::flags
