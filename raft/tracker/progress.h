@@ -43,7 +43,6 @@ class Progress {
   bool recent_active() const { return recent_active_; }  // Responded since the last quorum check.
   bool was_active() const { return was_active_; }        // Responded between the last two checks.
   bool is_learner() const { return is_learner_; }
-  bool flow_paused() const { return flow_paused_; }
   const Inflights& inflights() const { return inflights_; }
 
   void set_recent_active(bool active) { recent_active_ = active; }

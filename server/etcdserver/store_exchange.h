@@ -71,7 +71,6 @@ class StoreExchange final : public Job {
   // Removes the files of replaced stores that have no readers. Returns false if any store remains.
   bool RemovePrevious();
   StatusOr<bool> HasSpaceForSecondStore(Index index) const;
-  Status NoteFormer();
   Status ReleasePrevious(Index index);
   Status Build(Index index);
   Status BuildAlone(Index index);

@@ -72,12 +72,6 @@ void PeerMetrics::RoundTrip(Duration took) {
       .Observe(took);
 }
 
-metrics::Counter& NobodysReceivedBytes() {
-  static metrics::Counter& counter =
-      Default().AddCounter(kReceivedBytes, kReceivedBytesHelp, {{"From", "0"}});
-  return counter;
-}
-
 void CountBadRequest(const std::string& from) {
   Default().AddCounter(kReceiveFailures, kReceiveFailuresHelp, {{"From", from}}).Add();
 }

@@ -33,8 +33,6 @@ class PeerMetrics {
   metrics::Gauge& active_;
 };
 
-// Returns the received-bytes counter for link heartbeats, which have no sender ID.
-metrics::Counter& NobodysReceivedBytes();
 // Counts a malformed request from host `from`.
 void CountBadRequest(const std::string& from);
 

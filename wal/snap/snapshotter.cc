@@ -2,8 +2,6 @@
 
 #include <absl/strings/str_format.h>
 
-#include <algorithm>
-
 #include "base/crc32c.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
@@ -58,42 +56,6 @@ Status Snapshotter::SaveSnap(const raftpb::Snapshot& snapshot) {
   LOG_WARN("failed to write a snap file", {"path", path}, {"error", status});
   env_.RemoveFile(tmp_path).IgnoreError();
   return status;
-}
-
-StatusOr<raftpb::Snapshot> Snapshotter::Load() {
-  return LoadFirst([](const raftpb::SnapshotMetadata&) { return true; });
-}
-
-StatusOr<raftpb::Snapshot> Snapshotter::LoadNewestAvailable(std::span<const WalSnapshot> records) {
-  return LoadFirst([&](const raftpb::SnapshotMetadata& metadata) {
-    return std::any_of(records.begin(), records.end(), [&](const WalSnapshot& record) {
-      return record.term.value() == metadata.term() && record.index.value() == metadata.index();
-    });
-  });
-}
-
-template <typename Accept>
-StatusOr<raftpb::Snapshot> Snapshotter::LoadFirst(const Accept& accept) {
-  ASSIGN_OR_RETURN(const auto names, SnapNames());
-  for (const std::string& name : names) {
-    auto snapshot = ReadSnapFile(env_, JoinPath(dir_, name));
-    if (snapshot.ok() && accept(snapshot->metadata())) return snapshot;
-  }
-  return absl::NotFoundError("snap: no available snapshot");
-}
-
-StatusOr<std::vector<std::string>> Snapshotter::SnapNames() {
-  ASSIGN_OR_RETURN(const auto names, env_.List(dir_));
-  std::vector<std::string> snaps;
-  for (const std::string& name : names) {
-    if (name.ends_with(kSnapSuffix)) {
-      snaps.push_back(name);
-    } else if (name != "db") {
-      LOG_WARN("found unexpected non-snap file; skipping", {"path", name});
-    }
-  }
-  std::reverse(snaps.begin(), snaps.end());
-  return snaps;
 }
 
 std::string SnapName(Term term, Index index) {

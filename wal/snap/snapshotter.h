@@ -1,5 +1,5 @@
 #pragma once
-// Snapshotter reads and writes a member's `.snap` files, in etcd's format (wal/format.md, "Snapshot
+// Snapshotter writes a member's `.snap` files, in etcd's format (wal/format.md, "Snapshot
 // files").
 //
 // A `.snap` file holds only a snapshot's metadata: its term, index and ConfState and, in `data`,
@@ -8,21 +8,18 @@
 //
 // The caller must complete SaveSnap(), Wal::SaveSnapshot() and Wal::ReleaseLockTo() in this order.
 // Every snapshot record in the WAL then has a file. A file may have no record, in which case
-// LoadNewestAvailable() skips it.
+// etcd ignores it.
 //
 // Invariants:
 //   1. When SaveSnap returns OK, the file and its name are durable. The file is written under a
 //      temporary name and renamed, so a partial file never has the final name.
 //   2. A snapshot with index 0 is never written.
-//   3. Loading modifies nothing. An unreadable file is skipped with a warning.
 //
 // The class has no mutable state, but calls on the same directory must be serialized, except for
 // ReadSnapFile. Follows etcd server/etcdserver/api/snap/snapshotter.go, which writes in place and
 // does not sync the directory.
 
-#include <span>
 #include <string>
-#include <vector>
 
 #include "base/files/env.h"
 #include "base/status.h"
@@ -40,22 +37,9 @@ class Snapshotter {
   // Writes `<term>-<index>.snap`. For index 0, writes nothing and returns OK.
   Status SaveSnap(const raftpb::Snapshot& snapshot);
 
-  // Returns the newest readable snapshot, ordered by term and then index, or NotFound "snap: no
-  // available snapshot".
-  StatusOr<raftpb::Snapshot> Load();
-
-  // Like Load(), but considers only snapshots that appear in `records`, the result of
-  // ValidSnapshotEntries().
-  StatusOr<raftpb::Snapshot> LoadNewestAvailable(std::span<const WalSnapshot> records);
-
   const std::string& dir() const { return dir_; }
 
  private:
-  template <typename Accept>
-  StatusOr<raftpb::Snapshot> LoadFirst(const Accept& accept);
-  // Returns the file names that end in ".snap", newest first.
-  StatusOr<std::vector<std::string>> SnapNames();
-
   Env& env_;
   const std::string dir_;
 };

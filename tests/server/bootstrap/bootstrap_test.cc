@@ -228,10 +228,10 @@ class ReleasedLogTest : public BootstrapTest {
 };
 
 TEST_F(ReleasedLogTest, SnapshotHasItsFileWithTheMembersInIt) {
-  wal::snap::Snapshotter snapshotter(member_.env, "/data/member/snap");
   const auto records = wal::ValidSnapshotEntries(member_.env, "/data/member/wal");
   ASSERT_OK(records);
-  const auto snapshot = snapshotter.LoadNewestAvailable(*records);
+  const std::string name = wal::snap::SnapName(records->back().term, records->back().index);
+  const auto snapshot = wal::snap::ReadSnapFile(member_.env, JoinPath("/data/member/snap", name));
   ASSERT_OK(snapshot);
   EXPECT_EQ(snapshot->metadata().index(), records->back().index.value());
   EXPECT_EQ(snapshot->metadata().conf_state().voters_size(), 1);

@@ -38,7 +38,9 @@ class DowngradeFilesTest : public ::testing::Test {
   }
   StatusOr<raftpb::Snapshot> NewestSnapshot() {
     ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(member_.env, kLogForEtcd));
-    return wal::snap::Snapshotter(member_.env, "/data/member/snap").LoadNewestAvailable(records);
+    if (records.empty()) return absl::NotFoundError("the WAL has no snapshot record");
+    const std::string name = wal::snap::SnapName(records.back().term, records.back().index);
+    return wal::snap::ReadSnapFile(member_.env, JoinPath("/data/member/snap", name));
   }
 
   // etcd 3.6 needs a bbolt file of its own version that covers the last snapshot, and no later

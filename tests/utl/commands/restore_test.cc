@@ -93,8 +93,8 @@ TEST_F(RestoreTest, TheLogAddsTheMembersAndNamesTheSnapshot) {
   EXPECT_EQ(log.hard_state,
             (HardState{.term = Term(1), .vote = MemberId(voters[0]), .commit = Index(3)}));
   EXPECT_EQ(log.metadata.node, server::ComputeMemberId({"http://b:1"}, "t"));
-  ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot snapshot,
-                       wal::snap::Snapshotter(env_, "/r/member/snap").Load());
+  const std::string path = JoinPath("/r/member/snap", wal::snap::SnapName(Term(1), Index(3)));
+  ASSERT_OK_AND_ASSIGN(const raftpb::Snapshot snapshot, wal::snap::ReadSnapFile(env_, path));
   EXPECT_EQ(snapshot.metadata().index(), 3u);
   EXPECT_THAT(snapshot.metadata().conf_state().voters(), ::testing::ElementsAreArray(voters));
   EXPECT_THAT(snapshot.data(), HasSubstr("/0/members/"));

@@ -10,7 +10,6 @@ namespace kvorum::wal::snap {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::EndsWith;
 using ::testing::IsEmpty;
 
 raftpb::Snapshot Snapshot(uint64_t index, uint64_t term, std::string data = "members") {
@@ -28,10 +27,6 @@ class SnapshotterTest : public WalTest {
   SnapshotterTest() {
     EXPECT_OK(env_.CreateDirs(dir_));
     EXPECT_OK(env_.SyncDir(root_));
-  }
-  uint64_t LoadedIndex() {
-    const auto snapshot = snapshotter_.Load();
-    return snapshot.ok() ? snapshot->metadata().index() : 0;
   }
   Snapshotter snapshotter_{env_, dir_};
 };
@@ -52,41 +47,16 @@ TEST_F(SnapshotterTest, BytesAreEtcds) {
   EXPECT_EQ(bytes[0], 0x08);
 }
 
-TEST_F(SnapshotterTest, NewestIsLoadedByTermThenIndex) {
-  for (const auto& [index, term] : {std::pair{30, 1}, {10, 2}, {20, 2}}) {
-    ASSERT_OK(snapshotter_.SaveSnap(Snapshot(index, term)));
-  }
-  const auto loaded = snapshotter_.Load();
+TEST_F(SnapshotterTest, SavedSnapshotIsReadBack) {
+  ASSERT_OK(snapshotter_.SaveSnap(Snapshot(20, 2)));
+  const auto loaded = ReadSnapFile(env_, JoinPath(dir_, SnapName(Term(2), Index(20))));
   ASSERT_OK(loaded.status());
   EXPECT_EQ(loaded->SerializeAsString(), Snapshot(20, 2).SerializeAsString());
-}
-
-TEST_F(SnapshotterTest, NewestWithARecordIsLoaded) {
-  for (uint64_t index = 10; index <= 40; index += 10) {
-    ASSERT_OK(snapshotter_.SaveSnap(Snapshot(index, 1)));
-  }
-  const std::vector<WalSnapshot> records = {At(10, 1), At(30, 1), At(40, 2)};
-  EXPECT_EQ(snapshotter_.LoadNewestAvailable(records)->metadata().index(), 30u);
-  EXPECT_TRUE(absl::IsNotFound(snapshotter_.LoadNewestAvailable({}).status()));
 }
 
 TEST_F(SnapshotterTest, EmptySnapshotIsNotWritten) {
   ASSERT_OK(snapshotter_.SaveSnap(raftpb::Snapshot()));
   EXPECT_THAT(FileNames(), IsEmpty());
-  EXPECT_EQ(snapshotter_.Load().status(), absl::NotFoundError("snap: no available snapshot"));
-}
-
-TEST_F(SnapshotterTest, BrokenFilesAreSkippedAndTheNextOneIsTaken) {
-  ASSERT_OK(snapshotter_.SaveSnap(Snapshot(1, 1)));
-  const std::string good = Bytes(SnapName(Term(1), Index(1)));
-  std::string flipped = good;
-  flipped.back() ^= 1;
-  const std::vector<std::string> broken = {"", "\x08", good.substr(0, 5), flipped};
-  for (size_t i = 0; i < broken.size(); ++i) SetBytes(SnapName(Term(2), Index(i + 1)), broken[i]);
-  EXPECT_EQ(LoadedIndex(), 1u);
-  const auto names = FileNames();
-  ASSERT_EQ(names.size(), 5u);
-  for (size_t i = 1; i < names.size(); ++i) EXPECT_THAT(names[i], EndsWith(".snap"));
 }
 
 TEST_F(SnapshotterTest, EveryFlippedByteIsNoticed) {
@@ -114,14 +84,6 @@ TEST_F(SnapshotterTest, ErrorTextsAreEtcds) {
   EXPECT_EQ(DecodeSnapFile(file.SerializeAsString()).status().message(), "snap: crc mismatch");
 }
 
-TEST_F(SnapshotterTest, LoadingDeletesNothing) {
-  SetBytes("db.tmp.123", "x");
-  SetBytes("db", "x");
-  ASSERT_OK(snapshotter_.SaveSnap(Snapshot(1, 1)));
-  EXPECT_EQ(LoadedIndex(), 1u);
-  EXPECT_THAT(FileNames(), ElementsAre(SnapName(Term(1), Index(1)), "db", "db.tmp.123"));
-}
-
 // After any failure and crash, either the old file or the new file is complete.
 TEST_F(SnapshotterTest, FailureAtAnyCallLeavesTheOldOrTheNewFile) {
   for (int64_t n = 1;; ++n) {
@@ -137,7 +99,7 @@ TEST_F(SnapshotterTest, FailureAtAnyCallLeavesTheOldOrTheNewFile) {
     env.Crash({.files = Unsynced::kSectorsKept,
                .names = Unsynced::kSectorsKept,
                .seed = static_cast<uint64_t>(n)});
-    const auto loaded = snapshotter.Load();
+    const auto loaded = ReadSnapFile(env, JoinPath(dir_, SnapName(Term(1), Index(5))));
     ASSERT_OK(loaded.status());
     EXPECT_TRUE(loaded->data() == "new" || (!saved.ok() && loaded->data() == "old")) << n;
     if (!reached) break;
