@@ -65,6 +65,7 @@ kvorum_library(kvorum_server
     corruption/periodic_checker.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
+    etcdserver/etcd_server_deps.cc
     etcdserver/etcd_server_jobs.cc
     etcdserver/etcd_server_metrics.cc
     etcdserver/store_exchange.cc

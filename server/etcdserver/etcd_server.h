@@ -3,8 +3,9 @@
 // inputs and outputs, and serves the requests that need no stage.
 //
 // In etcd_server.cc, the constructor shows the wiring, Step shows how a test drives a member on one
-// thread, and Stop shows the shutdown order. etcd_server_jobs.cc contains the background jobs and
-// etcd_server_calls.cc the request handlers.
+// thread, and Stop shows the shutdown order. etcd_server_deps.cc lists the dependencies of each
+// component, etcd_server_jobs.cc contains the background jobs, and etcd_server_calls.cc the request
+// handlers.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -161,6 +162,22 @@ class EtcdServer final : public Server {
                                                        const Dependencies& deps, bool* fresh);
   EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
              std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft);
+
+  // These return the dependencies of one component each. They run during construction, so they
+  // must not use a member that is declared after that component, except to take its address.
+  ApplyStage::Options ApplyOptions();
+  DiskSpaceGuard::Options SpaceGuardOptions();
+  StoreExchange::Deps StoreExchangeDeps();
+  Proposer::Deps ProposerDeps();
+  LeaseCalls::Deps LeaseCallsDeps();
+  MemberCalls::Deps MemberCallsDeps();
+  PeerService::Deps PeerServiceDeps(std::vector<MemberInfo> remotes);
+  LeaderTransfers::Deps LeaderTransfersDeps();
+  VersionMonitor::Deps VersionMonitorDeps();
+  DowngradeFiles::Deps DowngradeFilesDeps();
+  LeaseScheduler::Deps LeaseSchedulerDeps();
+  CorruptionChecks::Deps CorruptionChecksDeps();
+  Defragmenter::Options DefragmenterOptions();
 
   TimeoutReason::Deps TimeoutDeps();
   RaftLoop::Output RaftOutput();

@@ -1,0 +1,171 @@
+// The dependencies that the EtcdServer constructor passes to each component.
+
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "server/bootstrap/data_paths.h"
+#include "server/etcdserver/etcd_server.h"
+
+namespace kvorum::server {
+
+// ---- Stages -------------------------------------------------------------------------------------
+
+ApplyStage::Options EtcdServer::ApplyOptions() {
+  return {.store = &state_->store(),
+          .applier = &applier_,
+          .membership = &state_->membership(),
+          .snapshots = &snapshots_,
+          .wait_list = &wait_list_,
+          .read_index = &read_index_,
+          .clock = deps_.clock,
+          .expected_duration = config_.warning_apply_duration};
+}
+
+DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
+  return {.env = deps_.env,
+          .paths = DataPaths::Of(config_),
+          .store = &state_->store(),
+          .clock = deps_.clock,
+          .log = &wal_,
+          .flush = [this] { flush_job_->RunSoon(); }};
+}
+
+StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
+  return {.env = deps_.env,
+          .clock = deps_.clock,
+          .paths = DataPaths::Of(config_),
+          .identity = identity_,
+          .reserve_bytes = config_.log_bounds.segment_bytes,
+          .state = state_.get(),
+          .let_go = [this] { compactions_.RunSoon(); },
+          .on_read_fault = [this](const Status& fault) { return OnReadFault(fault); }};
+}
+
+// ---- Request handlers ---------------------------------------------------------------------------
+
+Proposer::Deps EtcdServer::ProposerDeps() {
+  return {.config = &config_,
+          .self = identity_.member,
+          .clock = deps_.clock,
+          .quota = &applier_.quota(),
+          .alarms = &state_->alarms(),
+          .auth = &state_->auth(),
+          .lessor = &state_->lessor(),
+          .request_ids = &request_ids_,
+          .wait_list = &wait_list_,
+          .raft = &raft_,
+          .apply = &apply_,
+          .space_guard = &space_guard_,
+          .memory = deps_.memory};
+}
+
+LeaseCalls::Deps EtcdServer::LeaseCallsDeps() {
+  return {.clock = deps_.clock,
+          .lessor = &state_->lessor(),
+          .raft = &raft_,
+          .apply = &apply_,
+          .proposer = &proposer_,
+          .join_read_round = std::bind_front(&EtcdServer::JoinReadRound, this),
+          .run_on_read_pool = std::bind_front(&EtcdServer::RunOnReadPool, this),
+          .fast_keep_alive = config_.fast_lease_keep_alive,
+          .membership = &state_->membership(),
+          .peers = deps_.peers,
+          .delayed = &delayed_};
+}
+
+MemberCalls::Deps EtcdServer::MemberCallsDeps() {
+  return {.config = &config_,
+          .clock = deps_.clock,
+          .membership = &state_->membership(),
+          .request_ids = &request_ids_,
+          .wait_list = &wait_list_,
+          .raft = &raft_,
+          .wait_read_index = [this](TimePoint deadline,
+                                    Waiter* waiter) { ReadIndex(deadline, waiter); },
+          .peers = deps_.peers};
+}
+
+PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
+  return {.config = &config_,
+          .env = deps_.env,
+          .clock = deps_.clock,
+          .snap_dir = DataPaths::Of(config_).snap,
+          .membership = &state_->membership(),
+          .store = &state_->store(),
+          .raft = &raft_,
+          .peers = deps_.peers,
+          .server = this,
+          .leases = &leases_,
+          .transfers = &transfers_,
+          .delayed = &delayed_,
+          .remotes = std::move(remotes),
+          .on_removed = [this] { OnRemoved(); }};
+}
+
+LeaderTransfers::Deps EtcdServer::LeaderTransfersDeps() {
+  return {.self = identity_.member,
+          .clock = deps_.clock,
+          .interval = std::chrono::milliseconds(config_.heartbeat_interval_ms),
+          .leader = [this] { return raft_.leader(); },
+          .is_voter =
+              [this](MemberId id) {
+                const std::optional<MemberInfo> member = state_->membership().Find(id);
+                return member && !member->is_learner;
+              },
+          .transfer =
+              [this](MemberId target) {
+                raft_.Run([target](raft::RawNode& node) { node.TransferLeader(target); });
+              }};
+}
+
+// ---- Background jobs ----------------------------------------------------------------------------
+
+VersionMonitor::Deps EtcdServer::VersionMonitorDeps() {
+  return {.membership = &state_->membership(),
+          .raft = &raft_,
+          .proposer = &proposer_,
+          .peers = deps_.peers};
+}
+
+DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
+  return {.env = deps_.env,
+          .clock = deps_.clock,
+          .paths = DataPaths::Of(config_),
+          .membership = &state_->membership(),
+          .store = &state_->store(),
+          .snapshots = &snapshots_,
+          .save = [this](WalStage::LocalSnapshot own) { wal_.Push(std::move(own)); },
+          .request_commit = [this] { apply_.RequestCommit(); }};
+}
+
+LeaseScheduler::Deps EtcdServer::LeaseSchedulerDeps() {
+  return {.self = identity_.member,
+          .lessor = &state_->lessor(),
+          .raft = &raft_,
+          .proposer = &proposer_};
+}
+
+CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
+  return {.config = &config_,
+          .clock = deps_.clock,
+          .membership = &state_->membership(),
+          .store = &state_->store(),
+          .raft = &raft_,
+          .proposer = &proposer_,
+          .peers = deps_.peers,
+          .server = this,
+          .timers = &timers_};
+}
+
+Defragmenter::Options EtcdServer::DefragmenterOptions() {
+  return {.store = &state_->store(),
+          .compactor = &compactions_.compactor(),
+          .clock = deps_.clock,
+          .path = DataPaths::Of(config_).member,
+          .request_commit = [this] { apply_.RequestCommit(); }};
+}
+
+}  // namespace kvorum::server
