@@ -88,7 +88,7 @@ struct FrontEndOptions {
   // A client that holds scarce memory and makes no progress for this long is disconnected.
   Duration stall_timeout = std::chrono::seconds(5);
   // The process's memory limit. Must outlive Join.
-  MemoryLimit* memory = &NoMemoryLimit();
+  server::MemoryLimit* memory = &server::NoMemoryLimit();
 };
 
 class FrontEnd {

@@ -9,7 +9,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 
-namespace kvorum {
+namespace kvorum::server {
 namespace {
 
 // The remaining tenth is headroom for requests in progress.
@@ -77,4 +77,4 @@ MemoryLimit& NoMemoryLimit() {
   return *none;
 }
 
-}  // namespace kvorum
+}  // namespace kvorum::server

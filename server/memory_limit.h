@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 
-namespace kvorum {
+namespace kvorum::server {
 
 // Returns the resident set size of this process, or 0 if it cannot be read.
 int64_t ResidentBytes();
@@ -51,4 +51,4 @@ class MemoryLimit {
 // Returns a shared instance without a limit.
 MemoryLimit& NoMemoryLimit();
 
-}  // namespace kvorum
+}  // namespace kvorum::server

@@ -55,7 +55,7 @@ int64_t PeakBytes(const mvcc::RangeSize& size, Admission::Encoding encoding) {
 }  // namespace
 
 AdmissionBudgets::AdmissionBudgets(int64_t range_bytes, const server::Config& config,
-                                   MemoryLimit* memory)
+                                   server::MemoryLimit* memory)
     : short_reads(range_bytes / 2),
       range_reads(range_bytes),
       large_writes(static_cast<int64_t>(
@@ -144,7 +144,7 @@ Task<Error> Admission::WaitForBudget(ResponseBudget* budget, int64_t bytes, Time
 }
 
 Task<Error> Admission::WaitForMemoryLimit(int64_t bytes) {
-  MemoryLimit& memory = budgets_.memory;
+  server::MemoryLimit& memory = budgets_.memory;
   if (memory.HasCapacityFor(bytes)) co_return Error::kOk;
   const TimePoint begin = SystemClock().Now();
   if (begin >= budgets_.overloaded_until.load()) {

@@ -30,12 +30,12 @@ inline constexpr int64_t kUnreservedBytes = 4 << 10;
 // The state that all requests share. Thread-safe.
 struct AdmissionBudgets {
   // `memory` must outlive this.
-  AdmissionBudgets(int64_t range_bytes, const server::Config& config, MemoryLimit* memory);
+  AdmissionBudgets(int64_t range_bytes, const server::Config& config, server::MemoryLimit* memory);
 
   ResponseBudget short_reads;
   ResponseBudget range_reads;
   ResponseBudget large_writes;
-  MemoryLimit& memory;
+  server::MemoryLimit& memory;
   // Until this time, a request that exceeds the memory limit is rejected without a grace period.
   std::atomic<TimePoint> overloaded_until = TimePoint::min();
 };

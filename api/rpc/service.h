@@ -42,7 +42,7 @@ struct ServiceContext {
   StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
   AdmissionBudgets* responses = nullptr;     // Memory budgets for responses.
   MessageBudget* messages = nullptr;         // Memory budget for requests.
-  MemoryLimit* memory = nullptr;             // Memory limit of the process.
+  server::MemoryLimit* memory = nullptr;     // Memory limit of the process.
   ResponseCompressor* compressor = nullptr;
   Tracer* tracer = nullptr;  // Null if tracing is disabled.
   // Maximum size of a client message. As in etcd, it is --max-request-bytes plus 512 KiB.
@@ -103,7 +103,7 @@ class Service {
   Interceptors& interceptors() const { return *context_.interceptors; }
   Authenticator& authenticator() const { return *context_.authenticator; }
   AdmissionBudgets& budgets() const { return *context_.responses; }
-  MemoryLimit& memory() const { return *context_.memory; }
+  server::MemoryLimit& memory() const { return *context_.memory; }
   size_t max_request_bytes() const { return context_.max_request_bytes; }
 
   // Proposes `request` as the RPC's user; see api::Propose.

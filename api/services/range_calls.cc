@@ -83,7 +83,7 @@ void RangeCalls::FillHeader(RangeResponse* response) const {
 }
 
 // Returns the fields other than the records, which only the last chunk carries.
-RangeResponse RangeCalls::RestOf(const RangeReader& list) const {
+RangeResponse RangeCalls::RestOf(const server::RangeReader& list) const {
   RangeResponse rest;
   if (!list.done()) return rest;
   rest = list.Summary();
@@ -126,15 +126,15 @@ Task<Reply> RangeCalls::Range(UnaryCall& call, const RangeRequest& request) {
     if (cached) co_return *std::move(cached);
     result.kvs.clear();  // A request must not pin rows while it waits.
   }
-  const bool plain = IsPlainList(request);
-  const auto form = plain ? RangeReader::Form::kChunks : RangeReader::Form::kWhole;
+  const bool plain = server::IsPlainList(request);
+  const auto form = plain ? server::RangeReader::Form::kChunks : server::RangeReader::Form::kWhole;
   Reply reply = co_await RangeOnPool(call, request, form);
   // A compaction overtook the chunked read. A read of the current revision must not fail that way,
   // so it is repeated in one chunk.
   const bool overtaken = plain && request.revision() <= 0 &&
                          reply.status.error_code() == grpc::StatusCode::OUT_OF_RANGE;
   if (!overtaken) co_return reply;
-  co_return co_await RangeOnPool(call, request, RangeReader::Form::kWhole);
+  co_return co_await RangeOnPool(call, request, server::RangeReader::Form::kWhole);
 }
 
 // Returns nullopt if the budget has no memory for the rows now.
@@ -154,12 +154,12 @@ Task<std::optional<Reply>> RangeCalls::EncodeCachedRows(UnaryCall& call,
 }
 
 Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request,
-                                    RangeReader::Form form) {
-  RangeReader list(&server_, request, form);
+                                    server::RangeReader::Form form) {
+  server::RangeReader list(&server_, request, form);
   Admission admission(&server_, &budgets_, &call);
   const Admission::Measure measure = [&list](int64_t keys) { return list.Measure(0, keys); };
-  const auto encoding = form == RangeReader::Form::kChunks ? Admission::Encoding::kChunks
-                                                           : Admission::Encoding::kWhole;
+  const auto encoding = form == server::RangeReader::Form::kChunks ? Admission::Encoding::kChunks
+                                                                   : Admission::Encoding::kWhole;
   const Error admitted = co_await admission.Admit(measure, encoding);
   if (admitted != Error::kOk) co_return admitted;
   RangeEncoder encoder(&admission.reservation());
@@ -214,14 +214,15 @@ class RangeCalls::ChunkReader {
  private:
   // A sort target without an order means ascending, which needs the whole range and so a single
   // message. etcd sorts each message separately and then sends some records twice.
-  static RangeReader::Form FormOf(const RangeRequest& request) {
-    return IsPlainList(request) ? RangeReader::Form::kStream : RangeReader::Form::kWhole;
+  static server::RangeReader::Form FormOf(const RangeRequest& request) {
+    return server::IsPlainList(request) ? server::RangeReader::Form::kStream
+                                        : server::RangeReader::Form::kWhole;
   }
   // Reserves memory for the next message. A chunk shrinks until it fits or is a short read, instead
   // of waiting: the client's share may be held by streams that it reads only after this one.
   Task<Error> ReserveChunk(Admission& admission) {
     const Admission::Measure measure = [this](int64_t keys) { return list_.Measure(rows_, keys); };
-    if (list_.form() != RangeReader::Form::kStream) {
+    if (list_.form() != server::RangeReader::Form::kStream) {
       co_return co_await admission.Reserve(measure, Admission::Encoding::kWhole);
     }
     for (; rows_ > 1; rows_ /= 2) {
@@ -252,7 +253,7 @@ class RangeCalls::ChunkReader {
   RangeCalls& calls_;
   StreamCall& call_;
   EventLoop& loop_;
-  RangeReader list_;
+  server::RangeReader list_;
   const size_t target_bytes_;
   int64_t rows_ = kFirstChunkRows;
   grpc::Status status_;

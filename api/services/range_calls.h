@@ -44,10 +44,10 @@ class RangeCalls {
 
   Reply EncodeResult(server::RangeResult result, ResponseBudget::Reservation* reservation) const;
   Task<Reply> RangeOnPool(UnaryCall& call, const etcdserverpb::RangeRequest& request,
-                          RangeReader::Form form);
+                          server::RangeReader::Form form);
   Task<std::optional<Reply>> EncodeCachedRows(UnaryCall& call, server::RangeResult* result);
   void FillHeader(etcdserverpb::RangeResponse* response) const;
-  etcdserverpb::RangeResponse RestOf(const RangeReader& list) const;
+  etcdserverpb::RangeResponse RestOf(const server::RangeReader& list) const;
 
   server::Server& server_;
   const Interceptors& interceptors_;

@@ -33,7 +33,7 @@ class WatchQueue final : public mvcc::WatchSink {
 
  public:
   // Both arguments must outlive this object.
-  explicit WatchQueue(EventLoop* queue, MemoryLimit* memory = &NoMemoryLimit())
+  explicit WatchQueue(EventLoop* queue, server::MemoryLimit* memory = &server::NoMemoryLimit())
       : call_queue_(queue), memory_(*memory) {}
 
   ~WatchQueue() override;
@@ -88,7 +88,7 @@ class WatchQueue final : public mvcc::WatchSink {
   void WakeReady() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   EventLoop* const call_queue_;
-  MemoryLimit& memory_;
+  server::MemoryLimit& memory_;
   absl::Mutex mutex_;
   std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
   int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -71,7 +71,7 @@ bool IsAuthRejection(const mvcc::WatchResponse& response) {
 class WatchSession {
  public:
   WatchSession(StreamCall* call, server::Server* server, const Interceptors* interceptors,
-               Authenticator* authenticator, size_t fragment_bytes, MemoryLimit* memory)
+               Authenticator* authenticator, size_t fragment_bytes, server::MemoryLimit* memory)
       : call_(*call),
         auth_(server->auth()),
         interceptors_(*interceptors),

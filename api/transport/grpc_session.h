@@ -126,7 +126,7 @@ class GrpcSession {
     Duration keepalive_min_time{};
     MessageBudget* messages = nullptr;  // The pointers must outlive the session.
     MessageBudget* calls = nullptr;
-    MemoryLimit* memory = &NoMemoryLimit();
+    server::MemoryLimit* memory = &server::NoMemoryLimit();
   };
 
   // The arguments outlive the session. `http` is null on a port that serves only gRPC. Otherwise it

@@ -9,10 +9,9 @@
 #include "server/apply/range.h"
 #include "server/metrics.h"
 
-namespace kvorum::api {
+namespace kvorum::server {
 
 using etcdserverpb::RangeRequest;
-using server::Error;
 
 bool IsPlainList(const RangeRequest& request) {
   const bool by_key = request.sort_target() == RangeRequest::KEY;
@@ -21,19 +20,19 @@ bool IsPlainList(const RangeRequest& request) {
          request.min_create_revision() == 0 && request.max_create_revision() == 0;
 }
 
-RangeReader::RangeReader(server::Server* server, RangeRequest request, Form form)
+RangeReader::RangeReader(Server* server, RangeRequest request, Form form)
     : server_(*server),
       request_(std::move(request)),
       form_(form),
       limit_(std::max<int64_t>(request_.limit(), 0)) {}
 
 RangeReader::~RangeReader() {
-  if (form_ == Form::kChunks && reading_) server::CountRange(done_, *reading_);
+  if (form_ == Form::kChunks && reading_) CountRange(done_, *reading_);
   // In etcd the count of a stream that ends at its limit is a range, too.
-  if (form_ == Form::kStream && done_ && more_) server::CountRange(true, Duration(0));
+  if (form_ == Form::kStream && done_ && more_) CountRange(true, Duration(0));
 }
 
-Error RangeReader::Next(int64_t max_rows, server::RangeResult* chunk) {
+Error RangeReader::Next(int64_t max_rows, RangeResult* chunk) {
   CHECK(!done_) << "read past the end of a range";
   if (const Error error = Read(max_rows, chunk); error != Error::kOk) return error;
   if (!std::exchange(started_, true)) {
@@ -48,7 +47,7 @@ Error RangeReader::Next(int64_t max_rows, server::RangeResult* chunk) {
 }
 
 std::optional<mvcc::RangeSize> RangeReader::Measure(int64_t max_rows, int64_t max_keys) const {
-  mvcc::RangeOptions options = server::StoreOptionsOf(request_);
+  mvcc::RangeOptions options = StoreOptionsOf(request_);
   if (form_ != Form::kWhole) {
     options.limit = limited() ? limit_ - rows_ : 0;
     if (max_rows > 0 && (options.limit == 0 || max_rows < options.limit)) options.limit = max_rows;
@@ -60,23 +59,23 @@ std::optional<mvcc::RangeSize> RangeReader::Measure(int64_t max_rows, int64_t ma
 
 // With a limit, the count is computed with the first chunk, where it is cheapest. Without one, it
 // is the number of records read.
-Error RangeReader::Read(int64_t max_rows, server::RangeResult* chunk) {
+Error RangeReader::Read(int64_t max_rows, RangeResult* chunk) {
   if (form_ == Form::kWhole) return server_.Range(request_, chunk);
   const TimePoint begin = SystemClock().Now();
   const Error error = ReadChunk(max_rows, chunk);
   const Duration took = SystemClock().Now() - begin;
   reading_ = reading_.value_or(Duration(0)) + took;
-  if (form_ == Form::kStream) server::CountRange(error == Error::kOk, took);
+  if (form_ == Form::kStream) CountRange(error == Error::kOk, took);
   return error;
 }
 
-Error RangeReader::ReadChunk(int64_t max_rows, server::RangeResult* chunk) {
+Error RangeReader::ReadChunk(int64_t max_rows, RangeResult* chunk) {
   const int64_t left = limited() ? limit_ - rows_ : std::numeric_limits<int64_t>::max();
   request_.set_limit(std::min(max_rows, left));
   return server_.RangeChunk(request_, limited() && !started_, chunk);
 }
 
-void RangeReader::ResumeAfter(const server::RangeResult& chunk) {
+void RangeReader::ResumeAfter(const RangeResult& chunk) {
   const auto last = mvcc::KeyValueView::Parse(chunk.kvs.back().bytes.view());
   CHECK(last.has_value()) << "invalid KeyValue record in the backend";
   request_.set_key(std::string(last->key) + '\0');
@@ -91,4 +90,4 @@ etcdserverpb::RangeResponse RangeReader::Summary() const {
   return summary;
 }
 
-}  // namespace kvorum::api
+}  // namespace kvorum::server

@@ -15,7 +15,7 @@
 #include "proto/rpc.pb.h"
 #include "server/server.h"
 
-namespace kvorum::api {
+namespace kvorum::server {
 
 // Returns true if the request returns records in ascending key order, without filters or
 // count_only.
@@ -31,14 +31,14 @@ class RangeReader {
 
   // `request` must be valid, and must not be count_only if it is chunked. `server` must outlive
   // this object.
-  RangeReader(server::Server* server, etcdserverpb::RangeRequest request, Form form);
+  RangeReader(Server* server, etcdserverpb::RangeRequest request, Form form);
   RangeReader(const RangeReader&) = delete;
   ~RangeReader();
 
   // Reads the next chunk, of at most `max_rows` (at least 1) records if the read is chunked.
   // `chunk->more` is set if further records exist, even beyond the request's limit. REQUIRES:
   // !done().
-  server::Error Next(int64_t max_rows, server::RangeResult* chunk);
+  Error Next(int64_t max_rows, RangeResult* chunk);
 
   // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
   // that is positive and the read is in pieces. See read_size.h for `max_keys`.
@@ -53,12 +53,12 @@ class RangeReader {
   etcdserverpb::RangeResponse Summary() const;
 
  private:
-  server::Error Read(int64_t max_rows, server::RangeResult* chunk);
-  server::Error ReadChunk(int64_t max_rows, server::RangeResult* chunk);
-  void ResumeAfter(const server::RangeResult& chunk);
+  Error Read(int64_t max_rows, RangeResult* chunk);
+  Error ReadChunk(int64_t max_rows, RangeResult* chunk);
+  void ResumeAfter(const RangeResult& chunk);
   bool limited() const { return limit_ > 0; }
 
-  server::Server& server_;
+  Server& server_;
   etcdserverpb::RangeRequest request_;  // The request for the next chunk.
   const Form form_;
   const int64_t limit_;
@@ -71,4 +71,4 @@ class RangeReader {
   std::optional<Duration> reading_;  // Total read time; unset before the first chunk.
 };
 
-}  // namespace kvorum::api
+}  // namespace kvorum::server

@@ -122,7 +122,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
   front_options.gateway_memory_bytes = config.MemoryFor(front_options.gateway_memory_bytes, 16);
   front_options.grpc_memory_bytes = config.MemoryFor(front_options.grpc_memory_bytes, 4);
   front_options.list_memory_bytes = config.MemoryFor(front_options.list_memory_bytes, 8);
-  MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
+  server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
   front_options.memory = &memory;
   // Bind the peer port before the client port, and both before any member data is written.
   ASSIGN_OR_RETURN(const auto peers,

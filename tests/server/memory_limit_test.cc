@@ -8,7 +8,7 @@
 
 #include "tests/testing/manual_clock.h"
 
-namespace kvorum {
+namespace kvorum::server {
 namespace {
 
 using testing::HasSubstr;
@@ -84,4 +84,4 @@ TEST(ResidentBytesTest, GrowsWithWhatIsUsed) {
 }
 
 }  // namespace
-}  // namespace kvorum
+}  // namespace kvorum::server

@@ -48,7 +48,7 @@ class FrontEndMemoryTest : public FrontEndTest {
   }
 
   std::atomic<int64_t> resident_{0};
-  MemoryLimit limit_{kLimitBytes, &SystemClock(), [this] { return resident_.load(); }};
+  server::MemoryLimit limit_{kLimitBytes, &SystemClock(), [this] { return resident_.load(); }};
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
 };
 

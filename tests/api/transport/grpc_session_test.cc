@@ -197,7 +197,7 @@ TEST_F(GrpcSessionTest, BacklogsInGrownWindowsShareTheMessageBudget) {
 }
 
 TEST_F(GrpcSessionTest, TheMemoryLimitRefusesOnlyLargeMessages) {
-  MemoryLimit reached(1, &SystemClock());
+  server::MemoryLimit reached(1, &SystemClock());
   options_.memory = &reached;
   const std::string small = Message("a keepalive");
   const int32_t stream = Begin(small.substr(0, 7), {}, /*open=*/true);
