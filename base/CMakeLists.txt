@@ -8,6 +8,7 @@ kvorum_library(kvorum_base
     files/env_posix.cc
     files/missing_space.cc
     files/unsynced_env.cc
+    files/unused_path.cc
     go/go_duration.cc
     go/go_errno.cc
     go/go_quote.cc

@@ -7,6 +7,7 @@
 #include "base/files/copy_file.h"
 #include "base/files/durable_dirs.h"
 #include "base/files/missing_space.h"
+#include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "wal/decoder.h"
@@ -28,11 +29,7 @@ Status ReadToEnd(Decoder& decoder) {
 
 // Returns a name that does not overwrite the copies from earlier repairs.
 StatusOr<std::string> UnusedCopyName(Env& env, const std::string& path) {
-  for (int n = 1;; ++n) {
-    std::string name = n == 1 ? path + ".broken" : StrCat(path, ".broken.", n);
-    ASSIGN_OR_RETURN(const bool exists, env.CheckExists(name));
-    if (!exists) return name;
-  }
+  return UnusedPath(env, path + ".broken", ".");
 }
 
 // The fallback for a full disk, which must not prevent a start after a power cut: saves only the

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <vector>
 
+#include "base/files/unused_path.h"
 #include "base/go/go_quote.h"
 #include "base/log/log.h"
 #include "base/strings.h"
@@ -81,8 +82,7 @@ Status ClearStoreDir(const BackendOptions& options) {
   // An empty directory may be a mount point or a symbolic link that the operator has prepared.
   if (files->empty()) return absl::OkStatus();
   if (!MayHoldAppliedEntries(options, *files)) return RemoveStoreTree(env, path);
-  std::string kept = path + ".orphaned";
-  for (int i = 2; env.Exists(kept); ++i) kept = StrCat(path, ".orphaned-", i);
+  ASSIGN_OR_RETURN(const std::string kept, UnusedPath(env, path + ".orphaned", "-"));
   LOG_WARN(
       "found a backend directory that the STORE file does not name; keeping it and building a new "
       "backend",

@@ -38,11 +38,4 @@ inline bool OnSameFileSystem(Env& env, const std::string& one, const std::string
   return !first.ok() || !second.ok() || first->device == second->device;
 }
 
-// Returns the first of `path`, `path`-2, `path`-3, ... that does not exist. Used to name backups.
-inline std::string FreeName(Env& env, const std::string& path) {
-  std::string name = path;
-  for (int i = 2; env.Exists(name); ++i) name = path + "-" + std::to_string(i);
-  return name;
-}
-
 }  // namespace kvorum::server

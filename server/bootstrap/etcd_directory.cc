@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/files/copy_file.h"
+#include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/copy_log.h"
@@ -127,7 +128,8 @@ Status FinishTakeover(Env& env, const DataPaths& paths) {
     RETURN_IF_ERROR(env.SyncDir(paths.snap));
   }
   // An earlier backup exists if etcd has run on this directory again since the last migration.
-  const std::string original = FreeName(env, JoinPath(paths.member, "etcd-original"));
+  ASSIGN_OR_RETURN(const std::string original,
+                   UnusedPath(env, JoinPath(paths.member, "etcd-original"), "-"));
   RETURN_IF_ERROR(env.Rename(unfinished, original));
   RETURN_IF_ERROR(env.SyncDir(paths.member));
   LOG_INFO("kept etcd's original files; remove them when they are no longer needed",

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/files/missing_space.h"
+#include "base/files/unused_path.h"
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
@@ -99,7 +100,8 @@ Status MoveStoreAside(Env& env, const DataPaths& paths) {
   ASSIGN_OR_RETURN(const std::string current, mvcc::CurrentStoreDir(env, paths.member));
   // The bbolt file has been verified. FinishMovingAside relies on there being no other store.
   RETURN_IF_ERROR(mvcc::RemoveStaleStoreDirs(env, paths.member));
-  const std::string aside = FreeName(env, JoinPath(paths.member, kReplacedStore));
+  ASSIGN_OR_RETURN(const std::string aside,
+                   UnusedPath(env, JoinPath(paths.member, kReplacedStore), "-"));
   // Rename before clearing STORE. Otherwise a crash would leave a stale directory, which is
   // removed.
   RETURN_IF_ERROR(env.Rename(current, aside));

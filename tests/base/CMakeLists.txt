@@ -9,6 +9,7 @@ kvorum_test(base_test
     files/env_posix_test.cc
     files/env_test.cc
     files/unsynced_env_test.cc
+    files/unused_path_test.cc
     go/go_duration_test.cc
     go/human_bytes_test.cc
     json_string_test.cc
