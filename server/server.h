@@ -263,6 +263,8 @@ class Server {
                                LeaseTimeToLiveWaiter* waiter) = 0;
   virtual std::vector<LeaseId> Leases() = 0;
   virtual std::vector<MemberInfo> Members() = 0;
+  // Returns the number of members, including learners.
+  virtual size_t member_count() const = 0;
   // Proposes the change and completes `waiter`, with an empty response, when this member has
   // applied it. Fails with kMemberNotFound, kMemberNotEnoughStarted, kMemberOnLoopback, kUnhealthy,
   // kMemberExists, kTooManyLearners, kMemberNotLearner, kLearnerNotReady, kPeerUrlExists, kTimeout*

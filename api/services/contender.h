@@ -71,7 +71,7 @@ class Contender {
   void Join(int64_t create_revision);
   void Leave();
   bool IsCurrentGeneration() const;
-  bool IsSingleMember() const { return state_.services.server->Members().size() == 1; }
+  bool IsSingleMember() const { return state_.services.server->member_count() == 1; }
 
   Task<server::Error> TryCleanUp();
   Task<server::Error> TryRemoveKey();

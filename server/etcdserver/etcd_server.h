@@ -124,6 +124,7 @@ class EtcdServer final : public Server {
                        LeaseTimeToLiveWaiter* waiter) override;
   std::vector<LeaseId> Leases() override { return state_->lessor().Leases(); }
   std::vector<MemberInfo> Members() override { return state_->membership().Members(); }
+  size_t member_count() const override { return state_->membership().member_count(); }
   void ChangeMember(const MemberChange& change, TimePoint deadline,
                     ProposalWaiter* waiter) override {
     members_.Change(change, deadline, waiter);

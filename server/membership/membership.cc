@@ -246,6 +246,11 @@ std::vector<MemberInfo> Membership::Members() const {
   return members;
 }
 
+size_t Membership::member_count() const {
+  absl::MutexLock lock(&mutex_);
+  return table_.members.size();
+}
+
 std::optional<MemberInfo> Membership::Find(MemberId id) const {
   absl::MutexLock lock(&mutex_);
   const auto it = table_.members.find(id);

@@ -62,6 +62,7 @@ class Membership {
 
   // Returns the members, sorted by ID.
   std::vector<MemberInfo> Members() const;
+  size_t member_count() const;
   std::optional<MemberInfo> Find(MemberId id) const;
   // Returns false for a member that is not known yet, so the restrictions on learners do not apply.
   bool IsLearner(MemberId id) const;

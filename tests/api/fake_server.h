@@ -123,6 +123,7 @@ class FakeServer final : public server::Server {
                        server::LeaseTimeToLiveWaiter* waiter) override;
   std::vector<LeaseId> Leases() override { return {LeaseId(1), LeaseId(2)}; }
   std::vector<server::MemberInfo> Members() override { return members; }
+  size_t member_count() const override { return members.size(); }
   void ChangeMember(const server::MemberChange& change, TimePoint deadline,
                     server::ProposalWaiter* waiter) override;
   std::vector<etcdserverpb::AlarmMember> Alarms() override { return alarms; }
