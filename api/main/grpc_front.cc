@@ -52,11 +52,10 @@ class GrpcFrontImpl final : public GrpcFront {
         authenticator_(server, options.tls.client_cert_auth),
         registry_(&streams_, server),
         short_registry_(&calls_, server),
-        responses_(static_cast<int64_t>(options.list_memory_bytes), server->config(),
-                   options.memory),
+        budgets_(static_cast<int64_t>(options.list_memory_bytes), server->config(), options.memory),
         evictor_({.loop = &calls_,
                   .connections = &connections_,
-                  .responses = &responses_,
+                  .budgets = &budgets_,
                   .requests = &message_budget_,
                   .calls = &call_budget_,
                   .stall_timeout = options.stall_timeout}),
@@ -67,7 +66,7 @@ class GrpcFrontImpl final : public GrpcFront {
                  .streams = &streams_,
                  .registry = &registry_,
                  .short_registry = &short_registry_,
-                 .responses = &responses_,
+                 .budgets = &budgets_,
                  .messages = &message_budget_,
                  .memory = options.memory,
                  .compressor = &compressor_,
@@ -126,7 +125,7 @@ class GrpcFrontImpl final : public GrpcFront {
   }
 
   bool HoldsAwaitedMemory(const ClientIdentity* client) const override {
-    return responses_.range_reads.IsBlocking(client) || responses_.short_reads.IsBlocking(client);
+    return budgets_.range_reads.IsBlocking(client) || budgets_.short_reads.IsBlocking(client);
   }
 
   size_t max_request_bytes() const override { return context_.max_request_bytes; }
@@ -255,7 +254,7 @@ class GrpcFrontImpl final : public GrpcFront {
   Authenticator authenticator_;
   StreamRegistry registry_;
   StreamRegistry short_registry_;
-  AdmissionBudgets responses_;
+  AdmissionBudgets budgets_;
   ClientEvictor evictor_;
   ResponseCompressor compressor_;
   const ServiceContext context_;

@@ -43,9 +43,9 @@ Detached ClientEvictor::Stop() {
 }
 
 void ClientEvictor::Check() {
-  const ResponseBudget::Holders short_reads = options_.responses->short_reads.holders();
-  const ResponseBudget::Holders range_reads = options_.responses->range_reads.holders();
-  const bool at_memory_limit = options_.responses->memory.Reached();
+  const ResponseBudget::Holders short_reads = options_.budgets->short_reads.holders();
+  const ResponseBudget::Holders range_reads = options_.budgets->range_reads.holders();
+  const bool at_memory_limit = options_.budgets->memory.Reached();
   const bool requests_scarce = at_memory_limit || options_.requests->scarce();
   const bool calls_scarce = at_memory_limit || options_.calls->scarce();
   auto previous = std::exchange(detectors_, {});

@@ -29,7 +29,7 @@ class ClientEvictor {
   struct Options {
     EventLoop* loop = nullptr;
     const Connections* connections = nullptr;
-    AdmissionBudgets* responses = nullptr;
+    AdmissionBudgets* budgets = nullptr;
     const MessageBudget* requests = nullptr;
     const MessageBudget* calls = nullptr;
     Duration stall_timeout{};

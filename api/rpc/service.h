@@ -40,7 +40,7 @@ struct ServiceContext {
   EventLoop* streams = nullptr;              // Event loop for all other streams.
   StreamRegistry* registry = nullptr;        // The streams on `streams`.
   StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
-  AdmissionBudgets* responses = nullptr;     // Memory budgets for responses.
+  AdmissionBudgets* budgets = nullptr;       // Memory budgets for responses.
   MessageBudget* messages = nullptr;         // Memory budget for requests.
   server::MemoryLimit* memory = nullptr;     // Memory limit of the process.
   ResponseCompressor* compressor = nullptr;
@@ -102,7 +102,7 @@ class Service {
   server::Server& server() const { return *context_.server; }
   Interceptors& interceptors() const { return *context_.interceptors; }
   Authenticator& authenticator() const { return *context_.authenticator; }
-  AdmissionBudgets& budgets() const { return *context_.responses; }
+  AdmissionBudgets& budgets() const { return *context_.budgets; }
   server::MemoryLimit& memory() const { return *context_.memory; }
   size_t max_request_bytes() const { return context_.max_request_bytes; }
 

@@ -63,7 +63,7 @@ Reply Charged(Reply reply, Admission& admission) {
 
 KvService::KvService(const ServiceContext& context)
     : Service(context, "etcdserverpb.KV"),
-      ranges_(context.server, context.interceptors, context.responses) {
+      ranges_(context.server, context.interceptors, context.budgets) {
   // These handlers check permissions themselves, by key.
   Add(UnaryMethod{.name = "Range",
                   .handle = Handler(&KvService::Range),
