@@ -16,7 +16,7 @@ namespace {
 constexpr double kReached = 0.9;
 constexpr double kLeft = 0.87;
 // Rate-limits the warning, because the threshold can be crossed many times per second.
-constexpr Duration kLogInterval = std::chrono::minutes(1);
+constexpr Duration kMemoryLogInterval = std::chrono::minutes(1);
 
 metrics::Counter& refused = metrics::Default().AddCounter(
     "kvorum_memory_limit_refused_total",
@@ -67,7 +67,7 @@ void MemoryLimit::Look() {
   reached_.store(reached, std::memory_order_relaxed);
   const int64_t now = clock_.Now().time_since_epoch().count();
   if (before || !reached || now < next_log_.load(std::memory_order_relaxed)) return;
-  next_log_ = now + kLogInterval.count();
+  next_log_ = now + kMemoryLogInterval.count();
   LOG_WARN("memory usage is close to the limit; rejecting requests that need more memory",
            {"resident-bytes", resident}, {"memory-limit-bytes", bytes_});
 }
