@@ -17,7 +17,7 @@ TEST(KeyValueViewTest, EmptyIsEmpty) {
   EXPECT_EQ(parsed->key, "");
 }
 
-TEST(KeyValueViewTest, BytesAreThoseOfTheProtobufLibrary) {
+TEST(KeyValueViewTest, EncodingMatchesProtobuf) {
   const auto random = NewSeededRandom(1);
   const auto number = [&] {
     // Covers every varint length, including negative numbers, and is often zero.
@@ -46,7 +46,7 @@ TEST(KeyValueViewTest, BytesAreThoseOfTheProtobufLibrary) {
   }
 }
 
-TEST(KeyValueViewTest, DamagedBytesAreRefusedOrReadWithin) {
+TEST(KeyValueViewTest, CorruptBytesAreRejectedOrReadWithinBounds) {
   const std::string good = KeyValueView{.key = "key",
                                         .create_revision = Revision(1 << 20),
                                         .value = "value",

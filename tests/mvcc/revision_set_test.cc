@@ -18,7 +18,7 @@ class RevisionSetTest : public ::testing::TestWithParam<int> {
   std::unique_ptr<kvorum::Random> random_ = NewSeededRandom(GetParam());
 };
 
-TEST_P(RevisionSetTest, IsASetThatCounts) {
+TEST_P(RevisionSetTest, BehavesLikeASetWithCounts) {
   constexpr int64_t kMains = 30000;
   RevisionSet set;
   std::set<RowRevision> expected;
@@ -47,7 +47,7 @@ TEST_P(RevisionSetTest, IsASetThatCounts) {
   }
 }
 
-TEST_P(RevisionSetTest, MergesAndGoesThroughItsChunks) {
+TEST_P(RevisionSetTest, MergesAndIteratesOverChunks) {
   RevisionSet a;
   RevisionSet b;
   std::set<RowRevision> expected;
@@ -74,7 +74,7 @@ TEST(RevisionSetChunkTest, DamagedBytesAreRefused) {
   EXPECT_FALSE(set.InsertChunk(0, std::string(512, '\0') + "\x80"));
 }
 
-TEST(RevisionSetScanTest, AgreesWithTheSetAtAnyStrideAndAfterGoingBack) {
+TEST(RevisionSetScanTest, MatchesTheSetAtAnyStrideAndAfterSeekingBackward) {
   constexpr int kRows = 1000;
   const auto row = [](int i) { return RowRevision{Revision(1 + i / 10), i % 10}; };
   RevisionSet set;

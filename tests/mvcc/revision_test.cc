@@ -22,7 +22,7 @@ TEST(RevisionTest, ByteOrderIsHistoryOrder) {
   }
 }
 
-TEST(RevisionTest, RowKeysReadBack) {
+TEST(RevisionTest, RowKeysRoundTrip) {
   const RowRevision revision{Revision(1LL << 40), 77};
   for (const bool tombstone : {false, true}) {
     const auto parsed = ParseRowKey(EncodeRowKey(revision, tombstone));
@@ -32,7 +32,7 @@ TEST(RevisionTest, RowKeysReadBack) {
   }
 }
 
-TEST(RevisionTest, OtherBytesAreNoRowKey) {
+TEST(RevisionTest, RejectsInvalidRowKeys) {
   const std::string good = EncodeRowKey({Revision(5), 1});
   EXPECT_FALSE(ParseRowKey(""));
   EXPECT_FALSE(ParseRowKey(good.substr(1)));

@@ -100,7 +100,7 @@ TEST_P(ElectionTest, HeartbeatsKeepFollowersFromCampaigning) {
   EXPECT_EQ(net.node(2).term(), Term(1));
 }
 
-TEST_P(ElectionTest, SomebodyTakesOverWhenTheLeaderIsGone) {
+TEST_P(ElectionTest, NewLeaderIsElectedWhenTheLeaderFails) {
   Network net(Options(3));
   net.Elect(1);
   net.Isolate(1);
@@ -109,7 +109,7 @@ TEST_P(ElectionTest, SomebodyTakesOverWhenTheLeaderIsGone) {
   EXPECT_NE(net.Leader(), 0u);
 }
 
-TEST_P(ElectionTest, VoteRequestsSpeakOfTheLastEntry) {
+TEST_P(ElectionTest, VoteRequestsCarryTheLastEntry) {
   Network net(Options(3));
   net.Elect(1);
   net.Propose(1, "a");
@@ -129,7 +129,7 @@ TEST_P(ElectionTest, VoteRequestsSpeakOfTheLastEntry) {
   EXPECT_EQ(m.node().term(), Term(GetParam() ? 1 : 2));
 }
 
-TEST(VoteTest, RequestsLeaveWhenTheTermIsDurable) {
+TEST(VoteTest, RequestsAreSentOnceTheTermIsDurable) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3})});
   m.node().Campaign();
   m.Collect();
@@ -161,7 +161,7 @@ Message ResponseTo(Message request, Member* m) {
   return out.empty() ? Message{} : out[0];
 }
 
-TEST(VoteTest, OneVoteATermFirstComeFirstServed) {
+TEST(VoteTest, GrantsOneVotePerTermToTheFirstCandidate) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3})});
   EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);
   EXPECT_FALSE(ResponseTo(VoteRequest(MessageType::kVote, 2, 1, {}), &m).reject);  // repeated
@@ -181,7 +181,7 @@ TEST(VoteTest, AVoteIsDurableBeforeItIsGivenAndSurvivesACrash) {
   EXPECT_TRUE(ResponseTo(VoteRequest(MessageType::kVote, 3, 1, {}), &m).reject);
 }
 
-TEST(VoteTest, NobodyVotesForAShorterLog) {
+TEST(VoteTest, RejectsACandidateWithAShorterLog) {
   Network net;
   net.Elect(1);
   net.Elect(2);
@@ -252,7 +252,7 @@ TEST_P(ElectionTest, TheMemberWithTheNewerLogWins) {
   EXPECT_EQ(net.at(4).AppliedData(), std::vector<std::string>{"x"});
 }
 
-TEST_P(ElectionTest, ACandidateGivesWayToALeader) {
+TEST_P(ElectionTest, CandidateStepsDownForALeader) {
   for (const uint64_t term_ahead : {0, 1}) {
     Network net(Options(3));
     net.Isolate(1);
@@ -285,7 +285,7 @@ TEST_P(ElectionTest, EveryRoleAdoptsANewerTerm) {
 
 // ---- Late responses ----
 
-TEST(VoteTest, AnOwnVoteThatBecomesDurableAfterTheTermIsNotCounted) {
+TEST(VoteTest, SelfVoteThatBecomesDurableInALaterTermIsNotCounted) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2})});
   m.node().Campaign();
   m.Collect();
@@ -296,7 +296,7 @@ TEST(VoteTest, AnOwnVoteThatBecomesDurableAfterTheTermIsNotCounted) {
   EXPECT_EQ(m.node().term(), Term(2));
 }
 
-TEST(VoteTest, AnOwnPreVoteDoesNotElect) {
+TEST(VoteTest, SelfPreVoteDoesNotElect) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3}), .pre_vote = true});
   m.node().Campaign();
   m.Collect();
@@ -316,7 +316,7 @@ TEST(VoteTest, AnOwnPreVoteDoesNotElect) {
   EXPECT_EQ(m.node().role(), Role::kLeader);
 }
 
-TEST(VoteTest, OnlyTheFirstAnswerOfAVoterCounts) {
+TEST(VoteTest, OnlyTheFirstResponseOfAVoterCounts) {
   Member m({.id = MemberId(1), .conf_state = testing::MakeConfState({1, 2, 3, 4, 5})});
   m.node().Campaign();
   m.Settle();
@@ -361,7 +361,7 @@ TEST(CheckQuorumTest, OneFollowerOfTwoIsEnough) {
   EXPECT_EQ(net.Leader(), 1u);
 }
 
-TEST(CheckQuorumTest, VoteRequestsAreIgnoredWhileTheLeaderIsHeard) {
+TEST(CheckQuorumTest, IgnoresVoteRequestsWhileTheLeaderIsActive) {
   Network net({.voters = 3, .check_quorum = true});
   net.Elect(1);
   net.node(2).Step({.type = MessageType::kVote,
@@ -413,7 +413,7 @@ TEST(CheckQuorumTest, AMemberStuckAtAHigherTermIsFreed) {
   EXPECT_EQ(net.node(3).leader(), MemberId(1));
 }
 
-TEST(PreVoteTest, AMemberThatWasCutOffDisturbsNobody) {
+TEST(PreVoteTest, PartitionedMemberDoesNotDisruptTheCluster) {
   Network net(Served(3));
   net.Elect(1);
   net.Isolate(3);
@@ -459,7 +459,7 @@ TEST(PreVoteTest, TwoPreCandidatesCanBothLoseWithoutHarm) {
 
 // ---- Members that may not campaign ----
 
-TEST(CampaignTest, LearnersAndStrangersDoNotCampaign) {
+TEST(CampaignTest, LearnersAndNonMembersDoNotCampaign) {
   Network net({.voters = 2, .learners = 1});
   net.Tick(3, 100);
   EXPECT_EQ(net.node(3).role(), Role::kFollower);
@@ -516,7 +516,7 @@ TEST(CampaignTest, NotWhileACommittedChangeIsNotApplied) {
   }
 }
 
-TEST(CampaignTest, NotWhenToldNotTo) {
+TEST(CampaignTest, NotWhileCampaigningIsDisabled) {
   Network net({.voters = 3});
   net.node(1).SetMayCampaign(false);
   net.Elect(1);
@@ -529,7 +529,7 @@ TEST(CampaignTest, NotWhenToldNotTo) {
   EXPECT_EQ(net.Leader(), 1u);
 }
 
-TEST(CampaignTest, AnswersToACampaignGivenUpDoNotElect) {
+TEST(CampaignTest, ResponsesToAnAbandonedCampaignDoNotElect) {
   for (const bool pre_vote : {false, true}) {
     Network net({.voters = 3, .pre_vote = pre_vote});
     net.node(1).Campaign();
@@ -545,7 +545,7 @@ TEST(CampaignTest, AnswersToACampaignGivenUpDoNotElect) {
   }
 }
 
-TEST(CampaignTest, ALeaderThatMayNotCampaignLeadsOn) {
+TEST(CampaignTest, DisablingCampaignsDoesNotDeposeALeader) {
   Network net(Served(3));
   net.Elect(1);
   net.node(1).SetMayCampaign(false);
@@ -571,7 +571,7 @@ TEST(StepDownTest, KeepsTheTermAndLosesNothing) {
   EXPECT_EQ(net.at(1).AppliedData(), (std::vector<std::string>{"a", "c"}));
 }
 
-TEST(StepDownTest, MeansNothingToAFollowerNorToASoleVoter) {
+TEST(StepDownTest, HasNoEffectOnAFollowerOrASingleVoter) {
   Network three({.voters = 3});
   three.Elect(1);
   three.node(2).StepDown();

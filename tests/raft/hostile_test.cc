@@ -79,7 +79,7 @@ class Hostile {
   std::unique_ptr<Random> random_;
 };
 
-TEST(HostileTest, NoMessageEndsTheProcess) {
+TEST(HostileTest, NoMessageCrashesTheProcess) {
   int leaders = 0;
   int snapshots = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {

@@ -53,7 +53,7 @@ class LogReadTest : public ::testing::Test {
   std::vector<LogRead> reads_;
 };
 
-TEST_F(LogReadTest, AsksOnceForWhatTheFollowerNeeds) {
+TEST_F(LogReadTest, RequestsTheEntriesForAFollowerOnce) {
   const LogRead& read = reads_.front();
   EXPECT_EQ(read.to, MemberId(3));
   EXPECT_EQ(read.first, Index(2));
@@ -71,7 +71,7 @@ TEST_F(LogReadTest, AsksOnceForWhatTheFollowerNeeds) {
   EXPECT_EQ(net_.at(3).AppliedData(), net_.at(1).AppliedData());
 }
 
-TEST_F(LogReadTest, WhatIsNotTheLogsIsNotSent) {
+TEST_F(LogReadTest, DoesNotSendEntriesThatMismatchTheLog) {
   const std::vector<std::vector<Entry>> wrong = {
       {},                                // nothing
       Entries({{2, 2}}),                 // of another term
@@ -96,7 +96,7 @@ TEST_F(LogReadTest, WhatIsNotTheLogsIsNotSent) {
   }
 }
 
-TEST_F(LogReadTest, WhatComesBehindTheFollowersPlaceIsAskedForAgain) {
+TEST_F(LogReadTest, RepeatsAReadThatStartsAfterTheFollowersNextIndex) {
   net_.node(1).OnLogRead(reads_.back().number, Entries({{3, 1}, {4, 1}}));
   net_.at(1).Collect();
   ASSERT_EQ(reads_.size(), 2u);
@@ -104,7 +104,7 @@ TEST_F(LogReadTest, WhatComesBehindTheFollowersPlaceIsAskedForAgain) {
   EXPECT_GT(reads_.back().number, reads_.front().number);
 }
 
-TEST_F(LogReadTest, AnswersThatNobodyWaitsForAreDropped) {
+TEST_F(LogReadTest, DropsStaleReadResults) {
   const uint64_t number = reads_.back().number;
   net_.node(1).OnLogRead(0, Entries({{2, 1}}));
   net_.node(1).OnLogRead(number + 1, std::nullopt);
@@ -126,7 +126,7 @@ class LogReadWindowTest : public LogReadTest {
         }}) {}
 };
 
-TEST_F(LogReadWindowTest, NoMoreIsReadThanTheWindowTakes) {
+TEST_F(LogReadWindowTest, ReadsNoMoreThanFitsTheWindow) {
   while (net_.at(1).pending_reads() > 0) {
     net_.at(1).RespondToRead();
     net_.at(1).Collect();

@@ -139,14 +139,14 @@ TEST_F(LogTest, MaybeAppendTable) {
   }
 }
 
-TEST_F(LogTest, ReplacingACommittedEntryEndsTheProcess) {
+TEST_F(LogTest, ReplacingACommittedEntryIsFatal) {
   RaftLog log = Counting(3);
   log.CommitTo(Index(2));
   EXPECT_DEATH(log.MaybeAppend(Id(1, 1), {E(2, 4)}, Index(3)), "conflicts with a committed one");
   EXPECT_DEATH(log.Append({E(2, 4)}), "cannot replace committed entries");
 }
 
-TEST_F(LogTest, CommitNeverFallsAndNeverPassesTheEnd) {
+TEST_F(LogTest, CommitNeverDecreasesOrExceedsTheLastIndex) {
   RaftLog log = Counting(3);
   log.CommitTo(Index(2));
   log.CommitTo(Index(1));
@@ -166,7 +166,7 @@ TEST_F(LogTest, CountingCommitsOnlyTheGivenTerm) {
 
 // ---- Applying ----
 
-TEST_F(LogTest, OnlyDurableEntriesAreHandedOut) {
+TEST_F(LogTest, OnlyDurableEntriesAreReturnedForApply) {
   RaftLog log = Make();
   log.Append(Numbered(1, 5));
   log.CommitTo(Index(4));
@@ -183,7 +183,7 @@ TEST_F(LogTest, OnlyDurableEntriesAreHandedOut) {
   EXPECT_EQ(log.applied(), Index(0));
 }
 
-TEST_F(LogTest, BatchesStopAtTheBoundAndGoOnWhenApplied) {
+TEST_F(LogTest, BatchesStopAtTheLimitAndResumeWhenApplied) {
   const uint64_t one = EncodedSize(E(1, 1, "0123456789"));
   RaftLog log = Make(/*max_applying=*/2 * one + 1);
   for (uint64_t i = 1; i <= 5; ++i) log.Append({E(i, 1, "0123456789")});
@@ -203,7 +203,7 @@ TEST_F(LogTest, BatchesStopAtTheBoundAndGoOnWhenApplied) {
   EXPECT_EQ(log.NextCommitted(false).size(), 1u);
 }
 
-TEST_F(LogTest, AnOversizedEntryIsHandedOutAlone) {
+TEST_F(LogTest, OversizedEntryIsReturnedAlone) {
   RaftLog log = Make(/*max_applying=*/1);
   log.Append({E(1, 1, "long"), E(2, 1, "long")});
   log.CommitTo(Index(2));
@@ -216,7 +216,7 @@ TEST_F(LogTest, AnOversizedEntryIsHandedOutAlone) {
   EXPECT_EQ(log.NextCommitted(false).front().index, Index(2));
 }
 
-TEST_F(LogTest, BatchesAreSplitBehindAConfigurationChange) {
+TEST_F(LogTest, BatchesAreSplitAfterAConfigurationChange) {
   RaftLog log = Make();
   std::vector<Entry> entries = Numbered(1, 5);
   entries[1].type = EntryType::kConfChange;
@@ -235,7 +235,7 @@ TEST_F(LogTest, BatchesAreSplitBehindAConfigurationChange) {
   EXPECT_FALSE(log.HasUnappliedConfChange());
 }
 
-TEST_F(LogTest, NothingBehindAChangeIsHandedOutBeforeItIsApplied) {
+TEST_F(LogTest, EntriesAfterAConfChangeWaitUntilItIsApplied) {
   RaftLog log = Make();
   std::vector<Entry> entries = Numbered(1, 4);
   entries[1].type = EntryType::kConfChange;
@@ -254,7 +254,7 @@ TEST_F(LogTest, NothingBehindAChangeIsHandedOutBeforeItIsApplied) {
   EXPECT_EQ(log.NextCommitted(true).size(), 2u);
 }
 
-TEST_F(LogTest, AppliedGoesForwardWithinTheCommitted) {
+TEST_F(LogTest, AppliedIndexAdvancesUpToTheCommitIndex) {
   RaftLog log = Counting(3);
   log.CommitTo(Index(2));
   log.AppliedTo(Index(2));
@@ -265,7 +265,7 @@ TEST_F(LogTest, AppliedGoesForwardWithinTheCommitted) {
 
 // ---- Snapshots ----
 
-TEST_F(LogTest, ASnapshotReplacesEverythingAndHoldsBackApplying) {
+TEST_F(LogTest, SnapshotReplacesTheLogAndPausesApply) {
   storage_.Append(Numbered(1, 10));
   RaftLog log = Make();
   log.CommitTo(Index(5));

@@ -14,7 +14,7 @@ LogUnstable With(uint64_t offset, std::vector<Entry> entries, bool in_progress =
   return u;
 }
 
-TEST(LogUnstableTest, EmptyDecidesNothing) {
+TEST(LogUnstableTest, EmptyHasNoIndexesOrTerms) {
   const LogUnstable u{Index(5)};
   EXPECT_EQ(u.MaybeFirstIndex(), std::nullopt);
   EXPECT_EQ(u.MaybeLastIndex(), std::nullopt);
@@ -45,7 +45,7 @@ TEST(LogUnstableTest, ASnapshotDecidesFirstAndLastIndex) {
   EXPECT_EQ(u.MaybeTerm(Index(10)), Term(4));
 }
 
-TEST(LogUnstableTest, WhatIsInProgressIsNotHandedOutAgain) {
+TEST(LogUnstableTest, InProgressEntriesAreNotReturnedAgain) {
   LogUnstable u = With(5, Numbered(5, 6, 1));
   u.Restore(Snap(8, 1));
   u.TruncateAndAppend(Numbered(9, 9, 1));
@@ -60,7 +60,7 @@ TEST(LogUnstableTest, WhatIsInProgressIsNotHandedOutAgain) {
   EXPECT_EQ(u.offset_in_progress(), Index(10));
 }
 
-TEST(LogUnstableTest, StableEntriesAreGivenUpIfIndexAndTermStillFit) {
+TEST(LogUnstableTest, StableEntriesAreReleasedIfIndexAndTermMatch) {
   const struct {
     uint64_t index, term;
     size_t given_up;
@@ -85,7 +85,7 @@ TEST(LogUnstableTest, StableToBelowASnapshotIsIgnored) {
   EXPECT_EQ(u.StableTo({.term = Term(2), .index = Index(9)}).size(), 1u);
 }
 
-TEST(LogUnstableTest, OnlyTheSnapshotWaitedForBecomesStable) {
+TEST(LogUnstableTest, OnlyThePendingSnapshotBecomesStable) {
   LogUnstable u{Index(5)};
   u.Restore(Snap(8, 2));
   EXPECT_EQ(u.StableSnapshotTo(Index(7)), nullptr);
@@ -122,7 +122,7 @@ TEST(LogUnstableTest, AppendingTruncatesFromTheFirstNewIndex) {
   }
 }
 
-TEST(LogUnstableTest, SlicesAreCutByBytesButNeverToNothing) {
+TEST(LogUnstableTest, SlicesAreLimitedByBytesButNeverEmpty) {
   std::deque<Entry> entries;
   for (uint64_t i = 1; i <= 4; ++i) {
     entries.push_back({.term = Term(1), .index = Index(i), .data = SharedBytes("0123456789")});

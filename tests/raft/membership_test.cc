@@ -157,7 +157,7 @@ TEST(MembershipTest, AChangeThatDoesNotParseIsRefused) {
   EXPECT_EQ(net.node(1).last_index(), Index(1));
 }
 
-TEST(MembershipTest, AChangeNobodyCouldApplyIsRefused) {
+TEST(MembershipTest, RejectsAnInapplicableChange) {
   Network net({.voters = 1});
   net.Elect(1);
   EXPECT_EQ(net.node(1).ProposeConfChange(Remove(1)), ProposeResult::kInvalid);
@@ -196,7 +196,7 @@ TEST(MembershipTest, ASmallerQuorumReleasesTheReadsItHasConfirmed) {
   EXPECT_EQ(net.at(1).TakeReads().size(), 1u);
 }
 
-TEST(MembershipTest, ALeaderThatRemovedItselfLeadsOnUntilOthersTakeOver) {
+TEST(MembershipTest, RemovedLeaderKeepsLeadingUntilOthersTakeOver) {
   Network net({.voters = 3, .pre_vote = true, .check_quorum = true});
   net.Elect(1);
   ASSERT_EQ(net.node(1).ProposeConfChange(Remove(1)), ProposeResult::kOk);
@@ -233,7 +233,7 @@ TEST(MembershipTest, StepDownOnRemoval) {
 
 // ---- Joint configurations ----
 
-TEST(JointMembershipTest, AnAutomaticChangeGoesThroughAndLeavesByItself) {
+TEST(JointMembershipTest, AutomaticChangeLeavesTheJointConfiguration) {
   for (const auto transition :
        {raftpb::ConfChangeTransitionAuto, raftpb::ConfChangeTransitionJointImplicit}) {
     Network net = Grown();
@@ -298,7 +298,7 @@ TEST(JointMembershipTest, TheLeaderCanReplaceItself) {
 
 // ---- Changes that a snapshot supersedes ----
 
-TEST(MembershipTest, AChangeOvertakenByASnapshotIsAnsweredFromWhatWasInForce) {
+TEST(MembershipTest, ChangeSupersededByASnapshotUsesTheEarlierConfiguration) {
   Network net = Grown();
   net.Add(2);
   Apply(&net, 1, AddLearner(2));

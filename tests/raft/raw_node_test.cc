@@ -104,7 +104,7 @@ TEST_P(SingleVoterTest, CampaignsWhenTheElectionTimeoutPasses) {
   EXPECT_EQ(m.node().role(), Role::kLeader);
 }
 
-TEST_P(SingleVoterTest, CountsNothingBeforeItIsOnDisk) {
+TEST_P(SingleVoterTest, CountsOnlyDurableState) {
   Member m = BootstrappedMember(/*pre_vote=*/false);
   m.Settle();
   m.node().Campaign();
@@ -141,7 +141,7 @@ TEST_P(SingleVoterTest, ManyReadysMayBeOutstanding) {
   EXPECT_EQ(m.AppliedData().size(), 100u);
 }
 
-TEST_P(SingleVoterTest, AnswersReadsAtOnceWithTheCommitIndex) {
+TEST_P(SingleVoterTest, ServesReadsImmediatelyWithTheCommitIndex) {
   Member m = BootstrappedMember(GetParam());
   m.Settle();
   EXPECT_EQ(m.node().SoleVoterReadIndex(), std::nullopt);
@@ -184,7 +184,7 @@ TEST_P(SingleVoterTest, ReadsAfterARestartWaitForTheFirstCommitOfTheTerm) {
   EXPECT_GE(reads[0].index, Index(3));
 }
 
-TEST_P(SingleVoterTest, RestartContinuesBehindWhatTheStoreHolds) {
+TEST_P(SingleVoterTest, RestartResumesAfterTheAppliedIndex) {
   Member m = BootstrappedMember(GetParam());
   m.Settle();
   m.node().Campaign();
@@ -316,7 +316,7 @@ TEST_F(RawNodeTest, ImpossibleConfigurationsAreRefused) {
 }
 
 // The defaults are etcd's. A server sets only its ID, its ticks and its pre-vote flag.
-TEST_F(RawNodeTest, TheDefaultsAreAServers) {
+TEST_F(RawNodeTest, DefaultsMatchTheServer) {
   const Config config;
   EXPECT_EQ(config.election_timeout_ticks, 10);
   EXPECT_EQ(config.heartbeat_ticks, 1);
@@ -369,7 +369,7 @@ TEST_F(RawNodeTest, LocalForeignAndMalformedMessagesAreDropped) {
   EXPECT_EQ(net.node(1).last_index(), before.last_index);
 }
 
-TEST_F(RawNodeTest, AnAppendWithAGapOrFallingTermsIsDropped) {
+TEST_F(RawNodeTest, DropsAnAppendWithAGapOrDecreasingTerms) {
   testing::Network net;
   net.Elect(1);
   const auto entry = [](uint64_t term, uint64_t index) {

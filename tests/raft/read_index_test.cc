@@ -67,7 +67,7 @@ TEST(ReadIndexTest, AnOldLeaderCannotServe) {
   EXPECT_EQ(Read(&net, 1, "fresh").at(0).index, Index(4));
 }
 
-TEST(ReadIndexTest, ANewLeaderAnswersAfterItsFirstCommit) {
+TEST(ReadIndexTest, NewLeaderRespondsAfterItsFirstCommit) {
   Network net;
   net.Elect(1);
   net.Propose(1, "a");
@@ -82,7 +82,7 @@ TEST(ReadIndexTest, ANewLeaderAnswersAfterItsFirstCommit) {
   EXPECT_EQ(net.at(3).TakeReads().at(0).index, Index(3));
 }
 
-TEST(ReadIndexTest, PostponedReadsGoWithTheLeadership) {
+TEST(ReadIndexTest, PostponedReadsAreDroppedOnLeadershipLoss) {
   Network net;
   net.Elect(1);
   net.filter = [](const Message& m) { return m.type != MessageType::kAppResp; };
@@ -95,7 +95,7 @@ TEST(ReadIndexTest, PostponedReadsGoWithTheLeadership) {
   EXPECT_TRUE(net.at(2).TakeReads().empty());
 }
 
-TEST(ReadIndexTest, ARequestToAFormerLeaderIsForwardedOn) {
+TEST(ReadIndexTest, FormerLeaderForwardsARequest) {
   Network net;
   net.Elect(1);
   net.Elect(2);
@@ -112,7 +112,7 @@ TEST(ReadIndexTest, ARequestToAFormerLeaderIsForwardedOn) {
   EXPECT_EQ(net.at(2).TakeReads().size(), 1u);
 }
 
-TEST(ReadIndexTest, ALateEchoOfAnEarlierReadDoesNotConfirmALaterOne) {
+TEST(ReadIndexTest, LateAckOfAnEarlierReadDoesNotConfirmALaterRead) {
   Network net;
   net.Elect(1);
   std::vector<Message> echoes;
@@ -148,7 +148,7 @@ TEST(ReadIndexTest, ManyReadsAreConfirmedByOneRound) {
   }
 }
 
-TEST(ReadIndexTest, ALoneVoterWithLearnersAnswersAtOnce) {
+TEST(ReadIndexTest, SingleVoterWithLearnersRespondsImmediately) {
   Network net({.voters = 1, .learners = 1});
   net.Elect(1);
   net.Isolate(2);
@@ -167,7 +167,7 @@ TEST(ReadIndexTest, AnOversizedContextIsDropped) {
   EXPECT_TRUE(Read(&net, 2, std::string(257, 'x')).empty());
 }
 
-TEST(ReadIndexTest, MalformedRequestsAndAnswersAreDropped) {
+TEST(ReadIndexTest, DropsMalformedRequestsAndResponses) {
   Network net;
   net.Elect(1);
   net.node(1).Step({.type = MessageType::kReadIndex, .to = MemberId(1), .from = MemberId(2)});

@@ -22,7 +22,7 @@ std::vector<std::string> Contexts(const std::vector<ReadOnly::Request>& requests
 
 using List = std::vector<std::string>;
 
-TEST(ReadOnlyTest, NothingWaitingMeansNoContext) {
+TEST(ReadOnlyTest, NoContextWithoutPendingReads) {
   ReadOnly reads;
   EXPECT_TRUE(reads.HeartbeatContext().empty());
   EXPECT_EQ(reads.position(), 0u);
@@ -35,7 +35,7 @@ TEST(ReadOnlyTest, TheContextIsTheNumberOfTheNewestReadLittleEndian) {
   EXPECT_EQ(reads.HeartbeatContext().view(), std::string_view("\x02\x01\0\0\0\0\0\0", 8));
 }
 
-TEST(ReadOnlyTest, AQuorumReleasesInOrderWhatItHasSeen) {
+TEST(ReadOnlyTest, QuorumReleasesAcknowledgedReadsInOrder) {
   ReadOnly reads;
   reads.Add(Index(5), Read("a"));
   reads.Add(Index(6), Read("b"));
@@ -54,7 +54,7 @@ TEST(ReadOnlyTest, AQuorumReleasesInOrderWhatItHasSeen) {
   EXPECT_EQ(reads.waiting(), 0u);
 }
 
-TEST(ReadOnlyTest, OldEchoesAndStrangersConfirmNothing) {
+TEST(ReadOnlyTest, StaleAcksAndNonMembersConfirmNothing) {
   ReadOnly reads;
   reads.Add(Index(5), Read("a"));
   reads.ReceiveAck(MemberId(1), 1);

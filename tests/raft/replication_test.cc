@@ -50,7 +50,7 @@ TEST(ReplicationTest, FollowersForwardProposals) {
   EXPECT_EQ(strict.TryPropose(2, "x"), ProposeResult::kNotForwarded);
 }
 
-TEST(ReplicationTest, ABatchTravelsInOneMessage) {
+TEST(ReplicationTest, BatchIsSentInOneMessage) {
   Network net;
   net.Elect(1);
   EXPECT_EQ(net.node(1).ProposeBatch({}), ProposeResult::kInvalid);
@@ -63,7 +63,7 @@ TEST(ReplicationTest, ABatchTravelsInOneMessage) {
   EXPECT_EQ(sent[0].log_term, Term(1));
 }
 
-TEST(ReplicationTest, ALeadersAppendsTravelWhileItSyncs) {
+TEST(ReplicationTest, LeaderSendsAppendsWhileItSyncs) {
   Network net;
   net.Elect(1);
   (void)net.node(1).Propose(SharedBytes("a"));
@@ -82,7 +82,7 @@ TEST(ReplicationTest, ALeadersAppendsTravelWhileItSyncs) {
   EXPECT_EQ(net.at(1).pending_batches(), 1u);
 }
 
-TEST(ReplicationTest, AnAckLeavesWhenTheEntriesAreDurable) {
+TEST(ReplicationTest, AckIsSentOnceTheEntriesAreDurable) {
   Network net;
   net.Elect(1);
   (void)net.node(1).Propose(SharedBytes("a"));
@@ -95,7 +95,7 @@ TEST(ReplicationTest, AnAckLeavesWhenTheEntriesAreDurable) {
 }
 
 // Reordering causes rejections but no other harm.
-TEST(ReplicationTest, WhatIsSentAtATimeMayArriveBackwards) {
+TEST(ReplicationTest, ToleratesMessagesInReverseOrder) {
   Network net({.voters = 3, .learners = 1, .backwards = true});
   int rejections = 0;
   net.filter = [&](const Message& m) {
@@ -136,7 +136,7 @@ TEST(ReplicationTest, NothingCommitsWithoutAMajority) {
 }
 
 // Paper, figure 8: an old entry on a majority is not committed by counting.
-TEST(ReplicationTest, EntriesOfEarlierTermsCommitOnlyAlongWithOneOfTheOwn) {
+TEST(ReplicationTest, EarlierTermsCommitOnlyWithAnEntryOfTheCurrentTerm) {
   Network net;
   net.Elect(1);
   for (uint64_t id : {2, 3}) net.Isolate(id);
@@ -202,7 +202,7 @@ TEST(ReplicationTest, TheLeaderRepairsEveryLog) {
   }
 }
 
-TEST(ReplicationTest, ARejectionNamesWhereTheLogsMayMeet) {
+TEST(ReplicationTest, RejectionHintsWhereTheLogsMayMatch) {
   // Follower: terms 1 1 2 2 3 at 1..5.
   const struct {
     uint64_t index, log_term;  // of the probe
@@ -245,7 +245,7 @@ TEST(ReplicationTest, ARejectionNamesWhereTheLogsMayMeet) {
   }
 }
 
-TEST(ReplicationTest, AnAppendBelowTheCommitIndexIsAnsweredWithIt) {
+TEST(ReplicationTest, AppendBelowTheCommitIndexReturnsTheCommitIndex) {
   Network net;
   net.Elect(1);
   net.Propose(1, "a");
@@ -330,7 +330,7 @@ TEST(FlowControlTest, AFullWindowStopsTheStreamAndAnAckOpensIt) {
   EXPECT_EQ(Sent(&net.at(1), MessageType::kApp).size(), 2u);
 }
 
-TEST(FlowControlTest, AHeartbeatAnswerLetsOneEmptyAppendThroughAFullWindow) {
+TEST(FlowControlTest, HeartbeatResponseAllowsOneEmptyAppendInAFullWindow) {
   Network net(SmallWindow());
   net.Elect(1);
   net.Isolate(2);
@@ -361,7 +361,7 @@ TEST(FlowControlTest, AWindowOfLostMessagesRecovers) {
   EXPECT_EQ(net.node(2).committed(), Index(11));
 }
 
-TEST(FlowControlTest, AProbeSendsOnceAHeartbeat) {
+TEST(FlowControlTest, ProbesOncePerHeartbeat) {
   Network net(SmallWindow());
   net.Elect(1);
   net.Isolate(2);
@@ -380,7 +380,7 @@ TEST(FlowControlTest, AProbeSendsOnceAHeartbeat) {
   EXPECT_EQ(sent[0].entries.size(), 1u);
 }
 
-TEST(FlowControlTest, AHeartbeatAnswerEndsAProbeOfSomeoneWhoHasEverything) {
+TEST(FlowControlTest, HeartbeatResponseStopsProbingAnUpToDateFollower) {
   Network net;
   net.Elect(1);
   net.Propose(1, "a");
@@ -410,7 +410,7 @@ TEST(FlowControlTest, UncommittedPayloadIsBounded) {
 
 // ---- Heartbeats ----
 
-TEST(HeartbeatTest, CommitIsBoundedByWhatTheFollowerHas) {
+TEST(HeartbeatTest, CommitIsBoundedByTheFollowersMatchIndex) {
   Network net;
   net.Elect(1);
   net.Isolate(3);
@@ -440,7 +440,7 @@ TEST(HeartbeatTest, AFollowerCommitsAndEchoesTheContext) {
   EXPECT_EQ(responses[0].context.view(), "any bytes");
 }
 
-TEST(HeartbeatTest, ACommitIndexBeyondOurLogMeansThatWeLostSomething) {
+TEST(HeartbeatTest, CommitIndexBeyondTheLogIndicatesDataLoss) {
   Network net;
   net.Elect(1);
   const Index last = net.node(2).last_index();
@@ -461,7 +461,7 @@ TEST(HeartbeatTest, ACommitIndexBeyondOurLogMeansThatWeLostSomething) {
   EXPECT_DEATH(net.node(2).TakeReady(), "corrupted, truncated, or lost");
 }
 
-TEST(HeartbeatTest, ALostAckIsMadeUpForByAHeartbeat) {
+TEST(HeartbeatTest, HeartbeatRecoversFromALostAck) {
   Network net;
   net.Elect(1);
   int drop = 2;
@@ -511,7 +511,7 @@ TEST(AppendAckTest, AnAckOfAnOlderTermMovesNoEntries) {
   EXPECT_EQ(m.node().stable_index(), Index(2));
 }
 
-TEST(AppendAckTest, ANewTermAcknowledgesWhatWasInFlightAgain) {
+TEST(AppendAckTest, NewTermAcknowledgesInFlightEntriesAgain) {
   Member m({.id = MemberId(3), .conf_state = testing::MakeConfState({1, 2, 3})});
   m.node().Step({.type = MessageType::kApp,
                  .to = MemberId(3),
@@ -529,7 +529,7 @@ TEST(AppendAckTest, ANewTermAcknowledgesWhatWasInFlightAgain) {
   EXPECT_EQ(m.node().stable_index(), Index(1));
 }
 
-TEST(AppendAckTest, AnOwnAppendIsNotCountedInALaterTerm) {
+TEST(AppendAckTest, SelfAckIsNotCountedInALaterTerm) {
   Network net;
   net.Elect(1);
   (void)net.node(1).Propose(SharedBytes("a"));

@@ -35,7 +35,7 @@ const tracker::Progress ProgressOf3(Network* net) {
   return net->node(1).GetStatus().progress.at(MemberId(3));
 }
 
-TEST(SnapshotTest, AFollowerLeftBehindGetsOneAndGoesOn) {
+TEST(SnapshotTest, LaggingFollowerReceivesASnapshotAndContinues) {
   Network net = LeftBehind();
   net.TickAll(2);
   EXPECT_EQ(net.at(3).store().applied, Index(6));
@@ -46,7 +46,7 @@ TEST(SnapshotTest, AFollowerLeftBehindGetsOneAndGoesOn) {
   EXPECT_EQ(net.at(3).AppliedData(), std::vector<std::string>{"y"});
 }
 
-TEST(SnapshotTest, NotToSomeoneWhoWasNotHeardFrom) {
+TEST(SnapshotTest, IsNotSentToAnInactiveFollower) {
   Network net({.voters = 3, .pre_vote = true, .check_quorum = true});
   net.Elect(1);
   net.Isolate(3);
@@ -66,7 +66,7 @@ TEST(SnapshotTest, NotToSomeoneWhoWasNotHeardFrom) {
   EXPECT_EQ(net.at(3).store().applied, Index(6));
 }
 
-TEST(SnapshotTest, NothingElseIsSentUntilItIsThrough) {
+TEST(SnapshotTest, PausesReplicationUntilItCompletes) {
   Network net = LeftBehind();
   net.Ignore(MessageType::kSnap);
   net.TickAll(2);
@@ -92,7 +92,7 @@ TEST(SnapshotTest, AFailureIsReportedAndTriedAgain) {
   EXPECT_EQ(net.at(3).store().applied, Index(6));
 }
 
-TEST(SnapshotTest, SuccessIsProbedBehindTheSnapshot) {
+TEST(SnapshotTest, ProbesAfterTheSnapshotIndexOnSuccess) {
   Network net = LeftBehind();
   net.Ignore(MessageType::kSnap);
   net.TickAll(2);
@@ -105,7 +105,7 @@ TEST(SnapshotTest, SuccessIsProbedBehindTheSnapshot) {
   EXPECT_EQ(ProgressOf3(&net).next(), Index(7));
 }
 
-TEST(SnapshotTest, AnAckWithinTheLogEndsTheWaitWhateverBecameOfTheSnapshot) {
+TEST(SnapshotTest, AckWithinTheLogResumesReplicationRegardlessOfTheSnapshot) {
   Network net;
   net.Elect(1);
   net.Isolate(3);
@@ -131,7 +131,7 @@ TEST(SnapshotTest, AnAckWithinTheLogEndsTheWaitWhateverBecameOfTheSnapshot) {
   EXPECT_EQ(ProgressOf3(&net).match(), Index(6));
 }
 
-TEST(SnapshotTest, ARejectionWithAFullWindowAfterCompactionLeadsToOne) {
+TEST(SnapshotTest, RejectionWithAFullWindowAfterCompactionTriggersASnapshot) {
   Network net({.voters = 3, .tune = [](Config* c) {
                  c->max_inflight_messages = 2;
                  c->max_message_bytes = 1;
@@ -165,7 +165,7 @@ class ReceiverTest : public ::testing::Test {
   }
 };
 
-TEST_F(ReceiverTest, InstallsItWithItsConfiguration) {
+TEST_F(ReceiverTest, InstallsTheSnapshotWithItsConfiguration) {
   EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, three_))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2 3)");
   EXPECT_EQ(m_.node().last_index(), Index(11));
@@ -177,7 +177,7 @@ TEST_F(ReceiverTest, InstallsItWithItsConfiguration) {
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2 3)");
 }
 
-TEST_F(ReceiverTest, AnswersWhenItIsDurableAndDoesNotCampaignBefore) {
+TEST_F(ReceiverTest, NeitherRespondsNorCampaignsUntilTheSnapshotIsDurable) {
   m_.node().Step(SnapMessage(Snap(11, 1, three_)));
   m_.Collect();
   EXPECT_TRUE(m_.TakeOutbox().empty());
@@ -190,7 +190,7 @@ TEST_F(ReceiverTest, AnswersWhenItIsDurableAndDoesNotCampaignBefore) {
   EXPECT_EQ(m_.node().role(), Role::kCandidate);
 }
 
-TEST_F(ReceiverTest, EntriesBehindItWaitForIt) {
+TEST_F(ReceiverTest, LaterEntriesWaitForTheSnapshot) {
   m_.node().Step(SnapMessage(Snap(11, 1, three_)));
   m_.node().Step({.type = MessageType::kApp,
                   .to = MemberId(1),
@@ -206,14 +206,14 @@ TEST_F(ReceiverTest, EntriesBehindItWaitForIt) {
   EXPECT_EQ(m_.store().applied, Index(12));
 }
 
-TEST_F(ReceiverTest, AnOldOneIsIgnored) {
+TEST_F(ReceiverTest, IgnoresAStaleSnapshot) {
   Respond(SnapMessage(Snap(11, 1, three_)));
   EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, three_))), Index(11));
   EXPECT_EQ(Respond(SnapMessage(Snap(5, 1, testing::MakeConfState({1})))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2 3)");
 }
 
-TEST_F(ReceiverTest, OneWithinTheOwnLogOnlyMovesTheCommitIndex) {
+TEST_F(ReceiverTest, SnapshotWithinTheLogOnlyAdvancesTheCommitIndex) {
   std::vector<Entry> entries;
   for (uint64_t i = 1; i <= 5; ++i) entries.push_back({.term = Term(1), .index = Index(i)});
   Respond({.type = MessageType::kApp,
@@ -228,20 +228,20 @@ TEST_F(ReceiverTest, OneWithinTheOwnLogOnlyMovesTheCommitIndex) {
   EXPECT_EQ(m_.node().config().ToString(), "voters=(1 2)");
 }
 
-TEST_F(ReceiverTest, OneThatDoesNotNameItIsIgnored) {
+TEST_F(ReceiverTest, IgnoresASnapshotThatOmitsTheReceiver) {
   EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3})))), Index(0));
   EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, testing::MakeConfState({2, 3}, {1})))), Index(11));
   EXPECT_TRUE(m_.node().IsLearner());
 }
 
-TEST_F(ReceiverTest, AnOutgoingVoterIsNamedToo) {
+TEST_F(ReceiverTest, AcceptsASnapshotAsAnOutgoingVoter) {
   ConfState joint = testing::MakeConfState({2, 3});
   for (uint64_t id : {1, 2, 3}) joint.add_voters_outgoing(id);
   EXPECT_EQ(Respond(SnapMessage(Snap(11, 1, joint))), Index(11));
   EXPECT_EQ(m_.node().config().ToString(), "voters=(2 3)&&(1 2 3)");
 }
 
-TEST_F(ReceiverTest, MalformedOnesAreDropped) {
+TEST_F(ReceiverTest, DropsMalformedSnapshots) {
   ConfState impossible = three_;
   impossible.add_learners(1);  // voter and learner
   for (const Message& m :
@@ -255,7 +255,7 @@ TEST_F(ReceiverTest, MalformedOnesAreDropped) {
   }
 }
 
-TEST_F(ReceiverTest, ANewerOneReplacesOneThatIsStillBeingWritten) {
+TEST_F(ReceiverTest, NewerSnapshotReplacesOneBeingWritten) {
   m_.node().Step(SnapMessage(Snap(11, 1, three_)));
   m_.Collect();
   m_.node().Step(SnapMessage(Snap(20, 1, three_)));
@@ -270,7 +270,7 @@ TEST_F(ReceiverTest, ANewerOneReplacesOneThatIsStillBeingWritten) {
 }
 
 // Storage must know the store's applied index, or creating a snapshot there would crash.
-TEST_F(ReceiverTest, TheStoreCanMakeASnapshotWhereOneThatWasReplacedPutIt) {
+TEST_F(ReceiverTest, StoreCanSnapshotAtTheIndexOfASupersededSnapshot) {
   m_.node().Step({.type = MessageType::kApp,
                   .to = MemberId(1),
                   .from = MemberId(2),

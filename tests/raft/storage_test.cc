@@ -15,7 +15,7 @@ MemoryStorage Example() {
   return s;
 }
 
-TEST(MemoryStorageTest, AnEmptyOneStartsAtOne) {
+TEST(MemoryStorageTest, EmptyStorageStartsAtIndexOne) {
   const MemoryStorage s;
   EXPECT_EQ(s.FirstIndex(), Index(1));
   EXPECT_EQ(s.LastIndex(), Index(0));
@@ -40,7 +40,7 @@ TEST(MemoryStorageTest, CompactedEntriesCannotBeRead) {
   EXPECT_EQ(s.Entries(Index(5), Index(6), 0)->front(), E(5, 5));
 }
 
-TEST(MemoryStorageTest, AppendOverwritesExtendsAndSkipsWhatIsCompacted) {
+TEST(MemoryStorageTest, AppendOverwritesExtendsAndSkipsCompactedEntries) {
   const struct {
     std::vector<Entry> append;
     std::vector<Entry> expected;
@@ -61,7 +61,7 @@ TEST(MemoryStorageTest, AppendOverwritesExtendsAndSkipsWhatIsCompacted) {
   }
 }
 
-TEST(MemoryStorageDeathTest, AGapIsABug) {
+TEST(MemoryStorageDeathTest, GapIsFatal) {
   MemoryStorage s = Example();
   EXPECT_DEATH(s.Append({E(7, 5)}), "gap");
 }
@@ -78,7 +78,7 @@ TEST(MemoryStorageTest, CompactForgetsEntriesButNotTheTermAtItsIndex) {
   EXPECT_EQ(s.FirstIndex(), Index(6));
 }
 
-TEST(MemoryStorageTest, SnapshotsOnlyGoForward) {
+TEST(MemoryStorageTest, SnapshotIndexOnlyIncreases) {
   MemoryStorage s = Example();
   raftpb::ConfState conf;
   conf.add_voters(1);
@@ -112,7 +112,7 @@ MemoryStorage LongExample() {
   return s;
 }
 
-TEST(MemoryStorageTest, OfWhatIsEvictedTheTermsStay) {
+TEST(MemoryStorageTest, KeepsTheTermsOfEvictedEntries) {
   for (uint64_t from = 1; from <= 10; ++from) {
     MemoryStorage s = LongExample();
     const MemoryStorage whole = LongExample();
@@ -128,7 +128,7 @@ TEST(MemoryStorageTest, OfWhatIsEvictedTheTermsStay) {
   }
 }
 
-TEST(MemoryStorageTest, ItsMemoryIsThatOfTheEntriesInIt) {
+TEST(MemoryStorageTest, MemoryUsageMatchesTheRetainedEntries) {
   MemoryStorage s = Example();
   const uint64_t empty_entry = s.memory_bytes() / 2;
   Entry large = E(5, 6);
@@ -156,7 +156,7 @@ TEST(MemoryStorageTest, EvictedEntriesAreReadFromTheDiskOneTermAtATime) {
   EXPECT_EQ(s.FirstInMemory(), Index(9)) << "what is gone does not come back";
 }
 
-TEST(MemoryStorageTest, CompactForgetsWhatIsEvictedToo) {
+TEST(MemoryStorageTest, CompactAlsoDropsEvictedEntries) {
   for (uint64_t evicted = 1; evicted <= 10; ++evicted) {
     for (uint64_t to = 1; to <= 9; ++to) {
       MemoryStorage s = LongExample();
@@ -174,7 +174,7 @@ TEST(MemoryStorageTest, CompactForgetsWhatIsEvictedToo) {
   }
 }
 
-TEST(MemoryStorageTest, ASnapshotReplacesWhatIsEvicted) {
+TEST(MemoryStorageTest, SnapshotReplacesEvictedEntries) {
   MemoryStorage s = LongExample();
   s.Evict(Index(5));
   EXPECT_TRUE(s.ApplySnapshot(Snap(20, 7)).ok());
@@ -185,7 +185,7 @@ TEST(MemoryStorageTest, ASnapshotReplacesWhatIsEvicted) {
   EXPECT_EQ(s.TermAt(Index(21)), Term(7));
 }
 
-TEST(MemoryStorageDeathTest, WhatIsEvictedIsNeverReplacedAndCoveredByASnapshot) {
+TEST(MemoryStorageDeathTest, EvictedEntriesAreImmutableAndMustBeCoveredByASnapshot) {
   MemoryStorage s = LongExample();
   s.Append({E(10, 5)});
   EXPECT_DEATH(s.Evict(Index(11)), "snapshot");

@@ -53,7 +53,7 @@ GTEST_ALLOW_UNINSTANTIATED_PARAMETERIZED_TEST(TranscriptTest);
 INSTANTIATE_TEST_SUITE_P(Stories, TranscriptTest, ::testing::ValuesIn(Transcripts()),
                          [](const auto& info) { return info.param.stem().string(); });
 
-TEST_P(TranscriptTest, ComesOutAsWritten) {
+TEST_P(TranscriptTest, MatchesTheRecordedOutput) {
   const std::string text = Read(GetParam());
   auto blocks = ParseTranscript(text);
   ASSERT_TRUE(blocks.ok()) << blocks.status();
@@ -73,11 +73,11 @@ TEST_P(TranscriptTest, ComesOutAsWritten) {
   EXPECT_EQ(FormatTranscript(written), text) << "not in the form the rewriting gives it";
 }
 
-TEST(TranscriptDirectoryTest, HoldsStories) {
+TEST(TranscriptDirectoryTest, ContainsTranscripts) {
   EXPECT_FALSE(Transcripts().empty()) << "none in " << KVORUM_TRANSCRIPTS;
 }
 
-TEST(TranscriptFormatTest, ComesBackAsItWas) {
+TEST(TranscriptFormatTest, RoundTrips) {
   const std::string text = "# about\n\n# first\ncluster\nrun\n----\nok\n\nstate\n----\na\nb\n";
   const auto blocks = ParseTranscript(text);
   ASSERT_TRUE(blocks.ok());
@@ -86,13 +86,13 @@ TEST(TranscriptFormatTest, ComesBackAsItWas) {
   EXPECT_EQ(FormatTranscript(*blocks), text);
 }
 
-TEST(TranscriptFormatTest, WhatIsNoTranscriptIsRefused) {
+TEST(TranscriptFormatTest, RejectsInvalidTranscripts) {
   EXPECT_FALSE(ParseTranscript("run\n").ok());
   EXPECT_FALSE(ParseTranscript("----\nok\n").ok());
   EXPECT_FALSE(ParseTranscript("run\n# late\n----\n").ok());
 }
 
-TEST(StoryTest, WhatIsNoCommandIsRefused) {
+TEST(StoryTest, RejectsInvalidCommands) {
   Story story;
   EXPECT_FALSE(story.Run("run").ok());
   ASSERT_TRUE(story.Run("cluster voters=3").ok());

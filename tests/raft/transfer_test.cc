@@ -22,7 +22,7 @@ TEST(TransferTest, AnUpToDateMemberTakesOverAtOnceInSpiteOfTheLease) {
   EXPECT_EQ(net.node(3).term(), Term(2));
 }
 
-TEST(TransferTest, AFollowerPassesTheRequestOn) {
+TEST(TransferTest, FollowerForwardsTheRequest) {
   Network net(ThreeServed());
   net.Elect(1);
   net.node(3).TransferLeader(MemberId(2));
@@ -56,7 +56,7 @@ TEST(TransferTest, ASlowTargetGetsASnapshotFirst) {
   EXPECT_EQ(net.Leader(), 3u);
 }
 
-TEST(TransferTest, ProposalsAreRefusedMeanwhileAndAfterATimeoutAcceptedAgain) {
+TEST(TransferTest, RejectsProposalsUntilTheTransferTimesOut) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(3);
@@ -71,7 +71,7 @@ TEST(TransferTest, ProposalsAreRefusedMeanwhileAndAfterATimeoutAcceptedAgain) {
   EXPECT_EQ(net.TryPropose(1, "a"), ProposeResult::kOk);
 }
 
-TEST(TransferTest, NotToItselfALearnerOrAStranger) {
+TEST(TransferTest, NotToItselfALearnerOrANonMember) {
   Network net({.voters = 2, .learners = 1});
   net.Elect(1);
   for (uint64_t target : {1, 3, 9}) {
@@ -92,7 +92,7 @@ TEST(TransferTest, ASecondTargetReplacesTheFirst) {
   EXPECT_EQ(net.Leader(), 2u);
 }
 
-TEST(TransferTest, AskingAgainForTheSameTargetDoesNotProlongIt) {
+TEST(TransferTest, RepeatedRequestDoesNotExtendTheTimeout) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(3);
@@ -103,7 +103,7 @@ TEST(TransferTest, AskingAgainForTheSameTargetDoesNotProlongIt) {
   EXPECT_EQ(net.node(1).transferee(), kNone);
 }
 
-TEST(TransferTest, AskingForItselfEndsARunningTransfer) {
+TEST(TransferTest, TransferToItselfAbortsARunningTransfer) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(3);
@@ -113,7 +113,7 @@ TEST(TransferTest, AskingForItselfEndsARunningTransfer) {
   EXPECT_EQ(net.TryPropose(1, "a"), ProposeResult::kOk);
 }
 
-TEST(TransferTest, ARemovedOrDemotedTargetEndsIt) {
+TEST(TransferTest, RemovingOrDemotingTheTargetAbortsTheTransfer) {
   for (const auto type : {raftpb::ConfChangeRemoveNode, raftpb::ConfChangeAddLearnerNode}) {
     Network net(ThreeServed());
     net.Elect(1);
@@ -130,7 +130,7 @@ TEST(TransferTest, ARemovedOrDemotedTargetEndsIt) {
   }
 }
 
-TEST(TransferTest, AskedByAFollowerForTheLeaderItselfEndsARunningOne) {
+TEST(TransferTest, ForwardedTransferToTheLeaderAbortsARunningTransfer) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(3);
@@ -155,7 +155,7 @@ TEST(TransferTest, TheBestTargetIsTheMostCaughtUpActiveVoter) {
   EXPECT_EQ(net.node(1).BestTransferee(), MemberId(2));
 }
 
-TEST(TransferTest, ThereIsATargetAlsoJustAfterAQuorumCheck) {
+TEST(TransferTest, FindsATargetRightAfterAQuorumCheck) {
   Network net(ThreeServed());
   net.Elect(1);
   net.TickAll(9);
@@ -173,7 +173,7 @@ TEST(TransferTest, ThereIsATargetAlsoJustAfterAQuorumCheck) {
   EXPECT_EQ(net.node(1).BestTransferee(), MemberId(2));
 }
 
-TEST(TransferTest, AMemberOnItsWayOutIsNoTarget) {
+TEST(TransferTest, MemberBeingRemovedIsNotATarget) {
   Network net({.voters = 3, .check_quorum = true});
   net.Elect(1);
   net.Isolate(2);
@@ -219,7 +219,7 @@ void RunWithStalledDisk(Network* net, uint64_t stalled) {
   FAIL() << "messages never stop";
 }
 
-TEST(StalledDiskTest, TheLeaderHandsOverWithoutItsDisk) {
+TEST(StalledDiskTest, LeaderTransfersLeadershipWithoutDiskWrites) {
   Network net(ThreeServed());
   net.Elect(1);
   EXPECT_EQ(net.node(1).Propose(SharedBytes("a")), ProposeResult::kOk);
@@ -261,7 +261,7 @@ TEST(StalledDiskTest, WithoutATargetTheLeaderStepsDownAndTheOthersElect) {
   EXPECT_NE(net.Leader(), 1u);
 }
 
-TEST(StalledDiskTest, NothingIsPromisedThatIsNotOnTheDisk) {
+TEST(StalledDiskTest, AcknowledgesOnlyDurableState) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(2);
@@ -278,7 +278,7 @@ TEST(StalledDiskTest, NothingIsPromisedThatIsNotOnTheDisk) {
   EXPECT_EQ(net.node(1).committed(), Index(2));
 }
 
-TEST(GracefulStopTest, EverythingProposedBeforeIsHandedOverWithTheLeadership) {
+TEST(GracefulStopTest, TransferPreservesEarlierProposals) {
   Network net({.voters = 5, .pre_vote = true, .check_quorum = true});
   net.Elect(1);
   for (int i = 0; i < 20; ++i) (void)net.node(1).Propose(SharedBytes(std::to_string(i)));
@@ -294,7 +294,7 @@ TEST(GracefulStopTest, EverythingProposedBeforeIsHandedOverWithTheLeadership) {
   for (uint64_t id = 2; id <= 5; ++id) EXPECT_EQ(net.at(id).AppliedData().size(), 21u) << id;
 }
 
-TEST(GracefulStopTest, WithAMinorityLeftOfTheOthersThereIsNobodyToHandOverTo) {
+TEST(GracefulStopTest, NoTransferTargetIfOnlyAMinorityRemains) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(1);

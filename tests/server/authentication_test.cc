@@ -132,7 +132,7 @@ class AuthenticationTest : public ::testing::Test {
   size_t late_ = 0;
 };
 
-TEST_F(AuthenticationTest, LastsOverARestartUntilRootDisablesIt) {
+TEST_F(AuthenticationTest, PersistsAcrossRestartsUntilRootDisablesIt) {
   EnableAuthentication();
   ASSERT_TRUE(AllAre(true));
   // A write without a user.
@@ -155,7 +155,7 @@ TEST_F(AuthenticationTest, LastsOverARestartUntilRootDisablesIt) {
 }
 
 // The revocation is also a write, so it must carry a user.
-TEST_F(AuthenticationTest, LeasesWithKeysExpireUnderALeaderOfOurs) {
+TEST_F(AuthenticationTest, LeasesWithKeysExpireUnderAKvorumLeader) {
   TestCall granted;
   auto grant = std::make_unique<etcdserverpb::InternalRaftRequest>();
   grant->mutable_lease_grant()->set_id(5);
@@ -172,7 +172,7 @@ TEST_F(AuthenticationTest, LeasesWithKeysExpireUnderALeaderOfOurs) {
   EXPECT_TRUE(cluster_.StepUntil([this] { return cluster_.Get(late_, "leased") == std::nullopt; }));
 }
 
-TEST_F(AuthenticationTest, EnabledInAReceivedDatabaseItCountsToo) {
+TEST_F(AuthenticationTest, IsEnabledByAReceivedSnapshot) {
   PutMany("before");
   cluster_.Crash(late_);
   // Enables auth without a Raft entry, as a database imported from etcd would.
@@ -188,7 +188,7 @@ TEST_F(AuthenticationTest, EnabledInAReceivedDatabaseItCountsToo) {
   EXPECT_EQ(cluster_.Put(leader_, "goes", "on"), Error::kOk);
 }
 
-TEST_F(AuthenticationTest, ALeaderDoesNotLogWhatNobodyKnows) {
+TEST_F(AuthenticationTest, LeaderDropsProposalsOfUnknownKinds) {
   const std::string unknown = "\xa2\x06\x02\x08\x01\xf2\x3f\x01x";  // a header, and field 1022
   const Index before = cluster_.at(leader_).status().raft_index;
   cluster_.network.Inject(Proposal({unknown}));
@@ -200,7 +200,7 @@ TEST_F(AuthenticationTest, ALeaderDoesNotLogWhatNobodyKnows) {
 }
 
 // Every member accepts the token, whichever member handled the login.
-TEST_F(AuthenticationTest, ATokenIsGoodAtEveryMember) {
+TEST_F(AuthenticationTest, TokenIsValidOnEveryMember) {
   EnableAuthentication();
   const std::string prefix = cluster_.at(late_).auth().tokens().NewPrefix();
   TestCall login;

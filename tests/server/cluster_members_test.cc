@@ -38,7 +38,7 @@ TEST(MemberChangeTest, AChangeWaitsForALeader) {
   EXPECT_EQ(call.error, Error::kOk);
 }
 
-TEST(MemberChangeTest, AChangeThatNoLeaderTakesEndsAtItsDeadline) {
+TEST(MemberChangeTest, ChangeTimesOutWithoutALeader) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   MemberChange change;
@@ -112,19 +112,19 @@ TEST_F(RemovalTest, ALeaderRemovesItself) {
   ExpectServedBy(a_, b_);
 }
 
-TEST_F(RemovalTest, AFollowerHasTheLeaderRemoved) {
+TEST_F(RemovalTest, FollowerRequestsRemovalOfTheLeader) {
   EXPECT_EQ(Remove(a_, leader_), Error::kOk);
   ExpectEnd(leader_);
   ExpectServedBy(a_, b_);
 }
 
-TEST_F(RemovalTest, AFollowerHasItselfRemoved) {
+TEST_F(RemovalTest, FollowerRequestsItsOwnRemoval) {
   EXPECT_EQ(Remove(a_, a_), Error::kOk) << "it is told before it ends";
   ExpectEnd(a_);
   ExpectServedBy(leader_, b_);
 }
 
-TEST_F(RemovalTest, OneThatWasDownIsToldWhenItComesBack) {
+TEST_F(RemovalTest, MemberRemovedWhileDownIsNotifiedOnRestart) {
   cluster_.Crash(a_);
   EXPECT_EQ(Remove(leader_, a_), Error::kOk);
   ASSERT_OK(cluster_.Open(a_));
@@ -134,7 +134,7 @@ TEST_F(RemovalTest, OneThatWasDownIsToldWhenItComesBack) {
   ExpectEnd(a_);
 }
 
-TEST_F(RemovalTest, ItsIdNeverComesBack) {
+TEST_F(RemovalTest, RemovedIdCannotBeReused) {
   EXPECT_EQ(Remove(leader_, a_), Error::kOk);
   EXPECT_EQ(Remove(leader_, a_), Error::kMemberNotFound);
   const std::vector<std::string> urls = {ClusterHarness::UrlOf(a_)};
@@ -146,7 +146,7 @@ TEST_F(RemovalTest, ItsIdNeverComesBack) {
 }
 
 // With one of three members down, removing a healthy member would lose the quorum.
-TEST_F(RemovalTest, OnlyTheDeadMemberMayGo) {
+TEST_F(RemovalTest, OnlyTheDeadMemberCanBeRemoved) {
   cluster_.Crash(a_);
   EXPECT_EQ(Remove(leader_, b_), Error::kUnhealthy);
   EXPECT_EQ(Remove(leader_, leader_), Error::kUnhealthy);
@@ -154,7 +154,7 @@ TEST_F(RemovalTest, OnlyTheDeadMemberMayGo) {
   ExpectServedBy(leader_, b_);
 }
 
-TEST_F(RemovalTest, TheLastButOneMayGo) {
+TEST_F(RemovalTest, CanShrinkToOneMember) {
   EXPECT_EQ(Remove(leader_, a_), Error::kOk);
   ExpectEnd(a_);
   EXPECT_EQ(Remove(leader_, b_), Error::kOk);
@@ -165,7 +165,7 @@ TEST_F(RemovalTest, TheLastButOneMayGo) {
 }
 
 // Requests in flight at the removed member must still get a response.
-TEST_F(RemovalTest, CallsAtARemovedMemberEnd) {
+TEST_F(RemovalTest, RequestsToARemovedMemberFail) {
   cluster_.network.Cut(ids_[a_]);
   const auto put = cluster_.StartPut(a_, "a", "1");
   EXPECT_EQ(Remove(leader_, a_), Error::kOk);
@@ -191,7 +191,7 @@ class AddingTest : public ::testing::Test {
   ClusterHarness cluster_{3};
 };
 
-TEST_F(AddingTest, IdsAndUrlsAreGivenOnce) {
+TEST_F(AddingTest, RejectsDuplicateIdsAndUrls) {
   const std::string free = ClusterHarness::UrlOf(7);
   EXPECT_EQ(Change(Kind::kAdd, cluster_.IdOf(0), free), Error::kMemberExists);
   EXPECT_EQ(Change(Kind::kAdd, kNew, ClusterHarness::UrlOf(2)), Error::kPeerUrlExists);
@@ -212,7 +212,7 @@ TEST_F(AddingTest, OneLearnerAtATime) {
 }
 
 // A second unstarted member could cost the quorum if neither of them started.
-TEST_F(AddingTest, OneThatHasNotStartedBlocksTheNextButOne) {
+TEST_F(AddingTest, RejectsAThirdUnstartedMember) {
   EXPECT_EQ(Change(Kind::kAdd, kNew, ClusterHarness::UrlOf(7)), Error::kOk);
   EXPECT_EQ(Change(Kind::kAdd, MemberId(0x1002), ClusterHarness::UrlOf(8)), Error::kOk);
   EXPECT_EQ(Change(Kind::kAdd, MemberId(0x1003), ClusterHarness::UrlOf(9)),
@@ -239,7 +239,7 @@ class WipedTest : public ::testing::Test {
   size_t wiped_ = 0;
 };
 
-TEST_F(WipedTest, IsRefusedAsOneOfTheFirstMembers) {
+TEST_F(WipedTest, IsRejectedAsAnInitialMember) {
   const Status refused = cluster_.Open(wiped_);
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(refused.message()),
@@ -247,7 +247,7 @@ TEST_F(WipedTest, IsRefusedAsOneOfTheFirstMembers) {
                            "remove the member from the cluster and add it again"));
 }
 
-TEST_F(WipedTest, IsRefusedAsOneThatJoins) {
+TEST_F(WipedTest, IsRejectedAsAJoiningMember) {
   config().initial_cluster_state = "existing";
   const Status refused = cluster_.Open(wiped_);
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
@@ -257,7 +257,7 @@ TEST_F(WipedTest, IsRefusedAsOneThatJoins) {
 }
 
 // No peer responds at startup, but the leader remembers what the member has acknowledged.
-TEST_F(WipedTest, EndsWhenTheLeaderShowsItWhatItLost) {
+TEST_F(WipedTest, ExitsWhenTheLeaderRevealsItsDataLoss) {
   cluster_.network.silent = true;
   ASSERT_OK(cluster_.Open(wiped_));
   EXPECT_EXIT(cluster_.StepFor(std::chrono::seconds(1)), ::testing::ExitedWithCode(1),
@@ -265,7 +265,7 @@ TEST_F(WipedTest, EndsWhenTheLeaderShowsItWhatItLost) {
               R"(Was the raft log corrupted, truncated, or lost\?.*add it again)");
 }
 
-TEST_F(WipedTest, MayComeBackUnderANewId) {
+TEST_F(WipedTest, CanRejoinUnderANewId) {
   const size_t leader = cluster_.leader();
   cluster_.StepFor(2 * kHealthInterval);
   MemberChange change;

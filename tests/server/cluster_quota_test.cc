@@ -49,7 +49,7 @@ class ClusterQuotaTest : public ::testing::Test {
   int puts_ = 0;
 };
 
-TEST_F(ClusterQuotaTest, TheLowestStopsTheWritesOfAllAndOverRestarts) {
+TEST_F(ClusterQuotaTest, LowestQuotaBlocksWritesClusterWideAcrossRestarts) {
   PutUntilRefused();
   ExpectAllRefuse();
   for (size_t i = 0; i < 3; ++i) cluster_.Crash(i);
@@ -59,7 +59,7 @@ TEST_F(ClusterQuotaTest, TheLowestStopsTheWritesOfAllAndOverRestarts) {
 }
 
 // Disarming frees no space. The next write raises the alarm again, and is still applied.
-TEST_F(ClusterQuotaTest, DisarmedWithoutSpaceItIsRaisedAgain) {
+TEST_F(ClusterQuotaTest, AlarmDisarmedWithoutSpaceIsRaisedAgain) {
   PutUntilRefused();
   Disarm();
   for (size_t i = 0; i < 3; ++i) EXPECT_TRUE(cluster_.at(i).Alarms().empty());

@@ -28,13 +28,13 @@ TEST(ClusterTest, ThreeMembersAgree) {
 }
 
 // Members that start together do not respond to each other yet, so each waits for every peer.
-TEST(ClusterTest, AStartWaitsASecondForEachOther) {
+TEST(ClusterTest, StartupWaitsAtMostOneSecondForEachPeer) {
   ClusterHarness cluster(9);
   cluster.OpenAndWaitReady();
   EXPECT_EQ(cluster.network.longest_wait(), std::chrono::seconds(1));
 }
 
-TEST(ClusterTest, AnotherLeadsWhenTheLeaderDies) {
+TEST(ClusterTest, FailsOverWhenTheLeaderDies) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   const size_t old = cluster.leader();
@@ -62,7 +62,7 @@ Duration KillLeader(ClusterHarness& cluster, size_t leader) {
   return cluster.clock.Now() - begin;
 }
 
-TEST(ClusterTest, TheSilenceOfALeaderThatEndedIsNotWaitedFor) {
+TEST(ClusterTest, LeaderExitSkipsTheElectionTimeout) {
   constexpr int kKills = 10;
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
@@ -79,7 +79,7 @@ TEST(ClusterTest, TheSilenceOfALeaderThatEndedIsNotWaitedFor) {
             kKills * (silence - 2 * std::chrono::milliseconds(config.heartbeat_interval_ms)));
 }
 
-TEST(ClusterTest, AWriteAtAFollowerOutlivesTheLeadersEnd) {
+TEST(ClusterTest, WriteAtAFollowerSurvivesLeaderExit) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   const size_t old = cluster.leader();
@@ -93,7 +93,7 @@ TEST(ClusterTest, AWriteAtAFollowerOutlivesTheLeadersEnd) {
   EXPECT_EQ(cluster.Get(follower, "a"), "1");
 }
 
-TEST(ClusterTest, WhoIsWrongAboutTheLeadersEndDisturbsNobody) {
+TEST(ClusterTest, FalseReportOfLeaderExitDoesNotDisruptTheCluster) {
   for (const bool pre_vote : {true, false}) {
     ClusterHarness cluster(3);
     cluster.Configure([pre_vote](Config* config) { config->pre_vote = pre_vote; });
@@ -141,7 +141,7 @@ TEST(ClusterTest, AMinorityNeitherWritesNorReads) {
 // ---- Errors of requests that time out ----
 
 // Both followers accept the request and forward it to a leader that is already gone.
-TEST(ClusterTest, ATimeoutUnderThePreviousLeaderSaysSo) {
+TEST(ClusterTest, TimeoutReportsAPreviousLeaderFailure) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   const size_t old = cluster.leader();
@@ -167,7 +167,7 @@ TEST(ClusterTest, ATimeoutUnderThePreviousLeaderSaysSo) {
   }
 }
 
-TEST(ClusterTest, ATimeoutAfterALostConnectionSaysSo) {
+TEST(ClusterTest, TimeoutReportsALostConnection) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   const size_t other = (cluster.leader() + 1) % 3;
@@ -180,7 +180,7 @@ TEST(ClusterTest, ATimeoutAfterALostConnectionSaysSo) {
   EXPECT_EQ(cluster.Put(other, "a", "1"), Error::kOk);
 }
 
-TEST(ClusterTest, AllDownAndUpAgain) {
+TEST(ClusterTest, SurvivesAFullClusterRestart) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   EXPECT_EQ(cluster.Put(0, "a", "1"), Error::kOk);
@@ -240,7 +240,7 @@ TEST(ClusterTest, ALearnerIsPromotedOnceItHasCaughtUp) {
   ASSERT_TRUE(cluster.StepUntil([&] { return !cluster.at(1).is_learner(); }));
 }
 
-TEST(ClusterTest, ARemovedMemberEnds) {
+TEST(ClusterTest, RemovedMemberExits) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   cluster.StepFor(2 * kHealthInterval);
@@ -251,7 +251,7 @@ TEST(ClusterTest, ARemovedMemberEnds) {
   EXPECT_EQ(cluster.Put(cluster.leader(), "a", "1"), Error::kOk);
 }
 
-TEST(ClusterTest, LeasesAreTheLeadersWhoeverIsAsked) {
+TEST(ClusterTest, LeaderServesLeaseRequestsSentToAnyMember) {
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
   const size_t other = (cluster.leader() + 1) % 3;
@@ -302,7 +302,7 @@ TEST(ClusterTest, ARenewalWaitsForTheNextLeader) {
 
 // A paused leader resumes and finds a lease expired that its successor has renewed. Only then does
 // it learn of the new leader.
-TEST(ClusterTest, WhatADeposedLeaderRevokesIsNotPassedOn) {
+TEST(ClusterTest, RevocationsOfADeposedLeaderAreNotForwarded) {
   constexpr auto kTick = std::chrono::milliseconds(100);
   ClusterHarness cluster(3);
   cluster.OpenAndWaitReady();
@@ -428,7 +428,7 @@ class SnapshotTest : public ::testing::Test {
   size_t late_ = 0;
 };
 
-TEST_F(SnapshotTest, AFollowerFarBehindGetsTheDatabase) {
+TEST_F(SnapshotTest, LaggingFollowerReceivesASnapshot) {
   LeaveBehind();
   ASSERT_OK(cluster_.Open(late_));
   ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
@@ -460,7 +460,7 @@ class Watcher final : public mvcc::WatchSink {
   std::vector<std::string> values;
 };
 
-TEST_F(SnapshotTest, AWatchMissesNothingAcrossIt) {
+TEST_F(SnapshotTest, WatchMissesNothingAcrossASnapshot) {
   cluster_.OpenAndWaitReady();
   late_ = (cluster_.leader() + 1) % 3;
   Watcher watcher;
@@ -481,7 +481,7 @@ TEST_F(SnapshotTest, AWatchMissesNothingAcrossIt) {
   EXPECT_NE(cluster_.at(late_).state().store().Get(), store) << "it came by a snapshot";
 }
 
-TEST_F(SnapshotTest, AFormerStoreGoesWithItsLastReaderAndAlone) {
+TEST_F(SnapshotTest, OnlyTheOldStoreIsDeletedAfterItsLastReader) {
   cluster_.OpenAndWaitReady();
   late_ = (cluster_.leader() + 1) % 3;
   cluster_.network.Cut(cluster_.IdOf(late_));
@@ -501,7 +501,7 @@ TEST_F(SnapshotTest, AFormerStoreGoesWithItsLastReaderAndAlone) {
   EXPECT_THAT(Stores(), ::testing::Not(::testing::Contains("store-0")));
 }
 
-TEST_F(SnapshotTest, AMemberThatJoinsAnOldClusterGetsTheDatabase) {
+TEST_F(SnapshotTest, MemberJoiningAnOldClusterReceivesASnapshot) {
   cluster_.OpenAndWaitReady();
   for (int i = 0; i < 300; ++i) Put("k" + std::to_string(i % 50), std::to_string(i));
   cluster_.StepFor(2 * kHealthInterval);

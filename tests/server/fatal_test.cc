@@ -10,7 +10,7 @@ TEST(FatalDeathTest, TheLineIsWrittenAndTheExitCodeIsOne) {
               R"("level":"fatal".*"msg":"no way on","why":"because")");
 }
 
-TEST(FatalDeathTest, TheTestsHandlerComesFirst) {
+TEST(FatalDeathTest, TestHandlerTakesPrecedence) {
   SetFatalHandlerForTest([](std::string_view msg) { throw std::string(msg); });
   EXPECT_THROW(Fatal("caught", {}), std::string);
   SetFatalHandlerForTest({});

@@ -67,7 +67,7 @@ class FiveMembersTest : public ::testing::Test {
   std::map<std::string, std::string> acknowledged_;
 };
 
-TEST_F(FiveMembersTest, TwoDownGoesOn) {
+TEST_F(FiveMembersTest, ToleratesTwoFailures) {
   Put(0, "before", "1");
   const std::vector<size_t> down = Some(2, /*with_leader=*/true);
   for (const size_t i : down) cluster_.Crash(i);
@@ -79,7 +79,7 @@ TEST_F(FiveMembersTest, TwoDownGoesOn) {
   ExpectWhole();
 }
 
-TEST_F(FiveMembersTest, ThreeDownHasNoLeaderUntilOneIsBack) {
+TEST_F(FiveMembersTest, ThreeFailuresLoseTheLeaderUntilOneMemberReturns) {
   Put(0, "before", "1");
   const std::vector<size_t> down = Some(3, /*with_leader=*/false);
   const size_t left = cluster_.leader();
@@ -98,7 +98,7 @@ TEST_F(FiveMembersTest, ThreeDownHasNoLeaderUntilOneIsBack) {
   ExpectWhole();
 }
 
-TEST_F(FiveMembersTest, AllDownAndUpAgain) {
+TEST_F(FiveMembersTest, SurvivesAFullClusterRestart) {
   for (int i = 0; i < 20; ++i) Put(cluster_.leader(), "k" + std::to_string(i), "v");
   for (size_t i = 0; i < kMembers; ++i) cluster_.Crash(i);
   Reopen({0, 1, 2, 3, 4});
@@ -146,7 +146,7 @@ TEST_F(CutOffLeaderTest, TheMajorityElectsAnotherAndLosesNothing) {
 }
 
 // The pending writes are in the old leader's Raft log, and no other leader was elected meanwhile.
-TEST_F(CutOffLeaderTest, AShortCutEndsWithTheWritesCommitted) {
+TEST_F(CutOffLeaderTest, WritesCommitAfterAShortPartition) {
   Split();
   const auto waiting = StartPut(old_, "waited", "1");
   cluster_.StepFor(std::chrono::milliseconds(200));

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int kAnHour = 3'600'000'000 / 2;  // Halved so that the microseconds fit in an int.
 
-TEST(ClosableEnvTest, CloseEndsSleepsAndThereAreNoneAfterwards) {
+TEST(ClosableEnvTest, CloseInterruptsCurrentAndLaterSleeps) {
   FaultEnv files;
   const auto env = ClosableEnv::New(files);
   std::thread sleeper([&env] { env->GetSystemClock()->SleepForMicroseconds(kAnHour); });
@@ -22,7 +22,7 @@ TEST(ClosableEnvTest, CloseEndsSleepsAndThereAreNoneAfterwards) {
   env->EndSleeps();
 }
 
-TEST(ClosableEnvTest, FreeSpaceIsThatOfOurEnv) {
+TEST(ClosableEnvTest, FreeSpaceComesFromTheWrappedEnv) {
   FaultEnv files;
   files.SetFreeBytes(12345);
   uint64_t free = 0;

@@ -65,7 +65,7 @@ class HistoryScanTest : public ::testing::Test {
   std::vector<int64_t> written_;
 };
 
-TEST_F(HistoryScanTest, FilesInTheirOrderAreReadByTheirHeadsWhereTheyHaveThem) {
+TEST_F(HistoryScanTest, ReadsOrderedFilesFromTheirSummariesWhereAvailable) {
   WriteFile(1000, 1099, 1, kLarge);
   WriteFile(2000, 3999, 1, kSmall);
   WriteFile(5000, 5099, 1, kLarge);
@@ -75,7 +75,7 @@ TEST_F(HistoryScanTest, FilesInTheirOrderAreReadByTheirHeadsWhereTheyHaveThem) {
 }
 
 // Files do not overlap while revisions only grow, but a row that startup skipped would be lost.
-TEST_F(HistoryScanTest, RowsWithinAStretchOfHeadsAreNotPassedOver) {
+TEST_F(HistoryScanTest, DoesNotSkipRecordsThatOverlapASummarizedRange) {
   WriteFile(1000, 9000, 100, kLarge);
   WriteFile(2001, 3999, 2, kSmall);  // More rows, between those of the first file.
   WriteFile(20000, 20099, 1, kLarge);
@@ -84,7 +84,7 @@ TEST_F(HistoryScanTest, RowsWithinAStretchOfHeadsAreNotPassedOver) {
   EXPECT_EQ(summaries_only, 100) << "the third file has nothing to do with it";
 }
 
-TEST_F(HistoryScanTest, HeadsOfTwoFilesMayBeMixed) {
+TEST_F(HistoryScanTest, SummariesOfTwoFilesMayInterleave) {
   WriteFile(1000, 9000, 100, kLarge);
   WriteFile(1050, 12000, 100, kLarge);
   WriteFile(5001, 5099, 2, kLarge);

@@ -79,7 +79,7 @@ class FullDiskTest : public StoreTest {
   std::unique_ptr<Compactor> compactor_ = std::make_unique<Compactor>(*store_, SystemClock());
 };
 
-TEST_F(FullDiskTest, WritesAreRefusedUntilWhatIsInMemoryFits) {
+TEST_F(FullDiskTest, RejectsWritesUntilTheMemtablesFitOnDisk) {
   Put("before", "1");
   Commit();
   FailTables(/*and_all_after=*/true);
@@ -106,7 +106,7 @@ TEST_F(FullDiskTest, WritesAreRefusedUntilWhatIsInMemoryFits) {
 
 // After such a failure, RocksDB returns CompactionTooLarge unless more than twice the input is
 // free.
-TEST_F(FullDiskTest, ARewriteThatRanOutOfRoomIsTriedAgainWithLittle) {
+TEST_F(FullDiskTest, RewriteThatRanOutOfSpaceIsRetriedWithLittleSpace) {
   WriteMostlyDead(4);
   StepUntilDurable();
   FailTables(/*and_all_after=*/false);
@@ -119,14 +119,14 @@ TEST_F(FullDiskTest, ARewriteThatRanOutOfRoomIsTriedAgainWithLittle) {
   EXPECT_EQ(rows, 2);
 }
 
-TEST_F(FullDiskTest, ACompactionNeedsRoomForTheRowsThatStayOnly) {
+TEST_F(FullDiskTest, CompactionNeedsSpaceOnlyForSurvivingRecords) {
   WriteMostlyDead(10);
   env_.SetFreeBytes(2 * kMegabyte);
   ASSERT_OK(Compact());
   EXPECT_LT(UsedBytes(), 3 * kMegabyte);
 }
 
-TEST_F(FullDiskTest, WithoutAnyRoomTheFilesGoOfWhichNothingStays) {
+TEST_F(FullDiskTest, DeletesFullyDeadFilesWithoutAnyFreeSpace) {
   // The surviving rows are rewritten into three files. The second holds only rows of bucket `key`.
   WriteMostlyDead(25);
   for (int i = 0; i < 42 * 16; ++i) Put("hot" + std::to_string(i), Noise(64 << 10));
@@ -148,7 +148,7 @@ TEST_F(FullDiskTest, WithoutAnyRoomTheFilesGoOfWhichNothingStays) {
 
 // If RocksDB's compactions have no space, flushes continue until there are too many level-0 files.
 // Writes must then fail instead of stalling forever.
-TEST_F(FullDiskTest, WithoutRoomToMergeFilesWritesEndInAnError) {
+TEST_F(FullDiskTest, WritesFailWithoutSpaceForRocksDbCompactions) {
   env_.SetFreeBytes(8 * kMegabyte);
   Status refused;
   int flushes = 0;

@@ -61,21 +61,21 @@ std::unique_ptr<rocksdb::FSWritableFile> Create(rocksdb::FileSystem& files, cons
   return file;
 }
 
-TEST(ReservingFileSystemTest, AUsedUpQuotaIsAFullDisk) {
+TEST(ReservingFileSystemTest, ExceededDiskQuotaCountsAsAFullDisk) {
   const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EDQUOT));
   const auto file = Create(*files, "/store/000012.sst");
   EXPECT_TRUE(file->Append("x", IOOptions(), nullptr).IsNoSpace());
   EXPECT_TRUE(file->Sync(IOOptions(), nullptr).IsNoSpace());
 }
 
-TEST(ReservingFileSystemTest, OtherErrorsStayWhatTheyAre) {
+TEST(ReservingFileSystemTest, OtherErrorsAreUnchanged) {
   const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   const IOStatus failed = Create(*files, "/store/000012.sst")->Append("x", IOOptions(), nullptr);
   EXPECT_TRUE(failed.IsIOError());
   EXPECT_FALSE(failed.IsNoSpace());
 }
 
-TEST(ReservingFileSystemTest, TablesAreReservedInSmallSteps) {
+TEST(ReservingFileSystemTest, ReservesSstFilesInSmallSteps) {
   const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   const auto reserved = [&files](const char* path) {
     const auto file = Create(*files, path);
@@ -89,7 +89,7 @@ TEST(ReservingFileSystemTest, TablesAreReservedInSmallSteps) {
   EXPECT_EQ(reserved("/store/MANIFEST-000013"), size_t{64} << 20);
 }
 
-TEST(ReservingFileSystemTest, RefusesTablesOfOneThread) {
+TEST(ReservingFileSystemTest, RefusesSstFilesOfOneThread) {
   const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   RefuseTablesHere(true);
   EXPECT_EQ(Create(*files, "/store/000012.sst"), nullptr);
@@ -130,7 +130,7 @@ class CountingFileSystem : public rocksdb::FileSystemWrapper {
   };
 };
 
-TEST(ReservingFileSystemTest, RemovesTablesInStepsUnlessTheyHaveAnotherName) {
+TEST(ReservingFileSystemTest, RemovesSstFilesInStepsUnlessHardLinked) {
   const TempDir dir;
   const std::string table = JoinPath(dir.path(), "000012.sst");
   const std::string other = JoinPath(dir.path(), "000013.sst");

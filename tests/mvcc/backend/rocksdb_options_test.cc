@@ -54,7 +54,7 @@ TEST_F(RocksDbOptionsTest, FormatAndLevelsDoNotDependOnRocksDbVersion) {
   EXPECT_EQ(table.substr(table.size() - 12, 4), std::string("\5\0\0\0", 4));
 }
 
-TEST_F(RocksDbOptionsTest, WhatIsRewrittenOnDemandIsWrittenLikeAllElse) {
+TEST_F(RocksDbOptionsTest, ManualCompactionWritesFilesLikeAnyOther) {
   constexpr int kRows = 40'000;
   const std::unique_ptr<Random> random = NewSeededRandom(1);
   rocksdb::WriteOptions options;

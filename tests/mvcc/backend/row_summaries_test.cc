@@ -44,7 +44,7 @@ std::vector<std::string> Read(RowSummariesReader& reader) {
   return texts;
 }
 
-TEST(RowSummariesTest, WhatIsReadIsWhatWasAdded) {
+TEST(RowSummariesTest, RoundTrips) {
   RowSummary leased = Put(7, 2, "registry/pods/b");
   leased.lease = LeaseId(-5);
   leased.created = Revision(3);
@@ -67,7 +67,7 @@ TEST(RowSummariesTest, WhatIsReadIsWhatWasAdded) {
   EXPECT_TRUE(reader.complete());
 }
 
-TEST(RowSummariesTest, AHeadIsWhatARowSaysWithoutItsValue) {
+TEST(RowSummariesTest, SummaryIsTheRecordWithoutItsValue) {
   const std::string value = KeyValueView{.key = "k",
                                          .create_revision = Revision(2),
                                          .mod_revision = Revision(4),
@@ -86,7 +86,7 @@ TEST(RowSummariesTest, AHeadIsWhatARowSaysWithoutItsValue) {
   EXPECT_FALSE(ParseRowSummary(EncodeRowKey({Revision(4), 1}), "\x0a\x7f"));
 }
 
-TEST(RowSummariesTest, SmallValuesHaveNoneBeyondAFewRows) {
+TEST(RowSummariesTest, OmittedForManySmallValues) {
   const auto rows = [](int count, uint32_t row_bytes) {
     RowSummariesBuilder builder;
     for (int i = 0; i < count; ++i)
@@ -100,7 +100,7 @@ TEST(RowSummariesTest, SmallValuesHaveNoneBeyondAFewRows) {
   EXPECT_FALSE(rows(0, 0));
 }
 
-TEST(RowSummariesTest, ADamagedRowSpoilsTheFilesHeads) {
+TEST(RowSummariesTest, CorruptRecordInvalidatesTheFilesSummaries) {
   RowSummariesBuilder builder;
   builder.Add(Put(2, 0, "a"));
   builder.Spoil();
@@ -108,7 +108,7 @@ TEST(RowSummariesTest, ADamagedRowSpoilsTheFilesHeads) {
   EXPECT_FALSE(builder.Finish());
 }
 
-TEST(RowSummariesTest, WhatIsCutOffIsNoticed) {
+TEST(RowSummariesTest, DetectsTruncation) {
   const std::optional<std::string> bytes =
       Build({Put(5, 0, "aaaa"), Put(6, 0, "aabb"), Tombstone(7, "aa"), Put(8, 0, "b")});
   for (size_t size = 0; size < bytes->size(); ++size) {
@@ -119,7 +119,7 @@ TEST(RowSummariesTest, WhatIsCutOffIsNoticed) {
 }
 
 // For any input, revisions must ascend and the reader must stay within the buffer.
-TEST(RowSummariesTest, DamagedBytesGiveNothingThatTheIndexWouldNotTake) {
+TEST(RowSummariesTest, CorruptBytesNeverYieldInvalidSummaries) {
   const std::optional<std::string> bytes =
       Build({Put(5, 0, "aaaa"), Put(6, 0, "aabb"), Tombstone(7, "aa"), Put(8, 0, "b")});
   for (size_t at = 0; at < bytes->size(); ++at) {

@@ -18,7 +18,7 @@ RocksStatus Of(RocksStatus::Code code, RocksStatus::SubCode subcode = RocksStatu
 }
 
 // Callers rely on these mappings. In particular, Internal is fatal.
-TEST(StatusConvertTest, EveryCodeHasAMeaning) {
+TEST(StatusConvertTest, ConvertsEveryCode) {
   const std::map<RocksStatus::Code, StatusCode> meanings = {
       {RocksStatus::kOk, StatusCode::kOk},
       {RocksStatus::kNotFound, StatusCode::kNotFound},
@@ -45,7 +45,7 @@ TEST(StatusConvertTest, EveryCodeHasAMeaning) {
   }
 }
 
-TEST(StatusConvertTest, AFullDiskHasManyNames) {
+TEST(StatusConvertTest, RecognizesAllFormsOfAFullDisk) {
   EXPECT_CODE(kResourceExhausted, FromRocksDb(Of(RocksStatus::kIOError, RocksStatus::kNoSpace)));
   EXPECT_CODE(kResourceExhausted, FromRocksDb(Of(RocksStatus::kIOError, RocksStatus::kSpaceLimit)));
   // DBImpl::DelayWrite returns this if writes are stalled by a persistent error.
@@ -54,7 +54,7 @@ TEST(StatusConvertTest, AFullDiskHasManyNames) {
   EXPECT_CODE(kUnavailable, FromRocksDb(RocksStatus::Incomplete("Write stall")));
 }
 
-TEST(StatusConvertTest, AMissingFileIsNotABrokenDisk) {
+TEST(StatusConvertTest, MissingFileIsNotADiskFailure) {
   EXPECT_CODE(kNotFound, FromRocksDb(Of(RocksStatus::kIOError, RocksStatus::kPathNotFound)));
   EXPECT_CODE(kNotFound, FromRocksDb(ToRocksDb(absl::NotFoundError("x"))));
   EXPECT_CODE(kResourceExhausted, FromRocksDb(ToRocksDb(absl::ResourceExhaustedError("x"))));
@@ -62,7 +62,7 @@ TEST(StatusConvertTest, AMissingFileIsNotABrokenDisk) {
   EXPECT_OK(FromRocksDb(ToRocksDb(absl::OkStatus())));
 }
 
-TEST(StatusConvertTest, AMissingSstFileHasItsOwnName) {
+TEST(StatusConvertTest, MissingSstFileHasADistinctError) {
   const Status missing =
       FromRocksDb(rocksdb::Status::Corruption("open /s/000010.ldb: No such file or directory"));
   EXPECT_EQ(missing.message(), "Corruption: open /s/000010.sst: No such file or directory");

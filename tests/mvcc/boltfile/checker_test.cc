@@ -34,7 +34,7 @@ std::string WithFree(size_t spare, const std::vector<uint64_t>& ids, bool long_c
   return image.replace(2 * kPageBytes, page.size(), page);
 }
 
-TEST(BoltCheckerTest, CountsWhatIsThere) {
+TEST(BoltCheckerTest, CountsTheFileContents) {
   const std::string image = *WriteImage({{"a", {}}, {"b", NumberedRows(1000, "value")}});
   ASSERT_OK_AND_ASSIGN(const CheckReport report, CheckImage(image));
   EXPECT_EQ(report.pages, image.size() / kPageBytes);
@@ -44,7 +44,7 @@ TEST(BoltCheckerTest, CountsWhatIsThere) {
   EXPECT_EQ(report.rows, 1000u);
 }
 
-TEST(BoltCheckerTest, FreePagesAreOfNoUseOtherwise) {
+TEST(BoltCheckerTest, EveryPageMustBeEitherFreeOrReachable) {
   ASSERT_OK_AND_ASSIGN(const CheckReport report, CheckImage(WithFree(2, {4, 5})));
   EXPECT_EQ(report.free, 2u);
   EXPECT_EQ(report.reachable, 4u);
@@ -60,7 +60,7 @@ TEST(BoltCheckerTest, FreePagesAreOfNoUseOtherwise) {
   EXPECT_EQ(error(0, {1}), "page 1: is in the freelist, but out of range");
 }
 
-TEST(BoltCheckerTest, TheFreelistMustBeOne) {
+TEST(BoltCheckerTest, RejectsAnInvalidFreelist) {
   const auto error = [](size_t offset, uint16_t value) {
     std::string image = WithFree(2, {4, 5}, true);
     Patch(&image, 2 * kPageBytes + offset, value);

@@ -42,12 +42,12 @@ const std::string& Image() {
   return image;
 }
 
-TEST(BoltCorruptionTest, TheImageItselfIsWhole) {
+TEST(BoltCorruptionTest, UnmodifiedImageIsValid) {
   EXPECT_OK(ReadBuckets(Image()));
   EXPECT_OK(UseImage(Image()));
 }
 
-TEST(BoltCorruptionTest, AnyByteOfTheHeadersMayBeAnything) {
+TEST(BoltCorruptionTest, SurvivesCorruptionOfAnyHeaderByte) {
   for (size_t page = 0; page < Image().size(); page += kPageBytes) {
     for (size_t i = 0; i < kDenseBytes; ++i) {
       for (const int value : {0x00, 0x01, 0x7f, 0x80, 0xff}) {
@@ -61,7 +61,7 @@ TEST(BoltCorruptionTest, AnyByteOfTheHeadersMayBeAnything) {
   }
 }
 
-TEST(BoltCorruptionTest, ATruncatedFileIsNotTaken) {
+TEST(BoltCorruptionTest, RejectsATruncatedFile) {
   for (size_t size = 0; size < Image().size(); size += 61) {
     const std::string image = Image().substr(0, size);
     EXPECT_CODE(kDataLoss, ReadBuckets(image));
@@ -69,7 +69,7 @@ TEST(BoltCorruptionTest, ATruncatedFileIsNotTaken) {
   }
 }
 
-TEST(BoltCorruptionTest, PagesMayChangePlaces) {
+TEST(BoltCorruptionTest, SurvivesSwappedPages) {
   const size_t pages = Image().size() / kPageBytes;
   for (size_t a = 2; a < pages; ++a) {
     for (size_t b = 2; b < pages; ++b) {
@@ -84,7 +84,7 @@ TEST(BoltCorruptionTest, PagesMayChangePlaces) {
 
 class BoltRandomCorruptionTest : public ::testing::TestWithParam<int> {};
 
-TEST_P(BoltRandomCorruptionTest, ManyBytesMayBeWrong) {
+TEST_P(BoltRandomCorruptionTest, SurvivesManyCorruptBytes) {
   const auto random = NewSeededRandom(GetParam());
   for (int round = 0; round < 500; ++round) {
     std::string image = Image();

@@ -33,7 +33,7 @@ TEST_F(DatabaseExportTest, ANewStoreHasAllBuckets) {
   EXPECT_EQ(found, RowsOfStore());
 }
 
-TEST_F(DatabaseExportTest, RowsAreThoseOfTheStore) {
+TEST_F(DatabaseExportTest, RecordsMatchTheStore) {
   for (int i = 0; i < 2000; ++i) {
     Put("key" + std::to_string(i), std::string(i, 'v'), LeaseId(i % 3));
   }
@@ -48,7 +48,7 @@ TEST_F(DatabaseExportTest, RowsAreThoseOfTheStore) {
   EXPECT_OK(Check(file));
 }
 
-TEST_F(DatabaseExportTest, PositionIsThatOfTheRows) {
+TEST_F(DatabaseExportTest, PositionMatchesTheRecords) {
   Put("a", "1");
   ASSERT_OK(store_->Commit({.index = Index(7), .term = Term(2), .conf_state = "{}"}));
   DatabaseExport database(store_->NewTwoPassIterator());
@@ -64,7 +64,7 @@ TEST_F(DatabaseExportTest, PositionIsThatOfTheRows) {
 }
 
 // Writes and compactions between the calls do not change the exported file.
-TEST_F(DatabaseExportTest, WritersGoOnMeanwhile) {
+TEST_F(DatabaseExportTest, WritesContinueDuringTheExport) {
   for (int i = 0; i < 10'000; ++i) Put("key" + std::to_string(i % 1000), std::string(100, 'v'));
   Commit();
   const Buckets before = RowsOfStore();
@@ -91,7 +91,7 @@ TEST_F(DatabaseExportTest, WritersGoOnMeanwhile) {
   EXPECT_TRUE(*ReadImage(image) == before);
 }
 
-TEST_F(DatabaseExportTest, DeadRowsAreLeftOutBeforeTheyArePurged) {
+TEST_F(DatabaseExportTest, OmitsDeadRecordsBeforeTheyArePurged) {
   for (int i = 0; i < 100; ++i) Put("key", std::to_string(i));
   Commit();
   Compact(90);
@@ -102,7 +102,7 @@ TEST_F(DatabaseExportTest, DeadRowsAreLeftOutBeforeTheyArePurged) {
   EXPECT_EQ(*ReadImage(*Export()), RowsOfStore());
 }
 
-TEST_F(DatabaseExportTest, TheSizeOfThePiecesDoesNotMatter) {
+TEST_F(DatabaseExportTest, OutputIsIndependentOfChunkSize) {
   Put("large", std::string(100'000, 'v'));
   for (int i = 0; i < 300; ++i) Put("k" + std::to_string(i), std::string(50, 'v'));
   Commit();
@@ -114,7 +114,7 @@ TEST_F(DatabaseExportTest, TheSizeOfThePiecesDoesNotMatter) {
   }
 }
 
-TEST_F(DatabaseExportTest, MemoryIsThatOfAPieceAndARow) {
+TEST_F(DatabaseExportTest, MemoryIsBoundedByOneChunkAndOneRecord) {
   constexpr size_t kChunk = 32 << 10;
   constexpr size_t kRow = 1 << 20;
   for (int i = 0; i < 8; ++i) Put("large" + std::to_string(i), std::string(kRow, 'v'));
@@ -127,7 +127,7 @@ TEST_F(DatabaseExportTest, MemoryIsThatOfAPieceAndARow) {
   }
 }
 
-TEST_F(DatabaseExportTest, ARowThatDoesNotFitEtcdsFileIsNamed) {
+TEST_F(DatabaseExportTest, ReportsARecordThatDoesNotFitBbolt) {
   store_->backend().batch().Put(Bucket::kAuthUsers, std::string(kKeyBytesMax + 1, 'u'), "user");
   Commit();
   EXPECT_EQ(Export().status(),
@@ -165,7 +165,7 @@ class EndsEarly : public Iterator {
   int left_ = kRows;
 };
 
-TEST_F(DatabaseExportTest, MissingRowsAreNoticedInEitherPass) {
+TEST_F(DatabaseExportTest, DetectsMissingRecordsInEitherPass) {
   for (int i = 0; i < 3000; ++i) Put("k" + std::to_string(i), std::string(100, 'v'));
   Commit();
   const auto read = [this](int whole_passes) {

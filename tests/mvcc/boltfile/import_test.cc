@@ -62,7 +62,7 @@ TEST_F(ImportDatabaseTest, AStoreSurvivesTheTransfer) {
   EXPECT_EQ(store_->size_in_use_bytes(), in_use + 17 + 18 + kRowOverheadBytes);
 }
 
-TEST_F(ImportDatabaseTest, ItsPositionIsTold) {
+TEST_F(ImportDatabaseTest, ReportsThePosition) {
   Buckets buckets = SmallDatabase();
   buckets["meta"]["confState"] = R"({"voters":[1]})";
   buckets["meta"]["storageVersion"] = "3.7.0";
@@ -74,7 +74,7 @@ TEST_F(ImportDatabaseTest, ItsPositionIsTold) {
   EXPECT_EQ(*imported.backend->FlushedIndex(), Index(9));
 }
 
-TEST_F(ImportDatabaseTest, APositionAskedForTakesThePlaceOfTheFiles) {
+TEST_F(ImportDatabaseTest, RequestedPositionOverridesTheFile) {
   Buckets buckets = SmallDatabase();
   buckets["meta"]["confState"] = "the file's";
   for (const bool told : {true, false}) {
@@ -95,12 +95,12 @@ TEST_F(ImportDatabaseTest, APositionAskedForTakesThePlaceOfTheFiles) {
   }
 }
 
-TEST_F(ImportDatabaseTest, RowsAreThoseOfTheFileAndNoOthers) {
+TEST_F(ImportDatabaseTest, ImportsExactlyTheRecordsOfTheFile) {
   ASSERT_OK_AND_ASSIGN(const ImportedStore imported, Import(*WriteImage(SmallDatabase())));
   EXPECT_EQ(*imported.backend->Get(Bucket::kAuth, kAuthRevisionKey), std::nullopt);
 }
 
-TEST_F(ImportDatabaseTest, UnknownRowsOfMetaAreKeptAndUnknownBucketsAreNot) {
+TEST_F(ImportDatabaseTest, KeepsUnknownMetaRecordsAndDropsUnknownBuckets) {
   Buckets buckets = SmallDatabase();
   buckets["meta"]["later"] = "row";
   buckets["zoo"]["animal"] = "lion";
@@ -110,7 +110,7 @@ TEST_F(ImportDatabaseTest, UnknownRowsOfMetaAreKeptAndUnknownBucketsAreNot) {
   EXPECT_EQ(found.size(), 10u);
 }
 
-TEST_F(ImportDatabaseTest, AFileThatLacksWhatAServerNeedsIsRefused) {
+TEST_F(ImportDatabaseTest, RejectsAFileWithoutRequiredData) {
   const auto error = [this](auto change) {
     Buckets buckets = SmallDatabase();
     change(&buckets);
@@ -128,7 +128,7 @@ TEST_F(ImportDatabaseTest, AFileThatLacksWhatAServerNeedsIsRefused) {
   EXPECT_CODE(kNotFound, ImportDatabase({.database = "/none", .store = DirOptions()}));
 }
 
-TEST_F(ImportDatabaseTest, DamagedRowsAreRefused) {
+TEST_F(ImportDatabaseTest, RejectsCorruptRecords) {
   const auto error = [this](const std::string& bucket, const std::string& key, std::string value) {
     Buckets buckets = SmallDatabase();
     buckets[bucket][key] = std::move(value);
@@ -170,7 +170,7 @@ TEST_F(ImportDatabaseTest, ADamagedFileLeavesNothingBehind) {
   EXPECT_CODE(kDataLoss, Import(image.substr(0, image.size() - 1)));
 }
 
-TEST_F(ImportDatabaseTest, AFullDiskIsToldAndLeavesNothingBehind) {
+TEST_F(ImportDatabaseTest, FullDiskIsReportedAndLeavesNoFiles) {
   Buckets buckets = SmallDatabase();
   for (int i = 2; i < 3000; ++i) buckets["key"].insert(KeyRow(i, "key" + std::to_string(i)));
   ASSERT_OK(env_.WriteFile(kDatabase, *WriteImage(buckets)));
@@ -195,7 +195,7 @@ TEST_F(ImportDatabaseTest, TheCurrentStoreIsUntouchedUntilThePublication) {
   EXPECT_FALSE(env_.Exists("/member/store-1"));
 }
 
-TEST_F(ImportDatabaseTest, WhereThereIsNoRoomForBothTheOldStoreGoesFirst) {
+TEST_F(ImportDatabaseTest, DeletesTheOldStoreFirstWithoutSpaceForBoth) {
   Put("a", "old");
   CommitAndReopen();
   store_.reset();
@@ -210,7 +210,7 @@ TEST_F(ImportDatabaseTest, WhereThereIsNoRoomForBothTheOldStoreGoesFirst) {
   EXPECT_EQ(ListAll(), "a=value");
 }
 
-TEST_F(ImportDatabaseTest, AFullDiskIsToldWithWhatIsNeededAndTheNextCallBeginsAnew) {
+TEST_F(ImportDatabaseTest, FullDiskReportsTheRequiredSpaceAndARetryStartsOver) {
   const std::unique_ptr<Random> random = NewSeededRandom(1);
   for (int i = 0; i < 300; ++i) {
     std::string value(10000, '\0');  // Filled with incompressible bytes.
@@ -235,7 +235,7 @@ TEST_F(ImportDatabaseTest, AFullDiskIsToldWithWhatIsNeededAndTheNextCallBeginsAn
   EXPECT_OK(ImportDatabase(options));
 }
 
-TEST_F(ImportDatabaseTest, ACheckSaysWhatAnImportWouldSay) {
+TEST_F(ImportDatabaseTest, CheckReturnsTheSameResultAsImport) {
   const auto check = [this](const Buckets& buckets) {
     EXPECT_OK(env_.WriteFile(kDatabase, *WriteImage(buckets)));
     return CheckDatabase(env_, kDatabase);
@@ -255,7 +255,7 @@ TEST_F(ImportDatabaseTest, ACheckSaysWhatAnImportWouldSay) {
 }
 
 // A compaction that was running when the file was copied is resumed.
-TEST_F(ImportDatabaseTest, AScheduledCompactionGoesOn) {
+TEST_F(ImportDatabaseTest, ResumesAScheduledCompaction) {
   Buckets buckets = SmallDatabase();
   for (int i = 2; i < 50; ++i) buckets["key"].insert(KeyRow(i, "key" + std::to_string(i % 5)));
   buckets["meta"]["scheduledCompactRev"] = EncodeRowKey({Revision(40)});
@@ -267,7 +267,7 @@ TEST_F(ImportDatabaseTest, AScheduledCompactionGoesOn) {
 }
 
 // `etcdutl snapshot restore --bump-revision --mark-compacted` produces such a file.
-TEST_F(ImportDatabaseTest, ABumpedRevisionCounts) {
+TEST_F(ImportDatabaseTest, HonorsABumpedRevision) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), {EncodeRowKey({Revision(1005)}), ""}};
   buckets["meta"]["scheduledCompactRev"] = EncodeRowKey({Revision(1005)});
@@ -280,7 +280,7 @@ TEST_F(ImportDatabaseTest, ABumpedRevisionCounts) {
 }
 
 // The file claims to be compacted but still has dead rows, which are in no dead set.
-TEST_F(ImportDatabaseTest, SuperfluousRowsBelowTheCompactionAreLeftToIt) {
+TEST_F(ImportDatabaseTest, LeavesObsoleteRecordsToTheCompaction) {
   Buckets buckets = SmallDatabase();
   buckets["key"] = {KeyRow(5, "a"), KeyRow(6, "a"), KeyRow(7, "b"), KeyRow(8, "b", true),
                     KeyRow(12, "c")};

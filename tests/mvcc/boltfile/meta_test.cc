@@ -25,14 +25,14 @@ StatusOr<Meta> Read(std::string_view image) {
   return ReadMeta(file);
 }
 
-TEST(BoltMetaTest, ChecksumIsBbolts) {
+TEST(BoltMetaTest, ChecksumMatchesBbolt) {
   Meta meta = kOfEtcd;
   EXPECT_EQ(ReadLittleEndian64(EncodeMeta(meta).substr(kChecksumOffset)), 0x43f99487f76fcc79u);
   meta.txid = 27;
   EXPECT_EQ(ReadLittleEndian64(EncodeMeta(meta).substr(kChecksumOffset)), 0xdedf77b52e1c3f1eu);
 }
 
-TEST(BoltMetaTest, ComesBackAsItWas) {
+TEST(BoltMetaTest, RoundTrips) {
   const Meta meta{.page_bytes = 16384,
                   .root = 7,
                   .root_sequence = 5,
@@ -43,7 +43,7 @@ TEST(BoltMetaTest, ComesBackAsItWas) {
   EXPECT_EQ(EncodeMeta(read), EncodeMeta(meta));
 }
 
-TEST(BoltMetaTest, SaysWhatIsWrongAsBboltDoes) {
+TEST(BoltMetaTest, ErrorMessagesMatchBbolt) {
   const auto text = [](size_t offset) {
     std::string bytes = EncodeMeta(kOfEtcd);
     bytes[offset] ^= 1;
@@ -55,7 +55,7 @@ TEST(BoltMetaTest, SaysWhatIsWrongAsBboltDoes) {
   EXPECT_CODE(kDataLoss, ParseMeta(EncodeMeta(kOfEtcd).substr(1)));
 }
 
-TEST(BoltMetaTest, NumbersThatCannotBeTrueAreRefusedInSpiteOfTheChecksum) {
+TEST(BoltMetaTest, RejectsImpossibleValuesDespiteAValidChecksum) {
   const auto parse = [](auto change) {
     Meta meta = kOfEtcd;
     change(&meta);
@@ -69,7 +69,7 @@ TEST(BoltMetaTest, NumbersThatCannotBeTrueAreRefusedInSpiteOfTheChecksum) {
   EXPECT_CODE(kDataLoss, parse([](Meta* m) { m->root = m->pages; }));
 }
 
-TEST(BoltMetaTest, TheNewerOfTwoCounts) {
+TEST(BoltMetaTest, UsesTheNewerMetaPage) {
   for (const size_t newer : {0, 1}) {
     std::string image;
     PutMeta(&image, {.page_bytes = 4096, .root = 3, .pages = 5, .txid = 8}, 1 - newer);
@@ -79,7 +79,7 @@ TEST(BoltMetaTest, TheNewerOfTwoCounts) {
   }
 }
 
-TEST(BoltMetaTest, TheOlderOneServesWhenTheNewerIsTorn) {
+TEST(BoltMetaTest, FallsBackToTheOlderMetaPageIfTheNewerIsTorn) {
   for (const size_t newer : {0, 1}) {
     std::string image;
     PutMeta(&image, {.page_bytes = 4096, .root = 3, .pages = 5, .txid = 8}, 1 - newer);
@@ -90,7 +90,7 @@ TEST(BoltMetaTest, TheOlderOneServesWhenTheNewerIsTorn) {
   }
 }
 
-TEST(BoltMetaTest, TheSecondIsFoundAtAnyPageSize) {
+TEST(BoltMetaTest, FindsTheSecondMetaPageAtAnyPageSize) {
   for (uint32_t page = kPageBytesMin; page <= kPageBytesMax; page *= 2) {
     std::string image;
     PutMeta(&image, {.page_bytes = page, .root = 2, .pages = 3, .txid = 1}, 1);
@@ -99,7 +99,7 @@ TEST(BoltMetaTest, TheSecondIsFoundAtAnyPageSize) {
   }
 }
 
-TEST(BoltMetaTest, NoneMeansTheFirstOnesError) {
+TEST(BoltMetaTest, ReturnsTheFirstErrorIfBothAreInvalid) {
   EXPECT_CODE(kDataLoss, Read(""));
   EXPECT_CODE(kDataLoss, Read(std::string(70, '\0')));
   EXPECT_EQ(Read(std::string(1 << 20, '\0')).status().message(), "invalid database");

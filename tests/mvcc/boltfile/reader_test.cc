@@ -68,14 +68,14 @@ class BoltReaderTest : public ::testing::Test {
   PageId leaf_ = 0;
 };
 
-TEST_F(BoltReaderTest, RowsComeInOrder) {
+TEST_F(BoltReaderTest, ReturnsRecordsInOrder) {
   ASSERT_EQ(HeaderOf(bucket_root_).flags, kBranchPage);
   ASSERT_EQ(HeaderOf(branch_).flags, kBranchPage);
   ASSERT_EQ(HeaderOf(leaf_).flags, kLeafPage);
   EXPECT_EQ(*ReadImage(image_), (Buckets{{"b", rows_}}));
 }
 
-TEST_F(BoltReaderTest, OnlyTheFileUpToItsLastPageCounts) {
+TEST_F(BoltReaderTest, IgnoresBytesAfterTheLastPage) {
   EXPECT_EQ(*ReadImage(image_ + std::string(32, '\xff')), (Buckets{{"b", rows_}}));
   EXPECT_CODE(kDataLoss, ReadImage(image_.substr(0, image_.size() - 1)));
 }
@@ -96,33 +96,33 @@ TEST_F(BoltReaderTest, AChildOutsideTheFileIsRefused) {
             "bucket b: page " + page + ": out of range: the database has " + page + " pages");
 }
 
-TEST_F(BoltReaderTest, AMetaIsNoNode) {
+TEST_F(BoltReaderTest, RejectsAMetaPageAsANode) {
   SetChild(bucket_root_, 0, 1);
   EXPECT_NE(ErrorOfReading().find("page 1: not among"), std::string::npos);
 }
 
-TEST_F(BoltReaderTest, AFreelistIsNoNode) {
+TEST_F(BoltReaderTest, RejectsAFreelistPageAsANode) {
   SetChild(bucket_root_, 0, 2);
   EXPECT_EQ(ErrorOfReading(), PageName(2) + ": neither branch nor leaf: flags 16");
 }
 
-TEST_F(BoltReaderTest, ACircleIsRefused) {
+TEST_F(BoltReaderTest, RejectsACycle) {
   SetChild(branch_, 0, bucket_root_);
   EXPECT_EQ(ErrorOfReading(), "bucket b: the B+tree is too deep or contains a cycle");
 }
 
-TEST_F(BoltReaderTest, APageMetTwiceIsRefused) {
+TEST_F(BoltReaderTest, RejectsAPageReferencedTwice) {
   SetChild(branch_, 1, leaf_);
   EXPECT_EQ(ErrorOfReading(), "bucket b: keys out of order in a leaf");
 }
 
-TEST_F(BoltReaderTest, ABranchMetTwiceIsRefused) {
+TEST_F(BoltReaderTest, RejectsABranchReferencedTwice) {
   SetChild(bucket_root_, 1, branch_);
   EXPECT_EQ(ErrorOfReading(),
             "bucket b: keys out of order in the branch to page " + std::to_string(leaf_));
 }
 
-TEST_F(BoltReaderTest, APageOfAnotherIdIsRefused) {
+TEST_F(BoltReaderTest, RejectsAPageWithTheWrongId) {
   ChangeHeader(leaf_, [](PageHeader* h) { h->id = 99; });
   EXPECT_EQ(ErrorOfReading(), PageName(leaf_) + ": identifies itself as 99");
 }
@@ -153,7 +153,7 @@ TEST_F(BoltReaderTest, AHugeOverflowIsRefused) {
   EXPECT_EQ(ErrorOfReading(), PageName(leaf_) + ": overflow pages extend beyond the last page");
 }
 
-TEST_F(BoltReaderTest, ElementsMustLieInThePageOneBehindTheOther) {
+TEST_F(BoltReaderTest, ElementsMustBeSequentialWithinThePage) {
   const std::string whole = image_;
   const auto error = [&](auto change) {
     image_ = whole;
@@ -239,7 +239,7 @@ TEST(BoltReaderRootTest, TheRootHasBucketsOnly) {
   EXPECT_EQ(ReadImage(image).status().message(), "root bucket: contains a truncated bucket header");
 }
 
-TEST(BoltReaderRootTest, ThereIsABoundOnBuckets) {
+TEST(BoltReaderRootTest, BoundsTheNumberOfBuckets) {
   Buckets buckets;
   for (size_t i = 0; i < Reader::kBucketsMax; ++i) buckets[NumberedKey(i)];
   EXPECT_EQ(*ReadImage(*WriteImage(buckets)), buckets);
@@ -260,20 +260,20 @@ size_t PeakHeld(std::string_view image, std::string_view bucket) {
   return limit;
 }
 
-TEST(BoltReaderMemoryTest, APageForEachLevelIsHeld) {
+TEST(BoltReaderMemoryTest, HoldsOnePagePerLevel) {
   const std::string image = *WriteImage({{"b", NumberedRows(100'000, std::string(100, 'v'))}});
   EXPECT_GT(image.size(), 10u << 20);
   EXPECT_LE(PeakHeld(image, "b"), 3 * (kPage + 1024));
 }
 
-TEST(BoltReaderMemoryTest, OfARowOfManyPagesItsBytesAreHeld) {
+TEST(BoltReaderMemoryTest, HoldsTheBytesOfAMultiPageRecord) {
   constexpr size_t kRow = 3 << 20;
   const std::string image = *WriteImage({{"b", NumberedRows(5, std::string(kRow, 'v'))}});
   EXPECT_LE(PeakHeld(image, "b"), kRow + 4 * kPage);
 }
 
 // No read is larger than one row, however many pages the node has.
-TEST(BoltReaderMemoryTest, ANodeOfManyPagesIsReadRowByRow) {
+TEST(BoltReaderMemoryTest, ReadsAMultiPageNodeRecordByRecord) {
   const Buckets buckets{{"b", {{"a", std::string(3 << 20, 'a')}, {"b", "small"}}}};
   const std::string image = *WriteImage(buckets);
   StringFile file(image);

@@ -41,10 +41,10 @@ void CheckRoundTrip(const Buckets& buckets) {
   RC_ASSERT(report->reachable == report->pages);
 }
 
-RC_GTEST_PROP(BoltRoundTripTest, AnyRowsComeBack, ()) { CheckRoundTrip(*AnyBuckets()); }
+RC_GTEST_PROP(BoltRoundTripTest, ArbitraryRecordsRoundTrip, ()) { CheckRoundTrip(*AnyBuckets()); }
 
 // Uses 1 to 100,000 rows of equal length, to cover both full and nearly empty branch levels.
-RC_GTEST_PROP(BoltRoundTripTest, AnyNumberOfRowsComesBack, ()) {
+RC_GTEST_PROP(BoltRoundTripTest, AnyNumberOfRecordsRoundTrips, ()) {
   const auto limit = *rc::gen::weightedElement<int64_t>(
       {{8, 1}, {8, 10}, {8, 100}, {8, 1000}, {8, 10'000}, {1, 100'000}});
   const auto n = *rc::gen::inRange<int64_t>(1, limit + 1);

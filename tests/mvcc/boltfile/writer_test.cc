@@ -30,7 +30,7 @@ TEST(BoltWriterTest, AFileWithoutBucketsIsFourPages) {
 }
 
 // Matches the example in format.md.
-TEST(BoltWriterTest, ASmallFileIsAsInTheDescription) {
+TEST(BoltWriterTest, SmallFileMatchesTheDocumentedLayout) {
   ASSERT_OK_AND_ASSIGN(const std::string image, WriteImage({{"b", {{"key", "value"}}}, {"e", {}}}));
   const std::string expected(
       "\x03\0\0\0\0\0\0\0\x02\0\x02\0\0\0\0\0"          // page 3: leaf, 2 elements
@@ -48,7 +48,7 @@ TEST(BoltWriterTest, ASmallFileIsAsInTheDescription) {
   EXPECT_EQ(image.find_first_not_of('\0', 3 * kPageBytes + expected.size()), std::string::npos);
 }
 
-TEST(BoltWriterTest, MetasAreEqualButForTheirTransaction) {
+TEST(BoltWriterTest, MetaPagesDifferOnlyInTheirTransactionId) {
   const std::string image = *WriteImage({{"b", {}}});
   const auto meta = [&](size_t page) {
     return *ParseMeta(image.substr(page * kPageBytes + kPageHeaderBytes, 64));
@@ -87,7 +87,7 @@ TEST(BoltWriterTest, LeavesAreFilledToTheLastByte) {
   ExpectRoundTrip({{"b", NumberedRows(160, value)}});
 }
 
-TEST(BoltWriterTest, ARowLargerThanAPageTakesSeveral) {
+TEST(BoltWriterTest, RecordLargerThanAPageSpansSeveralPages) {
   const auto pages = [](size_t value) {
     return Size({{"b", {{"k", std::string(value, 'v')}}}})->pages - 4;
   };
@@ -101,7 +101,7 @@ TEST(BoltWriterTest, ARowLargerThanAPageTakesSeveral) {
 }
 
 // With naive packing, rows just over a page or half a page would leave half of the space empty.
-TEST(BoltWriterTest, LittleIsEmptyWhateverTheRowsAreLike) {
+TEST(BoltWriterTest, WastesLittleSpaceForAnyRecordSizes) {
   for (const size_t value : {100, 900, 1500, 2100, 4096, 5000, 9000, 30'000, 33'000, 70'000}) {
     const Rows rows = NumberedRows(100, std::string(value, 'v'));
     const size_t bytes = 100 * (kElementBytes + 7 + value);
@@ -110,7 +110,7 @@ TEST(BoltWriterTest, LittleIsEmptyWhateverTheRowsAreLike) {
   }
 }
 
-TEST(BoltWriterTest, LargeRowsBetweenSmallOnesKeepTheirOrder) {
+TEST(BoltWriterTest, KeepsTheOrderOfMixedLargeAndSmallRecords) {
   Rows rows = NumberedRows(3000, "small");
   for (size_t i = 0; i < 3000; i += 7) rows[NumberedKey(i)] = std::string(4000 + i, 'L');
   ExpectRoundTrip({{"a", {}}, {"b", rows}, {"c", {{"k", "v"}}}});
@@ -131,7 +131,7 @@ TEST(BoltWriterTest, NoBranchHasASingleChild) {
   }
 }
 
-TEST(BoltWriterTest, BranchesOfTheLongestKeysHaveTwoChildrenAndMore) {
+TEST(BoltWriterTest, BranchesWithTheLongestKeysHaveAtLeastTwoChildren) {
   for (size_t n = 1; n < 20; ++n) {
     Rows rows;
     for (size_t i = 0; i < n; ++i) {
@@ -141,13 +141,13 @@ TEST(BoltWriterTest, BranchesOfTheLongestKeysHaveTwoChildrenAndMore) {
   }
 }
 
-TEST(BoltWriterTest, TheTreeOfBucketsMayTakeSeveralPages) {
+TEST(BoltWriterTest, BucketTreeMaySpanSeveralPages) {
   Buckets buckets;
   for (size_t i = 0; i < 600; ++i) buckets[NumberedKey(i)] = {{"k", std::string(i, 'v')}};
   ExpectRoundTrip(buckets);
 }
 
-TEST(BoltWriterTest, RowsThatBboltCouldNotHoldAreRefused) {
+TEST(BoltWriterTest, RejectsRecordsThatBboltCannotHold) {
   Writer writer;
   ASSERT_OK(writer.StartBucket("b"));
   EXPECT_CODE(kInvalidArgument, writer.Add("", "v"));
@@ -184,7 +184,7 @@ TEST(BoltWriterTest, PassesThatDifferAreAnError) {
   EXPECT_CODE(kInternal, write(large, small, &bytes));
 }
 
-TEST(BoltWriterTest, TheSinksErrorIsPassedOn) {
+TEST(BoltWriterTest, PropagatesTheSinkError) {
   const Buckets buckets{{"b", NumberedRows(1000, "v")}};
   const FileLayout layout = *Size(buckets);
   for (int nth = 0; nth < static_cast<int>(layout.pages); ++nth) {
@@ -200,7 +200,7 @@ TEST(BoltWriterTest, TheSinksErrorIsPassedOn) {
 }
 
 // Writes 100,000 rows shaped like those of bucket `key`, and checks the writer's memory.
-TEST(BoltWriterTest, MemoryDoesNotGrowWithTheRows) {
+TEST(BoltWriterTest, MemoryDoesNotGrowWithTheNumberOfRecords) {
   constexpr size_t kBound = 64 << 10;
   Writer writer;
   ASSERT_OK(writer.StartBucket("key"));

@@ -78,7 +78,7 @@ TEST_F(KeyIndexTest, FindsTheGenerationAndTheVersion) {
   for (const auto& c : cases) EXPECT_EQ(Find(c.at), c.found) << c.at;
 }
 
-TEST_F(KeyIndexTest, CompactedBeginningIsGoneButCounts) {
+TEST_F(KeyIndexTest, CompactionKeepsCreateRevisionAndVersion) {
   Write(kThreeGenerations);
   Compact(4);
   EXPECT_EQ(Find(5), "4.0 2 2");
@@ -87,7 +87,7 @@ TEST_F(KeyIndexTest, CompactedBeginningIsGoneButCounts) {
   EXPECT_EQ(Find(15), "15.1 14 2");
 }
 
-TEST_F(KeyIndexTest, CompactionKeepsTheNewestUpToItAndEverythingAbove) {
+TEST_F(KeyIndexTest, CompactionKeepsTheNewestRevisionUpToItAndAllLaterOnes) {
   const struct {
     int64_t at;
     const char* left;
@@ -129,7 +129,7 @@ TEST_F(KeyIndexTest, RepeatedCompactionDropsEachRevisionOnce) {
   EXPECT_EQ(dropped_, (std::vector<int64_t>{2, 4, 6, 8, 10, 12, 14, 15, 16}));
 }
 
-TEST_F(KeyIndexTest, ReadBackPutKeepsItsCreationAndVersion) {
+TEST_F(KeyIndexTest, RestoredPutKeepsItsCreateRevisionAndVersion) {
   key_.Put({.revision = {.main = Revision(7)}, .created = Revision(5), .version = 2});
   EXPECT_EQ(Find(7), "7.0 5 2");
   Write("9");
@@ -137,7 +137,7 @@ TEST_F(KeyIndexTest, ReadBackPutKeepsItsCreationAndVersion) {
   EXPECT_EQ(Find(8), "7.0 5 2");
 }
 
-TEST_F(KeyIndexTest, ReadBackTombstoneIsAGenerationOfItsOwn) {
+TEST_F(KeyIndexTest, RestoredTombstoneIsASeparateGeneration) {
   Write("16t");
   for (int64_t at = 15; at <= 20; ++at) EXPECT_EQ(Find(at), "-");
   EXPECT_EQ(Kept(16), "-");
@@ -155,7 +155,7 @@ TEST_F(KeyIndexTest, SeveralChangesInOneRevisionShowTheLast) {
   EXPECT_EQ(Entries(), "6t 6.1");
 }
 
-TEST_F(KeyIndexTest, LeaseIsOfTheNewestPut) {
+TEST_F(KeyIndexTest, LeaseComesFromTheNewestPut) {
   key_.Put({.revision = {.main = Revision(2)},
             .created = Revision(2),
             .version = 1,
@@ -167,7 +167,7 @@ TEST_F(KeyIndexTest, LeaseIsOfTheNewestPut) {
   EXPECT_EQ(key_.Latest()->lease, LeaseId(0));
 }
 
-TEST_F(KeyIndexTest, RowBytesAreThoseOfTheStoredRow) {
+TEST_F(KeyIndexTest, RowBytesMatchTheStoredRecord) {
   Write("2 3t");
   const std::string row = KeyValueView{.key = "foo"}.Encode();
   EXPECT_EQ(key_.RowBytes(key_.entries()[1]), LogicalRowBytes(kTombstoneRowKeyBytes, row.size()));

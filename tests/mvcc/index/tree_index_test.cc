@@ -82,7 +82,7 @@ TEST_F(TreeIndexTest, EmptyTreeHasNothing) {
   EXPECT_EQ(tree_.CountLive({"a", "z"}), 0);
 }
 
-TEST_F(TreeIndexTest, InverseIntervalCountsNothing) {
+TEST_F(TreeIndexTest, ReversedRangeHasCountZero) {
   Put("a");
   Put("b");
   EXPECT_EQ(tree_.CountLive({"b", "a"}), 0);
@@ -110,7 +110,7 @@ TEST_F(TreeIndexTest, ShrinksFromTheBack) {
 
 class TreeIndexPropertyTest : public TreeIndexTest, public ::testing::WithParamInterface<int> {};
 
-TEST_P(TreeIndexPropertyTest, IsAnOrderedMapThatCounts) {
+TEST_P(TreeIndexPropertyTest, BehavesLikeAnOrderedMapWithCounts) {
   const auto random = NewSeededRandom(GetParam());
   const int64_t keys = GetParam() % 2 == 0 ? 300 : 20000;
   const auto key = [&] { return "k" + std::to_string(random->Uniform(keys)); };

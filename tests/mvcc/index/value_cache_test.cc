@@ -29,14 +29,14 @@ TEST_F(ValueCacheTest, HoldsUpToItsCapacity) {
   EXPECT_EQ(cache_.bytes(), 100 * kEntryBytes);
 }
 
-TEST_F(ValueCacheTest, UsedRowsOutliveUnusedOnes) {
+TEST_F(ValueCacheTest, EvictsUnusedRecordsFirst) {
   for (int i = 0; i < 100; ++i) cache_.Put(Key(i), Row());
   for (int i = 0; i < 50; ++i) EXPECT_TRUE(Cached(i));
   for (int i = 100; i < 150; ++i) cache_.Put(Key(i), Row());
   for (int i = 0; i < 50; ++i) EXPECT_TRUE(Cached(i)) << i;
 }
 
-TEST_F(ValueCacheTest, ALargeRowIsKeptOnceItHasBeenRead) {
+TEST_F(ValueCacheTest, CachesALargeRecordOnceItIsRead) {
   ValueCache cache(64 << 20);
   const SharedBytes large(std::string(ValueCache::kWrittenRowBytes + 1, 'x'));
   cache.PutWritten(Key(0), Row());
@@ -47,14 +47,14 @@ TEST_F(ValueCacheTest, ALargeRowIsKeptOnceItHasBeenRead) {
   EXPECT_TRUE(Cached(0));
 }
 
-TEST_F(ValueCacheTest, NewRowReplacesTheOldOne) {
+TEST_F(ValueCacheTest, NewRecordReplacesTheOldOne) {
   cache_.Put(Key(0), Row());
   cache_.Put(Key(0), SharedBytes("new"));
   EXPECT_EQ(ValueCache::Get(Key(0)).view(), "new");
   EXPECT_EQ(cache_.entries(), 1);
 }
 
-TEST_F(ValueCacheTest, RemovedRowIsGoneAndPaidBack) {
+TEST_F(ValueCacheTest, RemovingARecordReleasesItsBytes) {
   for (int i = 0; i < 3; ++i) cache_.Put(Key(i), Row());
   cache_.Remove(Key(1));
   cache_.Remove(Key(1));
@@ -63,13 +63,13 @@ TEST_F(ValueCacheTest, RemovedRowIsGoneAndPaidBack) {
   EXPECT_EQ(cache_.bytes(), 2 * kEntryBytes);
 }
 
-TEST_F(ValueCacheTest, OversizedRowIsNotKeptButReplaces) {
+TEST_F(ValueCacheTest, OversizedRecordIsNotCachedButEvictsTheOldOne) {
   cache_.Put(Key(0), Row());
   cache_.Put(Key(0), SharedBytes(std::string(100 * kEntryBytes, 'x')));
   EXPECT_FALSE(Cached(0));
 }
 
-TEST_F(ValueCacheTest, ForgetsWhatNobodyReads) {
+TEST_F(ValueCacheTest, EvictsUnreadRecords) {
   for (int i = 0; i < 100; ++i) cache_.Put(Key(i), Row());
   const auto forget = [this] {
     while (cache_.ForgetUnread(7)) {
@@ -88,7 +88,7 @@ TEST_F(ValueCacheTest, ForgetsWhatNobodyReads) {
   EXPECT_TRUE(Cached(1));
 }
 
-TEST_F(ValueCacheTest, PutIfRoomDisplacesNothing) {
+TEST_F(ValueCacheTest, PutIfSpaceIsFreeEvictsNothing) {
   for (int i = 0; i < 100; ++i) cache_.Put(Key(i), Row());
   cache_.PutIfSpaceIsFree(Key(100), Row());
   EXPECT_FALSE(Cached(100));

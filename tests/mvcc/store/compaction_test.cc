@@ -55,7 +55,7 @@ class CompactionTest : public StoreTest {
   std::unique_ptr<Compactor> compactor_;
 };
 
-TEST_F(CompactionTest, ReadsBelowAreRefusedAtOnceAndAtItStillServed) {
+TEST_F(CompactionTest, RejectsReadsBelowTheRevisionImmediatelyAndServesReadsAtIt) {
   Put("a", "1");
   Put("a", "2");
   Put("a", "3");
@@ -79,7 +79,7 @@ TEST_F(CompactionTest, FutureRevisionIsRefused) {
   EXPECT_EQ(store_->Compact(Revision(3)), Error::kFutureRevision);
 }
 
-TEST_F(CompactionTest, DeadRowsLeaveTheDisk) {
+TEST_F(CompactionTest, DeadRecordsAreRemovedFromDisk) {
   for (int i = 0; i < 200; ++i) Put("a", std::to_string(i));
   Put("b", "1");
   Delete("b");
@@ -119,7 +119,7 @@ class WatchedBackend : public ForwardingBackend {
 };
 
 // The flush that the compactor waits for must include the commit of `finishedCompactRev`.
-TEST_F(CompactionTest, NoFlushIsAskedForBeforeTheEndIsWritten) {
+TEST_F(CompactionTest, RequestsNoFlushBeforeCompletionIsWritten) {
   std::function<void()> before_commit;
   store_.reset();
   auto backend = OpenStoreDir(DirOptions());
@@ -156,7 +156,7 @@ TEST_F(CompactionTest, RemovalWaitsForReadsBegunBeforeButNotForLaterOnes) {
   Finish();
 }
 
-TEST_F(CompactionTest, CrashBeforeItsEndBeginsItAnew) {
+TEST_F(CompactionTest, RestartsAfterACrashBeforeCompletion) {
   for (int i = 0; i < 10; ++i) Put("a", std::to_string(i));
   ASSERT_EQ(store_->Compact(Revision(8)), Error::kNone);
   compactor_.reset();
@@ -170,7 +170,7 @@ TEST_F(CompactionTest, CrashBeforeItsEndBeginsItAnew) {
   EXPECT_EQ(RowsInBackend(), 4);
 }
 
-TEST_F(CompactionTest, PurgeGoesOnAfterARestart) {
+TEST_F(CompactionTest, PurgeResumesAfterARestart) {
   for (int i = 0; i < 100; ++i) Put("a", std::to_string(i));
   Commit();
   ASSERT_OK(store_->backend().Flush());
@@ -200,7 +200,7 @@ TEST_F(CompactionTest, KeyStaysDeletedThoughItsTombstoneWasPurgedFirst) {
   EXPECT_EQ(store_->key_count(), 1);
 }
 
-TEST_F(CompactionTest, CurrentRevisionSurvivesThoughItsRowDoesNot) {
+TEST_F(CompactionTest, CurrentRevisionSurvivesThePurgeOfItsRecord) {
   Put("a", "1");
   Delete("a");
   Put("a", "2");
@@ -264,7 +264,7 @@ TEST_F(CompactionTest, HistoryWithTransactionsIsPurgedToo) {
   EXPECT_EQ(ListAll(), "a=99 b=99 c=99");
 }
 
-TEST_F(CompactionTest, DefragmentationSetsTheSizeDownAndBeginsTheDeadSetAnew) {
+TEST_F(CompactionTest, DefragmentationReducesTheSizeAndResetsTheDeadSet) {
   const auto dead_rows = [this] {
     int64_t n = 0;
     for (auto it = store_->backend().NewIterator(Bucket::kLocal, kDeadKeyPrefix);
@@ -296,7 +296,7 @@ TEST_F(CompactionTest, DefragmentationSetsTheSizeDownAndBeginsTheDeadSetAnew) {
   }
 }
 
-TEST_F(CompactionTest, DefragmentationInTheMiddleOfACompactionForgetsNothing) {
+TEST_F(CompactionTest, DefragmentationDuringACompactionLosesNothing) {
   Put("a", "1");
   Delete("a");
   Put("b", "1");
@@ -309,7 +309,7 @@ TEST_F(CompactionTest, DefragmentationInTheMiddleOfACompactionForgetsNothing) {
   EXPECT_EQ(ListAll(), "b=1");
 }
 
-TEST_F(CompactionTest, LogicalRowsAreThoseAfterThePurge) {
+TEST_F(CompactionTest, LogicalRowsMatchTheStateAfterThePurge) {
   for (int i = 0; i < 10; ++i) Put("a", std::to_string(i));
   Put("b", "1");
   const auto logical = [this] {
@@ -330,7 +330,7 @@ TEST_F(CompactionTest, LogicalRowsAreThoseAfterThePurge) {
   EXPECT_EQ(logical(), 2);
 }
 
-TEST_F(CompactionTest, MissingRowIsNoticedByScans) {
+TEST_F(CompactionTest, ScansDetectAMissingRecord) {
   for (int i = 0; i < 10; ++i) Put("a", std::to_string(i));
   Commit();
   store_->backend().batch().Delete(Bucket::kKey, EncodeRowKey({.main = Revision(5)}));

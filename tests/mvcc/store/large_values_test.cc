@@ -72,7 +72,7 @@ class LargeValuesTest : public StoreTest {
   std::unique_ptr<Random> random_ = NewSeededRandom(1);
 };
 
-TEST_F(LargeValuesTest, AStartDoesNotReadThem) {
+TEST_F(LargeValuesTest, StartupDoesNotReadValues) {
   constexpr int64_t kKeys = 2000;
   OpenForOneFile();
   Fill(kKeys);
@@ -90,7 +90,7 @@ TEST_F(LargeValuesTest, AStartDoesNotReadThem) {
   EXPECT_EQ(Range(Key(8)).count, 0);
 }
 
-TEST_F(LargeValuesTest, LeasedKeysAreToldWithoutThem) {
+TEST_F(LargeValuesTest, ReportsLeasedKeysWithoutReadingValues) {
   struct Attached : LeaseAttacher {
     void Attach(LeaseId lease, std::string_view key) override { keys[std::string(key)] = lease; }
     void Detach(LeaseId, std::string_view) override {}
@@ -107,7 +107,7 @@ TEST_F(LargeValuesTest, LeasedKeysAreToldWithoutThem) {
 }
 
 // The page's rows lie in a few runs, and the gaps between them must not be read.
-TEST_F(LargeValuesTest, APageOfScatteredRowsReadsLittleElse) {
+TEST_F(LargeValuesTest, PageOfScatteredRecordsHasLowReadAmplification) {
   constexpr int64_t kKeys = 8000;
   constexpr int64_t kPageRows = 200;
   OpenForOneFile();
@@ -124,7 +124,7 @@ TEST_F(LargeValuesTest, APageOfScatteredRowsReadsLittleElse) {
   EXPECT_LT(read, 3 * kPageRows * static_cast<int64_t>(kValueBytes));
 }
 
-TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
+TEST_F(LargeValuesTest, PrefetchesAllIsolatedRecordsBeforeWaiting) {
   constexpr int64_t kRows = 40;
   OpenForOneFile();
   for (int64_t i = 0; i < kRows; ++i) {
@@ -147,7 +147,7 @@ TEST_F(LargeValuesTest, TheDiskIsAskedForAllLoneRowsBeforeOneIsWaitedFor) {
 }
 
 // A seek also positions the iterator in every newer file, which cannot contain these rows.
-TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
+TEST_F(LargeValuesTest, PageOfOldRecordsDoesNotReadNewerFiles) {
   constexpr int64_t kPageRows = 40;
   OpenForOneFile();
   Fill(100);
@@ -165,7 +165,7 @@ TEST_F(LargeValuesTest, APageOfOldRowsReadsNothingOfYoungerFiles) {
 }
 
 // The first pass needs only the lengths of the values.
-TEST_F(LargeValuesTest, AnExportReadsThemOnce) {
+TEST_F(LargeValuesTest, ExportReadsValuesOnce) {
   constexpr int64_t kKeys = 4000;
   OpenForOneFile();
   Fill(kKeys);
@@ -183,7 +183,7 @@ TEST_F(LargeValuesTest, AnExportReadsThemOnce) {
 class MixedValuesTest : public LargeValuesTest, public ::testing::WithParamInterface<int> {};
 
 // Covers files with and without row summaries, including deleted and compacted rows.
-TEST_P(MixedValuesTest, AStartFindsWhatWasThere) {
+TEST_P(MixedValuesTest, RestartRecoversAllData) {
   random_ = NewSeededRandom(GetParam());
   auto compactor = std::make_unique<Compactor>(*store_, SystemClock());
   const auto pick = [this](int64_t n) { return static_cast<int64_t>(random_->Uniform(n)); };

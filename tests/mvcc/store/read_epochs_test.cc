@@ -5,7 +5,7 @@
 namespace kvorum::mvcc {
 namespace {
 
-TEST(ReadEpochsTest, OnlyEarlierReadsKeepAnEpochFromBeingQuiet) {
+TEST(ReadEpochsTest, OnlyEarlierReadsDelayQuiescence) {
   ReadEpochs epochs;
   EXPECT_TRUE(epochs.QuietBefore(0));
   ReadEpochs::Guard a = epochs.Enter();
@@ -20,7 +20,7 @@ TEST(ReadEpochsTest, OnlyEarlierReadsKeepAnEpochFromBeingQuiet) {
   EXPECT_FALSE(epochs.QuietBefore(next + 1));
 }
 
-TEST(ReadEpochsTest, MovedGuardLeavesOnce) {
+TEST(ReadEpochsTest, MovedGuardIsReleasedOnce) {
   ReadEpochs epochs;
   {
     ReadEpochs::Guard a = epochs.Enter();

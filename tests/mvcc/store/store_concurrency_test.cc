@@ -76,7 +76,7 @@ class StoreConcurrencyTest : public StoreTest {
   std::vector<std::thread> threads_;
 };
 
-TEST_F(StoreConcurrencyTest, ReadersSeeTransactionsWhole) {
+TEST_F(StoreConcurrencyTest, ReadersSeeTransactionsAtomically) {
   Run([this](Random&) {
     const auto result = store_->Range({kFirstKey, kToTheEnd});
     ASSERT_OK(result);

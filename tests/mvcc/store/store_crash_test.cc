@@ -106,7 +106,7 @@ class StoreCrashTest : public StoreTest, public ::testing::WithParamInterface<in
   std::map<uint64_t, Model> checkpoints_;  // by committed index
 };
 
-TEST_P(StoreCrashTest, ComesBackAsAWholeCommitNotBeforeTheFlushedOne) {
+TEST_P(StoreCrashTest, RecoversACompleteCommitNoOlderThanTheLastFlush) {
   for (int crash = 0; crash < 8; ++crash) {
     SCOPED_TRACE(crash);
     const int64_t steps = 20 + Pick(200);

@@ -49,7 +49,7 @@ class StoreHashTest : public StoreTest {
 constexpr uint32_t kKnownHashAt18 = 3207920832;
 constexpr uint32_t kKnownHashAt17 = 540632749;
 
-TEST_F(StoreHashTest, EqualsTheReferencesHashes) {
+TEST_F(StoreHashTest, MatchesEtcdsHashes) {
   WriteKnownHistory();
   ASSERT_EQ(store_->current_revision(), Revision(16));
   ASSERT_EQ(store_->Compact(Revision(16)), Error::kNone);
@@ -67,13 +67,13 @@ TEST_F(StoreHashTest, EqualsTheReferencesHashes) {
 
 TEST_F(StoreHashTest, EmptyStoreHashesTheBucketName) { EXPECT_EQ(HashKv(0), 0x40a4756du); }
 
-TEST_F(StoreHashTest, NegativeRevisionHashesNoRows) {
+TEST_F(StoreHashTest, NegativeRevisionHashesNoRecords) {
   WriteKnownHistory();
   ASSERT_EQ(store_->Compact(Revision(16)), Error::kNone);
   EXPECT_EQ(HashKv(-5), 0x40a4756du);
 }
 
-TEST_F(StoreHashTest, CompactionHashIsKeptAndIsThatOfBefore) {
+TEST_F(StoreHashTest, StoredCompactionHashMatchesTheHashBeforeCompaction) {
   WriteKnownHistory();
   const uint32_t before = HashKv(16);
   ASSERT_EQ(store_->Compact(Revision(16)), Error::kNone);
@@ -86,7 +86,7 @@ TEST_F(StoreHashTest, CompactionHashIsKeptAndIsThatOfBefore) {
 }
 
 // Both values match etcd, whose compactions keep tombstones while its HashKV does not.
-TEST_F(StoreHashTest, CompactionWhereNothingLivesHasAHashOfItsOwn) {
+TEST_F(StoreHashTest, CompactionWithoutLiveKeysHasItsOwnHash) {
   Put("a", "1");
   Put("b", "1");
   ASSERT_EQ(store_->Compact(Revision(2)), Error::kNone);
@@ -151,7 +151,7 @@ TEST_F(StoreHashTest, WholeHashCoversAllBucketsButNotThePosition) {
 }
 
 // Uncommitted writes affect neither the hash nor its revision.
-TEST_F(StoreHashTest, WholeHashNamesTheRevisionThatItIsOf) {
+TEST_F(StoreHashTest, WholeHashReportsItsRevision) {
   Put("a", "1");
   Commit();
   const uint32_t hash = Hash();

@@ -253,7 +253,7 @@ class StorePropertyTest : public StoreTest, public ::testing::WithParamInterface
   Model model_;
 };
 
-TEST_P(StorePropertyTest, AnswersLikeTheModel) {
+TEST_P(StorePropertyTest, MatchesTheModel) {
   for (int i = 0; i < 400; ++i) {
     SCOPED_TRACE(i);
     Step();
@@ -272,7 +272,7 @@ TEST_P(StorePropertyTest, AnswersLikeTheModel) {
   }
 }
 
-TEST_P(StorePropertyTest, EventsAreTheHistory) {
+TEST_P(StorePropertyTest, EventsMatchTheHistory) {
   for (int i = 0; i < 200; ++i) Transaction();
   int64_t revision = 1;
   size_t n = 0;

@@ -25,7 +25,7 @@ TEST_F(StoreTest, FirstPutTakesRevisionTwo) {
   EXPECT_EQ(kv->version, 1);
 }
 
-TEST_F(StoreTest, RewritingKeepsCreationAndCountsVersions) {
+TEST_F(StoreTest, OverwriteKeepsCreateRevisionAndIncrementsVersion) {
   Put("a", "1");
   Put("b", "1");
   Put("a", "2");
@@ -48,7 +48,7 @@ TEST_F(StoreTest, OldRevisionsStayReadable) {
   EXPECT_EQ(ListAll(6), "future");
 }
 
-TEST_F(StoreTest, IntervalsAreHalfOpenAndInverseOnesEmpty) {
+TEST_F(StoreTest, RangesAreHalfOpenAndReversedRangesAreEmpty) {
   for (const char* key : {"a", "b", "c", "d"}) Put(key, "1");
   EXPECT_EQ(List("b", "d"), "b=1 c=1");
   EXPECT_EQ(List("c", kToTheEnd), "c=1 d=1");
@@ -56,7 +56,7 @@ TEST_F(StoreTest, IntervalsAreHalfOpenAndInverseOnesEmpty) {
   EXPECT_EQ(List("bb"), "");
 }
 
-TEST_F(StoreTest, LimitCutsRowsButNotTheCount) {
+TEST_F(StoreTest, LimitTruncatesResultsButNotTheCount) {
   for (const char* key : {"a", "b", "c"}) Put(key, "1");
   Delete("a");
   for (const int64_t revision : {0, 4}) {
@@ -67,7 +67,7 @@ TEST_F(StoreTest, LimitCutsRowsButNotTheCount) {
   }
 }
 
-TEST_F(StoreTest, AnUncountedRangeHasTheSameRows) {
+TEST_F(StoreTest, RangeWithoutCountReturnsTheSameKeys) {
   for (const char* key : {"a", "b", "c"}) Put(key, "1");
   Put("a", "2");
   for (const int64_t revision : {0, 4}) {
@@ -85,7 +85,7 @@ TEST_F(StoreTest, AnUncountedRangeHasTheSameRows) {
   }
 }
 
-TEST_F(StoreTest, CountOnlyGivesNoRows) {
+TEST_F(StoreTest, CountOnlyReturnsNoKeys) {
   for (const char* key : {"a", "b", "c"}) Put(key, "1");
   const RangeResult result = Range("b", kToTheEnd, {.count_only = true});
   EXPECT_TRUE(result.rows.empty());
@@ -115,7 +115,7 @@ TEST_F(StoreTest, TxnSharesOneRevision) {
   EXPECT_EQ(Range("b").rows.at(0).revision, (RowRevision{Revision(2), 1}));
 }
 
-TEST_F(StoreTest, TxnWithoutChangesTakesNoRevision) {
+TEST_F(StoreTest, TxnWithoutChangesKeepsTheRevision) {
   WriteTxn txn = store_->Begin();
   ASSERT_OK_AND_ASSIGN(const int64_t deleted, txn.DeleteRange({"a", "z"}));
   EXPECT_EQ(deleted, 0);
@@ -140,7 +140,7 @@ TEST_F(StoreTest, TxnReadsItsOwnChanges) {
   EXPECT_EQ(Text(result), "a=1 b=1 c=1");
 }
 
-TEST_F(StoreTest, DeleteRangeHandsOutWhatItDeleted) {
+TEST_F(StoreTest, DeleteRangeReturnsTheDeletedKeys) {
   Put("a", "1");
   Put("b", "2");
   WriteTxn txn = store_->Begin();
@@ -170,7 +170,7 @@ TEST_F(StoreTest, CommittedAndFlushedStateSurvives) {
   EXPECT_EQ(kv->create_revision, Revision(6));
 }
 
-TEST_F(StoreTest, SizesKeptFromBirthOnAreThoseARestartCounts) {
+TEST_F(StoreTest, TrackedSizesMatchTheSizesAfterARestart) {
   Put("a", "1");
   Commit();
   const int64_t size = store_->size_in_use_bytes();
@@ -179,7 +179,7 @@ TEST_F(StoreTest, SizesKeptFromBirthOnAreThoseARestartCounts) {
   EXPECT_EQ(store_->size_bytes(), size);
 }
 
-TEST_F(StoreTest, UnflushedCommitIsLostInACrashAsAWhole) {
+TEST_F(StoreTest, CrashLosesAnUnflushedCommitAtomically) {
   Put("a", "1");
   Commit();
   ASSERT_OK(store_->backend().Flush());
@@ -195,7 +195,7 @@ TEST_F(StoreTest, UnflushedCommitIsLostInACrashAsAWhole) {
   EXPECT_EQ(store_->opened_at().index, Index(1));
 }
 
-TEST_F(StoreTest, MeasureRangePredictsTheRowsOfRange) {
+TEST_F(StoreTest, MeasureRangePredictsTheResultOfRange) {
   for (int i = 0; i < 2500; ++i) Put("k" + std::to_string(i), std::string(i % 50, 'v'));
   const Revision before = store_->current_revision();
   Delete("k1", "k2");
@@ -229,7 +229,7 @@ TEST_F(StoreTest, AnotherMembersStoreIsRefused) {
   EXPECT_CODE(kFailedPrecondition, OpenStoreDir(options));
 }
 
-TEST_F(StoreTest, MissingDatabaseIsNotTakenForANewOne) {
+TEST_F(StoreTest, MissingDatabaseIsNotTreatedAsNew) {
   store_.reset();
   ASSERT_OK(env_.RemoveAll("/member/store-0"));
   EXPECT_FALSE(OpenStoreDir(DirOptions()).ok());

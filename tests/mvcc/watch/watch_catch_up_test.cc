@@ -18,7 +18,7 @@ class WatchCatchUpTest : public WatchTest {
   }
 };
 
-TEST_F(WatchCatchUpTest, HistoryComesInOneResponseBehindTheCreatedAnswer) {
+TEST_F(WatchCatchUpTest, HistoryArrivesInOneResponseAfterTheCreatedResponse) {
   Put("a", "1");
   Put("b", "1");
   Write({{"a", "2"}, {"b", "2"}});
@@ -40,7 +40,7 @@ TEST_F(WatchCatchUpTest, ResponseHoldsAtMostAThousandRevisions) {
   EXPECT_EQ(Describe(rest_[1].events[0]), "put a=1000 @1002");
 }
 
-TEST_F(WatchCatchUpTest, RevisionIsNotCutByTheLimit) {
+TEST_F(WatchCatchUpTest, LimitDoesNotSplitARevision) {
   PutMany("x", 998);
   for (int i = 0; i < 3; ++i) Write({{"a", "1"}, {"b", "1"}, {"x", "1"}});
   Watch({.key = "a", .range_end = "z", .start_revision = Revision(1)});
@@ -60,7 +60,7 @@ TEST_F(WatchCatchUpTest, WatchersShareAScan) {
   EXPECT_EQ(store_->reads(), 3);
 }
 
-TEST_F(WatchCatchUpTest, ScanInPiecesReachesEveryone) {
+TEST_F(WatchCatchUpTest, ChunkedScanReachesEveryWatcher) {
   PutMany("a", 100);
   store_->set_rows_per_read(7);
   stream_->Create({.key = "a", .start_revision = Revision(50), .watch_id = 1});
@@ -105,7 +105,7 @@ TEST_F(WatchCatchUpTest, IdOfACompactedWatchStaysTakenUntilCancelled) {
   EXPECT_EQ(Watch({.key = "a", .watch_id = 9}), 9);
 }
 
-TEST_F(WatchCatchUpTest, CancelByCompactionWaitsForRoom) {
+TEST_F(WatchCatchUpTest, CompactionCancelWaitsForSinkCapacity) {
   PutMany("a", 5);
   Compact(4);
   sink_.set_capacity(0);
@@ -126,7 +126,7 @@ TEST_F(WatchCatchUpTest, SyncedWatchSurvivesACompactionThatIsAheadOfTheStage) {
   EXPECT_EQ(stage_->compacted_revision(), Revision(4));
 }
 
-TEST_F(WatchCatchUpTest, RefusedBatchIsSentWhenThereIsRoom) {
+TEST_F(WatchCatchUpTest, RefusedBatchIsSentWhenTheSinkHasCapacity) {
   Watch({.key = "a"});
   sink_.set_capacity(1);
   PutMany("a", 3);
@@ -155,7 +155,7 @@ TEST_F(WatchCatchUpTest, VictimThatMissedNothingIsSyncedAgain) {
   EXPECT_EQ(store_->reads(), 0);
 }
 
-TEST_F(WatchCatchUpTest, SlowStreamDoesNotHoldUpAnother) {
+TEST_F(WatchCatchUpTest, SlowStreamDoesNotBlockAnother) {
   FakeSink other_sink;
   WatchStream* other = OpenStream(&other_sink);
   other->Create({.key = "a"});
@@ -165,7 +165,7 @@ TEST_F(WatchCatchUpTest, SlowStreamDoesNotHoldUpAnother) {
   EXPECT_EQ(Take(other_sink).size(), 11u);
 }
 
-TEST_F(WatchCatchUpTest, FullStreamIsNotReadFor) {
+TEST_F(WatchCatchUpTest, DoesNotScanForAFullStream) {
   PutMany("a", 10);
   sink_.set_capacity(0);
   for (int i = 0; i < 3; ++i) stream_->Create({.key = "a", .start_revision = Revision(2)});
@@ -242,7 +242,7 @@ TEST_F(WatchCatchUpTest, CompactionWaitsForDroppedBatches) {
   EXPECT_EQ(stage_->compacted_revision(), Revision(40));
 }
 
-TEST_F(WatchCatchUpTest, CompactionBehindAnExchangeOfTheStoreWaitsForItsTurn) {
+TEST_F(WatchCatchUpTest, CompactionAfterAStoreSwapWaitsForEarlierEvents) {
   MakeStage({.event_queue_bytes = 1000});
   Watch({.key = "a"});
   stage_->Attach(store_);
@@ -255,7 +255,7 @@ TEST_F(WatchCatchUpTest, CompactionBehindAnExchangeOfTheStoreWaitsForItsTurn) {
   EXPECT_EQ(stage_->compacted_revision(), Revision(40));
 }
 
-TEST_F(WatchCatchUpTest, ExchangedStoreIsReadFromWhereTheWatchStands) {
+TEST_F(WatchCatchUpTest, SwappedStoreIsReadFromTheWatchRevision) {
   Watch({.key = "a", .watch_id = 1});
   Watch({.key = "a", .start_revision = Revision(9), .watch_id = 2});
   Put("a", "1");
@@ -272,7 +272,7 @@ TEST_F(WatchCatchUpTest, ExchangedStoreIsReadFromWhereTheWatchStands) {
   EXPECT_EQ(Take().size(), 4u) << "three to the first, one to the future watch";
 }
 
-TEST_F(WatchCatchUpTest, BetweenTwoStoresWatchesWaitAndMissNothing) {
+TEST_F(WatchCatchUpTest, WatchesWaitDuringAStoreSwapAndMissNothing) {
   Watch({.key = "a", .watch_id = 1});
   Put("a", "1");
   Take();
@@ -298,7 +298,7 @@ TEST_F(WatchCatchUpTest, BetweenTwoStoresWatchesWaitAndMissNothing) {
   EXPECT_EQ(Take().size(), 6u);
 }
 
-TEST_F(WatchCatchUpTest, StepDoesABoundedPieceOfWork) {
+TEST_F(WatchCatchUpTest, StepDoesABoundedAmountOfWork) {
   sink_.set_capacity(100000);
   Watch({.key = "a"});
   PutMany("a", 10000);

@@ -11,7 +11,7 @@ namespace {
 EventBatch BatchAt(int64_t revision) { return {.revision = Revision(revision)}; }
 bool NeverStandsIn(const EventBatch&) { return false; }
 
-TEST(WatchInboxTest, BatchesAreThereBeforeTheyAreFlushed) {
+TEST(WatchInboxTest, BatchesAreVisibleBeforeTheyAreFlushed) {
   WatchInbox inbox(1 << 20, NeverStandsIn);
   inbox.PushBatch(BatchAt(2));
   inbox.PushBatch(BatchAt(3));
@@ -21,7 +21,7 @@ TEST(WatchInboxTest, BatchesAreThereBeforeTheyAreFlushed) {
 }
 
 // This test hangs if Flush does not wake the stage.
-TEST(WatchInboxTest, FlushWakesWhoWaits) {
+TEST(WatchInboxTest, FlushWakesTheWaiter) {
   WatchInbox inbox(1 << 20, NeverStandsIn);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
   inbox.PushBatch(BatchAt(2));
@@ -30,7 +30,7 @@ TEST(WatchInboxTest, FlushWakesWhoWaits) {
 }
 
 // This test also hangs on failure. In some rounds the stage is asleep before the batch arrives.
-TEST(WatchInboxTest, WithoutWatchesACompactionOrMuchMemoryWakesWhoWaits) {
+TEST(WatchInboxTest, WithoutWatchesCompactionOrMemoryUseWakesTheWaiter) {
   EventBatch large = BatchAt(2);
   large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});
   const EventBatch compaction = {.revision = Revision(2), .compacted = Revision(2)};

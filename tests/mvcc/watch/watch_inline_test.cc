@@ -58,14 +58,14 @@ class WatchInlineTest : public WatchTest {
   const TimePoint began_ = SystemClock().Now();
 };
 
-TEST_F(WatchInlineTest, OneEventForAFewWatches) {
+TEST_F(WatchInlineTest, DeliversOneEventToAFewWatchesInline) {
   for (int i = 0; i < 3; ++i) Watch({.key = "a"});
   bool ran_inline = false;
   while (!ran_inline && HasTimeLeft()) ran_inline = EverRunsInline({{"a", "1"}}, 3);
   EXPECT_TRUE(ran_inline);
 }
 
-TEST_F(WatchInlineTest, NotOnAThreadThatOffersNoHelp) {
+TEST_F(WatchInlineTest, NotOnAThreadThatDisallowsInlineRuns) {
   Watch({.key = "a"});
   EXPECT_FALSE(EverRunsInline({{"a", "1"}}, 1, InlinePolicy::kNone));
 }
@@ -81,7 +81,7 @@ TEST_F(WatchInlineTest, NotForSeveralEvents) {
 }
 
 // The model's events never include their previous row.
-TEST_F(WatchInlineTest, NotIfThePreviousRowHasToBeRead) {
+TEST_F(WatchInlineTest, NotIfThePreviousValueMustBeRead) {
   Put("a", "0");
   Watch({.key = "a", .prev_kv = true});
   EXPECT_FALSE(EverRunsInline({{"a", "1"}}, 1));

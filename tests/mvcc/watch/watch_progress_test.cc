@@ -17,7 +17,7 @@ class WatchProgressTest : public WatchTest {
   }
 };
 
-TEST_F(WatchProgressTest, AnswersForAllSyncedWatches) {
+TEST_F(WatchProgressTest, RespondsWhenAllWatchesAreSynced) {
   Watch({.key = "a"});
   Watch({.key = "b", .start_revision = Revision(1)});
   Put("x", "1");
@@ -29,7 +29,7 @@ TEST_F(WatchProgressTest, AnswersForAllSyncedWatches) {
   EXPECT_FALSE(all[0].created || all[0].canceled);
 }
 
-TEST_F(WatchProgressTest, ComesBehindTheEventsItCovers) {
+TEST_F(WatchProgressTest, FollowsTheEventsItCovers) {
   Watch({.key = "a"});
   Put("a", "1");
   const std::vector<WatchResponse> all = RequestProgress();
@@ -38,12 +38,12 @@ TEST_F(WatchProgressTest, ComesBehindTheEventsItCovers) {
   EXPECT_EQ(all[1].revision, Revision(2));
 }
 
-TEST_F(WatchProgressTest, NoAnswerWithoutWatches) {
+TEST_F(WatchProgressTest, NoResponseWithoutWatches) {
   EXPECT_THAT(RequestProgress(), IsEmpty());
   EXPECT_EQ(sink_.responses(), 1);
 }
 
-TEST_F(WatchProgressTest, NoAnswerForAFutureWatch) {
+TEST_F(WatchProgressTest, NoResponseForAFutureWatch) {
   Watch({.key = "a", .start_revision = Revision(3)});
   Put("x", "1");
   EXPECT_THAT(RequestProgress(), IsEmpty());
@@ -51,14 +51,14 @@ TEST_F(WatchProgressTest, NoAnswerForAFutureWatch) {
   EXPECT_EQ(RequestProgress().size(), 1u);
 }
 
-TEST_F(WatchProgressTest, NoAnswerWhileOneIsSlow) {
+TEST_F(WatchProgressTest, NoResponseWhileAWatchIsSlow) {
   Watch({.key = "a"});
   sink_.set_capacity(0);
   Put("a", "1");
   EXPECT_THAT(RequestProgress(), IsEmpty());
 }
 
-TEST_F(WatchProgressTest, NoAnswerBelowTheCreatedHeader) {
+TEST_F(WatchProgressTest, NoResponseBelowTheCreatedRevision) {
   const EventBatch late = store_->Write({{"x", "1"}});
   Watch({.key = "a"});
   EXPECT_THAT(RequestProgress(), IsEmpty()) << "revision 2 is visible but not delivered";
@@ -66,7 +66,7 @@ TEST_F(WatchProgressTest, NoAnswerBelowTheCreatedHeader) {
   EXPECT_EQ(RequestProgress().size(), 1u);
 }
 
-TEST_F(WatchProgressTest, CompactedWatchBlocksItUntilCancelled) {
+TEST_F(WatchProgressTest, CompactedWatchBlocksProgressUntilCancelled) {
   Put("a", "1");
   Put("a", "2");
   Compact(3);
@@ -78,7 +78,7 @@ TEST_F(WatchProgressTest, CompactedWatchBlocksItUntilCancelled) {
   EXPECT_EQ(RequestProgress().size(), 1u);
 }
 
-TEST_F(WatchProgressTest, TickSpeaksForQuietWatchesThatAskedForIt) {
+TEST_F(WatchProgressTest, TickNotifiesIdleWatchesThatRequestedProgress) {
   const int64_t quiet = Watch({.key = "a", .progress_notify = true});
   Watch({.key = "b", .progress_notify = true});
   Watch({.key = "c"});
@@ -101,14 +101,14 @@ TEST_F(WatchProgressTest, TickComesAfterTheIntervalPlusUpToATenth) {
   EXPECT_EQ(Take().size(), 1u);
 }
 
-TEST_F(WatchProgressTest, StepTellsWhenTheNextTickIs) {
+TEST_F(WatchProgressTest, StepReturnsTheNextTickTime) {
   Run();
   const TimePoint next = *stage_->Step(now_);
   EXPECT_GE(next - now_, std::chrono::minutes(10));
   EXPECT_LE(next - now_, std::chrono::minutes(11));
 }
 
-TEST_F(WatchProgressTest, TickIsSilentForSlowAndFutureWatches) {
+TEST_F(WatchProgressTest, TickSkipsSlowAndFutureWatches) {
   Watch({.key = "a", .start_revision = Revision(100), .progress_notify = true});
   Watch({.key = "b", .progress_notify = true});
   sink_.set_capacity(0);

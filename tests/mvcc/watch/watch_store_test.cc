@@ -75,7 +75,7 @@ TEST_F(WatchStoreTest, TransactionIsOneResponse) {
   EXPECT_THAT(TakeEvents(), ElementsAre(ElementsAre("put a=1 @2", "put b=1 @2")));
 }
 
-TEST_F(WatchStoreTest, HistoryIsReadFromDiskAndFromWhatIsPending) {
+TEST_F(WatchStoreTest, HistoryIsReadFromDiskAndPendingWrites) {
   Put("a", "1");
   Put("b", "1");
   CommitAndReopen();
@@ -87,7 +87,7 @@ TEST_F(WatchStoreTest, HistoryIsReadFromDiskAndFromWhatIsPending) {
               ElementsAre(ElementsAre("put a=1 @2", "put a=2 @4 was 1", "delete a @5 was 2")));
 }
 
-TEST_F(WatchStoreTest, CompactionCancelsWhoNeedsWhatIsGone) {
+TEST_F(WatchStoreTest, CompactionCancelsWatchesThatNeedCompactedRevisions) {
   for (int i = 2; i <= 6; ++i) Put("a", std::to_string(i));
   ASSERT_EQ(store_->Compact(Revision(4)), Error::kNone);
   stream_->Create({.key = "a", .start_revision = Revision(3), .watch_id = 1});

@@ -14,7 +14,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-TEST_F(WatchTest, CreatedAnswerCarriesTheStoresRevision) {
+TEST_F(WatchTest, CreatedResponseCarriesTheStoreRevision) {
   Put("a", "1");
   stream_->Create({.key = "a"});
   const WatchResponse created = TakeOne();
@@ -24,7 +24,7 @@ TEST_F(WatchTest, CreatedAnswerCarriesTheStoresRevision) {
   EXPECT_EQ(created.revision, Revision(2));
 }
 
-TEST_F(WatchTest, WatchFromNowStartsBehindWhatIsVisible) {
+TEST_F(WatchTest, WatchFromNowStartsAfterTheVisibleRevision) {
   // This write is visible in the store but has not reached the stage yet.
   const EventBatch late = store_->Write({{"a", "1"}});
   stream_->Create({.key = "a"});
@@ -105,7 +105,7 @@ TEST_F(WatchTest, UsedIdIsRefused) {
   EXPECT_EQ(r.cancel_reason, "mvcc: duplicate watch ID provided on the WatchStream");
 }
 
-TEST_F(WatchTest, ChosenIdsCountUpAndSkipUsedOnes) {
+TEST_F(WatchTest, GeneratedIdsIncreaseAndSkipUsedIds) {
   EXPECT_EQ(Watch({.key = "a", .watch_id = 1}), 1);
   EXPECT_EQ(Watch({.key = "a"}), 0);
   EXPECT_EQ(Watch({.key = "a"}), 2);
@@ -114,7 +114,7 @@ TEST_F(WatchTest, ChosenIdsCountUpAndSkipUsedOnes) {
   EXPECT_EQ(Watch({.key = "a"}), 3);
 }
 
-TEST_F(WatchTest, IdsAreOfOneStream) {
+TEST_F(WatchTest, IdsAreScopedToTheStream) {
   FakeSink other_sink;
   WatchStream* other = OpenStream(&other_sink);
   Watch({.key = "a", .watch_id = 7});
@@ -136,7 +136,7 @@ TEST_F(WatchTest, CancelledWatchGetsNothingMore) {
   EXPECT_THAT(Take(), IsEmpty());
 }
 
-TEST_F(WatchTest, CancelOfAnUnknownIdHasNoAnswer) {
+TEST_F(WatchTest, CancelOfAnUnknownIdGetsNoResponse) {
   stream_->Cancel(5);
   EXPECT_THAT(Take(), IsEmpty());
   EXPECT_EQ(sink_.responses(), 1);
@@ -186,7 +186,7 @@ TEST_F(WatchTest, CompactedPreviousValueIsMissing) {
   EXPECT_THAT(Describe(rest_[0].events), ElementsAre("put a=2 @3"));
 }
 
-TEST_F(WatchTest, OnlyWhoAskedGetsThePreviousValue) {
+TEST_F(WatchTest, SendsThePreviousValueOnlyIfRequested) {
   Put("a", "1");
   Watch({.key = "a", .watch_id = 1, .prev_kv = true});
   Watch({.key = "a", .watch_id = 2});
@@ -196,7 +196,7 @@ TEST_F(WatchTest, OnlyWhoAskedGetsThePreviousValue) {
   }
 }
 
-TEST_F(WatchTest, FragmentWishTravelsWithTheEvents) {
+TEST_F(WatchTest, EventsCarryTheFragmentFlag) {
   Watch({.key = "a", .fragment = true});
   Put("a", "1");
   EXPECT_TRUE(TakeOne().may_fragment);
@@ -222,7 +222,7 @@ TEST_F(WatchTest, RequestsWaitForTheFirstStore) {
 }
 
 // Runs the stage on its own thread while another opens and closes streams, for the sanitizers.
-TEST_F(WatchTest, ShellThreadServesStreamsOfOtherThreads) {
+TEST_F(WatchTest, StageThreadServesStreamsOfOtherThreads) {
   std::atomic<bool> stop{false};
   std::thread shell([&] {
     while (!stop) stage_->Wait(*stage_->Step(std::chrono::steady_clock::now()));

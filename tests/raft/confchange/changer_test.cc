@@ -65,7 +65,7 @@ TEST(ChangerTest, SimpleChangesMoveOneVoterAtATime) {
   EXPECT_EQ(c.Leave(), "can't leave a non-joint config");
 }
 
-TEST(ChangerTest, AJointStateStandsBetweenLargerChanges) {
+TEST(ChangerTest, LargerChangesUseAJointConfiguration) {
   Cluster c;
   EXPECT_EQ(c.Enter("v1"), "can't make a zero-voter config joint");
   c.Simple("v1");
@@ -92,7 +92,7 @@ TEST(ChangerTest, DemotedVotersAreStagedUntilTheOutgoingHalfIsGone) {
   EXPECT_TRUE(c.result().progress.at(MemberId(1)).is_learner());
 }
 
-TEST(ChangerTest, WithinAJointChangeTheLastWordCounts) {
+TEST(ChangerTest, LastOperationWinsWithinAJointChange) {
   Cluster c;
   c.Simple("v1");
   EXPECT_EQ(c.Enter("v2 l2 v2 r3 l3 v3 r3"), "voters=(1 2)&&(1)");
@@ -146,7 +146,7 @@ TEST(ChangerTest, TheWireChangeDecidesBetweenSimpleAndJoint) {
   EXPECT_FALSE(LeavesJoint(v2));
 }
 
-TEST(ChangerTest, InvariantsNameWhatIsBroken) {
+TEST(ChangerTest, InvariantErrorsNameTheViolation) {
   Cluster c;
   c.Simple("v1");
   Result r = c.result();
@@ -175,7 +175,7 @@ std::vector<Single> RandomChanges(Random* random) {
   return out;
 }
 
-TEST(ChangerTest, AJointStepEndsWhereSimpleStepsEnd) {
+TEST(ChangerTest, JointChangeEqualsTheSequenceOfSimpleChanges) {
   auto random = NewSeededRandom(3);
   int compared = 0;
   for (int round = 0; round < 3000; ++round) {
@@ -206,7 +206,7 @@ TEST(ChangerTest, AJointStepEndsWhereSimpleStepsEnd) {
   EXPECT_GT(compared, 500);
 }
 
-TEST(RestoreTest, BringsBackEveryReachableConfiguration) {
+TEST(RestoreTest, RestoresEveryReachableConfiguration) {
   auto random = NewSeededRandom(11);
   int joint_states = 0;
   for (int round = 0; round < 300; ++round) {
@@ -235,7 +235,7 @@ TEST(RestoreTest, BringsBackEveryReachableConfiguration) {
   EXPECT_GT(joint_states, 100);
 }
 
-TEST(RestoreTest, AnEmptyStateIsNoConfiguration) {
+TEST(RestoreTest, EmptyStateGivesAnEmptyConfiguration) {
   const auto r = Restore({}, Index(0), kLimits);
   ASSERT_TRUE(r.ok());
   EXPECT_TRUE(r->config.voters.incoming.empty());

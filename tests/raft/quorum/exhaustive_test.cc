@@ -100,7 +100,7 @@ TEST(QuorumExhaustiveTest, AVoteIsDecidedWhenNothingCanChangeIt) {
 }
 
 // Any two quorums of one configuration share a voter, whether they elect or commit.
-TEST(QuorumExhaustiveTest, WinnersShareAVoter) {
+TEST(QuorumExhaustiveTest, WinningQuorumsIntersect) {
   const auto won = [](const JointConfig& config, uint32_t who) {
     Votes votes;
     for (uint32_t i = 0; i < kIds; ++i) votes[MemberId(i + 1)] = (who >> i & 1) == 1;

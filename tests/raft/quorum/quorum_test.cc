@@ -26,7 +26,7 @@ uint64_t Committed(const C& config, const Acks& acks) {
   return config.CommittedIndex([&](MemberId id) { return Find(acks, id); });
 }
 
-TEST(MajorityTest, CommitsWhatAMajorityHolds) {
+TEST(MajorityTest, CommitsTheMajorityIndex) {
   const struct {
     MajorityConfig voters;
     Acks acks;

@@ -11,7 +11,7 @@ Inflights Filled(int messages) {
   return in;
 }
 
-TEST(InflightsTest, IsFullAtItsNumberOfMessages) {
+TEST(InflightsTest, IsFullAtTheMessageLimit) {
   Inflights in(3, 0);
   for (uint64_t i = 1; i <= 3; ++i) {
     EXPECT_FALSE(in.Full());
@@ -20,7 +20,7 @@ TEST(InflightsTest, IsFullAtItsNumberOfMessages) {
   EXPECT_TRUE(in.Full());
 }
 
-TEST(InflightsTest, IsFullAtItsBytesWhichOneMessageMayOvershoot) {
+TEST(InflightsTest, IsFullAtTheByteLimitWhichOneMessageMayExceed) {
   Inflights in(100, 25);
   in.Add(Index(1), 24);
   EXPECT_FALSE(in.Full());
@@ -56,7 +56,7 @@ TEST(InflightsTest, AnAckOfNothingFreesNothing) {
   EXPECT_EQ(in.bytes(), 0u);
 }
 
-TEST(InflightsTest, TheWindowMovesOn) {
+TEST(InflightsTest, WindowSlides) {
   Inflights in(4, 0);
   for (uint64_t i = 1; i <= 1000; ++i) {
     in.Add(Index(i), i);
@@ -66,7 +66,7 @@ TEST(InflightsTest, TheWindowMovesOn) {
   EXPECT_EQ(in.bytes(), 999u + 1000u);
 }
 
-TEST(InflightsDeathTest, AddingBeyondTheWindowIsABug) {
+TEST(InflightsDeathTest, AddingBeyondTheWindowIsFatal) {
   Inflights in = Filled(2);
   EXPECT_DEATH(in.Add(Index(9), 1), "CHECK failed");
 }

@@ -47,7 +47,7 @@ TEST(ProgressTest, ReplicationRunsAheadUntilTheWindowIsFull) {
   EXPECT_EQ(pr.inflights().count(), 1u);
 }
 
-TEST(ProgressTest, AReadOfTheLogPausesUntilItIsForgotten) {
+TEST(ProgressTest, LogReadPausesReplicationUntilCleared) {
   Progress pr = At(3, 4);
   pr.BecomeReplicate();
   pr.set_log_read(7);
@@ -60,7 +60,7 @@ TEST(ProgressTest, AReadOfTheLogPausesUntilItIsForgotten) {
   EXPECT_FALSE(pr.IsPaused());
 }
 
-TEST(ProgressTest, ASnapshotPausesUntilItIsThrough) {
+TEST(ProgressTest, SnapshotPausesReplicationUntilItCompletes) {
   Progress pr = At(1, 2);
   pr.BecomeSnapshot(Index(10));
   EXPECT_TRUE(pr.IsPaused());
@@ -72,7 +72,7 @@ TEST(ProgressTest, ASnapshotPausesUntilItIsThrough) {
   EXPECT_EQ(pr.pending_snapshot(), Index(0));
 }
 
-TEST(ProgressTest, AFailedSnapshotProbesBehindTheMatch) {
+TEST(ProgressTest, FailedSnapshotProbesAfterTheMatchIndex) {
   Progress pr = At(1, 2);
   pr.BecomeSnapshot(Index(10));
   pr.ForgetPendingSnapshot();
@@ -90,7 +90,7 @@ TEST(ProgressTest, AnAckBeyondThePendingSnapshotCounts) {
   EXPECT_EQ(pr.next(), Index(16));
 }
 
-TEST(ProgressTest, BackToProbingForgetsTheWindow) {
+TEST(ProgressTest, ReturningToProbeResetsTheWindow) {
   Progress pr = At(3, 4);
   pr.BecomeReplicate();
   pr.SentEntries(3, 30);
@@ -101,7 +101,7 @@ TEST(ProgressTest, BackToProbingForgetsTheWindow) {
   EXPECT_EQ(pr.sent_commit(), Index(3));  // The message with the commit index may be lost.
 }
 
-TEST(ProgressTest, AcksBehindTheMatchAreOld) {
+TEST(ProgressTest, AcksBelowTheMatchIndexAreStale) {
   const struct {
     uint64_t ack;
     bool news;
@@ -155,7 +155,7 @@ TEST(ProgressTest, RejectionsMoveNextBackUnlessTheyAreStale) {
   }
 }
 
-TEST(ProgressTest, ACommitIndexIsNewsOnlyWhileTheFollowerHasUseForIt) {
+TEST(ProgressTest, SendsACommitIndexOnlyIfTheFollowerCanUseIt) {
   Progress pr = At(5, 6);
   pr.BecomeReplicate();
   pr.SentEntries(4, 4);  // next 10

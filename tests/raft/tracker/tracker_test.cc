@@ -143,7 +143,7 @@ void Reject(Follower* f) {
   }
 }
 
-TEST(ProgressModelTest, TheLeaderNeverBelievesTooMuchAndAlwaysGetsThrough) {
+TEST(ProgressModelTest, LeaderNeverOverestimatesAndAlwaysMakesProgress) {
   auto random = NewSeededRandom(5);
   for (int round = 0; round < 500; ++round) {
     Follower f;
@@ -197,7 +197,7 @@ TEST(ProgressModelTest, TheLeaderNeverBelievesTooMuchAndAlwaysGetsThrough) {
 
 // ---- The window against a list ----
 
-TEST(InflightsModelTest, IsAListThatAcksCutFromTheFront) {
+TEST(InflightsModelTest, BehavesLikeAQueueThatAcksPop) {
   auto random = NewSeededRandom(9);
   for (int round = 0; round < 300; ++round) {
     const int messages = 1 + static_cast<int>(random->Uniform(5));

@@ -46,7 +46,7 @@ TEST_F(AuthApplierTest, WritesNeedAPermission) {
   EXPECT_EQ(Value("b"), "");
 }
 
-TEST_F(AuthApplierTest, RequestsOfNobodyAndOfEarlierRulesAreRefused) {
+TEST_F(AuthApplierTest, RejectsAnonymousRequestsAndStaleAuthRevisions) {
   EXPECT_EQ(ErrorOf("put { key: 'a' }"), Error::kUserEmpty);
   EXPECT_EQ(ErrorOf("header { username: 'u' auth_revision: 2 } put { key: 'a' }"),
             Error::kAuthOldRevision);
@@ -68,7 +68,7 @@ TEST_F(AuthApplierTest, ATxnNeedsAllItsPermissions) {
   }
 }
 
-TEST_F(AuthApplierTest, ALeaseIsAsGoodAsItsKeys) {
+TEST_F(AuthApplierTest, LeaseAccessRequiresPermissionOnItsKeys) {
   ASSERT_EQ(ErrorOf("lease_grant { ID: 1 TTL: 60 }"), Error::kOk);
   EXPECT_EQ(As("u", "put { key: 'a' lease: 1 }"), Error::kOk);
   EXPECT_EQ(As("root", "put { key: 'd' lease: 1 }"), Error::kOk);

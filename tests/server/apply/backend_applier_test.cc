@@ -36,7 +36,7 @@ TEST_F(PutTest, CreateRevisionStaysWhileTheKeyLives) {
   EXPECT_EQ(kv.version(), 1);
 }
 
-TEST_F(PutTest, PrevKvIsTheWholeFormerRow) {
+TEST_F(PutTest, PrevKvIsTheCompletePreviousRecord) {
   EXPECT_FALSE(Put("a", "1", "prev_kv: true").has_prev_kv());
   const auto response = Put("a", "2", "prev_kv: true");
   ASSERT_TRUE(response.has_prev_kv());
@@ -58,7 +58,7 @@ TEST_F(PutTest, IgnoreFlagsNeedTheKey) {
   EXPECT_EQ(revision(), 1);
 }
 
-TEST_F(PutTest, UnknownLeaseIsRefusedBeforeTheKeyIsLookedFor) {
+TEST_F(PutTest, UnknownLeaseIsRejectedBeforeTheKeyLookup) {
   EXPECT_EQ(ErrorOf("put { key: 'a' value: 'x' lease: 9 }"), Error::kLeaseNotFound);
   EXPECT_EQ(ErrorOf("put { key: 'a' ignore_value: true lease: 9 }"), Error::kLeaseNotFound);
   EXPECT_EQ(revision(), 1);
@@ -89,7 +89,7 @@ class DeleteRangeTest : public ApplierTest {
   }
 };
 
-TEST_F(DeleteRangeTest, NothingToDeleteTakesNoRevision) {
+TEST_F(DeleteRangeTest, DeletingNothingKeepsTheRevision) {
   const auto response = Delete("key: 'x'");
   EXPECT_EQ(response.deleted(), 0);
   EXPECT_EQ(response.header().revision(), 4);
@@ -119,7 +119,7 @@ TEST_F(DeleteRangeTest, PrevKvsComeInKeyOrder) {
   EXPECT_EQ(response.prev_kvs(2).mod_revision(), 4);
 }
 
-TEST_F(DeleteRangeTest, DeletedKeyLeavesItsLease) {
+TEST_F(DeleteRangeTest, DeletedKeyIsDetachedFromItsLease) {
   Get<LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
   Put("a", "1", "lease: 7");
   Delete("key: 'a'");
@@ -135,7 +135,7 @@ class CompactTest : public ApplierTest {
   }
 };
 
-TEST_F(CompactTest, RevisionsAreTakenOnlyForward) {
+TEST_F(CompactTest, AcceptsOnlyIncreasingRevisions) {
   for (int i = 0; i < 5; ++i) Put("a", "x");
   EXPECT_EQ(Compact(7), Error::kFutureRevision);
   EXPECT_EQ(Compact(4), Error::kOk);
@@ -169,14 +169,14 @@ TEST_F(CompactTest, RevisionZeroSucceedsOnce) {
 
 class LeaseApplyTest : public ApplierTest {};
 
-TEST_F(LeaseApplyTest, GrantAnswersWithTheEffectiveTtl) {
+TEST_F(LeaseApplyTest, GrantReturnsTheEffectiveTtl) {
   const auto response = Get<LeaseGrantResponse>("lease_grant { ID: 7 TTL: 1 }");
   EXPECT_EQ(response.id(), 7);
   EXPECT_EQ(response.ttl(), 2);
   EXPECT_EQ(revision(), 1);
 }
 
-TEST_F(LeaseApplyTest, GrantIsRefusedForATakenIdOrAnAbsurdTtl) {
+TEST_F(LeaseApplyTest, GrantRejectsADuplicateIdOrAnExcessiveTtl) {
   Get<LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
   EXPECT_EQ(ErrorOf("lease_grant { ID: 7 TTL: 60 }"), Error::kLeaseExists);
   EXPECT_EQ(ErrorOf("lease_grant { ID: 7 TTL: 9000000001 }"), Error::kLeaseTtlTooLarge);
@@ -197,7 +197,7 @@ TEST_F(LeaseApplyTest, RevokeDeletesAllKeysInOneRevision) {
   EXPECT_EQ(first->key, "a");
 }
 
-TEST_F(LeaseApplyTest, RevokeWithoutKeysTakesNoRevision) {
+TEST_F(LeaseApplyTest, RevokeWithoutKeysKeepsTheRevision) {
   Get<LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
   EXPECT_EQ(Get<LeaseRevokeResponse>("lease_revoke { ID: 7 }").header().revision(), 1);
   EXPECT_EQ(ErrorOf("lease_revoke { ID: 7 }"), Error::kLeaseNotFound);
@@ -218,7 +218,7 @@ class AlarmRequestTest : public ApplierTest {
   }
 };
 
-TEST_F(AlarmRequestTest, ActivateIsIdempotentAndAnswersWithTheAlarm) {
+TEST_F(AlarmRequestTest, ActivateIsIdempotentAndReturnsTheAlarm) {
   EXPECT_EQ(Alarms("action: ACTIVATE memberID: 1 alarm: NOSPACE"), "1:NOSPACE ");
   EXPECT_EQ(Alarms("action: ACTIVATE memberID: 1 alarm: NOSPACE"), "1:NOSPACE ");
   EXPECT_EQ(Alarms("action: GET"), "1:NOSPACE ");
@@ -236,7 +236,7 @@ TEST_F(AlarmRequestTest, GetFiltersByTypeAndIgnoresTheMember) {
   EXPECT_EQ(Alarms("action: GET"), "1:NOSPACE 2:CORRUPT ");
 }
 
-TEST_F(AlarmRequestTest, DeactivateTakesExactlyOne) {
+TEST_F(AlarmRequestTest, DeactivateRemovesExactlyOneAlarm) {
   Alarms("action: ACTIVATE memberID: 1 alarm: NOSPACE");
   EXPECT_EQ(Alarms("action: DEACTIVATE memberID: 2 alarm: NOSPACE"), "");
   EXPECT_EQ(Alarms("action: DEACTIVATE memberID: 1 alarm: CORRUPT"), "");

@@ -90,7 +90,7 @@ TEST_F(EntryApplierTest, ConfChangeIsReportedToRaftAsAppliedOrRefused) {
   EXPECT_EQ(out.results[0].error, Error::kMemberExists);
 }
 
-TEST_F(EntryApplierTest, MembersAndVersionAreSetThroughTheLog) {
+TEST_F(EntryApplierTest, MembersAndVersionAreSetThroughRaft) {
   ApplyRequest("header { ID: 1 } cluster_version_set { ver: '3.7.0' }");
   EXPECT_EQ(members_.cluster_version(), "3.7.0");
 }
@@ -114,7 +114,7 @@ TEST_F(EntryApplierTest, TxnIsAppliedHoweverDeepItIsNested) {
 }
 
 // etcd up to 3.5 publishes member attributes and the cluster version in this form.
-TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
+TEST_F(EntryApplierTest, AppliesV2Requests) {
   ApplyEntry(EntryType::kConfChange, AddingMember(0x4a).SerializeAsString());
   const auto legacy = [](std::string_view method, std::string_view path, std::string_view value) {
     std::string out = "\x08\x07";  // id 7
@@ -149,7 +149,7 @@ TEST_F(EntryApplierTest, RequestsOfTheSecondVersionsApiAreApplied) {
 }
 
 // etcd up to 3.6 can write such a name to the Raft log.
-TEST_F(EntryApplierTest, NameThatIsNotUtf8IsAppliedAndReadsAsOneThatIs) {
+TEST_F(EntryApplierTest, NonUtf8NameIsAppliedAndReadBackAsValidUtf8) {
   ApplyEntry(EntryType::kConfChange, AddingMember(4).SerializeAsString());
   auto request = Request("header { ID: 5 } cluster_member_attr_set { member_ID: 4 }");
   auto& attributes = *request.mutable_cluster_member_attr_set()->mutable_member_attributes();
@@ -160,7 +160,7 @@ TEST_F(EntryApplierTest, NameThatIsNotUtf8IsAppliedAndReadsAsOneThatIs) {
   EXPECT_EQ(members_.Find(MemberId(4))->client_urls.at(0), "http://caf\ufffd:2379");
 }
 
-TEST_F(EntryApplierTest, WhatCannotBeAppliedEndsTheProcess) {
+TEST_F(EntryApplierTest, InapplicableEntryIsFatal) {
   EXPECT_THAT(Death(EntryType::kConfChangeV2, ""), HasSubstr("unknown entry type"));
   EXPECT_THAT(Death(EntryType::kNormal, "\xff\xff"), HasSubstr("cannot be parsed"));
   EXPECT_THAT(Death(EntryType::kConfChange, "\xff\xff"), HasSubstr("cannot be parsed"));
@@ -224,7 +224,7 @@ TEST_F(EntryApplierTest, EachKindOfEntryHasAnOutcome) {
             etcdserverpb::InternalRaftRequest::descriptor()->field_count());
 }
 
-TEST(MayBeLoggedTest, NothingWithoutAKind) {
+TEST(MayBeLoggedTest, RejectsARequestWithoutAKind) {
   etcdserverpb::InternalRaftRequest request;
   request.set_id(7);
   request.mutable_header()->set_username("someone");

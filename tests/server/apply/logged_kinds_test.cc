@@ -49,7 +49,7 @@ class LoggedKinds {
   int named_ = 0;
 };
 
-TEST(LoggedKindsTest, TheFormerReleaseReadsThemAll) {
+TEST(LoggedKindsTest, PreviousReleaseReadsEveryKind) {
   LoggedKinds kinds;
   kinds.Visit(*etcdserverpb::InternalRaftRequest::descriptor());
   EXPECT_GT(kinds.messages(), 30u);

@@ -55,7 +55,7 @@ std::string LoggedQuota(int64_t quota_bytes) {
   return lines;
 }
 
-TEST(LogQuotaTest, SaysWhichHoldsAndWarnsOfMoreThanEightGiB) {
+TEST(LogQuotaTest, LogsTheEffectiveQuotaAndWarnsAboveEightGiB) {
   EXPECT_EQ(LoggedQuota(-1),
             R"({"level":"info","msg":"disabled backend quota","quota-name":"v3-applier",)"
             "\"quota-size-bytes\":-1}\n");
@@ -79,7 +79,7 @@ TEST(LogQuotaTest, SaysWhichHoldsAndWarnsOfMoreThanEightGiB) {
 
 class QuotaTest : public ApplierTest {};
 
-TEST_F(QuotaTest, MoreThanEightGiBIsAQuotaLikeAnyOther) {
+TEST_F(QuotaTest, EnforcesAQuotaAboveEightGiB) {
   SetQuota(int64_t{1} << 40);
   EXPECT_TRUE(quota_->Fits(Request("put { key: 'a' }"), RequestKind::kPut));
 }
@@ -94,7 +94,7 @@ TEST_F(QuotaTest, ZeroMeansTheDefault) {
   EXPECT_TRUE(quota_->Fits(Request("put { key: 'a' }"), RequestKind::kPut));
 }
 
-TEST_F(QuotaTest, WhatDoesNotFitIsAppliedAndAnsweredNoSpace) {
+TEST_F(QuotaTest, WriteOverQuotaIsAppliedAndReturnsNoSpace) {
   SetQuota(1);
   const ApplyResult result = Apply("put { key: 'a' value: '1' }");
   EXPECT_EQ(result.error, Error::kNoSpace);
@@ -102,7 +102,7 @@ TEST_F(QuotaTest, WhatDoesNotFitIsAppliedAndAnsweredNoSpace) {
   EXPECT_EQ(Value("a"), "a=1");
 }
 
-TEST_F(QuotaTest, WhatCostsNothingAlwaysFits) {
+TEST_F(QuotaTest, ZeroCostRequestsAlwaysFit) {
   Put("a", "1");
   SetQuota(1);
   EXPECT_EQ(ErrorOf("delete_range { key: 'a' }"), Error::kOk);
@@ -124,7 +124,7 @@ class AlarmApplierTest : public ApplierTest {
   }
 };
 
-TEST_F(AlarmApplierTest, NoSpaceRefusesWhatMayAdd) {
+TEST_F(AlarmApplierTest, NoSpaceRejectsRequestsThatMayAddData) {
   Put("a", "1");
   EXPECT_EQ(ErrorOf("lease_grant { ID: 1 TTL: 10 }"), Error::kOk);
   Raise("NOSPACE");
@@ -139,7 +139,7 @@ TEST_F(AlarmApplierTest, NoSpaceRefusesWhatMayAdd) {
   EXPECT_EQ(ErrorOf("put { key: 'a' value: '2' }"), Error::kOk);
 }
 
-TEST_F(AlarmApplierTest, CorruptRefusesKeysAndLeasesAndComesFirst) {
+TEST_F(AlarmApplierTest, CorruptRejectsKeyAndLeaseRequestsAndTakesPrecedence) {
   Raise("NOSPACE");
   Raise("CORRUPT");
   for (const char* request :
@@ -151,7 +151,7 @@ TEST_F(AlarmApplierTest, CorruptRefusesKeysAndLeasesAndComesFirst) {
   EXPECT_EQ(ErrorOf("alarm { action: GET }"), Error::kOk);
 }
 
-TEST_F(AlarmApplierTest, AlarmsAreReadBackFromTheirRows) {
+TEST_F(AlarmApplierTest, AlarmsAreRestoredFromTheBackend) {
   Raise("NOSPACE");
   ASSERT_OK(store_->Commit({.index = Index(1), .term = Term(1)}));
   AlarmStore reopened;

@@ -86,7 +86,7 @@ TEST_F(RangeTest, CountIgnoresLimitAndFilters) {
   EXPECT_FALSE(All("count_only: true limit: 1").more());
 }
 
-TEST_F(RangeTest, MoreTellsWhetherTheLimitCutAnything) {
+TEST_F(RangeTest, MoreIndicatesTruncationByTheLimit) {
   EXPECT_TRUE(All("limit: 2").more());
   EXPECT_FALSE(All("limit: 3").more());
   EXPECT_FALSE(All("limit: 0").more());
@@ -98,7 +98,7 @@ TEST_F(RangeTest, MoreTellsWhetherTheLimitCutAnything) {
   EXPECT_TRUE(All("min_mod_revision: 3 limit: 1").more());
 }
 
-TEST_F(RangeTest, KeysOnlyKnowsNeitherValueNorLease) {
+TEST_F(RangeTest, KeysOnlyOmitsValueAndLease) {
   Get<etcdserverpb::LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
   Put("a", "4", "lease: 7");
   const auto kv = Range("key: 'a' keys_only: true").kvs(0);
@@ -109,7 +109,7 @@ TEST_F(RangeTest, KeysOnlyKnowsNeitherValueNorLease) {
   EXPECT_EQ(kv.version(), 2);
 }
 
-TEST_F(RangeTest, KeysOnlySortedByValueStillReadsTheRows) {
+TEST_F(RangeTest, KeysOnlySortedByValueStillReadsTheValues) {
   Get<etcdserverpb::LeaseGrantResponse>("lease_grant { ID: 7 TTL: 60 }");
   Put("a", "4", "lease: 7");
   const auto response = All("keys_only: true sort_order: ASCEND sort_target: VALUE");

@@ -16,7 +16,7 @@ TEST(RequestTextTest, PutShowsTheSizeOfTheValueOnly) {
   EXPECT_EQ(RequestText(put), "key:\"a\\\"\\x01\xc3\xa9\" value_size:6 lease:7 prev_kv:true");
 }
 
-TEST(RequestTextTest, RangeShowsWhatIsSet) {
+TEST(RequestTextTest, RangeShowsOnlySetFields) {
   etcdserverpb::RangeRequest range;
   range.set_key("a");
   range.set_range_end("b");
@@ -52,13 +52,13 @@ TEST(RequestTextTest, PasswordsAreLeftOut) {
   EXPECT_EQ(RequestText(user), "name:\"u\"");
 }
 
-TEST(RequestTextTest, LongRequestIsCutOff) {
+TEST(RequestTextTest, TruncatesALongRequest) {
   etcdserverpb::RangeRequest range;
   range.set_key(std::string(kMaxRequestTextBytes, 'k'));
   EXPECT_EQ(RequestText(range), "key:\"" + std::string(kMaxRequestTextBytes - 5, 'k') + "...");
 }
 
-TEST(RequestTextTest, LongTxnIsCutOffWhereverItsTextIsFull) {
+TEST(RequestTextTest, TruncatesALongTxnAtAnyPosition) {
   etcdserverpb::TxnRequest txn;
   std::string expected = "compare:<> success:<request_txn:<compare:<> success:<";
   auto* const inner = txn.add_success()->mutable_request_txn();
@@ -97,7 +97,7 @@ TEST(EntryTextTest, ALoginOmitsItsToken) {
   EXPECT_EQ(EntryText(entry), "authenticate:{name:\"ann\"}");
 }
 
-TEST(EntryTextTest, OthersAreShownWhole) {
+TEST(EntryTextTest, OtherRequestsAreShownInFull) {
   etcdserverpb::InternalRaftRequest entry;
   entry.mutable_header()->set_id(1);
   entry.mutable_compaction()->set_revision(9);

@@ -14,7 +14,7 @@ std::string LineOf(const LogEntry& entry, const WaitList::Result* result) {
   return testing::internal::GetCapturedStderr();
 }
 
-TEST(SlowApplyTest, NamesRequestAndSizeOfTheAnswer) {
+TEST(SlowApplyTest, LogsTheRequestAndTheResponseSize) {
   etcdserverpb::InternalRaftRequest request = MemberHarness::PutRequest("a", "secret");
   request.mutable_header()->set_id(5);
   const LogEntry entry{.data = SharedBytes(request.SerializeAsString())};
@@ -31,7 +31,7 @@ TEST(SlowApplyTest, NamesRequestAndSizeOfTheAnswer) {
   EXPECT_NE(LineOf(entry, nullptr).find("\"response\":\"\"}"), std::string::npos);
 }
 
-TEST(SlowApplyTest, ChangeOfTheConfigurationIsAnEntryToo) {
+TEST(SlowApplyTest, CoversConfigurationChanges) {
   raftpb::ConfChange change;
   change.set_type(raftpb::ConfChangeRemoveNode);
   change.set_node_id(3);
@@ -42,7 +42,7 @@ TEST(SlowApplyTest, ChangeOfTheConfigurationIsAnEntryToo) {
       << LineOf(entry, nullptr);
 }
 
-TEST(SlowApplyTest, ErrorTakesThePlaceOfTheAnswer) {
+TEST(SlowApplyTest, LogsTheErrorInsteadOfTheResponse) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_compaction()->set_revision(3);
   const LogEntry entry{.data = SharedBytes(request.SerializeAsString())};

@@ -38,7 +38,7 @@ class TraceLogTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(TraceLogTest, ASlowPutHasItsSteps) {
+TEST_F(TraceLogTest, SlowPutLogsItsSteps) {
   EXPECT_THAT(LinesOf(MemberHarness::PutRequest("a", "secret"), std::chrono::milliseconds(150)),
               ContainsRegex("\"msg\":\"trace\",\"trace_id\":[0-9]+,\"operation\":\"put\","
                             "\"detail\":\"\\{key:a; req_size:11; response_revision:2; \\}\","
@@ -47,12 +47,12 @@ TEST_F(TraceLogTest, ASlowPutHasItsSteps) {
                             "\"step_count\":1\\}"));
 }
 
-TEST_F(TraceLogTest, AFastPutHasNone) {
+TEST_F(TraceLogTest, FastPutLogsNoTrace) {
   EXPECT_THAT(LinesOf(MemberHarness::PutRequest("a", "1"), WaitList::kSlow),
               Not(HasSubstr("\"trace\"")));
 }
 
-TEST_F(TraceLogTest, TxnsAndCompactionsHaveOneLeasesDoNot) {
+TEST_F(TraceLogTest, TracesTxnsAndCompactionsButNotLeases) {
   const Duration slow = std::chrono::seconds(1);
   etcdserverpb::InternalRaftRequest txn;
   *txn.mutable_txn()->add_success()->mutable_request_put() =
@@ -70,7 +70,7 @@ TEST_F(TraceLogTest, TxnsAndCompactionsHaveOneLeasesDoNot) {
   EXPECT_THAT(LinesOf(lease, slow), Not(HasSubstr("\"trace\"")));
 }
 
-TEST(TraceLogRateTest, ManySlowCallsAreNotAllTold) {
+TEST(TraceLogRateTest, RateLimitsTracesOfSlowRequests) {
   const std::vector<WaitList::Result> results(
       1,
       {.id = 1, .request = SharedBytes(MemberHarness::PutRequest("a", "1").SerializeAsString())});

@@ -90,7 +90,7 @@ TEST_F(CompareTest, IntervalHoldsIfEveryKeyDoes) {
       Succeeds("compare { key: 'a' range_end: 'c' target: LEASE lease: 7 result: EQUAL }"));
 }
 
-TEST_F(CompareTest, AllMustHoldAndNoneIsTrue) {
+TEST_F(CompareTest, AllComparesMustHoldAndAnEmptyListIsTrue) {
   EXPECT_TRUE(Succeeds(""));
   EXPECT_FALSE(
       Succeeds("compare { key: 'a' target: VERSION version: 2 } "
@@ -124,7 +124,7 @@ TEST_F(TxnTest, AllChangesShareOneRevision) {
   EXPECT_EQ(Range("key: 'b'").kvs(0).mod_revision(), 2);
 }
 
-TEST_F(TxnTest, NothingChangedTakesNoRevision) {
+TEST_F(TxnTest, TxnWithoutChangesKeepsTheRevision) {
   EXPECT_EQ(Txn("success { request_delete_range { key: 'x' } }").header().revision(), 1);
   EXPECT_EQ(revision(), 1);
 }
@@ -139,7 +139,7 @@ TEST_F(TxnTest, NestedResponseHasAnEmptyHeader) {
   EXPECT_EQ(nested.responses(0).response_put().header().revision(), 2);
 }
 
-TEST_F(TxnTest, NestedCompareSeesTheStateBefore) {
+TEST_F(TxnTest, NestedCompareSeesThePreTxnState) {
   const TxnResponse response =
       Txn("success { request_put { key: 'a' value: '1' } } "
           "success { request_txn { compare { key: 'a' target: VERSION version: 0 } "
@@ -161,7 +161,7 @@ TEST_F(TxnTest, PathOfSiblingsAndDepthIsFollowed) {
   EXPECT_EQ(Value("b"), "b=yes");
 }
 
-TEST_F(TxnTest, FailedCheckRejectsTheWhole) {
+TEST_F(TxnTest, FailedCheckRejectsTheWholeTxn) {
   Put("a", "1");
   const struct {
     const char* op;
@@ -189,7 +189,7 @@ TEST_F(TxnTest, OnlyTheTakenBranchIsChecked) {
   EXPECT_EQ(ErrorOf("txn { failure { request_put { key: 'c' lease: 9 } } }"), Error::kOk);
 }
 
-TEST_F(TxnTest, ChecksSeeTheStateBefore) {
+TEST_F(TxnTest, ChecksSeeThePreTxnState) {
   // The same txn creates the key, or the revision, that the later operation needs.
   EXPECT_EQ(ErrorOf("txn { success { request_put { key: 'a' value: '1' } } "
                     "success { request_put { key: 'a' ignore_value: true } } }"),
@@ -208,7 +208,7 @@ TEST_F(TxnTest, RangeAtCompactedRevisionIsRefused) {
 }
 
 // The duplicate key check misses these, because it treats range_end "\0" as an empty range.
-TEST_F(TxnTest, PutThatKeepsWhatTheTxnDeletedIsRefused) {
+TEST_F(TxnTest, RejectsAPutWithIgnoreFlagsOnAKeyThatTheTxnDeleted) {
   Put("b", "1");
   const std::string del = "request_delete_range { key: 'a' range_end: '\\0' } ";
   const std::string keep = "request_put { key: 'b' ignore_value: true } ";
@@ -224,7 +224,7 @@ TEST_F(TxnTest, PutThatKeepsWhatTheTxnDeletedIsRefused) {
   EXPECT_EQ(Value("b"), "b=1");
 }
 
-TEST_F(TxnTest, PutThatKeepsIsDoneWhereNothingDeletedItsKeyBefore) {
+TEST_F(TxnTest, AppliesAPutWithIgnoreFlagsIfItsKeyWasNotDeleted) {
   Put("b", "1");
   const std::string del = "success { request_delete_range { key: 'c' range_end: '\\0' } } ";
   const std::string keep = "success { request_put { key: 'b' ignore_value: true } } ";
@@ -240,7 +240,7 @@ TEST_F(TxnTest, PutThatKeepsIsDoneWhereNothingDeletedItsKeyBefore) {
   EXPECT_EQ(Value("b"), "");
 }
 
-TEST_F(TxnTest, RangesAreNotReadForNobody) {
+TEST_F(TxnTest, SkipsRangesIfNoResponseIsNeeded) {
   Put("a", "1");
   const ApplyResult result =
       Apply("txn { success { request_range { key: 'a' } } success { request_put { key: 'b' } } }",
@@ -260,7 +260,7 @@ TEST_F(TxnTest, ReadOnlyMeansEveryOperationIsARange) {
   EXPECT_FALSE(IsReadOnly(Request("txn { success { request_txn { } } }").txn()));
 }
 
-TEST_F(TxnTest, SerializableMeansEveryRangeSaysSo) {
+TEST_F(TxnTest, SerializableMeansEveryRangeIsSerializable) {
   EXPECT_TRUE(IsSerializable(Request("txn { }").txn()));
   EXPECT_TRUE(IsSerializable(
       Request("txn { success { request_range { key: 'a' serializable: true } } }").txn()));
@@ -288,7 +288,7 @@ TEST_F(TxnTest, ReadOnlyTxnReadsTheStore) {
   EXPECT_EQ(response.responses(1).response_range().header().revision(), 3);
 }
 
-TEST_F(TxnTest, ReadOnlyTxnInMemoryAnswersTheSameOrNothing) {
+TEST_F(TxnTest, InMemoryReadOnlyTxnReturnsTheSameResultOrNone) {
   Put("a", "1");
   Put("a", "2");
   const char small[] =

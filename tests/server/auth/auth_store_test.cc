@@ -93,7 +93,7 @@ TEST_F(AuthStoreTest, KeysOfALeaseAreCheckedInBoundedSteps) {
 }
 
 // As etcd 3.7 writes them, empty options included; tests/compat/cluster compares whole buckets.
-TEST_F(AuthStoreTest, RowsAreEtcdsByteForByte) {
+TEST_F(AuthStoreTest, RecordsMatchEtcdByteForByte) {
   ASSERT_EQ(AddRole("r"), Error::kOk);
   EXPECT_EQ(Row(Bucket::kAuthRoles, "r"), "\x0a\x01r");
   ASSERT_EQ(AddUser("name: 'u' hashedPassword: 'JDJhJA=='"), Error::kOk);
@@ -112,7 +112,7 @@ TEST_F(AuthStoreTest, RowsAreEtcdsByteForByte) {
   EXPECT_EQ(batch_.rows.size(), 4u);
 }
 
-TEST_F(AuthStoreTest, EnabledOnlyWithARoot) {
+TEST_F(AuthStoreTest, EnablingRequiresARootUser) {
   EXPECT_EQ(auth_.Enable(batch_), Error::kRootUserNotExist);
   ASSERT_EQ(AddUser("name: 'root'"), Error::kOk);
   EXPECT_EQ(auth_.Enable(batch_), Error::kRootRoleNotExist);
@@ -131,7 +131,7 @@ TEST_F(AuthStoreTest, EnabledOnlyWithARoot) {
   EXPECT_EQ(Row(Bucket::kAuth, "authEnabled"), std::string(1, '\0'));
 }
 
-TEST_F(AuthStoreTest, WhatIsRefusedChangesNothing) {
+TEST_F(AuthStoreTest, RejectedRequestsChangeNothing) {
   ASSERT_EQ(AddUser("name: 'u'"), Error::kOk);
   ASSERT_EQ(AddRole("r"), Error::kOk);
   ASSERT_EQ(Grant("r", "key: 'a'"), Error::kOk);
@@ -157,7 +157,7 @@ TEST_F(AuthStoreTest, WhatIsRefusedChangesNothing) {
   EXPECT_EQ(auth_.revision(), 4u);
 }
 
-TEST_F(AuthStoreTest, RootStaysWhileAuthenticationIsOn) {
+TEST_F(AuthStoreTest, RootCannotBeRemovedWhileAuthIsEnabled) {
   EnableWithRoot();
   ASSERT_EQ(AddRole("root"), Error::kOk);
   const auto user = Make<etcdserverpb::AuthUserDeleteRequest>("name: 'root'");
@@ -172,7 +172,7 @@ TEST_F(AuthStoreTest, RootStaysWhileAuthenticationIsOn) {
   EXPECT_TRUE(auth_.Users().empty());
 }
 
-TEST_F(AuthStoreTest, PermissionsAreSortedAndOneOfTheSameIntervalIsReplaced) {
+TEST_F(AuthStoreTest, PermissionsAreSortedAndReplacedForTheSameRange) {
   ASSERT_EQ(AddRole("r"), Error::kOk);
   for (const char* permission : {"key: 'c'", "key: 'a' range_end: 'b'", "key: 'a'",
                                  "permType: WRITE key: 'a' range_end: 'b'"}) {
@@ -188,7 +188,7 @@ TEST_F(AuthStoreTest, PermissionsAreSortedAndOneOfTheSameIntervalIsReplaced) {
   EXPECT_EQ(auth_.FindRole("r")->keypermission_size(), 2);
 }
 
-TEST_F(AuthStoreTest, AUserMayWhatItsRolesMay) {
+TEST_F(AuthStoreTest, UserHasThePermissionsOfItsRoles) {
   ASSERT_EQ(AddUser("name: 'u'"), Error::kOk);
   for (const char* role : {"reader", "writer"}) {
     ASSERT_EQ(AddRole(role), Error::kOk);

@@ -25,7 +25,7 @@ std::string Refusal(std::string_view method, std::string_view private_key,
   return std::string(key.status().message());
 }
 
-TEST(JwtKeyTest, EachMethodVerifiesWhatItHasSigned) {
+TEST(JwtKeyTest, EachMethodVerifiesItsOwnSignatures) {
   for (const TestKey& test : KeysOfAllMethods()) {
     SCOPED_TRACE(test.method);
     ASSERT_OK_AND_ASSIGN(const auto signer, Make(test.method, test.private_pem));
@@ -52,7 +52,7 @@ TEST(JwtKeyTest, EachMethodVerifiesWhatItHasSigned) {
   }
 }
 
-TEST(JwtKeyTest, KeysComeInAllTheirForms) {
+TEST(JwtKeyTest, AcceptsAllKeyFormats) {
   const tls::KeyPtr rsa(EVP_RSA_gen(2048));
   const tls::KeyPtr ec(EVP_EC_gen("P-256"));
   EXPECT_OK(Make("RS256", TraditionalPem(rsa.get()), PublicPem(rsa.get())));
@@ -71,7 +71,7 @@ TEST(JwtKeyTest, KeysComeInAllTheirForms) {
   }
 }
 
-TEST(JwtKeyTest, WhatCannotBeUsedIsRefused) {
+TEST(JwtKeyTest, RejectsUnusableKeys) {
   const tls::KeyPtr rsa(EVP_RSA_gen(2048));
   const tls::KeyPtr ec(EVP_EC_gen("P-256"));
   const tls::KeyPtr ed(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));

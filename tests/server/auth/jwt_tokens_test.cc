@@ -55,7 +55,7 @@ class JwtTokensTest : public ::testing::Test {
   std::unique_ptr<TokenProvider> secret_;
 };
 
-TEST_F(JwtTokensTest, EachMethodGivesTokensThatItKnows) {
+TEST_F(JwtTokensTest, EachMethodAcceptsItsOwnTokens) {
   for (const TestKey& key : KeysOfAllMethods()) {
     SCOPED_TRACE(key.method);
     const std::string options = "sign-method=" + key.method + ",priv-key=";
@@ -74,7 +74,7 @@ TEST_F(JwtTokensTest, EachMethodGivesTokensThatItKnows) {
   }
 }
 
-TEST_F(JwtTokensTest, TokensOfEtcdAreKnown) {
+TEST_F(JwtTokensTest, AcceptsTokensIssuedByEtcd) {
   for (const JwtVector& vector : kJwtVectors) {
     SCOPED_TRACE(vector.method);
     const bool secret = vector.method[0] == 'H';
@@ -92,7 +92,7 @@ TEST_F(JwtTokensTest, TokensOfEtcdAreKnown) {
   }
 }
 
-TEST_F(JwtTokensTest, ATokenEndsAtItsTime) {
+TEST_F(JwtTokensTest, TokenExpiresOnTime) {
   const std::string file = Write("secret", kSecret);
   for (const auto& [option, ttl] : {std::pair("", Duration(std::chrono::minutes(5))),
                                     std::pair(",ttl=1h", Duration(std::chrono::hours(1)))}) {
@@ -150,7 +150,7 @@ TEST_F(JwtTokensTest, OtherAlgorithmsAreRefused) {
 }
 
 // Else all who have the public key could make tokens.
-TEST_F(JwtTokensTest, APublicKeyIsNoSecret) {
+TEST_F(JwtTokensTest, PublicKeyIsNotAcceptedAsAnHmacSecret) {
   const tls::KeyPtr rsa(EVP_RSA_gen(2048));
   const std::string pem = PublicPem(rsa.get());
   ASSERT_OK_AND_ASSIGN(const auto reader, New("sign-method=RS256,pub-key=" + Write("pub", pem)));
@@ -161,7 +161,7 @@ TEST_F(JwtTokensTest, APublicKeyIsNoSecret) {
   EXPECT_EQ(Describe(reader->Find(token, 1)), "");
 }
 
-TEST_F(JwtTokensTest, TextThatIsNoTokenIsNobodys) {
+TEST_F(JwtTokensTest, RejectsMalformedTokens) {
   const std::string good = Sign(R"({"username":"ann","revision":7})");
   ASSERT_EQ(UserOf(good), "ann@7");
   const size_t first = good.find('.');
@@ -186,7 +186,7 @@ TEST_F(JwtTokensTest, AHugeTokenIsRefusedThoughItIsSigned) {
 }
 
 // Seen by the clock: set back, it would fail the check.
-TEST_F(JwtTokensTest, AGoodTokenIsNotCheckedAgainUnlessItIsLong) {
+TEST_F(JwtTokensTest, CachesValidTokensUnlessTheyAreLong) {
   const auto with_name = [this](const std::string& name) {
     return Sign(R"({"nbf":1704067200,"revision":7,"username":")" + name + "\"}");
   };
@@ -201,7 +201,7 @@ TEST_F(JwtTokensTest, AGoodTokenIsNotCheckedAgainUnlessItIsLong) {
   EXPECT_EQ(UserOf(long_one), "");
 }
 
-TEST_F(JwtTokensTest, MoreUsersThanAreRememberedStayKnown) {
+TEST_F(JwtTokensTest, AcceptsMoreUsersThanTheCacheHolds) {
   std::vector<std::string> tokens;
   for (size_t i = 0; i < JwtTokens::kRememberedMax + 10; ++i) {
     tokens.push_back(Sign(StrCat(R"({"username":"ann","revision":)", i, "}")));
@@ -211,7 +211,7 @@ TEST_F(JwtTokensTest, MoreUsersThanAreRememberedStayKnown) {
   }
 }
 
-TEST_F(JwtTokensTest, OptionsThatCannotBeUsedEndTheStart) {
+TEST_F(JwtTokensTest, InvalidOptionsFailStartup) {
   const std::string file = Write("secret", kSecret);
   for (const std::string& options :
        {std::string("sign-method=HS256"), "priv-key=" + file, "sign-method=none,priv-key=" + file,

@@ -12,7 +12,7 @@ namespace {
 
 const std::string kFrom("\0", 1);
 
-TEST(KeyRangesTest, AKeyAloneCoversNothingElse) {
+TEST(KeyRangesTest, SingleKeyCoversOnlyItself) {
   KeyRanges ranges;
   ranges.Add("b", "");
   EXPECT_TRUE(ranges.Cover("b", ""));
@@ -21,7 +21,7 @@ TEST(KeyRangesTest, AKeyAloneCoversNothingElse) {
   EXPECT_FALSE(ranges.Cover("b", kFrom));
 }
 
-TEST(KeyRangesTest, AnIntervalCoversWhatLiesInIt) {
+TEST(KeyRangesTest, RangeCoversItsSubranges) {
   KeyRanges ranges;
   ranges.Add("b", "d");
   EXPECT_TRUE(ranges.Cover("b", "d"));
@@ -33,7 +33,7 @@ TEST(KeyRangesTest, AnIntervalCoversWhatLiesInIt) {
   EXPECT_FALSE(ranges.Cover("c", kFrom));
 }
 
-TEST(KeyRangesTest, AllFromAKeyOn) {
+TEST(KeyRangesTest, OpenEndedRangeCoversAllLaterKeys) {
   KeyRanges ranges;
   ranges.Add("m", kFrom);
   EXPECT_TRUE(ranges.Cover("m", kFrom));
@@ -42,7 +42,7 @@ TEST(KeyRangesTest, AllFromAKeyOn) {
   EXPECT_FALSE(ranges.Cover("l", kFrom));
 }
 
-TEST(KeyRangesTest, WhatTouchesOrOverlapsIsOneInAnyOrder) {
+TEST(KeyRangesTest, MergesAdjacentAndOverlappingRangesInAnyOrder) {
   const std::pair<std::string, std::string> chunks[] = {
       {"c", "e"}, {"a", "c"}, {"f", kFrom}, {"d", "f"}, {"b", ""}};
   int order[] = {0, 1, 2, 3, 4};
@@ -67,7 +67,7 @@ TEST(KeyRangesTest, AGapIsNotCovered) {
   EXPECT_TRUE(ranges.Cover("a", "d"));
 }
 
-TEST(KeyRangesTest, IntervalsOfAPermissionHoldAKey) {
+TEST(KeyRangesTest, PermissionRangesMustBeNonEmpty) {
   EXPECT_TRUE(IsPermissionRange("a", ""));
   EXPECT_TRUE(IsPermissionRange("a", "b"));
   EXPECT_TRUE(IsPermissionRange("a", kFrom));

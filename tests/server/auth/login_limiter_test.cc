@@ -82,7 +82,7 @@ TEST_F(LoginLimiterTest, ASuccessClearsThePair) {
   EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 0 * kMs) << "counted anew";
 }
 
-TEST_F(LoginLimiterTest, FailuresAreForgottenAfterAWhile) {
+TEST_F(LoginLimiterTest, FailuresExpire) {
   Fail("ann", "10.0.0.1", 100);
   clock_.Advance(LoginLimiter::kMemory - Duration(1));
   Fail("ann", "10.0.0.1", 1);
@@ -92,7 +92,7 @@ TEST_F(LoginLimiterTest, FailuresAreForgottenAfterAWhile) {
   EXPECT_EQ(limiter_.DelayOf("ann", "10.0.0.1"), 0 * kMs);
 }
 
-TEST_F(LoginLimiterTest, ThePairThatFailedLongestAgoGoesFirst) {
+TEST_F(LoginLimiterTest, EvictsThePairWithTheOldestFailure) {
   Fail("first", "a", 10);
   Fail("second", "a", 10);
   for (size_t i = 2; i < LoginLimiter::kPairsMax; ++i) Fail("user" + std::to_string(i), "a", 1);

@@ -7,7 +7,7 @@
 namespace kvorum::server {
 namespace {
 
-TEST(PasswordTest, AHashMadeByGoIsKnown) {
+TEST(PasswordTest, VerifiesAHashFromGo) {
   const std::string hash = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
   EXPECT_TRUE(IsPassword("allmine", hash));
   EXPECT_FALSE(IsPassword("allmin", hash));
@@ -16,7 +16,7 @@ TEST(PasswordTest, AHashMadeByGoIsKnown) {
 }
 
 // libcrypt's own "$2a$" gives other hashes for both.
-TEST(PasswordTest, HashesOfBytesAbove127AreThoseOfGo) {
+TEST(PasswordTest, HashesOfBytesAbove127MatchGo) {
   EXPECT_TRUE(
       IsPassword("\xff\xff\xa3", "$2a$04$MGCM4Bc9dj4SmNl0DSIVWusz6lp6K5ISIb9oUgbAM8pzyNNMN8j8a"));
   EXPECT_TRUE(
@@ -27,21 +27,21 @@ TEST(PasswordTest, HashesOfBytesAbove127AreThoseOfGo) {
 }
 
 // Both look at 72 bytes.
-TEST(PasswordTest, WhatStandsBehindTheEndCountsForNothing) {
+TEST(PasswordTest, IgnoresTrailingBytes) {
   const std::string hash = "$2a$04$BNJh3OqtdUMB/A.z4DL0R.6Rc1AOsYWh38XIay8bcQPWnpyWROeca";
   EXPECT_TRUE(IsPassword(std::string(72, 'x'), hash));
   EXPECT_TRUE(IsPassword(std::string(1000, 'x'), hash));
   EXPECT_FALSE(IsPassword(std::string(71, 'x'), hash));
 }
 
-TEST(PasswordTest, WhatIsNoHashFitsNone) {
+TEST(PasswordTest, InvalidHashMatchesNoPassword) {
   for (const char* hash : {"", "x", "$2a$10$short", "$1$salt$", "*0", "$2", "$2a$"}) {
     EXPECT_FALSE(IsPassword("", hash)) << hash;
     EXPECT_FALSE(IsPassword("x", hash)) << hash;
   }
 }
 
-TEST(PasswordTest, AHashFitsItsPasswordOnly) {
+TEST(PasswordTest, HashMatchesOnlyItsPassword) {
   for (const std::string& password :
        {std::string(), std::string("x"), std::string("caf\xc3\xa9 \xff"), std::string(72, 'y')}) {
     ASSERT_OK_AND_ASSIGN(const std::string hash, HashPassword(password, 4));
@@ -62,7 +62,7 @@ TEST(PasswordTest, TheCostIsInTheHash) {
   }
 }
 
-TEST(PasswordTest, WhatBcryptCannotTakeIsRefused) {
+TEST(PasswordTest, RejectsInputThatBcryptCannotHandle) {
   const auto too_long = HashPassword(std::string(73, 'x'), 4);
   EXPECT_CODE(kInvalidArgument, too_long);
   EXPECT_EQ(too_long.status().message(), "bcrypt: password length exceeds 72 bytes");

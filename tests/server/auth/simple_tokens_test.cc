@@ -45,7 +45,7 @@ TEST_F(SimpleTokensTest, ATokenIsItsPrefixAndTheIndexBeforeTheLogin) {
   EXPECT_EQ(UserOf(""), "");
 }
 
-TEST_F(SimpleTokensTest, PrefixesAreNewAndOfAllLettersAlike) {
+TEST_F(SimpleTokensTest, PrefixesAreUniqueAndUniformlyDistributed) {
   constexpr int kCount = 20'000;
   std::set<std::string> prefixes;
   std::map<char, int> seen;
@@ -65,7 +65,7 @@ TEST_F(SimpleTokensTest, PrefixesAreNewAndOfAllLettersAlike) {
   }
 }
 
-TEST_F(SimpleTokensTest, TheEntryOfATokenIsTheOneBehindItsIndex) {
+TEST_F(SimpleTokensTest, TokenEntryFollowsItsIndex) {
   EXPECT_EQ(tokens_.EntryOf("abcdefghijKLMNOP.42"), Index(43));
   EXPECT_EQ(tokens_.EntryOf("abcdefghijKLMNOP.18446744073709551614"), Index(UINT64_MAX));
   EXPECT_EQ(tokens_.EntryOf("abcdefghijKLMNOP.18446744073709551615"), Index(0));
@@ -78,7 +78,7 @@ TEST_F(SimpleTokensTest, TheEntryOfATokenIsTheOneBehindItsIndex) {
   }
 }
 
-TEST_F(SimpleTokensTest, ATokenEndsSomeTimeAfterItsLastUse) {
+TEST_F(SimpleTokensTest, TokenExpiresAfterItsLastUse) {
   const std::string used = Assign("ann", 1);
   const std::string idle = Assign("bob", 2);
   clock_.Advance(kTtl);
@@ -92,14 +92,14 @@ TEST_F(SimpleTokensTest, ATokenEndsSomeTimeAfterItsLastUse) {
   EXPECT_EQ(UserOf(used), "") << "trying does not renew it";
 }
 
-TEST_F(SimpleTokensTest, ManyThatEndTogetherAreAllOver) {
+TEST_F(SimpleTokensTest, ManyTokensExpireTogether) {
   std::vector<std::string> tokens;
   for (uint64_t i = 1; i <= 100; ++i) tokens.push_back(Assign("ann", i));
   clock_.Advance(kTtl + Duration(1));
   for (auto it = tokens.rbegin(); it != tokens.rend(); ++it) EXPECT_EQ(UserOf(*it), "") << *it;
 }
 
-TEST_F(SimpleTokensTest, AUserCanLoseItsTokens) {
+TEST_F(SimpleTokensTest, InvalidatesTheTokensOfAUser) {
   const std::string ann = Assign("ann", 1);
   const std::string bob = Assign("bob", 2);
   const std::string ann_too = Assign("ann", 3);
@@ -114,7 +114,7 @@ TEST_F(SimpleTokensTest, AUserCanLoseItsTokens) {
   EXPECT_EQ(UserOf(Assign("bob", 5)), "bob");
 }
 
-TEST_F(SimpleTokensTest, AMemberThatGivesATokenTwiceHarmsNobody) {
+TEST_F(SimpleTokensTest, ReassignedTokenBelongsToItsNewUser) {
   Assign("ann", 1);
   const std::string token = Assign("bob", 1);
   EXPECT_EQ(UserOf(token), "bob");
@@ -122,7 +122,7 @@ TEST_F(SimpleTokensTest, AMemberThatGivesATokenTwiceHarmsNobody) {
   EXPECT_EQ(UserOf(token), "bob");
 }
 
-TEST_F(SimpleTokensTest, TheLongestIdleGoesWhenThereAreTooMany) {
+TEST_F(SimpleTokensTest, EvictsTheLeastRecentlyUsedToken) {
   const std::string first = Assign("ann", 1);
   const std::string second = Assign("ann", 2);
   for (uint64_t i = 3; i <= SimpleTokens::kTokensMax; ++i) Assign("bob", i);

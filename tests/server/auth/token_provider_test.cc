@@ -25,7 +25,7 @@ TEST_F(TokenProviderTest, SimpleTokensAreReplicated) {
   }
 }
 
-TEST_F(TokenProviderTest, WithoutAKindThereAreNoTokens) {
+TEST_F(TokenProviderTest, EmptyProviderTypeIssuesNoTokens) {
   ASSERT_OK_AND_ASSIGN(const auto provider, New(""));
   EXPECT_FALSE(provider->is_replicated());
   std::string token;
@@ -35,7 +35,7 @@ TEST_F(TokenProviderTest, WithoutAKindThereAreNoTokens) {
   EXPECT_EQ(provider->EntryOf("abcdefghijKLMNOP.42"), Index(0));
 }
 
-TEST_F(TokenProviderTest, OptionsThatAreNoneAreRefused) {
+TEST_F(TokenProviderTest, RejectsInvalidOptions) {
   for (const char* options : {"foo", "Simple", " simple", "simple,", "simple,a", "simple,a=b=c",
                               "simple,a=b,a=c", ",", "jwt,sign-method"}) {
     const auto provider = New(options);
@@ -44,7 +44,7 @@ TEST_F(TokenProviderTest, OptionsThatAreNoneAreRefused) {
   }
 }
 
-TEST_F(TokenProviderTest, AFingerprintIsTheBeginningOfTheHash) {
+TEST_F(TokenProviderTest, FingerprintIsAPrefixOfTheHash) {
   EXPECT_EQ(TokenFingerprint(""), "e3b0c44298fc");
   EXPECT_EQ(TokenFingerprint("abc"), "ba7816bf8f01");
 }

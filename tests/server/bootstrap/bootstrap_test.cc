@@ -20,7 +20,7 @@ class BootstrapTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(BootstrapTest, NewMemberIsItsLogAlone) {
+TEST_F(BootstrapTest, NewMemberConsistsOnlyOfItsWal) {
   const auto recovered = Boot();
   ASSERT_OK(recovered);
   EXPECT_EQ(HexId(recovered->identity.member), "8e9e05c52164694d");
@@ -37,7 +37,7 @@ TEST_F(BootstrapTest, NewMemberIsItsLogAlone) {
                               R"("name":"default"})");
 }
 
-TEST_F(BootstrapTest, JoiningNeedsSomebodyToAsk) {
+TEST_F(BootstrapTest, JoiningRequiresAPeer) {
   config().initial_cluster_state = "existing";
   EXPECT_EQ(ErrorText(),
             "cannot fetch cluster info from peer urls: could not retrieve cluster information from "
@@ -56,7 +56,7 @@ TEST_F(BootstrapTest, ContradictingSettingsAreRefused) {
 }
 
 // The initial WAL holds the URLs of all members, and is never rewritten.
-TEST_F(BootstrapTest, AUrlOfAnotherMemberThatIsNoneIsRefused) {
+TEST_F(BootstrapTest, RejectsAnInvalidUrlOfAnotherMember) {
   config().initial_cluster = "default=http://localhost:2380,b=h2:2380";
   EXPECT_EQ(ErrorText(),
             "error setting up initial cluster: URL scheme must be http, https, unix, or unixs: "
@@ -64,7 +64,7 @@ TEST_F(BootstrapTest, AUrlOfAnotherMemberThatIsNoneIsRefused) {
   EXPECT_FALSE(member_.env.Exists("/data/member/wal"));
 }
 
-TEST_F(BootstrapTest, CreationCutShortAnywhereIsCompletedByTheNextStart) {
+TEST_F(BootstrapTest, InterruptedCreationIsCompletedByTheNextStart) {
   int completed = 0;
   for (int64_t calls = 1; completed < 3; ++calls) {
     MemberHarness member;
@@ -80,7 +80,7 @@ TEST_F(BootstrapTest, CreationCutShortAnywhereIsCompletedByTheNextStart) {
   }
 }
 
-TEST_F(BootstrapTest, TheLogMayHaveADirectoryOfItsOwn) {
+TEST_F(BootstrapTest, SupportsASeparateWalDirectory) {
   config().wal_dir = "/disks/fast/log";
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
@@ -93,7 +93,7 @@ TEST_F(BootstrapTest, TheLogMayHaveADirectoryOfItsOwn) {
   EXPECT_THAT(ErrorText(), ::testing::HasSubstr("no WAL segment (*.wal) in /data/member/wal"));
 }
 
-TEST_F(BootstrapTest, AStartOnAnEmptyDirectoryNamesDataRightAboveOrBelow) {
+TEST_F(BootstrapTest, EmptyDirectoryReportsDataInItsParentOrChild) {
   const auto lines_of_start_on = [this](const std::string& data_dir) {
     config().data_dir = data_dir;
     testing::internal::CaptureStderr();
@@ -119,7 +119,7 @@ TEST_F(BootstrapTest, InitialClusterIsIgnoredFromTheSecondStartOn) {
   ASSERT_OK(Boot());
 }
 
-TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) {
+TEST_F(BootstrapTest, EveryStartOnAFullDiskReportsTheMissingSpace) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
   member_.Stop();
@@ -151,7 +151,7 @@ TEST_F(BootstrapTest, AStartOnADiskThatOthersHaveFilledSaysWhatItLacksEachTime) 
   EXPECT_EQ(member_.Value("a"), "1");
 }
 
-TEST_F(BootstrapTest, DatabaseWithoutLogIsRefused) {
+TEST_F(BootstrapTest, RejectsADatabaseWithoutAWal) {
   member_.OpenAndWaitReady();
   member_.Stop();
   ASSERT_OK(member_.env.RemoveAll("/data/member/wal"));
@@ -168,7 +168,7 @@ TEST_F(BootstrapTest, StoreOfAnotherMemberIsRefused) {
   EXPECT_FALSE(Boot().ok());
 }
 
-TEST_F(BootstrapTest, LostStoreIsMadeAgainFromAWholeLog) {
+TEST_F(BootstrapTest, RebuildsALostStoreFromACompleteWal) {
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
   member_.Stop();
@@ -178,7 +178,7 @@ TEST_F(BootstrapTest, LostStoreIsMadeAgainFromAWholeLog) {
   EXPECT_EQ(member_.Value("a"), "1");
 }
 
-TEST_F(BootstrapTest, ALogThatLacksWhatTheStoreHasAppliedIsRefused) {
+TEST_F(BootstrapTest, RejectsAWalThatLacksAppliedEntries) {
   const std::string segment = "/data/member/wal/0000000000000000-0000000000000000.wal";
   config().log_bounds.segment_bytes = 1 << 20;
   member_.OpenAndWaitReady();
@@ -193,7 +193,7 @@ TEST_F(BootstrapTest, ALogThatLacksWhatTheStoreHasAppliedIsRefused) {
 }
 
 // The commit index in the WAL can lag behind the backend's applied index.
-TEST_F(BootstrapTest, WhatTheStoreHasAppliedIsCommitted) {
+TEST_F(BootstrapTest, AppliedEntriesCountAsCommitted) {
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
   member_.Stop();
@@ -227,7 +227,7 @@ class ReleasedLogTest : public BootstrapTest {
   }
 };
 
-TEST_F(ReleasedLogTest, SnapshotHasItsFileWithTheMembersInIt) {
+TEST_F(ReleasedLogTest, SnapshotFileContainsTheMembers) {
   const auto records = wal::ValidSnapshotEntries(member_.env, "/data/member/wal");
   ASSERT_OK(records);
   const std::string name = wal::snap::SnapName(records->back().term, records->back().index);
@@ -254,7 +254,7 @@ TEST_F(ReleasedLogTest, CrashAfterTheSnapshotLosesNothing) {
   EXPECT_EQ(member_.server->Members().size(), 1u);
 }
 
-TEST_F(ReleasedLogTest, AnEarlierSnapshotRecordedLateIsNoStart) {
+TEST_F(ReleasedLogTest, DoesNotStartFromAnEarlierSnapshotRecordedLate) {
   member_.Stop();
   const auto records = wal::ValidSnapshotEntries(member_.env, "/data/member/wal");
   ASSERT_OK(records);
@@ -290,7 +290,7 @@ TEST_F(ReleasedLogTest, StoreThatLagsBehindTheLogIsRefused) {
 }
 
 // Hash comparisons between members cover this record, even if there are no users yet.
-TEST_F(ReleasedLogTest, NewStoreIsAtTheFirstRevisionOfUsers) {
+TEST_F(ReleasedLogTest, NewStoreStartsAtTheFirstAuthRevision) {
   member_.Stop();
   const mvcc::StoreDirOptions options{
       .env = &member_.env, .member_dir = "/data/member", .identity = Boot()->identity};

@@ -102,7 +102,7 @@ class EtcdDirectoryTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(EtcdDirectoryTest, AMemberGoesOnWhereEtcdEnded) {
+TEST_F(EtcdDirectoryTest, MemberResumesWhereEtcdStopped) {
   Leave(member_, Database());
   ExpectServes(member_);
   EXPECT_EQ(member_.Put("c", "3"), Error::kOk);
@@ -111,7 +111,7 @@ TEST_F(EtcdDirectoryTest, AMemberGoesOnWhereEtcdEnded) {
   EXPECT_EQ(member_.Value("c"), "3");
 }
 
-TEST_F(EtcdDirectoryTest, WhatWasThereIsKept) {
+TEST_F(EtcdDirectoryTest, KeepsTheOriginalFiles) {
   Leave(member_, Database("3.6.0"));
   const std::string database = *member_.env.ReadFile(kLeftDatabase);
   const std::string log = *member_.env.ReadFile(JoinPath(kLog, kSegment));
@@ -131,7 +131,7 @@ TEST_F(EtcdDirectoryTest, TheSnapshotDirectoryMayBeAnotherFileSystem) {
   EXPECT_EQ(*member_.env.ReadFile(JoinPath(kKept, "member/snap/db")), database);
 }
 
-TEST_F(EtcdDirectoryTest, AnInterruptedStartIsBegunAnewOrFinished) {
+TEST_F(EtcdDirectoryTest, InterruptedStartIsRedoneOrCompleted) {
   int whole = 0;
   for (int64_t calls = 1; whole < 2; calls += 3) {
     MemberHarness member;
@@ -151,7 +151,7 @@ TEST_F(EtcdDirectoryTest, AnInterruptedStartIsBegunAnewOrFinished) {
 }
 
 // etcd records its storage version and the term only a few seconds after it starts.
-TEST_F(EtcdDirectoryTest, AYoungDatabaseWillDo) {
+TEST_F(EtcdDirectoryTest, AcceptsADatabaseWithoutVersionOrTerm) {
   Buckets database = Database("");
   database["meta"].erase("term");
   Leave(member_, database);
@@ -182,7 +182,7 @@ TEST_F(EtcdDirectoryTest, AnIoErrorDoesNotSkipTheReleaseCheck) {
   }
 }
 
-TEST_F(EtcdDirectoryTest, ADatabaseThatTheLogDoesNotHoldIsRefused) {
+TEST_F(EtcdDirectoryTest, RejectsADatabaseThatTheWalDoesNotCover) {
   for (const uint64_t index : {5, 900}) {
     MemberHarness member;
     Buckets database = Database();

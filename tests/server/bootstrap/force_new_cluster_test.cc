@@ -80,7 +80,7 @@ class ForceNewClusterTest : public ::testing::Test {
   ClusterId cluster_id_;
 };
 
-TEST_F(ForceNewClusterTest, AFollowerGoesOnAloneWithItsData) {
+TEST_F(ForceNewClusterTest, FollowerContinuesAloneWithItsData) {
   const size_t i = LoseTwo();
   OpenAndLead(i, /*force=*/true);
   ExpectAlone(i);
@@ -94,7 +94,7 @@ TEST_F(ForceNewClusterTest, AFollowerGoesOnAloneWithItsData) {
 }
 
 // Simulates a flag that was left in a systemd unit.
-TEST_F(ForceNewClusterTest, EachStartWithItNamesTheMembersItRemoves) {
+TEST_F(ForceNewClusterTest, EachForcedStartLogsTheRemovedMembers) {
   const size_t i = LoseTwo();
   const auto warning = [&] {
     testing::internal::CaptureStderr();
@@ -118,14 +118,14 @@ TEST_F(ForceNewClusterTest, EachStartWithItNamesTheMembersItRemoves) {
   ExpectAlone(i);
 }
 
-TEST_F(ForceNewClusterTest, WithoutItTheMemberHasNoLeader) {
+TEST_F(ForceNewClusterTest, MemberHasNoLeaderWithoutTheFlag) {
   const size_t i = LoseTwo();
   ASSERT_OK(Open(i, /*force=*/false));
   cluster_.StepFor(std::chrono::seconds(5));
   EXPECT_EQ(cluster_.leader(), kNobody);
 }
 
-TEST_F(ForceNewClusterTest, ALogThatBeginsWithASnapshotIsNoHindrance) {
+TEST_F(ForceNewClusterTest, AcceptsALogThatStartsWithASnapshot) {
   cluster_.Configure([](Config* config) {
     config->snapshot_count = 10;
     config->snapshot_catchup_entries = 1;
@@ -171,7 +171,7 @@ TEST_F(ForceNewClusterTest, OthersJoinAgain) {
 }
 
 // The lost members may have had the entry, so it may have been acknowledged.
-TEST_F(ForceNewClusterTest, WhatIsNotKnownToBeCommittedCounts) {
+TEST_F(ForceNewClusterTest, KeepsEntriesNotKnownToBeCommitted) {
   cluster_.OpenAndWaitReady();
   const size_t i = cluster_.leader();
   id_ = cluster_.IdOf(i);
@@ -218,7 +218,7 @@ TEST_F(ForceNewClusterTest, AnUncommittedRemovalOfItselfDoesNotCount) {
 }
 
 // If a unit file keeps the flag, writes that the single member acknowledged survive power failures.
-TEST_F(ForceNewClusterTest, AMemberThatIsAloneLosesNothingByAFlagLeftOn) {
+TEST_F(ForceNewClusterTest, SingleMemberLosesNothingIfTheFlagStaysSet) {
   const size_t i = LoseTwo();
   OpenAndLead(i, /*force=*/true);
   for (int n = 0; n < 5; ++n) {
@@ -230,7 +230,7 @@ TEST_F(ForceNewClusterTest, AMemberThatIsAloneLosesNothingByAFlagLeftOn) {
   ExpectAlone(i);
 }
 
-TEST_F(ForceNewClusterTest, ANewMemberStartsAsWithoutIt) {
+TEST_F(ForceNewClusterTest, FlagHasNoEffectOnANewMember) {
   cluster_.Configure([](Config* config) { config->force_new_cluster = true; });
   cluster_.OpenAndWaitReady();
   EXPECT_EQ(cluster_.at(0).Members().size(), 3u);
@@ -272,7 +272,7 @@ TEST_F(ForcedLearnerTest, BecomesTheVoter) {
 }
 
 // The member was added and has joined, but the others were lost before it received any entry.
-TEST_F(ForcedLearnerTest, AMemberThatNeverHeardOfTheLogIsAloneAndEmpty) {
+TEST_F(ForcedLearnerTest, MemberWithoutLogEntriesStartsAloneAndEmpty) {
   cluster_.OpenAndWaitReady();
   cluster_id_ = cluster_.at(0).cluster_id();
   ASSERT_NO_FATAL_FAILURE(StartLearner());
@@ -319,7 +319,7 @@ TEST_F(ForceNewClusterTest, ALogThatEndsBeforeTheStoreIsRefusedAndLeftAlone) {
   EXPECT_EQ(cluster_.Get(i, "k29"), "v");
 }
 
-TEST_F(ForceNewClusterTest, ALogWithOtherEntriesThanTheStoreHasIsRefused) {
+TEST_F(ForceNewClusterTest, RejectsALogThatConflictsWithTheStore) {
   const size_t i = LoseTwo();
   OpenAndLead(i, /*force=*/true);
   cluster_.Stop(i);

@@ -29,7 +29,7 @@ TEST(HasMemberTest, IsTrueWhenAStartNeedsNoInitialCluster) {
   EXPECT_GT(without, 3);
 }
 
-TEST(HasMemberTest, AMemberThatHasRunIsThere) {
+TEST(HasMemberTest, IsTrueAfterAMemberHasRun) {
   MemberHarness member;
   EXPECT_FALSE(HasMember(member.config, member.env));
   member.OpenAndWaitReady();

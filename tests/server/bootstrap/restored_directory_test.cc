@@ -92,7 +92,7 @@ class RestoredDirectoryTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(RestoredDirectoryTest, AMemberServesWhatWasRestored) {
+TEST_F(RestoredDirectoryTest, MemberServesTheRestoredData) {
   Restore(member_, FormerDatabase());
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Value("a"), "1");
@@ -106,7 +106,7 @@ TEST_F(RestoredDirectoryTest, AMemberServesWhatWasRestored) {
   EXPECT_EQ(member_.Value("b"), "2");
 }
 
-TEST_F(RestoredDirectoryTest, TheMembershipIsTheLogs) {
+TEST_F(RestoredDirectoryTest, MembershipComesFromTheWal) {
   Restore(member_, FormerDatabase());
   auto recovered = Boot(member_);
   ASSERT_OK(recovered);
@@ -115,7 +115,7 @@ TEST_F(RestoredDirectoryTest, TheMembershipIsTheLogs) {
 }
 
 // Debian's etcdctl keeps the former members' records and writes no term.
-TEST_F(RestoredDirectoryTest, ADatabaseAsRelease34LeavesItWillDo) {
+TEST_F(RestoredDirectoryTest, AcceptsADatabaseOfEtcd34) {
   Restore(member_, FormerDatabase());
   Buckets database = FormerDatabase();
   database["meta"] = {{"consistent_index", BigEndian(1)}};
@@ -129,7 +129,7 @@ TEST_F(RestoredDirectoryTest, ADatabaseAsRelease34LeavesItWillDo) {
   EXPECT_EQ(member_.Value("a"), "1");
 }
 
-TEST_F(RestoredDirectoryTest, AnInterruptedFirstStartIsBegunAnew) {
+TEST_F(RestoredDirectoryTest, InterruptedFirstStartIsRedone) {
   int whole = 0;
   for (int64_t calls = 1; whole < 3; ++calls) {
     MemberHarness member;
@@ -146,7 +146,7 @@ TEST_F(RestoredDirectoryTest, AnInterruptedFirstStartIsBegunAnew) {
   }
 }
 
-TEST_F(RestoredDirectoryTest, AFirstStartWithoutRoomSaysWhatItNeedsAndLosesNothing) {
+TEST_F(RestoredDirectoryTest, FirstStartWithoutSpaceReportsTheNeedAndLosesNothing) {
   Restore(member_, FormerDatabase());
   // The WAL gives its preallocated space, which is nearly its whole file, to the backend.
   const auto log = member_.env.Stat("/data/member/wal/0000000000000000-0000000000000000.wal");
@@ -205,7 +205,7 @@ TEST_F(RestoredDirectoryTest, AuthenticationStaysEnabled) {
   EXPECT_TRUE(member_.server->auth().enabled());
 }
 
-TEST_F(RestoredDirectoryTest, ARestoreThatWasCutShortIsNotStartedOn) {
+TEST_F(RestoredDirectoryTest, RefusesToStartOnAnInterruptedRestore) {
   Restore(member_, FormerDatabase());
   ASSERT_OK(member_.env.RemoveAll("/data/member/wal"));
   EXPECT_THAT(std::string(Boot(member_).status().message()), HasSubstr("no WAL segment"));

@@ -80,7 +80,7 @@ class ReturnedDirectoryTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(ReturnedDirectoryTest, AStopLeavesADatabaseThatTheNextStartKnows) {
+TEST_F(ReturnedDirectoryTest, StopLeavesADatabaseThatTheNextStartRecognizes) {
   Serve(member_, "1");
   const Buckets rows = Rows(member_);
   EXPECT_EQ(rows.size(), 10u);
@@ -96,7 +96,7 @@ TEST_F(ReturnedDirectoryTest, AStopLeavesADatabaseThatTheNextStartKnows) {
   EXPECT_FALSE(member_.env.Exists(kFile));
 }
 
-TEST_F(ReturnedDirectoryTest, AChangedDatabaseTakesThePlaceOfTheStore) {
+TEST_F(ReturnedDirectoryTest, ModifiedDatabaseReplacesTheStore) {
   Serve(member_, "1");
   Edit(member_, "edited");
   ExpectServes(member_, "edited");
@@ -109,7 +109,7 @@ TEST_F(ReturnedDirectoryTest, AChangedDatabaseTakesThePlaceOfTheStore) {
 }
 
 // Simulates an etcd that ran and was killed, so the WAL is ahead of the bbolt file.
-TEST_F(ReturnedDirectoryTest, TheLogIsAppliedToADatabaseThatIsBehind) {
+TEST_F(ReturnedDirectoryTest, ReplaysTheWalOnALaggingDatabase) {
   Serve(member_, "1");
   const Buckets older = Rows(member_);
   Serve(member_, "2");
@@ -118,7 +118,7 @@ TEST_F(ReturnedDirectoryTest, TheLogIsAppliedToADatabaseThatIsBehind) {
   EXPECT_TRUE(member_.env.Exists(kReplaced));
 }
 
-TEST_F(ReturnedDirectoryTest, ADatabaseAheadOfTheLogIsRefused) {
+TEST_F(ReturnedDirectoryTest, RejectsADatabaseAheadOfTheWal) {
   Serve(member_, "1");
   Buckets rows = Rows(member_);
   const uint64_t applied = Applied(rows);
@@ -127,7 +127,7 @@ TEST_F(ReturnedDirectoryTest, ADatabaseAheadOfTheLogIsRefused) {
   ExpectRefused(applied + 5, applied, "adjusted commit index is ahead of the last WAL entry");
 }
 
-TEST_F(ReturnedDirectoryTest, ADatabaseThatTheLogHasLeftBehindIsRefused) {
+TEST_F(ReturnedDirectoryTest, RejectsADatabaseOlderThanTheStartOfTheWal) {
   member_.config.snapshot_count = 3;
   Serve(member_, "0");
   const Buckets older = Rows(member_);
@@ -170,7 +170,7 @@ TEST_F(ReturnedDirectoryTest, ADamagedDatabaseIsRefused) {
   EXPECT_CODE(kDataLoss, member_.Open());
 }
 
-TEST_F(ReturnedDirectoryTest, AFlippedStoreNameIsNotTakenForAnInterruptedChange) {
+TEST_F(ReturnedDirectoryTest, FlippedStoreNameIsNotMistakenForAnInterruptedSwap) {
   Serve(member_, "1");
   ASSERT_OK(member_.env.WriteFile("/data/member/STORE", "store-1\n"));
   const std::vector<std::string> before = *member_.env.List("/data/member");
@@ -189,7 +189,7 @@ TEST_F(ReturnedDirectoryTest, AStoreWithoutItsNameFileSurvivesADamagedDatabase) 
 }
 
 // That etcd exits immediately, because the WAL does not begin at the first entry.
-TEST_F(ReturnedDirectoryTest, AnEtcdThatHasWrittenNothingLeavesNoTrace) {
+TEST_F(ReturnedDirectoryTest, IgnoresAnEmptyDatabaseCreatedByEtcd) {
   Serve(member_, "1");
   for (const std::string& begun : {std::string(), *mvcc::boltfile::WriteImage({}),
                                    *mvcc::boltfile::WriteImage({{"meta", {}}})}) {
@@ -226,7 +226,7 @@ TEST_F(ReturnedDirectoryTest, AKillWhileTheDatabaseIsWrittenChangesNothing) {
   }
 }
 
-TEST_F(ReturnedDirectoryTest, AnInterruptedChangeOfStoresIsFinishedByTheNextStart) {
+TEST_F(ReturnedDirectoryTest, InterruptedStoreSwapIsCompletedByTheNextStart) {
   int whole = 0;
   for (int64_t calls = 1; whole < 2; calls += 3) {
     MemberHarness member;

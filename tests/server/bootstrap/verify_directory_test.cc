@@ -85,7 +85,7 @@ TEST_F(VerifyDirectoryTest, ZerosInTheLastAcknowledgedWriteOfAKilledMember) {
   ExpectRefused(kSegment, "sync mark");
 }
 
-TEST_F(VerifyDirectoryTest, TruncatedWalLacksWhatTheBackendHasApplied) {
+TEST_F(VerifyDirectoryTest, TruncatedWalLacksAppliedEntries) {
   PutKeys();
   member_.Stop();
   Edit(kSegment, [](std::string& bytes) { bytes.resize(4099); });

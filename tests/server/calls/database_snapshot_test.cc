@@ -35,7 +35,7 @@ class DatabaseSnapshotTest : public ::testing::Test {
   std::optional<StatusOr<DatabaseSnapshot>> taken_;
 };
 
-TEST_F(DatabaseSnapshotTest, OtherReadsGetTheirTurnsMeanwhile) {
+TEST_F(DatabaseSnapshotTest, YieldsToOtherReads) {
   std::deque<std::function<void()>> reads;
   Take([&](std::function<void()> work) {
     reads.push_back(std::move(work));
@@ -52,7 +52,7 @@ TEST_F(DatabaseSnapshotTest, OtherReadsGetTheirTurnsMeanwhile) {
   EXPECT_GT(*(*taken_)->source->Open(), 12u << 20);
 }
 
-TEST_F(DatabaseSnapshotTest, GoesOnWhenThereIsNoTurnToWaitFor) {
+TEST_F(DatabaseSnapshotTest, ContinuesIfItCannotYield) {
   Take([](const std::function<void()>&) { return false; });
   ASSERT_TRUE(taken_);
   ASSERT_OK(*taken_);
@@ -88,7 +88,7 @@ class DatabaseMembersTest : public ::testing::Test {
 };
 
 // An etcd of 3.6 that is told of a change by the snapshot and again by the log ends at the second.
-TEST_F(DatabaseMembersTest, MembersAreThoseOfItsIndex) {
+TEST_F(DatabaseMembersTest, MembersMatchTheSnapshotIndex) {
   for (const uint64_t id : {1, 2, 3}) Apply(raftpb::ConfChangeAddNode, id);
   Apply(raftpb::ConfChangeRemoveNode, 2);
   members_.ApplyClusterVersion("3.6.0", store_->backend().batch());

@@ -58,7 +58,7 @@ class LeaseCallsTest : public ::testing::Test {
 
 // ---- Expiry -------------------------------------------------------------------------------------
 
-TEST_F(LeaseCallsTest, OnlySoManyRevocationsAreUnderWayAtATime) {
+TEST_F(LeaseCallsTest, LimitsConcurrentRevocations) {
   member_.OpenAndWaitReady();
   GrantMany(2 * LeaseScheduler::kMaxPendingRevokes, 2);
   member_.clock.Advance(seconds(3));
@@ -74,7 +74,7 @@ TEST_F(LeaseCallsTest, OnlySoManyRevocationsAreUnderWayAtATime) {
   EXPECT_EQ(LeaseCount(), 0u);
 }
 
-TEST_F(LeaseCallsTest, ManyLeasesThatEndTogetherAreGoneWithinASecond) {
+TEST_F(LeaseCallsTest, ManyLeasesThatExpireTogetherAreRevokedWithinASecond) {
   member_.OpenAndWaitReady();
   GrantMany(5000, 2);
   Pass(milliseconds(1900), milliseconds(100));
@@ -95,7 +95,7 @@ TEST_F(LeaseCallsTest, NothingIsRevokedWhileTheRaftLoopHangs) {
   EXPECT_EQ(LeaseCount(), 0u);
 }
 
-TEST_F(LeaseCallsTest, WithoutLeasesNobodyIsWarnedThatNothingIsRevoked) {
+TEST_F(LeaseCallsTest, NoStalledRevocationWarningWithoutLeases) {
   member_.OpenAndWaitReady();
   const auto scan_while_raft_hangs = [this] {
     member_.clock.Advance(seconds(3));
@@ -110,7 +110,7 @@ TEST_F(LeaseCallsTest, WithoutLeasesNobodyIsWarnedThatNothingIsRevoked) {
   EXPECT_THAT(scan_while_raft_hangs(), ::testing::HasSubstr(warning));
 }
 
-TEST_F(LeaseCallsTest, KeysOfALeaseGoInOneRevisionInTheirOrder) {
+TEST_F(LeaseCallsTest, DeletesTheKeysOfALeaseInOrderInOneRevision) {
   member_.OpenAndWaitReady();
   GrantMany(1, 2);
   for (const char* key : {"c", "a", "b"}) ASSERT_EQ(member_.Put(key, "1", 1), Error::kOk);
@@ -121,7 +121,7 @@ TEST_F(LeaseCallsTest, KeysOfALeaseGoInOneRevisionInTheirOrder) {
   EXPECT_EQ(member_.Value("a"), std::nullopt);
 }
 
-TEST_F(LeaseCallsTest, ALeaseWithoutKeysTakesNoRevision) {
+TEST_F(LeaseCallsTest, RevokingALeaseWithoutKeysKeepsTheRevision) {
   member_.OpenAndWaitReady();
   GrantMany(1, 2);
   const Revision before = member_.server->revision();
@@ -144,7 +144,7 @@ TEST_F(LeaseCallsTest, KnownLeaseIsRenewedWithoutWaiting) {
   member_.StepUntilIdle();
 }
 
-TEST_F(LeaseCallsTest, WithoutTheGateEveryRenewalWaitsForWhatIsCommitted) {
+TEST_F(LeaseCallsTest, WithoutTheGateEveryRenewalWaitsForCommittedEntries) {
   member_.config.fast_lease_keep_alive = false;
   member_.OpenAndWaitReady();
   GrantMany(1, 10);
@@ -161,7 +161,7 @@ TEST_F(LeaseCallsTest, WithoutTheGateEveryRenewalWaitsForWhatIsCommitted) {
   EXPECT_EQ(renew.ttl_seconds, 10);
 }
 
-TEST_F(LeaseCallsTest, UnknownLeaseMayBeOnItsWay) {
+TEST_F(LeaseCallsTest, UnknownLeaseMayStillAwaitApply) {
   member_.OpenAndWaitReady();
   const auto grant = member_.Start(GrantRequest(7, 10));
   Commit();
@@ -174,7 +174,7 @@ TEST_F(LeaseCallsTest, UnknownLeaseMayBeOnItsWay) {
   EXPECT_EQ(renew.ttl_seconds, 10);
 }
 
-TEST_F(LeaseCallsTest, WaitingForWhatIsCommittedTakesASecondAtMost) {
+TEST_F(LeaseCallsTest, WaitsAtMostOneSecondForCommittedEntries) {
   member_.OpenAndWaitReady();
   const auto grant = member_.Start(GrantRequest(7, 10));
   Commit();
@@ -187,7 +187,7 @@ TEST_F(LeaseCallsTest, WaitingForWhatIsCommittedTakesASecondAtMost) {
   member_.StepUntilIdle();
 }
 
-TEST_F(LeaseCallsTest, AfterAPauseOfTheRaftLoopLeadershipIsProvedFirst) {
+TEST_F(LeaseCallsTest, ConfirmsLeadershipAfterARaftLoopPause) {
   member_.OpenAndWaitReady();
   GrantMany(1, 10);
   member_.clock.Advance(seconds(1));
@@ -207,7 +207,7 @@ TEST_F(LeaseCallsTest, AfterAPauseOfTheRaftLoopLeadershipIsProvedFirst) {
   EXPECT_EQ(refused.error, Error::kNotPrimaryLessor);
 }
 
-TEST_F(LeaseCallsTest, ARenewalEndsInTimeWhileTheRaftLoopHangs) {
+TEST_F(LeaseCallsTest, RenewalTimesOutWhileTheRaftLoopHangs) {
   member_.OpenAndWaitReady();
   GrantMany(1, 100);
   member_.clock.Advance(seconds(1));
@@ -220,7 +220,7 @@ TEST_F(LeaseCallsTest, ARenewalEndsInTimeWhileTheRaftLoopHangs) {
   EXPECT_EQ(renew.error, Error::kNotPrimaryLessor);
 }
 
-TEST_F(LeaseCallsTest, RenewalOfAnExpiredLeaseIsAnsweredWhenItsKeysAreGone) {
+TEST_F(LeaseCallsTest, RenewalOfAnExpiredLeaseRespondsAfterItsKeysAreDeleted) {
   member_.OpenAndWaitReady();
   GrantMany(1, 2);
   ASSERT_EQ(member_.Put("a", "1", 1), Error::kOk);
@@ -235,7 +235,7 @@ TEST_F(LeaseCallsTest, RenewalOfAnExpiredLeaseIsAnsweredWhenItsKeysAreGone) {
   EXPECT_EQ(member_.Value("a"), std::nullopt);
 }
 
-TEST_F(LeaseCallsTest, StopEndsRenewalsThatWait) {
+TEST_F(LeaseCallsTest, StopFailsPendingRenewals) {
   member_.OpenAndWaitReady();
   GrantMany(1, 2);
   member_.clock.Advance(seconds(3));
@@ -248,7 +248,7 @@ TEST_F(LeaseCallsTest, StopEndsRenewalsThatWait) {
 
 // ---- Checkpoints --------------------------------------------------------------------------------
 
-TEST_F(LeaseCallsTest, RestartKeepsWhatTheCheckpointLeft) {
+TEST_F(LeaseCallsTest, RestartKeepsTheCheckpointedTtl) {
   member_.config.lease_checkpoint = true;
   member_.config.lease_checkpoint_persist = true;
   member_.OpenAndWaitReady();
@@ -296,7 +296,7 @@ TEST_F(LeaseCallsTest, WithoutTheGateARestartStartsTheTtlAgain) {
 
 // ---- Automatic compaction, the check at the start -----------------------------------------------
 
-TEST_F(LeaseCallsTest, MemberCompactsByItself) {
+TEST_F(LeaseCallsTest, MemberCompactsAutomatically) {
   member_.config.auto_compaction_retention = "1m";
   member_.OpenAndWaitReady();
   for (int i = 0; i < 10; ++i) ASSERT_EQ(member_.Put("a", std::to_string(i)), Error::kOk);
@@ -312,14 +312,14 @@ TEST_F(LeaseCallsTest, MemberCompactsByItself) {
   EXPECT_TRUE(member_.StepUntil([&] { return purged.done(); }));
 }
 
-TEST_F(LeaseCallsTest, RetentionThatIsNoneIsRefusedBeforeAnythingIsMade) {
+TEST_F(LeaseCallsTest, RejectsInvalidRetentionBeforeCreatingFiles) {
   member_.config.auto_compaction_retention = "xx";
   const Status status = member_.Open();
   EXPECT_EQ(status.message(), "error parsing CompactionRetention: time: invalid duration \"xx\"");
   EXPECT_FALSE(member_.env.Exists("/data"));
 }
 
-TEST_F(LeaseCallsTest, InitialCheckReadsWhatIsThere) {
+TEST_F(LeaseCallsTest, InitialCheckReadsExistingData) {
   member_.config.initial_corrupt_check = true;
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);

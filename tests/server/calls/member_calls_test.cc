@@ -77,7 +77,7 @@ TEST_F(MemberCallsTest, APromotionWaitsForTheLearnersAddition) {
 }
 
 // Its quorum would need a member that can never start.
-TEST_F(MemberCallsTest, ASoleVoterOnLoopbackTakesNoVoterOfAnotherMachine) {
+TEST_F(MemberCallsTest, SingleLoopbackVoterRejectsAVoterOnAnotherHost) {
   const MemberChange elsewhere{
       .kind = Kind::kAdd, .id = kStranger, .peer_urls = {"http://192.0.2.7:2380"}};
   member_.OpenAndWaitReady();
@@ -88,7 +88,7 @@ TEST_F(MemberCallsTest, ASoleVoterOnLoopbackTakesNoVoterOfAnotherMachine) {
   EXPECT_EQ(Change(elsewhere), Error::kOk);
 }
 
-TEST_F(MemberCallsTest, ASoleVoterOnLoopbackTakesAllOthersAsEver) {
+TEST_F(MemberCallsTest, SingleLoopbackVoterAcceptsAllOtherMembers) {
   const std::vector<std::string> elsewhere = {"http://192.0.2.7:2380"};
   for (const MemberChange& change :
        {MemberChange{.kind = Kind::kAddLearner, .id = kStranger, .peer_urls = elsewhere},
@@ -105,7 +105,7 @@ TEST_F(MemberCallsTest, ASoleVoterOnLoopbackTakesAllOthersAsEver) {
   EXPECT_EQ(Change({.kind = Kind::kAdd, .id = kStranger, .peer_urls = elsewhere}), Error::kOk);
 }
 
-TEST_F(MemberCallsTest, NewPeerUrlsOutliveARestart) {
+TEST_F(MemberCallsTest, NewPeerUrlsSurviveARestart) {
   member_.OpenAndWaitReady();
   const std::vector<std::string> urls = {"http://127.0.0.1:9", "http://127.0.0.1:8"};
   EXPECT_EQ(Change({.kind = Kind::kUpdate, .id = self(), .peer_urls = urls}), Error::kOk);

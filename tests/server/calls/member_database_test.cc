@@ -42,7 +42,7 @@ class MemberDatabaseTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(MemberDatabaseTest, HoldsTheAcknowledgedWritesOfItsMomentAndNoLaterOnes) {
+TEST_F(MemberDatabaseTest, ContainsExactlyTheWritesAcknowledgedBeforeIt) {
   ASSERT_EQ(member_.Put("a", "acknowledged before"), Error::kOk);
   const auto database = member_.server->NewDatabaseExport();
   ASSERT_EQ(member_.Put("b", "acknowledged later"), Error::kOk);
@@ -53,7 +53,7 @@ TEST_F(MemberDatabaseTest, HoldsTheAcknowledgedWritesOfItsMomentAndNoLaterOnes) 
   EXPECT_THAT(contents, Not(HasSubstr("acknowledged later")));
 }
 
-TEST_F(MemberDatabaseTest, IsTheSameInPiecesOfAnySizeAndNamesItsVersion) {
+TEST_F(MemberDatabaseTest, IsIndependentOfChunkSizeAndReportsItsVersion) {
   for (int i = 0; i < 100; ++i) {
     ASSERT_EQ(member_.Put("key" + std::to_string(i), std::string(i * 37, 'v')), Error::kOk);
   }
@@ -70,7 +70,7 @@ TEST_F(MemberDatabaseTest, OutlivesTheStopOfItsServer) {
   EXPECT_THAT(Contents(*database, 4096), HasSubstr("acknowledged"));
 }
 
-TEST_F(MemberDatabaseTest, CountsAsASnapshotWhenItIsGivenUp) {
+TEST_F(MemberDatabaseTest, CountsAsASnapshotWhenAbandoned) {
   const uint64_t before = SnapshotsCounted();
   auto database = member_.server->NewDatabaseExport();
   EXPECT_EQ(SnapshotsCounted(), before);

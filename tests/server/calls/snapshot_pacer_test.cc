@@ -32,7 +32,7 @@ class SnapshotPacerTest : public ::testing::Test {
   SnapshotPacer pacer_{clock_, delayed_, [this](MemberId to) { reports_.push_back(to); }};
 };
 
-TEST_F(SnapshotPacerTest, RestsGrowWithWhatATryCostsAndWithTheirNumber) {
+TEST_F(SnapshotPacerTest, BackoffGrowsWithTheCostAndNumberOfAttempts) {
   using std::chrono::seconds;
   EXPECT_EQ(RestAfterTry(seconds(0)), SnapshotPacer::kMinPause);
   pacer_.OnTaken(kPeer);
@@ -45,7 +45,7 @@ TEST_F(SnapshotPacerTest, RestsGrowWithWhatATryCostsAndWithTheirNumber) {
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(5));
 }
 
-TEST_F(SnapshotPacerTest, AMemberThatStartsAgainDoesNotWait) {
+TEST_F(SnapshotPacerTest, RestartedMemberDoesNotWait) {
   pacer_.OnBegun(kPeer);
   clock_.Advance(std::chrono::minutes(1));
   pacer_.OnFailed(kPeer);
@@ -58,7 +58,7 @@ TEST_F(SnapshotPacerTest, AMemberThatStartsAgainDoesNotWait) {
   EXPECT_EQ(reports_.size(), 1u) << "each failure is reported once";
 }
 
-TEST_F(SnapshotPacerTest, AServerThatStopsWaitsForNothing) {
+TEST_F(SnapshotPacerTest, ShutdownSkipsTheWait) {
   delayed_.Close();
   pacer_.OnBegun(kPeer);
   clock_.Advance(std::chrono::minutes(1));

@@ -69,7 +69,7 @@ TEST_F(ClusterCorruptionTest, EqualMembersRaiseNoAlarm) {
   EXPECT_TRUE(Corrupt().empty());
 }
 
-TEST_F(ClusterCorruptionTest, AFollowerIsFoundAndTheClusterRefusesWrites) {
+TEST_F(ClusterCorruptionTest, DetectsACorruptFollowerAndRejectsWrites) {
   Start(CheckOften);
   Damage(follower_);
   ASSERT_TRUE(cluster_.StepUntil([&] { return !Corrupt().empty(); }));
@@ -80,14 +80,14 @@ TEST_F(ClusterCorruptionTest, AFollowerIsFoundAndTheClusterRefusesWrites) {
 }
 
 // The leader cannot tell which member is corrupt, and blames a peer.
-TEST_F(ClusterCorruptionTest, ADamagedLeaderRaisesTheAlarmForAnother) {
+TEST_F(ClusterCorruptionTest, CorruptLeaderRaisesTheAlarmForAnotherMember) {
   Start(CheckOften);
   Damage(cluster_.leader());
   ASSERT_TRUE(cluster_.StepUntil([&] { return !Corrupt().empty(); }));
   EXPECT_NE(Corrupt()[0], cluster_.IdOf(cluster_.leader()).value());
 }
 
-TEST_F(ClusterCorruptionTest, AMemberThatIsAwayIsPassedOver) {
+TEST_F(ClusterCorruptionTest, SkipsAnUnreachableMember) {
   Start(CheckOften);
   cluster_.Stop((follower_ + 1) % 3 == cluster_.leader() ? (follower_ + 2) % 3
                                                          : (follower_ + 1) % 3);
@@ -96,7 +96,7 @@ TEST_F(ClusterCorruptionTest, AMemberThatIsAwayIsPassedOver) {
   EXPECT_EQ(Corrupt(), std::vector<uint64_t>{cluster_.IdOf(follower_).value()});
 }
 
-TEST_F(ClusterCorruptionTest, AGoodMemberPassesTheCheckAtItsStart) {
+TEST_F(ClusterCorruptionTest, HealthyMemberPassesTheInitialCheck) {
   Start(CheckAtStart);
   Status status;
   const std::string lines = Restart(&status);
@@ -133,7 +133,7 @@ TEST_F(ClusterCorruptionTest, AMemberThatIsAheadOfTheOthersStarts) {
   EXPECT_THAT(lines, HasSubstr("cannot fetch hash from slow remote peer"));
 }
 
-TEST_F(ClusterCorruptionTest, NobodyToAskIsNoHindrance) {
+TEST_F(ClusterCorruptionTest, StartsWithoutReachablePeers) {
   Start(CheckAtStart);
   for (size_t i = 0; i < 3; ++i) cluster_.Stop(i);
   testing::internal::CaptureStderr();

@@ -45,7 +45,7 @@ class CompactHashCheckerTest : public CheckerTest {
   std::unique_ptr<CompactHashChecker> checker_;
 };
 
-TEST_F(CompactHashCheckerTest, MemberWithoutOthersLooksEveryInterval) {
+TEST_F(CompactHashCheckerTest, SingleMemberChecksEveryInterval) {
   Start(nullptr);
   EXPECT_EQ(Round(kInterval - seconds(1)), "");
   EXPECT_THAT(Round(seconds(1)), HasSubstr("starting compact hash check"));
@@ -60,7 +60,7 @@ TEST_F(CompactHashCheckerTest, MemberWithoutOthersLooksEveryInterval) {
   EXPECT_THAT(Round(), HasSubstr("\"number-of-hashes-checked\":0}"));
 }
 
-TEST_F(CompactHashCheckerTest, FollowersDoNotLook) {
+TEST_F(CompactHashCheckerTest, FollowersDoNotCheck) {
   leads_ = false;
   Start(&peers_);
   EXPECT_EQ(Round(), "");
@@ -69,7 +69,7 @@ TEST_F(CompactHashCheckerTest, FollowersDoNotLook) {
   EXPECT_THAT(Round(), HasSubstr("starting compact hash check"));
 }
 
-TEST_F(CompactHashCheckerTest, NewestThatAllHaveEndsTheRoundAndIsNotAskedAgain) {
+TEST_F(CompactHashCheckerTest, NewestCommonHashCompletesTheRoundAndIsNotRechecked) {
   Respond({200, 200});
   Start(&peers_);
   const std::string lines = Round();
@@ -86,7 +86,7 @@ TEST_F(CompactHashCheckerTest, NewestThatAllHaveEndsTheRoundAndIsNotAskedAgain) 
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
-TEST_F(CompactHashCheckerTest, OlderOneIsTriedWhenSomebodyCannotSay) {
+TEST_F(CompactHashCheckerTest, TriesAnOlderHashIfAPeerLacksTheNewest) {
   Respond({200, std::nullopt});
   peers_.responses[10] = {{.id = MemberId(2), .hash = HashOf(100, 10, -1)},
                           {.id = MemberId(3), .hash = HashOf(100, 10, -1)}};
@@ -112,7 +112,7 @@ TEST_F(CompactHashCheckerTest, HashSinceAnotherCompactionIsNotCompared) {
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
-TEST_F(CompactHashCheckerTest, MinorityIsAlarmed) {
+TEST_F(CompactHashCheckerTest, RaisesTheAlarmForTheMinority) {
   Respond({200, 201, 200, 202});
   Start(&peers_);
   const std::string lines = Round();
@@ -131,7 +131,7 @@ TEST_F(CompactHashCheckerTest, LeaderCanBeTheMinority) {
   EXPECT_THAT(alarms_, ElementsAre(1));
 }
 
-TEST_F(CompactHashCheckerTest, WithoutMajorityTheClusterIsAlarmed) {
+TEST_F(CompactHashCheckerTest, RaisesAClusterAlarmWithoutAMajority) {
   Respond({201, std::nullopt});
   Start(&peers_);
   const std::string lines = Round();
@@ -140,7 +140,7 @@ TEST_F(CompactHashCheckerTest, WithoutMajorityTheClusterIsAlarmed) {
   EXPECT_THAT(alarms_, ElementsAre(0));
 }
 
-TEST_F(CompactHashCheckerTest, NextRoundBeginsAfterTheAnswers) {
+TEST_F(CompactHashCheckerTest, NextRoundStartsAfterTheResponses) {
   Respond({200});
   peers_.hold = true;
   Start(&peers_);
@@ -153,7 +153,7 @@ TEST_F(CompactHashCheckerTest, NextRoundBeginsAfterTheAnswers) {
   EXPECT_THAT(Round(), HasSubstr("starting compact hash check"));
 }
 
-TEST(CompactHashCheckTest, MemberLooksAtTheHashesOfItsCompactions) {
+TEST(CompactHashCheckTest, MemberChecksItsCompactionHashes) {
   MemberHarness member;
   member.config.compact_hash_check = true;
   member.config.compact_hash_check_time = seconds(5);

@@ -69,7 +69,7 @@ TEST_F(PeriodicCheckerTest, RoundsComeAtTheInterval) {
   EXPECT_THAT(peers_.asked, ElementsAre(20, 20));
 }
 
-TEST_F(PeriodicCheckerTest, OnlyALeaderAsks) {
+TEST_F(PeriodicCheckerTest, OnlyTheLeaderChecks) {
   leads_ = false;
   Round();
   EXPECT_THAT(peers_.asked, IsEmpty());
@@ -78,14 +78,14 @@ TEST_F(PeriodicCheckerTest, OnlyALeaderAsks) {
   EXPECT_THAT(peers_.asked, ElementsAre(20));
 }
 
-TEST_F(PeriodicCheckerTest, AnotherHashAfterTheSameCompaction) {
+TEST_F(PeriodicCheckerTest, DetectsAMismatchAtTheSameCompactRevision) {
   Respond(2, HashOf(7, 20), 20);
   Respond(3, HashOf(8, 20), 20);
   EXPECT_THAT(Round(), HasSubstr("same compact revision then hashes must match"));
   EXPECT_THAT(alarms_, ElementsAre(3));
 }
 
-TEST_F(PeriodicCheckerTest, AnotherHashAfterAnEarlierCompactionProvesNothing) {
+TEST_F(PeriodicCheckerTest, IgnoresAMismatchAtAnEarlierCompactRevision) {
   Respond(2, HashOf(8, 20, /*compacted=*/5), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
   EXPECT_THAT(alarms_, IsEmpty());
@@ -114,21 +114,21 @@ TEST_F(PeriodicCheckerTest, ALeaderWhoseOwnHashChanges) {
   EXPECT_THAT(alarms_, ElementsAre(1)) << "one alarm a round";
 }
 
-TEST_F(PeriodicCheckerTest, WritesDuringTheRoundAreNoChange) {
+TEST_F(PeriodicCheckerTest, WritesDuringTheRoundAreNotAMismatch) {
   Own(HashOf(7, 20), HashOf(8, 21));
   Respond(2, HashOf(7, 20), 20);
   Round();
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
-TEST_F(PeriodicCheckerTest, MembersThatDoNotAnswerArePassedOver) {
+TEST_F(PeriodicCheckerTest, SkipsUnresponsiveMembers) {
   peers_.responses[20].push_back({.id = MemberId(2)});
   Respond(3, HashOf(7, 20), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
-TEST_F(PeriodicCheckerTest, WhatCannotBeDoneEndsTheRoundAlone) {
+TEST_F(PeriodicCheckerTest, ErrorAbortsOnlyTheCurrentRound) {
   Respond(2, HashOf(8, 20), 20);
   catch_up_ = Error::kTimeout;
   EXPECT_THAT(Round(), HasSubstr("\"msg\":\"failed to check hash KV\",\"error\":\"etcdserver: "

@@ -146,7 +146,7 @@ std::unique_ptr<Registry> Open(const ServiceOptions& options) {
   return *std::move(registry);
 }
 
-TEST(GrpcRegistryTest, RowsAreWrittenReadAndListed) {
+TEST(GrpcRegistryTest, PutsGetsAndListsKeys) {
   const FakeService service;
   const auto registry = Open(Asking({"http://" + service.endpoint()}));
   ASSERT_OK(registry->Put("/a/1", "x"));
@@ -161,7 +161,7 @@ TEST(GrpcRegistryTest, RowsAreWrittenReadAndListed) {
   EXPECT_EQ(all.revision, 3);
 }
 
-TEST(GrpcRegistryTest, AWatchHandsOverRowsUntilThatIsEnough) {
+TEST(GrpcRegistryTest, WatchDeliversKeysUntilTheCallerStops) {
   const FakeService service;
   const auto registry = Open(Asking({service.endpoint()}));
   std::vector<std::string> keys;
@@ -174,7 +174,7 @@ TEST(GrpcRegistryTest, AWatchHandsOverRowsUntilThatIsEnough) {
   EXPECT_EQ(broken, absl::UnavailableError("over"));
 }
 
-TEST(GrpcRegistryTest, AnEndpointThatIsDownIsPassedOver) {
+TEST(GrpcRegistryTest, SkipsAnEndpointThatIsDown) {
   const ClosedPort closed;
   const FakeService service;
   const auto registry = Open(Asking({closed.endpoint(), service.endpoint()}));
@@ -182,7 +182,7 @@ TEST(GrpcRegistryTest, AnEndpointThatIsDownIsPassedOver) {
   EXPECT_EQ(service.calls, 3);
 }
 
-TEST(GrpcRegistryTest, AServiceThatIsDownIsToldWithTheReason) {
+TEST(GrpcRegistryTest, ReportsWhyTheServiceIsDown) {
   const ClosedPort closed;
   ServiceOptions options = Asking({closed.endpoint()});
   options.dial_timeout = std::chrono::milliseconds(1);
@@ -191,7 +191,7 @@ TEST(GrpcRegistryTest, AServiceThatIsDownIsToldWithTheReason) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("Connection refused"));
 }
 
-TEST(GrpcRegistryTest, AUserLogsInAndAgainWhenTheTokenIsOver) {
+TEST(GrpcRegistryTest, LogsInAgainWhenTheTokenExpires) {
   FakeService service;
   service.token = "first";
   ServiceOptions options = Asking({service.endpoint()});
@@ -210,7 +210,7 @@ TEST(GrpcRegistryTest, AUserLogsInAndAgainWhenTheTokenIsOver) {
   EXPECT_OK(registry->Put("/a", "x")) << "without authentication nobody is refused";
 }
 
-TEST(GrpcRegistryTest, ATokenThatIsGivenStays) {
+TEST(GrpcRegistryTest, KeepsAConfiguredToken) {
   FakeService service;
   service.token = "signed";
   ServiceOptions options = Asking({service.endpoint()});
@@ -245,14 +245,14 @@ class TlsRegistryTest : public ::testing::Test {
   const CertificateAuthority authority_{"discovery"};
 };
 
-TEST_F(TlsRegistryTest, BothSidesShowTheirCertificates) {
+TEST_F(TlsRegistryTest, UsesMutualTls) {
   const FakeService service(ServerCredentials("localhost"));
   ServiceOptions options = WithFiles(service.endpoint());
   options.server_name = "localhost";
   EXPECT_OK(Open(options)->Put("/a", "x"));
 }
 
-TEST_F(TlsRegistryTest, ACertificateOfAnotherHostIsTakenOnlyUnseen) {
+TEST_F(TlsRegistryTest, AcceptsAWrongHostCertificateOnlyWithoutVerification) {
   const FakeService service(ServerCredentials("other"));
   ServiceOptions options = WithFiles("https://" + service.endpoint());
   options.dial_timeout = std::chrono::seconds(1);
@@ -263,7 +263,7 @@ TEST_F(TlsRegistryTest, ACertificateOfAnotherHostIsTakenOnlyUnseen) {
   EXPECT_OK(Open(options)->Put("/a", "x"));
 }
 
-TEST_F(TlsRegistryTest, FilesThatCannotBeUsedAreToldAtOnce) {
+TEST_F(TlsRegistryTest, ReportsUnusableFilesImmediately) {
   ServiceOptions options = WithFiles("h:1");
   options.key_file.clear();
   EXPECT_THAT(std::string(OpenRegistry(options).status().message()),
@@ -274,7 +274,7 @@ TEST_F(TlsRegistryTest, FilesThatCannotBeUsedAreToldAtOnce) {
               HasSubstr("none.crt: no such file or directory"));
 }
 
-TEST(TargetTest, EndpointsAreThoseOfClients) {
+TEST(TargetTest, AcceptsClientEndpointFormats) {
   const auto target = [](const std::string& endpoint, const ServiceOptions& options = {}) {
     const Target found = TargetOf(endpoint, options);
     return found.address + (found.tls ? " tls" : "");

@@ -116,7 +116,7 @@ TEST_F(JoinClusterTest, AMemberWaitsUntilTheClusterHasItsSize) {
   EXPECT_THAT(pauses_, IsEmpty());
 }
 
-TEST_F(JoinClusterTest, OneAfterTheOtherTheyFindTheSame) {
+TEST_F(JoinClusterTest, SequentialJoinsFindTheSameCluster) {
   registry_.Enter(kSizeKey, "2");
   registry_.later = {2};
   ASSERT_OK_AND_ASSIGN(const std::string first, Join(1));
@@ -135,7 +135,7 @@ TEST_F(JoinClusterTest, AFullClusterIsLeftAlone) {
 }
 
 // Both members saw the last free slot.
-TEST_F(JoinClusterTest, OfTwoForOnePlaceTheLaterIsRefused) {
+TEST_F(JoinClusterTest, RejectsTheLaterOfTwoMembersForTheLastSlot) {
   registry_.Enter(kSizeKey, "1");
   registry_.failures = {absl::OkStatus(), absl::OkStatus(), absl::UnavailableError("busy")};
   on_pause_ = [this] { registry_.EnterMember(2); };
@@ -151,20 +151,20 @@ TEST_F(JoinClusterTest, ATokenNeedsASize) {
   EXPECT_FALSE(registry_.Has(MemberKey(1)));
 }
 
-TEST_F(JoinClusterTest, AServiceThatIsAwayIsAskedAgainLessAndLessOften) {
+TEST_F(JoinClusterTest, RetriesAnUnavailableServiceWithBackoff) {
   registry_.Enter(kSizeKey, "1");
   registry_.failures.assign(10, absl::UnavailableError("connection refused"));
   EXPECT_OK(Join(1));
   EXPECT_THAT(pauses_, ElementsAre(2, 4, 8, 16, 32, 64, 128, 256, 256, 256));
 }
 
-TEST_F(JoinClusterTest, AServiceThatRefusesTheUserIsNotAskedAgain) {
+TEST_F(JoinClusterTest, DoesNotRetryAfterAnAuthenticationFailure) {
   registry_.failures = {absl::FailedPreconditionError("authentication failed")};
   EXPECT_EQ(Refusal(1), "authentication failed");
   EXPECT_THAT(pauses_, IsEmpty());
 }
 
-TEST_F(JoinClusterTest, MembersThatCameWhileTheServiceWasAwayAreFound) {
+TEST_F(JoinClusterTest, FindsMembersThatRegisteredDuringAnOutage) {
   registry_.Enter(kSizeKey, "3");
   registry_.later = {2};
   on_pause_ = [this] { registry_.EnterMember(3); };
@@ -173,7 +173,7 @@ TEST_F(JoinClusterTest, MembersThatCameWhileTheServiceWasAwayAreFound) {
   EXPECT_THAT(pauses_, ElementsAre(2));
 }
 
-TEST_F(JoinClusterTest, RowsThatAreNoMembersDoNotCount) {
+TEST_F(JoinClusterTest, IgnoresRecordsThatAreNotMembers) {
   registry_.Enter(kSizeKey, "2");
   registry_.Enter(MemberKey(8), "http://m8:2380");
   registry_.Enter(MemberKey(9), " m9=http://m9:2380\n");
@@ -181,13 +181,13 @@ TEST_F(JoinClusterTest, RowsThatAreNoMembersDoNotCount) {
   EXPECT_EQ(cluster, "m9=http://m9:2380,m1=http://m1:2380");
 }
 
-TEST_F(JoinClusterTest, AMemberWithoutAProperUrlSpoilsTheCluster) {
+TEST_F(JoinClusterTest, FailsIfAMemberHasAnInvalidUrl) {
   registry_.Enter(kSizeKey, "2");
   registry_.Enter(MemberKey(9), "m9=m9:2380");
   EXPECT_EQ(Refusal(1), "discovery: invalid peer URL");
 }
 
-TEST_F(JoinClusterTest, SlashesOfATokenAreThoseOfAPath) {
+TEST_F(JoinClusterTest, TreatsSlashesInATokenAsAPath) {
   registry_.Enter("/_etcd/registry/a/b/_config/size", "1");
   EXPECT_OK(Join(1, "a//b/"));
   EXPECT_TRUE(registry_.Has("/_etcd/registry/a/b/members/1"));

@@ -47,7 +47,7 @@ class SrvClusterTest : public ::testing::Test {
   NameService service_;
 };
 
-TEST_F(SrvClusterTest, AMemberKnowsItselfByItsAddress) {
+TEST_F(SrvClusterTest, MemberIdentifiesItselfByItsAddress) {
   records_[kSecure] = three_;
   ASSERT_OK_AND_ASSIGN(const std::string cluster, Find("https://10.0.0.2:2480"));
   EXPECT_EQ(cluster,
@@ -64,7 +64,7 @@ TEST_F(SrvClusterTest, TheAdvertisedUrlMayHaveAnySpelling) {
   }
 }
 
-TEST_F(SrvClusterTest, OrByItsNameWhenThatDoesNotResolveYet) {
+TEST_F(SrvClusterTest, MemberIdentifiesItselfByANameThatDoesNotResolveYet) {
   records_[kPlain] = three_;
   addresses_.clear();
   ASSERT_OK_AND_ASSIGN(const std::string cluster, Find("http://3.Example.com:2480"));
@@ -88,7 +88,7 @@ TEST_F(SrvClusterTest, TheSuffixIsPartOfTheService) {
   EXPECT_CODE(kNotFound, Find("http://10.0.0.1:2480", "y"));
 }
 
-TEST_F(SrvClusterTest, ADomainWithoutRecordsIsTold) {
+TEST_F(SrvClusterTest, ReportsADomainWithoutRecords) {
   EXPECT_EQ(Refusal("http://10.0.0.1:2480"),
             "error querying DNS SRV records for _etcd-server-ssl lookup "
             "_etcd-server-ssl._tcp.example.com: no such host\n"
@@ -96,7 +96,7 @@ TEST_F(SrvClusterTest, ADomainWithoutRecordsIsTold) {
             "_etcd-server._tcp.example.com: no such host");
 }
 
-TEST_F(SrvClusterTest, AMemberThatIsNotAmongThemIsRefused) {
+TEST_F(SrvClusterTest, RejectsAMemberWithoutARecord) {
   records_[kPlain] = three_;
   const std::string refusal = "cannot find local etcd member \"me\" in SRV records";
   EXPECT_EQ(Refusal("http://10.0.0.4:2480"), refusal);
@@ -112,7 +112,7 @@ TEST_F(SrvClusterTest, AMemberThatIsNotAmongThemIsRefused) {
 }
 
 // An attacker can obtain a valid certificate for another domain.
-TEST_F(SrvClusterTest, WithTheSystemsAuthoritiesHostsAreBelowTheDomain) {
+TEST_F(SrvClusterTest, HostsMustBeUnderTheDomainWithSystemCas) {
   DomainQuery query = {.domain = "example.com",
                        .name = "me",
                        .advertised_urls = {"https://10.0.0.1:2480"},

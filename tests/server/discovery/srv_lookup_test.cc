@@ -33,7 +33,7 @@ TEST(SrvLookupTest, ANameWithoutRecordsIsNotFound) {
   EXPECT_CODE(kNotFound, LookUpSrv(kName, Asking(server))) << "the root means that there is none";
 }
 
-TEST(SrvLookupTest, AServerThatSaysNothingIsGivenUp) {
+TEST(SrvLookupTest, TimesOutOnAnUnresponsiveServer) {
   for (const auto mood : {NameServer::Mood::kSilent, NameServer::Mood::kUnreachable}) {
     const NameServer server({{kName, {{.target = "a.example.com", .port = 1}}}}, mood);
     const Status status =

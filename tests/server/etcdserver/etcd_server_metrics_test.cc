@@ -37,7 +37,7 @@ class MemberMetricsTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(MemberMetricsTest, AMemberShowsItself) {
+TEST_F(MemberMetricsTest, ExportsTheMemberState) {
   member_.config.features = {{.name = "AllBeta", .stage = "BETA", .enabled = true}};
   member_.config.quota_backend_bytes = 65536;
   member_.OpenAndWaitReady();
@@ -71,7 +71,7 @@ TEST_F(MemberMetricsTest, AMemberShowsItself) {
   EXPECT_GT(values.at("kvorum_mvcc_index_bytes"), 0);
 }
 
-TEST_F(MemberMetricsTest, WhatTheMemberTakesOfTheDiskAndWhatIsLeftIsShown) {
+TEST_F(MemberMetricsTest, ExportsDiskUsageAndFreeSpace) {
   member_.config.wal_dir = "/log";
   member_.OpenAndWaitReady();
   member_.env.SetFreeBytes(123'456'789);
@@ -98,7 +98,7 @@ TEST_F(MemberMetricsTest, AFileSystemWithoutCapacityHasNoFreeSpaceMetric) {
   EXPECT_FALSE(Values().contains("kvorum_disk_free_bytes{part=\"data\"}"));
 }
 
-TEST_F(MemberMetricsTest, WritesAreCountedOnTheirWay) {
+TEST_F(MemberMetricsTest, CountsWritesAtEachStage) {
   member_.OpenAndWaitReady();
   auto before = Values();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
@@ -123,7 +123,7 @@ TEST_F(MemberMetricsTest, WritesAreCountedOnTheirWay) {
   EXPECT_EQ(change("kvorum_wal_queue_length"), 0);
 }
 
-TEST_F(MemberMetricsTest, TheTimeOfAWriteIsToldByStep) {
+TEST_F(MemberMetricsTest, ReportsWriteLatencyByStep) {
   member_.OpenAndWaitReady();
   auto before = Values();
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
@@ -168,7 +168,7 @@ TEST_F(MemberMetricsTest, ALeaderCountsLateHeartbeatsAndPromotions) {
             1);
 }
 
-TEST_F(MemberMetricsTest, AnAbandonedWriteHasFailed) {
+TEST_F(MemberMetricsTest, AbandonedWriteCountsAsFailed) {
   member_.OpenAndWaitReady();
   auto before = Values();
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
@@ -213,7 +213,7 @@ TEST_F(MemberMetricsTest, ReadsAreCounted) {
   EXPECT_EQ(change("etcd_server_range_duration_seconds_count{success=\"false\"}"), 1);
 }
 
-TEST_F(MemberMetricsTest, WhatEtcdHasAndThisBuildNeverCountsIsThere) {
+TEST_F(MemberMetricsTest, ExportsEtcdMetricsThatAreNeverUpdated) {
   member_.OpenAndWaitReady();
   const auto values = Values();
   EXPECT_THAT(values, Contains(Key("etcd_debugging_store_watchers")));

@@ -13,7 +13,7 @@ class ServerTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(ServerTest, NewMemberBecomesReadyAndKnowsItself) {
+TEST_F(ServerTest, NewMemberBecomesReadyAndReportsItsIdentity) {
   member_.OpenAndWaitReady();
   EtcdServer& server = *member_.server;
   EXPECT_EQ(HexId(server.member_id()), "8e9e05c52164694d");
@@ -59,7 +59,7 @@ TEST_F(ServerTest, CrashLosesNoAcknowledgedWrite) {
   EXPECT_EQ(member_.HashKv(21), hash);
 }
 
-TEST_F(ServerTest, TracedWriteIsToldWhenItPassedEachStage) {
+TEST_F(ServerTest, TracedWriteRecordsTheTimeOfEachStage) {
   member_.config.tracing.enabled = true;
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
@@ -89,7 +89,7 @@ TEST_F(ServerTest, TracedWriteIsToldWhenItPassedEachStage) {
 
 // ---- Reads --------------------------------------------------------------------------------------
 
-TEST_F(ServerTest, SoleLeaderReadsWithoutARound) {
+TEST_F(ServerTest, SingleVoterReadsWithoutAQuorumRound) {
   EXPECT_OK(member_.Open());
   EXPECT_FALSE(member_.server->ReadIndexNow());
   ASSERT_TRUE(member_.StepUntil([this] { return member_.server->ready(); }));
@@ -99,7 +99,7 @@ TEST_F(ServerTest, SoleLeaderReadsWithoutARound) {
   EXPECT_TRUE(member_.server->ReadIndexNow());
 }
 
-TEST_F(ServerTest, SoleMemberReadsBesideWritesUnlessALearnerHearsOfThem) {
+TEST_F(ServerTest, SingleMemberReadsDuringWritesUnlessItHasALearner) {
   member_.OpenAndWaitReady();
   const auto reads_beside_a_write = [this] {
     const auto put = member_.Start(MemberHarness::PutRequest("a", "1"));
@@ -137,7 +137,7 @@ TEST_F(ServerTest, ReadIndexCompletesOnceEverythingBeforeIsApplied) {
   EXPECT_EQ(member_.Value("a"), "1");
 }
 
-TEST_F(ServerTest, ReadBeforeThereIsALeaderEndsAtItsDeadline) {
+TEST_F(ServerTest, ReadWithoutALeaderTimesOut) {
   EXPECT_OK(member_.Open());
   TestWait read;
   member_.server->ReadIndex(member_.clock.Now() + std::chrono::milliseconds(1), &read);
@@ -148,7 +148,7 @@ TEST_F(ServerTest, ReadBeforeThereIsALeaderEndsAtItsDeadline) {
   EXPECT_EQ(read.error, Error::kDeadlineExceeded);
 }
 
-TEST_F(ServerTest, RangeFromMemoryAnswersAsRangeDoes) {
+TEST_F(ServerTest, RangeFromMemoryMatchesRange) {
   member_.OpenAndWaitReady();
   EXPECT_EQ(member_.Put("a", "1"), Error::kOk);
   etcdserverpb::RangeRequest request;
@@ -180,7 +180,7 @@ TEST_F(ServerTest, KindThatIsNotServedNeverEntersTheLog) {
   EXPECT_EQ(member_.server->status().raft_index, before);
 }
 
-TEST_F(ServerTest, QuotaRaisesTheAlarmBeforeTheCallIsAnswered) {
+TEST_F(ServerTest, QuotaRaisesTheAlarmBeforeResponding) {
   member_.config.quota_backend_bytes = 4000;
   member_.OpenAndWaitReady();
   Error error = Error::kOk;
@@ -196,7 +196,7 @@ TEST_F(ServerTest, QuotaRaisesTheAlarmBeforeTheCallIsAnswered) {
   EXPECT_EQ(member_.Put("s", "1"), Error::kNoSpace);
 }
 
-TEST_F(ServerTest, QuotaComesBeforeWhatIsWrongWithARequest) {
+TEST_F(ServerTest, QuotaErrorTakesPrecedenceOverRequestErrors) {
   member_.config.quota_backend_bytes = 1;
   member_.OpenAndWaitReady();
   etcdserverpb::InternalRaftRequest put;
@@ -217,7 +217,7 @@ TEST_F(ServerTest, QuotaComesBeforeWhatIsWrongWithARequest) {
   EXPECT_EQ(member_.server->Alarms()[0].alarm(), etcdserverpb::NOSPACE);
 }
 
-TEST_F(ServerTest, StatusDescribesAlarmsWithoutWhatIsZero) {
+TEST_F(ServerTest, StatusOmitsZeroFieldsOfAlarms) {
   member_.OpenAndWaitReady();
   for (const uint64_t id : {0, 5}) {
     etcdserverpb::InternalRaftRequest request;
@@ -256,7 +256,7 @@ TEST_F(ServerTest, OverloadIsRefused) {
   EXPECT_EQ(member_.Put("a", "2"), Error::kOk);
 }
 
-TEST_F(ServerTest, AtTheMemoryLimitOnlyWhatGivesMemoryBackIsTaken) {
+TEST_F(ServerTest, AcceptsOnlyRequestsThatFreeMemoryAtTheMemoryLimit) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
   ASSERT_EQ(member_.Put("b", "1"), Error::kOk);
@@ -286,7 +286,7 @@ TEST_F(ServerTest, RequestThatIsNotAppliedInTimeGetsATimeout) {
   ASSERT_TRUE(member_.StepUntil([this] { return member_.Value("a").has_value(); }));
 }
 
-TEST_F(ServerTest, ProposalWithoutALeaderEndsAsIfItHadNeverBegun) {
+TEST_F(ServerTest, ProposalWithoutALeaderFailsWithoutEffect) {
   EXPECT_OK(member_.Open());
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
   member_.server->StepStage(1);  // Nothing becomes durable, so no leader is elected.
@@ -308,7 +308,7 @@ TEST_F(ServerTest, AbandonedWriteIsAppliedWithoutItsCaller) {
   EXPECT_EQ(member_.Value("a"), "1");
 }
 
-TEST_F(ServerTest, StopEndsWaitingCallsAndRefusesNewOnes) {
+TEST_F(ServerTest, StopFailsPendingRequestsAndRejectsNewOnes) {
   member_.OpenAndWaitReady();
   const auto call = member_.Start(MemberHarness::PutRequest("a", "1"));
   member_.server->Stop();
@@ -323,7 +323,7 @@ TEST_F(ServerTest, StopEndsWaitingCallsAndRefusesNewOnes) {
 
 // ---- Leases -------------------------------------------------------------------------------------
 
-TEST_F(ServerTest, LeaseExpiresAndTakesItsKeys) {
+TEST_F(ServerTest, LeaseExpiryDeletesItsKeys) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Grant(7, 5), Error::kOk);
   ASSERT_EQ(member_.Put("a", "1", 7), Error::kOk);
@@ -347,7 +347,7 @@ TEST_F(ServerTest, LeaseExpiresAndTakesItsKeys) {
   EXPECT_EQ(ttl.ttl_seconds, -1);
 }
 
-TEST_F(ServerTest, RenewalOfAnUnknownLeaseAnswersZero) {
+TEST_F(ServerTest, RenewalOfAnUnknownLeaseReturnsZero) {
   member_.OpenAndWaitReady();
   TestRenew renew;
   member_.server->LeaseRenew(LeaseId(99), TimePoint::max(), &renew);
@@ -356,7 +356,7 @@ TEST_F(ServerTest, RenewalOfAnUnknownLeaseAnswersZero) {
   EXPECT_EQ(renew.ttl_seconds, 0);
 }
 
-TEST_F(ServerTest, RenewalOfAnExpiredLeaseWaitsForItsEnd) {
+TEST_F(ServerTest, RenewalOfAnExpiredLeaseWaitsForItsRevocation) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Grant(7, 2), Error::kOk);
   member_.clock.Advance(std::chrono::seconds(3));
@@ -401,7 +401,7 @@ TEST_F(ServerTest, CompactionIsCarriedOutInTheBackground) {
 
 using ServerDeathTest = ServerTest;
 
-TEST_F(ServerDeathTest, FailedSyncOfTheLog) {
+TEST_F(ServerDeathTest, FailedWalSync) {
   member_.OpenAndWaitReady();
   member_.env.Inject({.op = FaultEnv::Op::kSync,
                       .path_part = "/member/wal/",  // the store may be syncing its own files now
@@ -409,7 +409,7 @@ TEST_F(ServerDeathTest, FailedSyncOfTheLog) {
   EXPECT_DEATH(member_.Put("a", "1"), "failed to sync the WAL");
 }
 
-TEST_F(ServerDeathTest, EntryOfAKindThatNobodyKnows) {
+TEST_F(ServerDeathTest, EntryOfAnUnknownKind) {
   member_.OpenAndWaitReady();
   const Index last = member_.server->status().raft_index;
   const Term term = member_.server->term();

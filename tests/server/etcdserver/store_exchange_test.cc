@@ -86,7 +86,7 @@ class StoreExchangeTest : public ::testing::Test {
   size_t late_ = 0;
 };
 
-TEST_F(StoreExchangeTest, RoomForTwoCopiesIsEnough) {
+TEST_F(StoreExchangeTest, SpaceForTwoCopiesIsEnough) {
   LimitDisk(kCopyBytes + kSlackBytes);
   ASSERT_OK(cluster_.Open(late_));
   ExpectEqual();
@@ -149,7 +149,7 @@ TEST_F(StoreExchangeTest, ReadersOfTheOldStoreAreWaitedFor) {
   EXPECT_EQ(Read(), Error::kOk);
 }
 
-TEST_F(StoreExchangeTest, WithoutRoomForTheDatabaseTheFollowerGoesOnAsItWas) {
+TEST_F(StoreExchangeTest, FollowerWithoutSpaceForTheSnapshotContinuesUnchanged) {
   env().Inject({.op = FaultEnv::Op::kWrite,
                 .nth = 10,
                 .and_all_after = true,
@@ -166,7 +166,7 @@ TEST_F(StoreExchangeTest, WithoutRoomForTheDatabaseTheFollowerGoesOnAsItWas) {
   ExpectEqual();
 }
 
-TEST_F(StoreExchangeTest, APowerCutAtAnyPointOfItCostsNoMoreRoom) {
+TEST_F(StoreExchangeTest, PowerLossAtAnyPointNeedsNoExtraSpace) {
   struct PowerCut {};
   SetFatalHandlerForTest([](std::string_view) { throw PowerCut(); });
   LimitDisk(kCopyBytes + kSlackBytes);
@@ -189,7 +189,7 @@ TEST_F(StoreExchangeTest, APowerCutAtAnyPointOfItCostsNoMoreRoom) {
 }
 
 // The WAL already depends on the snapshot, but other programs have used up the disk space.
-TEST_F(StoreExchangeTest, AStartWithoutRoomSaysSoAndLosesNothing) {
+TEST_F(StoreExchangeTest, StartWithoutSpaceReportsItAndLosesNothing) {
   struct Ended {};
   SetFatalHandlerForTest([](std::string_view) { throw Ended(); });
   PutCopy("more");
