@@ -61,7 +61,7 @@ class LogCatchUpTest : public ::testing::Test {
   std::shared_ptr<mvcc::Store> store_;
 };
 
-TEST_F(LogCatchUpTest, WhatIsNotInMemoryComesFromTheDisk) {
+TEST_F(LogCatchUpTest, EvictedEntriesAreReadFromTheWal) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
   WaitForPurge();
@@ -71,7 +71,7 @@ TEST_F(LogCatchUpTest, WhatIsNotInMemoryComesFromTheDisk) {
   ASSERT_TRUE(cluster_.StepUntil([&] { return CaughtUp(); }));
 }
 
-TEST_F(LogCatchUpTest, WhoIsFurtherBehindGetsTheDatabase) {
+TEST_F(LogCatchUpTest, FollowerBehindTheLogReceivesASnapshot) {
   Start(/*catchup_entries=*/80);
   Miss(400);
   WaitForPurge();
@@ -96,7 +96,7 @@ TEST_F(LogCatchUpTest, WithFrequentSnapshotsTheLogIsShort) {
 }
 
 // This also shows that the entries were not in memory.
-TEST_F(LogCatchUpTest, IfTheLogCannotBeReadTheDatabaseIsSent) {
+TEST_F(LogCatchUpTest, SendsASnapshotIfTheWalIsUnreadable) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
   EnvOf(cluster_.leader())
@@ -123,7 +123,7 @@ TEST_F(LogCatchUpTest, AfterARestartTheLogIsOnDiskAsBefore) {
   EXPECT_FALSE(GotTheDatabase());
 }
 
-TEST_F(LogCatchUpTest, AfterARestartOneThatCannotReadItSendsTheDatabase) {
+TEST_F(LogCatchUpTest, RestartedLeaderSendsASnapshotIfTheWalIsUnreadable) {
   cluster_.Configure([](Config* config) { config->log_bounds.memory_bytes = 1 << 20; });
   cluster_.OpenAndWaitReady();
   late_ = (cluster_.leader() + 1) % 3;
@@ -141,7 +141,7 @@ TEST_F(LogCatchUpTest, AfterARestartOneThatCannotReadItSendsTheDatabase) {
 }
 
 // The leader is killed while it catches up a lagging follower, and the next leader continues.
-TEST_F(LogCatchUpTest, TheNextLeaderFeedsItToo) {
+TEST_F(LogCatchUpTest, NextLeaderAlsoCatchesUpTheFollower) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
   cluster_.network.Mend(cluster_.IdOf(late_));
@@ -158,7 +158,7 @@ TEST_F(LogCatchUpTest, TheNextLeaderFeedsItToo) {
   EXPECT_FALSE(GotTheDatabase());
 }
 
-TEST_F(LogCatchUpTest, WhatALeaderHasNoRoomForWaits) {
+TEST_F(LogCatchUpTest, ProposalsOverTheUncommittedLimitWait) {
   cluster_.Configure([](Config* config) { config->log_bounds.uncommitted_bytes = 100'000; });
   cluster_.OpenAndWaitReady();
   const size_t leader = cluster_.leader();
@@ -177,7 +177,7 @@ TEST_F(LogCatchUpTest, WhatALeaderHasNoRoomForWaits) {
   }
 }
 
-TEST(LogOfOneTest, NothingIsKeptOnDiskForFollowersThatThereAreNot) {
+TEST(LogOfOneTest, RetainsNothingOnDiskWithoutFollowers) {
   MemberHarness member;
   member.config.snapshot_count = 50;
   member.config.log_bounds.memory_bytes = 1 << 20;
@@ -207,7 +207,7 @@ class SnapshotByBytesTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(SnapshotByBytesTest, ItIsDueHoweverFewTheEntries) {
+TEST_F(SnapshotByBytesTest, TriggersRegardlessOfTheEntryCount) {
   member_.OpenAndWaitReady();
   Put(8);
   EXPECT_EQ(Snapshots(), 0u);
@@ -219,7 +219,7 @@ TEST_F(SnapshotByBytesTest, ItIsDueHoweverFewTheEntries) {
   EXPECT_TRUE(member_.StepUntil([&] { return Snapshots() == 2; }));
 }
 
-TEST_F(SnapshotByBytesTest, WhatWasAppliedBeforeARestartCounts) {
+TEST_F(SnapshotByBytesTest, CountsBytesAppliedBeforeARestart) {
   member_.OpenAndWaitReady();
   Put(6);
   EXPECT_EQ(Snapshots(), 0u);

@@ -55,7 +55,7 @@ TEST(MemberJsonTest, RoundTripsIdsBeyondDoublePrecision) {
   EXPECT_EQ(*parsed, member);
 }
 
-TEST(MemberJsonTest, RefusesWhatIsNoMember) {
+TEST(MemberJsonTest, RejectsInvalidMembers) {
   for (const char* json : {"", "[]", "{", R"({"id":-1})", R"({"id":"1"})", R"({"peerURLs":"x"})",
                            R"({"peerURLs":[1]})", R"({"name":1})", R"({"isLearner":1})"}) {
     EXPECT_CODE(kInvalidArgument, ParseMemberJson(json));
@@ -70,14 +70,14 @@ TEST(MemberJsonTest, UnknownFieldsAreIgnored) {
   EXPECT_TRUE(parsed->is_promote);
 }
 
-TEST(InitialClusterTest, NamesGatherTheirUrlsSorted) {
+TEST(InitialClusterTest, GroupsAndSortsUrlsByName) {
   const auto cluster = ParseInitialCluster("b=http://b:2,a=http://a:1,b=http://b:1");
   ASSERT_OK(cluster);
   EXPECT_EQ(cluster->size(), 2u);
   EXPECT_EQ(cluster->at("b"), (std::vector<std::string>{"http://b:1", "http://b:2"}));
 }
 
-TEST(InitialClusterTest, EveryMembersUrlsAreLookedAt) {
+TEST(InitialClusterTest, ValidatesTheUrlsOfEveryMember) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"a", "URL scheme must be http, https, unix, or unixs: "},
       {"a=http://h1:1,b=", "URL scheme must be http, https, unix, or unixs: "},
@@ -89,7 +89,7 @@ TEST(InitialClusterTest, EveryMembersUrlsAreLookedAt) {
   }
 }
 
-TEST(InitialClusterTest, UrlsAreWrittenInOneWay) {
+TEST(InitialClusterTest, NormalizesUrls) {
   const auto cluster = ParseInitialCluster("b= HTTP://b:2,,a=http://a:1");
   ASSERT_OK(cluster);
   EXPECT_EQ(TextOf(*cluster), "a=http://a:1,b=http://b:2");

@@ -32,7 +32,7 @@ class MemoryLimitTest : public testing::Test {
                      }};
 };
 
-TEST_F(MemoryLimitTest, IsReachedShortOfItAndLeftALittleBelow) {
+TEST_F(MemoryLimitTest, TriggersBelowTheLimitAndClearsWithHysteresis) {
   Take(899);
   EXPECT_FALSE(limit_.Reached());
   Take(900);
@@ -43,7 +43,7 @@ TEST_F(MemoryLimitTest, IsReachedShortOfItAndLeftALittleBelow) {
   EXPECT_FALSE(limit_.Refuses());
 }
 
-TEST_F(MemoryLimitTest, HasRoomOnlyForBytesThatFit) {
+TEST_F(MemoryLimitTest, AdmitsOnlyBytesThatFit) {
   Take(600);
   EXPECT_TRUE(limit_.HasCapacityFor(299));
   EXPECT_FALSE(limit_.HasCapacityFor(301));
@@ -52,7 +52,7 @@ TEST_F(MemoryLimitTest, HasRoomOnlyForBytesThatFit) {
   EXPECT_TRUE(NoMemoryLimit().HasCapacityFor(int64_t{1} << 50));
 }
 
-TEST_F(MemoryLimitTest, TheProcessIsLookedAtOnceInAnInterval) {
+TEST_F(MemoryLimitTest, SamplesTheProcessOncePerInterval) {
   for (int i = 0; i < 100; ++i) limit_.Reached();
   EXPECT_EQ(looks_, 1);
   Take(0);
@@ -60,7 +60,7 @@ TEST_F(MemoryLimitTest, TheProcessIsLookedAtOnceInAnInterval) {
   EXPECT_EQ(looks_, 2);
 }
 
-TEST_F(MemoryLimitTest, TheLogSaysItOnceAMinute) {
+TEST_F(MemoryLimitTest, LogsOncePerMinute) {
   testing::internal::CaptureStderr();
   for (int i = 0; i < 10; ++i) {
     Take(950);
@@ -75,7 +75,7 @@ TEST_F(MemoryLimitTest, TheLogSaysItOnceAMinute) {
 
 TEST(NoMemoryLimitTest, IsNeverReached) { EXPECT_FALSE(NoMemoryLimit().Reached()); }
 
-TEST(ResidentBytesTest, GrowsWithWhatIsUsed) {
+TEST(ResidentBytesTest, GrowsWithMemoryUse) {
   constexpr size_t kBytes = 64 << 20;
   const int64_t before = ResidentBytes();
   EXPECT_GT(before, 0);

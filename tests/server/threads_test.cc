@@ -118,7 +118,7 @@ TEST_F(ThreadsTest, ConcurrentWritersAndReaders) {
 }
 
 // This does not hold for every put, because a tick or a snapshot may intervene.
-TEST_F(ThreadsTest, ALonePutIsLoggedAppliedAndAnsweredByTheThreadThatProposedIt) {
+TEST_F(ThreadsTest, SinglePutIsLoggedAppliedAndCompletedOnTheProposingThread) {
   auto server = Open();
   int by_this_thread = 0;
   for (int i = 0; i < 1000 && by_this_thread < 10; ++i) {
@@ -130,7 +130,7 @@ TEST_F(ThreadsTest, ALonePutIsLoggedAppliedAndAnsweredByTheThreadThatProposedIt)
   server->Stop();
 }
 
-TEST_F(ThreadsTest, StopUnderLoadAnswersEveryCall) {
+TEST_F(ThreadsTest, StopUnderLoadCompletesEveryRequest) {
   auto server = Open();
   std::atomic<bool> stopped = false;
   std::vector<std::thread> threads;
@@ -168,7 +168,7 @@ TEST_F(ThreadsTest, ReadPoolRunsWork) {
   EXPECT_FALSE(server->RunOnReadPool([] {}));
 }
 
-TEST_F(ThreadsTest, YieldingWorkIsNicerThanItsServer) {
+TEST_F(ThreadsTest, LowPriorityWorkHasAHigherNiceValue) {
   auto server = Open();
   const auto niceness = [] { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); };
   const int usual = niceness();

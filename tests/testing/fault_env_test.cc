@@ -79,7 +79,7 @@ TEST_F(FaultEnvTest, SyncedBytesSurvive) {
   }
 }
 
-TEST_F(FaultEnvTest, OnlyWhatCameAfterTheSyncIsLost) {
+TEST_F(FaultEnvTest, OnlyWritesAfterTheSyncAreLost) {
   const auto file = DurableFile("");
   ASSERT_OK(file->WriteAt(0, "aaaa"));
   ASSERT_OK(file->Sync());
@@ -117,7 +117,7 @@ TEST_F(FaultEnvTest, ReopenedForAppendAndLostAgain) {
   EXPECT_EQ(Get("f"), "one two");
 }
 
-TEST_F(FaultEnvTest, UnsyncedCutComesBackAndSyncedOneDoesNot) {
+TEST_F(FaultEnvTest, OnlyASyncedTruncationSurvives) {
   const auto file = DurableFile(std::string(10000, 'x'));
   ASSERT_OK(file->Truncate(5));
   env_.Crash();
@@ -129,7 +129,7 @@ TEST_F(FaultEnvTest, UnsyncedCutComesBackAndSyncedOneDoesNot) {
   EXPECT_EQ(Get("f"), "xxxxx");
 }
 
-TEST_F(FaultEnvTest, CutAndRegrownFileIsSyncedAsItIs) {
+TEST_F(FaultEnvTest, TruncatedAndRegrownFileSyncsItsCurrentContents) {
   const auto file = DurableFile(std::string(20000, 'x'));
   ASSERT_OK(file->Truncate(5));
   ASSERT_OK(file->Truncate(20000));
@@ -142,7 +142,7 @@ TEST_F(FaultEnvTest, CutAndRegrownFileIsSyncedAsItIs) {
   EXPECT_EQ(Get("f"), expected);
 }
 
-TEST_F(FaultEnvTest, OpeningWithTruncateIsACutLikeAnyOther) {
+TEST_F(FaultEnvTest, OpeningWithTruncateIsAnOrdinaryTruncation) {
   DurableFile("old")->Close().IgnoreError();
   { const auto file = Open("f", OpenMode::kTruncate); }
   EXPECT_EQ(Get("f"), "");
@@ -189,7 +189,7 @@ TEST_F(FaultEnvTest, DurableNameOfAnUnsyncedFileLeadsToAnEmptyOne) {
   EXPECT_EQ(Get("f"), "");
 }
 
-TEST_F(FaultEnvTest, ContentsSyncedBeforeTheNameAreThereOnceTheNameIs) {
+TEST_F(FaultEnvTest, SyncedContentsSurviveOnceTheNameIsSynced) {
   const auto file = Open("f", OpenMode::kCreateNew);
   ASSERT_OK(file->WriteAt(0, "abc"));
   ASSERT_OK(file->Sync());
@@ -368,7 +368,7 @@ TEST_F(FaultEnvTest, HardLinksShareContentsAndLoseTheirNamesOneByOne) {
 
 // --- Torn writes ---
 
-TEST_F(FaultEnvTest, PrefixKeptIsAlwaysAPrefixAndReachesEveryOne) {
+TEST_F(FaultEnvTest, PrefixModeKeepsOnlyPrefixesAndReachesEveryLength) {
   std::set<std::string> seen;
   for (uint64_t seed = 0; seed < 300; ++seed) {
     FaultEnv env;
@@ -385,7 +385,7 @@ TEST_F(FaultEnvTest, PrefixKeptIsAlwaysAPrefixAndReachesEveryOne) {
               UnorderedElementsAre("....", "a...", "ab..", "ac..", "acd.", "acd.e", "acd.ef"));
 }
 
-TEST_F(FaultEnvTest, PrefixKeptDoesNotGoPastACut) {
+TEST_F(FaultEnvTest, PrefixModeStopsAtATruncation) {
   for (uint64_t seed = 0; seed < 100; ++seed) {
     FaultEnv env;
     ASSERT_OK(env.WriteFile("f", "abcd"));
@@ -471,7 +471,7 @@ TEST_F(FaultEnvTest, TearingNeverTouchesSyncedBytes) {
   }
 }
 
-TEST_F(FaultEnvTest, KeptNamesAreAPrefixAndRenamesAreWhole) {
+TEST_F(FaultEnvTest, KeptNamesAreAPrefixAndRenamesAreAtomic) {
   std::set<std::vector<std::string>> seen;
   for (uint64_t seed = 0; seed < 100; ++seed) {
     FaultEnv env;
@@ -505,7 +505,7 @@ TEST_F(FaultEnvTest, SameSeedTearsTheSame) {
 
 // --- The program after a crash ---
 
-TEST_F(FaultEnvTest, FilesOpenedBeforeTheCrashAreDead) {
+TEST_F(FaultEnvTest, CrashInvalidatesOpenFiles) {
   const auto file = DurableFile("abc");
   env_.Crash();
   char byte;
@@ -522,7 +522,7 @@ TEST_F(FaultEnvTest, FilesOpenedBeforeTheCrashAreDead) {
   EXPECT_EQ(Get("f"), "abc");
 }
 
-TEST_F(FaultEnvTest, LocksDieWithTheCrashAndDeadFilesDoNotTakeNewOnes) {
+TEST_F(FaultEnvTest, CrashReleasesLocksAndStaleFilesCannotLock) {
   auto old_file = DurableFile("");
   ASSERT_OK(old_file->TryLock());
   env_.Crash();
@@ -532,7 +532,7 @@ TEST_F(FaultEnvTest, LocksDieWithTheCrashAndDeadFilesDoNotTakeNewOnes) {
   EXPECT_CODE(kFailedPrecondition, Open("f")->TryLock());
 }
 
-TEST_F(FaultEnvTest, LockOfAFileThatLostItsNameDiesToo) {
+TEST_F(FaultEnvTest, CrashReleasesTheLockOfAnUnlinkedFile) {
   const auto file = Open("f", OpenMode::kCreate);
   ASSERT_OK(file->TryLock());
   env_.Crash();
@@ -558,7 +558,7 @@ TEST_F(FaultEnvTest, NothingWorksAndNothingChangesWhileThePowerIsOff) {
   EXPECT_EQ(Get("f"), "abc");
 }
 
-TEST_F(FaultEnvTest, SyncDuringPowerOffDoesNotSaveWhatWasWritten) {
+TEST_F(FaultEnvTest, SyncDuringPowerOffPersistsNothing) {
   const auto file = DurableFile("abc");
   ASSERT_OK(file->WriteAt(0, "x"));
   env_.PowerOff();
@@ -652,7 +652,7 @@ TEST_F(FaultEnvTest, EachKindHasItsCalls) {
   EXPECT_THAT(Names(), ElementsAre("d", "f"));
 }
 
-TEST_F(FaultEnvTest, AnyMeansWhateverChangesTheDisk) {
+TEST_F(FaultEnvTest, AnyMatchesEveryMutatingCall) {
   const auto file = DurableFile("abc");
   env_.FailFromNthCall(Op::kAny, 3, kBoom);
   EXPECT_OK(file->Size());
@@ -749,7 +749,7 @@ TEST_F(FaultEnvTest, CountsCalls) {
   EXPECT_EQ(env_.Calls(Op::kAny), 6);
 }
 
-TEST_F(FaultEnvTest, DurableContentsAreWhatACrashWouldLeave) {
+TEST_F(FaultEnvTest, DurableContentsMatchTheStateAfterACrash) {
   const auto file = DurableFile("abc");
   ASSERT_OK(file->WriteAt(0, "X"));
   EXPECT_EQ(*env_.DurableContents("f"), "abc");
@@ -775,7 +775,7 @@ TEST_F(FaultEnvTest, TimesComeFromTheClock) {
   EXPECT_EQ(env_.Stat("f")->modified, start);
 }
 
-TEST_F(FaultEnvTest, PreallocatedSegmentCostsWhatIsInIt) {
+TEST_F(FaultEnvTest, PreallocatedSegmentCostsOnlyItsContents) {
   const auto file = Open("f", OpenMode::kCreate);
   ASSERT_OK(file->Preallocate(64 << 20));
   ASSERT_OK(file->Sync());
@@ -787,7 +787,7 @@ TEST_F(FaultEnvTest, PreallocatedSegmentCostsWhatIsInIt) {
   EXPECT_LT(env_.AllocatedBytes(), 100u << 10);
 }
 
-TEST_F(FaultEnvTest, AFullDiskTakesNoMoreUntilAFileIsRemovedAndClosed) {
+TEST_F(FaultEnvTest, FullDiskRejectsWritesUntilAFileIsRemovedAndClosed) {
   auto first = DurableFile(std::string(60, 'x'));
   env_.SetDiskBytes(100);
   EXPECT_EQ(*env_.FreeBytes("/"), 40u);
@@ -816,7 +816,7 @@ TEST_F(FaultEnvTest, PathsAreNormalised) {
 
 // --- Concurrent and randomized tests ---
 
-TEST_F(FaultEnvTest, ThreadsMayUseItWhileThePowerGoes) {
+TEST_F(FaultEnvTest, IsThreadSafeDuringPowerLoss) {
   std::vector<std::thread> threads;
   for (int t = 0; t < 3; ++t) {
     threads.emplace_back([this, t] {

@@ -26,7 +26,7 @@ TEST(SparseImageTest, HolesReadAsZerosAndCostNothing) {
   EXPECT_EQ(out, std::string("\0x\0", 3));
 }
 
-TEST(SparseImageTest, WhatACutRemovedStaysRemoved) {
+TEST(SparseImageTest, TruncatedBytesStayRemoved) {
   SparseImage image;
   image.Write(0, std::string(10000, 'a'));
   image.Resize(5000);
@@ -34,7 +34,7 @@ TEST(SparseImageTest, WhatACutRemovedStaysRemoved) {
   EXPECT_EQ(Contents(image), std::string(5000, 'a') + std::string(5000, '\0'));
 }
 
-TEST(SparseImageTest, CopiesGoTheirOwnWays) {
+TEST(SparseImageTest, CopiesAreIndependent) {
   SparseImage a;
   a.Write(0, std::string(10000, 'a'));
   SparseImage b = a;
@@ -46,7 +46,7 @@ TEST(SparseImageTest, CopiesGoTheirOwnWays) {
   EXPECT_EQ(Contents(b), std::string(50, 'a') + std::string(10, '\0'));
 }
 
-TEST(SparseImageTest, SharedPageIsTheOthersUntilWritten) {
+TEST(SparseImageTest, SharedPagesAreCopiedOnWrite) {
   SparseImage a;
   SparseImage b;
   a.Write(0, std::string(3 * SparseImage::kPageBytes, 'a'));

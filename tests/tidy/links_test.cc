@@ -19,13 +19,13 @@ using ::testing::SizeIs;
 
 bool InTree(const std::string& path) { return fs::exists(fs::path(KVORUM_SOURCE_DIR) / path); }
 
-TEST(Links, AnchorsAreGitHubs) {
+TEST(Links, AnchorsMatchGitHub) {
   EXPECT_EQ(AnchorOf("On disk, `x_y`"), "on-disk-x_y");
   EXPECT_EQ(AnchorOf("TLS and HTTP/2"), "tls-and-http2");
   EXPECT_EQ(AnchorOf("A - B"), "a---b");
 }
 
-TEST(Links, LeadSomewhere) {
+TEST(Links, TargetsMustExist) {
   const auto check = [](std::string text) {
     const std::vector<SourceFile> pages = {{"docs/a.md", std::move(text)},
                                            {"docs/b.md", "# B\n## Two\n## Two\n```\n# no\n```\n"}};
@@ -43,7 +43,7 @@ TEST(Links, LeadSomewhere) {
   EXPECT_THAT(check("[b](#two)"), SizeIs(1));
 }
 
-TEST(Links, NamedFilesAreThere) {
+TEST(Links, NamedFilesMustExist) {
   const auto check = [](std::string text) {
     return CheckNamedFiles({"a.md", std::move(text)}, {"raft"},
                            [](const std::string& path) { return path == "raft/log.h"; });
@@ -52,7 +52,7 @@ TEST(Links, NamedFilesAreThere) {
   EXPECT_THAT(check("`x`\n`raft/gone.h`"), Contains(Field(&Finding::line, 2u)));
 }
 
-TEST(TidyTest, PagesLeadWhereTheySay) {
+TEST(TidyTest, DocLinksResolve) {
   const std::vector<SourceFile> pages = ReadPages();
   ASSERT_THAT(pages, Contains(Field(&SourceFile::path, "README.md")));
   Findings findings = CheckLinks(pages, InTree);

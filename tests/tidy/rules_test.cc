@@ -30,7 +30,7 @@ TEST(CodeView, BlanksCommentsAndLiteralsAndKeepsLines) {
   EXPECT_EQ(CommentView("a; // b\nc /* d */ \"//\""), "   // b\n  /* d */     ");
 }
 
-TEST(Layers, EachFolderSeesOnlyWhatIsBelow) {
+TEST(Layers, EachFolderIncludesOnlyLowerLayers) {
   EXPECT_EQ(CheckLayers(File("raft/log.cc", "#include \"wal/wal.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("wal/wal.h", "#include \"mvcc/mvcc.h\"\n")).size(), 1u);
   EXPECT_EQ(CheckLayers(File("mvcc/store/store.cc", "#include \"server/server.h\"\n")).size(), 1u);
@@ -62,7 +62,7 @@ TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_EQ(count("tests/api/async/a_test.cc", "api/rpc/call.h"), 0u);
 }
 
-TEST(LibraryCorners, BigLibrariesStayInTheirCorners) {
+TEST(LibraryCorners, LargeLibrariesStayInTheirFolders) {
   const auto count = [](std::string path, std::string_view include) {
     return CheckLibraryCorners(File(std::move(path), "#include <" + std::string(include) + ">\n"))
         .size();
@@ -141,7 +141,7 @@ TEST(Coroutines, NoOwningLambdaAsAnArgumentOfAnAwait) {
   }
 }
 
-TEST(Coroutines, NoAggregateMadeOnTheSpotAsAnArgumentOfAnAwait) {
+TEST(Coroutines, NoTemporaryAggregateAsAnArgumentOfAnAwait) {
   for (std::string_view code : {"co_await Agg{std::string()};", "co_await f(Options{.limit = 3});",
                                 "co_await f(a, {b, c});", "auto r = f(co_await a(), Opt{x});",
                                 "co_await f({.a = 1});", "co_await ns::Agg<int>{x};"}) {
@@ -155,7 +155,7 @@ TEST(Coroutines, NoAggregateMadeOnTheSpotAsAnArgumentOfAnAwait) {
   }
 }
 
-TEST(Coroutines, NoCoroutineLambdaWithCapturesCalledOnTheSpot) {
+TEST(Coroutines, NoImmediatelyInvokedCoroutineLambdaWithCaptures) {
   EXPECT_EQ(Coroutine("[this]() -> Task { co_await x(); }();").size(), 1u);
   EXPECT_EQ(Coroutine("Spawn([&] { co_return 1; }(), 2);").size(), 1u);
   EXPECT_TRUE(Coroutine("[](Server* s) -> Task { co_await s->x(); }(this);").empty());
@@ -202,7 +202,7 @@ TEST(Todos, NameTheirIssue) {
   EXPECT_TRUE(CheckTodos(File("base/a.cc", "mkdtemp(\"" + std::string("XX") + "X\");\n")).empty());
 }
 
-TEST(Subjects, OnlyQuestionsBeginWithWhoOrWhat) {
+TEST(Subjects, FlagsStatementsThatBeginWithWhoOrWhat) {
   const auto lines = [](std::string path, std::string_view text) {
     std::vector<size_t> found;
     for (const Finding& f : CheckSubjects(File(std::move(path), text))) found.push_back(f.line);

@@ -75,19 +75,19 @@ TEST(TidyTest, TheTreeWasFound) {
   EXPECT_TRUE(has("tests/tidy/tree_test.cc"));
 }
 
-TEST(TidyTest, FoldersIncludeOnlyWhatLiesBelowThem) { EXPECT_CLEAN(CheckAll(CheckLayers)); }
+TEST(TidyTest, FoldersIncludeOnlyLowerLayers) { EXPECT_CLEAN(CheckAll(CheckLayers)); }
 
 TEST(TidyTest, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_CLEAN(CheckAll(CheckSubfolderOrder));
 }
 
-TEST(TidyTest, BigLibrariesAreNamedInTheirCornersOnly) {
+TEST(TidyTest, LargeLibrariesAreUsedOnlyInTheirFolders) {
   EXPECT_CLEAN(CheckAll(CheckLibraryCorners));
 }
 
 TEST(TidyTest, RaftHasNoThreadClockRandomSourceOrFile) { EXPECT_CLEAN(CheckAll(CheckRaftIsPure)); }
 
-TEST(TidyTest, CoroutinesAvoidWhatTheCompilerGetsWrong) { EXPECT_CLEAN(CheckAll(CheckCoroutines)); }
+TEST(TidyTest, CoroutinesAvoidKnownCompilerBugs) { EXPECT_CLEAN(CheckAll(CheckCoroutines)); }
 
 TEST(TidyTest, MainHeadersOpenWithTheirContract) { EXPECT_CLEAN(CheckAll(CheckContract)); }
 
@@ -97,7 +97,7 @@ TEST(TidyTest, LinesAreAtMostHundredColumnsWide) { EXPECT_CLEAN(CheckAll(CheckLi
 
 TEST(TidyTest, NoTabs) { EXPECT_CLEAN(CheckAll(CheckNoTabs)); }
 
-TEST(TidyTest, WorkLeftOverNamesItsIssue) { EXPECT_CLEAN(CheckAll(CheckTodos)); }
+TEST(TidyTest, TodosNameTheirIssue) { EXPECT_CLEAN(CheckAll(CheckTodos)); }
 
 TEST(TidyTest, CommentsNameTheirSubjects) { EXPECT_CLEAN(CheckAll(CheckSubjects)); }
 

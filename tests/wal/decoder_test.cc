@@ -87,7 +87,7 @@ TEST_F(DecoderTest, RecordsLargerThanTheReadAheadWindow) {
   EXPECT_EQ(Next(), "END");
 }
 
-TEST_F(DecoderTest, LengthWordsAreBelievedOnlyAsFarAsTheFileReaches) {
+TEST_F(DecoderTest, LengthFieldsAreBoundedByTheFileSize) {
   for (const uint64_t record_bytes : {uint64_t{9}, uint64_t{1} << 40, (uint64_t{1} << 56) - 1}) {
     std::string bytes;
     AppendLittleEndian64(&bytes, record_bytes);
@@ -99,7 +99,7 @@ TEST_F(DecoderTest, LengthWordsAreBelievedOnlyAsFarAsTheFileReaches) {
   EXPECT_THAT(Next(), HasSubstr("unexpected EOF"));
 }
 
-TEST_F(DecoderTest, TextOfAnImpossibleLengthIsEtcds) {
+TEST_F(DecoderTest, InvalidLengthMessageMatchesEtcd) {
   std::string bytes;
   AppendLittleEndian64(&bytes, 100);
   Read({bytes + "12345678"});
@@ -108,7 +108,7 @@ TEST_F(DecoderTest, TextOfAnImpossibleLengthIsEtcds) {
             "\"0.wal\", recBytes: 100, fileSize(16) - offset(0) - padBytes(0) = entryLimit(16)");
 }
 
-TEST_F(DecoderTest, ChecksumErrorsSayWhere) {
+TEST_F(DecoderTest, ChecksumErrorsIncludeTheLocation) {
   const std::string good = Frame(2, "good");
   std::string bad = Frame(2, "bad");
   bad[bad.find("bad")] ^= 1;

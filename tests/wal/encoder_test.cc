@@ -55,7 +55,7 @@ std::string Joined(const Encoder::Frame& frame) { return StrCat(frame[0], frame[
 
 using EncoderTest = WalTest;
 
-TEST_F(EncoderTest, ReferenceSegmentIsUnderstood) {
+TEST_F(EncoderTest, DecodesTheReferenceSegment) {
   SetBytes(kFirstSegment, ReferenceBytes());
   const Replay replay = Read();
   EXPECT_EQ(replay.metadata, kMetadata);

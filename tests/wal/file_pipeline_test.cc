@@ -48,7 +48,7 @@ TEST_F(FilePipelineTest, DiscardRemovesThePreparedFile) {
 }
 
 // A failed preallocation does not affect the WAL, so a full disk is detected without harm.
-TEST_F(FilePipelineTest, LogGoesOnAfterAFailedPreparation) {
+TEST_F(FilePipelineTest, WalContinuesAfterAFailedPreparation) {
   ASSERT_OK(env_.RemoveAll(dir_));
   auto wal = Create();
   env_.FailNthCall(FaultEnv::Op::kWrite, 1, absl::ResourceExhaustedError("disk full"));

@@ -44,7 +44,7 @@ class LogReaderTest : public WalTest {
   LogReader reader_{env_, dir_};
 };
 
-TEST_F(LogReaderTest, GivesWhatWasWritten) {
+TEST_F(LogReaderTest, ReturnsTheWrittenEntries) {
   const auto wal = Create();
   const std::vector<LogEntry> entries = Entries(1, 1, 20);
   Write(*wal, entries);
@@ -65,7 +65,7 @@ TEST_F(LogReaderTest, EntriesKeepTheirTypeAndPayload) {
   EXPECT_THAT(*Read(1, 1, 4), ElementsAre(change, large, Entry(1, 3)));
 }
 
-TEST_F(LogReaderTest, AReadIsCutToItsBytesAndTheNextOneGoesOn) {
+TEST_F(LogReaderTest, ReadStopsAtItsByteLimitAndTheNextResumes) {
   const auto wal = Create();
   std::vector<LogEntry> entries;
   for (uint64_t i = 1; i <= 9; ++i) entries.push_back(Entry(1, i, std::string(100, 'x')));
@@ -81,7 +81,7 @@ TEST_F(LogReaderTest, AReadIsCutToItsBytesAndTheNextOneGoesOn) {
   EXPECT_THAT(*Read(1, 3, 10, 0), SizeIs(1)) << "one at least";
 }
 
-TEST_F(LogReaderTest, GoesOnOverTheEndsOfSegments) {
+TEST_F(LogReaderTest, ReadsAcrossSegmentBoundaries) {
   const auto wal = Create(Small(512));
   const std::vector<LogEntry> entries = Entries(1, 1, 60);
   WriteEach(*wal, entries);
@@ -95,7 +95,7 @@ TEST_F(LogReaderTest, GoesOnOverTheEndsOfSegments) {
   }
 }
 
-TEST_F(LogReaderTest, OfEntriesThatWereOverwrittenTheTermTellsWhichAreMeant) {
+TEST_F(LogReaderTest, TermSelectsAmongOverwrittenEntries) {
   const auto wal = Create();
   Write(*wal, Entries(1, 1, 9));
   Write(*wal, Entries(2, 4, 12));
@@ -111,7 +111,7 @@ TEST_F(LogReaderTest, OfEntriesThatWereOverwrittenTheTermTellsWhichAreMeant) {
 
 // A segment is named after the last index at its creation, so its name can be higher than an
 // overwriting entry that it holds.
-TEST_F(LogReaderTest, AnOverwritingEntryIsFoundInASegmentNamedHigher) {
+TEST_F(LogReaderTest, FindsAnOverwritingEntryInASegmentWithAHigherIndex) {
   const auto wal = Create(Small(512));
   WriteEach(*wal, Entries(1, 1, 30));
   const size_t before = Segments().size();
@@ -127,7 +127,7 @@ TEST_F(LogReaderTest, AnOverwritingEntryIsFoundInASegmentNamedHigher) {
   EXPECT_THAT(*Read(2, 5, 41), SizeIs(36));
 }
 
-TEST_F(LogReaderTest, WhatIsPurgedIsNotThere) {
+TEST_F(LogReaderTest, PurgedEntriesAreNotFound) {
   const auto wal = Create(Small(512));
   WriteEach(*wal, Entries(1, 1, 60));
   EXPECT_THAT(*Read(1, 1, 3), SizeIs(2));
@@ -140,7 +140,7 @@ TEST_F(LogReaderTest, WhatIsPurgedIsNotThere) {
   EXPECT_THAT(*Read(1, 40, 61), SizeIs(21)) << "what is kept can be read";
 }
 
-TEST_F(LogReaderTest, AReaderThatComesToAGapSaysSo) {
+TEST_F(LogReaderTest, ReportsAGap) {
   const auto wal = Create(Small(512));
   WriteEach(*wal, Entries(1, 1, 60));
   EXPECT_THAT(*Read(1, 1, 3), SizeIs(2));
@@ -152,7 +152,7 @@ TEST_F(LogReaderTest, AReaderThatComesToAGapSaysSo) {
   EXPECT_TRUE(absl::IsNotFound(Read(1, rest->back().index.value() + 1, 61).status()));
 }
 
-TEST_F(LogReaderTest, ATornEndHidesNothingBeforeIt) {
+TEST_F(LogReaderTest, TornTailHidesNoEarlierEntries) {
   auto wal = Create();
   Write(*wal, Entries(1, 1, 10));
   const uint64_t whole = wal->tail_bytes();
@@ -167,7 +167,7 @@ TEST_F(LogReaderTest, ATornEndHidesNothingBeforeIt) {
   EXPECT_THAT(*Read(1, 10, 12, 1), SizeIs(1)) << "cut before it is looked at";
 }
 
-TEST_F(LogReaderTest, DamageIsFoundAndNothingBehindItBelieved) {
+TEST_F(LogReaderTest, DetectsCorruptionAndTrustsNothingAfterIt) {
   auto wal = Create();
   Write(*wal, {Entry(1, 1, "first"), Entry(1, 2, "second"), Entry(1, 3, "third")});
   wal.reset();
@@ -179,7 +179,7 @@ TEST_F(LogReaderTest, DamageIsFoundAndNothingBehindItBelieved) {
   EXPECT_TRUE(absl::IsDataLoss(Read(1, 3, 4).status()));
 }
 
-TEST_F(LogReaderTest, AFaultOfTheDiskIsReportedAndPasses) {
+TEST_F(LogReaderTest, ReportsAndRecoversFromADiskError) {
   const auto wal = Create();
   Write(*wal, Entries(1, 1, 10));
   env_.FailNthCall(FaultEnv::Op::kRead, 1, absl::InternalError("bad sector"));
@@ -191,7 +191,7 @@ TEST_F(LogReaderTest, AFaultOfTheDiskIsReportedAndPasses) {
   EXPECT_THAT(*Read(1, 5, 11), SizeIs(6));
 }
 
-TEST_F(LogReaderTest, WithoutALogThereIsNothing) {
+TEST_F(LogReaderTest, FindsNothingWithoutAWal) {
   EXPECT_TRUE(absl::IsNotFound(Read(1, 1, 2).status()));
   const auto wal = Create();
   EXPECT_TRUE(absl::IsNotFound(Read(1, 1, 2).status()));
@@ -212,7 +212,7 @@ TEST_F(LogReaderTest, FollowsTheWriter) {
 }
 
 // A snapshot from the leader leaves a gap in the indexes, and other records between the entries.
-TEST_F(LogReaderTest, ReadsOnBehindASnapshotRecord) {
+TEST_F(LogReaderTest, ContinuesAfterASnapshotRecord) {
   const auto wal = Create();
   Write(*wal, Entries(1, 1, 5));
   ASSERT_OK(wal->SaveSnapshot(At(20, 2)));
@@ -263,7 +263,7 @@ TEST_F(LogReaderTest, FindsEveryCommittedEntryOfAnyLog) {
   }
 }
 
-TEST_F(LogReaderTest, WritesAndReadsAtOnce) {
+TEST_F(LogReaderTest, SupportsConcurrentWritesAndReads) {
   constexpr uint64_t kLast = 3000;
   const auto wal = Create(Small(8192));
   std::atomic<uint64_t> durable = 0;

@@ -19,7 +19,7 @@ class PurgeTest : public WalTest {
   }
 };
 
-TEST_F(PurgeTest, DeletesTheOldestOfASuffix) {
+TEST_F(PurgeTest, DeletesTheOldestFilesWithTheSuffix) {
   EXPECT_THAT(*PurgeFiles(env_, dir_, ".snap", 2, PurgeGuard::kNone), ElementsAre(NumberedSnap(1)));
   EXPECT_THAT(FileNames(), ElementsAre(NumberedSnap(2), NumberedSnap(3)));
 }

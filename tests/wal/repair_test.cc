@@ -164,27 +164,27 @@ TEST_F(RepairTest, DamagedBytesAreKeptInABrokenCopy) {
   EXPECT_EQ(Bytes(kFirstSegment), torn.substr(0, 352));
 }
 
-TEST_F(RepairTest, WholeLogIsLeftAlone) {
+TEST_F(RepairTest, IntactWalIsLeftAlone) {
   LoadLog("later");
   Lay("", "", 0);
   ASSERT_OK(Repair(env_, dir_));
   EXPECT_THAT(FileNames(), SizeIs(2));
 }
 
-TEST_F(RepairTest, DamagedLogIsNotRepaired) {
+TEST_F(RepairTest, CorruptWalIsNotRepaired) {
   LoadLog("single");
   Lay(kFirstSegment, "invert-byte", 220);
   EXPECT_TRUE(absl::IsDataLoss(Repair(env_, dir_)));
   EXPECT_THAT(FileNames(), ElementsAre(kFirstSegment));
 }
 
-TEST_F(RepairTest, RepairNeedsALogAndItsLock) {
+TEST_F(RepairTest, RepairNeedsAWalAndItsLock) {
   EXPECT_TRUE(absl::IsNotFound(Repair(env_, dir_)));
   auto wal = Create();
   EXPECT_TRUE(absl::IsFailedPrecondition(Repair(env_, dir_)));
 }
 
-TEST_F(RepairTest, OpenRepairingSaysWhatEtcdLogs) {
+TEST_F(RepairTest, OpenRepairingLogsEtcdsMessages) {
   const auto message = [&] {
     return std::string(OpenRepairing(env_, dir_, {}, Small()).status().message());
   };
@@ -203,7 +203,7 @@ TEST_F(RepairTest, OpenRepairingSaysWhatEtcdLogs) {
 
 // Bytes that an incomplete write left after the last record must not become readable when new
 // records reach them.
-TEST_F(RepairTest, RemainsBehindTheEndAreZeroed) {
+TEST_F(RepairTest, ZeroesLeftoverBytesAfterTheEnd) {
   auto wal = Create(Small(8192));
   ASSERT_OK(wal->Save({}, Entries(1, 1, 1)));
   const uint64_t end = wal->tail_bytes();

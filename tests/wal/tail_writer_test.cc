@@ -58,7 +58,7 @@ class TailWriterTest : public ::testing::TestWithParam<Disk> {
   uint64_t told_ = 0;
 };
 
-TEST_P(TailWriterTest, TheFileHasWhatWasAddedAndZerosBehind) {
+TEST_P(TailWriterTest, FileContainsTheDataFollowedByZeros) {
   constexpr size_t kBlock = File::kBlockBytes;
   constexpr size_t kBuffer = TailWriter::kBufferBytes;
   const size_t sizes[] = {1, kBlock - 2, 1, kBuffer, 0, 3 * kBlock + 7, 5, 2 * kBuffer + 1, 9};
@@ -68,7 +68,7 @@ TEST_P(TailWriterTest, TheFileHasWhatWasAddedAndZerosBehind) {
   }
 }
 
-TEST_P(TailWriterTest, AnotherGoesOnWithinABlock) {
+TEST_P(TailWriterTest, NewWriterResumesWithinABlock) {
   for (const size_t size : {100, 5000, 3092, 1}) {
     Add(size);
     WriteAndLook();

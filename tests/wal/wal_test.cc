@@ -14,7 +14,7 @@ using ::testing::SizeIs;
 
 // --- create ---
 
-TEST_F(WalTest, NewLogHasMetadataAndNothingElse) {
+TEST_F(WalTest, NewWalHasOnlyMetadata) {
   ASSERT_OK(Create()->Close());
   EXPECT_THAT(FileNames(), ElementsAre(kFirstSegment));
   const Replay replay = Read();
@@ -31,7 +31,7 @@ TEST_F(WalTest, NewSegmentIsPreallocatedAndZero) {
   EXPECT_EQ(bytes.find_first_not_of('\0', wal->tail_bytes()), std::string::npos);
 }
 
-TEST_F(WalTest, CreateRefusesAnExistingLog) {
+TEST_F(WalTest, CreateRefusesAnExistingWal) {
   ASSERT_OK(Create()->Close());
   EXPECT_TRUE(absl::IsAlreadyExists(Wal::Create(env_, dir_, kMetadata).status()));
 }
@@ -45,7 +45,7 @@ TEST_F(WalTest, CreateReplacesLeftoversOfAnInterruptedOne) {
   EXPECT_EQ(Read().metadata, kMetadata);
 }
 
-TEST_F(WalTest, CreateKeepsWhatAnExistingDirectoryHolds) {
+TEST_F(WalTest, CreateKeepsTheContentsOfAnExistingDirectory) {
   ASSERT_OK(env_.CreateDirs(dir_ + "/lost+found"));
   SetBytes("notes.txt", "the operator's");
   SetBytes("0.tmp", "half a segment");
@@ -92,7 +92,7 @@ TEST_F(WalTest, TrailingSlashOfTheDirectoryDoesNoHarm) {
   EXPECT_TRUE(env_.Exists(root_ + "/wal/" + kFirstSegment));
 }
 
-TEST_F(WalTest, ExistsMeansSomethingEndsInDotWal) {
+TEST_F(WalTest, ExistsChecksForADotWalSuffix) {
   EXPECT_FALSE(Exists(env_, dir_));
   ASSERT_OK(env_.CreateDirs(dir_));
   SetBytes("0.tmp", "");
@@ -104,7 +104,7 @@ TEST_F(WalTest, ExistsMeansSomethingEndsInDotWal) {
 
 // --- append and read back ---
 
-TEST_F(WalTest, EntriesAndStateComeBack) {
+TEST_F(WalTest, EntriesAndStateRoundTrip) {
   auto wal = Create();
   std::vector<LogEntry> entries = Entries(1, 1, 3);
   entries[1].type = EntryType::kConfChange;
@@ -127,7 +127,7 @@ TEST_F(WalTest, LargestNumbersSurvive) {
   EXPECT_EQ(replay.entries, std::vector{Entry(kMax, kMax, "x")});
 }
 
-TEST_F(WalTest, PayloadsOfEverySizeAroundTheCopyLimitComeBack) {
+TEST_F(WalTest, PayloadsAroundTheCopyLimitRoundTrip) {
   auto wal = Create();
   std::vector<LogEntry> entries;
   for (uint64_t i = 1; i <= 40; ++i)
@@ -170,7 +170,7 @@ TEST_F(WalTest, EntriesReplacedByASnapshotStayReplaced) {
   EXPECT_THAT(Read(At(4, 6)).entries, IsEmpty());
 }
 
-TEST_F(WalTest, EntriesBehindASnapshotOfTheSameLogStay) {
+TEST_F(WalTest, KeepsEntriesAfterASnapshotOfTheSameLog) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(5, 1, 4), Entries(5, 1, 6)));
   ASSERT_OK(wal->SaveSnapshot(At(4, 5)));
@@ -260,7 +260,7 @@ TEST_F(WalTest, ManyAppendsShareOneWriteAndSync) {
   EXPECT_EQ(syncs, 1);
 }
 
-TEST_F(WalTest, ASyncsTimeHasAllWritesOfItsEntriesAndNoneOfACommitIndex) {
+TEST_F(WalTest, SyncDurationIncludesEntryWritesButNotCommitIndexWrites) {
   static constexpr Duration kTick = std::chrono::milliseconds(1);
   // Every timed operation takes one tick.
   struct TickingClock : Clock {
@@ -282,7 +282,7 @@ TEST_F(WalTest, ASyncsTimeHasAllWritesOfItsEntriesAndNoneOfACommitIndex) {
 
 // --- segments ---
 
-TEST_F(WalTest, FullSegmentIsCutToItsLengthAndTheNextOneContinues) {
+TEST_F(WalTest, FullSegmentIsTruncatedAndTheNextOneContinues) {
   auto wal = Create(Small(1000));
   uint64_t index = 0;
   while (wal->locked_segments().size() < 4) {
@@ -306,7 +306,7 @@ TEST_F(WalTest, FullSegmentIsCutToItsLengthAndTheNextOneContinues) {
   EXPECT_EQ(replay.hard_state, State(1, 1, index));
 }
 
-TEST_F(WalTest, LongPreallocatedSegmentIsCutToItsLengthToo) {
+TEST_F(WalTest, LongPreallocatedSegmentIsAlsoTruncated) {
   ASSERT_OK(Create(Small(8192))->Close());
   auto opened = Open({}, Small(1000));
   ASSERT_OK(opened.status());
@@ -315,7 +315,7 @@ TEST_F(WalTest, LongPreallocatedSegmentIsCutToItsLengthToo) {
   EXPECT_LT(Bytes(kFirstSegment).size(), 1200u);
 }
 
-TEST_F(WalTest, ZerosAreWrittenAheadOfSmallSyncsAlone) {
+TEST_F(WalTest, WritesZerosAheadOnlyForSmallSyncs) {
   auto wal = Create(Small(4 << 20));
   const auto writes_ahead = [&](size_t payload) {
     const Index next = wal->last_index() + 1;
@@ -336,7 +336,7 @@ TEST_F(WalTest, ZerosAreWrittenAheadOfSmallSyncsAlone) {
   EXPECT_THAT(Read().entries, SizeIs(4));
 }
 
-TEST_F(WalTest, ZerosForWhichThereIsNoRoomAreLeftOut) {
+TEST_F(WalTest, SkipsZeroFillWithoutSpace) {
   auto wal = Create();
   ASSERT_OK(wal->Reserve(100));
   env_.FailNthCall(FaultEnv::Op::kWrite, 1, absl::ResourceExhaustedError("no space"));
@@ -365,7 +365,7 @@ TEST_F(WalTest, SegmentWhoseNameWasNotSyncedIsMadeDurableByOpen) {
   EXPECT_THAT(Names(Read().entries), ElementsAre("1/1", "1/2", "1/3"));
 }
 
-TEST_F(WalTest, LogWhoseNameWasNotSyncedIsMadeDurableByOpen) {
+TEST_F(WalTest, WalWhoseNameWasNotSyncedIsMadeDurableByOpen) {
   auto wal = Create();
   RenameUnsynced(env_, dir_);
   auto opened = Open();
@@ -376,7 +376,7 @@ TEST_F(WalTest, LogWhoseNameWasNotSyncedIsMadeDurableByOpen) {
 }
 
 // A WAL that might not survive a crash must not be found by a later start.
-TEST_F(WalTest, NewLogThatCannotBeMadeDurableIsSetAside) {
+TEST_F(WalTest, NewWalThatCannotBeMadeDurableIsRenamed) {
   env_.Inject({.op = FaultEnv::Op::kSyncDir, .nth = 2, .status = absl::InternalError("injected")});
   ManualClock clock;
   Options options = Small();
@@ -477,7 +477,7 @@ TEST_F(WalTest, ReceivedSnapshotMovesTheLogForward) {
 
 // --- errors of the directory ---
 
-TEST_F(WalTest, OpenWithoutALogIsNotFound) {
+TEST_F(WalTest, OpenWithoutAWalIsNotFound) {
   EXPECT_TRUE(absl::IsNotFound(Open().status()));
   ASSERT_OK(env_.CreateDirs(dir_));
   const Status status = Open().status();
@@ -517,7 +517,7 @@ TEST_F(WalTest, MissingSegmentIsRefused) {
   EXPECT_OK(Open(At(later.value(), 1)).status());
 }
 
-TEST_F(WalTest, SegmentsOfDifferentLogsAreRefused) {
+TEST_F(WalTest, RejectsSegmentsOfDifferentWals) {
   auto wal = Create(Small(600));
   for (uint64_t i = 1; i <= 30; ++i) ASSERT_OK(wal->Save(State(1, 1, i), Entries(1, i, i)));
   ASSERT_OK(wal->Close());
@@ -605,7 +605,7 @@ TEST_F(WalTest, ValidSnapshotsAreThoseNotAboveTheLastCommit) {
 
 // A member that is killed before it writes the hard state for a leader's snapshot catches up from
 // the log instead, and later commits beyond the snapshot's index.
-TEST_F(WalTest, ASnapshotThatTheLogWentOnBelowIsNotValid) {
+TEST_F(WalTest, SnapshotIsInvalidIfTheLogContinuedBelowIt) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(1, 1, 10), Entries(1, 1, 10)));
   ASSERT_OK(wal->SaveSnapshot(At(5, 1)));
@@ -617,14 +617,14 @@ TEST_F(WalTest, ASnapshotThatTheLogWentOnBelowIsNotValid) {
   EXPECT_EQ(snapshots[1].index, Index(5));
 }
 
-TEST(FurthestSnapshotTest, NeedNotBeTheLastNorBeThere) {
+TEST(FurthestSnapshotTest, ReturnsTheHighestIndexOrZero) {
   EXPECT_EQ(FurthestSnapshot({}).index, Index(0));
   const std::vector<WalSnapshot> records = {At(0, 0), At(40, 1), At(90, 2), At(60, 2)};
   EXPECT_EQ(FurthestSnapshot(records).index, Index(90));
   EXPECT_EQ(FurthestSnapshot(records).term, Term(2));
 }
 
-TEST_F(WalTest, ValidSnapshotsTolerateATornEnd) {
+TEST_F(WalTest, ValidSnapshotsTolerateATornTail) {
   auto wal = Create();
   ASSERT_OK(wal->Save(State(1, 1, 10), Entries(1, 1, 10)));
   ASSERT_OK(wal->SaveSnapshot(At(7, 1)));

@@ -77,7 +77,7 @@ class ConfigFileTest : public ::testing::Test {
   const std::string path_ = dir_ / "etcd.conf.yml";
 };
 
-TEST_F(ConfigFileTest, EachKeyTakesAndRefusesWhatEtcdDoes) {
+TEST_F(ConfigFileTest, EachKeyAcceptsAndRejectsTheSameValuesAsEtcd) {
   const std::vector<Expectation> expectations = ReadExpectations("config_keys.txt");
   ASSERT_GT(expectations.size(), AllConfigKeys().size());
   for (const auto& [yaml, error] : expectations) {
@@ -225,7 +225,7 @@ TEST_F(ConfigFileTest, OtherFlagsAndVariablesAreIgnored) {
   EXPECT_THAT(version.out, HasSubstr("etcd Version"));
 }
 
-TEST_F(ConfigFileTest, AVariableNamesTheFileToo) {
+TEST_F(ConfigFileTest, EnvironmentVariableCanNameTheFile) {
   const Outcome outcome = ParseFlags({"kvorum"}, {"ETCD_CONFIG_FILE=" + Write("name: a\n")});
   ASSERT_TRUE(outcome.config.has_value()) << ErrorOf(outcome);
   EXPECT_EQ(outcome.config->name, "a");
@@ -237,7 +237,7 @@ TEST_F(ConfigFileTest, DeprecatedKeysGetTheirWarning) {
   EXPECT_THAT(MessagesOf(Run("name: a\n")), Not(Contains(HasSubstr("deprecated"))));
 }
 
-TEST_F(ConfigFileTest, KeysOf36AreTakenByTheirOldNames) {
+TEST_F(ConfigFileTest, AcceptsTheOldKeyNamesOf36) {
   const Outcome outcome =
       Run("corrupt-check-time: 120000000000\n"
           "experimental-corrupt-check-time: 60000000000\n"
@@ -268,7 +268,7 @@ TEST_F(ConfigFileTest, FilesThatCannotBeRead) {
   EXPECT_EQ(error("/dev/zero"), "read /dev/zero: file is larger than 1 MiB");
 }
 
-TEST_F(ConfigFileTest, BadUrlsEndEtcdAtOnce) {
+TEST_F(ConfigFileTest, RejectsInvalidUrlsWithEtcdsMessages) {
   EXPECT_EQ(Error("listen-client-urls: localhost:2379\n"),
             "unexpected error setting up listen-client-urls: URL scheme must be http, https, unix, "
             "or unixs: localhost:2379\n");

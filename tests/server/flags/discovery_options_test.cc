@@ -37,13 +37,13 @@ std::string Logged(const Outcome& outcome) {
   return text;
 }
 
-TEST(DiscoveryOptionsTest, ThereIsNoneByDefault) {
+TEST(DiscoveryOptionsTest, IsDisabledByDefault) {
   const Outcome outcome = StartWith({});
   EXPECT_THAT(outcome.discovery.service.endpoints, IsEmpty());
   EXPECT_NE(outcome.config->initial_cluster, "");
 }
 
-TEST(DiscoveryOptionsTest, EachFlagHasItsPlace) {
+TEST(DiscoveryOptionsTest, EachFlagSetsItsOption) {
   const Outcome outcome =
       StartWith({"--discovery-token=t", "--discovery-endpoints=http://b:1,http://a:1",
                  "--discovery-dial-timeout=1s", "--discovery-request-timeout=3s",
@@ -68,7 +68,7 @@ TEST(DiscoveryOptionsTest, EachFlagHasItsPlace) {
   EXPECT_EQ(service.password, "p:q");
 }
 
-TEST(DiscoveryOptionsTest, TimesThatAreNoneAreTheDefaults) {
+TEST(DiscoveryOptionsTest, InvalidDurationsMeanTheDefaults) {
   const discovery::ServiceOptions service =
       StartWith({"--discovery-dial-timeout=0", "--discovery-request-timeout=-1s"})
           .discovery.service;
@@ -76,7 +76,7 @@ TEST(DiscoveryOptionsTest, TimesThatAreNoneAreTheDefaults) {
   EXPECT_EQ(service.request_timeout, std::chrono::seconds(5));
 }
 
-TEST(DiscoveryOptionsTest, AFileHasMoreOfThem) {
+TEST(DiscoveryOptionsTest, ConfigFileSupportsAdditionalOptions) {
   const TempDir dir;
   std::ofstream(dir / "kvorum.yaml") << R"(discovery-config:
   token: t
@@ -98,7 +98,7 @@ TEST(DiscoveryOptionsTest, AFileHasMoreOfThem) {
   EXPECT_EQ(service.auth_token, "j");
 }
 
-TEST(DiscoveryOptionsTest, AUserMayBringThePassword) {
+TEST(DiscoveryOptionsTest, UserFlagMayIncludeThePassword) {
   const std::vector<std::string> service = {"--discovery-token=t", "--discovery-endpoints=a:1"};
   std::vector<std::string> args = service;
   args.push_back("--discovery-user=root:hush:hush");

@@ -71,7 +71,7 @@ std::vector<std::string> Messages(const std::vector<LogLine>& lines) {
   return messages;
 }
 
-TEST(FlagsTest, EachValueIsTakenOrRefusedAsByEtcd) {
+TEST(FlagsTest, EachValueIsAcceptedOrRejectedAsByEtcd) {
   for (const auto& [setting, error] : ReadExpectations("flag_values.txt")) {
     const size_t equals = setting.find('=');
     const std::string name = setting.substr(0, equals);
@@ -96,7 +96,7 @@ TEST(FlagsTest, EachValueIsTakenOrRefusedAsByEtcd) {
   }
 }
 
-TEST(FlagsTest, DefaultsAreEtcds) {
+TEST(FlagsTest, DefaultsMatchEtcd) {
   const Config config = Accept({});
   EXPECT_EQ(config.name, "default");
   EXPECT_EQ(config.data_dir, "default.etcd");
@@ -110,7 +110,7 @@ TEST(FlagsTest, DefaultsAreEtcds) {
   EXPECT_THAT(config.log_outputs, ElementsAre("default"));
 }
 
-TEST(FlagsTest, EveryFlagWithAFunctionReachesTheConfig) {
+TEST(FlagsTest, EveryEffectiveFlagReachesTheConfig) {
   const Config config = Accept({"--name=a",
                                 "--data-dir",
                                 "/d",
@@ -186,7 +186,7 @@ TEST(FlagsTest, HugeDefragThresholdIsNeverReached) {
 }
 
 // Some users write Go's maximum duration for "never". Adding it to the time must not overflow.
-TEST(FlagsTest, NoDurationLeadsOutOfTime) {
+TEST(FlagsTest, MaximumDurationsDoNotOverflow) {
   const std::string never = "2562047h47m16.854775807s";
   const Config config =
       Accept({"--corrupt-check-time=" + never, "--raft-read-timeout=" + never,
@@ -200,7 +200,7 @@ TEST(FlagsTest, NoDurationLeadsOutOfTime) {
   }
 }
 
-TEST(FlagsTest, NotWaitingForTheDiskIsAskedForAndWarnedOf) {
+TEST(FlagsTest, DisablingFsyncIsOptInAndLogsAWarning) {
   EXPECT_FALSE(Accept({}).unsafe_no_fsync);
   EXPECT_THAT(Messages(Start({}).lines), Not(Contains(HasSubstr("--unsafe-no-fsync"))));
   EXPECT_TRUE(Accept({"--unsafe-no-fsync"}).unsafe_no_fsync);
@@ -265,7 +265,7 @@ TEST(FlagsTest, ListeningEverywhereAdvertisesTheDefaultRoute) {
   EXPECT_THAT(Messages(outcome.lines), ::testing::Contains("detected default host for advertise"));
 }
 
-TEST(FlagsTest, VersionBeginsAsToolsReadIt) {
+TEST(FlagsTest, VersionOutputStartsWithWhatToolsParse) {
   const Outcome outcome = Start({"--version", "--heartbeat-interval=0"}, {"ETCD_FOO=1"});
   EXPECT_EQ(outcome.exit_code, 0);
   EXPECT_THAT(outcome.out, StartsWith(StrCat("etcd Version: ", kServerVersion, "\nGit SHA: ")));
@@ -334,13 +334,13 @@ TEST(FlagsTest, EveryFeatureCanBeSwitched) {
   EXPECT_FALSE(Accept({"--feature-gates=AllBeta=false"}).fast_lease_keep_alive);
 }
 
-TEST(FlagsTest, TimeOfTheCompactHashCheck) {
+TEST(FlagsTest, CompactHashCheckInterval) {
   EXPECT_EQ(Accept({}).compact_hash_check_time, std::chrono::minutes(1));
   EXPECT_EQ(Accept({"--compact-hash-check-time=1500ms"}).compact_hash_check_time,
             std::chrono::milliseconds(1500));
 }
 
-TEST(FlagsTest, FlagsOf36AreTakenByTheirOldNames) {
+TEST(FlagsTest, AcceptsTheOldFlagNamesOf36) {
   const Outcome outcome = Start(
       {"--experimental-initial-corrupt-check=true", "--experimental-compact-hash-check-enabled",
        "--experimental-watch-progress-notify-interval=5s",
@@ -365,7 +365,7 @@ TEST(FlagsTest, FlagsOf36AreTakenByTheirOldNames) {
             "invalid boolean value \"x\" for -experimental-initial-corrupt-check: parse error");
 }
 
-TEST(FlagsTest, AnOldVariableYieldsToTheNewName) {
+TEST(FlagsTest, NewVariableNameOverridesTheOldOne) {
   const Outcome outcome =
       Start({"--max-learners=2", "--corrupt-check-time=1m"},
             {"ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=2m", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=7",
@@ -375,7 +375,7 @@ TEST(FlagsTest, AnOldVariableYieldsToTheNewName) {
   EXPECT_EQ(outcome.config->snapshot_catchup_entries, 7u);
 }
 
-TEST(FlagsTest, EveryOldNameStandsForAFlagOrFeature) {
+TEST(FlagsTest, EveryOldNameMapsToAFlagOrFeature) {
   for (const FlagDefinition& flag : OldFlags()) {
     const bool feature = flag.kind == Kind::kFeature;
     const std::string initial(feature ? "true" : FindFlag(flag.choices).initial);
@@ -392,7 +392,7 @@ TEST(FlagsTest, CheckpointsWithoutPersistenceGetAWarning) {
               ::testing::Contains(StartsWith("Detected that checkpointing is enabled without")));
 }
 
-TEST(FlagsTest, PaceOfCompactionsAndDowngradesAndTheLockOfMemory) {
+TEST(FlagsTest, CompactionDowngradeAndMemoryLockSettings) {
   const Config config =
       Accept({"--compaction-batch-limit=5", "--compaction-sleep-interval=1s",
               "--downgrade-check-time=1m", "--memory-mlock", "--snap-db-on-stop"});
@@ -408,7 +408,7 @@ TEST(FlagsTest, PaceOfCompactionsAndDowngradesAndTheLockOfMemory) {
   EXPECT_EQ(Accept({}).downgrade_check_time, std::chrono::seconds(5));
 }
 
-TEST(FlagsTest, AMemoryLimitMakesTheBoundsOfTheLogSmaller) {
+TEST(FlagsTest, MemoryLimitLowersTheRaftLogBounds) {
   EXPECT_EQ(Accept({}).memory_limit_bytes, 0);
   const Config config = Accept({"--memory-limit-bytes=268435456"});
   EXPECT_EQ(config.memory_limit_bytes, 256 << 20);
@@ -422,7 +422,7 @@ TEST(FlagsTest, AMemoryLimitMakesTheBoundsOfTheLogSmaller) {
   }
 }
 
-TEST(FlagsTest, ProfilesAreServedIfAskedFor) {
+TEST(FlagsTest, ProfilingIsOptIn) {
   EXPECT_TRUE(Start({"--enable-pprof"}).profiles);
   EXPECT_FALSE(Start({}).profiles);
 }
@@ -435,7 +435,7 @@ TEST(FlagsTest, AutoCompactionReachesTheConfigAsItIs) {
 }
 
 // Once a gate is set, only a later setting of its own name changes it, in any flag.
-TEST(FlagsTest, AllOfAStageSetsWhatIsNotSetYet) {
+TEST(FlagsTest, AllAlphaAndAllBetaSetOnlyUnsetGates) {
   const auto merge = [](std::vector<std::string> texts) {
     std::string value;
     for (const std::string& text : texts) value = *MergeFeatureGates(value, text);
@@ -456,7 +456,7 @@ TEST(FlagsTest, AllOfAStageSetsWhatIsNotSetYet) {
   EXPECT_TRUE(FeatureEnabled("", "FastLeaseKeepAlive"));
 }
 
-TEST(FlagsTest, MemberLocalAddressIsTheFirstOthersCouldUse) {
+TEST(FlagsTest, MemberLocalAddressIsTheFirstRoutableAddress) {
   EXPECT_EQ(Accept({"--feature-gates=SetMemberLocalAddr=true",
                     "--initial-advertise-peer-urls=http://10.1.2.3:1,http://[2001:db8::1]:1,"
                     "http://127.0.0.1:1,http://0.0.0.0:1,http://a.b:1"})
@@ -471,7 +471,7 @@ TEST(FlagsTest, MemberLocalAddressIsTheFirstOthersCouldUse) {
                                   "local addresses"));
 }
 
-TEST(FlagsTest, UnknownLevelIsThePanicOfTheOriginal) {
+TEST(FlagsTest, UnknownLevelGivesEtcdsPanicMessage) {
   const Outcome outcome = Start({"--log-level=foo"});
   EXPECT_EQ(outcome.exit_code, 2);
   EXPECT_EQ(outcome.err, "panic: unrecognized level: \"foo\"\n");
@@ -518,14 +518,14 @@ TEST(FlagsTest, Contradictions) {
             "both --discovery-token and --discovery-endpoints must be set");
 }
 
-TEST(FlagsTest, WhatTheMemberPublishesHasToBeUtf8) {
+TEST(FlagsTest, PublishedAttributesMustBeUtf8) {
   EXPECT_EQ(Refusal({"--name=caf\xe9"}), "--name \"caf\\xe9\" is not valid UTF-8");
   EXPECT_THAT(Refusal({"--advertise-client-urls=http://a:2379?caf\xe9"}),
               HasSubstr("is not valid UTF-8"));
   EXPECT_EQ(Accept({"--name=caf\xc3\xa9"}).name, "caf\xc3\xa9");
 }
 
-TEST(FlagsTest, AdvertisedClientUrlsAreRequiredBesideListened) {
+TEST(FlagsTest, ListenClientUrlsRequireAdvertiseClientUrls) {
   const Outcome outcome = Start({"--name=a", "--listen-client-urls=http://127.0.0.1:1"});
   EXPECT_EQ(outcome.exit_code, 1);
   EXPECT_THAT(Messages(outcome.lines), ElementsAre("Running: ", "failed to verify flags",
@@ -602,7 +602,7 @@ TEST(FlagsTest, TracingIsOffUnlessItIsEnabled) {
       refused + "rate must be less than 1000000)");
 }
 
-TEST(FlagsTest, DefaultsAndWhatMeansTheSameAreAccepted) {
+TEST(FlagsTest, AcceptsDefaultsAndEquivalentValues) {
   (void)Accept({"--auto-compaction-retention=0", "--auto-compaction-mode=revision", "--pre-vote=T",
                 "--strict-reconfig-check", "--grpc-keepalive-interval=120m",
                 "--backend-batch-interval=100ms", "--max-concurrent-streams=0xffffffff",
@@ -613,7 +613,7 @@ TEST(FlagsTest, DefaultsAndWhatMeansTheSameAreAccepted) {
                 "--test.coverprofile", "--max-snapshots=3"});
 }
 
-TEST(FlagsTest, TlsOfClients) {
+TEST(FlagsTest, ClientTls) {
   const tls::Options defaults = Accept({}).client_tls;
   EXPECT_TRUE(defaults.empty());
   EXPECT_EQ(defaults.min_version, tls::Version::kTls12);
@@ -644,7 +644,7 @@ TEST(FlagsTest, TlsOfClients) {
             "cipher suites cannot be configured when only TLS1.3 is enabled");
 }
 
-TEST(FlagsTest, TlsOfPeers) {
+TEST(FlagsTest, PeerTls) {
   const Config defaults = Accept({});
   EXPECT_TRUE(defaults.peer_tls.empty());
   EXPECT_FALSE(defaults.peer_auto_tls);
@@ -720,7 +720,7 @@ TEST(FlagsTest, ClusterSettings) {
   EXPECT_EQ(Refusal({"--corrupt-check-time=-1s"}), "--corrupt-check-time must be >=0 (set to -1s)");
 }
 
-TEST(FlagsTest, ShortTimeoutsBetweenMembersAreRaised) {
+TEST(FlagsTest, ShortPeerTimeoutsAreRaised) {
   const Outcome outcome = Start({"--raft-read-timeout=1s"});
   ASSERT_TRUE(outcome.config.has_value());
   EXPECT_EQ(outcome.config->raft_timeout, std::chrono::seconds(5));
@@ -762,7 +762,7 @@ TEST(FlagsTest, EmptyUrlListChangesNothing) {
       ElementsAre("http://127.0.0.1:1"));
 }
 
-TEST(FlagsTest, VariablesStandInForFlags) {
+TEST(FlagsTest, EnvironmentVariablesSetFlags) {
   const Outcome outcome = Start({"--heartbeat-interval=20"},
                                 {"ETCD_NAME=x", "ETCD_DATA_DIR=/d", "PATH=/bin", "ETCD_WAL_DIR="});
   ASSERT_TRUE(outcome.config.has_value());
@@ -774,7 +774,7 @@ TEST(FlagsTest, VariablesStandInForFlags) {
       << "an empty one is not used";
 }
 
-TEST(FlagsTest, StrangeVariablesGetAWarning) {
+TEST(FlagsTest, UnknownVariablesGetAWarning) {
   const Outcome outcome = Start({}, {"ETCD_FOO=1", "ETCDX=1", "ETCD_VERSION=9"});
   ASSERT_TRUE(outcome.config.has_value());
   ASSERT_THAT(Messages(outcome.early_lines), ElementsAre("cannot set special environment variable",
@@ -782,7 +782,7 @@ TEST(FlagsTest, StrangeVariablesGetAWarning) {
   EXPECT_EQ(std::get<std::string>(outcome.early_lines[1].fields[0].second), "ETCD_FOO=1");
 }
 
-TEST(FlagsTest, VariableBesideItsFlagIsFatal) {
+TEST(FlagsTest, VariableTogetherWithItsFlagIsFatal) {
   for (const char* variable : {"ETCD_NAME=b", "ETCD_NAME="}) {
     const Outcome outcome = Start({"--name=a"}, {variable});
     EXPECT_EQ(outcome.exit_code, 1);
@@ -806,14 +806,14 @@ TEST(FlagsTest, OtherCommandsAreRefused) {
   EXPECT_EQ(outcome.err, "the command grpc-proxy is not supported by this version of kvorum\n");
 }
 
-TEST(FlagsTest, LoggerGoesWhereItWasTold) {
+TEST(FlagsTest, LoggerUsesTheConfiguredOutputs) {
   const Outcome outcome = Start({"--log-outputs=default", "--log-level=warn"});
   ASSERT_TRUE(outcome.log.has_value());
   EXPECT_THAT(outcome.log->outputs, ElementsAre("stderr"));
   EXPECT_EQ(outcome.log->level, log::Level::kWarn);
 }
 
-TEST(FlagsTest, DefaultRouteHostIsAnAddressOrNothing) {
+TEST(FlagsTest, DefaultRouteHostIsAnAddressOrEmpty) {
   const std::string host = DefaultRouteHost();
   EXPECT_TRUE(host.empty() || host.find('.') != std::string::npos) << host;
 }

@@ -39,21 +39,21 @@ class GoFlagTest : public ::testing::Test {
   bool b_ = false;
 };
 
-TEST_F(GoFlagTest, OneDashIsTwo) {
+TEST_F(GoFlagTest, OneDashEqualsTwoDashes) {
   EXPECT_EQ(Error({"-n=1", "--s=x", "--b"}), "");
   EXPECT_EQ(n_, 1);
   EXPECT_EQ(s_, "x");
   EXPECT_TRUE(b_);
 }
 
-TEST_F(GoFlagTest, ValueMayBeTheNextWordWhateverItLooksLike) {
+TEST_F(GoFlagTest, NextArgumentIsTheValueWhateverItsForm) {
   EXPECT_EQ(Error({"-n", "-5", "--s", "--b"}), "");
   EXPECT_EQ(n_, -5);
   EXPECT_EQ(s_, "--b");
   EXPECT_FALSE(b_);
 }
 
-TEST_F(GoFlagTest, BoolTakesNoWord) {
+TEST_F(GoFlagTest, BoolDoesNotConsumeTheNextArgument) {
   const GoFlagSet::Result result = set_.Parse({"-b", "false"});
   EXPECT_TRUE(b_);
   EXPECT_THAT(result.words, ElementsAre("false"));
@@ -64,7 +64,7 @@ TEST_F(GoFlagTest, LastOneWins) {
   EXPECT_EQ(n_, 2);
 }
 
-TEST_F(GoFlagTest, WordsEndTheFlags) {
+TEST_F(GoFlagTest, PositionalArgumentStopsFlagParsing) {
   EXPECT_THAT(set_.Parse({"-b", "x", "-n=1"}).words, ElementsAre("x", "-n=1"));
   EXPECT_THAT(set_.Parse({"-b", "--", "-n=1"}).words, ElementsAre("-n=1"));
   EXPECT_THAT(set_.Parse({"-", "x"}).words, ElementsAre("-", "x"));
@@ -92,7 +92,7 @@ TEST_F(GoFlagTest, Errors) {
             "invalid value \"99999999999999999999\" for flag -n: value out of range");
 }
 
-TEST_F(GoFlagTest, FirstErrorEnds) {
+TEST_F(GoFlagTest, StopsAtTheFirstError) {
   EXPECT_EQ(Error({"-n=1", "-x", "-n=2"}), "flag provided but not defined: -x");
   EXPECT_EQ(n_, 1);
 }
@@ -125,7 +125,7 @@ TEST(GoValueTest, IntegersOfEveryBase) {
   }
 }
 
-TEST(GoValueTest, WhatIsNoInteger) {
+TEST(GoValueTest, RejectsInvalidIntegers) {
   for (const char* text : {"", "-", "+", "_1", "1_", "1__0", "0x", "0_x1", "08", "1e3", " 1", "0b2",
                            "1.5", "--1", "0x1_"}) {
     EXPECT_EQ(ParseGoInt(text).status().message(), "parse error") << text;
@@ -147,7 +147,7 @@ TEST(GoValueTest, UnsignedHasNoSign) {
   EXPECT_EQ(*ParseGoUint32("0xffffffff"), UINT32_MAX);
 }
 
-TEST(GoValueTest, BoolsAreAFewWords) {
+TEST(GoValueTest, AcceptsOnlyGosBoolSpellings) {
   EXPECT_TRUE(*ParseGoBool("T"));
   EXPECT_FALSE(*ParseGoBool("False"));
   EXPECT_EQ(ParseGoBool("yes").status().message(), "parse error");

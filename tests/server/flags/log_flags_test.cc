@@ -55,7 +55,7 @@ TEST(LogFlagsTest, OutputsMayBeSeveral) {
   EXPECT_THAT(SetupOf({"--log-outputs=systemd/journal"}).outputs, ElementsAre("systemd/journal"));
 }
 
-TEST(LogFlagsTest, TheJournalStandsAlone) {
+TEST(LogFlagsTest, JournalExcludesOtherOutputs) {
   EXPECT_EQ(LogRefusal({"--log-outputs=systemd/journal,stderr"}),
             "running with systemd/journal but other '--log-outputs' values ([\"stderr\" "
             "\"systemd/journal\"]) are configured with 'default'; override 'default' value with "
@@ -85,7 +85,7 @@ TEST(LogFlagsTest, RotationWithoutSettingsHasEtcdsDefaults) {
   EXPECT_EQ(ParseRotation("null")->file_bytes_max, 100 << 20);
 }
 
-TEST(LogFlagsTest, RotationAsItIsSet) {
+TEST(LogFlagsTest, UsesTheConfiguredRotation) {
   const StatusOr<log::Rotation> rotation = ParseRotation(
       R"({"MaxSize": 5, "maxage": 6, "maxbackups": 7, "localtime": true, "compress": true,)"
       R"( "filename": "/ignored", "other": [], "more": null})");

@@ -23,7 +23,7 @@ TEST(UrlsTest, SortedAndWithoutRepetitions) {
   EXPECT_THAT(UrlTexts(*urls), ElementsAre("http://a:1", "http://b:1"));
 }
 
-TEST(UrlsTest, OnlyTheSchemeIsLowered) {
+TEST(UrlsTest, OnlyTheSchemeIsLowercased) {
   EXPECT_THAT(UrlTexts(*ParseUrls("HTTP://A:1")), ElementsAre("http://A:1"));
 }
 
@@ -58,7 +58,7 @@ TEST(UrlsTest, SchemeMustBeKnown) {
   EXPECT_EQ(Error("http://a:1,"), "URL scheme must be http, https, unix, or unixs: ");
 }
 
-TEST(UrlsTest, HostAndPortMustBeThere) {
+TEST(UrlsTest, RequiresHostAndPort) {
   for (const char* url : {"http://a", "http:a:1", "http:///x", "http://"}) {
     EXPECT_EQ(Error(url), "URL address does not have the form \"host:port\": " + std::string(url));
   }
@@ -93,7 +93,7 @@ TEST(UrlsTest, MalformedUrls) {
             "parse \"http://a\\x01:1\": net/url: invalid control character in URL");
 }
 
-TEST(UrlsTest, HostAndPortAreTakenApart) {
+TEST(UrlsTest, SplitsHostAndPort) {
   EXPECT_EQ(SplitHostPort("a:1")->host, "a");
   EXPECT_EQ(SplitHostPort("a:1")->port, "1");
   EXPECT_EQ(SplitHostPort("[::1]:2")->host, "::1");

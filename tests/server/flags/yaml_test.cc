@@ -21,7 +21,7 @@ std::string ToJson(std::string_view yaml) {
   return parsed.ok() ? parsed->json.dump() : std::string(ToStd(parsed.status().message()));
 }
 
-TEST(YamlTest, ScalarsAreWhatTheyLookLike) {
+TEST(YamlTest, InfersScalarTypes) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"5", "5"},
       {"-5", "-5"},
@@ -90,7 +90,7 @@ TEST(YamlTest, OnlyTheFirstDocumentCounts) {
   EXPECT_EQ(ToJson("a: 1\n---\nb: 2\n"), R"({"a":1})");
 }
 
-TEST(YamlTest, ErrorsSayWhereAndWhat) {
+TEST(YamlTest, ErrorsIncludeLocationAndCause) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"a: 1\nb: c: d\n", "yaml: line 2: mapping values are not allowed in this context"},
       {"a: 1\nb: @x\n", "yaml: line 2: found character that cannot start any token"},
@@ -111,7 +111,7 @@ TEST(YamlTest, ErrorsSayWhereAndWhat) {
 }
 
 // Each of these inputs once made a YAML parser loop forever.
-TEST(YamlTest, UnfinishedTextsEnd) {
+TEST(YamlTest, TerminatesOnTruncatedInput) {
   for (const char* text :
        {"{:", "[:", "{# ke\ny{:", "[", "{", "- [a, {b", "a: \"", "? ", "&", "!"}) {
     (void)ParseYaml(text);

@@ -56,19 +56,19 @@ class ClientConnectionTest : public testing::Test {
   http::IoThread io_{"test"};
 };
 
-TEST_F(ClientConnectionTest, ANameWithoutAnAnswerHoldsUpNoOther) {
+TEST_F(ClientConnectionTest, StalledLookupDoesNotBlockOthers) {
   auto silent = Connect("silent", kWaitTimeout);
   EXPECT_OK(Connect("other", kWaitTimeout).get());
   io_.Stop();
   EXPECT_CODE(kCancelled, silent.get());
 }
 
-TEST_F(ClientConnectionTest, ALookupThatNoThreadCanBeStartedForFails) {
+TEST_F(ClientConnectionTest, LookupFailsIfNoThreadCanBeStarted) {
   const NoMoreThreads full;
   EXPECT_CODE(kUnavailable, Connect("other", kWaitTimeout).get());
 }
 
-TEST_F(ClientConnectionTest, ALookupCountsForTheTimeToConnect) {
+TEST_F(ClientConnectionTest, LookupCountsTowardTheConnectTimeout) {
   EXPECT_CODE(kDeadlineExceeded, Connect("silent", std::chrono::milliseconds(1)).get());
 }
 
@@ -114,7 +114,7 @@ TEST(EndpointUrlTest, UnixSocketNameIsNotATcpAddress) {
   EXPECT_FALSE(http::ParseEndpointUrl("unix://").ok());
 }
 
-TEST_F(ClientConnectionTest, APortThatIsNoneIsNotCutToAnother) {
+TEST_F(ClientConnectionTest, DoesNotTruncateAnInvalidPort) {
   const std::string& address = listener_.address();
   const int port = std::stoi(address.substr(address.find(':') + 1));
   for (const std::string host : {"127.0.0.1:", "other:"}) {

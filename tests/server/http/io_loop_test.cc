@@ -33,7 +33,7 @@ TEST(IoLoopTest, WorkOfEachThreadRunsInItsOrder) {
   }
 }
 
-TEST(IoLoopTest, WorkThatWasTakenRunsEvenIfTheLoopEnds) {
+TEST(IoLoopTest, AcceptedWorkRunsEvenIfTheLoopStops) {
   for (int round = 0; round < 50; ++round) {
     http::IoThread io("test");
     std::atomic<int> begun = 0;
@@ -53,7 +53,7 @@ TEST(IoLoopTest, WorkThatWasTakenRunsEvenIfTheLoopEnds) {
   }
 }
 
-TEST(IoLoopTest, WorkMayPostAndSetTimersWhileTheLoopEnds) {
+TEST(IoLoopTest, WorkMayPostAndSetTimersDuringShutdown) {
   http::IoThread io("test");
   http::Timer timer(&io.loop());
   int runs = 0;
@@ -71,7 +71,7 @@ TEST(IoLoopTest, WorkMayPostAndSetTimersWhileTheLoopEnds) {
   EXPECT_FALSE(io.loop().Post([] {}));
 }
 
-TEST(IoLoopTest, WithoutDescriptorsThereIsNone) {
+TEST(IoLoopTest, CreationFailsWithoutDescriptors) {
   rlimit before = {};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
   int refused = 0;

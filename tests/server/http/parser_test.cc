@@ -67,7 +67,7 @@ std::string Refusal(const std::string& head, uint32_t head_bytes = kHeadBytes) {
   return StatusAndText(RefusalOf(why, request.parser(), request.unread()));
 }
 
-TEST(Http1ParserTest, FieldsAreAsLongAsTheyLike) {
+TEST(Http1ParserTest, AcceptsLongFields) {
   for (const size_t size : kSizes) {
     const std::string large(size, 'x');
     Feeder<true> request;
@@ -96,7 +96,7 @@ TEST(Http1ParserTest, TrailersAreDroppedHoweverLong) {
 }
 
 // Beast's asserts do not allow for some of these.
-TEST(Http1ParserTest, AMessageMayBeCutAnywhere) {
+TEST(Http1ParserTest, MessageMayBeSplitAnywhere) {
   for (const std::string body : {"0\r\n\r\n", "0\r\nA: b\r\n\r\n", "3\r\nabc\r\n0\r\n\r\n",
                                  "3;x\r\nabc\r\n0\r\nA: b\r\n\r\n"}) {
     const std::string message = kChunkedRequest + body;
@@ -115,7 +115,7 @@ TEST(Http1ParserTest, AMessageMayBeCutAnywhere) {
   }
 }
 
-TEST(Http1ParserTest, AHeadHasALimitHoweverItComes) {
+TEST(Http1ParserTest, LimitsHeaderSizeForAnySplit) {
   constexpr uint32_t kLimit = 1000;
   const std::string field = "A: " + std::string(95, 'x') + "\r\n";
   Feeder<true> at_once(kLimit);
@@ -149,7 +149,7 @@ TEST(Http1ParserTest, TheHostIsCheckedAsInGo) {
   EXPECT_EQ(Refusal("GET / HTTP/1.0\r\nHost: x\r\nA: b\r\nhost: x\r\n\r\n"), "400 Bad Request");
 }
 
-TEST(Http1ParserTest, BodiesAreChunkedOrAsTheyAre) {
+TEST(Http1ParserTest, AcceptsChunkedAndIdentityBodies) {
   constexpr char kUnsupported[] = "501 Not Implemented, Unsupported transfer encoding";
   const auto refusal = [](const std::string& coding) {
     return Refusal("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: " + coding + "\r\n\r\n");
@@ -160,7 +160,7 @@ TEST(Http1ParserTest, BodiesAreChunkedOrAsTheyAre) {
   }
 }
 
-TEST(Http1ParserTest, VersionsThatAreNotSpokenAreRefusedAsSuch) {
+TEST(Http1ParserTest, RejectsUnsupportedVersions) {
   for (const char* version : {"HTTP/2.0", "HTTP/0.9", "HTTP/3.1"}) {
     EXPECT_EQ(Refusal("GET / " + std::string(version) + "\r\nHost: x\r\n\r\n"),
               "505 HTTP Version Not Supported: unsupported protocol version");
@@ -170,7 +170,7 @@ TEST(Http1ParserTest, VersionsThatAreNotSpokenAreRefusedAsSuch) {
   }
 }
 
-TEST(Http1ParserTest, HeadsThatCannotBeReadAreRefused) {
+TEST(Http1ParserTest, RejectsMalformedHeaders) {
   EXPECT_EQ(Refusal("nonsense\r\n\r\n"), "400 Bad Request");
   EXPECT_EQ(Refusal("GET / HTTP/1.1\r\nHost: x\r\nA: " + std::string(100, 'x') + "\r\n\r\n", 100),
             "431 Request Header Fields Too Large");

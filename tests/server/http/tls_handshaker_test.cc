@@ -71,7 +71,7 @@ class TlsHandshakerTest : public PeerTlsTest {
   WorkerPool lookups_;
 };
 
-TEST_F(TlsHandshakerTest, WhoNeedsNoLookupDoesNotWaitForOthers) {
+TEST_F(TlsHandshakerTest, HandshakeWithoutALookupDoesNotWaitForOthers) {
   absl::Notification asked;
   absl::Notification response;
   Serve([&](const tls::PeerIdentity& peer, const std::string& remote_address) {
@@ -91,7 +91,7 @@ TEST_F(TlsHandshakerTest, WhoNeedsNoLookupDoesNotWaitForOthers) {
   StopServing();
 }
 
-TEST_F(TlsHandshakerTest, ANameThatIsNotTheAddressesIsRefused) {
+TEST_F(TlsHandshakerTest, RejectsANameThatDoesNotMatchTheAddress) {
   Serve([](const tls::PeerIdentity& peer, const std::string&) {
     return peer.dns_names.front() == "known.invalid" ? absl::OkStatus()
                                                      : absl::UnavailableError("who is that?");
@@ -102,7 +102,7 @@ TEST_F(TlsHandshakerTest, ANameThatIsNotTheAddressesIsRefused) {
   StopServing();
 }
 
-TEST_F(TlsHandshakerTest, LookupsThatWaitForTheirTurnEndWithTheirConnections) {
+TEST_F(TlsHandshakerTest, QueuedLookupsAreCancelledWithTheirConnections) {
   std::atomic<size_t> asked = 0;
   absl::Notification response;
   Serve([&](const tls::PeerIdentity&, const std::string&) {

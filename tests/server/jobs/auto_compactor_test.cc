@@ -120,7 +120,7 @@ TEST_F(AutoCompactorTest, FailureIsTriedAgainAfterAStep) {
   EXPECT_EQ(compacted_.size(), 4u);
 }
 
-TEST_F(AutoCompactorTest, WhatSomebodyElseCompactedCountsAsDone) {
+TEST_F(AutoCompactorTest, ExternalCompactionCountsAsDone) {
   result_ = Error::kCompacted;
   StartPeriodic(minutes(10));
   Pass(minutes(19), minutes(1));
@@ -129,7 +129,7 @@ TEST_F(AutoCompactorTest, WhatSomebodyElseCompactedCountsAsDone) {
   EXPECT_THAT(compacted_, ElementsAre(1, 10));
 }
 
-TEST_F(AutoCompactorTest, PausedItSamplesOn) {
+TEST_F(AutoCompactorTest, KeepsSamplingWhilePaused) {
   leads_ = false;
   StartPeriodic(minutes(10));
   Pass(minutes(30), minutes(1));
@@ -155,7 +155,7 @@ TEST_F(AutoCompactorTest, NoSampleAndNoSecondCompactionWhileOneIsUnderWay) {
   EXPECT_THAT(compacted_, ElementsAre(1, 10));
 }
 
-TEST_F(AutoCompactorTest, EndOfTheServerEndsAWait) {
+TEST_F(AutoCompactorTest, ShutdownInterruptsAWait) {
   hold_ = true;
   StartPeriodic(minutes(10));
   Pass(minutes(10), minutes(1));
@@ -197,7 +197,7 @@ TEST_F(AutoCompactorTest, FewRevisionsAreAllKept) {
   EXPECT_THAT(compacted_, ElementsAre(1));
 }
 
-TEST_F(AutoCompactorTest, FailedRevisionIsTriedAgainWithTheNextLook) {
+TEST_F(AutoCompactorTest, FailedRevisionIsRetriedAtTheNextCheck) {
   result_ = Error::kTooManyRequests;
   Start({.mode = CompactionMode::kRevision, .revisions = 10});
   revision_ = 100;
@@ -232,7 +232,7 @@ TEST(CompactionRetentionTest, NumbersAreHoursOrRevisions) {
   EXPECT_EQ(Parse("revision", "1us").revisions, 1000) << "the original's oddity";
 }
 
-TEST(CompactionRetentionTest, ZeroAndNothingAreOff) {
+TEST(CompactionRetentionTest, ZeroAndEmptyDisableIt) {
   for (const char* mode : {"periodic", "revision"}) {
     for (const char* text : {"", "0", "-0", "0s", "0h"}) {
       EXPECT_TRUE(Parse(mode, text).off()) << mode << " " << text;

@@ -7,7 +7,7 @@
 namespace kvorum::server {
 namespace {
 
-TEST(CompactionPaceTest, BatchesAreAsSmallAndRestsAsLongAsAskedFor) {
+TEST(CompactionPaceTest, HonorsBatchLimitAndSleepInterval) {
   MemberHarness member;
   member.config.compaction_batch_limit = 3;
   member.config.compaction_sleep_interval = std::chrono::seconds(10);

@@ -40,7 +40,7 @@ class DefragmentTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(DefragmentTest, GivesBackWhatCompactionFreedAndSetsTheSizeDown) {
+TEST_F(DefragmentTest, ReclaimsCompactedSpaceAndReducesTheSize) {
   WriteHistory(20);
   const int64_t full = member_.server->status().db_size_bytes;
   CompactAll();
@@ -93,14 +93,14 @@ TEST_F(DefragmentTest, WaitsForCompactionsAppliedBefore) {
   EXPECT_LT(status.db_size_bytes, 150'000);
 }
 
-TEST_F(DefragmentTest, SlowReaderOfOldRevisionsDelaysItForAWhileOnly) {
+TEST_F(DefragmentTest, SlowReaderOfOldRevisionsDelaysItOnlyBriefly) {
   WriteHistory(20);
   const auto reader = member_.server->state().store()->HoldRemovals();
   ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
   EXPECT_EQ(Defragment(), Error::kOk);
 }
 
-TEST_F(DefragmentTest, CallDuringARunBelongsToTheNext) {
+TEST_F(DefragmentTest, RequestDuringARunJoinsTheNextRun) {
   WriteHistory(20);
   auto reader = member_.server->state().store()->HoldRemovals();
   ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
@@ -125,7 +125,7 @@ TEST_F(DefragmentTest, AbandonedCallIsNotResumed) {
   EXPECT_FALSE(call.done());
 }
 
-TEST_F(DefragmentTest, StopEndsIt) {
+TEST_F(DefragmentTest, StopCancelsIt) {
   const auto reader = member_.server->state().store()->HoldRemovals();
   WriteHistory(1);
   ASSERT_EQ(member_.Compact(member_.server->revision().value()), Error::kOk);
@@ -142,7 +142,7 @@ TEST_F(DefragmentTest, StopEndsIt) {
   EXPECT_EQ(late.error, Error::kStopped);
 }
 
-TEST_F(DefragmentTest, NeedsRoomForACopy) {
+TEST_F(DefragmentTest, NeedsSpaceForACopy) {
   WriteHistory(20);
   CompactAll();
   member_.env.SetFreeBytes(1000);
@@ -153,7 +153,7 @@ TEST_F(DefragmentTest, NeedsRoomForACopy) {
   EXPECT_EQ(RowsOnDisk(), 100);
 }
 
-TEST_F(DefragmentTest, DiskThatFillsUpDuringItHarmsNobody) {
+TEST_F(DefragmentTest, SurvivesTheDiskFillingUp) {
   WriteHistory(20);
   CompactAll();
   member_.env.Inject({.op = FaultEnv::Op::kWrite,
@@ -169,7 +169,7 @@ TEST_F(DefragmentTest, DiskThatFillsUpDuringItHarmsNobody) {
   EXPECT_EQ(RowsOnDisk(), 101);
 }
 
-TEST_F(DefragmentTest, HashIsThatOfTheStoreAndChangesWithIt) {
+TEST_F(DefragmentTest, HashReflectsTheStoreAndChangesWithIt) {
   const auto hash = [this] {
     etcdserverpb::HashResponse response;
     EXPECT_EQ(member_.server->Hash(&response), Error::kOk);

@@ -69,7 +69,7 @@ class DowngradeFilesTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(DowngradeFilesTest, TheStorageIsOfTheFormerReleaseOnceItCanStart) {
+TEST_F(DowngradeFilesTest, LowersTheStorageVersionOnceThePreviousReleaseCanStart) {
   member_.OpenAndWaitReady();
   ASSERT_EQ(member_.Put("a", "1"), Error::kOk);
   ASSERT_TRUE(Becomes("3.7.0"));
@@ -86,7 +86,7 @@ TEST_F(DowngradeFilesTest, TheStorageIsOfTheFormerReleaseOnceItCanStart) {
 }
 
 // Snapshots and the bbolt file keep advancing, and each round cuts the power at a different step.
-TEST_F(DowngradeFilesTest, ItCanStartAfterACrashAtAnyStep) {
+TEST_F(DowngradeFilesTest, PreviousReleaseCanStartAfterACrashAtAnyStep) {
   BeginDowngrade();
   for (int round = 0; round < 40; ++round) {
     const auto put = member_.Start(MemberHarness::PutRequest("k", std::string(round * 50, 'v')));
@@ -106,7 +106,7 @@ TEST_F(DowngradeFilesTest, ItCanStartAfterACrashAtAnyStep) {
   EXPECT_GT(last.metadata().index(), 30u) << "no snapshot followed the first";
 }
 
-TEST_F(DowngradeFilesTest, TheDatabaseGoesWhenTheVersionRises) {
+TEST_F(DowngradeFilesTest, DeletesTheDatabaseWhenTheVersionRises) {
   BeginDowngrade();
   Announce("");
   ASSERT_TRUE(Becomes("3.7.0"));
@@ -121,7 +121,7 @@ TEST_F(DowngradeFilesTest, TheDatabaseGoesWhenTheVersionRises) {
   EXPECT_FALSE(member_.env.Exists(kDatabaseForEtcd));
 }
 
-TEST_F(DowngradeFilesTest, WithoutRoomTheMemberGoesOnWithoutAndTriesAgain) {
+TEST_F(DowngradeFilesTest, MemberWithoutSpaceContinuesAndRetries) {
   member_.OpenAndWaitReady();
   ASSERT_TRUE(Becomes("3.7.0"));
   member_.env.SetFreeBytes(member_.config.log_bounds.segment_bytes);

@@ -7,7 +7,7 @@
 namespace kvorum::server {
 namespace {
 
-TEST(IsDowngradedTest, OnceAllMembersAreOfTheRelease) {
+TEST(IsDowngradedTest, IsTrueOnceAllMembersRunTheTargetRelease) {
   const Downgrade to_37{.enabled = true, .target_version = "3.7.0"};
   EXPECT_TRUE(IsDowngraded({{MemberId(1), "3.7.1"}, {MemberId(2), "3.7.4"}}, to_37));
   EXPECT_FALSE(IsDowngraded({{MemberId(1), "3.7.1"}, {MemberId(2), "3.8.0"}}, to_37));
@@ -32,7 +32,7 @@ class DowngradeMonitorTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(DowngradeMonitorTest, TheLeaderEndsItInTime) {
+TEST_F(DowngradeMonitorTest, LeaderCompletesTheDowngradeInTime) {
   member_.config.downgrade_check_time = std::chrono::seconds(30);
   member_.OpenAndWaitReady();
   Announce("3.7.0");
@@ -42,7 +42,7 @@ TEST_F(DowngradeMonitorTest, TheLeaderEndsItInTime) {
   EXPECT_LT(member_.clock.Now() - announced, std::chrono::seconds(31));
 }
 
-TEST_F(DowngradeMonitorTest, NotBeforeAllMembersAreOfThatReleaseNorWithoutATime) {
+TEST_F(DowngradeMonitorTest, RequiresAllMembersAtTheTargetAndACheckInterval) {
   member_.OpenAndWaitReady();
   Announce("3.6.0");
   EXPECT_FALSE(member_.StepUntil([&] { return !Announced(); }));

@@ -11,7 +11,7 @@ MemberVersions Of(const std::vector<std::optional<std::string>>& versions) {
   return servers;
 }
 
-TEST(DecideClusterVersionTest, IsTheLeastThatAllSpeak) {
+TEST(DecideClusterVersionTest, IsTheLowestMemberVersion) {
   EXPECT_EQ(DecideClusterVersion("", Of({"3.7.1", "3.6.4"}), {}), "3.6.0");
   EXPECT_EQ(DecideClusterVersion("", Of({"3.7.1", std::nullopt}), {}), "3.0.0");
   EXPECT_EQ(DecideClusterVersion("3.6.0", Of({"3.7.1", "3.7.0"}), {}), "3.7.0");
@@ -19,7 +19,7 @@ TEST(DecideClusterVersionTest, IsTheLeastThatAllSpeak) {
   EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1", "3.6.4"}), {}), std::nullopt);
 }
 
-TEST(DecideClusterVersionTest, GoesDownWithADowngradeAndStaysThere) {
+TEST(DecideClusterVersionTest, DropsWithADowngradeAndStaysThere) {
   const Downgrade to_36{.enabled = true, .target_version = "3.6.0"};
   EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1", "3.7.1"}), to_36), "3.6.0");
   EXPECT_EQ(DecideClusterVersion("3.6.0", Of({"3.7.1", "3.7.1"}), to_36), std::nullopt);
@@ -27,7 +27,7 @@ TEST(DecideClusterVersionTest, GoesDownWithADowngradeAndStaysThere) {
   EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1", std::nullopt}), to_36), std::nullopt);
 }
 
-TEST(DecideClusterVersionTest, ATargetThatIsNotTheReleaseBeforeIsLeftAlone) {
+TEST(DecideClusterVersionTest, IgnoresATargetOtherThanThePreviousRelease) {
   for (const char* target : {"3.5.0", "3.8.0", "", "x"}) {
     const Downgrade downgrade{.enabled = true, .target_version = target};
     EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1"}), downgrade), std::nullopt) << target;

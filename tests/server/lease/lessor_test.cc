@@ -64,7 +64,7 @@ TEST(LessorOptionsTest, MinimumTtlIsOneAndAHalfElectionTimeoutsRoundedUp) {
   EXPECT_EQ(MinLeaseTtlSeconds(5, milliseconds(1000)), 7) << "floor(7.5) ticks";
 }
 
-TEST_F(LessorTest, GrantAnswersTheEffectiveTtl) {
+TEST_F(LessorTest, GrantReturnsTheEffectiveTtl) {
   EXPECT_EQ(Grant(1, 10), 10);
   EXPECT_EQ(Grant(2, 1), 2);
   EXPECT_EQ(Grant(3, 0), 2);
@@ -80,7 +80,7 @@ TEST_F(LessorTest, GrantChecksTheTtlBeforeTheId) {
   EXPECT_EQ(lessor_.Grant(LeaseId(0), 10, batch_).error, Error::kLeaseNotFound);
 }
 
-TEST_F(LessorTest, RowIsTheLeaseUnderItsBigEndianId) {
+TEST_F(LessorTest, RecordIsKeyedByTheBigEndianLeaseId) {
   Grant(0x0102, 10);
   const std::string key("\0\0\0\0\0\0\x01\x02", 8);
   ASSERT_TRUE(batch_.rows.contains(key));
@@ -88,7 +88,7 @@ TEST_F(LessorTest, RowIsTheLeaseUnderItsBigEndianId) {
   EXPECT_EQ(batch_.rows[key], std::string("\x08\x82\x02\x10\x0a"));
 }
 
-TEST_F(LessorTest, RevokeGivesTheKeysInOrderAndRemovesTheRow) {
+TEST_F(LessorTest, RevokeReturnsSortedKeysAndRemovesTheRecord) {
   Grant(1, 10);
   for (const char* key : {"c", "a", "b"}) lessor_.Attach(LeaseId(1), key);
   const LeaseRevokeResult revoked = lessor_.Revoke(LeaseId(1), batch_);
@@ -190,7 +190,7 @@ TEST_F(LessorTest, WaitingRenewalsLearnOfDemotion) {
   EXPECT_EQ(settled_, 1) << "called once";
 }
 
-TEST_F(LessorTest, HandedOverAgainAfterTheRetryInterval) {
+TEST_F(LessorTest, ExpiredLeaseIsReturnedAgainAfterTheRetryInterval) {
   lessor_.Promote(Duration(0));
   Grant(1, 10);
   clock_.Advance(seconds(10));
@@ -211,7 +211,7 @@ TEST_F(LessorTest, TakesAtMostTheLimitEarliestFirst) {
   EXPECT_EQ(lessor_.TakeExpired(10).size(), 0u);
 }
 
-TEST_F(LessorTest, RegrantedIdHasItsOwnTime) {
+TEST_F(LessorTest, RegrantedIdHasItsOwnExpiry) {
   lessor_.Promote(Duration(0));
   Grant(1, 10);
   lessor_.Revoke(LeaseId(1), batch_);
@@ -234,7 +234,7 @@ TEST_F(LessorTest, PromotionExtendsTheFullTtl) {
   EXPECT_THAT(TakeExpired(), ElementsAre(LeaseId(1)));
 }
 
-TEST_F(LessorTest, PromotionGoesOnFromACheckpoint) {
+TEST_F(LessorTest, PromotionResumesFromACheckpoint) {
   Grant(1, 100);
   lessor_.Checkpoint(LeaseId(1), 30, batch_);
   Grant(2, 100);
@@ -248,7 +248,7 @@ TEST_F(LessorTest, PromotionGoesOnFromACheckpoint) {
             std::string("\x08\x01\x10\x64\x18\x1e"));
 }
 
-TEST_F(LessorTest, DemotedLeasesLastForEver) {
+TEST_F(LessorTest, LeasesDoNotExpireAfterDemotion) {
   lessor_.Promote(Duration(0));
   Grant(1, 10);
   lessor_.Demote();
@@ -278,7 +278,7 @@ TEST_F(LessorTest, RemainingTimeIsTruncated) {
   EXPECT_EQ(Remaining(1), -1);
 }
 
-TEST_F(LessorTest, FindTellsTtlAndKeys) {
+TEST_F(LessorTest, FindReturnsTtlAndKeys) {
   Grant(1, 10);
   lessor_.Attach(LeaseId(1), "a");
   lessor_.Attach(LeaseId(1), "b");
@@ -385,7 +385,7 @@ TEST_F(LessorTest, RecoversFromTheBucket) {
   EXPECT_EQ(recovered.Find(LeaseId(6), false)->granted_ttl_seconds, 2);
 }
 
-TEST_F(LessorTest, RecoverRefusesWhatIsNoLease) {
+TEST_F(LessorTest, RecoverRejectsInvalidRecords) {
   TempDir dir;
   auto backend =
       mvcc::OpenBackend({.env = &PosixEnv(), .directory = dir / "store", .create = true});
@@ -396,7 +396,7 @@ TEST_F(LessorTest, RecoverRefusesWhatIsNoLease) {
 }
 
 // Renewals beside the apply thread and the expiry scan. For the sanitizers.
-TEST_F(LessorTest, RenewalsRunBesideEverythingElse) {
+TEST_F(LessorTest, RenewalsRunConcurrentlyWithOtherOperations) {
   lessor_.Promote(Duration(0));
   std::thread client([this] {
     for (int i = 0; i < 20000; ++i) (void)lessor_.Renew(LeaseId(1 + i % 100), [] {});
@@ -452,7 +452,7 @@ TEST_F(CheckpointTest, LeasesThatLastLongerThanFiveMinutesAreCheckpointedThatOft
   EXPECT_EQ(Take(), Checkpoints()) << "less than five minutes left";
 }
 
-TEST_F(CheckpointTest, PromotionGoesOnFromTheCheckpointAndSchedulesTheNext) {
+TEST_F(CheckpointTest, PromotionResumesFromTheCheckpointAndSchedulesTheNext) {
   Grant(1, 1000);
   clock_.Advance(seconds(300));
   EXPECT_EQ(Take(), (Checkpoints{{1, 700}}));
@@ -477,7 +477,7 @@ TEST_F(CheckpointTest, RenewalClearsTheCheckpointFirst) {
   EXPECT_EQ(lessor_.Find(LeaseId(1), false)->remaining_seconds, 1000);
 }
 
-TEST_F(CheckpointTest, RenewalThatCouldNotClearItLastsForTheRest) {
+TEST_F(CheckpointTest, RenewalThatFailsToClearTheCheckpointKeepsTheRemainingTtl) {
   Grant(1, 1000);
   clock_.Advance(seconds(300));
   Take();
@@ -487,7 +487,7 @@ TEST_F(CheckpointTest, RenewalThatCouldNotClearItLastsForTheRest) {
 }
 
 // The original forgets such a lease until it is renewed once more.
-TEST_F(CheckpointTest, LeaseRenewedJustThenIsLookedAtAgain) {
+TEST_F(CheckpointTest, JustRenewedLeaseIsCheckedAgain) {
   Grant(1, 1000);
   clock_.Advance(seconds(300));
   ASSERT_EQ(lessor_.Renew(LeaseId(1), nullptr).outcome, Outcome::kRenewed);
@@ -496,7 +496,7 @@ TEST_F(CheckpointTest, LeaseRenewedJustThenIsLookedAtAgain) {
   EXPECT_EQ(Take(), (Checkpoints{{1, 700}}));
 }
 
-TEST_F(CheckpointTest, CheckpointThatWasLostIsMadeUpFor) {
+TEST_F(CheckpointTest, LostCheckpointIsRetried) {
   Grant(1, 1000);
   clock_.Advance(seconds(300));
   EXPECT_EQ(lessor_.TakeCheckpoints().size(), 1u);  // and not applied
@@ -504,7 +504,7 @@ TEST_F(CheckpointTest, CheckpointThatWasLostIsMadeUpFor) {
   EXPECT_EQ(Take(), (Checkpoints{{1, 400}}));
 }
 
-TEST_F(CheckpointTest, RowsHaveTheRestOnlyIfTheClusterKnowsIt) {
+TEST_F(CheckpointTest, PersistsTheRemainingTtlOnlyIfTheClusterSupportsIt) {
   Grant(1, 1000);
   persist_ = false;
   lessor_.Checkpoint(LeaseId(1), 700, batch_);
@@ -517,7 +517,7 @@ TEST_F(CheckpointTest, RowsHaveTheRestOnlyIfTheClusterKnowsIt) {
   EXPECT_EQ(Row(1)->remaining_seconds, 600);
 }
 
-TEST_F(CheckpointTest, GoneAndExpiredLeasesAreLeftOut) {
+TEST_F(CheckpointTest, SkipsRevokedAndExpiredLeases) {
   Grant(1, 1000);
   lessor_.Revoke(LeaseId(1), batch_);
   Grant(2, 301);
@@ -525,7 +525,7 @@ TEST_F(CheckpointTest, GoneAndExpiredLeasesAreLeftOut) {
   EXPECT_EQ(Take(), Checkpoints());
 }
 
-TEST_F(CheckpointTest, AtMostTheBatchAtATime) {
+TEST_F(CheckpointTest, LimitsTheBatchSize) {
   for (int id = 1; id <= 2500; ++id) Grant(id, 1000);
   clock_.Advance(seconds(300));
   std::set<int64_t> ids;
@@ -549,7 +549,7 @@ TEST_F(LessorTest, WithoutTheOptionThereAreNoCheckpoints) {
 
 // ---- Promotion ----------------------------------------------------------------------------------
 
-TEST_F(LessorTest, PromotionHoldsBeforeItIsSettled) {
+TEST_F(LessorTest, PromotionTakesEffectBeforeItIsSettled) {
   Grant(1, 10);
   Grant(2, 10);
   clock_.Advance(seconds(100));

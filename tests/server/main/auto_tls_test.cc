@@ -29,14 +29,14 @@ class SecurePortsTest : public testing::Test {
   Config config_;
 };
 
-TEST_F(SecurePortsTest, NothingIsMadeUnasked) {
+TEST_F(SecurePortsTest, GeneratesNothingByDefault) {
   ASSERT_OK(PrepareClientTls(&config_));
   ASSERT_OK(PreparePeerTls(&config_));
   EXPECT_TRUE(config_.client_tls.empty());
   EXPECT_TRUE(config_.peer_tls.empty());
 }
 
-TEST_F(SecurePortsTest, ACertificateOfItsOwn) {
+TEST_F(SecurePortsTest, GeneratesASelfSignedCertificate) {
   config_.client_auto_tls = true;
   config_.client_tls.trusted_ca_file = "ca.pem";
   config_.client_tls.client_cert_auth = true;
@@ -52,7 +52,7 @@ TEST_F(SecurePortsTest, ACertificateOfItsOwn) {
   EXPECT_OK(tls::Context::New(made).status());
 }
 
-TEST_F(SecurePortsTest, AGivenCertificateGoesFirst) {
+TEST_F(SecurePortsTest, ConfiguredCertificateTakesPrecedence) {
   config_.client_auto_tls = true;
   config_.client_tls.cert_file = "mine.pem";
   config_.client_tls.key_file = "mine-key.pem";
@@ -60,7 +60,7 @@ TEST_F(SecurePortsTest, AGivenCertificateGoesFirst) {
   EXPECT_EQ(config_.client_tls.cert_file, "mine.pem");
 }
 
-TEST_F(SecurePortsTest, MembersDoNotVerifyEachOthersOwnCertificates) {
+TEST_F(SecurePortsTest, PeersDoNotVerifySelfSignedCertificates) {
   config_.peer_auto_tls = true;
   ASSERT_OK(PreparePeerTls(&config_));
   EXPECT_EQ(config_.peer_tls.cert_file, dir_ / "data/fixtures/peer/cert.pem");
@@ -68,7 +68,7 @@ TEST_F(SecurePortsTest, MembersDoNotVerifyEachOthersOwnCertificates) {
   EXPECT_THAT(config_.peer_tls.alpn, IsEmpty());
 }
 
-TEST_F(SecurePortsTest, AnErrorSaysOfWhichPort) {
+TEST_F(SecurePortsTest, ErrorNamesThePort) {
   config_.client_auto_tls = true;
   config_.self_signed_cert_validity_years = 0;
   EXPECT_EQ(PrepareClientTls(&config_).message(),

@@ -41,7 +41,7 @@ class FailpointPortTest : public ::testing::Test {
   std::unique_ptr<FailpointPort> port_;
 };
 
-TEST_F(FailpointPortTest, SetsAndTellsAndSwitchesOff) {
+TEST_F(FailpointPortTest, SetsReportsAndDisablesAFailpoint) {
   EXPECT_THAT(Get("/portPoint"),
               Responses(404, "failed to GET: failpoint: failpoint is disabled\n"));
   EXPECT_THAT(Put("/portPoint", "2*return(7)->off"), Responses(204, ""));
@@ -60,7 +60,7 @@ TEST_F(FailpointPortTest, SetsSeveral) {
   EXPECT_THAT(Delete("/portPoint"), Responses(204, ""));
 }
 
-TEST_F(FailpointPortTest, RefusesInTheWordsOfGofail) {
+TEST_F(FailpointPortTest, ErrorMessagesMatchGofail) {
   const std::string unknown = "failpoint: failpoint does not exist\n";
   EXPECT_THAT(Get("/none"), Responses(404, "failed to GET: " + unknown));
   EXPECT_THAT(Get("/none/count"), Responses(404, "failed to GET: " + unknown));
@@ -74,7 +74,7 @@ TEST_F(FailpointPortTest, RefusesInTheWordsOfGofail) {
   EXPECT_THAT(Ask("POST", "/portPoint", "off"), Responses(405, "Method not allowed\n"));
 }
 
-TEST_F(FailpointPortTest, ATakenAddressIsAnError) {
+TEST_F(FailpointPortTest, AddressInUseIsAnError) {
   EXPECT_CODE(kUnavailable, FailpointPort::Open(port_->address()));
 }
 

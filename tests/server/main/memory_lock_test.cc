@@ -59,7 +59,7 @@ TEST(MemoryLockTest, IsRefusedUnderALimit) {
   EXPECT_EXIT(LockUnderALimit(), ::testing::ExitedWithCode(3), "LimitMEMLOCK=infinity");
 }
 
-TEST(MemoryLockTest, LocksWhatIsUsedLaterToo) {
+TEST(MemoryLockTest, AlsoLocksFutureAllocations) {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
   GTEST_SKIP() << "the sanitizers turn mlockall into nothing";
 #endif

@@ -76,7 +76,7 @@ TEST_F(MembershipTest, ConfStateFollowsTheMembers) {
   EXPECT_EQ(EncodeConfStateJson(members_.conf_state()), R"({"voters":[1,2],"auto_leave":false})");
 }
 
-TEST_F(MembershipTest, RowsAreReadBack) {
+TEST_F(MembershipTest, RecordsAreReadBack) {
   Add(1, "http://a");
   AddLearner(2, "http://b");
   Add(3, "http://c");
@@ -124,7 +124,7 @@ TEST_F(MembershipTest, DowngradeIsReadBack) {
 }
 
 // The 3.5 schema has no storage version.
-TEST_F(MembershipTest, StorageVersionGoesBackWithTheClusters) {
+TEST_F(MembershipTest, StorageVersionFollowsAClusterVersionDowngrade) {
   members_.ApplyClusterVersion("3.6.0", backend_->batch());
   EXPECT_EQ(members_.storage_version(), "3.6.0");
   members_.ApplyClusterVersion("3.5.0", backend_->batch());
@@ -132,7 +132,7 @@ TEST_F(MembershipTest, StorageVersionGoesBackWithTheClusters) {
   EXPECT_EQ(*backend_->batch().Get(mvcc::Bucket::kMeta, mvcc::kStorageVersionKey), std::nullopt);
 }
 
-TEST_F(MembershipTest, KnowsWhenTheFormerReleaseMayTakePart) {
+TEST_F(MembershipTest, ReportsWhenThePreviousReleaseMayParticipate) {
   EXPECT_FALSE(members_.at_former_release()) << "of a cluster without version";
   for (const auto& [version, former] :
        {std::pair("3.0.0", false), {"3.5.0", false}, {"3.6.0", true}, {"3.7.0", false}}) {
@@ -155,7 +155,7 @@ TEST_F(MembershipTest, ClusterNewerThanThisServerIsRefused) {
   EXPECT_CODE(kFailedPrecondition, read.Load(*backend_));
 }
 
-TEST_F(MembershipTest, ChangeWhoseContextIsNoMemberIsAnError) {
+TEST_F(MembershipTest, ChangeWithAnInvalidMemberContextIsAnError) {
   raftpb::ConfChange change;
   change.set_type(raftpb::ConfChangeAddNode);
   change.set_node_id(1);

@@ -8,7 +8,7 @@ namespace {
 
 using ::testing::UnorderedElementsAre;
 
-TEST(SameMachineTest, LoopbackUrlsLeadNowhereElse) {
+TEST(SameMachineTest, LoopbackUrlsAreLocal) {
   for (const char* url :
        {"http://localhost:2380", "https://127.0.0.1:1", "http://127.8.0.1:1", "http://[::1]:2380",
         "http://0.0.0.0:1", "http://a.localhost:1", "unix://localhost:m1", "http://LOCALHOST:1",
@@ -21,7 +21,7 @@ TEST(SameMachineTest, LoopbackUrlsLeadNowhereElse) {
   }
 }
 
-TEST(SameMachineTest, AMachineHasAddressesAndNamesOfItsOwn) {
+TEST(SameMachineTest, RecognizesLocalAddressesAndNames) {
   const MachineNames machine{.addresses = {"10.0.0.1", "2001:db8::1"}, .hosts = {"m1"}};
   for (const char* url : {"http://10.0.0.1:9", "http://[2001:DB8:0::1]:9", "http://M1:9",
                           "http://localhost:9", "unix://a:1", "http://m1.:9",
@@ -34,7 +34,7 @@ TEST(SameMachineTest, AMachineHasAddressesAndNamesOfItsOwn) {
   }
 }
 
-TEST(SameMachineTest, NamesOfItsAddressesAreNamesOfTheMachine) {
+TEST(SameMachineTest, NamesOfLocalAddressesAreLocal) {
   EXPECT_THAT(LocalHosts("127.0.0.1 localhost a # b\n127.0.1.1\tM1.test m1\r\n\n10.0.0.2 m2\n"
                          "10.0.0.1 front\n# 127.0.0.1 c\n::1 six\n",
                          {"10.0.0.1"}),

@@ -53,11 +53,11 @@ TEST(StrictReconfigTest, AVoterIsAddedOnlyIfThoseStartedStayAMajority) {
   EXPECT_EQ((Case{.voters = 5, .not_started = {4, 5}}.Add()), Error::kMemberNotEnoughStarted);
 }
 
-TEST(StrictReconfigTest, ALearnerNeedsNobodyToHaveStarted) {
+TEST(StrictReconfigTest, AddingALearnerRequiresNoStartedMembers) {
   EXPECT_EQ((Case{.voters = 3, .not_started = {3}}.AddLearner()), Error::kOk);
 }
 
-TEST(StrictReconfigTest, WhoIsAddedCountsAsDown) {
+TEST(StrictReconfigTest, NewMemberCountsAsDown) {
   EXPECT_EQ((Case{.voters = 2, .down = {2}}.Add()), Error::kUnhealthy);
   EXPECT_EQ((Case{.voters = 3, .down = {3}}.Add()), Error::kUnhealthy);
   EXPECT_EQ((Case{.voters = 3, .down = {3}}.AddLearner()), Error::kUnhealthy);
@@ -81,7 +81,7 @@ TEST(StrictReconfigTest, AVoterIsRemovedOnlyIfThoseStartedStayAMajority) {
             Error::kMemberNotEnoughStarted);
 }
 
-TEST(StrictReconfigTest, AVoterThatWorksIsNotRemovedFromABareMajority) {
+TEST(StrictReconfigTest, HealthyVoterIsNotRemovedFromABareMajority) {
   EXPECT_EQ((Case{.voters = 3, .down = {3}}.Remove(2)), Error::kUnhealthy);
   EXPECT_EQ((Case{.voters = 3, .down = {3}}.Remove(1)), Error::kUnhealthy);
   EXPECT_EQ((Case{.voters = 3, .down = {3}}.Remove(3)), Error::kOk);

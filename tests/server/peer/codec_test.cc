@@ -20,14 +20,14 @@ std::string Encode(const raft::Message& message) {
   return bytes;
 }
 
-TEST(CodecTest, LinkHeartbeatIsTheReferencesTwoBytes) {
+TEST(CodecTest, LinkHeartbeatMatchesEtcdsTwoBytes) {
   const raft::Message heartbeat = {.type = raft::MessageType::kHeartbeat};
   EXPECT_EQ(Encode(heartbeat), "\x08\x08");
   EXPECT_TRUE(IsLinkHeartbeat(heartbeat));
   EXPECT_FALSE(IsLinkHeartbeat({.type = raft::MessageType::kHeartbeat, .from = MemberId(1)}));
 }
 
-TEST(CodecTest, FieldsHaveTheReferencesNumbers) {
+TEST(CodecTest, FieldNumbersMatchEtcd) {
   const raft::Message message = {.type = raft::MessageType::kAppResp,
                                  .to = MemberId(1),
                                  .from = MemberId(2),
@@ -43,7 +43,7 @@ TEST(CodecTest, FieldsHaveTheReferencesNumbers) {
             "c");
 }
 
-TEST(CodecTest, EntrySaysItsTypeAlways) {
+TEST(CodecTest, AlwaysEncodesTheEntryType) {
   std::string bytes;
   AppendEntry(&bytes, {.term = Term(2), .index = Index(300), .data = SharedBytes("ab")});
   EXPECT_EQ(bytes, std::string("\x08\x00\x10\x02\x18\xac\x02\x22\x02"
@@ -51,7 +51,7 @@ TEST(CodecTest, EntrySaysItsTypeAlways) {
                                11));
 }
 
-TEST(CodecTest, EveryMessageComesBackAsItWas) {
+TEST(CodecTest, EveryMessageRoundTrips) {
   const auto random = NewSeededRandom(1);
   for (int i = 0; i < 2000; ++i) {
     const raft::Message message = RandomMessage(*random);
@@ -63,7 +63,7 @@ TEST(CodecTest, EveryMessageComesBackAsItWas) {
   }
 }
 
-TEST(CodecTest, ProtobufReadsTheSameAndWritesWhatIsReadTheSame) {
+TEST(CodecTest, InteroperatesWithProtobuf) {
   const auto random = NewSeededRandom(2);
   for (int i = 0; i < 2000; ++i) {
     const raft::Message message = RandomMessage(*random);
@@ -103,7 +103,7 @@ TEST(CodecTest, UnknownFieldsAreSkipped) {
   EXPECT_EQ(message->type, raft::MessageType::kVote);
 }
 
-TEST(CodecTest, AnUnknownTypeOfMessageIsOneThatRaftDropsFromPeers) {
+TEST(CodecTest, UnknownMessageTypeMapsToATypeThatRaftDrops) {
   const StatusOr<raft::Message> message = DecodeMessage("\x08\x63\x10\x01");
   ASSERT_OK(message.status());
   EXPECT_TRUE(raft::IsLocalMessage(message->type));
@@ -126,7 +126,7 @@ TEST(CodecTest, TruncatedBytesAreAnErrorOrAShorterMessage) {
   }
 }
 
-TEST(CodecTest, DamagedBytesNeverEndTheProcess) {
+TEST(CodecTest, CorruptBytesNeverCrashTheProcess) {
   const auto random = NewSeededRandom(4);
   int refused = 0;
   for (int i = 0; i < 20000; ++i) {

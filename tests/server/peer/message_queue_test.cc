@@ -17,7 +17,7 @@ raft::Message OfBytes(size_t bytes) {
   return {.type = raft::MessageType::kApp, .context = SharedBytes(std::string(bytes, 'x'))};
 }
 
-TEST(MessageQueueTest, TakesNothingWhileClosed) {
+TEST(MessageQueueTest, RejectsMessagesWhileClosed) {
   MessageQueue queue(10, 1000);
   EXPECT_EQ(queue.Push(OfBytes(1)), Result::kClosed);
   queue.Open();
@@ -37,7 +37,7 @@ TEST(MessageQueueTest, IsBoundedInMessages) {
   EXPECT_EQ(third.context.size(), 7u);  // still ours
 }
 
-TEST(MessageQueueTest, IsBoundedInBytesButTakesOneOfAnySize) {
+TEST(MessageQueueTest, IsBoundedInBytesButAcceptsOneMessageOfAnySize) {
   MessageQueue queue(100, 1000);
   queue.Open();
   EXPECT_EQ(queue.Push(OfBytes(5000)), Result::kQueuedFirst);
@@ -48,7 +48,7 @@ TEST(MessageQueueTest, IsBoundedInBytesButTakesOneOfAnySize) {
   EXPECT_EQ(queue.Push(OfBytes(500)), Result::kFull);
 }
 
-TEST(MessageQueueTest, GivesThemInOrderAsManyAsAreAskedFor) {
+TEST(MessageQueueTest, TakeReturnsTheRequestedNumberInOrder) {
   MessageQueue queue(100, 10000);
   queue.Open();
   for (const size_t n : {10, 20, 30, 40}) {
@@ -63,7 +63,7 @@ TEST(MessageQueueTest, GivesThemInOrderAsManyAsAreAskedFor) {
 }
 
 // Or a message could wait for ever.
-TEST(MessageQueueTest, TheTakerIsToldAgainOnceItFoundNothing) {
+TEST(MessageQueueTest, NotifiesTheConsumerAgainAfterAnEmptyTake) {
   MessageQueue queue(100, 10000);
   queue.Open();
   EXPECT_EQ(queue.Push(OfBytes(1)), Result::kQueuedFirst);

@@ -60,7 +60,7 @@ TEST_F(PeerClientTest, MembersComeWithTheIdOfTheCluster) {
   EXPECT_EQ(membership.members, member_.handler.members);
 }
 
-TEST_F(PeerClientTest, ACallOverNoUsableUrlSaysWhy) {
+TEST_F(PeerClientTest, RequestWithoutAUsableUrlReportsTheReason) {
   const Status status = client_.GetMembers({"http://127.0.0.1:1"}, kResponseWaitTimeout).status();
   EXPECT_CODE(kUnavailable, status);
   EXPECT_NE(status.message().find("http://127.0.0.1:1/members"), absl::string_view::npos);
@@ -69,7 +69,7 @@ TEST_F(PeerClientTest, ACallOverNoUsableUrlSaysWhy) {
 }
 
 // As when all members of a new cluster start at once.
-TEST_F(PeerClientTest, SilenceThatIsExpectedIsNotLogged) {
+TEST_F(PeerClientTest, ExpectedTimeoutIsNotLogged) {
   testing::internal::CaptureStderr();
   EXPECT_CODE(kUnavailable, client_.GetMembers({"http://127.0.0.1:1"}, kResponseWaitTimeout,
                                                Peers::Silence::kExpected));
@@ -145,14 +145,14 @@ TEST_F(PeerClientTest, LeasesAndTheirRefusals) {
 }
 
 // Nobody accepts on a port that is bound and not served: the kernel takes the connection.
-TEST_F(PeerClientTest, SilenceIsATimeout) {
+TEST_F(PeerClientTest, UnresponsivePeerTimesOut) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   const PeerClient::Urls urls = {"http://" + silent->addresses()[0]};
   EXPECT_CODE(kDeadlineExceeded, client_.GetMembers(urls, std::chrono::milliseconds(20)));
   EXPECT_EQ(Renew(urls, std::chrono::milliseconds(20)).error, Error::kTimeout);
 }
 
-TEST_F(PeerClientTest, StopEndsCallsUnderWay) {
+TEST_F(PeerClientTest, StopCancelsInFlightRequests) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   const PeerClient::Urls urls = {"http://" + silent->addresses()[0], member_.url()};
   Status status;
@@ -166,7 +166,7 @@ TEST_F(PeerClientTest, StopEndsCallsUnderWay) {
 }
 
 // As when a leader's machine has died and there is another leader.
-TEST_F(PeerClientTest, AMemberThatIsSilentHoldsUpNoQuestionToAnother) {
+TEST_F(PeerClientTest, UnresponsivePeerDoesNotBlockRequestsToOthers) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   const PeerClient::Urls urls = {"http://" + silent->addresses()[0]};
   std::vector<std::future<Response<int64_t>>> unanswered;
@@ -194,7 +194,7 @@ class Responder {
   }};
 };
 
-TEST_F(PeerClientTest, AnAnswerAsDeepAsNoStackIsIsNone) {
+TEST_F(PeerClientTest, RejectsADeeplyNestedResponse) {
   constexpr size_t kDepth = 400'000;
   const std::string body = R"([{"id":3,"peerURLs":["http://a:1"],"later":)" +
                            std::string(kDepth, '[') + std::string(kDepth, ']') + "}]";
@@ -204,7 +204,7 @@ TEST_F(PeerClientTest, AnAnswerAsDeepAsNoStackIsIsNone) {
 }
 
 // At 64 KiB Beast's store of fields would throw.
-TEST_F(PeerClientTest, AnswersWithLongFieldsAndTrailers) {
+TEST_F(PeerClientTest, AcceptsResponsesWithLongFieldsAndTrailers) {
   const std::string large = "A: " + std::string(70'000, 'x') + "\r\n";
   const auto ask = [&](const std::string& response) {
     const Responder other(response);
@@ -215,7 +215,7 @@ TEST_F(PeerClientTest, AnswersWithLongFieldsAndTrailers) {
                 "\r\n"));
 }
 
-TEST_F(PeerClientTest, QuestionsInARowShareAConnection) {
+TEST_F(PeerClientTest, ConsecutiveRequestsShareAConnection) {
   RawListener listener;
   std::thread leader([&] {
     const auto connection = listener.Accept();

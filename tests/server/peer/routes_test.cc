@@ -92,7 +92,7 @@ TEST_F(RoutesTest, WrongMethodsAreRefusedByEachPath) {
   EXPECT_EQ(Get("/leases/internal").status, 405);
 }
 
-TEST_F(RoutesTest, NoHttpIsRefused) {
+TEST_F(RoutesTest, RejectsNonHttpInput) {
   RawConnection connection(address());
   connection.Send("nonsense\r\n\r\n");
   EXPECT_TRUE(connection.ReadToEnd().starts_with("HTTP/1.1 400 Bad Request\r\n"));
@@ -106,7 +106,7 @@ TEST_F(RoutesTest, NoHttpIsRefused) {
 }
 
 // At 64 KiB Beast's store of fields would throw.
-TEST_F(RoutesTest, LongFieldsAndTrailersDisturbNobody) {
+TEST_F(RoutesTest, AcceptsLongFieldsAndTrailers) {
   RawConnection other(address());
   other.Send("GET /version HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_TRUE(other.ReadUntil("}").starts_with("HTTP/1.1 200 OK\r\n"));
@@ -126,7 +126,7 @@ TEST_F(RoutesTest, LongFieldsAndTrailersDisturbNobody) {
   EXPECT_TRUE(other.ReadUntil("}").starts_with("HTTP/1.1 200 OK\r\n"));
 }
 
-TEST_F(RoutesTest, ARequestNamesItsHost) {
+TEST_F(RoutesTest, RequiresAHostHeader) {
   RawConnection connection(address());
   connection.Send("GET /version HTTP/1.1\r\n\r\n");
   EXPECT_EQ(connection.ReadToEnd(),
@@ -151,7 +151,7 @@ TEST_F(RoutesTest, VersionsOfAMemberThatHasJustStarted) {
   EXPECT_TRUE(reply.Has("Content-Type: application/json"));
 }
 
-TEST_F(RoutesTest, ProbesAreAnsweredWithTheTime) {
+TEST_F(RoutesTest, ProbesReturnTheTime) {
   for (const char* method : {"GET", "POST"}) {
     const RawReply reply = Method(method, "/raft/probing");
     EXPECT_EQ(reply.status, 200);
@@ -177,7 +177,7 @@ TEST_F(RoutesTest, MembersAreAListWithLargeNumbers) {
                         "\n");
 }
 
-TEST_F(RoutesTest, PromotionAnswersWithTheMembersOrWhyNot) {
+TEST_F(RoutesTest, PromotionReturnsTheMembersOrAnError) {
   member_.handler.promoted.value = {{.id = MemberId(5), .peer_urls = {"http://a:1"}}};
   RawReply reply = Post("/members/promote/5", "", "Authorization: token\r\n");
   EXPECT_EQ(reply.status, 200);
@@ -280,7 +280,7 @@ TEST_F(RoutesTest, TimeToLiveOfALease) {
   EXPECT_EQ(Post("/leases/internal", "").status, 400);
 }
 
-TEST_F(RoutesTest, QuestionsThatMakeNoSenseOrAreTooLong) {
+TEST_F(RoutesTest, RejectsMalformedAndOversizedRequests) {
   for (const char* path : {"/leases", "/leases/internal"}) {
     RawReply reply = Post(path, "\xff\xff\xff");
     EXPECT_EQ(reply.status, 400);
@@ -302,7 +302,7 @@ TEST_F(RoutesTest, DowngradeIsTrueOrFalseOrAnError) {
   EXPECT_EQ(reply.body, "failed linearized read: etcdserver: request timed out\n");
 }
 
-TEST_F(RoutesTest, APostedMessageIsTakenByRaftBeforeTheAnswer) {
+TEST_F(RoutesTest, PostedMessageReachesRaftBeforeTheResponse) {
   const RawReply reply = Post("/raft", MessageBytes(member_.id), RaftHeaders());
   EXPECT_EQ(reply.status, 204);
   EXPECT_TRUE(reply.Has(kClusterHeader));
@@ -311,7 +311,7 @@ TEST_F(RoutesTest, APostedMessageIsTakenByRaftBeforeTheAnswer) {
   EXPECT_EQ(member_.handler.message_count(), 1u);
 }
 
-TEST_F(RoutesTest, VersionsThatDoNotFitAreRefused) {
+TEST_F(RoutesTest, RejectsIncompatibleVersions) {
   const auto status_of = [&](const std::string& version, const std::string& min_cluster) {
     const RawReply reply =
         Post("/raft", MessageBytes(member_.id), RaftHeaders(version, "abc", min_cluster));
@@ -365,7 +365,7 @@ TEST_F(RoutesTest, AMessageLargerThanTheLimitIsNotRead) {
 }
 
 // 403 would make a healthy etcd stop.
-TEST_F(RoutesTest, MessagesForOthersAreNeverForbidden) {
+TEST_F(RoutesTest, MisaddressedMessagesNeverReturnForbidden) {
   RawReply reply = Post("/raft", MessageBytes(MemberId(77)), RaftHeaders());
   EXPECT_EQ(reply.status, 500);
   EXPECT_EQ(reply.body, "error processing raft message\n");
@@ -375,12 +375,12 @@ TEST_F(RoutesTest, MessagesForOthersAreNeverForbidden) {
   EXPECT_EQ(member_.handler.message_count(), 0u);
 }
 
-TEST_F(RoutesTest, AMessageThatRaftHasNoRoomForIsNotAcknowledged) {
+TEST_F(RoutesTest, MessageIsNotAcknowledgedIfRaftIsFull) {
   member_.handler.accept = false;
   EXPECT_EQ(Post("/raft", MessageBytes(member_.id), RaftHeaders()).status, 500);
 }
 
-TEST_F(RoutesTest, StreamsAreRefusedInTheReferencesOrder) {
+TEST_F(RoutesTest, StreamErrorPrecedenceMatchesEtcd) {
   member_.transport->AddPeer(MemberId(2), {"http://127.0.0.1:1"});
   const std::string good = RaftHeaders() + "X-Raft-To: 1\r\n";
   struct Case {
@@ -411,7 +411,7 @@ TEST_F(RoutesTest, StreamsAreRefusedInTheReferencesOrder) {
   }
 }
 
-TEST_F(RoutesTest, AStreamBeginsAtOnceAndHasNoEnd) {
+TEST_F(RoutesTest, StreamStartsImmediatelyAndStaysOpen) {
   // Takes connections and says nothing: a failed dial would make the peer inactive again.
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
   member_.transport->AddPeer(MemberId(2), {"http://" + silent->addresses()[0]});
@@ -426,7 +426,7 @@ TEST_F(RoutesTest, AStreamBeginsAtOnceAndHasNoEnd) {
   EXPECT_TRUE(member_.transport->ActiveSince(MemberId(2)));
 }
 
-TEST_F(RoutesTest, AStrangersUrlsAreRememberedIfTheyAreSome) {
+TEST_F(RoutesTest, RemembersOnlyValidUrlsOfAnUnknownPeer) {
   TestMember stranger(9);
   Stream("message/9", RaftHeaders() + "X-Raft-To: 1\r\nX-PeerURLs: " + stranger.url() + "\r\n");
   member_.Send(raft::MessageType::kVoteResp, stranger, 3);
@@ -437,7 +437,7 @@ TEST_F(RoutesTest, AStrangersUrlsAreRememberedIfTheyAreSome) {
   ExpectServes();
 }
 
-TEST_F(RoutesTest, SnapshotsAreStoredThenTaken) {
+TEST_F(RoutesTest, SnapshotsAreStoredBeforeTheyReachRaft) {
   const RawReply reply = Post("/raft/snapshot", SnapshotBytes(12, "database"), RaftHeaders());
   EXPECT_EQ(reply.status, 204);
   EXPECT_TRUE(reply.Has(kClusterHeader));
@@ -445,7 +445,7 @@ TEST_F(RoutesTest, SnapshotsAreStoredThenTaken) {
   EXPECT_EQ(member_.handler.message_count(), 1u);
 }
 
-TEST_F(RoutesTest, SnapshotsThatMakeNoSenseAreRefused) {
+TEST_F(RoutesTest, RejectsMalformedSnapshots) {
   std::string huge;
   AppendBigEndian64(&huge, kMaxSnapshotMessageBytes + 1);
   std::string vote;
@@ -480,7 +480,7 @@ TEST_F(RoutesTest, SnapshotsThatMakeNoSenseAreRefused) {
   ExpectServes();
 }
 
-TEST_F(RoutesTest, ASnapshotThatBreaksOffIsAbandoned) {
+TEST_F(RoutesTest, DiscardsATruncatedSnapshot) {
   RawConnection connection(address());
   const std::string bytes = SnapshotBytes(12, "data");
   connection.Send("POST /raft/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: " +
@@ -493,7 +493,7 @@ TEST_F(RoutesTest, ASnapshotThatBreaksOffIsAbandoned) {
   EXPECT_TRUE(member_.handler.databases().empty());
 }
 
-TEST_F(RoutesTest, ASnapshotThatCannotBeStoredIsNotTaken) {
+TEST_F(RoutesTest, SnapshotThatCannotBeStoredDoesNotReachRaft) {
   member_.handler.snapshot_status = absl::ResourceExhaustedError("no space left on device");
   const RawReply reply = Post("/raft/snapshot", SnapshotBytes(12, "database"), RaftHeaders());
   EXPECT_EQ(reply.status, 500);
@@ -501,7 +501,7 @@ TEST_F(RoutesTest, ASnapshotThatCannotBeStoredIsNotTaken) {
   EXPECT_EQ(member_.handler.message_count(), 0u);
 }
 
-TEST_F(RoutesTest, ASnapshotThatRaftHasNoRoomForIsNotAcknowledged) {
+TEST_F(RoutesTest, SnapshotIsNotAcknowledgedIfRaftIsFull) {
   member_.handler.accept = false;
   const RawReply reply = Post("/raft/snapshot", SnapshotBytes(12, "x"), RaftHeaders());
   EXPECT_EQ(reply.status, 500);

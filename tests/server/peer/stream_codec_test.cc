@@ -52,7 +52,7 @@ class StreamCodecTest : public testing::Test {
   std::vector<Message> messages_;
 };
 
-TEST_F(StreamCodecTest, HeartbeatsAreTheReferencesBytes) {
+TEST_F(StreamCodecTest, HeartbeatBytesMatchEtcd) {
   std::string bytes;
   NewStreamEncoder(StreamKind::kMessage)->AppendHeartbeat(&bytes);
   EXPECT_EQ(bytes, BigEndian(2) + "\x08\x08");
@@ -80,7 +80,7 @@ TEST_F(StreamCodecTest, MessageStreamKeepsEveryMessage) {
   for (size_t i = 0; i < sent.size(); ++i) EXPECT_TRUE(Same(sent[i], (*received)[i]));
 }
 
-TEST_F(StreamCodecTest, AppendsThatFollowEachOtherAreSentWithoutTheirHead) {
+TEST_F(StreamCodecTest, ConsecutiveAppendsOmitTheirHeader) {
   const auto encoder = NewStreamEncoder(StreamKind::kMsgApp);
   Message first = {.type = MessageType::kApp,
                    .to = kReader,
@@ -151,7 +151,7 @@ TEST_F(StreamCodecTest, LengthsBeyondTheLimitAreRefusedAtOnce) {
   EXPECT_FALSE(Feed(StreamKind::kMessage, BigEndian(UINT64_MAX)).ok());
 }
 
-TEST_F(StreamCodecTest, LengthsThatAreAnnouncedCostNothing) {
+TEST_F(StreamCodecTest, AnnouncedLengthsAllocateNothing) {
   EXPECT_OK(Feed(StreamKind::kMessage, BigEndian(kMaxMessageBytes) + "ab"));
   EXPECT_OK(Feed(StreamKind::kMsgApp, "\x01" + BigEndian(UINT64_MAX) + BigEndian(5) + "ab"));
   EXPECT_TRUE(messages_.empty());
@@ -175,7 +175,7 @@ TEST_F(StreamCodecTest, FramesOfUnknownTypeAreRefused) {
   EXPECT_FALSE(Feed(StreamKind::kMsgApp, "\x03").ok());
 }
 
-TEST_F(StreamCodecTest, DamagedStreamsNeverEndTheProcess) {
+TEST_F(StreamCodecTest, CorruptStreamsNeverCrashTheProcess) {
   for (int round = 0; round < 2000; ++round) {
     const StreamKind kind = round % 2 == 0 ? StreamKind::kMsgApp : StreamKind::kMessage;
     const auto encoder = NewStreamEncoder(kind);

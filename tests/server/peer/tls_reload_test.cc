@@ -47,7 +47,7 @@ class TlsReloadTest : public PeerTlsTest {
   uint64_t index_ = 0;
 };
 
-TEST_F(TlsReloadTest, CertificateAndAuthorities) {
+TEST_F(TlsReloadTest, CertificateAndCaBundle) {
   // Everybody trusts the new authority first, then certificates change one by one.
   const CertificateAuthority next("next");
   EXPECT_EQ(Ask(two_.url(), PairOptions("client")), "");

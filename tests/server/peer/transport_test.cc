@@ -58,7 +58,7 @@ TEST(TransportTest, RefusesUrlsItCannotServe) {
 }
 
 // A database to one that is no peer fails at once.
-TEST(TransportTest, WhoCannotBeDialedIsNoPeer) {
+TEST(TransportTest, DoesNotAddAPeerThatCannotBeDialed) {
   TestMember one(1);
   TestMember two(2);
   for (const Peers::Urls& urls : {Peers::Urls(), {"ftp://localhost:1"}, {two.url(), "nonsense"}}) {
@@ -151,7 +151,7 @@ TEST(TransportTest, MessagesReachARemoteByPipeline) {
 }
 
 // The POST tells two who one is, so it can answer.
-TEST(TransportTest, WhoPostsIsRemembered) {
+TEST(TransportTest, RemembersTheSenderOfAPost) {
   TestMember one(1);
   TestMember two(2);
   one.transport->AddRemote(two.id, {two.url()});
@@ -209,7 +209,7 @@ TEST(TransportTest, AForwardedProposalIsPostedOnce) {
   EXPECT_EQ(kept->ReadToEnd(), "");
 }
 
-TEST(TransportTest, APeerThatWasConnectedAndListensNoMoreHasEnded) {
+TEST(TransportTest, ConnectedPeerThatStopsListeningCountsAsExited) {
   auto listener = std::make_unique<RawListener>();
   TestMember one(1);
   one.transport->AddPeer(MemberId(2), {"http://" + listener->address()});
@@ -225,7 +225,7 @@ TEST(TransportTest, APeerThatWasConnectedAndListensNoMoreHasEnded) {
   EXPECT_EQ(one.handler.process_ended_count(MemberId(2)), 2u);
 }
 
-TEST(TransportTest, APeerThatClosesConnectionsAndListensHasNotEnded) {
+TEST(TransportTest, ListeningPeerThatClosesConnectionsDoesNotCountAsExited) {
   RawListener listener;
   TestMember one(1);
   one.transport->AddPeer(MemberId(2), {"http://" + listener.address()});
@@ -246,7 +246,7 @@ TEST(TransportTest, APeerThatComesBackIsReachedAgain) {
   while (one.handler.message_count() == 0) two->Send(MessageType::kHeartbeat, one, 1);
 }
 
-TEST(TransportTest, AFailingUrlGivesWayToTheNext) {
+TEST(TransportTest, FailsOverToTheNextUrl) {
   TestMember one(1);
   TestMember two(2);
   auto gone = std::make_unique<TestMember>(3);
@@ -257,7 +257,7 @@ TEST(TransportTest, AFailingUrlGivesWayToTheNext) {
   while (two.handler.message_count() == 0) one.Send(MessageType::kHeartbeat, two, 1);
 }
 
-TEST(TransportTest, ANewerStreamTakesThePlaceOfTheOlder) {
+TEST(TransportTest, NewerStreamReplacesTheOlder) {
   TestMember one(1);
   one.transport->AddPeer(MemberId(2), {"http://127.0.0.1:1"});
   RawConnection older(one.transport->addresses()[0]);
@@ -272,7 +272,7 @@ TEST(TransportTest, ANewerStreamTakesThePlaceOfTheOlder) {
             std::string("e\r\n\0\0\0\0\0\0\0\x06\x08\x05\x10\x02\x18\x01", 17));
 }
 
-TEST(TransportTest, AStreamOfAMemberThatWasRemovedIsGone) {
+TEST(TransportTest, StreamOfARemovedMemberIsGone) {
   TestMember one(1);
   TestMember two(2);
   one.handler.Remove(two.id);
@@ -316,7 +316,7 @@ TEST(TransportTest, APeerThatDoesNotReadCostsABoundedQueue) {
 
 // Under a thread sanitizer: what is left of a peer ends on the thread that removes it, whose
 // streams' timers are about to go off.
-TEST(TransportTest, PeersGoWhileTheirStreamsTimeOut) {
+TEST(TransportTest, RemovesPeersWhileTheirStreamsTimeOut) {
   Timing timing = LongTimeouts();
   timing.io_timeout = std::chrono::milliseconds(1);
   TestMember one(1, timing);
@@ -328,7 +328,7 @@ TEST(TransportTest, PeersGoWhileTheirStreamsTimeOut) {
   }
 }
 
-TEST(TransportTest, AfterRemovePeerNothingOfItArrives) {
+TEST(TransportTest, NoMessageArrivesAfterRemovePeer) {
   TestMember one(1);
   TestMember two(2);
   one.Meet(two);
@@ -354,7 +354,7 @@ TEST(TransportTest, ASnapshotArrivesWithItsDatabase) {
   EXPECT_EQ(two.handler.databases()[42], FakeDatabase(kSize));
 }
 
-TEST(TransportTest, AnEmptyDatabaseIsOneToo) {
+TEST(TransportTest, TransfersAnEmptyDatabase) {
   TestMember one(1);
   TestMember two(2);
   one.transport->AddPeer(two.id, {two.url()});
@@ -386,7 +386,7 @@ TEST(TransportTest, ADatabaseThatCannotBeStoredIsReported) {
   one.handler.AwaitUnreachable(two.id);
 }
 
-TEST(TransportTest, ASnapshotToNobodyFailsAtOnce) {
+TEST(TransportTest, SnapshotToAnUnknownPeerFailsImmediately) {
   TestMember one(1);
   TestMember two(2);
   one.transport->SendSnapshot(SnapshotFor(one, two, 1), std::make_unique<FakeSource>(10));
@@ -407,7 +407,7 @@ class WaitingSource final : public SnapshotSource {
   absl::Notification* const go_;
 };
 
-TEST(TransportTest, OneSnapshotTooManyFailsAtOnce) {
+TEST(TransportTest, SnapshotOverTheConcurrencyLimitFailsImmediately) {
   TestMember one(1);
   TestMember two(2);
   one.transport->AddPeer(two.id, {two.url()});
@@ -469,7 +469,7 @@ TEST(TransportTest, AnIdleConnectionIsClosed) {
 }
 
 // Whatever the answer is, the next probe follows.
-TEST(TransportTest, PeersAreProbedAgainAndAgain) {
+TEST(TransportTest, ProbesPeersPeriodically) {
   RawListener listener;
   Timing timing = LongTimeouts();
   timing.probe_interval = std::chrono::milliseconds(5);
@@ -509,7 +509,7 @@ TEST(TransportTest, AClosedIdleConnectionIsNoFailure) {
 }
 
 // Older servers' streams cannot be read; that is no reason to call them inactive.
-TEST(TransportTest, AStreamOfAnAncientServerIsNotRead) {
+TEST(TransportTest, DoesNotReadTheStreamOfAnUnsupportedVersion) {
   RawListener listener;
   TestMember one(1);
   one.transport->AddPeer(MemberId(2), {"http://" + listener.address()});
@@ -536,7 +536,7 @@ TEST(TransportTest, AMalformedStreamIsDialedAgain) {
   EXPECT_EQ(one.handler.message_count(), 0u);
 }
 
-TEST(TransportTest, StopsInTheMiddleOfEverything) {
+TEST(TransportTest, StopsWithOperationsInFlight) {
   for (int i = 0; i < 5; ++i) {
     TestMember one(1);
     TestMember two(2);

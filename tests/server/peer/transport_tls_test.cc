@@ -66,7 +66,7 @@ TEST_F(TransportTlsTest, MessagesReachARemoteByPipeline) {
   EXPECT_EQ(two.handler.AwaitMessages(20).size(), 20u);
 }
 
-TEST_F(TransportTlsTest, DatabasesAreTheSameAtTheOtherEnd) {
+TEST_F(TransportTlsTest, DatabasesArriveUnchanged) {
   TestMember one(1, LongTimeouts(), MemberContext("one"));
   TestMember two(2, LongTimeouts(), MemberContext("two"));
   one.Meet(two);
@@ -99,7 +99,7 @@ TEST_F(TransportTlsTest, OneMemberListensWithAndWithoutTls) {
   transport.Stop();
 }
 
-TEST_F(TransportTlsTest, TlsWithoutACertificateIsNotListenedTo) {
+TEST_F(TransportTlsTest, DoesNotListenOnTlsWithoutACertificate) {
   const Status status =
       http::Port::Bind({"https://127.0.0.1:0"}, {.tls = NewContext(tls::Options())}).status();
   EXPECT_CODE(kInvalidArgument, status);
@@ -135,7 +135,7 @@ TEST_F(TransportTlsRefusalTest, WithoutACertificate) {
                  "remote error: tls: certificate required"});
 }
 
-TEST_F(TransportTlsRefusalTest, OfAForeignAuthority) {
+TEST_F(TransportTlsRefusalTest, UntrustedCa) {
   WritePair("server");
   WritePair("stranger", CertificateAuthority("foreign"), {.ips = {"127.0.0.1"}});
   ExpectRefusal(PairOptions("server"), PairOptions("stranger"),
@@ -187,7 +187,7 @@ TEST_F(TransportTlsRefusalTest, UnderAnotherName) {
 }
 
 // The member that dials is as careful.
-TEST_F(TransportTlsRefusalTest, OfTheOneWhoIsDialed) {
+TEST_F(TransportTlsRefusalTest, InvalidServerCertificate) {
   WritePair("peer");
   WritePair("server", CertificateAuthority("foreign"), {.ips = {"127.0.0.1"}});
   ExpectRefusal(PairOptions("server"), PairOptions("peer"),
@@ -235,7 +235,7 @@ TEST_F(TransportTlsRefusalTest, Garbage) {
   EXPECT_EQ(Ask(member.url(), PairOptions("server")), "");
 }
 
-TEST_F(TransportTlsRefusalTest, SilenceDelaysNobody) {
+TEST_F(TransportTlsRefusalTest, SilentConnectionDoesNotDelayOthers) {
   TestMember member(1, LongTimeouts(), MemberContext("server"));
   std::vector<std::unique_ptr<RawConnection>> silent;
   for (int i = 0; i < 50; ++i) {
@@ -245,7 +245,7 @@ TEST_F(TransportTlsRefusalTest, SilenceDelaysNobody) {
   EXPECT_EQ(Ask(member.url(), PairOptions("server")), "");
 }
 
-TEST_F(TransportTlsRefusalTest, SilenceIsCutAtTheLimit) {
+TEST_F(TransportTlsRefusalTest, SilentConnectionIsClosedAtTheTimeout) {
   Timing timing = LongTimeouts();
   timing.handshake_timeout = std::chrono::milliseconds(20);
   TestMember member(1, timing, MemberContext("server"));
@@ -256,7 +256,7 @@ TEST_F(TransportTlsRefusalTest, SilenceIsCutAtTheLimit) {
 }
 
 // A load balancer that looks whether the port is there is no news.
-TEST_F(TransportTlsRefusalTest, WhoSaysNothingIsLoggedForDebuggingOnly) {
+TEST_F(TransportTlsRefusalTest, SilentConnectionIsLoggedOnlyAtDebugLevel) {
   TestMember member(1, LongTimeouts(), MemberContext("server"));
   RawConnection(member.address()).CloseSending();
   AwaitLog("rejected connection on peer endpoint");

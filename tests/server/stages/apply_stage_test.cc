@@ -99,7 +99,7 @@ TEST_F(ApplyStageTest, RequestsForACommitDoNotPileUpWhileTheDiskIsFull) {
 }
 
 // The stage's thread is sleeping without a deadline when an inline apply finds the disk full.
-TEST_F(ApplyStageTest, AnEntryThatAStandInCouldNotCommitIsTriedAgain) {
+TEST_F(ApplyStageTest, RetriesAnEntryThatFailedToCommitInline) {
   MakeStage(&SystemClock());
   const StageThread thread(*stage_, "apply");
   for (int ran_inline = 0; ran_inline < 3;) {
@@ -132,7 +132,7 @@ TEST_F(ApplyStageTest, ASnapshotCountThatIsNeverReachedMakesNoSnapshot) {
   EXPECT_EQ(snapshots_after_one_entry(UINT64_MAX), 0);
 }
 
-TEST_F(ApplyStageTest, SnapshotsWaitForSoMuchLogButNotWhenOneIsWanted) {
+TEST_F(ApplyStageTest, SnapshotsWaitForMinimumLogBytesUnlessRequested) {
   ASSERT_OK(store_->Commit({.index = Index(6), .term = Term(1)}));
   ASSERT_OK(store_->backend().Flush());
   int saved = 0;
@@ -152,7 +152,7 @@ TEST_F(ApplyStageTest, SnapshotsWaitForSoMuchLogButNotWhenOneIsWanted) {
   EXPECT_EQ(saved, 2);
 }
 
-TEST_F(ApplyStageTest, ASnapshotIsTriedAgainUntilThereIsRoom) {
+TEST_F(ApplyStageTest, RetriesASnapshotUntilThereIsSpace) {
   install_status_ = absl::ResourceExhaustedError("no space left on device");
   stage_->Push(SnapshotAt(5));
   StepUntilIdle();
@@ -170,7 +170,7 @@ TEST_F(ApplyStageTest, ASnapshotIsTriedAgainUntilThereIsRoom) {
 }
 
 // Waiting for readers of the old store is not a full disk, so writes must not be rejected.
-TEST_F(ApplyStageTest, ASnapshotThatHasToWaitIsNoFullDisk) {
+TEST_F(ApplyStageTest, PendingSnapshotIsNotAFullDisk) {
   install_status_ = absl::UnavailableError("not yet");
   stage_->Push(SnapshotAt(5));
   StepUntilIdle();
@@ -181,7 +181,7 @@ TEST_F(ApplyStageTest, ASnapshotThatHasToWaitIsNoFullDisk) {
 }
 
 // The snapshot contains the batch, and installing it may free space.
-TEST_F(ApplyStageTest, ASnapshotTakesThePlaceOfABatchWithoutRoom) {
+TEST_F(ApplyStageTest, SnapshotSupersedesABatchThatLacksSpace) {
   backend_->full = true;
   stage_->RequestCommit();
   StepUntilIdle();

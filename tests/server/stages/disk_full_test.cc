@@ -57,7 +57,7 @@ class DiskFullTest : public ::testing::Test {
   MemberHarness member_;
 };
 
-TEST_F(DiskFullTest, WritesAreToldAndAllOfThemAreAppliedOnceThereIsRoom) {
+TEST_F(DiskFullTest, WritesReportAFullDiskAndAllApplyOnceThereIsSpace) {
   FillDisk();
   const int puts = PutUntilRefused();
   const Index applied = member_.server->status().raft_applied_index;
@@ -78,7 +78,7 @@ TEST_F(DiskFullTest, WritesAreToldAndAllOfThemAreAppliedOnceThereIsRoom) {
   EXPECT_EQ(member_.Value("after"), "1");
 }
 
-TEST_F(DiskFullTest, WritesUnderWayWhenItFillsUpAreTold) {
+TEST_F(DiskFullTest, InFlightWritesReportAFullDisk) {
   FillDisk();
   std::vector<std::unique_ptr<TestCall>> calls;
   ASSERT_TRUE(member_.StepUntil([&] {
@@ -94,7 +94,7 @@ TEST_F(DiskFullTest, WritesUnderWayWhenItFillsUpAreTold) {
   }
 }
 
-TEST_F(DiskFullTest, CompactionWaitsForRoomAndSaysSo) {
+TEST_F(DiskFullTest, CompactionWaitsForSpaceAndReportsIt) {
   for (int i = 0; i < 50; ++i) ASSERT_EQ(member_.Put("a", StrCat(i)), Error::kOk);
   FillDisk();
   ASSERT_EQ(member_.Compact(50), Error::kOk);
@@ -112,7 +112,7 @@ TEST_F(DiskFullTest, CompactionWaitsForRoomAndSaysSo) {
 }
 
 // Compactions and deletions free space, but need some first.
-TEST_F(DiskFullTest, TheLastOfTheDiskIsKeptForCompactionsAndDeletions) {
+TEST_F(DiskFullTest, ReservesTheLastSpaceForCompactionsAndDeletions) {
   for (int i = 0; i < 50; ++i) ASSERT_EQ(member_.Put("a", StrCat(i)), Error::kOk);
   member_.Stop();
   member_.env.Inject({.op = FaultEnv::Op::kWrite,  // Leaves the WAL without a spare segment.
@@ -136,7 +136,7 @@ TEST_F(DiskFullTest, TheLastOfTheDiskIsKeptForCompactionsAndDeletions) {
   EXPECT_TRUE(member_.StepUntil([&] { return member_.Put("b", "1") == Error::kOk; }));
 }
 
-TEST_F(DiskFullTest, OneLineAndTheStatusSayHowMuchRoomWritesNeed) {
+TEST_F(DiskFullTest, OneLogLineAndTheStatusReportTheSpaceThatWritesNeed) {
   constexpr uint64_t kFree = 5 << 20;
   member_.Stop();
   member_.env.Inject({.op = FaultEnv::Op::kWrite,  // Leaves the WAL without a spare segment.
@@ -208,14 +208,14 @@ class DiskFullClusterTest : public ::testing::Test {
   size_t first_ = 0;  // The initial leader.
 };
 
-TEST_F(DiskFullClusterTest, ALeaderHandsOver) {
+TEST_F(DiskFullClusterTest, LeaderTransfersLeadership) {
   FillUntil({first_}, [this] { return cluster_.LeaderBut(first_) != kNobody; });
   const size_t next = cluster_.LeaderBut(first_);
   EXPECT_EQ(cluster_.Put(next, "after", "1"), Error::kOk);
   EXPECT_EQ(cluster_.Get(next, "after"), "1");
 }
 
-TEST_F(DiskFullClusterTest, TheOneThatHasRoomIsFound) {
+TEST_F(DiskFullClusterTest, LeadershipMovesToTheMemberWithSpace) {
   const bool in_order = cluster_.IdOf(Other(1)) < cluster_.IdOf(Other(2));
   const size_t full = Other(in_order ? 1 : 2);  // The first transfer target.
   const size_t has_space = Other(in_order ? 2 : 1);
@@ -224,7 +224,7 @@ TEST_F(DiskFullClusterTest, TheOneThatHasRoomIsFound) {
   EXPECT_EQ(cluster_.leader(), has_space);
 }
 
-TEST_F(DiskFullClusterTest, WhereAllAreFullTheLeaderStays) {
+TEST_F(DiskFullClusterTest, LeaderStaysIfAllDisksAreFull) {
   FillUntil({0, 1, 2}, [this] {
     return NoticesThatItIsFull(0) && NoticesThatItIsFull(1) && NoticesThatItIsFull(2);
   });
@@ -237,7 +237,7 @@ TEST_F(DiskFullClusterTest, WhereAllAreFullTheLeaderStays) {
   EXPECT_EQ(cluster_.at(leader).status().raft_term, term);
 }
 
-TEST_F(DiskFullClusterTest, AFollowerTakesOnlySoMuchUntilThereIsRoom) {
+TEST_F(DiskFullClusterTest, FollowerAcceptsBoundedDataUntilThereIsSpace) {
   const size_t full = Other(1);
   FillUntil({full}, [&] { return NoticesThatItIsFull(full); });
   const std::string value(kBoundBytes / 4, 'x');

@@ -40,7 +40,7 @@ TEST_F(DiskStallAdviceTest, AWriteMayTakeAnElectionTimeout) {
   Quiet(100, true);
 }
 
-TEST_F(DiskStallAdviceTest, ASlowDiskThatGetsOnIsNoStall) {
+TEST_F(DiskStallAdviceTest, SlowDiskThatMakesProgressIsNotStalled) {
   stall_.Begun(50);
   for (int i = 0; i < 49; ++i) {
     Quiet(kElection, true);
@@ -57,14 +57,14 @@ TEST_F(DiskStallAdviceTest, AWriteBegunLaterDoesNotRestartTheClock) {
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver);
 }
 
-TEST_F(DiskStallAdviceTest, NobodyWaitsThenNothingIsDone) {
+TEST_F(DiskStallAdviceTest, TakesNoActionWithoutWaiters) {
   stall_.Begun(1);
   Quiet(5 * kElection, false);
   EXPECT_TRUE(stall_.stalled());
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver) << "at once when somebody does";
 }
 
-TEST_F(DiskStallAdviceTest, AHandoverHasAnElectionTimeout) {
+TEST_F(DiskStallAdviceTest, LeadershipTransferGetsOneElectionTimeout) {
   stall_.Begun(1);
   Quiet(kElection, true);
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver);
@@ -74,7 +74,7 @@ TEST_F(DiskStallAdviceTest, AHandoverHasAnElectionTimeout) {
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver) << "elected in spite of it";
 }
 
-TEST_F(DiskStallAdviceTest, AHandoverThatIsOverIsForgotten) {
+TEST_F(DiskStallAdviceTest, FinishedLeadershipTransferIsCleared) {
   stall_.Begun(1);
   Quiet(kElection, true);
   EXPECT_EQ(stall_.Advance(true), Advice::kHandOver);
@@ -123,7 +123,7 @@ class DiskStallTest : public ::testing::Test {
   std::map<MemberId, int> campaigns_;
 };
 
-TEST_F(DiskStallTest, ALeaderHandsOver) {
+TEST_F(DiskStallTest, LeaderTransfersLeadership) {
   Open(3);
   cluster_->StallDisk(first_);
   const auto put = cluster_->StartPut(first_, "during", "1");
@@ -142,7 +142,7 @@ TEST_F(DiskStallTest, ALeaderHandsOver) {
   ExpectSameEverywhere();
 }
 
-TEST_F(DiskStallTest, ItDoesNotCampaignBeforeItsDiskWorksAgain) {
+TEST_F(DiskStallTest, DoesNotCampaignUntilItsDiskRecovers) {
   Open(3);
   cluster_->StallDisk(first_);
   const auto put = cluster_->StartPut(first_, "during", "1");
@@ -159,7 +159,7 @@ TEST_F(DiskStallTest, ItDoesNotCampaignBeforeItsDiskWorksAgain) {
   ExpectSameEverywhere();
 }
 
-TEST_F(DiskStallTest, ItStepsDownIfNobodyTakesOver) {
+TEST_F(DiskStallTest, StepsDownIfTheTransferFails) {
   Open(3);
   lost_ = raft::MessageType::kTimeoutNow;
   cluster_->StallDisk(first_);
@@ -173,7 +173,7 @@ TEST_F(DiskStallTest, ItStepsDownIfNobodyTakesOver) {
   ExpectSameEverywhere();
 }
 
-TEST_F(DiskStallTest, WritesDuringTheHandoverWaitForTheNextLeader) {
+TEST_F(DiskStallTest, WritesDuringTheTransferWaitForTheNextLeader) {
   Open(3);
   lost_ = raft::MessageType::kTimeoutNow;
   cluster_->StallDisk(first_);
@@ -189,7 +189,7 @@ TEST_F(DiskStallTest, WritesDuringTheHandoverWaitForTheNextLeader) {
   EXPECT_EQ(put->error, Error::kOk);
 }
 
-TEST_F(DiskStallTest, ALeaderWhoseDiskNobodyWaitsForStays) {
+TEST_F(DiskStallTest, LeaderStaysIfNothingWaitsForItsDisk) {
   Open(3);
   cluster_->StallDisk(first_);
   cluster_->StepFor(10 * ElectionTimeout());
@@ -215,7 +215,7 @@ TEST_F(DiskStallTest, OneOfTwoVotersStays) {
   ExpectSameEverywhere();
 }
 
-TEST_F(DiskStallTest, ASoleVoterJustWaits) {
+TEST_F(DiskStallTest, SingleVoterWaits) {
   Open(1);
   cluster_->StallDisk(0);
   const Term term = cluster_->at(0).term();
@@ -230,7 +230,7 @@ TEST_F(DiskStallTest, ASoleVoterJustWaits) {
 }
 
 // Its first term is not durable yet. It must become the leader as soon as it is.
-TEST_F(DiskStallTest, ASoleVoterLeadsWhenItsDiskAwakes) {
+TEST_F(DiskStallTest, SingleVoterLeadsWhenItsDiskRecovers) {
   cluster_ = std::make_unique<ClusterHarness>(1);
   ASSERT_OK(cluster_->Open(0));
   cluster_->StallDisk(0);
@@ -241,7 +241,7 @@ TEST_F(DiskStallTest, ASoleVoterLeadsWhenItsDiskAwakes) {
   EXPECT_EQ(cluster_->Put(0, "a", "1"), Error::kOk);
 }
 
-TEST_F(DiskStallTest, AFollowerDisturbsNobody) {
+TEST_F(DiskStallTest, StalledFollowerDoesNotDisruptTheCluster) {
   Open(3);
   const size_t slow = Other(1);
   const Term term = cluster_->at(first_).term();

@@ -81,7 +81,7 @@ class HeldProposalsTest : public testing::Test {
   HeldProposals held_{1000, &wait_list_};
 };
 
-TEST_F(HeldProposalsTest, WhatFindsNoRoomFails) {
+TEST_F(HeldProposalsTest, ProposalsOverCapacityFail) {
   Call& first = Hold(1, 5000);  // The first proposal may exceed the limit.
   Call& second = Hold(2, 10);
   EXPECT_FALSE(first.ended);
@@ -92,7 +92,7 @@ TEST_F(HeldProposalsTest, WhatFindsNoRoomFails) {
   EXPECT_EQ(change.error, Error::kTooManyRequests);
 }
 
-TEST_F(HeldProposalsTest, AtTheirDeadlineTheyEndAndMakeRoom) {
+TEST_F(HeldProposalsTest, ExpiredProposalsFailAndFreeCapacity) {
   Call& write = Hold(1, 500);
   Call& change = HoldChange(2, 2);
   held_.Expire(clock_.Now());
@@ -107,7 +107,7 @@ TEST_F(HeldProposalsTest, AtTheirDeadlineTheyEndAndMakeRoom) {
   EXPECT_EQ(held_.bytes(), 0);
 }
 
-TEST_F(HeldProposalsTest, ForwardedOnesEnterTheLogUnlessLateOrWithoutRoom) {
+TEST_F(HeldProposalsTest, ForwardedProposalsEnterTheLogUnlessLateOrOverCapacity) {
   HoldForwarded("late");
   clock_.Advance(std::chrono::seconds(5));
   HoldForwarded("in time");
@@ -122,7 +122,7 @@ TEST_F(HeldProposalsTest, ForwardedOnesEnterTheLogUnlessLateOrWithoutRoom) {
   EXPECT_EQ(held_.bytes(), 0);
 }
 
-TEST_F(HeldProposalsTest, ALeadersAreGivenUpInAnotherTerm) {
+TEST_F(HeldProposalsTest, LeaderOnlyProposalsFailInAnotherTerm) {
   ASSERT_NO_FATAL_FAILURE(Lead());
   Call& of_this_term = Hold(1, 10, node_->term());
   Call& of_another = Hold(2, 10, Term(node_->term().value() + 1));
@@ -161,7 +161,7 @@ TEST_F(HeldProposalsTest, MemberChangesEnterOneAfterTheOther) {
   EXPECT_FALSE(held_.empty()) << "the first is not applied yet";
 }
 
-TEST_F(HeldProposalsTest, WithoutALeaderNothingEntersAndTheCallsAreTold) {
+TEST_F(HeldProposalsTest, WithoutALeaderNothingIsProposedAndCallersAreNotified) {
   Call& write = Hold(1, 10);
   held_.ProposeTo(*node_);
   ASSERT_TRUE(write.ended);

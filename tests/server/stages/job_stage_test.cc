@@ -7,7 +7,7 @@
 namespace kvorum::server {
 namespace {
 
-TEST(JobStageTest, JobsRunWhenDueAndSayWhenNext) {
+TEST(JobStageTest, JobsRunWhenDueAndReturnTheirNextRunTime) {
   ManualClock clock;
   JobStage stage(clock);
   int often = 0;

@@ -52,7 +52,7 @@ class LeaderTransfersTest : public ::testing::Test {
   TestWait call_;
 };
 
-TEST_F(LeaderTransfersTest, IsGivenUpWhenTheOthersProcessEnds) {
+TEST_F(LeaderTransfersTest, IsAbandonedWhenTheTargetExits) {
   Begin(kOther);
   transfers_.GiveUp(kLearner);
   EXPECT_FALSE(call_.done()) << "that was somebody else";
@@ -62,7 +62,7 @@ TEST_F(LeaderTransfersTest, IsGivenUpWhenTheOthersProcessEnds) {
   EXPECT_FALSE(transfers_.Abandon(&call_));
 }
 
-TEST_F(LeaderTransfersTest, EndsWhenTheOtherLeads) {
+TEST_F(LeaderTransfersTest, CompletesWhenTheTargetLeads) {
   testing::internal::CaptureStderr();
   Begin(kOther);
   EXPECT_THAT(asked_, ElementsAre(2));
@@ -85,7 +85,7 @@ TEST_F(LeaderTransfersTest, EndsWhenTheOtherLeads) {
                                "\"took\":\"300ms\"}"));
 }
 
-TEST_F(LeaderTransfersTest, OtherThanVotersAreRefused) {
+TEST_F(LeaderTransfersTest, RejectsNonVoters) {
   for (const MemberId target : {kLearner, MemberId(0), MemberId(4711)}) {
     TestWait call;
     transfers_.Begin(target, TimePoint::max(), &call);
@@ -95,13 +95,13 @@ TEST_F(LeaderTransfersTest, OtherThanVotersAreRefused) {
   EXPECT_THAT(asked_, IsEmpty());
 }
 
-TEST_F(LeaderTransfersTest, OnlyALeaderCanGiveAway) {
+TEST_F(LeaderTransfersTest, OnlyALeaderCanTransfer) {
   leader_ = kOther;
   Begin(MemberId(4711));
   EXPECT_EQ(call_.error, Error::kNotLeader) << "before it looks for the member";
 }
 
-TEST_F(LeaderTransfersTest, EndsAtTheClientsDeadline) {
+TEST_F(LeaderTransfersTest, TimesOutAtTheClientsDeadline) {
   Begin(kOther, clock_.Now() + milliseconds(250));
   Pass(milliseconds(200));
   EXPECT_FALSE(call_.done());
@@ -110,7 +110,7 @@ TEST_F(LeaderTransfersTest, EndsAtTheClientsDeadline) {
   EXPECT_EQ(call_.error, Error::kTimeoutLeaderTransfer);
 }
 
-TEST_F(LeaderTransfersTest, ClientThatLeavesIsForgotten) {
+TEST_F(LeaderTransfersTest, ClientDisconnectAbandonsTheRequest) {
   Begin(kOther);
   EXPECT_TRUE(transfers_.Abandon(&call_));
   EXPECT_FALSE(transfers_.Abandon(&call_));
@@ -119,7 +119,7 @@ TEST_F(LeaderTransfersTest, ClientThatLeavesIsForgotten) {
   EXPECT_FALSE(call_.done());
 }
 
-TEST_F(LeaderTransfersTest, StopEndsAllAndRefusesMore) {
+TEST_F(LeaderTransfersTest, StopFailsAllTransfersAndRejectsNewOnes) {
   Begin(kOther);
   transfers_.Close(Error::kStopped);
   ASSERT_TRUE(call_.done());
@@ -130,7 +130,7 @@ TEST_F(LeaderTransfersTest, StopEndsAllAndRefusesMore) {
   EXPECT_EQ(late.error, Error::kStopped);
 }
 
-TEST(MoveLeaderTest, OnlyMemberMovesToItselfAlone) {
+TEST(MoveLeaderTest, SingleMemberCanTransferOnlyToItself) {
   MemberHarness member;
   member.OpenAndWaitReady();
   const auto move = [&](MemberId target) {
@@ -146,7 +146,7 @@ TEST(MoveLeaderTest, OnlyMemberMovesToItselfAlone) {
 
 // Each member receives a put at every step of a transfer, so some puts reach a leader that is
 // transferring, and some reach one that has stepped down and knows no successor yet.
-TEST(MoveLeaderTest, EveryPutMeanwhileIsAppliedOnce) {
+TEST(MoveLeaderTest, EveryPutDuringTheTransferIsAppliedOnce) {
   for (const bool succeeds : {true, false}) {
     SCOPED_TRACE(succeeds ? "the other takes over" : "the transfer is given up");
     TestWait move;

@@ -58,7 +58,7 @@ class LogReadStageTest : public ::testing::Test {
 
 using Lines = std::vector<std::string>;
 
-TEST_F(LogReadStageTest, AnswersEveryFollower) {
+TEST_F(LogReadStageTest, RespondsForEveryFollower) {
   Ask(1, 7, 1, 4);
   Ask(2, 8, 30, 32);
   EXPECT_EQ(Responses(), (Lines{"1: 1 2 3", "2: 30 31"}));
@@ -67,13 +67,13 @@ TEST_F(LogReadStageTest, AnswersEveryFollower) {
   EXPECT_EQ(Responses(), (Lines{"3: 4 5", "4: 32"}));
 }
 
-TEST_F(LogReadStageTest, OnlyTheNewestQuestionOfAFollowerCounts) {
+TEST_F(LogReadStageTest, ServesOnlyTheNewestRequestPerFollower) {
   Ask(1, 7, 1, 4);
   Ask(2, 7, 9, 10);
   EXPECT_EQ(Responses(), (Lines{"2: 9"}));
 }
 
-TEST_F(LogReadStageTest, WhatCannotBeReadIsAnsweredToo) {
+TEST_F(LogReadStageTest, FailedReadAlsoGetsAResponse) {
   Ask(1, 7, 41, 42);
   EXPECT_EQ(Responses(), (Lines{"1: none"}));
   env_.FailFromNthCall(FaultEnv::Op::kRead, 1, absl::InternalError("bad sector"));
@@ -85,7 +85,7 @@ TEST_F(LogReadStageTest, WhatCannotBeReadIsAnsweredToo) {
 }
 
 // An open reader can continue in a purged segment, but only until it is closed as idle.
-TEST_F(LogReadStageTest, AReaderThatIsNotUsedIsClosed) {
+TEST_F(LogReadStageTest, ClosesAnIdleReader) {
   Ask(1, 7, 1, 2);
   EXPECT_EQ(Responses(), (Lines{"1: 1"}));
   EXPECT_OK(wal_->ReleaseLockTo(Index(40)));
@@ -100,7 +100,7 @@ TEST_F(LogReadStageTest, AReaderThatIsNotUsedIsClosed) {
 
 using LogReadStageDeathTest = LogReadStageTest;
 
-TEST_F(LogReadStageDeathTest, DamagedSegmentEndsTheMemberAndIsNamed) {
+TEST_F(LogReadStageDeathTest, CorruptSegmentIsFatalAndIsNamed) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const std::string name = "0000000000000000-0000000000000000.wal";
   const std::string path = JoinPath(kDir, name);

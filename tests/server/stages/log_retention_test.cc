@@ -28,7 +28,7 @@ TEST(LogRetentionTest, FewSmallEntriesAreAllKept) {
   EXPECT_EQ(ends.evicted, Index(0));
 }
 
-TEST(LogRetentionTest, BeyondTheCatchUpEntriesTheyAreForgotten) {
+TEST(LogRetentionTest, DropsEntriesBeyondTheCatchUpCount) {
   LogRetention log(100, LogBounds());
   Add(&log, 1, 1000, 200);
   EXPECT_EQ(log.At(Index(1000), false).forgotten, Index(900));
@@ -37,7 +37,7 @@ TEST(LogRetentionTest, BeyondTheCatchUpEntriesTheyAreForgotten) {
   EXPECT_EQ(log.At(Index(1000), true).forgotten, Index(0)) << "a snapshot travels";
 }
 
-TEST(LogRetentionTest, LargeOnesLeaveTheMemoryFirstAndAreForgottenLater) {
+TEST(LogRetentionTest, LargeEntriesAreEvictedFirstAndDroppedLater) {
   LogRetention log(1000, {.memory_bytes = 10 * kStep, .catchup_bytes = 50 * kStep});
   Add(&log, 1, 30, kStep);
   auto ends = log.At(Index(30), false);
@@ -53,7 +53,7 @@ TEST(LogRetentionTest, LargeOnesLeaveTheMemoryFirstAndAreForgottenLater) {
   EXPECT_EQ(log.At(Index(100), false).evicted, Index(90)) << "as before";
 }
 
-TEST(LogRetentionTest, WhatIsNotAppliedStays) {
+TEST(LogRetentionTest, KeepsUnappliedEntries) {
   LogRetention log(10, {.memory_bytes = 10 * kStep, .catchup_bytes = 20 * kStep});
   Add(&log, 1, 100, kStep);
   const auto ends = log.At(Index(40), false);
@@ -90,7 +90,7 @@ TEST(LogRetentionTest, TheBoundsHoldForAnyEntries) {
   }
 }
 
-TEST(LogRetentionTest, ASoleMemberKeepsLittleAndOnlyInMemory) {
+TEST(LogRetentionTest, SingleMemberKeepsFewEntriesAndOnlyInMemory) {
   LogRetention log(1000, LogBounds());
   Add(&log, 1, 100, LogRetention::kSingleMemberBytes / 8);
   EXPECT_EQ(log.At(Index(100), false).evicted, Index(0));

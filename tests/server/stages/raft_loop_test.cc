@@ -128,7 +128,7 @@ TEST_F(RaftLoopTest, AnEntryIsAcknowledgedWhenItIsDurable) {
   EXPECT_EQ(Responses(), std::vector<Index>{Index(1)});
 }
 
-TEST_F(RaftLoopTest, ACommitAloneIsAnsweredWithoutAWrite) {
+TEST_F(RaftLoopTest, CommitOnlyUpdateIsAcknowledgedWithoutAWrite) {
   Append(0, {{}}, 0);
   FinishWrites();
   Responses();
@@ -145,7 +145,7 @@ TEST_F(RaftLoopTest, ACommitAloneIsAnsweredWithoutAWrite) {
   EXPECT_EQ(Responses(), std::vector<Index>{Index(2)});
 }
 
-TEST_F(RaftLoopTest, AnAnswerDoesNotOvertakeAWrite) {
+TEST_F(RaftLoopTest, ResponseDoesNotOvertakeAWrite) {
   Append(0, {{}, {}}, 0);
   Append(2, {}, 1);
   EXPECT_EQ(Responses(), std::vector<Index>()) << "it would promise what is not durable";
@@ -153,7 +153,7 @@ TEST_F(RaftLoopTest, AnAnswerDoesNotOvertakeAWrite) {
   EXPECT_EQ(Responses(), (std::vector<Index>{Index(2), Index(2)}));
 }
 
-TEST_F(RaftLoopTest, WhatWasAppliedIsSeenByTheNextStep) {
+TEST_F(RaftLoopTest, NextStepSeesAppliedEntries) {
   Append(0, {{}, {}}, 2);
   FinishWrites();
   EXPECT_EQ(handed_out_, 2u);
@@ -184,7 +184,7 @@ TEST_F(RaftLoopTest, EntriesThatCannotBeAppliedDoNotFillTheMemory) {
   EXPECT_EQ(Responses(), std::vector<Index>{Index(3)});
 }
 
-TEST_F(RaftLoopTest, AChangeOfMembersIsInForceBeforeItsIndexIsApplied) {
+TEST_F(RaftLoopTest, MembershipChangeTakesEffectBeforeItsIndexIsApplied) {
   raftpb::ConfChange change;
   change.set_type(raftpb::ConfChangeRemoveNode);
   change.set_node_id(kThird.value());
@@ -210,7 +210,7 @@ TEST_F(RaftLoopTest, AChangeOfMembersIsInForceBeforeItsIndexIsApplied) {
   EXPECT_EQ(voters, 2u);
 }
 
-TEST_F(RaftLoopTest, OfTheAnswersHeldBackTheLastIsEnough) {
+TEST_F(RaftLoopTest, SendsOnlyTheLastOfTheDeferredResponses) {
   raftpb::ConfChange change;
   change.set_type(raftpb::ConfChangeRemoveNode);
   change.set_node_id(kThird.value());

@@ -29,13 +29,13 @@ TEST(ReadPoolTest, QueuesABurstAndRunsShortReadsBesideIt) {
   pool.Stop();
 }
 
-TEST(LowPriorityPacerTest, NoRestWithoutClients) {
+TEST(LowPriorityPacerTest, DoesNotSleepWithoutClients) {
   LowPriorityPacer pace;
   pace.OnLowPriorityWork(AtMs(0), AtMs(5));
   EXPECT_LE(pace.paused_until(), AtMs(5));
 }
 
-TEST(LowPriorityPacerTest, RestsTwiceAsLongAsItWorkedUntilTheClientsAreGone) {
+TEST(LowPriorityPacerTest, SleepsTwiceItsWorkTimeWhileClientsAreActive) {
   LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
   pace.OnLowPriorityWork(AtMs(10), AtMs(13));
@@ -44,7 +44,7 @@ TEST(LowPriorityPacerTest, RestsTwiceAsLongAsItWorkedUntilTheClientsAreGone) {
   EXPECT_LE(pace.paused_until(), AtMs(54));
 }
 
-TEST(LowPriorityPacerTest, RestsOfWorkSideBySideAddUp) {
+TEST(LowPriorityPacerTest, SleepsOfConcurrentWorkAddUp) {
   LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
   pace.OnLowPriorityWork(AtMs(0), AtMs(3));
@@ -52,7 +52,7 @@ TEST(LowPriorityPacerTest, RestsOfWorkSideBySideAddUp) {
   EXPECT_EQ(pace.paused_until(), AtMs(15));
 }
 
-TEST(LowPriorityPacerTest, ADiskThatStoodStillEarnsNoLongRest) {
+TEST(LowPriorityPacerTest, DiskStallDoesNotCauseALongSleep) {
   LowPriorityPacer pace;
   pace.OnClientRead(AtMs(0));
   pace.OnLowPriorityWork(AtMs(0), AtMs(60'000));
@@ -60,7 +60,7 @@ TEST(LowPriorityPacerTest, ADiskThatStoodStillEarnsNoLongRest) {
 }
 
 // A chunk's sleep is known only after it has returned, so the next few chunks may start earlier.
-TEST(ReadPoolTest, YieldingWorkRestsWhileAClientReads) {
+TEST(ReadPoolTest, LowPriorityWorkSleepsWhileAClientReads) {
   constexpr int kChunks = 20;
   const std::string work(1 << 20, 'x');
   Duration shortest = LowPriorityPacer::kMaxSleep;

@@ -49,11 +49,11 @@ class TimeoutReasonTest : public ::testing::Test {
                          }}};
 };
 
-TEST_F(TimeoutReasonTest, AFollowerConnectedToItsLeaderKnowsOfNoReason) {
+TEST_F(TimeoutReasonTest, ConnectedFollowerReportsNoReason) {
   EXPECT_EQ(Of(Ago(seconds(7))), Error::kTimeout);
 }
 
-TEST_F(TimeoutReasonTest, AFollowerGoesByItsConnectionToTheLeader) {
+TEST_F(TimeoutReasonTest, FollowerReasonDependsOnItsConnectionToTheLeader) {
   const TimePoint began = clock_.Now();
   Disconnect(3);
   EXPECT_EQ(Of(began), Error::kTimeout);
@@ -88,7 +88,7 @@ TEST_F(TimeoutReasonTest, ALeaderNeedsAMajorityOfTheMembers) {
   EXPECT_EQ(Of(clock_.Now()), Error::kTimeout);
 }
 
-TEST_F(TimeoutReasonTest, TheLastTwoElectionTimeoutsBeforeAnElectionAreThePreviousLeaders) {
+TEST_F(TimeoutReasonTest, BlamesThePreviousLeaderWithinTwoTimeoutsBeforeAnElection) {
   leader_ = kSelf;
   const TimePoint elected = clock_.Now();
   reason_.OnElected(elected);

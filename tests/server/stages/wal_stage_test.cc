@@ -101,7 +101,7 @@ TEST_F(WalStageTest, SnapshotsOfBothKindsAreRecorded) {
   EXPECT_EQ(writes_, 1);
 }
 
-TEST_F(WalStageTest, AnOwnSnapshotNeverFollowsALaterOneOfTheLeaders) {
+TEST_F(WalStageTest, LocalSnapshotNeverFollowsANewerLeaderSnapshot) {
   Receive(20);
   SaveOwn(10);  // Its flush finished late.
   SaveOwn(20);
@@ -109,7 +109,7 @@ TEST_F(WalStageTest, AnOwnSnapshotNeverFollowsALaterOneOfTheLeaders) {
   EXPECT_EQ(saved_, std::vector<uint64_t>{20}) << "the leader's will do";
 }
 
-TEST_F(WalStageTest, WithoutRoomForTheNextSegmentThisOneIsWritten) {
+TEST_F(WalStageTest, KeepsWritingTheCurrentSegmentWithoutSpaceForTheNext) {
   env_.Inject({.op = FaultEnv::Op::kWrite,
                .and_all_after = true,
                .path_part = "/0.tmp",
@@ -124,7 +124,7 @@ TEST_F(WalStageTest, WithoutRoomForTheNextSegmentThisOneIsWritten) {
 }
 
 // If the next segment cannot be allocated, nothing is written or acknowledged beyond the last one.
-TEST_F(WalStageTest, WithoutRoomItWaitsAndLosesNothing) {
+TEST_F(WalStageTest, WaitsForSpaceAndLosesNothing) {
   env_.Inject({.op = FaultEnv::Op::kWrite,
                .and_all_after = true,
                .path_part = "/0.tmp",
@@ -155,7 +155,7 @@ class WalStageThreadTest : public WalStageTest {
 };
 
 // The stage's thread is sleeping without a deadline when an inline write finds the disk full.
-TEST_F(WalStageThreadTest, AnEntryForWhichAStandInFoundNoRoomIsTriedAgain) {
+TEST_F(WalStageThreadTest, RetriesAnEntryThatFoundNoSpaceInline) {
   env_.Inject({.op = FaultEnv::Op::kWrite,
                .and_all_after = true,
                .path_part = "/0.tmp",
@@ -186,7 +186,7 @@ FaultEnv::Fault SegmentWriteFindsNoSpace(bool and_all_after) {
           .status = absl::ResourceExhaustedError("no space left on device")};
 }
 
-TEST_F(WalStageTest, AWriteThatFindsNoSpaceTakesThatOfTheNextSegment) {
+TEST_F(WalStageTest, WriteWithoutSpaceReclaimsTheNextSegment) {
   Write();
   ASSERT_EQ(stage_->spare_bytes(), wal::kSegmentBytes);
   env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/false));
@@ -218,7 +218,7 @@ TEST_F(WalStageThreadTest, ShutdownAbandonsABlockedWriteWithoutAcknowledgingIt) 
   EXPECT_EQ(writes_, 0);
 }
 
-TEST_F(WalStageTest, LendsTheRoomOfTheNextSegment) {
+TEST_F(WalStageTest, LendsTheSpaceOfTheNextSegment) {
   Write();
   ASSERT_EQ(stage_->spare_bytes(), wal::kSegmentBytes);
   stage_->YieldSpareBytes();

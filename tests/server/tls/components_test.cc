@@ -68,7 +68,7 @@ TEST(NamesTest, AddressesArePrintedAsGoDoes) {
   EXPECT_FALSE(ParseIp("", &ip));
 }
 
-TEST(CiphersTest, DefaultsAreGos) {
+TEST(CiphersTest, DefaultsMatchGo) {
   std::vector<std::string> unsupported;
   EXPECT_EQ(*OpenSslCiphers({}, &unsupported),
             "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:"
@@ -79,7 +79,7 @@ TEST(CiphersTest, DefaultsAreGos) {
   EXPECT_TRUE(unsupported.empty());
 }
 
-TEST(CiphersTest, NamesAreGosAndSoIsTheOrder) {
+TEST(CiphersTest, NamesAndOrderMatchGo) {
   std::vector<std::string> unsupported;
   EXPECT_EQ(*OpenSslCiphers({"TLS_RSA_WITH_AES_128_CBC_SHA256", "TLS_RSA_WITH_RC4_128_SHA",
                              "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "TLS_AES_128_GCM_SHA256",
@@ -92,7 +92,7 @@ TEST(CiphersTest, NamesAreGosAndSoIsTheOrder) {
             "unexpected TLS cipher suite \"a\\\"b\"");
 }
 
-TEST(CiphersTest, OpenSslKnowsThemAll) {
+TEST(CiphersTest, OpenSslSupportsEverySuite) {
   const std::vector<std::string> all = {"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256",
                                         "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256",
                                         "TLS_RSA_WITH_AES_128_GCM_SHA256",
@@ -141,7 +141,7 @@ TEST(VersionTest, TheNewestOfTheRangeIsPicked) {
   EXPECT_EQ(PickVersion({}, Version::kTls12, Version::kTls13), 0);
 }
 
-TEST(GoErrorsTest, Words) {
+TEST(GoErrorsTest, MessagesMatchGo) {
   EXPECT_EQ(AlertText(42), "bad certificate");
   EXPECT_EQ(AlertText(48), "unknown certificate authority");
   EXPECT_EQ(AlertText(77), "alert(77)");
@@ -151,7 +151,7 @@ TEST(GoErrorsTest, Words) {
   EXPECT_EQ(HexList({}), "[]");
 }
 
-TEST(RecordMeterTest, KnowsTheEndsOfRecordsInPiecesOfAnySize) {
+TEST(RecordMeterTest, FindsRecordBoundariesInChunksOfAnySize) {
   const std::string stream = std::string("\x16\x03\x01\x00\x03", 5) + "abc" +
                              std::string("\x17\x03\x03\x00\x00", 5) +
                              std::string("\x17\x03\x03\x00\x01", 5) + "x";
@@ -171,7 +171,7 @@ TEST(RecordMeterTest, KnowsTheEndsOfRecordsInPiecesOfAnySize) {
   }
 }
 
-TEST(RecordMeterTest, NoticesLengthsThatNoRecordHas) {
+TEST(RecordMeterTest, DetectsInvalidRecordLengths) {
   RecordMeter meter;
   meter.Add(reinterpret_cast<const unsigned char*>("\x16\x03\x01\xff\xfe"), 5);
   EXPECT_EQ(meter.oversized(), 0xfffeu);

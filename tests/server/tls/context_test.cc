@@ -33,7 +33,7 @@ class ContextTest : public TlsTest {
   }
 };
 
-TEST_F(ContextTest, FilesThatCannotBeUsedEndTheStart) {
+TEST_F(ContextTest, UnusableFilesFailStartup) {
   const std::string cert = server_options_.cert_file;
   const std::string key = server_options_.key_file;
   const CertificatePair other = ca_.Issue({.common_name = "other"});
@@ -109,7 +109,7 @@ TEST_F(ContextTest, SettingsThatExcludeEachOther) {
   EXPECT_THAT(StartError(), StartsWith("KeyFile and CertFile must both be present[key: , cert: "));
 }
 
-TEST_F(ContextTest, CiphersThatAreNotThereAreWarnedOf) {
+TEST_F(ContextTest, WarnsOfUnavailableCiphers) {
   server_options_.cipher_suites = {"TLS_RSA_WITH_RC4_128_SHA",
                                    "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   testing::internal::CaptureStderr();
@@ -118,7 +118,7 @@ TEST_F(ContextTest, CiphersThatAreNotThereAreWarnedOf) {
               HasSubstr("\"cipher-suites\":[\"TLS_RSA_WITH_RC4_128_SHA\"]"));
 }
 
-TEST_F(ContextTest, ANewCertificateIsShownAtTheNextHandshake) {
+TEST_F(ContextTest, NewCertificateIsPresentedAtTheNextHandshake) {
   ConnectAndRun();
   EXPECT_EQ(client_->peer().common_name, "server");
   const CertificatePair renewed = ca_.Issue({.common_name = "renewed", .ips = {"127.0.0.1"}});
@@ -129,7 +129,7 @@ TEST_F(ContextTest, ANewCertificateIsShownAtTheNextHandshake) {
   EXPECT_EQ(client_->peer().common_name, "renewed");
 }
 
-TEST_F(ContextTest, AClientsNewCertificateIsShownAtTheNextHandshake) {
+TEST_F(ContextTest, NewClientCertificateIsPresentedAtTheNextHandshake) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   UseForClient(ca_.Issue({.common_name = "alice"}));
   ConnectAndRun();
@@ -141,7 +141,7 @@ TEST_F(ContextTest, AClientsNewCertificateIsShownAtTheNextHandshake) {
   EXPECT_EQ(server_->peer().common_name, "bob");
 }
 
-TEST_F(ContextTest, AHandshakeWithoutItsFilesFailsAndConnectionsGoOn) {
+TEST_F(ContextTest, MissingFilesFailHandshakesButNotOpenConnections) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
   const std::unique_ptr<SocketPair> old_sockets = std::move(sockets_);
@@ -161,7 +161,7 @@ TEST_F(ContextTest, AHandshakeWithoutItsFilesFailsAndConnectionsGoOn) {
   ExpectTransfer(old_client.get(), old_server.get(), "still here");
 }
 
-TEST_F(ContextTest, AClientWithoutItsFilesFailsOnlyWhereItIsAskedForThem) {
+TEST_F(ContextTest, MissingClientFilesFailOnlyIfACertificateIsRequested) {
   UseForClient(ca_.Issue({.common_name = "alice"}));
   Connect();
   ASSERT_OK(PosixEnv().RemoveFile(client_options_.cert_file));
@@ -176,7 +176,7 @@ TEST_F(ContextTest, AClientWithoutItsFilesFailsOnlyWhereItIsAskedForThem) {
   EXPECT_EQ(ServerError(), "remote error: tls: internal error");
 }
 
-TEST_F(ContextTest, NewAuthoritiesCountAtTheNextHandshake) {
+TEST_F(ContextTest, NewCaBundleAppliesAtTheNextHandshake) {
   const CertificateAuthority next("next-ca");
   server_options_.trusted_ca_file = Write("trusted.pem", ca_.cert_pem());
   UseForClient(next.Issue({.common_name = "alice"}));
@@ -190,7 +190,7 @@ TEST_F(ContextTest, NewAuthoritiesCountAtTheNextHandshake) {
   EXPECT_FALSE(Connected());
 }
 
-TEST_F(ContextTest, AuthoritiesThatCannotBeReadRefuseTheSession) {
+TEST_F(ContextTest, UnreadableCaBundleRejectsTheSession) {
   server_options_.trusted_ca_file = Write("trusted.pem", ca_.cert_pem());
   Connect();
   ASSERT_OK(PosixEnv().RemoveFile(server_options_.trusted_ca_file));
@@ -198,7 +198,7 @@ TEST_F(ContextTest, AuthoritiesThatCannotBeReadRefuseTheSession) {
             "open " + server_options_.trusted_ca_file + ": no such file or directory");
 }
 
-TEST_F(ContextTest, ANewRevocationListCountsAtTheNextHandshake) {
+TEST_F(ContextTest, NewCrlAppliesAtTheNextHandshake) {
   const CertificatePair alice = ca_.Issue({.common_name = "alice"});
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   server_options_.crl_file = Write("list.crl", ca_.RevocationListDer({}));
@@ -216,7 +216,7 @@ TEST_F(ContextTest, ANewRevocationListCountsAtTheNextHandshake) {
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
-TEST_F(ContextTest, APairForCallsGoesBeforeTheServers) {
+TEST_F(ContextTest, ClientKeyPairTakesPrecedenceWhenDialing) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   const CertificatePair own = ca_.Issue({.common_name = "caller"});
   UseForClient(ca_.Issue({.common_name = "listener"}));
@@ -226,7 +226,7 @@ TEST_F(ContextTest, APairForCallsGoesBeforeTheServers) {
   EXPECT_EQ(server_->peer().common_name, "caller");
 }
 
-TEST_F(ContextTest, WithoutACertificateItOnlyCalls) {
+TEST_F(ContextTest, WithoutACertificateItCanOnlyDial) {
   ASSERT_OK_AND_ASSIGN(const std::shared_ptr<Context> context, Context::New(client_options_));
   const SocketPair sockets;
   EXPECT_EQ(Session::NewServer(context.get(), sockets.server()).status().message(),
@@ -234,7 +234,7 @@ TEST_F(ContextTest, WithoutACertificateItOnlyCalls) {
   EXPECT_OK(Session::NewClient(context.get(), sockets.client(), "localhost").status());
 }
 
-TEST_F(ContextTest, AServersNameIsLeftOutOnlyWhereItIsNotChecked) {
+TEST_F(ContextTest, ServerNameIsOptionalOnlyIfNotVerified) {
   const SocketPair sockets;
   ASSERT_OK_AND_ASSIGN(std::shared_ptr<Context> context, Context::New(client_options_));
   EXPECT_CODE(kInvalidArgument, Session::NewClient(context.get(), sockets.client(), "").status());

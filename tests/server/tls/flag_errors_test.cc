@@ -58,7 +58,7 @@ TEST_F(FlagErrorsTest, DiscoveryFilesAreNamedByTheirFlags) {
   EXPECT_TRUE(CheckDiscoveryFiles({.cert_file = cert, .key_file = server_options_.key_file}).ok());
 }
 
-TEST_F(FlagErrorsTest, WhatIsAboutNoFileStaysAsItIs) {
+TEST_F(FlagErrorsTest, ErrorsWithoutAFileAreUnchanged) {
   server_options_.crl_file = dir_ / "missing.pem";
   const Status taken = absl::UnavailableError("listen tcp 127.0.0.1:2379: address already in use");
   EXPECT_EQ(WithFlags(taken, server_options_, ""), taken);

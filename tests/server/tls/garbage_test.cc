@@ -117,7 +117,7 @@ class GarbageTest : public TlsTest {
 
 class SpoiledTest : public GarbageTest, public testing::WithParamInterface<Version> {};
 
-TEST_P(SpoiledTest, HandshakesEndInAnErrorOrNot) {
+TEST_P(SpoiledTest, CorruptedHandshakesTerminate) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   UseForClient(ca_.Issue({.common_name = "alice"}));
   client_options_.max_version = GetParam();
@@ -172,7 +172,7 @@ TEST_F(GarbageTest, AHelloByteByByte) {
   EXPECT_TRUE(client_open);
 }
 
-TEST_F(GarbageTest, AHelloOfManyRecordsHasABound) {
+TEST_F(GarbageTest, BoundsAHelloOfManyRecords) {
   Connect();
   client_.reset();
   // A ClientHello that declares a length of 16 MiB.
@@ -188,7 +188,7 @@ TEST_F(GarbageTest, AHelloOfManyRecordsHasABound) {
   EXPECT_FALSE(server_->error().empty());
 }
 
-TEST_F(GarbageTest, AForgedAlertIsNotBelieved) {
+TEST_F(GarbageTest, DoesNotTrustAForgedAlert) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
   Give(sockets_->client(), std::string("\x15\x03\x03\x00\x02\x01\x00", 7));

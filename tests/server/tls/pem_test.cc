@@ -37,14 +37,14 @@ std::string Replaced(std::string text, std::string_view from, std::string_view t
 constexpr char kOne[] = "-----BEGIN A-----\nb25l\n-----END A-----\n";
 constexpr char kTwo[] = "-----BEGIN B C-----\ndHdvLA==\n-----END B C-----\n";
 
-TEST(PemBlocksTest, TextAroundBlocksCountsForNothing) {
+TEST(PemBlocksTest, IgnoresTextAroundBlocks) {
   const std::string text = std::string("subject=x\n\n") + kOne + "issuer: -----\n" + kTwo + "end";
   EXPECT_THAT(Blocks(text), ElementsAre("A:one", "B C:two,"));
   EXPECT_THAT(ParsePem(text).broken, IsEmpty());
   EXPECT_THAT(Blocks(""), IsEmpty());
 }
 
-TEST(PemBlocksTest, LinesMayEndAsEditorsEndThem) {
+TEST(PemBlocksTest, AcceptsCommonLineEndings) {
   const std::string text = std::string(kOne) + kTwo;
   EXPECT_THAT(Blocks(Replaced(text, "\n", "\r\n")), ElementsAre("A:one", "B C:two,"));
   EXPECT_THAT(Blocks(Replaced(text, "\n", " \t\n")), ElementsAre("A:one", "B C:two,"));
@@ -56,7 +56,7 @@ TEST(PemBlocksTest, AByteOrderMarkHidesNoBlock) {
   EXPECT_THAT(Blocks(std::string("\xEF\xBB\xBF") + kOne), ElementsAre("A:one"));
 }
 
-TEST(PemBlocksTest, HeadersAreNoData) {
+TEST(PemBlocksTest, HeadersAreNotData) {
   EXPECT_THAT(Blocks("-----BEGIN A-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: x\n\nb25l\n"
                      "-----END A-----\n"),
               ElementsAre("A:one"));
@@ -98,7 +98,7 @@ class PemFilesTest : public testing::Test {
   const CertificateAuthority second_{"second"};
 };
 
-TEST_F(PemFilesTest, AuthoritiesBehindABrokenBlockAreTrusted) {
+TEST_F(PemFilesTest, TrustsCasAfterABrokenBlock) {
   std::string broken = first_.cert_pem();
   broken[broken.find('\n') + 10] = '*';
   ASSERT_OK_AND_ASSIGN(const auto all, LoadCaBundle(Write("ca", broken + second_.cert_pem())));
@@ -113,7 +113,7 @@ TEST_F(PemFilesTest, ATrustedCertificateOfOpenSslIsRefused) {
   EXPECT_CODE(kInvalidArgument, LoadCaBundle(Write("ca", text)));
 }
 
-TEST_F(PemFilesTest, APairSavedOnWindowsIsAPair) {
+TEST_F(PemFilesTest, AcceptsAKeyPairSavedOnWindows) {
   const CertificatePair pair = first_.Intermediate("middle").Issue({.common_name = "m"});
   const auto windows = [](const std::string& text) {
     return "\xEF\xBB\xBF" + Replaced(text, "\n", "\r\n");
@@ -149,7 +149,7 @@ TEST_F(PemFilesTest, ACaFileWithoutCertificatesIsNamed) {
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("contains no certificates"));
 }
 
-TEST_F(PemFilesTest, AFileWithoutBlocksIsNoPair) {
+TEST_F(PemFilesTest, RejectsAKeyPairFileWithoutBlocks) {
   const CertificatePair pair = first_.Issue({.common_name = "m"});
   const auto load = [&](const std::string& cert, const std::string& key) {
     return std::string(LoadKeyPair(Write("cert", cert), Write("key", key)).status().message());

@@ -32,7 +32,7 @@ class RefusalTest : public TlsTest {
   }
 };
 
-TEST_F(RefusalTest, ATrustedCertificateIsTaken) {
+TEST_F(RefusalTest, AcceptsATrustedCertificate) {
   DemandCertificates();
   UseForClient(ca_.Issue({.common_name = "alice"}));
   ConnectAndRun();
@@ -41,7 +41,7 @@ TEST_F(RefusalTest, ATrustedCertificateIsTaken) {
   EXPECT_TRUE(server_->peer().verified);
 }
 
-TEST_F(RefusalTest, AnAuthorityAloneMakesCertificatesMandatory) {
+TEST_F(RefusalTest, TrustedCaAloneMakesCertificatesMandatory) {
   DemandCertificates();
   ExpectRefusal("tls: client didn't provide a certificate",
                 "remote error: tls: certificate required");
@@ -53,28 +53,28 @@ TEST_F(RefusalTest, InTls12AMissingCertificateIsAHandshakeFailure) {
   ExpectRefusal("tls: client didn't provide a certificate", "remote error: tls: handshake failure");
 }
 
-TEST_F(RefusalTest, WithoutAuthoritiesCertificatesAreNotAskedFor) {
+TEST_F(RefusalTest, RequestsNoCertificateWithoutACa) {
   UseForClient(ca_.Issue({.common_name = "alice"}));
   ConnectAndRun();
   EXPECT_TRUE(Connected());
   EXPECT_EQ(server_->peer().common_name, "");
 }
 
-TEST_F(RefusalTest, ClientCertAuthAloneAsksTheSystemsAuthorities) {
+TEST_F(RefusalTest, ClientCertAuthAloneUsesTheSystemCas) {
   server_options_.client_cert_auth = true;
   UseForClient(ca_.Issue({.common_name = "alice"}));
   ExpectRefusal("tls: failed to verify certificate: x509: certificate signed by unknown authority",
                 "remote error: tls: unknown certificate authority");
 }
 
-TEST_F(RefusalTest, AnotherAuthoritysCertificateIsUnknown) {
+TEST_F(RefusalTest, RejectsACertificateOfAnUnknownCa) {
   DemandCertificates();
   UseForClient(CertificateAuthority("other-ca").Issue({.common_name = "alice"}));
   ExpectRefusal("tls: failed to verify certificate: x509: certificate signed by unknown authority",
                 "remote error: tls: unknown certificate authority");
 }
 
-TEST_F(RefusalTest, AnAuthorityOfTheSameNameIsNamedAsAHint) {
+TEST_F(RefusalTest, ErrorHintsAtACaWithTheSameName) {
   DemandCertificates();
   UseForClient(CertificateAuthority("test-ca").Issue({.common_name = "alice"}));
   ExpectRefusal(
@@ -84,7 +84,7 @@ TEST_F(RefusalTest, AnAuthorityOfTheSameNameIsNamedAsAHint) {
       "remote error: tls: unknown certificate authority");
 }
 
-TEST_F(RefusalTest, ASignatureOfAnotherKindIsAHintToo) {
+TEST_F(RefusalTest, ErrorHintsAtAnotherSignatureAlgorithm) {
   DemandCertificates();
   UseForClient(
       CertificateAuthority("test-ca", {.key = KeyKind::kRsa2048}).Issue({.common_name = "alice"}));
@@ -96,7 +96,7 @@ TEST_F(RefusalTest, ASignatureOfAnotherKindIsAHintToo) {
             "certificate \"test-ca\")");
 }
 
-TEST_F(RefusalTest, AnExpiredAuthority) {
+TEST_F(RefusalTest, RejectsAnExpiredCa) {
   const CertificateAuthority old("old-ca", {.from_s = -7200, .to_s = -3600});
   server_options_.trusted_ca_file = Write("old-ca.pem", old.cert_pem());
   UseForClient(old.Issue({.common_name = "alice"}));
@@ -118,7 +118,7 @@ TEST_F(RefusalTest, AnExpiredCertificate) {
   EXPECT_EQ(ClientError(), "remote error: tls: expired certificate");
 }
 
-TEST_F(RefusalTest, ACertificateOfTheFuture) {
+TEST_F(RefusalTest, RejectsACertificateThatIsNotYetValid) {
   DemandCertificates();
   UseForClient(ca_.Issue({.common_name = "alice", .from_s = 3600, .to_s = 7200}));
   ConnectAndRun();
@@ -126,7 +126,7 @@ TEST_F(RefusalTest, ACertificateOfTheFuture) {
   EXPECT_EQ(ClientError(), "remote error: tls: expired certificate");
 }
 
-TEST_F(RefusalTest, AServersCertificateIsNotAClients) {
+TEST_F(RefusalTest, RejectsAServerCertificateFromAClient) {
   DemandCertificates();
   UseForClient(ca_.Issue({.common_name = "alice", .for_clients = false}));
   ExpectRefusal(
@@ -134,7 +134,7 @@ TEST_F(RefusalTest, AServersCertificateIsNotAClients) {
       "remote error: tls: bad certificate");
 }
 
-TEST_F(RefusalTest, WithoutExtendedUsageACertificateIsBoth) {
+TEST_F(RefusalTest, CertificateWithoutExtendedKeyUsageServesBothRoles) {
   DemandCertificates();
   const CertificatePair both = ca_.Issue(
       {.common_name = "m0", .ips = {"127.0.0.1"}, .for_clients = false, .for_servers = false});
@@ -144,14 +144,14 @@ TEST_F(RefusalTest, WithoutExtendedUsageACertificateIsBoth) {
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
-TEST_F(RefusalTest, AChainOverAnAuthorityInBetween) {
+TEST_F(RefusalTest, ChainThroughAnIntermediateCa) {
   DemandCertificates();
   UseForClient(ca_.Intermediate("below").Issue({.common_name = "alice"}));
   ConnectAndRun();
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
-TEST_F(RefusalTest, AnAuthorityInBetweenIsTrustedByItself) {
+TEST_F(RefusalTest, IntermediateCaCanBeATrustAnchor) {
   const CertificateAuthority below = ca_.Intermediate("below");
   server_options_.trusted_ca_file = Write("below.pem", below.cert_pem());
   UseForClient(below.Issue({.common_name = "alice"}));
@@ -159,7 +159,7 @@ TEST_F(RefusalTest, AnAuthorityInBetweenIsTrustedByItself) {
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
-TEST_F(RefusalTest, ALeafSignsNothing) {
+TEST_F(RefusalTest, LeafCannotSignCertificates) {
   DemandCertificates();
   UseForClient(ca_.Leaf("leaf").Issue({.common_name = "alice"}));
   ExpectRefusal(
@@ -169,7 +169,7 @@ TEST_F(RefusalTest, ALeafSignsNothing) {
       "remote error: tls: unknown certificate authority");
 }
 
-TEST_F(RefusalTest, AnAuthoritysLimitOnTheLengthOfChainsIsKept) {
+TEST_F(RefusalTest, EnforcesThePathLengthConstraint) {
   DemandCertificates();
   UseForClient(ca_.Intermediate("last", "CA:TRUE,pathlen:0")
                    .Intermediate("below")
@@ -179,7 +179,7 @@ TEST_F(RefusalTest, AnAuthoritysLimitOnTheLengthOfChainsIsKept) {
       "remote error: tls: bad certificate");
 }
 
-TEST_F(RefusalTest, ALeafMayHaveItsAuthoritysName) {
+TEST_F(RefusalTest, LeafMayHaveTheNameOfItsCa) {
   DemandCertificates();
   UseForClient(ca_.Issue({.namesake = true}));
   ConnectAndRun();
@@ -187,7 +187,7 @@ TEST_F(RefusalTest, ALeafMayHaveItsAuthoritysName) {
   EXPECT_TRUE(server_->peer().verified);
 }
 
-TEST_F(RefusalTest, ANamesakeIsNotMoreThanOthers) {
+TEST_F(RefusalTest, LeafWithTheNameOfItsCaIsStillVerified) {
   DemandCertificates();
   UseForClient(ca_.Issue({.for_clients = false, .namesake = true}));
   ExpectRefusal(
@@ -237,7 +237,7 @@ TEST_F(RefusalTest, RevokedSerialsAreRefused) {
   EXPECT_TRUE(Connected()) << ServerError() << ClientError();
 }
 
-TEST_F(RefusalTest, ServersNames) {
+TEST_F(RefusalTest, VerifiesServerNames) {
   ExpectRefusalByClient("certificate is valid for 127.0.0.1, not 10.0.0.1", "10.0.0.1");
   ExpectRefusalByClient("certificate is valid for localhost, not example.com", "example.com");
   UseForServer(ca_.Issue({.common_name = "s", .dns_names = {"a", "*.b.com"}}));
@@ -252,17 +252,17 @@ TEST_F(RefusalTest, ServersNames) {
                         "other");
 }
 
-TEST_F(RefusalTest, ServersOfUnknownAuthorities) {
+TEST_F(RefusalTest, RejectsServersOfUnknownCas) {
   UseForServer(CertificateAuthority("other").Issue({.common_name = "s", .ips = {"127.0.0.1"}}));
   ExpectRefusalByClient("certificate signed by unknown authority", "127.0.0.1");
 }
 
-TEST_F(RefusalTest, AClientsCertificateIsNotAServers) {
+TEST_F(RefusalTest, RejectsAClientCertificateFromAServer) {
   UseForServer(ca_.Issue({.common_name = "s", .ips = {"127.0.0.1"}, .for_servers = false}));
   ExpectRefusalByClient("certificate specifies an incompatible key usage", "127.0.0.1");
 }
 
-TEST_F(RefusalTest, VerificationOfServersCanBeLeftOut) {
+TEST_F(RefusalTest, ServerVerificationCanBeSkipped) {
   UseForServer(CertificateAuthority("other").Issue({.common_name = "s"}));
   client_options_.skip_server_verification = true;
   ConnectAndRun("10.9.8.7");
@@ -270,14 +270,14 @@ TEST_F(RefusalTest, VerificationOfServersCanBeLeftOut) {
   EXPECT_FALSE(client_->peer().verified);
 }
 
-TEST_F(RefusalTest, VersionsThatDoNotMeet) {
+TEST_F(RefusalTest, NoCommonVersion) {
   server_options_.min_version = Version::kTls13;
   client_options_.max_version = Version::kTls12;
   ExpectRefusal("tls: client offered only unsupported versions: [303 302 301]",
                 "remote error: tls: protocol version not supported");
 }
 
-TEST_F(RefusalTest, CipherSuitesThatDoNotMeet) {
+TEST_F(RefusalTest, NoCommonCipherSuite) {
   server_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"};
   client_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   client_options_.max_version = Version::kTls12;
@@ -286,7 +286,7 @@ TEST_F(RefusalTest, CipherSuitesThatDoNotMeet) {
       "remote error: tls: handshake failure");
 }
 
-TEST_F(RefusalTest, NoSuiteOfTls12IsOnIfOnlySuitesOfTls13AreNamed) {
+TEST_F(RefusalTest, ListingOnlyTls13SuitesDisablesAllTls12Suites) {
   server_options_.cipher_suites = {"TLS_AES_128_GCM_SHA256"};
   ConnectAndRun();
   EXPECT_TRUE(Connected());
@@ -297,7 +297,7 @@ TEST_F(RefusalTest, NoSuiteOfTls12IsOnIfOnlySuitesOfTls13AreNamed) {
       "remote error: tls: handshake failure");
 }
 
-TEST_F(RefusalTest, ACertificateThatIsNotForTheSuitesOffered) {
+TEST_F(RefusalTest, CertificateIncompatibleWithTheOfferedSuites) {
   UseForServer(ca_.Issue({.common_name = "s", .ips = {"127.0.0.1"}, .key = KeyKind::kRsa2048}));
   client_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   client_options_.max_version = Version::kTls12;

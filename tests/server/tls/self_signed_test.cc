@@ -19,7 +19,7 @@ class SelfSignedTest : public TlsTest {
   const std::string made_ = dir_ / "fixtures/peer";
 };
 
-TEST_F(SelfSignedTest, MembersWithCertificatesOfTheirOwnConnect) {
+TEST_F(SelfSignedTest, MembersWithSelfSignedCertificatesConnect) {
   ASSERT_OK_AND_ASSIGN(server_options_,
                        WithSelfSigned({}, made_, {"127.0.0.1:2380", "[::1]:2380", "m0:2380"}, 1));
   client_options_ = server_options_;
@@ -40,7 +40,7 @@ TEST_F(SelfSignedTest, AClientThatTrustsItChecksItsNames) {
             "127.0.0.2");
 }
 
-TEST_F(SelfSignedTest, TheKeyIsItsOwnersAlone) {
+TEST_F(SelfSignedTest, KeyIsOwnerOnly) {
   ASSERT_OK_AND_ASSIGN(const Options made, WithSelfSigned({}, made_, {"m0"}, 1));
   struct stat s;
   ASSERT_EQ(stat(made.key_file.c_str(), &s), 0);
@@ -51,7 +51,7 @@ TEST_F(SelfSignedTest, TheKeyIsItsOwnersAlone) {
               testing::StartsWith("-----BEGIN EC PRIVATE KEY-----\n"));
 }
 
-TEST_F(SelfSignedTest, FilesThatAreThereAreUsedAgain) {
+TEST_F(SelfSignedTest, ReusesExistingFiles) {
   ASSERT_OK_AND_ASSIGN(const Options made, WithSelfSigned({}, made_, {"m0"}, 1));
   const std::string first = *PosixEnv().ReadFile(made.cert_file);
   ASSERT_OK(WithSelfSigned({}, made_, {"m1"}, 1).status());
@@ -61,7 +61,7 @@ TEST_F(SelfSignedTest, FilesThatAreThereAreUsedAgain) {
   EXPECT_NE(*PosixEnv().ReadFile(made.cert_file), first);
 }
 
-TEST_F(SelfSignedTest, DemandsOnOthersAreDropped) {
+TEST_F(SelfSignedTest, DisablesPeerVerification) {
   const Options asked{.trusted_ca_file = "ca.pem",
                       .client_cert_auth = true,
                       .allowed_cns = {"a"},

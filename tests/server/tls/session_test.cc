@@ -38,7 +38,7 @@ TEST_F(SessionTest, BytesTravelBothWays) {
   ExpectTransfer(client_.get(), server_.get(), large);
 }
 
-TEST_F(SessionTest, NothingIsResumed) {
+TEST_F(SessionTest, SessionsAreNotResumed) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
   ExpectTransfer(server_.get(), client_.get(), "after any ticket");
@@ -50,7 +50,7 @@ TEST_F(SessionTest, NothingIsResumed) {
   }
 }
 
-TEST_F(SessionTest, PendingIsTrueWhileBytesAreAtHand) {
+TEST_F(SessionTest, PendingIsTrueWhileBytesAreBuffered) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
   size_t n = 0;
@@ -67,7 +67,7 @@ TEST_F(SessionTest, PendingIsTrueWhileBytesAreAtHand) {
   EXPECT_FALSE(client_->pending());
 }
 
-TEST_F(SessionTest, AnEndBehindBytesIsPending) {
+TEST_F(SessionTest, CloseNotifyAfterDataIsPending) {
   ConnectAndRun();
   ASSERT_TRUE(Connected());
   size_t n = 0;
@@ -81,7 +81,7 @@ TEST_F(SessionTest, AnEndBehindBytesIsPending) {
   EXPECT_FALSE(client_->pending());
 }
 
-TEST_F(SessionTest, ClientsOfferAlpnOnlyIfToldTo) {
+TEST_F(SessionTest, ClientsOfferAlpnOnlyIfConfigured) {
   server_options_.alpn = client_options_.alpn = {"h2"};
   ConnectAndRun();
   EXPECT_TRUE(Connected());
@@ -96,7 +96,7 @@ TEST_F(SessionTest, ClientsOfferAlpnOnlyIfToldTo) {
   EXPECT_EQ(ClientError(), "remote error: tls: no application protocol");
 }
 
-TEST_F(SessionTest, NamesOfTheRefusedAreKnown) {
+TEST_F(SessionTest, ExposesTheNamesOfARejectedPeer) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   server_options_.allowed_cns = {"bob"};
   UseForClient(ca_.Issue({.common_name = "eve", .dns_names = {"e"}, .ips = {"10.0.0.1"}}));
@@ -126,7 +126,7 @@ TEST_F(SessionTest, APartOfARecordIsNotPending) {
   EXPECT_EQ(n, 5u);
 }
 
-TEST_F(SessionTest, AnEndInOrder) {
+TEST_F(SessionTest, OrderlyShutdown) {
   ConnectAndRun();
   size_t n = 0;
   char byte;
@@ -141,7 +141,7 @@ TEST_F(SessionTest, AnEndInOrder) {
   EXPECT_EQ(server_->Read(&byte, 1, &n), Progress::kDone);
 }
 
-TEST_F(SessionTest, AWriteAfterTheOtherSideHasGoneIsAnErrorNotAnEnd) {
+TEST_F(SessionTest, WriteAfterPeerDisconnectIsAnErrorNotEof) {
   ConnectAndRun();
   server_->SendEnd();
   sockets_->CloseServer();
@@ -152,7 +152,7 @@ TEST_F(SessionTest, AWriteAfterTheOtherSideHasGoneIsAnErrorNotAnEnd) {
   EXPECT_THAT(client_->error(), testing::HasSubstr(": write: broken pipe"));
 }
 
-TEST_F(SessionTest, NothingIsWrittenAfterTheOwnEnd) {
+TEST_F(SessionTest, WritesNothingAfterSendingCloseNotify) {
   ConnectAndRun();
   client_->SendEnd();
   size_t n = 0;
@@ -172,7 +172,7 @@ TEST_F(SessionTest, ARefusalIsReadThoughTheWriteBeforeItFailed) {
   EXPECT_EQ(client_->error(), "remote error: tls: certificate required");
 }
 
-TEST_F(SessionTest, AnEndWithoutAWord) {
+TEST_F(SessionTest, EofWithoutCloseNotify) {
   ConnectAndRun();
   sockets_->CloseServer();
   size_t n = 0;
@@ -184,7 +184,7 @@ TEST_F(SessionTest, AnEndWithoutAWord) {
   EXPECT_EQ(client_->Write("x", 1, &n), Progress::kFailed);
 }
 
-TEST_F(SessionTest, AnEndInTheMiddleOfARecordIsAnError) {
+TEST_F(SessionTest, EofInsideARecordIsAnError) {
   ConnectAndRun();
   ASSERT_EQ(send(sockets_->server(), "\x17\x03\x03\x00\x20half", 9, 0), 9);
   sockets_->CloseServer();
@@ -206,7 +206,7 @@ TEST_F(SessionTest, ARecordThatDoesNotDecryptIsAnErrorOfBothSides) {
   EXPECT_EQ(server_->error(), "remote error: tls: bad record MAC");
 }
 
-TEST_F(SessionTest, AResetNamesTheTwoEnds) {
+TEST_F(SessionTest, ResetErrorNamesBothEndpoints) {
   ConnectAndRun();
   // Unread bytes turn a close into a reset.
   size_t n = 0;
@@ -218,7 +218,7 @@ TEST_F(SessionTest, AResetNamesTheTwoEnds) {
   EXPECT_EQ(client_->TimeoutError(), "read unix @->@: i/o timeout");
 }
 
-TEST_F(SessionTest, ServerNameIsWhatTheClientAskedFor) {
+TEST_F(SessionTest, ServerNameIsTheClientsSni) {
   ConnectAndRun("localhost");
   EXPECT_TRUE(Connected()) << ClientError();
   EXPECT_EQ(server_->server_name(), "localhost");

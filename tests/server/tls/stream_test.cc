@@ -148,7 +148,7 @@ TEST_F(StreamTest, SmallBuffersOfOneWriteAreOneRecord) {
   EXPECT_EQ(received, head + body);
 }
 
-TEST_F(StreamTest, CloseEndsTheOtherSidesRead) {
+TEST_F(StreamTest, CloseCompletesThePeersRead) {
   MakeStreams(true);
   Stream::Error end;
   char byte;
@@ -158,7 +158,7 @@ TEST_F(StreamTest, CloseEndsTheOtherSidesRead) {
   EXPECT_EQ(end, asio::error::eof);
 }
 
-TEST_F(StreamTest, CloseEndsTheOwnRead) {
+TEST_F(StreamTest, CloseCancelsALocalRead) {
   MakeStreams(true);
   Stream::Error end;
   char byte;
@@ -168,7 +168,7 @@ TEST_F(StreamTest, CloseEndsTheOwnRead) {
   EXPECT_EQ(end, asio::error::operation_aborted);
 }
 
-TEST_F(StreamTest, CloseEndsAHandshakeThatGetsNoAnswer) {
+TEST_F(StreamTest, CloseCancelsAStalledHandshake) {
   MakeStreams(false);
   Stream::Error end;
   a_->Handshake(*Session::NewServer(server_context_.get(), a_->socket().native_handle()),
@@ -178,7 +178,7 @@ TEST_F(StreamTest, CloseEndsAHandshakeThatGetsNoAnswer) {
   EXPECT_EQ(end, asio::error::operation_aborted);
 }
 
-TEST_F(StreamTest, AFailedHandshakeSaysWhy) {
+TEST_F(StreamTest, FailedHandshakeReportsTheReason) {
   MakeStreams(false);
   Stream::Error end;
   a_->Handshake(*Session::NewServer(server_context_.get(), a_->socket().native_handle()),
@@ -189,7 +189,7 @@ TEST_F(StreamTest, AFailedHandshakeSaysWhy) {
   EXPECT_EQ(a_->session()->error(), "tls: first record does not look like a TLS handshake");
 }
 
-TEST_F(StreamTest, TryWriteTakesWhatThereIsRoomFor) {
+TEST_F(StreamTest, TryWriteAcceptsAsMuchAsFits) {
   MakeStreams(true);
   const std::string bytes = Pattern(50'000'000);
   size_t sent = 0;

@@ -34,7 +34,7 @@ TEST_F(VerifyTest, WithoutNamesAnyAddressIsFine) {
   EXPECT_EQ(Check({.common_name = "m0"}, "@"), "");
 }
 
-TEST_F(VerifyTest, AnIpNameDecidesAlone) {
+TEST_F(VerifyTest, IpSanAloneDecides) {
   const PeerIdentity peer{.ip_addresses = {"127.0.0.1", "::1"}};
   EXPECT_EQ(Check(peer, "127.0.0.1:4711"), "");
   EXPECT_EQ(Check(peer, "[::1]:4711"), "");

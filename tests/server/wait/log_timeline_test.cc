@@ -33,7 +33,7 @@ TEST_F(LogTimelineTest, AnEntryHasTheTimesOfItsBatches) {
   EXPECT_EQ(Of(13).logged, At(3));
 }
 
-TEST_F(LogTimelineTest, WhatIsNotKnownIsTheEpoch) {
+TEST_F(LogTimelineTest, UnknownTimesAreTheEpoch) {
   EXPECT_EQ(Of(1).logged, TimePoint());
   timeline_.OnLogged(Index(10), At(1));
   EXPECT_EQ(Of(9).logged, TimePoint()) << "may have come before the first batch";

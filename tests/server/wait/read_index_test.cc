@@ -29,7 +29,7 @@ class ReadIndexTest : public ::testing::Test {
   Read b_;
 };
 
-TEST_F(ReadIndexTest, ReadWaitsForAnswerAndThenForTheStore) {
+TEST_F(ReadIndexTest, ReadWaitsForTheResponseAndThenForApply) {
   EXPECT_EQ(reads_.Add(Never(), &a_), Added::kWakeRaft);
   EXPECT_TRUE(Start(1));
   reads_.OnResponse(1, Index(5));
@@ -41,7 +41,7 @@ TEST_F(ReadIndexTest, ReadWaitsForAnswerAndThenForTheStore) {
   EXPECT_EQ(a_.error, Error::kOk);
 }
 
-TEST_F(ReadIndexTest, AppliedAlreadyMeansAtOnce) {
+TEST_F(ReadIndexTest, CompletesImmediatelyIfAlreadyApplied) {
   reads_.OnApplied(Index(9));
   (void)reads_.Add(Never(), &a_);
   Start(1);
@@ -62,7 +62,7 @@ TEST_F(ReadIndexTest, ReadsJoinTheNextRoundNotTheRunningOne) {
   EXPECT_EQ(b_.resumed, 1);
 }
 
-TEST_F(ReadIndexTest, UnansweredRoundIsAskedAgainAndAnyOfItsIdsWillDo) {
+TEST_F(ReadIndexTest, RetriesARoundAndAcceptsAnyOfItsIds) {
   (void)reads_.Add(Never(), &a_);
   Start(1);
   EXPECT_FALSE(Start(2));
@@ -102,7 +102,7 @@ TEST_F(ReadIndexTest, LeaderChangeFailsTheRoundOnly) {
   EXPECT_EQ(b_.resumed, 1);
 }
 
-TEST_F(ReadIndexTest, RoundWithoutAnswerTimesOut) {
+TEST_F(ReadIndexTest, RoundWithoutAResponseTimesOut) {
   (void)reads_.Add(Never(), &a_);
   Start(1);
   clock_.Advance(std::chrono::seconds(7));
@@ -111,7 +111,7 @@ TEST_F(ReadIndexTest, RoundWithoutAnswerTimesOut) {
   EXPECT_EQ(a_.resumed, 1);
 }
 
-TEST_F(ReadIndexTest, ClientsDeadlineEndsItsReadWhereverItIs) {
+TEST_F(ReadIndexTest, ClientDeadlineFailsAReadAtAnyStage) {
   Read waits_for_store;
   (void)reads_.Add(clock_.Now() + std::chrono::seconds(1), &waits_for_store);
   Start(1);
@@ -138,7 +138,7 @@ TEST_F(ReadIndexTest, AbandonedReadIsNotResumed) {
   EXPECT_EQ(a_.resumed, 0);
 }
 
-TEST_F(ReadIndexTest, CloseEndsEverything) {
+TEST_F(ReadIndexTest, CloseFailsAllReads) {
   (void)reads_.Add(Never(), &a_);
   reads_.Close(Error::kStopped);
   EXPECT_EQ(a_.error, Error::kStopped);

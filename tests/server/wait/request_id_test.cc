@@ -15,7 +15,7 @@ TEST(RequestIdTest, LayoutIsMemberTimeCounter) {
   EXPECT_EQ(ids.Next(), 0xF234012345678902u);
 }
 
-TEST(RequestIdTest, CounterRunsOnIntoTheTime) {
+TEST(RequestIdTest, CounterOverflowsIntoTheTimestamp) {
   RequestIdGenerator ids(MemberId(1), kThen);
   std::set<uint64_t> seen;
   for (int i = 0; i < 1000; ++i) seen.insert(ids.Next());

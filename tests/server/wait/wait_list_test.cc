@@ -105,7 +105,7 @@ TEST_F(WaitListTest, AbandonedCallIsNeverResumed) {
   EXPECT_FALSE(list_.Abandon(&call_));
 }
 
-TEST_F(WaitListTest, AbandonAfterCompletionSaysNo) {
+TEST_F(WaitListTest, AbandonAfterCompletionReturnsFalse) {
   ASSERT_TRUE(list_.Add(1, In(1), &call_));
   Complete(1);
   EXPECT_FALSE(list_.Abandon(&call_));
@@ -135,7 +135,7 @@ TEST_F(WaitListTest, TheReasonDependsOnWhenTheCallBegan) {
   EXPECT_EQ(added_at_, begin);
 }
 
-TEST_F(WaitListTest, AnswerReplacesTheResult) {
+TEST_F(WaitListTest, PresetErrorReplacesTheResult) {
   ASSERT_TRUE(list_.Add(1, In(1), &call_, Error::kNoSpace));
   Complete(1);
   EXPECT_EQ(call_.error, Error::kNoSpace);
@@ -164,7 +164,7 @@ TEST_F(WaitListTest, RedirectedCallCanBeAbandoned) {
   EXPECT_EQ(call_.resumed, 0);
 }
 
-TEST_F(WaitListTest, ClosedListEndsAllAndTakesNoMore) {
+TEST_F(WaitListTest, CloseFailsAllWaitersAndRejectsNewOnes) {
   ASSERT_TRUE(list_.Add(1, In(1), &call_));
   list_.Close(Error::kStopped);
   EXPECT_EQ(call_.error, Error::kStopped);

@@ -44,7 +44,7 @@ TEST_F(CommandLineTest, CommandsAreFoundAmongFlagsAndMayBeAbbreviated) {
   EXPECT_EQ(Find({}), "etcdutl");
 }
 
-TEST_F(CommandLineTest, WhatIsNoCommandGetsSuggestions) {
+TEST_F(CommandLineTest, UnknownCommandGetsSuggestions) {
   EXPECT_EQ(Find({"backup"}), "unknown command \"backup\" for \"etcdutl\"");
   EXPECT_EQ(Find({"h"}), "unknown command \"h\" for \"etcdutl\"\n\nDid you mean this?\n\thashkv\n");
   EXPECT_EQ(Find({"snapshoot"}),
@@ -70,7 +70,7 @@ TEST_F(CommandLineTest, FlagsTakeTheirValuesInEveryForm) {
   EXPECT_EQ(Parse({"-w", "table"}).values.Text("write-out"), "table");
 }
 
-TEST_F(CommandLineTest, TheFirstErrorOfAFlagIsTold) {
+TEST_F(CommandLineTest, ReportsTheFirstFlagError) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
       {{"--bad", "--worse"}, "unknown flag: --bad"},
       {{"-z", "x"}, "unknown shorthand flag: 'z' in -z"},
@@ -94,7 +94,7 @@ TEST_F(CommandLineTest, TheFirstErrorOfAFlagIsTold) {
   for (const auto& [words, error] : cases) EXPECT_EQ(Parse(words).error, error);
 }
 
-TEST_F(CommandLineTest, AWrongCommandLineEndsWithOne) {
+TEST_F(CommandLineTest, InvalidCommandLineExitsWith1) {
   EXPECT_EQ(Run("nosuch"), 1);
   EXPECT_EQ(err(),
             "Error: unknown command \"nosuch\" for \"etcdutl\"\nRun 'etcdutl --help' for usage.\n"
@@ -110,7 +110,7 @@ TEST_F(CommandLineTest, AWrongCommandLineEndsWithOne) {
   EXPECT_EQ(out(), "");
 }
 
-TEST_F(CommandLineTest, BadArgumentsOfACommandEndWith128) {
+TEST_F(CommandLineTest, InvalidCommandArgumentsExitWith128) {
   EXPECT_EQ(Run("snapshot status"), 128);
   EXPECT_EQ(err(), "Error: snapshot status requires exactly one argument\n");
   EXPECT_EQ(Run("snapshot restore a b"), 128);
@@ -121,7 +121,7 @@ TEST_F(CommandLineTest, BadArgumentsOfACommandEndWith128) {
   }
 }
 
-TEST_F(CommandLineTest, HelpIsTheUsage) {
+TEST_F(CommandLineTest, HelpPrintsTheUsage) {
   EXPECT_EQ(Run("help snapshot status"), 0);
   const std::string usage = out();
   EXPECT_THAT(usage, StartsWith("Usage:\n  etcdutl snapshot status <filename> [flags]\n\nFlags:\n"
@@ -135,7 +135,7 @@ TEST_F(CommandLineTest, HelpIsTheUsage) {
   EXPECT_THAT(err(), StartsWith("Unknown help topic [`nosuch`]\nUsage:\n"));
 }
 
-TEST_F(CommandLineTest, TheProgramGoesByTheNameItIsCalled) {
+TEST_F(CommandLineTest, UsesTheInvokedProgramName) {
   EXPECT_EQ(RunWords({"./kvorumutl", "hashkv", "-h"}), 0);
   EXPECT_THAT(out(), StartsWith("Usage:\n  kvorumutl hashkv <filename> [flags]\n"));
   EXPECT_EQ(RunWords({}), 0);

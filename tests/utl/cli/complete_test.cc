@@ -20,7 +20,7 @@ class CompleteTest : public ToolTest {
   }
 };
 
-TEST_F(CompleteTest, CommandsFlagsAndValuesAreKnown) {
+TEST_F(CompleteTest, CompletesCommandsFlagsAndValues) {
   EXPECT_EQ(Completions({""}), "completion defrag hashkv help migrate snapshot version :4 ");
   EXPECT_EQ(Completions({"snapshot", ""}), "restore status :4 ");
   EXPECT_EQ(Completions({"snapshot", "re"}), "restore :4 ");
@@ -33,7 +33,7 @@ TEST_F(CompleteTest, CommandsFlagsAndValuesAreKnown) {
   EXPECT_EQ(Completions({"help", "snapshot", "r"}), "restore :4 ");
 }
 
-TEST_F(CompleteTest, FilesAndDirectoriesAreTheShells) {
+TEST_F(CompleteTest, LeavesFilesAndDirectoriesToTheShell) {
   EXPECT_EQ(Completions({"snapshot", "status", ""}), ":0 ");
   EXPECT_EQ(Completions({"snapshot", "restore", "--data-dir", ""}), ":16 ");
   EXPECT_EQ(Completions({"snapshot", "restore", "--wal-dir=x"}), ":16 ");
@@ -53,7 +53,7 @@ TEST_F(CompleteTest, NothingIsOfferedWhereNothingFits) {
   EXPECT_EQ(RunWords({"etcdutl", "__complete"}), 1);
 }
 
-TEST_F(CompleteTest, TextsFollowATab) {
+TEST_F(CompleteTest, DescriptionsFollowATab) {
   EXPECT_EQ(RunWords({"etcdutl", "__complete", "v"}), 0);
   EXPECT_EQ(out(), "version\tPrints the version of etcdutl\n:4\n");
   EXPECT_EQ(err(), "Completion ended with directive: ShellCompDirectiveNoFileComp\n");

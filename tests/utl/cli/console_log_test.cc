@@ -9,7 +9,7 @@
 namespace kvorum::utl {
 namespace {
 
-TEST(ConsoleLogTest, LinesAreZapsForPeople) {
+TEST(ConsoleLogTest, LinesMatchZapsConsoleFormat) {
   ManualClock clock;
   std::ostringstream out;
   ConsoleLog log(out, clock);

@@ -13,14 +13,14 @@ class OutputTest : public ToolTest {
                        .json = R"({"hash":26})"};
 };
 
-TEST_F(OutputTest, EachFormIsPrinted) {
+TEST_F(OutputTest, PrintsEachFormat) {
   EXPECT_EQ(Print(report_, "simple", context()).code, 0);
   EXPECT_EQ(Print(report_, "json", context()).code, 0);
   EXPECT_EQ(Print(report_, "fields", context()).code, 0);
   EXPECT_EQ(out(), "1a, 7\n{\"hash\":26}\n\"Hash\" : 26\n\"Keys\" : 7\n");
 }
 
-TEST_F(OutputTest, ATableHasTitlesInTheMiddleAndCellsToTheRight) {
+TEST_F(OutputTest, TableCentersHeadersAndRightAlignsCells) {
   EXPECT_EQ(TableText({{"hash", "1"}, {"rev", "123456"}}),
             "┌──────┬────────┐\n"
             "│ HASH │  REV   │\n"
@@ -29,7 +29,7 @@ TEST_F(OutputTest, ATableHasTitlesInTheMiddleAndCellsToTheRight) {
             "└──────┴────────┘\n");
 }
 
-TEST_F(OutputTest, OtherFormsEndWithFour) {
+TEST_F(OutputTest, UnknownFormatsExitWith4) {
   EXPECT_EQ(CheckFormat("protobuf").code, 0);
   EXPECT_EQ(Print(report_, "protobuf", context()).code, 4);
   EXPECT_EQ(Print(report_, "protobuf", context()).error, "protobuf not supported as output format");

@@ -9,7 +9,7 @@ namespace {
 
 using ProgressTest = ToolTest;
 
-TEST_F(ProgressTest, ATerminalIsToldAfterASecondAndNotTooOften) {
+TEST_F(ProgressTest, TerminalUpdatesStartAfterASecondAndAreRateLimited) {
   terminal_ = true;
   const CommandContext where = context();
   {
@@ -28,7 +28,7 @@ TEST_F(ProgressTest, ATerminalIsToldAfterASecondAndNotTooOften) {
   EXPECT_EQ(err(), "\r\033[Kreading: 50 %\r\033[Kreading: 99 %\r\033[K");
 }
 
-TEST_F(ProgressTest, ItMakesRoomForOtherLines) {
+TEST_F(ProgressTest, ClearsItsLineForOtherOutput) {
   terminal_ = true;
   const CommandContext where = context();
   Progress progress(where, "reading", 200);
@@ -41,7 +41,7 @@ TEST_F(ProgressTest, ItMakesRoomForOtherLines) {
   EXPECT_EQ(err(), "\r\033[Kreading: 10 %\r\033[K");
 }
 
-TEST_F(ProgressTest, WithoutATotalTheTimeIsTold) {
+TEST_F(ProgressTest, ShowsElapsedTimeWithoutATotal) {
   terminal_ = true;
   const CommandContext where = context();
   Progress progress(where, "tidying", 0);
@@ -50,7 +50,7 @@ TEST_F(ProgressTest, WithoutATotalTheTimeIsTold) {
   EXPECT_EQ(err(), "\r\033[Ktidying: 12 s");
 }
 
-TEST_F(ProgressTest, APipeHearsNothing) {
+TEST_F(ProgressTest, PrintsNothingToAPipe) {
   const CommandContext where = context();
   {
     Progress progress(where, "reading", 200);
@@ -60,7 +60,7 @@ TEST_F(ProgressTest, APipeHearsNothing) {
   EXPECT_EQ(err(), "");
 }
 
-TEST_F(ProgressTest, ReadsOfAFileCount) {
+TEST_F(ProgressTest, CountsFileReads) {
   terminal_ = true;
   const CommandContext where = context();
   Progress progress(where, "reading", 8);

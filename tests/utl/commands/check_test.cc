@@ -129,7 +129,7 @@ TEST_F(CheckTest, UsesTheWalDirFlag) {
   EXPECT_THAT(out(), HasSubstr("--wal-dir"));
 }
 
-TEST_F(CheckTest, SaysThatAServerIsRunning) {
+TEST_F(CheckTest, ReportsARunningServer) {
   const auto expect_in_use = [this] {
     EXPECT_EQ(RunOurs({"check", data_}), 2);
     EXPECT_THAT(err(), HasSubstr("a server or another kvorumutl is running on " + data_));

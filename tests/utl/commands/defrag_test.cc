@@ -61,7 +61,7 @@ TEST_F(DefragTest, ADamagedValueDoesNotGetAValidChecksum) {
   EXPECT_TRUE(*PosixEnv().ReadFile(Database()) == damaged);
 }
 
-TEST_F(DefragTest, AnEtcdsFileIsWrittenAnewWithoutWhatIsFree) {
+TEST_F(DefragTest, RewritesABboltFileWithoutFreePages) {
   const std::string tidy = *PosixEnv().ReadFile(Database());
   // Adds unused space, as etcd does when it grows the file.
   ASSERT_OK(PosixEnv().WriteFile(Database(), tidy + std::string(1 << 20, '\0')));
@@ -74,7 +74,7 @@ TEST_F(DefragTest, AnEtcdsFileIsWrittenAnewWithoutWhatIsFree) {
 }
 
 // etcd opens its file first and then waits for the lock.
-TEST_F(DefragTest, WhoHasOpenedTheOldFileCannotGoOnInIt) {
+TEST_F(DefragTest, OpenHandleToTheOldFileBecomesUnusable) {
   ASSERT_OK_AND_ASSIGN(const auto waiting, PosixEnv().Open(Database(), OpenMode::kRead));
   ASSERT_EQ(Defrag(), 0) << err();
   const auto meta = mvcc::boltfile::ReadMeta(*waiting);
@@ -104,7 +104,7 @@ TEST_F(DefragTest, AFileInUseOrDamagedIsLeftAlone) {
   EXPECT_EQ(*PosixEnv().ReadFile(Database()), damaged);
 }
 
-TEST_F(DefragTest, ADirectoryWithoutADatabaseIsTold) {
+TEST_F(DefragTest, ReportsADirectoryWithoutADatabase) {
   EXPECT_EQ(Run("defrag --data-dir /nosuch"), 1);
   EXPECT_EQ(err(),
             "Error: Failed to defragment etcd data[/nosuch] (stat /nosuch/member/snap/db: no such "
@@ -140,7 +140,7 @@ class OurDefragTest : public DefragTest {
   }
 };
 
-TEST_F(OurDefragTest, AStoreOfOursIsCompactedToTheEnd) {
+TEST_F(OurDefragTest, FullyCompactsAKvorumStore) {
   ASSERT_EQ(Defrag(), 0) << err();
   ASSERT_OK_AND_ASSIGN(const auto store, Open());
   EXPECT_LT(store->size_bytes(), 50'000);

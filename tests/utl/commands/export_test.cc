@@ -38,7 +38,7 @@ class ExportTest : public MemberTest {
   const std::string out_dir_ = dir_ / "out";
 };
 
-TEST_F(ExportTest, ADirectoryHasLogAndDatabase) {
+TEST_F(ExportTest, ExportedDirectoryHasWalAndDatabase) {
   Start();
   ASSERT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 0) << err();
   EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(out_dir_ + "/member/snap/db")), SmallDatabase().at("key"));
@@ -50,7 +50,7 @@ TEST_F(ExportTest, ADirectoryHasLogAndDatabase) {
   EXPECT_THAT(err(), HasSubstr(out_dir_ + " exists"));
 }
 
-TEST_F(ExportTest, ASnapshotHasItsSum) {
+TEST_F(ExportTest, SnapshotHasItsChecksum) {
   Start();
   ASSERT_EQ(RunOurs({"snapshot", "save", out_dir_, "--data-dir", data_}), 0) << err();
   EXPECT_THAT(out(), EndsWith("Snapshot saved at " + out_dir_ + "\n"));
@@ -58,7 +58,7 @@ TEST_F(ExportTest, ASnapshotHasItsSum) {
   EXPECT_EQ(Run("snapshot restore " + out_dir_ + " --data-dir " + (dir_ / "again")), 0) << err();
 }
 
-TEST_F(ExportTest, ADirectoryOfNoKvorumIsTold) {
+TEST_F(ExportTest, ReportsANonKvorumDirectory) {
   EXPECT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 1);
   EXPECT_THAT(err(), HasSubstr("no kvorum backend found in " + data_));
   EXPECT_FALSE(PosixEnv().Exists(out_dir_));

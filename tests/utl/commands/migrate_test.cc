@@ -46,7 +46,7 @@ class MigrateTest : public ToolTest {
   const std::string data_ = dir_ / "data";
 };
 
-TEST_F(MigrateTest, TheTargetIsLookedAtFirst) {
+TEST_F(MigrateTest, ValidatesTheTargetFirst) {
   const std::vector<std::pair<std::string, std::string>> cases = {
       {"3", "wrong target version format, expected \"X.Y\", got \"3\""},
       {"3.6.1", "wrong target version format, expected \"X.Y\", got \"3.6.1\""},
@@ -61,7 +61,7 @@ TEST_F(MigrateTest, TheTargetIsLookedAtFirst) {
   EXPECT_EQ(err(), "Error: stat /nosuch/member/snap/db: no such file or directory\n");
 }
 
-TEST_F(MigrateTest, TheRowIsChangedAndNothingElse) {
+TEST_F(MigrateTest, ChangesOnlyTheStorageVersion) {
   Buckets expected = Rows();
   EXPECT_EQ(Migrate("--target-version 3.7"), 0);
   EXPECT_THAT(err(), EndsWith("\tstorage version up-to-date\t{\"storage-version\": \"3.7\"}\n"));
@@ -92,7 +92,7 @@ TEST_F(MigrateTest, UnknownReleasesAreRefusedUnlessForced) {
   EXPECT_EQ(Rows()["meta"]["storageVersion"], "3.8.0");
 }
 
-TEST_F(MigrateTest, ALogWithNewerEntriesForbidsTheWayBack) {
+TEST_F(MigrateTest, WalWithNewerEntriesPreventsADowngrade) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_downgrade_version_test()->set_ver("3.6.0");
   AppendToLog(request);
@@ -106,14 +106,14 @@ TEST_F(MigrateTest, ALogWithNewerEntriesForbidsTheWayBack) {
   EXPECT_FALSE(Rows()["meta"].contains("storageVersion"));
 }
 
-TEST_F(MigrateTest, WithoutALogNothingIsChanged) {
+TEST_F(MigrateTest, ChangesNothingWithoutAWal) {
   ASSERT_OK(PosixEnv().RemoveAll(data_ + "/member/wal"));
   EXPECT_EQ(Migrate("--target-version 3.6"), 1);
   EXPECT_THAT(err(), HasSubstr("Error: failed to get the lastest snapshot: "));
   EXPECT_EQ(Rows()["meta"]["storageVersion"], "3.7.0");
 }
 
-TEST_F(MigrateTest, AStoreOfOursIsNotForOtherReleases) {
+TEST_F(MigrateTest, RefusesToMigrateAKvorumStoreToOtherReleases) {
   server::Config config;
   config.data_dir = data_;
   ASSERT_OK(server::Bootstrap(config, PosixEnv(), clock_));

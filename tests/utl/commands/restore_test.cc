@@ -37,7 +37,7 @@ class RestoreTest : public ToolTest {
   }
 };
 
-TEST_F(RestoreTest, RowsAreThoseOfTheSnapshotButForTheMembership) {
+TEST_F(RestoreTest, RecordsMatchTheSnapshotExceptForMembership) {
   ASSERT_EQ(Run(kRestore), 0) << err();
   Buckets expected = SmallDatabase();
   expected["members"] = {{"8e9e05c52164694d",
@@ -62,7 +62,7 @@ TEST_F(RestoreTest, AValueThatIsDamagedBeforeTheFirstStartIsRefused) {
   EXPECT_THAT(Boot().status().ToString(), HasSubstr("snap/db: checksum mismatch"));
 }
 
-TEST_F(RestoreTest, UnknownBucketsAreCarriedOverAndMissingOnesMade) {
+TEST_F(RestoreTest, KeepsUnknownBucketsAndCreatesMissingOnes) {
   Save(WithSum(*WriteImage({{"key", {KeyRow(5, "a")}}, {"zoo", {{"lion", "roars"}}}})));
   ASSERT_EQ(Run(kRestore), 0) << err();
   const Buckets restored = Restored();
@@ -71,7 +71,7 @@ TEST_F(RestoreTest, UnknownBucketsAreCarriedOverAndMissingOnesMade) {
   EXPECT_EQ(restored.at("meta").size(), 2u);
 }
 
-TEST_F(RestoreTest, TheLogAddsTheMembersAndNamesTheSnapshot) {
+TEST_F(RestoreTest, WalAddsTheMembersAndRecordsTheSnapshot) {
   ASSERT_EQ(Run(std::string(kRestore) +
                 "--name b --initial-cluster c=http://c:1,a=http://a:1,b=http://b:1 "
                 "--initial-cluster-token t --initial-advertise-peer-urls http://b:1"),
@@ -119,7 +119,7 @@ TEST_F(RestoreTest, ABumpBeyondAllRevisionsIsRefused) {
   EXPECT_FALSE(env_.Exists("/r"));
 }
 
-TEST_F(RestoreTest, TheSumIsCheckedUnlessItIsNotTo) {
+TEST_F(RestoreTest, VerifiesTheChecksumUnlessSkipped) {
   const std::string image = *WriteImage(SmallDatabase());
   Save(image);
   EXPECT_EQ(Run(kRestore), 1);
@@ -132,7 +132,7 @@ TEST_F(RestoreTest, TheSumIsCheckedUnlessItIsNotTo) {
   EXPECT_EQ(Run(std::string(kRestore) + "--skip-hash-check"), 0) << err();
 }
 
-TEST_F(RestoreTest, WhatIsNoDatabaseEndsAsWhereTheOriginalPanics) {
+TEST_F(RestoreTest, InvalidDatabaseGivesEtcdutlsExitCodes) {
   Save("too short");
   EXPECT_EQ(Run(std::string(kRestore) + "--skip-hash-check"), 1);
   EXPECT_THAT(err(), EndsWith("Error: seek /saved: invalid argument\n"));
@@ -174,7 +174,7 @@ TEST_F(RestoreTest, AFileNamedLostAndFoundIsData) {
   EXPECT_EQ(Run(kRestore), 1);
 }
 
-TEST_F(RestoreTest, NeverRemovesWhatItDidNotCreate) {
+TEST_F(RestoreTest, RemovesOnlyFilesThatItCreated) {
   const std::vector<std::string> kept = {"/r/lost+found", "/w/lost+found", "/w.part", "/w.tmp"};
   for (const std::string& dir : kept) {
     ASSERT_OK(env_.CreateDirs(dir));

@@ -28,7 +28,7 @@ class StatusTest : public ToolTest {
   TempDir dir_;
 };
 
-TEST_F(StatusTest, EveryRowIsHashedAndLiveKeysAreCounted) {
+TEST_F(StatusTest, HashesEveryRecordAndCountsLiveKeys) {
   const Buckets buckets = SmallDatabase();
   uint32_t hash = 0;
   for (const auto& [name, rows] : buckets) {
@@ -53,7 +53,7 @@ TEST_F(StatusTest, AnEmptyStoreAndAnOldOneHaveAStatus) {
   EXPECT_EQ(bare.hash, 0u);
 }
 
-TEST_F(StatusTest, DamageIsTold) {
+TEST_F(StatusTest, ReportsCorruption) {
   std::string image = *WriteImage(SmallDatabase());
   EXPECT_EQ(Read("").status().message(), "invalid database");
   EXPECT_EQ(Read(std::string(9000, 'x')).status().message(), "invalid database");
@@ -68,7 +68,7 @@ TEST_F(StatusTest, DamageIsTold) {
             "\"no revision\" err: invalid revision");
 }
 
-TEST_F(StatusTest, TheCommandPrintsIt) {
+TEST_F(StatusTest, CommandPrintsTheStatus) {
   const std::string image = *WriteImage(SmallDatabase());
   const std::string path = Save(WithSum(image));
   EXPECT_EQ(Run("snapshot status -w json " + path), 0);
@@ -116,7 +116,7 @@ TEST_F(StatusTest, AMissingHashIsAWarningUnlessItIsRequired) {
   EXPECT_THAT(err(), StartsWith("Error: snapshot missing hash: "));
 }
 
-TEST_F(StatusTest, AFileThatIsNotThereIsToldBeforeABadForm) {
+TEST_F(StatusTest, ReportsAMissingFileBeforeAnInvalidFormat) {
   EXPECT_EQ(Run("snapshot status -w bad /nosuch"), 1);
   EXPECT_EQ(err(), "Error: stat /nosuch: no such file or directory\n");
   EXPECT_EQ(Run("snapshot status -w bad " + Save("x")), 4);

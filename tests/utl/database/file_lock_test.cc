@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration kAtOnce{1};
 
-TEST(FileLockTest, ReadersShareAndAWriterIsAlone) {
+TEST(FileLockTest, ReadLocksAreSharedAndWriteLocksAreExclusive) {
   const TempDir dir;
   const std::string path = dir / "db";
   ASSERT_OK(PosixEnv().WriteFile(path, ""));
@@ -40,7 +40,7 @@ size_t Openings(const std::string& path) {
   return count;
 }
 
-TEST(FileLockTest, WhoWaitsGetsTheLockOfTheFileThatIsThereThen) {
+TEST(FileLockTest, WaiterLocksTheFileCurrentlyAtThePath) {
   const TempDir dir;
   const std::string path = dir / "db";
   ASSERT_OK(PosixEnv().WriteFile(path, "old"));

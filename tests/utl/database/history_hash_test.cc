@@ -76,7 +76,7 @@ TEST_F(HistoryHashTest, RandomHistoriesHashAsInAStore) {
   }
 }
 
-TEST_F(HistoryHashTest, ACompactionThatWasOnlyBegunCounts) {
+TEST_F(HistoryHashTest, HonorsAnUnfinishedCompaction) {
   for (int i = 0; i < 10; ++i) Put("a", "v");
   Commit();
   mvcc::boltfile::Buckets buckets = RowsOfStore();
@@ -88,7 +88,7 @@ TEST_F(HistoryHashTest, ACompactionThatWasOnlyBegunCounts) {
   EXPECT_EQ(files.compacted, Revision(8));
 }
 
-TEST_F(HistoryHashTest, DamageIsTold) {
+TEST_F(HistoryHashTest, ReportsCorruption) {
   EXPECT_CODE(kDataLoss, HashImage("", 0));
   EXPECT_CODE(kDataLoss, HashImage(*mvcc::boltfile::WriteImage({{"key", {{"x", "y"}}}}), 0));
   EXPECT_CODE(kDataLoss,

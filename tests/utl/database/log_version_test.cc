@@ -12,7 +12,7 @@ LogEntry Entry(const etcdserverpb::InternalRaftRequest& request) {
   return {.term = Term(1), .index = Index(5), .data = SharedBytes(request.SerializeAsString())};
 }
 
-TEST(LogVersionTest, TheNewestThingInTheLogDecides) {
+TEST(LogVersionTest, NewestFeatureInTheWalDeterminesTheVersion) {
   etcdserverpb::InternalRaftRequest put;
   put.mutable_put()->set_key("a");
   etcdserverpb::InternalRaftRequest version;
@@ -30,7 +30,7 @@ TEST(LogVersionTest, TheNewestThingInTheLogDecides) {
   EXPECT_EQ(minimal(), "3.99.0");
 }
 
-TEST(LogVersionTest, ChangesOfTheConfigurationAreOldNews) {
+TEST(LogVersionTest, ConfigurationChangesNeedNoNewRelease) {
   std::vector<LogEntry> entries = {{.type = EntryType::kConfChange, .index = Index(1)}};
   EXPECT_EQ((*MinimalRelease(entries))->text(), "3.0.0");
   entries.push_back({.type = EntryType::kConfChangeV2, .index = Index(2)});
@@ -39,7 +39,7 @@ TEST(LogVersionTest, ChangesOfTheConfigurationAreOldNews) {
 }
 
 // The ID, method and path of the v2 request with which etcd 3.5 publishes the cluster version.
-TEST(LogVersionTest, RequestsOfTheSecondVersionsApiNameNoRelease) {
+TEST(LogVersionTest, V2RequestsImplyNoRelease) {
   const std::vector<LogEntry> entries = {
       {.index = Index(4), .data = SharedBytes("\x08\x07\x12\x03PUT\x1a\x0a/0/version")}};
   const auto release = MinimalRelease(entries);
@@ -47,7 +47,7 @@ TEST(LogVersionTest, RequestsOfTheSecondVersionsApiNameNoRelease) {
   EXPECT_EQ(*release, std::nullopt);
 }
 
-TEST(LogVersionTest, AnEntryThatIsNoRequestIsTold) {
+TEST(LogVersionTest, ReportsAnEntryThatIsNotARequest) {
   const std::vector<LogEntry> entries = {{.index = Index(9), .data = SharedBytes("\xff\xff")}};
   EXPECT_CODE(kDataLoss, MinimalRelease(entries));
 }

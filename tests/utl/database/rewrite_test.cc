@@ -19,7 +19,7 @@ class RewriteTest : public ToolTest {
   }
 };
 
-TEST_F(RewriteTest, WithoutAChangeTheRowsStay) {
+TEST_F(RewriteTest, KeepsRecordsWithoutChanges) {
   Buckets buckets = SmallDatabase();
   buckets["zoo"] = {{"lion", std::string(100'000, 'l')}};
   for (int i = 0; i < 5000; ++i) buckets["key"].insert(KeyRow(100 + i, "k" + std::to_string(i)));
@@ -27,7 +27,7 @@ TEST_F(RewriteTest, WithoutAChangeTheRowsStay) {
   EXPECT_EQ(rows, buckets);
 }
 
-TEST_F(RewriteTest, RowsAreAddedExchangedAndLeftOutInTheirPlaces) {
+TEST_F(RewriteTest, AddsReplacesAndOmitsRecordsInOrder) {
   const Buckets before = {{"b", {{"k1", "1"}, {"k3", "3"}, {"k5", "5"}}}, {"c", {{"x", "y"}}}};
   const DatabaseChange change = {{"a", {}},
                                  {"b",
@@ -46,7 +46,7 @@ TEST_F(RewriteTest, RowsAreAddedExchangedAndLeftOutInTheirPlaces) {
   EXPECT_EQ(rows, after);
 }
 
-TEST_F(RewriteTest, ADamagedFileIsTold) {
+TEST_F(RewriteTest, ReportsACorruptFile) {
   std::string image = *WriteImage(SmallDatabase());
   image[3 * mvcc::boltfile::kPageBytes] ^= 1;
   EXPECT_CODE(kDataLoss, Rewrite(image, {}));

@@ -51,7 +51,7 @@ TEST_F(SnapDbTest, FirstOfTwoTransfersStays) {
 }
 
 // The WAL records the snapshot next, and the member could not restart without the database.
-TEST_F(SnapDbTest, ADatabaseThatIsThereAlreadyIsMadeDurable) {
+TEST_F(SnapDbTest, ExistingDatabaseIsMadeDurable) {
   SetBytes("0000000000000001.snap.db", "first");  // its name is not synced yet
   auto receiver = Receive(1);
   ASSERT_OK(receiver->Append("second"));
@@ -75,7 +75,7 @@ TEST_F(SnapDbTest, ADatabaseWhoseNameMayBeLostCanBeSentAgain) {
 }
 #endif
 
-TEST_F(SnapDbTest, BootSweepsWhatACrashLeft) {
+TEST_F(SnapDbTest, StartupRemovesCrashLeftovers) {
   auto receiver = Receive(1);
   ASSERT_OK(receiver->Append("half"));
   env_.KillProcess();
@@ -118,7 +118,7 @@ TEST_F(SnapDbTest, FailedSyncPublishesNothing) {
 }
 
 // The reserve keeps the WAL writable, whether or not the transfer succeeds.
-TEST_F(SnapDbTest, ATransferEndsBeforeItHasFilledTheDisk) {
+TEST_F(SnapDbTest, TransferFailsBeforeItFillsTheDisk) {
   env_.SetDiskBytes(1000);
   auto receiver = SnapDbReceiver::Create(env_, dir_, Index(1), /*reserve_bytes=*/300).value();
   ASSERT_OK(receiver->Append(std::string(700, 'x')));
@@ -132,7 +132,7 @@ TEST_F(SnapDbTest, ATransferEndsBeforeItHasFilledTheDisk) {
   EXPECT_EQ(*env_.FreeBytes(dir_), 1000u);
 }
 
-TEST_F(SnapDbTest, DatabasesThatNobodyNeedsAreRemoved) {
+TEST_F(SnapDbTest, RemovesObsoleteDatabases) {
   for (const char* name : {"0000000000000009.snap.db", "000000000000000a.snap.db", "zz.snap.db",
                            "0000000000000001-0000000000000009.snap"}) {
     SetBytes(name, "x");
@@ -142,7 +142,7 @@ TEST_F(SnapDbTest, DatabasesThatNobodyNeedsAreRemoved) {
                                        "000000000000000a.snap.db", "zz.snap.db"));
 }
 
-TEST_F(SnapDbTest, APurgeCountsSnapFilesAlone) {
+TEST_F(SnapDbTest, PurgeCountsOnlySnapFiles) {
   const std::string oldest = "0000000000000001-0000000000000001.snap";
   SetBytes(oldest, "x");
   SetBytes("0000000000000001-0000000000000002.snap", "x");

@@ -36,7 +36,7 @@ TEST_F(SnapshotterTest, FileIsNamedByTermThenIndex) {
   EXPECT_THAT(FileNames(), ElementsAre("0000000000000002-0000000000000015.snap"));
 }
 
-TEST_F(SnapshotterTest, BytesAreEtcds) {
+TEST_F(SnapshotterTest, BytesMatchEtcd) {
   const std::string bytes = EncodeSnapFile(Snapshot(21, 2, "D"));
   snappb::snapshot file;
   ASSERT_TRUE(file.ParseFromString(bytes));
@@ -75,7 +75,7 @@ TEST_F(SnapshotterTest, EveryFlippedByteIsNoticed) {
   }
 }
 
-TEST_F(SnapshotterTest, ErrorTextsAreEtcds) {
+TEST_F(SnapshotterTest, ErrorMessagesMatchEtcd) {
   EXPECT_EQ(DecodeSnapFile("").status().message(), "snap: empty snapshot");
   snappb::snapshot file;
   file.set_crc(1);
