@@ -95,7 +95,7 @@ kvorum_library(kvorum_api
     wire/wire.cc
   DEPS
     kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base
-    gRPC::grpc++ absl::synchronization absl::strings absl::cord
+    kvorum_build_info gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
     PkgConfig::NGHTTP2
     Threads::Threads)

@@ -37,8 +37,8 @@ kvorum_library(kvorum_utl
     utl.cc
   DEPS
     kvorum_base kvorum_proto kvorum_wal kvorum_mvcc kvorum_server kvorum_server_flags
-    absl::flat_hash_map absl::flat_hash_set absl::str_format nlohmann_json::nlohmann_json
-    ZLIB::ZLIB)
+    kvorum_build_info absl::flat_hash_map absl::flat_hash_set absl::str_format
+    nlohmann_json::nlohmann_json ZLIB::ZLIB)
 
 add_executable(kvorumutl main.cc)
 target_link_libraries(kvorumutl PRIVATE kvorum_utl)

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "api/http/gzip.h"
+#include "base/build_info.h"
 #include "base/metrics/metrics.h"
 #include "base/metrics/process_metrics.h"
-#include "server/flags/flags.h"
 #include "server/version.h"
 
 namespace kvorum::api {
@@ -23,9 +23,8 @@ metrics::Counter& ResponsesWithCode(const char* code) {
 void CollectOwn(metrics::Samples* samples) {
   samples->AddGauge("promhttp_metric_handler_requests_in_flight",
                     "Current number of scrapes being served.", 1);
-  samples->AddGauge(
-      "kvorum_build_info", "The version of kvorum. Always 1.", 1,
-      {{"version", server::flags::kKvorumVersion}, {"etcd_version", server::kServerVersion}});
+  samples->AddGauge("kvorum_build_info", "The version of kvorum. Always 1.", 1,
+                    {{"version", kKvorumVersion}, {"etcd_version", server::kServerVersion}});
 }
 
 http::Reply Scrape(const http::Request& request, std::span<const metrics::Collector> collectors) {

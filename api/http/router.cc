@@ -6,6 +6,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/build_info.h"
 #include "server/http/percent.h"
 
 namespace kvorum::api {
@@ -169,6 +170,7 @@ void HttpRouter::Handle(std::shared_ptr<http::Exchange> exchange) const {
     exchange->Respond(http::TextReply(404, "404 page not found"));
     return;
   }
+  exchange->AddHeaders({{"X-Kvorum-Version", kKvorumVersion}, {"X-Kvorum-Commit", kKvorumCommit}});
   handler->second(request, [exchange](http::Reply reply) { exchange->Respond(std::move(reply)); });
 }
 

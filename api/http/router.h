@@ -2,6 +2,9 @@
 // HttpRouter dispatches HTTP requests to handlers by method and path, independently of the socket.
 // On the client port it also applies the access policy (access_policy.h).
 //
+// Responses of the handlers of Get and Any identify this build in the headers X-Kvorum-Version and
+// X-Kvorum-Commit. Mounted handlers, such as the JSON gateway, send only etcd's headers.
+//
 // Unknown paths and wrong methods get Go's error texts. Follows etcd server/embed/serve.go and
 // server/etcdserver/api/etcdhttp.
 

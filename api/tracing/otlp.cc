@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "base/build_info.h"
 #include "base/bytes.h"
 #include "base/utf8.h"
-#include "server/flags/flags.h"
 
 namespace kvorum::api {
 namespace {
@@ -68,7 +68,7 @@ otlp::ExportTraceServiceRequest ToOtlp(std::span<const EndedSpans> traces,
   }
   otlp::ScopeSpans* const spans = all->add_scope_spans();
   spans->mutable_scope()->set_name("kvorum");
-  spans->mutable_scope()->set_version(server::flags::kKvorumVersion);
+  spans->mutable_scope()->set_version(kKvorumVersion);
   for (const EndedSpans& trace : traces) {
     const std::string id = BigEndian64(trace.trace.high) + BigEndian64(trace.trace.low);
     for (const Span& span : trace.spans) Fill(span, id, clocks, spans->add_spans());

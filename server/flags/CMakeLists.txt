@@ -25,5 +25,5 @@ kvorum_library(kvorum_server_flags
     yaml.cc
     yaml_scalar.cc
   DEPS
-    kvorum_base absl::strings Boost::headers nlohmann_json::nlohmann_json
+    kvorum_base kvorum_build_info absl::strings Boost::headers nlohmann_json::nlohmann_json
     PkgConfig::YAML)

@@ -30,8 +30,6 @@
 
 namespace kvorum::server::flags {
 
-inline constexpr char kKvorumVersion[] = "0.1.0";
-
 // A log line that is held until the logger is configured.
 struct LogLine {
   using Value = std::variant<std::string, std::vector<std::string>>;

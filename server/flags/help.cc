@@ -1,7 +1,7 @@
 #include "server/flags/help.h"
 
+#include "base/build_info.h"
 #include "server/flags/flag_table.h"
-#include "server/flags/flags.h"
 #include "server/version.h"
 
 namespace kvorum::server::flags {
@@ -57,9 +57,8 @@ std::string FlagListText() {
 }
 
 std::string VersionText() {
-  return std::string("etcd Version: ") + kServerVersion +
-         "\nGit SHA: Not provided (this is kvorum)" +
-         "\nGo Version: none (C++20)\nGo OS/Arch: linux/" + GoArch() +
+  return std::string("etcd Version: ") + kServerVersion + "\nGit SHA: " + kKvorumCommit +
+         " (this is kvorum)" + "\nGo Version: none (C++20)\nGo OS/Arch: linux/" + GoArch() +
          "\nkvorum Version: " + kKvorumVersion + "\n";
 }
 

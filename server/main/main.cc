@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "api/api.h"
+#include "base/build_info.h"
 #include "base/clock.h"
 #include "base/files/descriptor_limit.h"
 #include "base/files/env.h"
@@ -68,7 +69,7 @@ void LogStart(const server::Config& config, const server::CompactionRetention& r
       config.quota_backend_bytes == 0 ? server::kDefaultQuotaBytes : config.quota_backend_bytes;
   LOG_INFO(
       "starting an etcd server", {"etcd-version", server::kServerVersion},
-      {"kvorum-version", server::flags::kKvorumVersion}, {"name", config.name},
+      {"kvorum-version", kKvorumVersion}, {"git-sha", kKvorumCommit}, {"name", config.name},
       {"data-dir", config.data_dir}, {"wal-dir", config.wal_dir},
       {"force-new-cluster", config.force_new_cluster},
       {"heartbeat-interval", Duration(std::chrono::milliseconds(config.heartbeat_interval_ms))},
@@ -176,7 +177,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
 }
 
 int Main(int argc, char** argv) {
-  InstallCrashHandler(server::flags::kKvorumVersion);
+  InstallCrashHandler(kKvorumVersion);
   // The packaged Abseil records the order of all lock acquisitions to detect deadlocks. Tests keep
   // that enabled, but in the server it would slow down every request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

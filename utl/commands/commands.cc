@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "base/build_info.h"
 #include "base/strings.h"
-#include "server/flags/flags.h"
 #include "server/version.h"
 #include "utl/cli/command_line.h"
 #include "utl/cli/complete.h"
@@ -28,7 +28,8 @@ Ending PrintVersion(const Invocation&, const CommandContext& context) {
   const std::string version = server::kServerVersion;
   *context.out << "etcdutl version: " << version << "\n"
                << "API version: " << version.substr(0, version.rfind('.')) << "\n"
-               << "kvorumutl version: " << server::flags::kKvorumVersion << "\n";
+               << "kvorumutl version: " << kKvorumVersion << "\n"
+               << "Git SHA: " << kKvorumCommit << "\n";
   return {};
 }
 

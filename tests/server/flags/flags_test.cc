@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/build_info.h"
 #include "base/strings.h"
 #include "server/flags/default_host.h"
 #include "server/flags/feature_gates.h"
@@ -269,7 +270,7 @@ TEST(FlagsTest, VersionOutputStartsWithWhatToolsParse) {
   const Outcome outcome = Start({"--version", "--heartbeat-interval=0"}, {"ETCD_FOO=1"});
   EXPECT_EQ(outcome.exit_code, 0);
   EXPECT_THAT(outcome.out, StartsWith(StrCat("etcd Version: ", kServerVersion, "\nGit SHA: ")));
-  EXPECT_THAT(outcome.out, HasSubstr("\nkvorum Version: 0.1.0\n"));
+  EXPECT_THAT(outcome.out, HasSubstr(StrCat("\nkvorum Version: ", kKvorumVersion, "\n")));
   EXPECT_EQ(outcome.err, "");
   EXPECT_FALSE(outcome.config.has_value());
 }
