@@ -43,6 +43,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/metrics/metrics.h"
 #include "base/status.h"
 #include "server/memory_limit.h"
 #include "server/server.h"
@@ -89,12 +90,17 @@ struct FrontEndOptions {
   Duration stall_timeout = std::chrono::seconds(5);
   // The process's memory limit. Must outlive Join.
   server::MemoryLimit* memory = &server::NoMemoryLimit();
+  // Additional sources of samples for /metrics. They run on the HTTP thread and must not block.
+  std::vector<metrics::Collector> collectors;
 };
 
 class FrontEnd {
  public:
   // Binds and listens. Errors name the URL.
   static StatusOr<std::unique_ptr<FrontEnd>> Listen(const FrontEndOptions& options);
+  // Validates the URLs and TLS files as Listen does, without binding. Returns one URL for each
+  // socket that Listen would bind.
+  static StatusOr<std::vector<std::string>> Check(const FrontEndOptions& options);
   virtual ~FrontEnd() = default;
 
   // Return the bound addresses, such as "127.0.0.1:2379" or a socket path, in the order of the URLs

@@ -41,13 +41,14 @@ http::Reply Scrape(const http::Request& request, std::span<const metrics::Collec
 
 }  // namespace
 
-void AddMetrics(HttpRouter* router, server::Server* server) {
+void AddMetrics(HttpRouter* router, server::Server* server,
+                std::vector<metrics::Collector> collectors) {
   metrics::Counter& responded = ResponsesWithCode("200");
   ResponsesWithCode("500");  // Never incremented, but dashboards expect the series.
   ResponsesWithCode("503");
-  const std::vector<metrics::Collector> collectors = {
-      metrics::CollectProcess, CollectOwn,
-      [server](metrics::Samples* samples) { server->CollectMetrics(samples); }};
+  collectors.emplace_back(metrics::CollectProcess);
+  collectors.emplace_back(CollectOwn);
+  collectors.emplace_back([server](metrics::Samples* samples) { server->CollectMetrics(samples); });
   router->Any("/metrics", [&responded, collectors](const http::Request& request,
                                                    const HttpRouter::Respond& respond) {
     respond(Scrape(request, collectors));

@@ -4,12 +4,16 @@
 //
 // Follows etcd server/etcdserver/api/etcdhttp/metrics.go, client_golang prometheus/promhttp.
 
+#include <vector>
+
 #include "api/http/router.h"
+#include "base/metrics/metrics.h"
 #include "server/server.h"
 
 namespace kvorum::api {
 
-// `server` must outlive the router.
-void AddMetrics(HttpRouter* router, server::Server* server);
+// `server` must outlive the router. `collectors` supply additional samples.
+void AddMetrics(HttpRouter* router, server::Server* server,
+                std::vector<metrics::Collector> collectors = {});
 
 }  // namespace kvorum::api

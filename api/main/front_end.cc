@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -29,6 +30,7 @@
 #include "base/log/log.h"
 #include "base/threads/notification.h"
 #include "server/auth/auth_store.h"
+#include "server/http/listen.h"
 #include "server/http/server.h"
 
 namespace kvorum::api {
@@ -56,11 +58,16 @@ class FrontEndImpl final : public FrontEnd {
     Join();
   }
 
-  Status OpenAll() {
+  // Opens one listener of `mux`.
+  using Opener =
+      std::function<Status(PortMux* mux, const std::string& url, const PortMux::ListenOptions&)>;
+
+  // Validates the options, loads the TLS files and calls `open` for each listener.
+  Status OpenAll(const Opener& open) {
     RETURN_IF_ERROR(CheckCipherSuites(options_.tls));
     ASSIGN_OR_RETURN(endpoints_, ClientEndpoints(options_));
-    for (const std::string& url : options_.metrics_urls) RETURN_IF_ERROR(OpenMetrics(url));
-    for (const Endpoint& endpoint : endpoints_) RETURN_IF_ERROR(OpenEndpoint(endpoint));
+    for (const std::string& url : options_.metrics_urls) RETURN_IF_ERROR(OpenMetrics(url, open));
+    for (const Endpoint& endpoint : endpoints_) RETURN_IF_ERROR(OpenEndpoint(endpoint, open));
     return absl::OkStatus();
   }
   std::vector<std::string> addresses() const override { return mux_.addresses(); }
@@ -163,7 +170,7 @@ class FrontEndImpl final : public FrontEnd {
     });
     idle.Wait();
   }
-  Status OpenEndpoint(const Endpoint& endpoint) {
+  Status OpenEndpoint(const Endpoint& endpoint, const Opener& open) {
     PortMux::ListenOptions listen;
     listen.grpc = endpoint.grpc;
     listen.http = endpoint.http;
@@ -173,9 +180,9 @@ class FrontEndImpl final : public FrontEnd {
       ASSIGN_OR_RETURN(tls_, server::tls::Context::New(options_.tls));
     }
     if (endpoint.secure) listen.tls = tls_;
-    return mux_.Open(endpoint.url, listen);
+    return open(&mux_, endpoint.url, listen);
   }
-  Status OpenMetrics(const std::string& url) {
+  Status OpenMetrics(const std::string& url, const Opener& open) {
     PortMux::ListenOptions listen{.grpc = false};
     if (IsSecure(url)) {
       ASSIGN_OR_RETURN(listen.tls, MetricsTls(options_.tls));
@@ -183,7 +190,7 @@ class FrontEndImpl final : public FrontEnd {
       listen.lookups = &lookups_;
       lookups_.Start(kLookupThreads);
     }
-    return metrics_mux_.Open(url, listen);
+    return open(&metrics_mux_, url, listen);
   }
   PortMux::Sinks ClientSinks() {
     PortMux::Sinks sinks;
@@ -219,7 +226,7 @@ class FrontEndImpl final : public FrontEnd {
   void AddChecks(HttpRouter* router, server::Server* server) {
     AddHealth(router, server, &executor_);
     AddProbes(router, server, &executor_);
-    AddMetrics(router, server);
+    AddMetrics(router, server, options_.collectors);
   }
   void StartThread() {
     if (thread_.joinable()) return;
@@ -263,8 +270,21 @@ class FrontEndImpl final : public FrontEnd {
 
 StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const FrontEndOptions& options) {
   auto front_end = std::make_unique<FrontEndImpl>(options);
-  RETURN_IF_ERROR(front_end->OpenAll());
+  const auto bind = [](PortMux* mux, const std::string& url, const PortMux::ListenOptions& listen) {
+    return mux->Open(url, listen);
+  };
+  RETURN_IF_ERROR(front_end->OpenAll(bind));
   return front_end;
+}
+
+StatusOr<std::vector<std::string>> FrontEnd::Check(const FrontEndOptions& options) {
+  std::vector<std::string> urls;
+  const auto record = [&urls](PortMux*, const std::string& url, const PortMux::ListenOptions&) {
+    urls.push_back(url);
+    return http::CheckListenUrl(url);
+  };
+  RETURN_IF_ERROR(FrontEndImpl(options).OpenAll(record));
+  return urls;
 }
 
 }  // namespace kvorum::api

@@ -93,6 +93,10 @@ std::string StackTrace() {
   return text;
 }
 
+bool IsStream(const std::string& name) {
+  return name == "stderr" || name == "stdout" || name == "default";
+}
+
 StatusOr<std::unique_ptr<Output>> OpenOutput(const std::string& name,
                                              const std::optional<Rotation>& rotation) {
   if (name == "stderr" || name == "default") return NewStreamOutput(STDERR_FILENO);
@@ -141,9 +145,7 @@ Status Replace(const Setup& setup, bool buffered) {
   auto logger = std::make_shared<Logger>(setup.format);
   // Streams come first, so that a file on a hung disk cannot keep a crash report from them.
   std::vector<std::string> names = setup.outputs;
-  std::stable_partition(names.begin(), names.end(), [](const std::string& name) {
-    return name == "stderr" || name == "stdout" || name == "default";
-  });
+  std::stable_partition(names.begin(), names.end(), IsStream);
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(std::unique_ptr<Output> output, OpenOutput(name, setup.rotation));
     RETURN_IF_ERROR(logger->Add(std::move(output), buffered));
@@ -164,6 +166,17 @@ Status Configure(const Options& options) {
 Status Install(const Setup& setup) {
   [[maybe_unused]] static const int at_exit = std::atexit(Flush);
   return Replace(setup, /*buffered=*/true);
+}
+
+Status CheckOutputs(const Setup& setup) {
+  for (const std::string& name : setup.outputs) {
+    if (name == kJournalOutput) {
+      RETURN_IF_ERROR(CheckJournalSocket());
+    } else if (!IsStream(name)) {
+      RETURN_IF_ERROR(CheckLogFile(name), StrCat("open sink \"", name, "\""));
+    }
+  }
+  return absl::OkStatus();
 }
 
 void Flush() { CurrentLogger().load()->FlushBefore(SystemClock().Now() + kFlushTimeout); }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -31,6 +32,23 @@ void WriteBefore(int fd, TimePoint deadline, std::string_view text) {
   }
 }
 
+// Returns 0 if `path` can be written or created, and otherwise an errno value.
+int WriteAccessError(std::filesystem::path path) {
+  if (path.empty()) return ENOENT;
+  struct stat file;
+  if (stat(path.c_str(), &file) == 0) {
+    if (S_ISDIR(file.st_mode)) return EISDIR;
+    return access(path.c_str(), W_OK) == 0 ? 0 : errno;
+  }
+  // The closest existing ancestor must allow new entries.
+  int error = errno;
+  while (error == ENOENT && path.has_relative_path()) {
+    path = path.parent_path();
+    error = access(path.empty() ? "." : path.c_str(), W_OK | X_OK) == 0 ? 0 : errno;
+  }
+  return error;
+}
+
 }  // namespace
 
 StatusOr<int> OpenLogFile(const std::string& path, mode_t permissions) {
@@ -40,6 +58,12 @@ StatusOr<int> OpenLogFile(const std::string& path, mode_t permissions) {
   const int fd = open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, permissions);
   if (fd >= 0) return fd;
   return absl::InternalError(StrCat("open ", path, ": ", GoErrno(errno)));
+}
+
+Status CheckLogFile(const std::string& path) {
+  const int error = WriteAccessError(path);
+  if (error == 0) return absl::OkStatus();
+  return absl::InternalError(StrCat("open ", path, ": ", GoErrno(error)));
 }
 
 Status WriteAll(int fd, std::string_view text) {

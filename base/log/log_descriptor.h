@@ -16,6 +16,9 @@ namespace kvorum::log {
 // such as "open /x: permission denied".
 StatusOr<int> OpenLogFile(const std::string& path, mode_t permissions);
 
+// Predicts the error of OpenLogFile from file types and permissions, without creating anything.
+Status CheckLogFile(const std::string& path);
+
 // Writes all of `text`, even if `fd` is non-blocking. A pipe accepts up to 4 KiB atomically, so a
 // line of that size is never cut short, even if the process is killed.
 Status WriteAll(int fd, std::string_view text);

@@ -131,4 +131,10 @@ StatusOr<std::unique_ptr<Output>> OpenJournalOutput() {
   return std::make_unique<JournalOutput>(fd);
 }
 
+Status CheckJournalSocket() {
+  if (access(kJournalAddress.sun_path, W_OK) == 0) return absl::OkStatus();
+  return absl::UnavailableError(
+      StrCat("can't find journal (", kJournalAddress.sun_path, ": ", GoErrno(errno), ")"));
+}
+
 }  // namespace kvorum::log

@@ -12,4 +12,7 @@ namespace kvorum::log {
 // Returns Unavailable if the host has no journal. Lines that it rejects go to standard error.
 StatusOr<std::unique_ptr<Output>> OpenJournalOutput();
 
+// Returns Unavailable if the journal's socket is missing or not writable. Does not connect to it.
+Status CheckJournalSocket();
+
 }  // namespace kvorum::log

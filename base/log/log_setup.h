@@ -30,6 +30,10 @@ struct Setup {
 // and keeps the old logger.
 Status Install(const Setup& setup);
 
+// Returns the error that Install would return, as far as file types and permissions show it. Does
+// not create or open any output.
+Status CheckOutputs(const Setup& setup);
+
 // Waits up to a second until all earlier lines have been written.
 void Flush();
 

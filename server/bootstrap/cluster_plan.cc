@@ -242,6 +242,29 @@ Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanDeps& deps,
   return absl::OkStatus();
 }
 
+Status CheckInitialCluster(const Config& config) {
+  ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
+  if (config.initial_cluster_state != "existing") {
+    bool needs_dns = false;
+    // This returns the name itself, because a failed lookup would be retried.
+    const Resolve no_lookup = [&needs_dns](const std::string& host) {
+      needs_dns = true;
+      return Urls{host};
+    };
+    const Status same = CheckAdvertised(config, cluster.at(config.name),
+                                        {.clock = &SystemClock(), .resolve = no_lookup});
+    if (!needs_dns) RETURN_IF_ERROR(same);
+    if (!same.ok()) {
+      LOG_WARN(
+          "the advertised peer URLs differ from --initial-cluster, and must resolve to the same "
+          "addresses",
+          {"initial-advertise-peer-urls", config.initial_advertise_peer_urls},
+          {"initial-cluster", config.initial_cluster});
+    }
+  }
+  return MembersOf(cluster, config.initial_cluster_token).status();
+}
+
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanDeps& deps) {
   return config.initial_cluster_state == "existing" ? PlanJoin(config, deps)
                                                     : PlanNew(config, deps);

@@ -37,6 +37,10 @@ struct PlanDeps {
 // queries the other members.
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanDeps& deps);
 
+// Runs the checks of PlanCluster that need neither peers nor DNS. Logs a warning if only DNS could
+// show whether the advertised peer URLs match --initial-cluster.
+Status CheckInitialCluster(const Config& config);
+
 // Gives each member of `ours` the ID and the learner status of the `existing` member at the same
 // peer URLs. Returns FailedPrecondition unless the members pair up unambiguously.
 Status AssignExistingIds(std::vector<MemberInfo> existing, const PlanDeps& deps,

@@ -35,16 +35,8 @@ bool WantsTls(const ServiceOptions& options) {
          !options.server_name.empty();
 }
 
-// Validates the TLS files up front, with Go's messages. gRPC would merely fail every handshake.
-Status CheckFiles(const ServiceOptions& options) {
-  return tls::CheckDiscoveryFiles({.cert_file = options.cert_file,
-                                   .key_file = options.key_file,
-                                   .trusted_ca_file = options.trusted_ca_file,
-                                   .skip_server_verification = options.skip_verification});
-}
-
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
-  RETURN_IF_ERROR(CheckFiles(options), "cannot load the TLS files for the discovery service");
+  RETURN_IF_ERROR(CheckTlsFiles(options));
   grpc::experimental::TlsChannelCredentialsOptions settings;
   std::string authorities;
   std::vector<grpc::experimental::IdentityKeyCertPair> pairs;
@@ -97,6 +89,20 @@ Target TargetOf(const std::string& endpoint, const ServiceOptions& options) {
   if (const size_t at = authority.rfind('@'); at != std::string::npos) authority.erase(0, at + 1);
   return {.address = DnsTarget(authority),
           .tls = scheme == "https" || (scheme != "http" && WantsTls(options))};
+}
+
+bool UsesTls(const ServiceOptions& options) {
+  return std::any_of(options.endpoints.begin(), options.endpoints.end(),
+                     [&](const std::string& endpoint) { return TargetOf(endpoint, options).tls; });
+}
+
+Status CheckTlsFiles(const ServiceOptions& options) {
+  const Status status =
+      tls::CheckDiscoveryFiles({.cert_file = options.cert_file,
+                                .key_file = options.key_file,
+                                .trusted_ca_file = options.trusted_ca_file,
+                                .skip_server_verification = options.skip_verification});
+  return WithContext(status, "cannot load the TLS files for the discovery service");
 }
 
 StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ServiceOptions& options) {

@@ -21,6 +21,12 @@ struct Target {
 };
 Target TargetOf(const std::string& endpoint, const ServiceOptions& options);
 
+// Returns true if at least one endpoint is reached with TLS.
+bool UsesTls(const ServiceOptions& options);
+
+// Validates the TLS files, with Go's messages. gRPC would merely fail every handshake.
+Status CheckTlsFiles(const ServiceOptions& options);
+
 // Returns one unconnected channel per endpoint, in order. Returns InvalidArgument or NotFound, with
 // Go's message, if a TLS file is unusable.
 StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> OpenChannels(const ServiceOptions& options);

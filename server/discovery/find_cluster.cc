@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/bootstrap/has_member.h"
+#include "server/discovery/channels.h"
 #include "server/discovery/grpc_registry.h"
 #include "server/discovery/join_cluster.h"
 #include "server/discovery/srv_cluster.h"
@@ -26,11 +27,14 @@ StatusOr<std::string> QueryService(const Options& options, const Config& config)
   return JoinCluster(*registry, joiner, [](Duration pause) { std::this_thread::sleep_for(pause); });
 }
 
+Status CheckClusterIsNew(const Config& config) {
+  if (config.initial_cluster_state != "existing") return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "discovery URL should not be set when joining existing initial cluster");
+}
+
 Status FindByToken(const Options& options, Config* config) {
-  if (config->initial_cluster_state == "existing") {
-    return absl::InvalidArgumentError(
-        "discovery URL should not be set when joining existing initial cluster");
-  }
+  RETURN_IF_ERROR(CheckClusterIsNew(*config));
   LOG_INFO("Bootstrapping cluster using v3 discovery.", {"discovery-token", options.token},
            {"discovery-endpoints", options.service.endpoints});
   StatusOr<std::string> cluster = QueryService(options, *config);
@@ -66,8 +70,8 @@ Status FindByDomain(const Options& options, Config* config) {
 }  // namespace
 
 Status FindCluster(const Options& options, Env& env, Config* config) {
+  if (!IsConfigured(options)) return absl::OkStatus();
   const bool by_token = !options.service.endpoints.empty();
-  if (!by_token && options.domain.empty()) return absl::OkStatus();
   if (!HasMember(*config, env)) {
     if (by_token) return FindByToken(options, config);
     return WithContext(FindByDomain(options, config), "error setting up initial cluster");
@@ -77,6 +81,16 @@ Status FindCluster(const Options& options, Env& env, Config* config) {
              {"wal-dir", DataPaths::Of(*config).wal});
   }
   return absl::OkStatus();
+}
+
+bool IsConfigured(const Options& options) {
+  return !options.service.endpoints.empty() || !options.domain.empty();
+}
+
+Status CheckSettings(const Options& options, const Config& config) {
+  if (options.service.endpoints.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckClusterIsNew(config));
+  return UsesTls(options.service) ? CheckTlsFiles(options.service) : absl::OkStatus();
 }
 
 }  // namespace kvorum::server::discovery

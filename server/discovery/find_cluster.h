@@ -20,4 +20,10 @@ namespace kvorum::server::discovery {
 // REQUIRES: the data directory is locked.
 Status FindCluster(const Options& options, Env& env, Config* config);
 
+// Returns true if a discovery service or a domain is configured.
+bool IsConfigured(const Options& options);
+
+// Runs the checks of FindCluster for a new member that need no network.
+Status CheckSettings(const Options& options, const Config& config);
+
 }  // namespace kvorum::server::discovery

@@ -38,8 +38,12 @@ Outcome Refuse(Outcome outcome, const std::vector<std::string>& args, const Stat
 }
 
 GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValues* values,
-                                  std::vector<LogLine>* warnings) {
+                                  std::vector<LogLine>* warnings, bool* check_config) {
   GoFlagSet set;
+  set.Add("check-config", /*is_bool=*/true, [check_config](std::string_view text) -> Status {
+    ASSIGN_OR_RETURN(*check_config, ParseGoBool(text));
+    return absl::OkStatus();
+  });
   const auto add = [&](const FlagDefinition& flag) {
     const Kind kind = flag.kind == Kind::kRenamed ? FindFlag(flag.choices).kind : flag.kind;
     const bool is_bool = kind == Kind::kBool || kind == Kind::kIgnored || kind == Kind::kFeature;
@@ -140,10 +144,9 @@ void WriteLine(const LogLine& line) {
   }
 }
 
-}  // namespace
-
-Outcome ParseFlags(const std::vector<std::string>& args,
-                   const std::vector<std::string>& environment, const std::string& default_host) {
+Outcome ReadAllSettings(const std::vector<std::string>& args,
+                        const std::vector<std::string>& environment,
+                        const std::string& default_host, bool* check_config) {
   Outcome outcome;
   if (args.size() > 1 && (args[1] == "gateway" || args[1] == "grpc-proxy")) {
     outcome.exit_code = kExitFailure;
@@ -152,7 +155,7 @@ Outcome ParseFlags(const std::vector<std::string>& args,
   }
   FlagValues values;
   std::vector<LogLine> warnings;
-  const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings);
+  const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings, check_config);
   if (read.help || !read.error.empty()) {
     // Help that was requested goes entirely to stdout, so that it can be piped.
     if (read.help) {
@@ -186,22 +189,39 @@ Outcome ParseFlags(const std::vector<std::string>& args,
   return Conclude(std::move(outcome), values, args, default_host);
 }
 
+}  // namespace
+
+Outcome ParseFlags(const std::vector<std::string>& args,
+                   const std::vector<std::string>& environment, const std::string& default_host) {
+  bool check_config = false;
+  Outcome outcome = ReadAllSettings(args, environment, default_host, &check_config);
+  outcome.check_config = check_config;
+  return outcome;
+}
+
 Outcome Parse(const std::vector<std::string>& args) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   Outcome outcome = ParseFlags(args, environment, DefaultRouteHost());
   // Install the non-blocking logger first, so that an unread stderr cannot block startup.
-  Status status = log::Install({});
-  for (const LogLine& line : outcome.early_lines) WriteLine(line);
+  const bool check = outcome.check_config;
+  const log::Setup for_check = {.level = log::Level::kWarn, .format = log::LineFormat::kConsole};
+  Status status = log::Install(check ? for_check : log::Setup());
+  const auto write = [check](const std::vector<LogLine>& lines) {
+    for (const LogLine& line : lines) {
+      if (!check || log::Enabled(line.level)) WriteLine(line);
+    }
+  };
+  write(outcome.early_lines);
   if (outcome.log) {
-    status.Update(log::Install(*outcome.log));
+    status.Update(check ? log::CheckOutputs(*outcome.log) : log::Install(*outcome.log));
     if (!status.ok()) {
       outcome.config.reset();
       outcome.lines.clear();
       outcome = Refuse(std::move(outcome), args, status);
     }
   }
-  for (const LogLine& line : outcome.lines) WriteLine(line);
+  write(outcome.lines);
   if (!outcome.config) log::Flush();  // The log must precede the caller's output.
   return outcome;
 }

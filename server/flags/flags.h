@@ -48,6 +48,9 @@ struct Outcome {
   std::string err;  // Text for stderr.
   // --enable-pprof. It is not in `config`, because it applies to the process and not to the member.
   bool profiles = false;
+  // --check-config. It is not in the flag table, so no variable or configuration key can set it and
+  // make a service exit successfully instead of serving.
+  bool check_config = false;
 
   // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
   // one.
@@ -66,7 +69,8 @@ Outcome ParseFlags(const std::vector<std::string>& args,
                    const std::string& default_host = "");
 
 // Calls ParseFlags with this process's environment, installs the logger and writes the log lines.
-// The caller must print `out` and `err`.
+// The caller must print `out` and `err`. With --check-config, the log outputs are checked but not
+// opened, and only warnings and errors are logged, to stderr.
 Outcome Parse(const std::vector<std::string>& args);
 
 }  // namespace kvorum::server::flags

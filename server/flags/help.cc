@@ -29,13 +29,16 @@ std::string UsageText() {
   kvorum --config-file FILE
     Start a server with a YAML configuration file in etcd's format. Flags and variables are ignored.
 
+  kvorum --check-config [flags]
+    Validate the flags, variables, configuration file and certificates without starting a server.
+
   kvorum --version
-    Print kvorum's version and the etcd version that it is compatible with.
+    Print kvorum's version and commit, and the etcd version that it is compatible with.
 
   kvorum -h | --help
     List the flags.
 
-Every flag has an environment variable, such as ETCD_LISTEN_CLIENT_URLS for --listen-client-urls.
+Every flag below has an environment variable, such as ETCD_LISTEN_CLIENT_URLS for --listen-client-urls.
 
 )";
 }

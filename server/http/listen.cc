@@ -64,6 +64,12 @@ StatusOr<boost::asio::ip::address> AddressToBind(const std::string& host) {
   return address;
 }
 
+StatusOr<uint16_t> PortToBind(const Url& url) {
+  StatusOr<uint16_t> port = ParsePort(url.port());
+  RETURN_IF_ERROR(port.status(), "listen tcp");
+  return port;
+}
+
 bool KernelHasIpv6() {
   const int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd >= 0) close(fd);
@@ -71,16 +77,15 @@ bool KernelHasIpv6() {
 }
 
 StatusOr<BoundSocket> ListenTcp(const Url& url, bool reuse_port) {
-  const StatusOr<uint16_t> port = ParsePort(url.port());
-  RETURN_IF_ERROR(port.status(), "listen tcp");
+  ASSIGN_OR_RETURN(const uint16_t port, PortToBind(url));
   ASSIGN_OR_RETURN(const boost::asio::ip::address address, AddressToBind(url.hostname()));
   const std::string where = "tcp " + JoinHostPort(url.hostname(), url.port());
-  if (!address.is_unspecified()) return ListenAt(tcp::endpoint(address, *port), where, reuse_port);
+  if (!address.is_unspecified()) return ListenAt(tcp::endpoint(address, port), where, reuse_port);
   if (KernelHasIpv6()) {
-    StatusOr<BoundSocket> both = ListenAt(tcp::endpoint(tcp::v6(), *port), where, reuse_port);
+    StatusOr<BoundSocket> both = ListenAt(tcp::endpoint(tcp::v6(), port), where, reuse_port);
     if (both.ok() || address.is_v6()) return both;
   }
-  return ListenAt(tcp::endpoint(tcp::v4(), *port), where, reuse_port);
+  return ListenAt(tcp::endpoint(tcp::v4(), port), where, reuse_port);
 }
 
 }  // namespace
@@ -91,6 +96,11 @@ StatusOr<BoundSocket> Listen(const Url& url, bool reuse_port) {
   return ListenAt(boost::asio::local::stream_protocol::endpoint(url.socket_path()),
                   "unix " + url.socket_path(),
                   /*reuse_port=*/false);
+}
+
+Status CheckListenUrl(const std::string& url) {
+  ASSIGN_OR_RETURN(const Url parsed, ParseEndpointUrl(url));
+  return parsed.is_unix() ? absl::OkStatus() : PortToBind(parsed).status();
 }
 
 }  // namespace kvorum::server::http

@@ -18,4 +18,7 @@ struct BoundSocket {
 // stale unix socket is replaced, but a file with contents is not. `reuse_port` sets SO_REUSEPORT.
 StatusOr<BoundSocket> Listen(const Url& url, bool reuse_port);
 
+// Returns the error that parsing `url` and calling Listen would return before any system call.
+Status CheckListenUrl(const std::string& url);
+
 }  // namespace kvorum::server::http

@@ -29,6 +29,8 @@ class Port {
   // a certificate, and Unavailable if the address is in use.
   static StatusOr<std::unique_ptr<Port>> Bind(const std::vector<std::string>& urls,
                                               const PortOptions& options = PortOptions());
+  // Validates the arguments as Bind does, without binding.
+  static Status Check(const std::vector<std::string>& urls, const PortOptions& options);
   ~Port();  // Closes the sockets unless Take was called.
 
   // "127.0.0.1:2380" or a socket's path, in the order of the URLs.

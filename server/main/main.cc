@@ -18,6 +18,7 @@
 #include "base/files/unsynced_env.h"
 #include "base/log/crash_handler.h"
 #include "base/log/log.h"
+#include "base/log/log_setup.h"
 #include "base/random.h"
 #include "mvcc/backend/corruption.h"
 #include "server/apply/quota.h"
@@ -28,6 +29,8 @@
 #include "server/flags/flags.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/main/auto_tls.h"
+#include "server/main/certificate_files.h"
+#include "server/main/check_config.h"
 #include "server/main/init_daemon.h"
 #include "server/main/memory_lock.h"
 #include "server/main/release_pages.h"
@@ -35,6 +38,7 @@
 #include "server/memory_limit.h"
 #include "server/peer/transport.h"
 #include "server/server.h"
+#include "server/tls/expiry_monitor.h"
 #include "server/tls/flag_errors.h"
 #include "server/version.h"
 
@@ -49,6 +53,8 @@ using server::StopSignals;
 
 // File descriptors reserved for files and threads. The limit must be higher to serve any client.
 constexpr rlim_t kReservedDescriptors = 150;
+constexpr char kTooFewDescriptors[] =
+    "file descriptor limit of etcd process is too low; please set higher";
 
 // etcd labels every such failure "discovery failed", which misleads for all but one cause.
 int FailStart(const Status& status) {
@@ -101,44 +107,105 @@ StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
   return server::tls::WithFlags(port.status(), tls, prefix);
 }
 
+api::FrontEndOptions FrontEndOptionsOf(const server::Config& config) {
+  api::FrontEndOptions options;
+  options.client_urls = config.listen_client_urls;
+  options.metrics_urls = config.listen_metrics_urls;
+  options.cors_origins = config.cors;
+  options.host_whitelist = config.host_whitelist;
+  options.tls = config.client_tls;
+  options.client_http_urls = config.listen_client_http_urls;
+  options.reuse_port = config.socket_reuse_port;
+  options.keepalive_min_time = config.grpc_keepalive_min_time;
+  options.keepalive_interval = config.grpc_keepalive_interval;
+  options.keepalive_timeout = config.grpc_keepalive_timeout;
+  options.max_concurrent_streams = config.max_concurrent_streams;
+  options.json_gateway = config.enable_grpc_gateway;
+  options.gateway_memory_bytes = config.MemoryFor(options.gateway_memory_bytes, 16);
+  options.grpc_memory_bytes = config.MemoryFor(options.grpc_memory_bytes, 4);
+  options.list_memory_bytes = config.MemoryFor(options.list_memory_bytes, 8);
+  return options;
+}
+
+// Validates the settings that are parsed outside server/flags. Returns the compaction retention.
+StatusOr<server::CompactionRetention> CheckMemberSettings(const server::Config& config) {
+  ASSIGN_OR_RETURN(const server::CompactionRetention retention,
+                   server::ParseCompactionRetention(config.auto_compaction_mode,
+                                                    config.auto_compaction_retention));
+  RETURN_IF_ERROR(
+      server::TokenProvider::New(config.auth_token, config.auth_token_ttl, &SystemClock())
+          .status());
+  return retention;
+}
+
+std::vector<server::tls::CertificateFile> AllCertificateFiles(
+    const server::Config& config, const server::discovery::Options& discovery) {
+  std::vector<server::tls::CertificateFile> files = server::PortCertificateFiles(config);
+  for (const auto& file : server::DiscoveryCertificateFiles(discovery)) files.push_back(file);
+  return files;
+}
+
+// Runs the checks of Serve in the same order, without writing files or using the network.
+Status CheckConfig(server::Config config, const server::discovery::Options& discovery) {
+  if (!EnoughDescriptors()) return absl::FailedPreconditionError(kTooFewDescriptors);
+  if (const Status locked = config.memory_mlock ? server::LockMemory() : Status(); !locked.ok()) {
+    // This is not an error, because a service usually has other limits than a shell.
+    LOG_WARN("a server with the limits of this process cannot start", {"error", locked});
+  }
+  RETURN_IF_ERROR(server::PreparePeerTls(&config, server::tls::IfMissing::kSkip));
+  RETURN_IF_ERROR(server::PrepareClientTls(&config, server::tls::IfMissing::kSkip));
+  if (const Status peers = server::peer::Transport::Check(config); !peers.ok()) {
+    return server::tls::WithFlags(peers, config.peer_tls, "peer-");
+  }
+  ASSIGN_OR_RETURN(
+      std::vector<std::string> urls,
+      NamingFlags(api::FrontEnd::Check(FrontEndOptionsOf(config)), config.client_tls, ""));
+  urls.insert(urls.begin(), config.listen_peer_urls.begin(), config.listen_peer_urls.end());
+  if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
+  RETURN_IF_ERROR(CheckMemberSettings(config).status());
+  RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
+  return server::CheckBootstrapSettings(config, discovery);
+}
+
+// Prints the result of --check-config and returns the exit code.
+int ReportCheck(const server::flags::Outcome& outcome) {
+  if (!outcome.config) {
+    // The error has been printed already. The exit code is 0 after --help or --version.
+    if (outcome.exit_code != 0) std::fputs("The configuration is invalid.\n", stderr);
+    return outcome.exit_code;
+  }
+  const Status status = CheckConfig(*outcome.config, outcome.discovery);
+  log::Flush();  // Warnings must precede the result.
+  if (status.ok()) {
+    std::puts("The configuration is valid.");
+    return EXIT_SUCCESS;
+  }
+  std::fprintf(stderr, "The configuration is invalid: %s\n", std::string(status.message()).c_str());
+  return EXIT_FAILURE;
+}
+
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
 StatusOr<int> Serve(server::Config config, const server::discovery::Options& discovery,
                     bool profiles, StopSignals& signals) {
   RETURN_IF_ERROR(server::PreparePeerTls(&config));
   RETURN_IF_ERROR(server::PrepareClientTls(&config));
-  api::FrontEndOptions front_options;
-  front_options.client_urls = config.listen_client_urls;
-  front_options.metrics_urls = config.listen_metrics_urls;
-  front_options.cors_origins = config.cors;
-  front_options.host_whitelist = config.host_whitelist;
-  front_options.tls = config.client_tls;
-  front_options.client_http_urls = config.listen_client_http_urls;
-  front_options.reuse_port = config.socket_reuse_port;
-  front_options.keepalive_min_time = config.grpc_keepalive_min_time;
-  front_options.keepalive_interval = config.grpc_keepalive_interval;
-  front_options.keepalive_timeout = config.grpc_keepalive_timeout;
-  front_options.max_concurrent_streams = config.max_concurrent_streams;
-  front_options.json_gateway = config.enable_grpc_gateway;
+  api::FrontEndOptions front_options = FrontEndOptionsOf(config);
   front_options.profiles = profiles;
-  front_options.gateway_memory_bytes = config.MemoryFor(front_options.gateway_memory_bytes, 16);
-  front_options.grpc_memory_bytes = config.MemoryFor(front_options.grpc_memory_bytes, 4);
-  front_options.list_memory_bytes = config.MemoryFor(front_options.list_memory_bytes, 8);
   server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
   front_options.memory = &memory;
+  server::tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
+  front_options.collectors.emplace_back(
+      [&expiry](metrics::Samples* samples) { expiry.Collect(samples); });
   // Bind the peer port before the client port, and both before any member data is written.
   ASSIGN_OR_RETURN(const auto peers,
                    NamingFlags(server::peer::Transport::Listen(config), config.peer_tls, "peer-"));
   ASSIGN_OR_RETURN(const std::unique_ptr<api::FrontEnd> front,
                    NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
-  ASSIGN_OR_RETURN(const server::CompactionRetention retention,
-                   server::ParseCompactionRetention(config.auto_compaction_mode,
-                                                    config.auto_compaction_retention));
-  // Invalid auth token options or keys must fail the start before any member data is written.
-  RETURN_IF_ERROR(
-      server::TokenProvider::New(config.auth_token, config.auth_token_ttl, &SystemClock())
-          .status());
+  // Invalid settings must fail the start before any member data is written.
+  ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
   LogStart(config, retention);
   server::LogQuota(config.quota_backend_bytes);
+  RETURN_IF_ERROR(expiry.Start());
   Env& env = config.unsafe_no_fsync ? UnsyncedEnv() : PosixEnv();
   ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
   RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
@@ -186,11 +253,11 @@ int Main(int argc, char** argv) {
       server::flags::Parse(std::vector<std::string>(argv, argv + argc));
   std::fputs(outcome.out.c_str(), stdout);
   std::fputs(outcome.err.c_str(), stderr);
+  if (outcome.check_config) return ReportCheck(outcome);
   if (!outcome.config) return outcome.exit_code;
   const server::Config& config = *outcome.config;
   if (!EnoughDescriptors()) {
-    log::Write(log::Level::kFatal,
-               "file descriptor limit of etcd process is too low; please set higher", {});
+    log::Write(log::Level::kFatal, kTooFewDescriptors, {});
     return EXIT_FAILURE;
   }
 #ifdef KVORUM_FAILPOINTS

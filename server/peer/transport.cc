@@ -63,6 +63,12 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(const Config& config) {
   return std::make_unique<Transport>(options, std::move(port));
 }
 
+Status Transport::Check(const Config& config) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<tls::Context> context, tls::Context::New(config.peer_tls));
+  LogTls(config);
+  return http::Port::Check(config.listen_peer_urls, {.tls = context});
+}
+
 Transport::Transport(const Options& options, std::unique_ptr<http::Port> port)
     : options_(options),
       port_(std::move(port)),

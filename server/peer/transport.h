@@ -77,6 +77,8 @@ class Transport final : public Peers, private PeerRegistry {
 
   // Loads the TLS files and binds --listen-peer-urls. Fails as Port::Bind does.
   static StatusOr<std::unique_ptr<Transport>> Listen(const Config& config);
+  // Validates the URLs and TLS files as Listen does, without binding.
+  static Status Check(const Config& config);
   Transport(const Options& options, std::unique_ptr<http::Port> port);
   ~Transport() override;  // Calls Stop().
 

@@ -6,6 +6,8 @@ kvorum_library(kvorum_server_tls
     ciphers.cc
     client_hello.cc
     context.cc
+    expiry.cc
+    expiry_monitor.cc
     file_hints.cc
     files.cc
     flag_errors.cc
@@ -22,4 +24,4 @@ kvorum_library(kvorum_server_tls
     stream.cc
     verify.cc
   DEPS
-    kvorum_base absl::synchronization Boost::headers OpenSSL::SSL OpenSSL::Crypto)
+    kvorum_base absl::synchronization absl::time Boost::headers OpenSSL::SSL OpenSSL::Crypto)

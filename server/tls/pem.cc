@@ -27,12 +27,12 @@ Status Explained(std::string_view error, std::string_view hint) {
   return absl::InvalidArgumentError(StrCat(error, hint.empty() ? "" : ": ", hint));
 }
 
-StatusOr<PemFile> ReadPem(const std::string& file) {
+StatusOr<PemFile> ReadPem(const std::string& file, bool warn = true) {
   ASSIGN_OR_RETURN(std::string text, ReadWholeFile(file));
   PemBlocks blocks = ParsePem(text);
   const std::string_view why_empty = blocks.whole.empty() ? WhyNotPem(text) : "";
   OPENSSL_cleanse(text.data(), text.size());  // The text may contain a private key.
-  if (!blocks.broken.empty()) {
+  if (warn && !blocks.broken.empty()) {
     LOG_WARN("skipping broken PEM blocks", {"path", file}, {"first-line", blocks.broken.front()},
              {"count", blocks.broken.size()});
   }
@@ -171,6 +171,14 @@ StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& k
   pair.chain = std::move(chain);
   RETURN_IF_ERROR(CheckPair(pair));
   return pair;
+}
+
+StatusOr<std::vector<X509Ptr>> LoadCertificates(const std::string& file) {
+  ASSIGN_OR_RETURN(PemFile pem, ReadPem(file, /*warn=*/false));
+  StatusOr<std::vector<X509Ptr>> certificates = ParseChain(pem);
+  // The file may also contain the private key.
+  for (PemBlock& block : pem.blocks) OPENSSL_cleanse(block.der.data(), block.der.size());
+  return certificates;
 }
 
 StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file) {

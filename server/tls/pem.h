@@ -20,6 +20,10 @@ struct KeyPair {
 // passphrase.
 StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file);
 
+// Loads the certificates of a PEM file, and ignores its other blocks. Returns an error if there is
+// no certificate. Logs nothing, so it may be called periodically.
+StatusOr<std::vector<X509Ptr>> LoadCertificates(const std::string& file);
+
 // Loads all certificates of a CA bundle. A file without PEM blocks causes only a warning, because
 // etcd starts with such a file.
 StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file);

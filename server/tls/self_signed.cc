@@ -168,7 +168,8 @@ Status Refuse(std::string text) {
 }  // namespace
 
 StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
-                                 const std::vector<std::string>& hosts, unsigned years) {
+                                 const std::vector<std::string>& hosts, unsigned years,
+                                 IfMissing if_missing) {
   if (years == 0) {
     return Refuse("selfSignedCertValidity is invalid,it should be greater than 0");
   }
@@ -176,7 +177,7 @@ StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
     return Refuse("selfSignedCertValidity is invalid, it should not be greater than " +
                   std::to_string(kYearsMax));
   }
-  RETURN_IF_ERROR(PosixEnv().CreateDirs(dir));
+  if (if_missing == IfMissing::kGenerate) RETURN_IF_ERROR(PosixEnv().CreateDirs(dir));
   std::error_code ignored;
   const std::string base = std::filesystem::absolute(dir, ignored).lexically_normal().string();
   const std::string cert_path = JoinPath(base, "cert.pem");
@@ -184,6 +185,7 @@ StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
   ASSIGN_OR_RETURN(const bool has_cert, PosixEnv().CheckExists(cert_path));
   ASSIGN_OR_RETURN(const bool has_key, PosixEnv().CheckExists(key_path));
   if (!has_cert || !has_key) {
+    if (if_missing == IfMissing::kSkip) return options;
     RETURN_IF_ERROR(MakePair(cert_path, key_path, hosts, years));
   }
   DropDemands(&options);

@@ -9,6 +9,12 @@
 
 namespace kvorum::server::tls {
 
+// What to do if the key pair does not exist yet.
+enum class IfMissing {
+  kGenerate,
+  kSkip,  // Writes nothing, and returns options without a key pair.
+};
+
 // Returns `options` with <dir>/cert.pem and <dir>/key.pem as both the server and the client key
 // pair. Existing files are reused, even if the certificate has expired. Otherwise an ECDSA P-521
 // pair is generated that is valid for `hosts` ("host" or "host:port") and for `years`. Only the
@@ -19,6 +25,7 @@ namespace kvorum::server::tls {
 // them. Returns InvalidArgument if `years` is 0 (with etcd's message) or more than 200.
 // Follows etcd client/pkg/transport SelfCert.
 StatusOr<Options> WithSelfSigned(Options options, const std::string& dir,
-                                 const std::vector<std::string>& hosts, unsigned years);
+                                 const std::vector<std::string>& hosts, unsigned years,
+                                 IfMissing if_missing = IfMissing::kGenerate);
 
 }  // namespace kvorum::server::tls
