@@ -18,6 +18,7 @@ kvorum_library(kvorum_mvcc
     backend/schema.cc
     backend/status_convert.cc
     backend/store_dir.cc
+    backend/torn_manifest.cc
     backend/two_pass_tx.cc
     backend/verify_sst.cc
     boltfile/checker.cc

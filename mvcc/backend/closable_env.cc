@@ -8,6 +8,7 @@
 #include "base/threads/notification.h"
 #include "mvcc/backend/env_file_system.h"
 #include "mvcc/backend/reserving_file_system.h"
+#include "mvcc/backend/torn_manifest.h"
 
 namespace kvorum::mvcc {
 
@@ -39,7 +40,8 @@ ClosableEnv::ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clo
 }
 
 std::unique_ptr<ClosableEnv> ClosableEnv::New(kvorum::Env& env) {
-  auto base = rocksdb::NewCompositeEnv(NewReservingFileSystem(NewEnvFileSystem(env)));
+  auto base = rocksdb::NewCompositeEnv(
+      NewReservingFileSystem(WithoutTornManifestTail(NewEnvFileSystem(env))));
   auto clock = std::make_shared<Clock>(base->GetSystemClock());
   std::unique_ptr<ClosableEnv> closable(new ClosableEnv(std::move(base), std::move(clock)));
   closable->file_system_ = WithTableReadsFrom(env, closable->file_system_);

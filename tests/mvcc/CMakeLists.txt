@@ -22,6 +22,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/row_summaries_test.cc
     backend/status_convert_test.cc
     backend/store_dir_test.cc
+    backend/torn_manifest_test.cc
     index/key_index_test.cc
     index/tree_index_test.cc
     index/value_cache_test.cc

@@ -1,0 +1,25 @@
+#pragma once
+// Lets RocksDB open a database after a power cut has torn the last append to its MANIFEST.
+//
+// RocksDB ignores a last record that is cut short, but reports one with a missing sector as
+// corruption. Such a record was never synced, so nothing depends on it. This file system hides it
+// from readers, without changing the file.
+
+#include <rocksdb/file_system.h>
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+namespace kvorum::mvcc {
+
+std::shared_ptr<rocksdb::FileSystem> WithoutTornManifestTail(
+    std::shared_ptr<rocksdb::FileSystem> target);
+
+// Returns the offset of the first invalid record in `tail` if it looks torn: its part of some
+// sector is all zeros, and no intact record starts after it. `tail` is the end of a MANIFEST, from
+// a boundary of its 32 KiB blocks.
+std::optional<size_t> FindTornManifestRecord(std::string_view tail);
+
+}  // namespace kvorum::mvcc
