@@ -12,10 +12,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "tests/server/member_harness.h"
+#include "tests/server/rocksdb_jobs.h"
 #include "tests/server/test_network.h"
 
 namespace kvorum::server {
@@ -113,7 +113,7 @@ class ClusterHarness {
       }
       if (done()) return true;
       clock.Advance(std::chrono::milliseconds(10));
-      std::this_thread::yield();
+      YieldToRocksDb(i);
     }
     return false;
   }

@@ -14,12 +14,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "server/apply/range.h"
 #include "server/etcdserver/etcd_server.h"
+#include "tests/server/rocksdb_jobs.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
@@ -115,7 +115,7 @@ class MemberHarness {
       StepUntilIdle();
       if (done()) return true;
       clock.Advance(std::chrono::milliseconds(5));
-      std::this_thread::yield();  // Lets the store's threads run.
+      YieldToRocksDb(i);
     }
     return false;
   }

@@ -10,6 +10,7 @@
 
 #include "base/crc32c.h"
 #include "tests/server/member_harness.h"
+#include "wal/wal.h"
 
 namespace kvorum::server {
 namespace {
@@ -102,6 +103,10 @@ TEST_F(VerifyDirectoryTest, FlippedBitInTheNameOfTheBackend) {
 TEST_F(VerifyDirectoryTest, FlippedNameSelectsAStaleBackend) {
   member_.config.snapshot_count = 10;
   PutKeys();
+  // The snapshot is recorded only after RocksDB's background thread has flushed the backend.
+  ASSERT_TRUE(member_.StepUntil([this] {
+    return wal::ValidSnapshotEntries(member_.env, "/data/member/wal").value().size() > 1;
+  }));
   member_.Stop();
   const auto state = VerifyDataDirectory(member_.env, DataPaths::Of(member_.config));
   ASSERT_OK(state);
