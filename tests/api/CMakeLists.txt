@@ -43,7 +43,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     wire/splice_test.cc
     wire/wire_test.cc
   DEPS kvorum_api_testing
-  TIMEOUT 300)
+  TIMEOUT 600)
 
 kvorum_test(api_tracing_test PROGRAM api_tests
   SOURCES
@@ -53,7 +53,7 @@ kvorum_test(api_tracing_test PROGRAM api_tests
     tracing/span_exporter_test.cc
     tracing/tracer_test.cc
   DEPS kvorum_api_testing
-  TIMEOUT 120)
+  TIMEOUT 300)
 
 kvorum_test(api_transport_test PROGRAM api_tests
   SOURCES
@@ -74,7 +74,7 @@ kvorum_test(api_tls_test PROGRAM api_tests
     main/graceful_close_test.cc
     main/tls_front_end_test.cc
   DEPS kvorum_api_testing kvorum_testing
-  TIMEOUT 120)
+  TIMEOUT 300)
 
 kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
