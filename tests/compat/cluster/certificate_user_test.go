@@ -24,6 +24,12 @@ func TestACertificateUserPromotesAtAFollower(t *testing.T) {
 		c.Members[2]: rpctypes.ErrNotLeader,
 	} {
 		leadBy(t, c, leader)
+		// A linearizable read shows that a member knows the new leader and has applied AuthEnable.
+		for _, m := range []*peers.Server{leader, at} {
+			if _, err := m.Client(t).Get(peers.WithTimeout(t), "k"); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if _, err := at.Client(t).MemberPromote(peers.WithTimeout(t), voter); !errors.Is(err, want) {
 			t.Errorf("with %s as the leader: %v, want %v", leader.Name, err, want)
 		}

@@ -23,8 +23,9 @@ func (c *mixedCluster) expectError(m *member, s call, want string) {
 func startBesideEtcd(t *testing.T) (c *mixedCluster, etcd, kvorum *member) {
 	t.Helper()
 	t.Parallel()
-	// The long timeout keeps kvorum from taking over when etcd is slow on a loaded machine.
-	sites := []peers.Site{{}, {Flags: []string{"--election-timeout=30000"}}}
+	// The long timeout keeps kvorum from taking over when etcd is slow on a loaded machine. If
+	// etcd steps down, kvorum withholds its vote for that long, which must fit into a member's start.
+	sites := []peers.Site{{}, {Flags: []string{"--election-timeout=10000"}}}
 	c = startMixedAt(t, func(i int) peers.Site { return sites[i] }, peers.EtcdProgram, peers.KvorumProgram)
 	c.makeLeader(c.members[0])
 	return c, c.members[0], c.members[1]

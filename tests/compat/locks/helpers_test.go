@@ -62,11 +62,20 @@ func startMember(t *testing.T, flags ...string) client {
 	return c
 }
 
-func (c client) ctx() context.Context {
+func (c client) ctx() context.Context { return c.withToken(peers.WithTimeout(c.t)) }
+
+// longCtx is for an RPC that stays open while the test restarts members and waits for elections.
+func (c client) longCtx() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.Background(), 4*peers.WaitTimeout)
+	c.t.Cleanup(cancel)
+	return c.withToken(ctx), cancel
+}
+
+func (c client) withToken(ctx context.Context) context.Context {
 	if c.token == "" {
-		return peers.WithTimeout(c.t)
+		return ctx
 	}
-	return metadata.AppendToOutgoingContext(peers.WithTimeout(c.t), "token", c.token)
+	return metadata.AppendToOutgoingContext(ctx, "token", c.token)
 }
 
 func (c client) must(_ any, err error) {
@@ -198,7 +207,7 @@ type waiter struct {
 }
 
 func (c client) start(m method, lease int64) waiter {
-	ctx, cancel := context.WithCancel(c.ctx())
+	ctx, cancel := c.longCtx()
 	w := waiter{c.t, cancel, make(chan error, 1)}
 	go func() { w.result <- c.acquire(ctx, m, lease) }()
 	return w

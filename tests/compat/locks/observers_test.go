@@ -16,7 +16,8 @@ type observer struct {
 
 func (c client) observe() observer {
 	c.t.Helper()
-	stream, err := c.Observe(c.ctx(), &v3electionpb.LeaderRequest{Name: []byte(name)})
+	ctx, _ := c.longCtx()
+	stream, err := c.Observe(ctx, &v3electionpb.LeaderRequest{Name: []byte(name)})
 	c.must(stream, err)
 	return observer{c.t, stream}
 }

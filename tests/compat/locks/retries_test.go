@@ -61,7 +61,7 @@ func TestAbandonedAttemptsNeverReleaseAHeldLock(t *testing.T) {
 	for lease := int64(1); lease <= 3; lease++ {
 		clients.Go(func() {
 			// The revocation removes a key that an abandoned attempt has acquired unnoticed.
-			defer leader.LeaseRevoke(leader.ctx(), &pb.LeaseRevokeRequest{ID: lease})
+			defer func() { leader.LeaseRevoke(leader.ctx(), &pb.LeaseRevokeRequest{ID: lease}) }()
 			random := rand.New(rand.NewPCG(uint64(lease), 0))
 			for round := range peers.Rounds(150) {
 				err := lockWithRetries(random, members, lease)

@@ -352,13 +352,23 @@ func freeAddr(t testing.TB) string {
 		if _, given := givenAddrs.LoadOrStore(addr, true); given {
 			continue
 		}
-		if l, err := net.Listen("tcp", addr); err == nil {
-			l.Close()
+		if canListen(addr) {
 			return addr
 		}
 	}
 	t.Fatal("no free port")
 	return ""
+}
+
+func canListen(addr string) bool {
+	// A child that another test forks meanwhile would keep the port until it calls exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	l, err := net.Listen("tcp", addr)
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 // logBuffer keeps what a server prints; the process writes while the test reads.
