@@ -49,7 +49,7 @@ kvorum_test(snapshot_crash_test PROGRAM disk_tests
   LABELS e2e crash
   TIMEOUT 2400)
 # This test runs for minutes: `./dev test --label crash`.
-kvorum_test(snapshot_room_test PROGRAM disk_tests
+kvorum_test(snapshot_space_test PROGRAM disk_tests
   SOURCES snapshot_space_test.cc
   DEPS kvorum_e2e_crash
   LABELS crash
@@ -91,7 +91,7 @@ kvorum_test_parts(e2e_test
     backup_test backup_test.cc 120
     bad_input_test bad_input_test.cc 300
     certs_test certs_test.cc 300
-    contest_test waiter_queue_test.cc 120
+    waiter_queue_test waiter_queue_test.cc 120
     e2e_cluster_test cluster_test.cc 900
     e2e_discovery_test discovery_test.cc 300
     e2e_flags_test flags_test.cc 120

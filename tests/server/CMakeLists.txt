@@ -1,6 +1,6 @@
 kvorum_test_program(server_tests)
 # All of these tests except the threads test run on FaultEnv and a manual clock.
-kvorum_test(server_pieces_test PROGRAM server_tests
+kvorum_test(server_unit_test PROGRAM server_tests
   SOURCES
     apply/auth_applier_test.cc
     apply/backend_applier_test.cc
