@@ -161,7 +161,7 @@ TEST_F(EtcdctlTest, BinaryKeysAndLargeValuesComeBackUnchanged) {
   EXPECT_EQ(Ok({"get", "big", "--print-value-only"}), value + "\n");
 }
 
-TEST_F(EtcdctlTest, ARequestOverTheLimitIsRefusedWithItsText) {
+TEST_F(EtcdctlTest, RejectsARequestOverTheLimitWithItsMessage) {
   const std::string value(1572864 + 1, 'x');
   EXPECT_THAT(Fails({"put", "k"}, value), HasSubstr("etcdserver: request is too large"));
   EXPECT_EQ(Ok({"put", "k", "v"}), "OK\n");

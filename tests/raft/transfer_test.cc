@@ -294,7 +294,7 @@ TEST(GracefulStopTest, TransferPreservesEarlierProposals) {
   for (uint64_t id = 2; id <= 5; ++id) EXPECT_EQ(net.at(id).AppliedData().size(), 21u) << id;
 }
 
-TEST(GracefulStopTest, NoTransferTargetIfOnlyAMinorityRemains) {
+TEST(GracefulStopTest, NoTransferTargetAfterLosingTheQuorum) {
   Network net(ThreeServed());
   net.Elect(1);
   net.Isolate(1);

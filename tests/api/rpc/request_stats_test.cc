@@ -50,7 +50,7 @@ TEST(RequestStatsTest, PutCountsItselfAndHidesItsValue) {
   EXPECT_EQ(stats.request_content, "key:\"a\" value_size:6");
 }
 
-TEST(RequestStatsTest, DeleteCountsWhatItDeleted) {
+TEST(RequestStatsTest, DeleteCountsTheDeletedKeys) {
   etcdserverpb::DeleteRangeResponse response;
   response.set_deleted(4);
   const MessageStats stats =

@@ -137,7 +137,7 @@ TEST_F(CallTraceTest, TimedStagesAreChildSpansOfTheWrite) {
   EXPECT_EQ(spans[0].end, spans[1].begin);
 }
 
-TEST_F(CallTraceTest, AWatchLastsUntilItIsCancelledOrItsStreamEnds) {
+TEST_F(CallTraceTest, WatchSpanLastsUntilCancellationOrStreamClose) {
   const auto trace = Begin(/*is_stream=*/true);
   {
     WatchSpans watches(trace.get());

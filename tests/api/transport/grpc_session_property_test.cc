@@ -492,7 +492,7 @@ class SessionSimulation final : private GrpcEvents {
   std::deque<int64_t> unacknowledged_windows_;
 };
 
-TEST(GrpcSessionPropertyTest, EveryRpcMakesProgressAndEndsOnce) {
+TEST(GrpcSessionPropertyTest, EveryRpcMakesProgressAndCompletesOnce) {
   const char* const only = std::getenv("KVORUM_SEED");
   const uint64_t first = only != nullptr ? std::strtoull(only, nullptr, 10) : 1;
   const uint64_t last = only != nullptr ? first : e2e::RunsAllSteps() ? 20'000 : 300;

@@ -155,7 +155,7 @@ TEST_F(LogBufferTest, EmptyBufferAcceptsAnOversizedLine) {
   EXPECT_EQ(Dropped(), 0u);
 }
 
-TEST_F(LogBufferTest, DestructorFlushesBufferedLines) {
+TEST_F(LogBufferTest, BufferedLinesAreWrittenAfterDestruction) {
   gate_.Close();
   Write("a");
   Write("b");

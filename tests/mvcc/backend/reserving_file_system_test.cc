@@ -89,7 +89,7 @@ TEST(ReservingFileSystemTest, ReservesSstFilesInSmallSteps) {
   EXPECT_EQ(reserved("/store/MANIFEST-000013"), size_t{64} << 20);
 }
 
-TEST(ReservingFileSystemTest, RefusesSstFilesOfOneThread) {
+TEST(ReservingFileSystemTest, RefusesSstFilesOnlyOnTheCallingThread) {
   const auto files = NewReservingFileSystem(std::make_shared<FailingFileSystem>(EIO));
   RefuseTablesHere(true);
   EXPECT_EQ(Create(*files, "/store/000012.sst"), nullptr);

@@ -14,7 +14,7 @@ TEST_F(StoreTest, FreshStoreIsAtRevisionOneAndEmpty) {
   EXPECT_GT(store_->size_bytes(), 0);
 }
 
-TEST_F(StoreTest, FirstPutTakesRevisionTwo) {
+TEST_F(StoreTest, FirstPutCreatesRevisionTwo) {
   EXPECT_EQ(Put("a", "1"), Revision(2));
   const RangeResult result = Range("a");
   EXPECT_EQ(result.current, Revision(2));

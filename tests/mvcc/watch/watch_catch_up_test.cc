@@ -94,7 +94,7 @@ TEST_F(WatchCatchUpTest, StartAtTheCompactedRevisionIsServed) {
   EXPECT_EQ(Describe(rest_[0].events[0]), "put a=2 @4");
 }
 
-TEST_F(WatchCatchUpTest, IdOfACompactedWatchStaysTakenUntilCancelled) {
+TEST_F(WatchCatchUpTest, IdOfACompactedWatchStaysInUseUntilCancelled) {
   PutMany("a", 5);
   Compact(4);
   Watch({.key = "a", .start_revision = Revision(2), .watch_id = 9});

@@ -15,7 +15,7 @@ using etcdserverpb::LeaseRevokeResponse;
 
 class PutTest : public ApplierTest {};
 
-TEST_F(PutTest, EachPutTakesOneRevision) {
+TEST_F(PutTest, EachPutCreatesOneRevision) {
   EXPECT_EQ(Put("a", "1").header().revision(), 2);
   EXPECT_EQ(Put("a", "2").header().revision(), 3);
   EXPECT_EQ(Put("b", "3").header().revision(), 4);

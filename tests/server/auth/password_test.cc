@@ -27,7 +27,7 @@ TEST(PasswordTest, HashesOfBytesAbove127MatchGo) {
 }
 
 // Both look at 72 bytes.
-TEST(PasswordTest, IgnoresTrailingBytes) {
+TEST(PasswordTest, IgnoresPasswordBytesAfterThe72nd) {
   const std::string hash = "$2a$04$BNJh3OqtdUMB/A.z4DL0R.6Rc1AOsYWh38XIay8bcQPWnpyWROeca";
   EXPECT_TRUE(IsPassword(std::string(72, 'x'), hash));
   EXPECT_TRUE(IsPassword(std::string(1000, 'x'), hash));

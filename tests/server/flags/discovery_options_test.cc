@@ -68,7 +68,7 @@ TEST(DiscoveryOptionsTest, EachFlagSetsItsOption) {
   EXPECT_EQ(service.password, "p:q");
 }
 
-TEST(DiscoveryOptionsTest, InvalidDurationsMeanTheDefaults) {
+TEST(DiscoveryOptionsTest, NonPositiveDurationsMeanTheDefaults) {
   const discovery::ServiceOptions service =
       StartWith({"--discovery-dial-timeout=0", "--discovery-request-timeout=-1s"})
           .discovery.service;

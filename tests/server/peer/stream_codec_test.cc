@@ -151,7 +151,7 @@ TEST_F(StreamCodecTest, LengthsBeyondTheLimitAreRefusedAtOnce) {
   EXPECT_FALSE(Feed(StreamKind::kMessage, BigEndian(UINT64_MAX)).ok());
 }
 
-TEST_F(StreamCodecTest, AnnouncedLengthsAllocateNothing) {
+TEST_F(StreamCodecTest, AcceptsHugeAnnouncedLengthsBeforeTheirData) {
   EXPECT_OK(Feed(StreamKind::kMessage, BigEndian(kMaxMessageBytes) + "ab"));
   EXPECT_OK(Feed(StreamKind::kMsgApp, "\x01" + BigEndian(UINT64_MAX) + BigEndian(5) + "ab"));
   EXPECT_TRUE(messages_.empty());

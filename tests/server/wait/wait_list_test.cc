@@ -111,7 +111,7 @@ TEST_F(WaitListTest, AbandonAfterCompletionReturnsFalse) {
   EXPECT_FALSE(list_.Abandon(&call_));
 }
 
-TEST_F(WaitListTest, DeadlineEndsTheWait) {
+TEST_F(WaitListTest, WaitTimesOutAtTheDeadline) {
   CountingCall long_timeouts;
   ASSERT_TRUE(list_.Add(1, In(1), &call_));
   ASSERT_TRUE(list_.Add(2, In(5), &long_timeouts));

@@ -30,7 +30,7 @@ TEST(LogVersionTest, NewestFeatureInTheWalDeterminesTheVersion) {
   EXPECT_EQ(minimal(), "3.99.0");
 }
 
-TEST(LogVersionTest, ConfigurationChangesNeedNoNewRelease) {
+TEST(LogVersionTest, ConfigurationChangesNeedOnlyOldReleases) {
   std::vector<LogEntry> entries = {{.type = EntryType::kConfChange, .index = Index(1)}};
   EXPECT_EQ((*MinimalRelease(entries))->text(), "3.0.0");
   entries.push_back({.type = EntryType::kConfChangeV2, .index = Index(2)});
