@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
-#include "base/log.h"
+#include "base/log/log.h"
 
 namespace kvorum::mvcc {
 
@@ -22,6 +22,10 @@ constexpr size_t kManifestTypeOffset = 6;
 constexpr uint32_t kManifestCrcMaskDelta = 0xa282ead8;
 constexpr char kManifestFullType = 1;
 constexpr char kManifestFirstType = 2;  // The first fragment of an edit that spans blocks.
+
+// A flush appends a second, short edit about RocksDB's log numbers before it syncs. An edit that
+// adds an SST file is longer than this.
+constexpr size_t kManifestShortEditBytes = 64;
 
 constexpr size_t kManifestSectorBytes = 512;
 
@@ -54,11 +58,12 @@ bool LacksASector(std::string_view record, size_t offset) {
 }
 
 // Tries every offset, because the length of a damaged record cannot be trusted.
-bool HasEditAfter(std::string_view tail, size_t offset) {
+bool HasLongEditAfter(std::string_view tail, size_t offset) {
   while (++offset + kManifestHeaderBytes <= tail.size()) {
     const char type = tail[offset + kManifestTypeOffset];
     if (type != kManifestFullType && type != kManifestFirstType) continue;
-    if (IsIntactManifestRecord(ManifestRecordAt(tail, offset))) return true;
+    const std::string_view record = ManifestRecordAt(tail, offset);
+    if (record.size() > kManifestShortEditBytes && IsIntactManifestRecord(record)) return true;
   }
   return false;
 }
@@ -137,7 +142,7 @@ std::optional<size_t> FindTornManifestRecord(std::string_view tail) {
     const std::string_view record = ManifestRecordAt(tail, offset);
     const bool is_padding = record.size() < kManifestHeaderBytes;
     if (!is_padding && !IsIntactManifestRecord(record)) {
-      if (!LacksASector(record, offset) || HasEditAfter(tail, offset)) break;
+      if (!LacksASector(record, offset) || HasLongEditAfter(tail, offset)) break;
       return offset;
     }
     offset += record.size();

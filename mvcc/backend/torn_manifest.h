@@ -18,8 +18,8 @@ std::shared_ptr<rocksdb::FileSystem> WithoutTornManifestTail(
     std::shared_ptr<rocksdb::FileSystem> target);
 
 // Returns the offset of the first invalid record in `tail` if it looks torn: its part of some
-// sector is all zeros, and no intact record starts after it. `tail` is the end of a MANIFEST, from
-// a boundary of its 32 KiB blocks.
+// sector is all zeros, and no intact record after it can add an SST file. `tail` is the end of a
+// MANIFEST, from a boundary of its 32 KiB blocks.
 std::optional<size_t> FindTornManifestRecord(std::string_view tail);
 
 }  // namespace kvorum::mvcc

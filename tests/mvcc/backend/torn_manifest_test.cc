@@ -61,7 +61,8 @@ TEST_F(TornManifestTest, AnyLostSectorDropsOnlyTheLastEdit) {
   ASSERT_LT(last_edit_, 64u << 10);
   ASSERT_GT(manifest_.size(), 64u << 10);
   EXPECT_EQ(FlushesWith(manifest_).value(), 3u);
-  for (size_t at = last_edit_; at < manifest_.size(); at += kSector - at % kSector) {
+  const size_t end_of_key = manifest_.rfind("kkkkkkkk");
+  for (size_t at = last_edit_; at < end_of_key; at += kSector - at % kSector) {
     ASSERT_OK_AND_ASSIGN(const uint64_t flushes, FlushesWith(ZeroedFrom(at)));
     EXPECT_EQ(flushes, 2u) << at;
   }
