@@ -41,7 +41,7 @@ bool MemoryLimit::Reached() {
   const int64_t now = clock_.Now().time_since_epoch().count();
   int64_t next_check = next_check_.load(std::memory_order_relaxed);
   if (now >= next_check && next_check_.compare_exchange_strong(next_check, now + kInterval.count()))
-    Look();
+    Measure();
   return reached_.load(std::memory_order_relaxed);
 }
 
@@ -59,7 +59,7 @@ bool MemoryLimit::HasCapacityFor(int64_t bytes) {
 
 void MemoryLimit::CountRefusal() { refused.Add(); }
 
-void MemoryLimit::Look() {
+void MemoryLimit::Measure() {
   const int64_t resident = resident_();
   const bool before = reached_.load(std::memory_order_relaxed);
   const bool reached =

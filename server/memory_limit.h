@@ -38,7 +38,7 @@ class MemoryLimit {
   void CountRefusal();
 
  private:
-  void Look();
+  void Measure();
 
   const int64_t bytes_;
   const Clock& clock_;

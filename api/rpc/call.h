@@ -122,8 +122,9 @@ class StreamCall {
   Task<bool> End(grpc::Status status);
   // Returns the final status code after End(status), which is CANCELLED if the client had left.
   grpc::StatusCode Outcome(const grpc::Status& status) const {
-    const grpc::Status& told = FinalStatus(status);
-    return told.ok() && stream_->cancelled() ? grpc::StatusCode::CANCELLED : told.error_code();
+    const grpc::Status& final_status = FinalStatus(status);
+    return final_status.ok() && stream_->cancelled() ? grpc::StatusCode::CANCELLED
+                                                     : final_status.error_code();
   }
 
   const CallContext& context;

@@ -253,7 +253,7 @@ void GrpcConnection::Receive(bool to_the_end) {
         OnEndOfInput();
         return;
       case Reading::kSome:
-        heard_ = true;
+        received_input_ = true;
         received += n;
         if (linger_) {
           linger_->OnInput(n, SystemClock().Now());
@@ -432,7 +432,7 @@ void GrpcConnection::Break() {
 void GrpcConnection::Drain(Duration ping_timeout) {
   if (closed_ || linger_ || drain_ping_timeout_) return;
   drain_ping_timeout_ = ping_timeout;
-  heard_ = asked_ = false;
+  received_input_ = ping_outstanding_ = false;
   SetTimer(ping_timeout);
   absl::MutexLock lock(&mutex_);
   idle_at_drain_ =
@@ -448,7 +448,7 @@ void GrpcConnection::OnDrainTimeout() {
     if (!IsReadingBacklog()) session_.GoAway();
     Send();
   }
-  if (idle_at_drain_ && !heard_) {
+  if (idle_at_drain_ && !received_input_) {
     Close();
   } else {
     SetTimer(accepts_calls() ? *drain_ping_timeout_ : settings_.keepalive_interval);
@@ -610,24 +610,24 @@ void GrpcConnection::OnTimer() {
   if (linger_) return CheckLinger();
   if (drain_ping_timeout_ && accepts_calls()) return OnDrainTimeout();
   bool preface_received = false;
-  bool heard = std::exchange(heard_, false);
+  bool received_input = std::exchange(received_input_, false);
   {
     absl::MutexLock lock(&mutex_);
     preface_received = session_.preface_received();
-    if (IsReadingBacklog()) heard = true;
+    if (IsReadingBacklog()) received_input = true;
   }
   const bool late = !preface_received && SystemClock().Now() >= preface_deadline_;
-  if (late || (asked_ && !heard)) {
+  if (late || (ping_outstanding_ && !received_input)) {
     Close();
     return;
   }
-  asked_ = preface_received && !heard;
-  if (asked_) {
+  ping_outstanding_ = preface_received && !received_input;
+  if (ping_outstanding_) {
     absl::MutexLock lock(&mutex_);
     session_.SendPing();
     SendSoon();
   }
-  SetTimer(asked_ ? settings_.keepalive_timeout : settings_.keepalive_interval);
+  SetTimer(ping_outstanding_ ? settings_.keepalive_timeout : settings_.keepalive_interval);
 }
 
 }  // namespace kvorum::api

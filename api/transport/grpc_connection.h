@@ -168,9 +168,9 @@ class GrpcConnection final : public IoHandler,
   std::optional<Duration> drain_ping_timeout_;  // set by Drain
   bool idle_at_drain_ = false;
   TimePoint preface_deadline_;
-  bool heard_ = false;          // Input has arrived since the timer was set.
-  bool asked_ = false;          // A keepalive ping is outstanding.
-  IdleTimer* timer_ = nullptr;  // owns itself
+  bool received_input_ = false;    // Input has arrived since the timer was set.
+  bool ping_outstanding_ = false;  // A keepalive ping is outstanding.
+  IdleTimer* timer_ = nullptr;     // owns itself
   PingTimer ping_timer_;
 
   absl::Mutex mutex_;

@@ -200,7 +200,7 @@ struct GrpcSession::Callbacks {
   }
   static int OnSent(nghttp2_session* nghttp2, const nghttp2_frame* frame, void* self) {
     GrpcSession& session = Self(self);
-    if (TellsOfFault(frame) && ++session.faults_ > kFaults) {
+    if (ReportsProtocolError(frame) && ++session.faults_ > kFaults) {
       session.End("the client repeatedly violates the HTTP/2 protocol", NGHTTP2_ENHANCE_YOUR_CALM);
       return 0;
     }

@@ -25,7 +25,7 @@ inline bool EndsStream(const nghttp2_frame* frame) {
 }
 
 // Returns true if `frame` resets a stream for a protocol violation by the client.
-inline bool TellsOfFault(const nghttp2_frame* frame) {
+inline bool ReportsProtocolError(const nghttp2_frame* frame) {
   if (frame->hd.type != NGHTTP2_RST_STREAM) return false;
   const uint32_t code = frame->rst_stream.error_code;
   return code == NGHTTP2_PROTOCOL_ERROR || code == NGHTTP2_FLOW_CONTROL_ERROR ||

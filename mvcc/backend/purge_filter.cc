@@ -88,7 +88,7 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
     if (summary) {
       summaries_.Add(*summary);
     } else {
-      summaries_.Spoil();  // The file is then read in full, which reports the corruption.
+      summaries_.Corrupt();  // The file is then read in full, which reports the corruption.
     }
   }
 

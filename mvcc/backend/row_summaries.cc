@@ -64,10 +64,10 @@ void RowSummariesBuilder::Add(const RowSummary& summary) {
   last_ = revision;
   key_ = summary.key;
   value_bytes_ += summary.row_bytes;
-  if (rows_.size() > kAlways + value_bytes_ / kValueShare) Spoil();
+  if (rows_.size() > kAlways + value_bytes_ / kValueShare) Corrupt();
 }
 
-void RowSummariesBuilder::Spoil() {
+void RowSummariesBuilder::Corrupt() {
   invalid_ = true;
   rows_ = std::string();
 }

@@ -48,7 +48,7 @@ class RowSummariesBuilder {
   // Adds a row. Rows must arrive in ascending order.
   void Add(const RowSummary& summary);
   // Discards the summaries of this file, for example because a row is corrupt.
-  void Spoil();
+  void Corrupt();
   // Returns the encoded summaries, or nullopt if there were no rows or they were discarded.
   std::optional<std::string> Finish();
 

@@ -65,7 +65,7 @@ Status ReplicatedState::Replace(std::unique_ptr<mvcc::Backend> backend) {
   return OpenStore(std::move(backend));
 }
 
-Status ReplicatedState::StandIn() {
+Status ReplicatedState::UsePlaceholderStore() {
   ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> placeholder,
                    mvcc::NewPlaceholderStore(*store_.Get()));
   watches_->Attach(nullptr);

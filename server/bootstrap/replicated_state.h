@@ -47,7 +47,7 @@ class ReplicatedState {
   Status Replace(std::unique_ptr<mvcc::Backend> backend);
   // Replaces the store with a placeholder that keeps only its statistics, so that no new reader
   // gets the store until Replace. Call only on the apply stage.
-  Status StandIn();
+  Status UsePlaceholderStore();
 
   // Sets a callback that runs after each flush of the backend, on any thread. An empty function
   // clears it. When this returns, the previous callback is no longer running.

@@ -43,7 +43,7 @@ TimePoint CompactHashChecker::QueryNext(TimePoint now) {
   if (checked_at_ == unchecked_.size()) return End(now);
   requesting_ = true;
   responded_.store(false, std::memory_order_relaxed);
-  deps_.peers->Ask(unchecked_[checked_at_].revision, [this](std::vector<PeerHash> responses) {
+  deps_.peers->Query(unchecked_[checked_at_].revision, [this](std::vector<PeerHash> responses) {
     responses_ = std::move(responses);
     responded_.store(true, std::memory_order_release);
     RunSoon();

@@ -24,8 +24,8 @@ TimePoint DivergenceChecker::Step(TimePoint now) {
   interval_ = std::min(2 * interval_, kMaxInterval);
   checking_.store(true);
   // Peers hash their own latest revision: one that rejected a write never reaches ours.
-  deps_.peers->Ask(Revision(0),
-                   [this](std::vector<PeerHash> responses) { OnPeerHashes(std::move(responses)); });
+  deps_.peers->Query(
+      Revision(0), [this](std::vector<PeerHash> responses) { OnPeerHashes(std::move(responses)); });
   return TimePoint::max();
 }
 

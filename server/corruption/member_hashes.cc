@@ -12,7 +12,7 @@
 namespace kvorum::server {
 namespace {
 
-// The state of one Ask call, shared by the callbacks of its pending requests.
+// The state of one Query call, shared by the callbacks of its pending requests.
 struct Round {
   absl::Mutex mutex;
   std::vector<PeerHash> responses ABSL_GUARDED_BY(mutex);
@@ -43,7 +43,7 @@ void OnResponse(Round& round, MemberId id, const peer::Response<peer::HashKvResu
 
 }  // namespace
 
-void MemberHashes::Ask(Revision revision, OnResponses done) {
+void MemberHashes::Query(Revision revision, OnResponses done) {
   std::vector<MemberInfo> others = membership_.Members();
   std::erase_if(others, [&](const MemberInfo& m) { return m.id == membership_.self(); });
   if (others.empty()) return done({});

@@ -13,7 +13,7 @@ class MemberHashes final : public PeerHashes {
   MemberHashes(const Membership& membership, Peers& peers)
       : membership_(membership), peers_(peers) {}
 
-  void Ask(Revision revision, OnResponses done) override;
+  void Query(Revision revision, OnResponses done) override;
 
  private:
   const Membership& membership_;

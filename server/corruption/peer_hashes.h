@@ -23,7 +23,7 @@ class PeerHashes {
   virtual ~PeerHashes() = default;
   // Requests the hash at `revision` from every other member. Does not block. Calls `done` exactly
   // once, on any thread and within a bounded time, with one element per peer.
-  virtual void Ask(Revision revision, OnResponses done) = 0;
+  virtual void Query(Revision revision, OnResponses done) = 0;
 };
 
 }  // namespace kvorum::server

@@ -38,7 +38,7 @@ void PeriodicChecker::HashFirst() {
 void PeriodicChecker::QueryPeers() {
   responses_.clear();
   if (deps_.peers == nullptr) return CatchUp();
-  deps_.peers->Ask(first_.revision, [this](std::vector<PeerHash> responses) {
+  deps_.peers->Query(first_.revision, [this](std::vector<PeerHash> responses) {
     responses_ = std::move(responses);
     CatchUp();
   });

@@ -55,7 +55,7 @@ class GrpcRegistry final : public Registry {
     etcdserverpb::PutRequest request;
     request.set_key(key);
     request.set_value(value);
-    return Ask([&](const ChannelPtr& channel, grpc::ClientContext* context) {
+    return Query([&](const ChannelPtr& channel, grpc::ClientContext* context) {
       etcdserverpb::PutResponse response;
       return etcdserverpb::KV::NewStub(channel)->Put(context, request, &response);
     });
@@ -100,7 +100,7 @@ class GrpcRegistry final : public Registry {
     request.set_key(key);
     request.set_range_end(end);
     etcdserverpb::RangeResponse response;
-    RETURN_IF_ERROR(Ask([&](const ChannelPtr& channel, grpc::ClientContext* context) {
+    RETURN_IF_ERROR(Query([&](const ChannelPtr& channel, grpc::ClientContext* context) {
       return etcdserverpb::KV::NewStub(channel)->Range(context, request, &response);
     }));
     Listing listing;
@@ -112,7 +112,7 @@ class GrpcRegistry final : public Registry {
   // Runs `call` with a deadline and the auth token. If a connected endpoint becomes unavailable,
   // retries until the dial and request timeouts have elapsed, so `call` must be idempotent.
   template <typename Call>
-  Status Ask(Call call) {
+  Status Query(Call call) {
     const TimePoint end =
         SystemClock().Now() + options_.dial_timeout + options_.request_timeout - kPause;
     for (;;) {

@@ -60,7 +60,7 @@ Status StoreExchange::ReleasePrevious(Index index) {
     absl::MutexLock lock(&mutex_);
     former_.emplace_back(deps_.state->store().Get(), std::move(former));
   }
-  RETURN_IF_ERROR(deps_.state->StandIn());
+  RETURN_IF_ERROR(deps_.state->UsePlaceholderStore());
   databases_.EndAll();
   deps_.let_go();
   return absl::OkStatus();

@@ -41,16 +41,17 @@ void Resolver::Find(const std::string& host, Done done) {
     it->second.push_back(std::move(done));
     if (!is_first) return;
   }
-  auto thread = StartThread(
-      "peer-lookup", [self = shared_from_this(), host] { self->Tell(host, self->look_up_(host)); });
+  auto thread = StartThread("peer-lookup", [self = shared_from_this(), host] {
+    self->Complete(host, self->look_up_(host));
+  });
   if (thread.ok()) {
     thread->detach();
   } else {
-    Tell(host, {.error = boost::asio::error::try_again});
+    Complete(host, {.error = boost::asio::error::try_again});
   }
 }
 
-void Resolver::Tell(const std::string& host, const Found& found) {
+void Resolver::Complete(const std::string& host, const Found& found) {
   std::vector<Done> waiting;
   {
     absl::MutexLock lock(&mutex_);

@@ -40,7 +40,7 @@ class Resolver : public std::enable_shared_from_this<Resolver> {
 
  private:
   // Calls all callbacks that wait for `host`.
-  void Tell(const std::string& host, const Found& found);
+  void Complete(const std::string& host, const Found& found);
 
   const LookUp look_up_;
   absl::Mutex mutex_;

@@ -152,15 +152,15 @@ std::vector<LeaseId> Lessor::TakeExpired(size_t limit) {
   // A min-heap of the shards that have expired leases, ordered by their earliest one.
   using Front = std::pair<TimePoint, LeaseShard*>;
   std::priority_queue<Front, std::vector<Front>, std::greater<>> fronts;
-  const auto look = [&](LeaseShard* shard) {
+  const auto visit = [&](LeaseShard* shard) {
     if (const auto next = shard->NextExpired(now)) fronts.emplace(*next, shard);
   };
-  for (auto& shard : shards_) look(shard.get());
+  for (auto& shard : shards_) visit(shard.get());
   while (!fronts.empty() && expired.size() < limit) {
     LeaseShard* const shard = fronts.top().second;
     fronts.pop();
     if (const auto id = shard->TakeExpired(now)) expired.push_back(*id);
-    look(shard);
+    visit(shard);
   }
   return expired;
 }

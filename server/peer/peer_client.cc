@@ -49,7 +49,7 @@ Status UnexpectedStatus(const http::Reply& reply) {
   return Unusable(StrCat("unexpected http status ", reply.status));
 }
 
-bool Says(const http::Reply& reply, Error error) {
+bool HasErrorText(const http::Reply& reply, Error error) {
   return reply.body.find(TextOf(error)) != std::string::npos;
 }
 
@@ -96,7 +96,8 @@ Error LeaseError(const http::Reply& reply) {
   if (reply.status == http::kOk) return Error::kOk;
   if (reply.status == http::kNotFound) return Error::kLeaseNotFound;
   if (reply.status == kRequestTimeout) return Error::kTimeoutWaitAppliedIndex;
-  return Says(reply, Error::kNotPrimaryLessor) ? Error::kNotPrimaryLessor : Error::kNoLeader;
+  return HasErrorText(reply, Error::kNotPrimaryLessor) ? Error::kNotPrimaryLessor
+                                                       : Error::kNoLeader;
 }
 
 Error PromoteError(const http::Reply& reply) {
@@ -105,7 +106,7 @@ Error PromoteError(const http::Reply& reply) {
   if (reply.status == kRequestTimeout) return Error::kTimeout;
   if (reply.status == http::kPreconditionFailed) {
     for (const Error error : {Error::kLearnerNotReady, Error::kMemberNotLearner}) {
-      if (Says(reply, error)) return error;
+      if (HasErrorText(reply, error)) return error;
     }
   }
   return reply.status == kInternalServerError ? PromoteFailureOf(reply) : Error::kNoLeader;
@@ -139,8 +140,8 @@ PeerClient::PeerClient(const Options& options)
     : client_(io_.shared_loop(), HttpOptions(options, kMaxOtherConnections)),
       renewal_client_(io_.shared_loop(), HttpOptions(options, kMaxRenewalConnections)) {}
 
-void PeerClient::Ask(const std::string& url, const Request& request, Duration timeout,
-                     http::Client::Done done) {
+void PeerClient::Query(const std::string& url, const Request& request, Duration timeout,
+                       http::Client::Done done) {
   const StatusOr<Url> target = http::ParseEndpointUrl(url);
   if (!target.ok()) return done(target.status());
   struct Limit {
@@ -177,7 +178,7 @@ StatusOr<http::Reply> PeerClient::QueryAndWait(const std::string& url, const Req
   StatusOr<http::Reply> result = absl::CancelledError("canceled");
   absl::Notification responded;
   const bool posted = io_.loop().Post([&] {
-    Ask(url, request, timeout, [&](StatusOr<http::Reply> reply) {
+    Query(url, request, timeout, [&](StatusOr<http::Reply> reply) {
       result = std::move(reply);
       responded.Notify();
     });
@@ -243,14 +244,14 @@ void PeerClient::QueryNext(const std::shared_ptr<Round>& round) {
   if (round->next == round->urls.size()) return End(*round, round->last);
   const Duration left = round->deadline - SystemClock().Now();
   if (left <= Duration::zero()) return End(*round, Error::kTimeout);
-  Ask(round->urls[round->next++], round->request, left,
-      [this, round](const StatusOr<http::Reply>& reply) {
-        if (absl::IsCancelled(reply.status())) return End(*round, Error::kStopped);
-        round->last = reply.ok() ? round->take(*reply) : Error::kNoLeader;
-        if (absl::IsDeadlineExceeded(reply.status())) round->last = Error::kTimeout;
-        if (IsFinal(round->last)) return End(*round, round->last);
-        QueryNext(round);
-      });
+  Query(round->urls[round->next++], round->request, left,
+        [this, round](const StatusOr<http::Reply>& reply) {
+          if (absl::IsCancelled(reply.status())) return End(*round, Error::kStopped);
+          round->last = reply.ok() ? round->take(*reply) : Error::kNoLeader;
+          if (absl::IsDeadlineExceeded(reply.status())) round->last = Error::kTimeout;
+          if (IsFinal(round->last)) return End(*round, round->last);
+          QueryNext(round);
+        });
 }
 
 void PeerClient::End(const Round& round, Error error) {
@@ -306,7 +307,7 @@ StatusOr<Response<HashKvResult>> PeerClient::HashKv(const Urls& urls, ClusterId 
       return absl::OkStatus();
     }
     for (const Error error : {Error::kCompacted, Error::kFutureRevision}) {
-      if (!Says(reply, error)) continue;
+      if (!HasErrorText(reply, error)) continue;
       response.error = error;
       return absl::OkStatus();
     }

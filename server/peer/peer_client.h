@@ -101,9 +101,9 @@ class PeerClient {
   static Request LeaseRequest(std::string path, std::string body);
 
   // Sends `request` to one URL. Must run on the event loop's thread.
-  void Ask(const std::string& url, const Request& request, Duration timeout,
-           http::Client::Done done);
-  // The blocking form of Ask, for any other thread.
+  void Query(const std::string& url, const Request& request, Duration timeout,
+             http::Client::Done done);
+  // The blocking form of Query, for any other thread.
   StatusOr<http::Reply> QueryAndWait(const std::string& url, const Request& request,
                                      Duration timeout);
   // Tries each URL in turn until `take` accepts a response. Otherwise returns the last error from

@@ -3,7 +3,7 @@
 // implements it in production, and tests use a simulated network. A server without one has no
 // peers.
 //
-// Lifecycle: the Ask* methods used during startup may be called at any time. Call Open once the
+// Lifecycle: the Query* methods used during startup may be called at any time. Call Open once the
 // member knows its ID, Start when it can receive messages, and Stop before the handler is
 // destroyed.
 //

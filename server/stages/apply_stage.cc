@@ -18,7 +18,7 @@ ApplyStage::ApplyStage(Options options, Output output)
       entries_(*options_.applier, *options_.membership, *options_.wait_list),
       inbox_(1, {.max_items = 1,
                  .needs = InlinePolicy::kAny,
-                 .handle = [this](std::vector<Task> tasks) { StandIn(std::move(tasks)); }}) {
+                 .handle = [this](std::vector<Task> tasks) { RunInline(std::move(tasks)); }}) {
   const mvcc::CommitPosition position = options_.store->Get()->opened_at();
   batch_index_ = position.index;
   batch_term_ = position.term;
@@ -42,7 +42,7 @@ bool ApplyStage::Step(Wait wait) {
   return Work(wait == Wait::kYes ? inbox_.PopAll(WakeAt()) : inbox_.TryPopAll());
 }
 
-void ApplyStage::StandIn(std::vector<Task> tasks) {
+void ApplyStage::RunInline(std::vector<Task> tasks) {
   Work(std::move(tasks));
   if (held_up_) inbox_.Wake();  // The stage's thread is sleeping without a retry deadline.
 }

@@ -95,7 +95,7 @@ class ApplyStage : public Stage {
   using Task = std::variant<std::vector<LogEntry>, raft::SnapshotPtr, CommitRequest, Flushed>;
 
   bool Work(std::vector<Task> tasks);
-  void StandIn(std::vector<Task> tasks);
+  void RunInline(std::vector<Task> tasks);
   void Take(std::vector<LogEntry>& entries);
   void Take(raft::SnapshotPtr& snapshot);
   void Take(CommitRequest&) { commit_wanted_ = true; }

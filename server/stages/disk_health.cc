@@ -64,16 +64,16 @@ void DiskStall::Tick(raft::RawNode& node) {
 }
 
 void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
-  if (!full || node.role() != raft::Role::kLeader) return asked_.clear();
+  if (!full || node.role() != raft::Role::kLeader) return tried_.clear();
   // The transferee has an election timeout to take over.
   if (node.transferee() != raft::kNone) return;
-  const MemberId target = node.BestTransferee(asked_);
-  if (target == raft::kNone) return asked_.clear();
-  if (asked_.empty()) {
+  const MemberId target = node.BestTransferee(tried_);
+  if (target == raft::kNone) return tried_.clear();
+  if (tried_.empty()) {
     LOG_WARN("transferring leadership because there is not enough disk space to apply entries",
              {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
   }
-  asked_.push_back(target);
+  tried_.push_back(target);
   node.TransferLeader(target);
 }
 

@@ -85,7 +85,7 @@ class DiskFullStepDown {
   void Tick(raft::RawNode& node, bool full);
 
  private:
-  std::vector<MemberId> asked_;  // Voters already tried. Cleared once all have been tried.
+  std::vector<MemberId> tried_;  // Voters already tried. Cleared once all have been tried.
 };
 
 }  // namespace kvorum::server

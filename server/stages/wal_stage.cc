@@ -45,7 +45,7 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
     : inbox_(kQueueBytes,
              {.max_items = 1,
               .needs = InlinePolicy::kAny,
-              .handle = [this](std::vector<Task> tasks) { StandIn(std::move(tasks)); }}),
+              .handle = [this](std::vector<Task> tasks) { RunInline(std::move(tasks)); }}),
       wal_(std::move(wal)),
       snapshotter_(std::move(snapshotter)),
       hard_state_(hard_state),
@@ -76,7 +76,7 @@ bool WalStage::Step(Wait wait) {
   return Work(wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll());
 }
 
-void WalStage::StandIn(std::vector<Task> tasks) {
+void WalStage::RunInline(std::vector<Task> tasks) {
   Work(std::move(tasks));
   // The stage's thread is sleeping without a retry deadline.
   if (!waiting_.empty()) inbox_.Wake();

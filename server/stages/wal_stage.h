@@ -112,7 +112,7 @@ class WalStage : public Stage {
   using Task = std::variant<Append, LocalSnapshot>;
 
   bool Work(std::vector<Task> tasks);
-  void StandIn(std::vector<Task> tasks);
+  void RunInline(std::vector<Task> tasks);
   // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.

@@ -72,14 +72,14 @@ StatusOr<std::string> OpenSslCiphers(const std::vector<std::string>& go_names,
       return absl::InvalidArgumentError("unexpected TLS cipher suite " + GoQuote(name));
     }
   }
-  const auto asked_for = [&](const Suite& suite) {
+  const auto is_requested = [&](const Suite& suite) {
     if (go_names.empty()) return suite.by_default;
     return std::any_of(go_names.begin(), go_names.end(),
                        [&](const std::string& name) { return CurrentName(name) == suite.go_name; });
   };
   std::string list;
   for (const Suite& suite : kSuites) {
-    if (!asked_for(suite)) continue;
+    if (!is_requested(suite)) continue;
     if (suite.openssl_name.empty()) {
       unsupported->emplace_back(suite.go_name);
       continue;

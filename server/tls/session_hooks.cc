@@ -89,9 +89,10 @@ void SessionImpl::InstallHooks(Material* material) {
   SSL_CTX_set_info_callback(ctx, SessionHooks::Info);
   SSL_CTX_set_cert_cb(ctx, SessionHooks::Certificate, nullptr);
   SSL_CTX_set_cert_verify_callback(ctx, SessionHooks::Verify, nullptr);
-  const bool asks = !material->server || material->checks_peer();
+  const bool verifies_peer = !material->server || material->checks_peer();
   SSL_CTX_set_verify(
-      ctx, asks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE, nullptr);
+      ctx, verifies_peer ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE,
+      nullptr);
   if (!material->server) return;
   SSL_CTX_set_client_hello_cb(ctx, SessionHooks::ClientHello, nullptr);
   SSL_CTX_set_alpn_select_cb(ctx, SessionHooks::Alpn, nullptr);

@@ -143,7 +143,7 @@ class CompactionCrashTest : public ::testing::Test {
       EXPECT_TRUE(client.IsCompacted(compacted - 1));
       EXPECT_EQ(client.WatchRefusal(compacted - 1), compacted);
     }
-    TellWitness(history, compacted);
+    NotifyWitness(history, compacted);
     // Avoids the compacted revision, for which a member may have cached an earlier hash.
     const int64_t some = compacted + 1 + static_cast<int64_t>(random_() % kTxns);
     EXPECT_THAT(
@@ -153,7 +153,7 @@ class CompactionCrashTest : public ::testing::Test {
     compacted_ = compacted;
     acknowledged_ = std::make_unique<Acknowledged>();
   }
-  void TellWitness(const std::map<int64_t, Changes>& history, int64_t compacted) {
+  void NotifyWitness(const std::map<int64_t, Changes>& history, int64_t compacted) {
     for (auto it = history.upper_bound(witnessed_); it != history.end(); ++it) {
       witnessed_ = witness_client_.Write(it->second).value_or(0);
       ASSERT_EQ(witnessed_, it->first);

@@ -16,7 +16,7 @@ namespace {
 const std::string kFormats = KVORUM_SOURCE_DIR "/tests/e2e/formats/";
 
 // Reruns each command of the transcript `before`, and returns the new transcript.
-std::string AskAgain(const std::string& before, const Member& member) {
+std::string QueryAgain(const std::string& before, const Member& member) {
   std::istringstream lines(before);
   std::string text;
   for (std::string line; std::getline(lines, line);) {
@@ -54,7 +54,7 @@ TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
   };
   {
     Member member(options);
-    EXPECT_EQ(AskAgain(before, member), before);
+    EXPECT_EQ(QueryAgain(before, member), before);
     EXPECT_EQ(as_root(member, {"alarm", "disarm"}).exit_code, 0);
     EXPECT_EQ(as_root(member, {"put", "key/3", "written now"}).err, "");
     member.process().Signal(SIGTERM);

@@ -106,7 +106,7 @@ class AuthenticationTest : public ::testing::Test {
     for (int i = 0; i < 200; ++i) ProposeAsRoot("put { key: 'k' }");
     const auto old_store = cluster_.at(late_).state().store().Get();
     const Revision revision = cluster_.at(leader_).revision();
-    cluster_.network.Mend(cluster_.IdOf(late_));
+    cluster_.network.Heal(cluster_.IdOf(late_));
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.at(late_).revision() == revision; }));
     ASSERT_NE(cluster_.at(late_).state().store().Get(), old_store);
   }

@@ -89,10 +89,10 @@ class ClusterHarness {
     nodes[i]->server.reset();
     nodes[i]->env.PowerOn(options);
   }
-  // Stalls the member's WAL disk until MendDisk is called. Its WAL stage is not stepped, as if it
+  // Stalls the member's WAL disk until RepairDisk is called. Its WAL stage is not stepped, as if it
   // were blocked in a system call.
   void StallDisk(size_t i) { nodes[i]->disk_stalls = true; }
-  void MendDisk(size_t i) { nodes[i]->disk_stalls = false; }
+  void RepairDisk(size_t i) { nodes[i]->disk_stalls = false; }
 
   // ---- Time ----
 

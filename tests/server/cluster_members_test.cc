@@ -169,7 +169,7 @@ TEST_F(RemovalTest, RequestsToARemovedMemberFail) {
   cluster_.network.Cut(ids_[a_]);
   const auto put = cluster_.StartPut(a_, "a", "1");
   EXPECT_EQ(Remove(leader_, a_), Error::kOk);
-  cluster_.network.Mend(ids_[a_]);
+  cluster_.network.Heal(ids_[a_]);
   ExpectEnd(a_);
   ASSERT_TRUE(put->done());
   EXPECT_EQ(put->error, Error::kStopped);

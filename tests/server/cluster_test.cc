@@ -56,7 +56,7 @@ Duration KillLeader(ClusterHarness& cluster, size_t leader) {
   const TimePoint begin = cluster.clock.Now();
   cluster.Crash(leader);
   for (size_t i = 0; i < 3; ++i) {
-    if (i != leader) cluster.network.TellEnded(cluster.IdOf(i), id);
+    if (i != leader) cluster.network.ReportEnded(cluster.IdOf(i), id);
   }
   EXPECT_TRUE(cluster.StepUntil([&] { return cluster.leader() != kNobody; }));
   return cluster.clock.Now() - begin;
@@ -87,7 +87,7 @@ TEST(ClusterTest, WriteAtAFollowerSurvivesLeaderExit) {
   const MemberId old_id = cluster.IdOf(old);
   cluster.Crash(old);
   for (const size_t i : {follower, (old + 2) % 3}) {
-    cluster.network.TellEnded(cluster.IdOf(i), old_id);
+    cluster.network.ReportEnded(cluster.IdOf(i), old_id);
   }
   EXPECT_EQ(cluster.Put(follower, "a", "1"), Error::kOk) << "it was sent to nobody";
   EXPECT_EQ(cluster.Get(follower, "a"), "1");
@@ -102,7 +102,7 @@ TEST(ClusterTest, FalseReportOfLeaderExitDoesNotDisruptTheCluster) {
     const Term term = cluster.at(leader).status().raft_term;
     const size_t wrong = (leader + 1) % 3;
     for (int i = 0; i < 20; ++i) {
-      cluster.network.TellEnded(cluster.IdOf(wrong), cluster.IdOf(leader));
+      cluster.network.ReportEnded(cluster.IdOf(wrong), cluster.IdOf(leader));
       cluster.StepFor(std::chrono::milliseconds(150));
     }
     EXPECT_EQ(cluster.at(leader).status().raft_term, term);
@@ -132,7 +132,7 @@ TEST(ClusterTest, AMinorityNeitherWritesNorReads) {
   }
   ASSERT_NE(now, kNobody);
   EXPECT_EQ(cluster.Put(now, "a", "kept"), Error::kOk);
-  cluster.network.Mend(cluster.IdOf(old));
+  cluster.network.Heal(cluster.IdOf(old));
   ASSERT_TRUE(
       cluster.StepUntil([&] { return cluster.at(old).status().leader == cluster.IdOf(now); }));
   EXPECT_EQ(cluster.Get(old, "a"), "kept");
@@ -174,7 +174,7 @@ TEST(ClusterTest, TimeoutReportsALostConnection) {
   cluster.network.Cut(cluster.IdOf(other));
   const auto lost = cluster.StartPut(other, "a", "lost");
   cluster.StepFor(std::chrono::milliseconds(300));
-  cluster.network.Mend(cluster.IdOf(other));
+  cluster.network.Heal(cluster.IdOf(other));
   ASSERT_TRUE(cluster.StepUntil([&] { return lost->done(); }));
   EXPECT_EQ(lost->error, Error::kTimeoutDueToConnectionLost);
   EXPECT_EQ(cluster.Put(other, "a", "1"), Error::kOk);
@@ -342,7 +342,7 @@ TEST(ClusterTest, RevocationsOfADeposedLeaderAreNotForwarded) {
   ASSERT_EQ(cluster.at(old).status().leader, cluster.IdOf(old));
   while (cluster.at(old).Step()) {
   }
-  cluster.network.Mend(cluster.IdOf(old));
+  cluster.network.Heal(cluster.IdOf(old));
   step_others();
   cluster.StepFor(std::chrono::seconds(2));
   ASSERT_EQ(cluster.at(old).status().leader, cluster.IdOf(next));
@@ -475,7 +475,7 @@ TEST_F(SnapshotTest, WatchMissesNothingAcrossASnapshot) {
     if (i % 50 == 7) expected.push_back(std::to_string(i));
   }
   const auto store = cluster_.at(late_).state().store().Get();
-  cluster_.network.Mend(cluster_.IdOf(late_));
+  cluster_.network.Heal(cluster_.IdOf(late_));
   ASSERT_TRUE(cluster_.StepUntil([&] { return watcher.values.size() >= expected.size(); }));
   EXPECT_EQ(watcher.values, expected);
   EXPECT_NE(cluster_.at(late_).state().store().Get(), store) << "it came by a snapshot";
@@ -487,7 +487,7 @@ TEST_F(SnapshotTest, OnlyTheOldStoreIsDeletedAfterItsLastReader) {
   cluster_.network.Cut(cluster_.IdOf(late_));
   for (int i = 0; i < 300; ++i) Put("k" + std::to_string(i % 50), std::to_string(i));
   auto reader = cluster_.at(late_).state().store().Get();
-  cluster_.network.Mend(cluster_.IdOf(late_));
+  cluster_.network.Heal(cluster_.IdOf(late_));
   ASSERT_TRUE(
       cluster_.StepUntil([&] { return cluster_.at(late_).state().store().Get() != reader; }));
   // Simulates the directory of a later snapshot that is being installed.

@@ -100,7 +100,7 @@ class CrashRun {
     member.server->StepStage(random_->Uniform(EtcdServer::kStages));
     if (random_->Uniform(20) == 0) member.clock.Advance(std::chrono::milliseconds(30));
     CollectDone();
-    if (random_->Uniform(25) == 0) LookAtHistory();
+    if (random_->Uniform(25) == 0) InspectHistory();
   }
 
   void StartSomething() {
@@ -193,7 +193,7 @@ class CrashRun {
     }
   }
   // Hashes only the history that is committed to the store, which a reader may have seen.
-  void LookAtHistory() {
+  void InspectHistory() {
     if (acknowledged.writes.empty()) return;
     acknowledged.hash_revision = acknowledged.writes.back().revision;
     acknowledged.hash_compacted = store().compacted_revision().value();

@@ -118,7 +118,7 @@ class CutOffLeaderTest : public FiveMembersTest {
     cluster_.network.Split({cluster_.IdOf(old_), cluster_.IdOf(follower_)});
   }
   bool MajorityLeads() { return LeaderAmong(majority_) != kNobody; }
-  void MendAndAgree() {
+  void HealAndAgree() {
     cluster_.network.Split({});
     ASSERT_TRUE(cluster_.StepUntil([&] { return LeaderAmong({0, 1, 2, 3, 4}) != kNobody; }));
   }
@@ -138,7 +138,7 @@ TEST_F(CutOffLeaderTest, TheMajorityElectsAnotherAndLosesNothing) {
   EXPECT_NE(at_leader->error, Error::kOk) << "two of five have it";
   EXPECT_NE(at_follower->error, Error::kOk);
   EXPECT_EQ(cluster_.at(old_).status().leader, MemberId(0)) << "it has stepped down";
-  MendAndAgree();
+  HealAndAgree();
   EXPECT_EQ(cluster_.Get(old_, "at the old leader"), std::nullopt)
       << "the majority's log went on without it";
   Put(old_, "after", "1");
@@ -151,7 +151,7 @@ TEST_F(CutOffLeaderTest, WritesCommitAfterAShortPartition) {
   const auto waiting = StartPut(old_, "waited", "1");
   cluster_.StepFor(std::chrono::milliseconds(200));
   EXPECT_FALSE(waiting->done());
-  MendAndAgree();
+  HealAndAgree();
   ASSERT_TRUE(cluster_.StepUntil([&] { return waiting->done(); }));
   ASSERT_EQ(waiting->error, Error::kOk);
   acknowledged_["waited"] = "1";
@@ -176,7 +176,7 @@ TEST_F(CutOffLeaderTest, NothingAcknowledgedIsEverLost) {
     cluster_.StepFor(std::chrono::milliseconds(400 * round));
     put_everywhere(" later at ");
     cluster_.StepFor(std::chrono::milliseconds(100));
-    MendAndAgree();
+    HealAndAgree();
     ASSERT_TRUE(cluster_.StepUntil([&] {
       return std::all_of(calls.begin(), calls.end(),
                          [](const auto& c) { return c.second->done(); });

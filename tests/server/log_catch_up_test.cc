@@ -48,8 +48,8 @@ class LogCatchUpTest : public ::testing::Test {
     return leader != kNobody && cluster_.at(late_).status().raft_applied_index ==
                                     cluster_.at(leader).status().raft_applied_index;
   }
-  void MendAndCatchUp() {
-    cluster_.network.Mend(cluster_.IdOf(late_));
+  void HealAndCatchUp() {
+    cluster_.network.Heal(cluster_.IdOf(late_));
     ASSERT_TRUE(cluster_.StepUntil([&] { return CaughtUp(); }));
     EXPECT_EQ(cluster_.HashKv(late_), cluster_.HashKv(cluster_.leader()));
   }
@@ -65,7 +65,7 @@ TEST_F(LogCatchUpTest, EvictedEntriesAreReadFromTheWal) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
   WaitForPurge();
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_FALSE(GotTheDatabase());
   Put(201);
   ASSERT_TRUE(cluster_.StepUntil([&] { return CaughtUp(); }));
@@ -76,7 +76,7 @@ TEST_F(LogCatchUpTest, FollowerBehindTheLogReceivesASnapshot) {
   Miss(400);
   WaitForPurge();
   EXPECT_LT(CountFiles(EnvOf(cluster_.leader()), "/data/member/wal", ".wal"), 45u) << "of 60";
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_TRUE(GotTheDatabase());
 }
 
@@ -91,7 +91,7 @@ TEST_F(LogCatchUpTest, WithFrequentSnapshotsTheLogIsShort) {
   ASSERT_TRUE(cluster_.StepUntil([&] { return CaughtUp(); }));
   store_ = cluster_.at(late_).state().store().Get();
   Miss(30);
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_TRUE(GotTheDatabase());
 }
 
@@ -101,7 +101,7 @@ TEST_F(LogCatchUpTest, SendsASnapshotIfTheWalIsUnreadable) {
   Miss(200);
   EnvOf(cluster_.leader())
       .Inject({.op = FaultEnv::Op::kRead, .and_all_after = true, .path_part = ".wal"});
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_TRUE(GotTheDatabase());
 }
 
@@ -119,7 +119,7 @@ TEST_F(LogCatchUpTest, AfterARestartTheLogIsOnDiskAsBefore) {
     ASSERT_OK(cluster_.Open(i));
   }
   ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.leader() != kNobody; }));
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_FALSE(GotTheDatabase());
 }
 
@@ -136,7 +136,7 @@ TEST_F(LogCatchUpTest, RestartedLeaderSendsASnapshotIfTheWalIsUnreadable) {
     EnvOf(i).Inject({.op = FaultEnv::Op::kRead, .and_all_after = true, .path_part = ".wal"});
   }
   ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.leader() != kNobody; }));
-  MendAndCatchUp();
+  HealAndCatchUp();
   EXPECT_TRUE(GotTheDatabase());
 }
 
@@ -144,7 +144,7 @@ TEST_F(LogCatchUpTest, RestartedLeaderSendsASnapshotIfTheWalIsUnreadable) {
 TEST_F(LogCatchUpTest, NextLeaderAlsoCatchesUpTheFollower) {
   Start(/*catchup_entries=*/1000);
   Miss(200);
-  cluster_.network.Mend(cluster_.IdOf(late_));
+  cluster_.network.Heal(cluster_.IdOf(late_));
   const auto applied = [&] { return cluster_.at(late_).status().raft_applied_index; };
   const Index before = applied();
   while (applied() < before + 40) {

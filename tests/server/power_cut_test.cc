@@ -148,7 +148,7 @@ class PowerCutRun {
     cluster_.network.Cut(id);
     StartPuts(10 + random_->Uniform(50));
     ASSERT_TRUE(cluster_.StepUntil([this] { return CollectResponses(); }));
-    cluster_.network.Mend(id);
+    cluster_.network.Heal(id);
     if (random_->Uniform(4) == 0) {
       ArmAnyCall(victim, 40);
     } else {

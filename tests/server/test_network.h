@@ -40,9 +40,9 @@ class TestNetwork {
   // Called for each message sent. Returning true drops the message.
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
   // Notifies member `at` that the process of member `ended` has exited.
-  void TellEnded(MemberId at, MemberId ended) { links_.at(at)->handler_->OnProcessEnded(ended); }
+  void ReportEnded(MemberId at, MemberId ended) { links_.at(at)->handler_->OnProcessEnded(ended); }
   void Cut(MemberId id) { cut_.insert(id); }
-  void Mend(MemberId id) {
+  void Heal(MemberId id) {
     cut_.erase(id);
     up_since_[id] = clock_.Now();
   }
@@ -138,41 +138,41 @@ class TestNetwork {
 
     void QueryServerVersion(const Urls& urls,
                             std::function<void(StatusOr<std::string>)> done) override {
-      Ask(urls, [done](const Link* other) {
+      Query(urls, [done](const Link* other) {
         if (other == nullptr) return done(absl::UnavailableError("nobody there"));
         done(other->handler_->GetVersions().server);
       });
     }
     void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                        peer::Completion<std::vector<MemberInfo>> done) override {
-      Ask(urls, [done, id, token](const Link* other) {
+      Query(urls, [done, id, token](const Link* other) {
         if (other == nullptr) return done({.error = Error::kNoLeader, .value = {}});
         other->handler_->PromoteMember(id, token, done);
       });
     }
     void HashKv(const Urls& urls, Revision revision,
                 peer::Completion<peer::HashKvResult> done) override {
-      Ask(urls, [done, revision](const Link* other) {
+      Query(urls, [done, revision](const Link* other) {
         if (other == nullptr) return done({.error = Error::kNoLeader, .value = {}});
         other->handler_->HashKv(revision, done);
       });
     }
     void RenewLease(const Urls& urls, LeaseId id, Duration,
                     peer::Completion<int64_t> done) override {
-      Ask(urls, [done, id](const Link* other) {
+      Query(urls, [done, id](const Link* other) {
         if (other == nullptr) return done({.error = Error::kNoLeader});
         other->handler_->RenewLease(id, done);
       });
     }
     void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration,
                          peer::Completion<peer::LeaseTtl> done) override {
-      Ask(urls, [done, id, keys](const Link* other) {
+      Query(urls, [done, id, keys](const Link* other) {
         if (other == nullptr) return done({.error = Error::kNoLeader, .value = {}});
         other->handler_->LeaseTimeToLive(id, keys, done);
       });
     }
 
-    void Ask(const Urls& urls, std::function<void(const Link*)> ask) {
+    void Query(const Urls& urls, std::function<void(const Link*)> ask) {
       network_.queue_.push_back([&network = network_, urls, from = self_, ask] {
         const Link* const other = network.Find(urls);
         const bool lost = other != nullptr && network.Lost(from, other->self_);

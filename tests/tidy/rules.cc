@@ -109,14 +109,14 @@ bool SeesEverything(const SourceFile& f) { return FileName(f.path) == "main.cc";
 
 // A library and the paths that may use it. A folder ends in '/', and any other path is a file name
 // prefix.
-struct Corner {
+struct LibraryBoundary {
   std::string_view library;
   std::vector<std::string_view> include_prefixes;
   std::vector<std::string_view> places;
 };
 
-const std::vector<Corner>& Corners() {
-  static const std::vector<Corner> corners = {
+const std::vector<LibraryBoundary>& LibraryBoundaries() {
+  static const std::vector<LibraryBoundary> boundaries = {
       {"RocksDB", {"rocksdb/"}, {"mvcc/backend/"}},
       {"spdlog", {"spdlog/", "base/log/log_sink.h"}, {"base/log"}},
       {"Beast", {"boost/beast"}, {"server/http/"}},
@@ -135,7 +135,7 @@ const std::vector<Corner>& Corners() {
       {"libyaml", {"yaml.h"}, {"server/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
   };
-  return corners;
+  return boundaries;
 }
 
 // Returns the width of a line in columns. UTF-8 continuation bytes do not count.
@@ -244,21 +244,21 @@ Findings CheckSubfolderOrder(const SourceFile& file) {
   return found;
 }
 
-Findings CheckLibraryCorners(const SourceFile& file) {
+Findings CheckLibraryBoundaries(const SourceFile& file) {
   Findings found;
   if (!IsCpp(file) || IsTest(file)) return found;
   for (const Include& include : Includes(file)) {
-    for (const Corner& corner : Corners()) {
-      const bool stub = corner.library == "gRPC" && EndsWith(include.path, ".grpc.pb.h");
+    for (const LibraryBoundary& boundary : LibraryBoundaries()) {
+      const bool stub = boundary.library == "gRPC" && EndsWith(include.path, ".grpc.pb.h");
       const bool named =
-          stub || std::any_of(corner.include_prefixes.begin(), corner.include_prefixes.end(),
+          stub || std::any_of(boundary.include_prefixes.begin(), boundary.include_prefixes.end(),
                               [&](auto p) { return include.path.starts_with(p); });
-      const bool at_home = std::any_of(corner.places.begin(), corner.places.end(),
+      const bool at_home = std::any_of(boundary.places.begin(), boundary.places.end(),
                                        [&](auto p) { return file.path.starts_with(p); });
       if (named && !at_home) {
-        found.push_back(
-            {file.path, include.line,
-             std::string(corner.library) + " does not belong here: " + std::string(include.path)});
+        found.push_back({file.path, include.line,
+                         std::string(boundary.library) +
+                             " does not belong here: " + std::string(include.path)});
       }
     }
   }

@@ -17,7 +17,7 @@ Findings CheckLayers(const SourceFile& file);
 Findings CheckSubfolderOrder(const SourceFile& file);
 
 // Each large third-party library is used only in its designated folders and files.
-Findings CheckLibraryCorners(const SourceFile& file);
+Findings CheckLibraryBoundaries(const SourceFile& file);
 
 // raft/ uses no threads, clocks, random sources or files of its own.
 Findings CheckRaftIsPure(const SourceFile& file);

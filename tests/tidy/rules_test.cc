@@ -62,9 +62,10 @@ TEST(Layers, SubfoldersIncludeOnlyLowerSubfolders) {
   EXPECT_EQ(count("tests/api/async/a_test.cc", "api/rpc/call.h"), 0u);
 }
 
-TEST(LibraryCorners, LargeLibrariesStayInTheirFolders) {
+TEST(LibraryBoundaries, LargeLibrariesStayInTheirFolders) {
   const auto count = [](std::string path, std::string_view include) {
-    return CheckLibraryCorners(File(std::move(path), "#include <" + std::string(include) + ">\n"))
+    return CheckLibraryBoundaries(
+               File(std::move(path), "#include <" + std::string(include) + ">\n"))
         .size();
   };
   EXPECT_EQ(count("mvcc/store/store.cc", "rocksdb/db.h"), 1u);
@@ -80,8 +81,8 @@ TEST(LibraryCorners, LargeLibrariesStayInTheirFolders) {
   EXPECT_EQ(count("server/http/port.cc", "server/tls/stream.h"), 0u);
   EXPECT_EQ(count("server/server.cc", "prometheus/counter.h"), 1u);
   EXPECT_EQ(count("base/metrics/metrics.cc", "prometheus/counter.h"), 0u);
-  EXPECT_EQ(CheckLibraryCorners(File("server/a.cc", "#include \"proto/rpc.grpc.pb.h\"\n")).size(),
-            1u);
+  EXPECT_EQ(
+      CheckLibraryBoundaries(File("server/a.cc", "#include \"proto/rpc.grpc.pb.h\"\n")).size(), 1u);
 }
 
 TEST(RaftIsPure, NoThreadClockRandomSourceOrFile) {

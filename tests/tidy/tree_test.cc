@@ -82,7 +82,7 @@ TEST(TidyTest, SubfoldersIncludeOnlyLowerSubfolders) {
 }
 
 TEST(TidyTest, LargeLibrariesAreUsedOnlyInTheirFolders) {
-  EXPECT_CLEAN(CheckAll(CheckLibraryCorners));
+  EXPECT_CLEAN(CheckAll(CheckLibraryBoundaries));
 }
 
 TEST(TidyTest, RaftHasNoThreadClockRandomSourceOrFile) { EXPECT_CLEAN(CheckAll(CheckRaftIsPure)); }

@@ -39,7 +39,7 @@ class TailWriterTest : public ::testing::TestWithParam<Disk> {
     added_ += bytes;
   }
   // Writes, and verifies the file through the page cache, which holds the previously read contents.
-  void WriteAndLook() {
+  void WriteAndInspect() {
     ASSERT_OK(writer_->Write());
     EXPECT_EQ(writer_->end(), added_.size());
     EXPECT_EQ(told_, added_.size());
@@ -64,14 +64,14 @@ TEST_P(TailWriterTest, FileContainsTheDataFollowedByZeros) {
   const size_t sizes[] = {1, kBlock - 2, 1, kBuffer, 0, 3 * kBlock + 7, 5, 2 * kBuffer + 1, 9};
   for (const size_t size : sizes) {
     Add(size);
-    WriteAndLook();
+    WriteAndInspect();
   }
 }
 
 TEST_P(TailWriterTest, NewWriterResumesWithinABlock) {
   for (const size_t size : {100, 5000, 3092, 1}) {
     Add(size);
-    WriteAndLook();
+    WriteAndInspect();
     Reopen();
   }
 }
@@ -81,7 +81,7 @@ TEST_P(TailWriterTest, ZerosLeaveTheLastBlockOfRecordsAlone) {
   ASSERT_OK(writer_->Write());
   ASSERT_OK(writer_->WriteZeros(5000, 6000));
   ASSERT_OK(writer_->WriteZeros(5000, kFileBytes + 100));
-  WriteAndLook();
+  WriteAndInspect();
 }
 
 INSTANTIATE_TEST_SUITE_P(Disks, TailWriterTest,

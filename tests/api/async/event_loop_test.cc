@@ -106,7 +106,7 @@ TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesFinish) {
   loop_.Finish();
 }
 
-TEST(CallQueueLifeTest, CanBeDestroyedWithoutStarting) {
+TEST(EventLoopLifecycleTest, CanBeDestroyedWithoutStarting) {
   EventLoop loop({"queue-test", 0});
   loop.Finish();
 }
@@ -204,7 +204,7 @@ class BlockingStage final : public WakeupBatch::Target {
   absl::Notification let_go_;
 };
 
-class CallQueueSecondThreadTest : public testing::Test {
+class EventLoopSecondThreadTest : public testing::Test {
  protected:
   void SetUp() override { loop_.Start(); }
   void TearDown() override { loop_.Finish(); }
@@ -235,7 +235,7 @@ class CallQueueSecondThreadTest : public testing::Test {
   EventLoop loop_{{.thread_name = "queue-test", .second_thread = true}};
 };
 
-TEST_F(CallQueueSecondThreadTest, CoroutinesContinueWhileAThreadIsBlocked) {
+TEST_F(EventLoopSecondThreadTest, CoroutinesContinueWhileAThreadIsBlocked) {
   int counted = 0;  // Needs no lock, because only one thread runs the event loop at a time.
   for (int i = 0; i < 200; ++i) {
     BlockingStage* const stage = Block([&] { ++counted; });
@@ -251,7 +251,7 @@ TEST_F(CallQueueSecondThreadTest, CoroutinesContinueWhileAThreadIsBlocked) {
   EXPECT_EQ(counted, 200 + std::ssize(stages_));
 }
 
-TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
+TEST_F(EventLoopSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
   struct Readable final : IoHandler {
     void OnEvents(uint32_t events) override {
       if ((events & EPOLLIN) != 0) heard.Notify();
@@ -271,7 +271,7 @@ TEST_F(CallQueueSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
   });
 }
 
-TEST_F(CallQueueSecondThreadTest, EarlierTimerFiresWhileAThreadIsBlocked) {
+TEST_F(EventLoopSecondThreadTest, EarlierTimerFiresWhileAThreadIsBlocked) {
   std::deque<absl::Notification> fired;
   BlockingStage* const stage =
       Block([&] { NotifyAfter(&loop_, std::chrono::milliseconds(20), &fired.emplace_back()); });
@@ -281,7 +281,7 @@ TEST_F(CallQueueSecondThreadTest, EarlierTimerFiresWhileAThreadIsBlocked) {
   stage->LetGo();
 }
 
-TEST_F(CallQueueSecondThreadTest, LastThreadRefusesBlockingWork) {
+TEST_F(EventLoopSecondThreadTest, LastThreadRefusesBlockingWork) {
   BlockingStage* const first = Block();
   BlockingStage* const second = Offer();
   EXPECT_EQ(second, nullptr);

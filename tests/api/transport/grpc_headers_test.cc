@@ -9,7 +9,7 @@
 namespace kvorum::api {
 namespace {
 
-TEST(GrpcHeadTest, ContentTypes) {
+TEST(GrpcHeadersTest, ContentTypes) {
   for (const char* const type :
        {"application/grpc", "application/grpc+proto", "application/grpc;charset=utf-8"}) {
     EXPECT_TRUE(IsGrpcContentType(type)) << type;
@@ -19,7 +19,7 @@ TEST(GrpcHeadTest, ContentTypes) {
   }
 }
 
-TEST(GrpcHeadTest, Timeouts) {
+TEST(GrpcHeadersTest, Timeouts) {
   std::string error;
   EXPECT_EQ(ParseGrpcTimeout("1H", &error), std::chrono::hours(1));
   EXPECT_EQ(ParseGrpcTimeout("2M", &error), std::chrono::minutes(2));
@@ -32,7 +32,7 @@ TEST(GrpcHeadTest, Timeouts) {
   EXPECT_EQ(error, "");
 }
 
-TEST(GrpcHeadTest, RejectsInvalidTimeouts) {
+TEST(GrpcHeadersTest, RejectsInvalidTimeouts) {
   const struct {
     const char* text;
     const char* error;
@@ -49,17 +49,17 @@ TEST(GrpcHeadTest, RejectsInvalidTimeouts) {
   }
 }
 
-TEST(GrpcHeadTest, EncodesStatusMessagesWhereRequired) {
+TEST(GrpcHeadersTest, EncodesStatusMessagesWhereRequired) {
   EXPECT_EQ(EncodeGrpcMessage("etcdserver: no leader"), "etcdserver: no leader");
   EXPECT_EQ(EncodeGrpcMessage("100 %\n\xc3\xa4"), "100 %25%0A%C3%A4");
 }
 
-TEST(GrpcHeadTest, BinaryValuesMayBeJoined) {
+TEST(GrpcHeadersTest, BinaryValuesMayBeJoined) {
   EXPECT_TRUE(IsBase64("YQ==,YWI"));
   EXPECT_FALSE(IsBase64("YQ==,!"));
 }
 
-TEST(GrpcHeadTest, GzipResponsesNeedAGzipRequestAndTheClientsConsent) {
+TEST(GrpcHeadersTest, GzipResponsesNeedAGzipRequestAndTheClientsConsent) {
   CallContext call;
   EXPECT_FALSE(RespondsWithGzip(call));
   call.encoding = "gzip";
@@ -84,7 +84,7 @@ bool IsValidField(const std::string& name, const std::string& value) {
   return IsValidRequest({{":method", "POST"}, {":scheme", "http"}, {":path", "/"}, {name, value}});
 }
 
-TEST(GrpcHeadTest, FieldsAreValidated) {
+TEST(GrpcHeadersTest, FieldsAreValidated) {
   const HeaderFields valid = {
       {"x-a_b.c", ""}, {"x", " a\tb \xff"}, {"te", "trailers"}, {":authority", ""}};
   for (const auto& [name, value] : valid) EXPECT_TRUE(IsValidField(name, value)) << name;
@@ -107,7 +107,7 @@ TEST(GrpcHeadTest, FieldsAreValidated) {
   for (const auto& [name, value] : malformed) EXPECT_FALSE(IsValidField(name, value)) << name;
 }
 
-TEST(GrpcHeadTest, PseudoHeadersAreCompleteAndComeFirst) {
+TEST(GrpcHeadersTest, PseudoHeadersAreCompleteAndComeFirst) {
   EXPECT_FALSE(IsValidRequest({{":method", "POST"}, {":scheme", "http"}}));
   EXPECT_FALSE(IsValidRequest({{":method", "POST"}, {":scheme", "http"}, {":path", ""}}));
   EXPECT_FALSE(

@@ -17,7 +17,7 @@
 namespace kvorum::api {
 namespace {
 
-class KnownHolesTest : public FrontEndTest {
+class KnownVulnerabilitiesTest : public FrontEndTest {
  protected:
   void SetUp() override {
     FrontEndTest::SetUp();
@@ -47,7 +47,7 @@ class KnownHolesTest : public FrontEndTest {
 };
 
 // CVE-2023-44487 (Rapid Reset): RPCs that are reset as soon as they start.
-TEST_F(KnownHolesTest, SurvivesRapidReset) {
+TEST_F(KnownVulnerabilitiesTest, SurvivesRapidReset) {
   for (const char* const method : {"/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch"}) {
     RawHttp2Client client(address());
     const std::string head = CallHead(method);
@@ -61,7 +61,7 @@ TEST_F(KnownHolesTest, SurvivesRapidReset) {
 }
 
 // Opens more connections than the file descriptor limit allows.
-class FewDescriptorsTest : public KnownHolesTest {
+class FewDescriptorsTest : public KnownVulnerabilitiesTest {
  protected:
   static constexpr int kFew = 40;
 
@@ -72,10 +72,10 @@ class FewDescriptorsTest : public KnownHolesTest {
     rlimit few = before_;
     few.rlim_cur = static_cast<rlim_t>(lowest_free + kFew + kReservedDescriptors);
     ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &few), 0);
-    KnownHolesTest::SetUp();
+    KnownVulnerabilitiesTest::SetUp();
   }
   void TearDown() override {
-    KnownHolesTest::TearDown();
+    KnownVulnerabilitiesTest::TearDown();
     setrlimit(RLIMIT_NOFILE, &before_);
   }
 

@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint64_t kMegabyte = 1 << 20;
 
-class FullDiskTest : public StoreTest {
+class NoSpaceRecoveryTest : public StoreTest {
  protected:
   void FailTables(bool and_all_after) {
     env_.Inject({.op = FaultEnv::Op::kWrite,
@@ -79,7 +79,7 @@ class FullDiskTest : public StoreTest {
   std::unique_ptr<Compactor> compactor_ = std::make_unique<Compactor>(*store_, SystemClock());
 };
 
-TEST_F(FullDiskTest, RejectsWritesUntilTheMemtablesFitOnDisk) {
+TEST_F(NoSpaceRecoveryTest, RejectsWritesUntilTheMemtablesFitOnDisk) {
   Put("before", "1");
   Commit();
   FailTables(/*and_all_after=*/true);
@@ -106,7 +106,7 @@ TEST_F(FullDiskTest, RejectsWritesUntilTheMemtablesFitOnDisk) {
 
 // After such a failure, RocksDB returns CompactionTooLarge unless more than twice the input is
 // free.
-TEST_F(FullDiskTest, RewriteThatRanOutOfSpaceIsRetriedWithLittleSpace) {
+TEST_F(NoSpaceRecoveryTest, RewriteThatRanOutOfSpaceIsRetriedWithLittleSpace) {
   WriteMostlyDead(4);
   StepUntilDurable();
   FailTables(/*and_all_after=*/false);
@@ -119,14 +119,14 @@ TEST_F(FullDiskTest, RewriteThatRanOutOfSpaceIsRetriedWithLittleSpace) {
   EXPECT_EQ(rows, 2);
 }
 
-TEST_F(FullDiskTest, CompactionNeedsSpaceOnlyForSurvivingRecords) {
+TEST_F(NoSpaceRecoveryTest, CompactionNeedsSpaceOnlyForSurvivingRecords) {
   WriteMostlyDead(10);
   env_.SetFreeBytes(2 * kMegabyte);
   ASSERT_OK(Compact());
   EXPECT_LT(UsedBytes(), 3 * kMegabyte);
 }
 
-TEST_F(FullDiskTest, DeletesFullyDeadFilesWithoutAnyFreeSpace) {
+TEST_F(NoSpaceRecoveryTest, DeletesFullyDeadFilesWithoutAnyFreeSpace) {
   // The surviving rows are rewritten into three files. The second holds only rows of bucket `key`.
   WriteMostlyDead(25);
   for (int i = 0; i < 42 * 16; ++i) Put("hot" + std::to_string(i), Noise(64 << 10));
@@ -148,7 +148,7 @@ TEST_F(FullDiskTest, DeletesFullyDeadFilesWithoutAnyFreeSpace) {
 
 // If RocksDB's compactions have no space, flushes continue until there are too many level-0 files.
 // Writes must then fail instead of stalling forever.
-TEST_F(FullDiskTest, WritesFailWithoutSpaceForRocksDbCompactions) {
+TEST_F(NoSpaceRecoveryTest, WritesFailWithoutSpaceForRocksDbCompactions) {
   env_.SetFreeBytes(8 * kMegabyte);
   Status refused;
   int flushes = 0;

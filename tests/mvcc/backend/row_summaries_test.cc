@@ -103,7 +103,7 @@ TEST(RowSummariesTest, OmittedForManySmallValues) {
 TEST(RowSummariesTest, CorruptRecordInvalidatesTheFilesSummaries) {
   RowSummariesBuilder builder;
   builder.Add(Put(2, 0, "a"));
-  builder.Spoil();
+  builder.Corrupt();
   builder.Add(Put(3, 0, "b"));
   EXPECT_FALSE(builder.Finish());
 }

@@ -9,10 +9,10 @@ namespace kvorum::mvcc {
 namespace {
 
 EventBatch BatchAt(int64_t revision) { return {.revision = Revision(revision)}; }
-bool NeverStandsIn(const EventBatch&) { return false; }
+bool NeverRunsInline(const EventBatch&) { return false; }
 
 TEST(WatchInboxTest, BatchesAreVisibleBeforeTheyAreFlushed) {
-  WatchInbox inbox(1 << 20, NeverStandsIn);
+  WatchInbox inbox(1 << 20, NeverRunsInline);
   inbox.PushBatch(BatchAt(2));
   inbox.PushBatch(BatchAt(3));
   inbox.Wait(TimePoint::max());  // returns at once
@@ -22,7 +22,7 @@ TEST(WatchInboxTest, BatchesAreVisibleBeforeTheyAreFlushed) {
 
 // This test hangs if Flush does not wake the stage.
 TEST(WatchInboxTest, FlushWakesTheWaiter) {
-  WatchInbox inbox(1 << 20, NeverStandsIn);
+  WatchInbox inbox(1 << 20, NeverRunsInline);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
   inbox.PushBatch(BatchAt(2));
   inbox.Flush(/*watched=*/true);
@@ -35,7 +35,7 @@ TEST(WatchInboxTest, WithoutWatchesCompactionOrMemoryUseWakesTheWaiter) {
   large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});
   const EventBatch compaction = {.revision = Revision(2), .compacted = Revision(2)};
   for (int round = 0; round < 200; ++round) {
-    WatchInbox inbox(1 << 20, NeverStandsIn);
+    WatchInbox inbox(1 << 20, NeverRunsInline);
     absl::Notification begun;
     std::thread stage([&] {
       begun.Notify();

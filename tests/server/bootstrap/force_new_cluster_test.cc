@@ -185,7 +185,7 @@ TEST_F(ForceNewClusterTest, KeepsEntriesNotKnownToBeCommitted) {
   ASSERT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
   EXPECT_NE(call.error, Error::kOk);
   CrashAll();
-  cluster_.network.Mend(id_);
+  cluster_.network.Heal(id_);
   testing::internal::CaptureStderr();
   ASSERT_OK(Open(i, /*force=*/true));
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("forcing restart member"));
@@ -207,7 +207,7 @@ TEST_F(ForceNewClusterTest, AnUncommittedRemovalOfItselfDoesNotCount) {
   change.id = id_;
   EXPECT_NE(cluster_.Change(i, change), Error::kOk);
   CrashAll();
-  cluster_.network.Mend(id_);
+  cluster_.network.Heal(id_);
   testing::internal::CaptureStderr();
   ASSERT_OK(Open(i, /*force=*/true));
   EXPECT_THAT(testing::internal::GetCapturedStderr(),

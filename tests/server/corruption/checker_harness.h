@@ -20,7 +20,7 @@ inline mvcc::CompactionHash HashOf(uint32_t hash, int64_t revision, int64_t comp
 
 class FakePeers final : public PeerHashes {
  public:
-  void Ask(Revision revision, OnResponses done) override {
+  void Query(Revision revision, OnResponses done) override {
     asked.push_back(revision.value());
     if (hold) {
       held = std::move(done);

@@ -48,7 +48,7 @@ class TlsHandshakerTest : public PeerTlsTest {
   }
 
   // The server's answer to a client with a certificate for this name, or for none but its address.
-  std::string AskAs(const std::string& dns_name) {
+  std::string ConnectAs(const std::string& dns_name) {
     CertificateOptions certificate = {.common_name = "peer"};
     if (dns_name.empty()) {
       certificate.ips = {"127.0.0.1"};
@@ -82,9 +82,9 @@ TEST_F(TlsHandshakerTest, HandshakeWithoutALookupDoesNotWaitForOthers) {
     return absl::OkStatus();
   });
   std::string slow;
-  std::thread thread([&] { slow = AskAs("slow.invalid"); });
+  std::thread thread([&] { slow = ConnectAs("slow.invalid"); });
   asked.WaitForNotification();
-  EXPECT_TRUE(AskAs("").ends_with(kServed));
+  EXPECT_TRUE(ConnectAs("").ends_with(kServed));
   response.Notify();
   thread.join();
   EXPECT_TRUE(slow.ends_with(kServed)) << slow;
@@ -96,8 +96,8 @@ TEST_F(TlsHandshakerTest, RejectsANameThatDoesNotMatchTheAddress) {
     return peer.dns_names.front() == "known.invalid" ? absl::OkStatus()
                                                      : absl::UnavailableError("who is that?");
   });
-  EXPECT_TRUE(AskAs("known.invalid").ends_with(kServed));
-  EXPECT_FALSE(AskAs("stranger.invalid").ends_with(kServed));
+  EXPECT_TRUE(ConnectAs("known.invalid").ends_with(kServed));
+  EXPECT_FALSE(ConnectAs("stranger.invalid").ends_with(kServed));
   AwaitLog(R"("ip-addresses":[],"dns-names":["stranger.invalid"],"error":"who is that?")");
   StopServing();
 }

@@ -135,7 +135,7 @@ TEST_F(DiskStallTest, LeaderTransfersLeadership) {
   for (int i = 0; i < 5; ++i) {
     EXPECT_EQ(cluster_->Put(next, "later", std::to_string(i)), Error::kOk);
   }
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   ASSERT_TRUE(cluster_->StepUntil([&] { return put->done(); }));
   EXPECT_EQ(put->error, Error::kOk);
   EXPECT_EQ(cluster_->Get(first_, "later"), "4") << "it has caught up";
@@ -151,10 +151,10 @@ TEST_F(DiskStallTest, DoesNotCampaignUntilItsDiskRecovers) {
   cluster_->network.Cut(id);
   cluster_->StepFor(10 * ElectionTimeout());
   EXPECT_EQ(campaigns_[id], 0);
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   cluster_->StepFor(3 * ElectionTimeout());
   EXPECT_GT(campaigns_[id], 0);
-  cluster_->network.Mend(id);
+  cluster_->network.Heal(id);
   cluster_->StepFor(3 * ElectionTimeout());
   ExpectSameEverywhere();
 }
@@ -168,7 +168,7 @@ TEST_F(DiskStallTest, StepsDownIfTheTransferFails) {
   ExpectTakeoverWithin(5 * ElectionTimeout());
   EXPECT_EQ(campaigns_[cluster_->IdOf(first_)], 0);
   EXPECT_EQ(cluster_->Get(cluster_->LeaderBut(first_), "during"), "1");
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   cluster_->StepFor(ElectionTimeout());
   ExpectSameEverywhere();
 }
@@ -184,7 +184,7 @@ TEST_F(DiskStallTest, WritesDuringTheTransferWaitForTheNextLeader) {
   ExpectTakeoverWithin(4 * ElectionTimeout());
   const size_t next = cluster_->LeaderBut(first_);
   ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->Get(next, "during") == "2"; }));
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   ASSERT_TRUE(cluster_->StepUntil([&] { return put->done(); }));
   EXPECT_EQ(put->error, Error::kOk);
 }
@@ -196,7 +196,7 @@ TEST_F(DiskStallTest, LeaderStaysIfNothingWaitsForItsDisk) {
   EXPECT_EQ(cluster_->leader(), first_);
   EXPECT_EQ(cluster_->Get(first_, "before"), "1") << "reads need no disk";
   const Term term = cluster_->at(first_).term();
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   EXPECT_EQ(cluster_->Put(first_, "after", "1"), Error::kOk);
   EXPECT_EQ(cluster_->at(first_).term(), term);
 }
@@ -208,7 +208,7 @@ TEST_F(DiskStallTest, OneOfTwoVotersStays) {
   const auto put = cluster_->StartPut(first_, "during", "1");
   cluster_->StepFor(3 * ElectionTimeout());
   EXPECT_EQ(cluster_->leader(), first_);
-  cluster_->MendDisk(first_);
+  cluster_->RepairDisk(first_);
   ASSERT_TRUE(cluster_->StepUntil([&] { return put->done(); }));
   EXPECT_EQ(put->error, Error::kOk);
   EXPECT_EQ(cluster_->leader(), first_);
@@ -223,7 +223,7 @@ TEST_F(DiskStallTest, SingleVoterWaits) {
   cluster_->StepFor(5 * ElectionTimeout());
   EXPECT_FALSE(put->done());
   EXPECT_EQ(cluster_->leader(), 0u);
-  cluster_->MendDisk(0);
+  cluster_->RepairDisk(0);
   ASSERT_TRUE(cluster_->StepUntil([&] { return put->done(); }));
   EXPECT_EQ(put->error, Error::kOk);
   EXPECT_EQ(cluster_->at(0).term(), term);
@@ -236,7 +236,7 @@ TEST_F(DiskStallTest, SingleVoterLeadsWhenItsDiskRecovers) {
   cluster_->StallDisk(0);
   cluster_->StepFor(5 * ElectionTimeout());
   EXPECT_EQ(cluster_->leader(), kNobody);
-  cluster_->MendDisk(0);
+  cluster_->RepairDisk(0);
   ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->AllReady(); }));
   EXPECT_EQ(cluster_->Put(0, "a", "1"), Error::kOk);
 }
@@ -253,7 +253,7 @@ TEST_F(DiskStallTest, StalledFollowerDoesNotDisruptTheCluster) {
   EXPECT_EQ(cluster_->leader(), first_);
   EXPECT_EQ(cluster_->at(first_).term(), term);
   EXPECT_TRUE(campaigns_.empty());
-  cluster_->MendDisk(slow);
+  cluster_->RepairDisk(slow);
   EXPECT_EQ(cluster_->Get(slow, "during"), "4");
   ExpectSameEverywhere();
 }
@@ -271,7 +271,7 @@ TEST_F(DiskStallTest, AFollowerLeavesAnElectionToOthers) {
   EXPECT_EQ(cluster_->leader(), kNobody);
   EXPECT_EQ(campaigns_[slow_id], 0);
   EXPECT_GT(campaigns_[cluster_->IdOf(Other(2))], 0);
-  cluster_->MendDisk(slow);
+  cluster_->RepairDisk(slow);
   ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->leader() != kNobody; }));
   EXPECT_EQ(cluster_->Get(slow, "during"), "1");
 }

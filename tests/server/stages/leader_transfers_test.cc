@@ -42,13 +42,13 @@ class LeaderTransfersTest : public ::testing::Test {
   ManualClock clock_;
   JobStage stage_{clock_};
   MemberId leader_ = kSelf;
-  std::vector<uint64_t> asked_;
+  std::vector<uint64_t> tried_;
   LeaderTransfers transfers_{{.self = kSelf,
                               .clock = &clock_,
                               .interval = milliseconds(100),
                               .leader = [this] { return leader_; },
                               .is_voter = [](MemberId id) { return id == kSelf || id == kOther; },
-                              .transfer = [this](MemberId id) { asked_.push_back(id.value()); }}};
+                              .transfer = [this](MemberId id) { tried_.push_back(id.value()); }}};
   TestWait call_;
 };
 
@@ -65,7 +65,7 @@ TEST_F(LeaderTransfersTest, IsAbandonedWhenTheTargetExits) {
 TEST_F(LeaderTransfersTest, CompletesWhenTheTargetLeads) {
   testing::internal::CaptureStderr();
   Begin(kOther);
-  EXPECT_THAT(asked_, ElementsAre(2));
+  EXPECT_THAT(tried_, ElementsAre(2));
   Pass(milliseconds(100));
   EXPECT_FALSE(call_.done());
   leader_ = raft::kNone;
@@ -75,7 +75,7 @@ TEST_F(LeaderTransfersTest, CompletesWhenTheTargetLeads) {
   Pass(milliseconds(100));
   ASSERT_TRUE(call_.done());
   EXPECT_EQ(call_.error, Error::kOk);
-  EXPECT_THAT(asked_, ElementsAre(2)) << "asked once";
+  EXPECT_THAT(tried_, ElementsAre(2)) << "asked once";
   const std::string lines = testing::internal::GetCapturedStderr();
   EXPECT_THAT(lines, HasSubstr("\"msg\":\"leadership transfer starting\",\"local-member-id\":\"1\","
                                "\"current-leader-member-id\":\"1\","
@@ -92,7 +92,7 @@ TEST_F(LeaderTransfersTest, RejectsNonVoters) {
     ASSERT_TRUE(call.done());
     EXPECT_EQ(call.error, Error::kBadLeaderTransferee);
   }
-  EXPECT_THAT(asked_, IsEmpty());
+  EXPECT_THAT(tried_, IsEmpty());
 }
 
 TEST_F(LeaderTransfersTest, OnlyALeaderCanTransfer) {

@@ -40,7 +40,7 @@ class GarbageTest : public TlsTest {
     (void)!send(fd, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   }
 
-  std::string Spoil(std::string bytes) {
+  std::string Corrupt(std::string bytes) {
     if (bytes.empty()) return bytes;
     const size_t at = random_() % bytes.size();
     switch (static_cast<Harm>(random_() % kHarms)) {
@@ -101,8 +101,8 @@ class GarbageTest : public TlsTest {
       EXPECT_TRUE(!server_failed || !server_->error().empty());
       std::string from_client = Take(to_client_->server());
       std::string from_server = Take(to_server_->client());
-      if (!from_client.empty() && transfers++ == harmed) from_client = Spoil(from_client);
-      if (!from_server.empty() && transfers++ == harmed) from_server = Spoil(from_server);
+      if (!from_client.empty() && transfers++ == harmed) from_client = Corrupt(from_client);
+      if (!from_server.empty() && transfers++ == harmed) from_server = Corrupt(from_server);
       Give(to_server_->client(), from_client);
       Give(to_client_->server(), from_server);
     }
@@ -115,9 +115,9 @@ class GarbageTest : public TlsTest {
   std::unique_ptr<SocketPair> to_client_;
 };
 
-class SpoiledTest : public GarbageTest, public testing::WithParamInterface<Version> {};
+class CorruptedStreamTest : public GarbageTest, public testing::WithParamInterface<Version> {};
 
-TEST_P(SpoiledTest, CorruptedHandshakesTerminate) {
+TEST_P(CorruptedStreamTest, CorruptedHandshakesTerminate) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   UseForClient(ca_.Issue({.common_name = "alice"}));
   client_options_.max_version = GetParam();
@@ -132,7 +132,8 @@ TEST_P(SpoiledTest, CorruptedHandshakesTerminate) {
     if (HasFailure()) break;
   }
 }
-INSTANTIATE_TEST_SUITE_P(Versions, SpoiledTest, testing::Values(Version::kTls12, Version::kTls13));
+INSTANTIATE_TEST_SUITE_P(Versions, CorruptedStreamTest,
+                         testing::Values(Version::kTls12, Version::kTls13));
 
 TEST_F(GarbageTest, NoiseInsteadOfAHello) {
   const uint64_t seed = std::random_device()();
