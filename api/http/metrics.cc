@@ -11,7 +11,8 @@
 namespace kvorum::api {
 namespace {
 
-constexpr char kContentType[] = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
+constexpr char kMetricsContentType[] =
+    "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
 metrics::Counter& ResponsesWithCode(const char* code) {
   return metrics::Default().AddCounter("promhttp_metric_handler_requests_total",
@@ -29,7 +30,7 @@ void CollectOwn(metrics::Samples* samples) {
 
 http::Reply Scrape(const http::Request& request, std::span<const metrics::Collector> collectors) {
   http::Reply reply;
-  reply.headers = {{"Content-Type", kContentType}};
+  reply.headers = {{"Content-Type", kMetricsContentType}};
   reply.body = metrics::Default().Text(collectors);
   const std::string* const encodings = request.Header("Accept-Encoding");
   if (encodings != nullptr && PrefersGzip(*encodings)) {

@@ -17,7 +17,7 @@ namespace {
 constexpr int kWindowBits = 15 + 32;  // Adding 32 detects a gzip or zlib header.
 constexpr size_t kGzipHeaderBytes = 10;
 constexpr size_t kZlibHeaderBytes = 2;
-constexpr size_t kFirstBytes = 4 << 10;  // Initial size of the output buffer.
+constexpr size_t kInitialOutputBytes = 4 << 10;  // Initial size of the output buffer.
 
 class Inflation {
  public:
@@ -78,7 +78,8 @@ grpc::Status Inflate(std::string_view data, size_t max_bytes, std::string* out) 
   size_t size = 0;
   int result = Z_OK;
   while (result == Z_OK && size <= max_bytes) {
-    if (size == out->size()) out->resize(std::min(std::max(2 * size, kFirstBytes), max_bytes + 1));
+    if (size == out->size())
+      out->resize(std::min(std::max(2 * size, kInitialOutputBytes), max_bytes + 1));
     result = inflation.Run(out, &size);
   }
   if (size > max_bytes) {
