@@ -259,8 +259,8 @@ void ConnectionExchange::Send(Output output, std::function<void(Status)> done) {
 }
 
 void ConnectionExchange::SendOutput() {
-  tls::Stream::Buffers buffers = {asio::buffer(output_.head), asio::buffer(output_.body),
-                                  asio::buffer(output_.tail)};
+  tls::Stream::BufferArray buffers = {asio::buffer(output_.head), asio::buffer(output_.body),
+                                      asio::buffer(output_.tail)};
   if (connection_->stream_.TryWrite(&buffers)) {
     OnSent({});
   } else {

@@ -152,7 +152,7 @@ class MessageStream {
 
   // Writes all of `buffers`, whose bytes must stay valid until `done` is called. The timeout applies
   // to each partial write.
-  void Write(const Stream::Buffers& buffers, Duration timeout, Done done) {
+  void Write(const Stream::BufferArray& buffers, Duration timeout, Done done) {
     Expect(&write_deadline_, timeout);
     stream_.async_write_some(buffers, [this, left = buffers, timeout, done = std::move(done)](
                                           Error error, size_t written) mutable {
@@ -166,7 +166,7 @@ class MessageStream {
   }
   // Returns true if the kernel accepts all of `*parts` immediately. Otherwise the caller must pass
   // the remainder in `*parts` to Write, which also reports any error.
-  bool TryWrite(Stream::Buffers* buffers) {
+  bool TryWrite(Stream::BufferArray* buffers) {
     return !DropFirst(stream_.TryWrite(*buffers), buffers);
   }
 
@@ -174,7 +174,7 @@ class MessageStream {
   static constexpr size_t kReadAheadBytes = 4 << 10;
 
   // Removes the first `bytes` bytes from `*parts`. Returns false if nothing remains.
-  static bool DropFirst(size_t bytes, Stream::Buffers* buffers) {
+  static bool DropFirst(size_t bytes, Stream::BufferArray* buffers) {
     for (boost::asio::const_buffer& part : *buffers) {
       const size_t n = std::min(bytes, part.size());
       part += n;

@@ -44,12 +44,12 @@ void Stream::Close() {
   socket_.close(ignored);
 }
 
-size_t Stream::TryWrite(const Parts& parts) {
+size_t Stream::TryWrite(const BufferArray& buffers) {
   if (!socket_.is_open()) return 0;  // The descriptor may have been reused.
-  if (session_ != nullptr) return Transfer</*kReading=*/false, Parts>{this, parts}.Once().n;
-  std::array<iovec, std::tuple_size_v<Parts>> chunks;
-  for (size_t i = 0; i < parts.size(); ++i) {
-    chunks[i] = {.iov_base = const_cast<void*>(parts[i].data()), .iov_len = parts[i].size()};
+  if (session_ != nullptr) return Transfer</*kReading=*/false, BufferArray>{this, buffers}.Once().n;
+  std::array<iovec, std::tuple_size_v<BufferArray>> chunks;
+  for (size_t i = 0; i < buffers.size(); ++i) {
+    chunks[i] = {.iov_base = const_cast<void*>(buffers[i].data()), .iov_len = buffers[i].size()};
   }
   msghdr message = {};
   message.msg_iov = chunks.data();

@@ -52,11 +52,11 @@ class Stream {
   void Close();
 
   // The buffers of one gathered write.
-  using Parts = std::array<boost::asio::const_buffer, 3>;
+  using BufferArray = std::array<boost::asio::const_buffer, 3>;
   // Writes as much as possible without blocking and returns the number of bytes. After 0, the
   // caller must retry the same bytes with async_write_some, which waits for the socket and reports
   // errors. Must not be called while a write is pending.
-  size_t TryWrite(const Parts& parts);
+  size_t TryWrite(const BufferArray& buffers);
 
   // Handlers have the signature void(Error, size_t), and are never invoked inline by these calls.
   template <typename Buffers, typename Token>
