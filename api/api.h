@@ -34,7 +34,7 @@
 //
 // Threads: one reads the HTTP/2 sockets and runs unary RPCs, one runs streams, one runs the
 // listener, handshakes and HTTP, and one runs the JSON gateway. An RPC's coroutine may also resume
-// on the server thread that completed its wait (grpc/queue.h).
+// on the server thread that completed its wait (async/event_loop.h).
 //
 // Follows etcd server/embed/serve.go, server/etcdserver/api/v3rpc.
 
@@ -84,7 +84,7 @@ struct FrontEndOptions {
   // received messages.
   size_t grpc_memory_bytes = 512 << 20;
   // Memory for range reads until their responses are sent. Short reads have half as much in
-  // addition. Further reads wait (grpc/admission.h).
+  // addition. Further reads wait (rpc/admission.h).
   size_t list_memory_bytes = 512 << 20;
   // A client that holds scarce memory and makes no progress for this long is disconnected.
   Duration stall_timeout = std::chrono::seconds(5);

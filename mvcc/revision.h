@@ -1,5 +1,6 @@
 #pragma once
-// RowRevision identifies one change in the store's history. Its encoding is the key of the row.
+// RowRevision identifies one change in the store's history. Its encoding is the key of the row (the
+// backend's record) that stores the change.
 //
 // Each transaction that changes something consumes one main revision, and `sub` numbers its changes
 // from 0. A key in the `key` bucket has 17 bytes, which sort in revision order. A deletion

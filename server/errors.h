@@ -1,7 +1,7 @@
 #pragma once
 // All errors that can be reported to a client, by etcd's names (etcd api/v3rpc/rpctypes/error.go).
-// The server and its modules return these values. api/wire/errors.cc maps them to gRPC codes and texts
-// for clients, and error_text.h to texts for the server log and for peers.
+// The server and its modules return these values. api/wire/errors.cc maps them to gRPC codes and
+// texts for clients, and error_text.h to texts for the server log and for peers.
 
 namespace kvorum::server {
 

@@ -2,9 +2,9 @@
 // StoreSlot holds the current store. A snapshot from the leader replaces the store, and readers of
 // the old one keep it alive until they finish.
 //
-// If the disk cannot hold both, the old store is removed first (server/etcdserver/store_exchange.h). The slot
-// then holds a placeholder, which reports the revision and sizes but has no records and is not
-// readable.
+// If the disk cannot hold both, the old store is removed first
+// (server/etcdserver/store_exchange.h). The slot then holds a placeholder, which reports the
+// revision and sizes but has no records and is not readable.
 //
 // Threads: any thread may call the getters; only the apply stage calls the setters. A returned
 // store stays valid while it is held but can be superseded at any time, so each read must use a

@@ -250,7 +250,7 @@ void EventLoop::Release() {
   if (finishing_) WakeIfAsleep();
 }
 
-// ---- Alarms -------------------------------------------------------------------------------------
+// ---- Timers -------------------------------------------------------------------------------------
 
 void Timer::Set(EventLoop* loop, TimePoint time, Tag* tag) {
   loop_ = loop;

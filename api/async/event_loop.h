@@ -1,5 +1,5 @@
 #pragma once
-// EventLoop is an epoll event loop for sockets, timers (Timer) and coroutines.
+// EventLoop is an epoll event loop for sockets, timers and coroutines.
 //
 // An awaited operation finishes either by completing a Tag on the loop's thread or by resuming a
 // coroutine handle. RPCs that wait for the server (server/waiter.h) resume in one of two ways. A
@@ -17,9 +17,9 @@
 // runs a stage that may block inline, and the other thread takes over the loop if an event arrives
 // meanwhile (poll_turn.h). "The loop's thread" is the one that has the turn.
 //
-// Outgoing work is batched. The loop wakes other stages (base/threads/wakeup_batch.h) and writes responses
-// (output_batch.h) when it becomes idle, or after Options::completions_between_flushes completions.
-// With a thousand clients, one wakeup per put took a tenth of the server's CPU time.
+// Outgoing work is batched. The loop wakes other stages (base/threads/wakeup_batch.h) and writes
+// responses (output_batch.h) when it becomes idle, or after Options::completions_between_flushes
+// completions. With a thousand clients, one wakeup per put took a tenth of the server's CPU time.
 //
 // Sockets are edge-triggered, so reading and writing them needs no epoll_ctl calls.
 //
@@ -118,7 +118,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
     bool run_inline = false;
     bool second_thread = false;
   };
-  // Keeps the queue alive for the coroutine that holds it.
+  // Keeps the loop running for the coroutine that holds it.
   class Hold {
    public:
     explicit Hold(EventLoop* loop) : loop_(loop) { loop_->Acquire(); }
@@ -154,7 +154,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   void PostInBatch(std::coroutine_handle<> handle);
   // Returns an executor that always resumes on the loop's thread, for coroutines without locks.
   Executor& poster() { return poster_; }
-  // co_await queue.Switch() resumes on the loop's thread.
+  // co_await loop.Switch() resumes on the loop's thread.
   auto Switch() { return SwitchAwaiter(this); }
 
  private:
@@ -208,7 +208,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   const Options options_;
   Poster poster_{this};
   const int epoll_;
-  const int wake_;                // an eventfd
+  const int wake_;                // An eventfd.
   std::optional<PollTurn> turn_;  // Set only with a second thread.
   std::vector<std::thread> threads_;
 
@@ -219,7 +219,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
       removed_handlers_;  // Kept alive until this round of events ends.
 
   absl::Mutex mutex_;
-  CondVar idle_;  // signalled when holds_ drops to zero
+  CondVar idle_;  // Signalled when holds_ drops to zero.
   int64_t holds_ ABSL_GUARDED_BY(mutex_) = 0;
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
   bool asleep_ ABSL_GUARDED_BY(mutex_) = false;  // Sleeping or about to sleep.
@@ -251,7 +251,8 @@ class Timer {
   Tag* tag_ = nullptr;  // Non-null while the timer is set.
 };
 
-// Awaits a timer. co_await TimerAwaiter(&alarm, &queue, time) yields true at `time`, or false if cancelled.
+// Awaits a timer. co_await TimerAwaiter(&timer, &loop, time) yields true at `time`, or false if
+// cancelled.
 class TimerAwaiter final : public Tag {
  public:
   TimerAwaiter(Timer* timer, EventLoop* loop, TimePoint time)

@@ -1,7 +1,7 @@
 #pragma once
 // KeyedLock: a first-in, first-out lock for coroutines, one per name. Waiting blocks no thread.
 //
-//   KeyedLock::Guard guard(lock, name, call.queue());
+//   KeyedLock::Guard guard(lock, name, call.loop());
 //   co_await guard.Lock();
 //
 // Threads: any.

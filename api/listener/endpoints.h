@@ -21,6 +21,7 @@ struct Endpoint {
   bool http = true;
 };
 
+// Returns true if the URL's scheme is https or unixs.
 bool IsSecure(const std::string& url);
 
 // Returns the endpoints in order of first mention, with client URLs before HTTP-only URLs.

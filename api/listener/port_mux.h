@@ -3,10 +3,10 @@
 //
 // Without TLS, the first bytes decide. "PRI" starts the HTTP/2 preface and no HTTP/1 request, so
 // such a connection goes to gRPC, and any other to HTTP. With TLS, the handshake comes first
-// (server/http/tls_handshaker.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2 connection can then
-// carry both gRPC and HTTP requests (api/http/http2_requests.h). One address may serve both TLS and
-// plaintext, distinguished by the first byte. A connection is closed if it sends a TLS hello to a
-// plaintext port, or if its protocol is still unknown after kSniffTimeout.
+// (server/http/tls_handshaker.h), and ALPN selects HTTP/2 or HTTP/1.1. An HTTP/2 connection can
+// then carry both gRPC and HTTP requests (api/http/http2_requests.h). One address may serve both
+// TLS and plaintext, distinguished by the first byte. A connection is closed if it sends a TLS
+// hello to a plaintext port, or if its protocol is still unknown after kSniffTimeout.
 //
 // Sockets are non-blocking, with TCP keepalive and TCP_NODELAY; without the latter, gRPC responses
 // would wait for the client's delayed ACK. Accepting pauses before file descriptors run out, which

@@ -11,7 +11,7 @@ namespace kvorum::api {
 
 struct ListeningSocket {
   int fd = -1;
-  std::string address;  // "127.0.0.1:2379", "[::]:2379" or a path
+  std::string address;  // "127.0.0.1:2379", "[::]:2379" or the path of a Unix socket.
   bool is_unix = false;
 };
 

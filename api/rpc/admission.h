@@ -46,7 +46,7 @@ class Admission {
   // How the rows become a response, which determines the peak memory.
   enum class Encoding {
     kChunk,    // The rows are one message of a stream. The memory limit does not reject it.
-    kChunks,   // The rows are read and spliced piece by piece.
+    kChunks,   // The rows are read and spliced chunk by chunk.
     kWhole,    // All rows are read, and then spliced.
     kMessage,  // The rows are parsed into a protobuf message, which is then serialized.
   };

@@ -5,8 +5,8 @@
 // used only on the thread of its event loop, so its state needs no lock.
 //
 // A unary handler enforces its own deadline by passing it to the operations that it awaits.
-// Handlers that may wait for minutes are notified by CancellationObserver. A StreamCall stops itself at its
-// deadline.
+// Handlers that may wait for minutes are notified by CancellationObserver. A StreamCall stops
+// itself at its deadline.
 
 #include <coroutine>
 #include <cstdint>

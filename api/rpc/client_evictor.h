@@ -5,7 +5,8 @@
 // that is exhausted or the process is at its memory limit. A connection that has only exhausted its
 // own share is evicted after kStallTimeoutsAtShare timeouts. Any progress restarts the timeout.
 //
-// Threads: Start and Stop may be called on any thread. The checks run on the connections' queue.
+// Threads: Start and Stop may be called on any thread. The checks run on the connections' event
+// loop.
 
 #include <absl/container/flat_hash_map.h>
 
@@ -25,7 +26,7 @@ class ClientEvictor {
  public:
   using Connections = std::unordered_map<GrpcConnection*, std::shared_ptr<GrpcConnection>>;
 
-  // Everything pointed to must outlive the end of the queue.
+  // Everything pointed to must stay valid until the event loop has finished.
   struct Options {
     EventLoop* loop = nullptr;
     const Connections* connections = nullptr;
@@ -37,7 +38,7 @@ class ClientEvictor {
 
   explicit ClientEvictor(const Options& options) : options_(options) {}
 
-  // Holds the queue until Stop.
+  // Keeps the event loop running until Stop.
   Detached Start();
   Detached Stop();
 

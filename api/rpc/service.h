@@ -54,7 +54,7 @@ struct UnaryMethod {
   std::function<Task<Reply>(UnaryCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
   size_t long_request_bytes = SIZE_MAX;  // Larger requests are decoded on a pool thread.
-  bool may_wait_long = false;            // If set, the handler gets a UnaryCall::client.
+  bool may_wait_long = false;            // If set, the handler can observe cancellation.
   // Checked before the handler runs. The default requires the root role.
   RequiredRole required_role = RequiredRole::kRoot;
 };
@@ -84,12 +84,13 @@ class Service {
 
   void AddTo(Routes* routes);
 
-  // Serve one RPC of the method with the index from its Route. Called on the `calls` event loop.
+  // These serve one RPC. `method` is the index in the method's Route. Called on the `calls` event
+  // loop.
   Detached ServeUnary(size_t method, std::shared_ptr<ServerStream> stream, ReceivedMessage request);
   Detached ServeStream(size_t method, std::shared_ptr<ServerStream> stream);
 
  protected:
-  // Register a method. Called by the derived class's constructor.
+  // These register a method. They are called by the derived class's constructor.
   void Add(UnaryMethod method);
   void Add(StreamMethod method);
   // Binds a member function of the derived class as a handler.
@@ -110,6 +111,7 @@ class Service {
   Task<Reply> Propose(UnaryCall& call, RaftRequest request);
 
  private:
+  // Records the authenticated user in the request's header, and then proposes the request.
   Task<Reply> ProposeSigned(UnaryCall& call, RaftRequest request);
   std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
   Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);

@@ -1,7 +1,7 @@
 #pragma once
 // ElectionService implements v3electionpb.Election. The contender with the oldest key under the
-// election's name is the leader, and that key's value is the proclaimed value (waiter_queue.h). Follows
-// etcd server/etcdserver/api/v3election/election.go.
+// election's name is the leader, and that key's value is the proclaimed value (waiter_queue.h).
+// Follows etcd server/etcdserver/api/v3election/election.go.
 
 #include "api/rpc/service.h"
 #include "api/services/waiter_queue_state.h"

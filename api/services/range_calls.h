@@ -2,9 +2,9 @@
 // RangeCalls executes Range and RangeStream and encodes their responses.
 //
 // A small cached result is encoded inline. A large one is read in chunks on the read pool
-// (range_reader.h), and each chunk is encoded before the next is read. Range sends all chunks as one
-// message. RangeStream sends each chunk as a message and reads the next one meanwhile, so it holds
-// at most two.
+// (range_reader.h), and each chunk is encoded before the next is read. Range sends all chunks as
+// one message. RangeStream sends each chunk as a message and reads the next one meanwhile, so it
+// holds at most two.
 //
 // Follows etcd server/etcdserver/v3_server.go (Range, RangeStream).
 

@@ -17,8 +17,8 @@ struct ReadTime {
   Duration limit{};
 };
 
-// Both functions do nothing for a read within the limit. `interceptors` must have filled in the
-// header of `reply`.
+// Both functions do nothing for a read within the limit. The header of `reply` must be complete;
+// `interceptors` is used to subtract the fields that it added.
 void WarnIfSlowRange(const etcdserverpb::RangeRequest& request, const Reply& reply,
                      const Interceptors& interceptors, const ReadTime& time);
 // The header of `response` must contain only the revision. `response` is ignored on error.

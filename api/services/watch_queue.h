@@ -1,11 +1,11 @@
 #pragma once
 // WatchQueue is the bounded send queue of one watch stream. The watch stage fills it with events
-// and with responses to control requests ("answers"), and the stream's writer drains it.
+// and with responses to control requests, and the stream's writer drains it.
 //
 // The queue is full at kWatchQueueResponses responses or kWatchQueueBytes bytes, or at one response
 // while the process is at its memory limit. It then rejects events until it is half empty, and the
-// stage treats the affected watches as slow watchers. Answers are never rejected. Instead the
-// reader awaits ResponsesBelowLimit, which applies backpressure to a client that sends requests
+// stage treats the affected watches as slow watchers. Control responses are never rejected. Instead
+// the reader awaits ResponsesBelowLimit, which applies backpressure to a client that sends requests
 // without reading.
 //
 // Threads: TrySend and Respond run on the watch stage, and the rest on the streams' event loop.

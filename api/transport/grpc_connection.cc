@@ -343,7 +343,7 @@ void GrpcConnection::Send() {
   blocked_ = false;
   while (!broken_ && !close_sent_) {
     session_.Frame(kAheadBytes, &out_);
-    // Behind the rest: a client that still waits for this answer sends no ping for these bytes.
+    // The ACK follows the data, because a client that is waiting for it sends no further PING.
     if (session_.owes_ping()) {
       session_.AckPing();
       session_.Frame(kAheadBytes, &out_);

@@ -79,7 +79,7 @@ class GrpcConnection final : public IoHandler,
   // Runs `work` under the connection's lock, then sends the frames that it has submitted.
   void RunLocked(absl::FunctionRef<void()> work);
   const ClientIdentity& client() const { return *client_; }
-  // Runs on the queue's thread. REQUIRES: the connection is not closed.
+  // Runs on the event loop's thread. REQUIRES: the connection is not closed.
   TransferSample SampleTransfers();
   // Starts a graceful shutdown. Calls are accepted until the client acknowledges the first GOAWAY,
   // or `ping_timeout` passes without progress. The connection closes after its last response.

@@ -35,7 +35,7 @@ class ServerStream {
   // Sends a message. Returns kPending until flow control accepts it, and kFailed if the stream is
   // closed. With `more_follows`, the write may be buffered.
   virtual Progress Write(ByteBuffer message, bool more_follows, Tag* tag) = 0;
-  // Call exactly one of these to finish the RPC after the messages already written. Answer sends
+  // Call exactly one of these to finish the RPC after the messages already written. Respond sends
   // the only response and an OK status.
   virtual void Finish(const grpc::Status& status) = 0;
   virtual void Respond(ByteBuffer message) = 0;

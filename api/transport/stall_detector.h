@@ -11,7 +11,8 @@ class StallDetector {
  public:
   void Add(const TransferSample& sample) {
     const bool has_output = sample.unframed_bytes > 0 || sample.unacknowledged_bytes > 0;
-    // On a slow link the socket's buffer drains for a long time before more can be framed.
+    // On a slow link the socket's buffer drains for a long time before more HTTP/2 frames can be
+    // added.
     const bool drained = sample.unacknowledged_bytes < last_.unacknowledged_bytes;
     // Under steady traffic the buffer never drains. If a response was waiting to be framed, other
     // traffic must not hide that it has stalled.

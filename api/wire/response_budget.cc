@@ -66,7 +66,7 @@ class ResponseBudget::Ledger {
     return reservation.granted_;
   }
 
-  // Returns false, and sets no alarm, if the reservation is granted.
+  // Returns false, and sets no timer, if the reservation is granted.
   bool SetTimer(Reservation* reservation, EventLoop* loop, TimePoint until, Tag* tag) {
     absl::MutexLock lock(&mutex_);
     if (reservation->granted_) return false;
@@ -260,7 +260,7 @@ bool ResponseBudget::Reservation::granted() const {
   return ledger_ != nullptr && ledger_->IsGranted(*this);
 }
 
-// The coroutine may resume as soon as the alarm is set, but await_resume waits for the lock.
+// The coroutine may resume as soon as the timer is set, but await_resume waits for the lock.
 bool ResponseBudget::Reservation::Awaiter::await_suspend(std::coroutine_handle<> self) {
   self_ = self;
   return reservation_.ledger_->SetTimer(&reservation_, loop_, until_, this);

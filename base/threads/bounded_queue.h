@@ -10,8 +10,8 @@
 // until the producer flushes its WakeupBatch or another push requests Wakeup::kNow.
 //
 // InlineHandler enables inline execution. If a WakeupBatch would wake an idle consumer for at most
-// `max_items` items, and the batch's InlinePolicy level is at least `needs`, the flushing thread calls
-// `handle` itself. The consumer stays blocked in PopAll meanwhile, so the two never run
+// `max_items` items, and the batch's InlinePolicy level is at least `needs`, the flushing thread
+// calls `handle` itself. The consumer stays blocked in PopAll meanwhile, so the two never run
 // concurrently and the consumer's state needs no lock.
 
 #include <absl/base/thread_annotations.h>

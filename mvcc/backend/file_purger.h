@@ -1,5 +1,5 @@
 #pragma once
-// FilePurger finds SST files with many dead rows and has RocksDB compact them.
+// FilePurger finds SST files with many dead rows (see purge_filter.h) and has RocksDB compact them.
 //
 // A rewrite needs free space for the surviving rows until the old file is deleted. That size is
 // estimated from the fraction of live rows. If the estimate was too low, the next attempt requires

@@ -1,6 +1,6 @@
 #pragma once
 // HistoryFiles classifies the SST files that hold rows of bucket `key`: those with usable row
-// summaries ("heads", see row_summaries.h), and the revision ranges whose rows must be read in full.
+// summaries (row_summaries.h), and the revision ranges whose rows must be read in full.
 
 #include <rocksdb/db.h>
 

@@ -11,7 +11,8 @@
 
 namespace kvorum::mvcc {
 
-// Reads the row summaries (row_summaries.h) of files that have them, and the rows of all other files.
+// Reads the row summaries (row_summaries.h) of files that have them, and the rows of all other
+// files.
 // REQUIRES: no concurrent writes. RocksDB compactions may run.
 Status ScanHistory(rocksdb::DB& db, const HistoryVisitor& visit);
 

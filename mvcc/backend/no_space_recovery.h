@@ -1,5 +1,6 @@
 #pragma once
-// NoSpaceRecovery recovers RocksDB from a full disk, and keeps RocksDB from filling the disk further.
+// NoSpaceRecovery recovers RocksDB from a full disk, and keeps RocksDB from filling the disk
+// further.
 //
 // RocksDB stops accepting writes when a memtable flush fails. Its automatic recovery waits until 64
 // MiB are free, and after one failed compaction it requires twice the input size for every

@@ -1,6 +1,7 @@
 #pragma once
 // The RocksDB compaction filter that drops dead rows, and the SST properties that identify the
-// files worth rewriting.
+// files worth rewriting. A row is dead once an etcd compaction has made its revision obsolete, and
+// the dead set contains all such revisions (mvcc/store/compaction.h).
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -48,7 +49,8 @@ struct FileHistory {
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewHistoryCollectorFactory();
 // Returns nullopt if the file has no rows of bucket `key`.
 std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& properties);
-// Returns the file's row summaries (row_summaries.h), or an empty view. It points into `properties`.
+// Returns the file's row summaries (row_summaries.h), or an empty view. It points into
+// `properties`.
 std::string_view RowSummariesOf(const rocksdb::TableProperties& properties);
 
 }  // namespace kvorum::mvcc

@@ -26,6 +26,7 @@ class RocksDbBatch : public Batch {
   // Adds the rows for `position` and `counters` and writes the batch. On failure the batch is kept,
   // and Write may be retried.
   Status Write(const CommitPosition& position, const Counters& counters);
+  // Returns the change in logical size since the previous call.
   int64_t TakeSizeDelta();
 
  private:

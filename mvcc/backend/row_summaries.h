@@ -1,6 +1,5 @@
 #pragma once
-// Row summaries ("heads"): the metadata that the index needs from an SST file's rows, without the
-// values.
+// Row summaries: the metadata that the index needs from an SST file's rows, without the values.
 //
 // At startup the index is rebuilt from all rows of bucket `key`. Reading 20 GiB for a few bytes per
 // row would dominate the startup time, so an SST file with large values stores those bytes in its
@@ -8,7 +7,7 @@
 // stay in memory while the file is open, so they are limited to a small fraction of the values'
 // size. A file with small values has no summaries and is read in full.
 //
-//   heads     = first last row*
+//   summaries = first last row*
 //   first, last = main, sub                  of the first and the last row, 8 bytes big-endian each
 //   row       = main - main of the row before, 2 * sub + tombstone, shared, rest, key[shared..]
 //               and, for a put: main - create revision, version, lease, size of the row's value

@@ -49,7 +49,7 @@ inline constexpr std::string_view kAuthRevisionKey = "authRevision";
 inline constexpr std::string_view kAuthEnabledKey = "authEnabled";
 
 // Rows of Bucket::kLocal. kDeadKeyPrefix plus an 8-byte chunk number is the key of one chunk of the
-// dead set (see compaction.h).
+// set of revisions that compactions have made obsolete (the dead set, mvcc/store/compaction.h).
 inline constexpr std::string_view kDeadKeyPrefix = "dead/";
 inline constexpr std::string_view kDeadGenerationKey = "dead_generation";
 inline constexpr std::string_view kCountersKey = "counters";  // See Counters in backend.h.

@@ -4,7 +4,7 @@
 //
 //   DatabaseExport database(store.NewTwoPassIterator());
 //   while (!*database.Plan()) {}                        // then bytes() and position() are known
-//   while (!(piece = *database.Read(32 << 10)).empty()) Send(piece);
+//   while (!(chunk = *database.Read(32 << 10)).empty()) Send(chunk);
 //
 // The file is a snapshot as of the iterator's creation: its rows, index, term and ConfState belong
 // to one commit. It has all ten buckets and no logically dead rows. The export never blocks

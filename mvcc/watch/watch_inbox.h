@@ -1,14 +1,15 @@
 #pragma once
-// WatchInbox is the watch stage's input queue for event batches and stream requests.
+// WatchInbox is the input queue of the thread that delivers watch events (watch_stage.h). It
+// carries event batches from the store and requests from watch streams.
 //
 // Queued batches are limited in bytes. Over the limit, a batch is dropped and a Spill item records
-// its revision at the same position in the queue. Compactions and attached stores are never
-// dropped. Senders limit the number of requests (see WatchSink::Respond). Thread-safe, with a single
-// consumer.
+// its revision at the same position in the queue. Compaction notices and AttachSource items are
+// never dropped. Senders limit the number of requests (see WatchSink::Respond). Thread-safe, with a
+// single consumer.
 //
-// While the consumer is idle, a single batch may be delivered inline through InlineHandler, on the thread
-// whose WakeupBatch would otherwise wake the consumer. The consumer stays in Wait meanwhile, so the
-// two never run concurrently.
+// While the consumer is idle, a single batch may be delivered inline through InlineHandler, on the
+// thread whose WakeupBatch would otherwise wake the consumer. The consumer stays in Wait meanwhile,
+// so the two never run concurrently.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -37,6 +38,7 @@ struct Spill {
   Revision first;
   Revision last;
 };
+// Switches the stage to another store, at startup or after a snapshot has been installed.
 struct AttachSource {
   std::shared_ptr<const WatchSource> source;
   // The source's revisions at the time it was attached.
@@ -64,7 +66,8 @@ class WatchInbox final : private WakeupBatch::Target {
 
   // Queues events without waking the stage. Flush wakes it once for many batches.
   void PushBatch(EventBatch batch);
-  // Wakes the stage. If nothing is `watched`, does so only when enough memory can be freed.
+  // Wakes the stage. If `watched` is false, meaning that no stream is open, it does so only once
+  // the queued events are large enough to be worth freeing.
   void Flush(bool watched);
   void PushAttach(AttachSource attach);
   void PushRequest(WatchRequest request);

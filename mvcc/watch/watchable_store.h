@@ -107,8 +107,8 @@ class WatchSink {
   virtual ~WatchSink() = default;
 
   // Queues an event, progress or cancellation response. If the queue is full, returns false and
-  // leaves `response` unchanged; the sink then calls WatchStream::OnCapacityAvailable() once it is at most half
-  // full. An empty queue accepts a response of any size.
+  // leaves `response` unchanged; the sink then calls WatchStream::OnCapacityAvailable() once it is
+  // at most half full. An empty queue accepts a response of any size.
   virtual bool TrySend(WatchResponse&& response) = 0;
 
   // Reports the result of a request. It is called exactly once for each Create, Cancel and
@@ -123,8 +123,8 @@ class WatchSink {
 // Thread-safe.
 //
 // The destructor cancels all watches of the stream, and the sink is not accessed after it returns.
-// It blocks for at most one running TrySend or Respond, because it clears the sink pointer under the
-// mutex that those calls hold.
+// It blocks for at most one running TrySend or Respond, because it clears the sink pointer under
+// the mutex that those calls hold.
 class WatchStream {
  public:
   virtual ~WatchStream() = default;

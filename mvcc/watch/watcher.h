@@ -1,5 +1,6 @@
 #pragma once
-// Watcher is the stage's state for one watch. Its stream owns it, and only the stage accesses it.
+// Watcher is the state of one watch. Its stream owns it, and only the thread that delivers events
+// (watch_stage.h) accesses it.
 
 #include <cstdint>
 #include <memory>
@@ -17,9 +18,9 @@ struct WatchStreamCore;
 // The group that a watcher belongs to. WatchStage makes all transitions.
 enum class WatcherState {
   kSynced,    // Up to date. Entered at creation, after catch-up or from kVictim.
-  kUnsynced,  // Missing revisions. Entered at creation, by Attach or from kVictim.
-  kVictim,    // Waits for capacity in the sink, which rejected its response or, while it was
-              // unsynced, that of another watcher on the stream.
+  kUnsynced,  // Missing revisions. Entered at creation, on a store switch or from kVictim.
+  kVictim,    // A slow watcher. It waits for capacity in its stream's send queue, which rejected
+              // its response or, while it was unsynced, that of another watcher.
   kGone,      // Cancelled by a compaction or CancelIf, and notified. Only its ID is still in use.
 };
 
@@ -44,7 +45,8 @@ struct Watcher {
   Revision min_revision;
   // True if no event was sent since the last progress tick.
   bool quiet = true;
-  // The response that the sink rejected. Null for a victim that only waits for queue capacity.
+  // The response that the send queue rejected. Null for a victim that only waits for queue
+  // capacity.
   std::unique_ptr<WatchResponse> held;
 
   // Events collected for the next response. Used only during one delivery.

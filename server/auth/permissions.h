@@ -22,6 +22,7 @@ class Permissions {
   Permissions(const AuthStore& auth, const Lessor& lessor, const AuthInfo& user)
       : auth_(auth), lessor_(lessor), user_(user) {}
 
+  // Each check returns kOk if access is allowed, and otherwise the error for the client.
   Error MayPut(const etcdserverpb::PutRequest& request) const;
   Error MayDelete(const etcdserverpb::DeleteRangeRequest& request) const;
   // Checks all comparisons and the operations of both branches, including nested transactions.

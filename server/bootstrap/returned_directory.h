@@ -38,7 +38,8 @@ StatusOr<bool> DatabaseReplacesStore(Env& env, const DataPaths& paths, MemberId 
 
 // Moves the current backend to `replaced-store`, leaving none current. It must not be open.
 Status MoveStoreAside(Env& env, const DataPaths& paths);
-// Returns true if a crash has interrupted MoveStoreAside, so that STORE names a missing directory.
+// Returns true if a crash has interrupted MoveStoreAside, so that the file member/STORE names a
+// missing directory (mvcc/backend/store_dir.h).
 StatusOr<bool> IsMoveAsideUnfinished(Env& env, const DataPaths& paths);
 // Completes a MoveStoreAside that a crash has interrupted. Does nothing otherwise.
 Status FinishMovingAside(Env& env, const DataPaths& paths);

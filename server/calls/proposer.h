@@ -27,7 +27,8 @@ namespace kvorum::server {
 
 // New requests are rejected while more than this many committed entries wait to be applied.
 inline constexpr uint64_t kMaxApplyLag = 5000;
-// The same limit for lease revocations under the PriorityRequest gate, because they free space.
+// The corresponding limit for lease revocations under the PriorityRequest feature gate. It is
+// higher because they free space.
 inline constexpr uint64_t kMaxPriorityApplyLag = 10000;
 
 class Proposer {
@@ -58,8 +59,8 @@ class Proposer {
               ProposalWaiter* waiter);
   // Proposes an internal request. Only its size is checked. Thread-safe.
   void ProposeInternal(etcdserverpb::InternalRaftRequest request, OnDone done);
-  // Like ProposeInternal, for a request that only the leader of `term` may propose. If leadership has
-  // changed, it fails with kNotLeader instead of being forwarded. Thread-safe.
+  // Like ProposeInternal, for a request that only the leader of `term` may propose. If leadership
+  // has changed, it fails with kNotLeader instead of being forwarded. Thread-safe.
   void ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest request, OnDone done);
   // Raises this member's NOSPACE alarm, unless a NOSPACE alarm is active, and makes the requests in
   // `ids` wait until it is applied. Apply stage only.
@@ -72,7 +73,7 @@ class Proposer {
                        TimePoint deadline, ProposalWaiter* waiter);
   struct How {
     Error error_override = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
-    Term leads_in{0};                   // See Proposal.
+    Term leads_in{0};                   // See Proposal::leads_in.
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
               ProposalWaiter* waiter, const How& how);

@@ -41,7 +41,7 @@ class RangeReader {
   Error Next(int64_t max_rows, RangeResult* chunk);
 
   // Returns the size of the rows that are still to be read, or of at most `max_rows` of them if
-  // that is positive and the read is in pieces. See read_size.h for `max_keys`.
+  // that is positive and the read is chunked. See read_size.h for `max_keys`.
   std::optional<mvcc::RangeSize> Measure(int64_t max_rows, int64_t max_keys) const;
 
   Form form() const { return form_; }

@@ -4,9 +4,9 @@
 // Raft retries at the first heartbeat after it learns of a failure, and each attempt reads the
 // whole store and saturates the network. A member that lacks disk space rejects every attempt. The
 // pacer therefore delays the failure report by the duration of the attempt, and doubles the delay
-// with each consecutive failure, between kMinPause and kMaxPause. If the member's process exits, the
-// failure is reported immediately, because the restarted process may accept the snapshot. Until the
-// report, Raft sends the member only heartbeats.
+// with each consecutive failure, between kMinPause and kMaxPause. If the member's process exits,
+// the failure is reported immediately, because the restarted process may accept the snapshot. Until
+// the report, Raft sends the member only heartbeats.
 //
 // Thread-safe.
 

@@ -2,8 +2,8 @@
 // CompactHashChecker: detects members whose data has diverged by comparing compaction hashes.
 //
 // All members compact at the same revisions, and each hashes the key revisions that a compaction
-// scans (mvcc/store/compaction.h keeps the last ten hashes). Periodically, the leader goes through the
-// hashes that it has not verified yet, newest first, and requests the same hash from its peers:
+// scans (mvcc/store/compaction.h keeps the last ten hashes). Periodically, the leader goes through
+// the hashes that it has not verified yet, newest first, and requests the same hash from its peers:
 //
 //   - If all hashes match, the round ends. This hash and older ones are not checked again.
 //   - If hashes differ, the leader raises a CORRUPT alarm for each member outside the majority, and
@@ -13,7 +13,7 @@
 //
 // A single-member cluster has nothing to compare, and only logs the check.
 //
-// Threads: Step runs on the timers stage and never blocks. Follows etcd
+// Threads: Step runs on the `timers` thread and never blocks. Follows etcd
 // server/etcdserver/corrupt.go.
 
 #include <atomic>

@@ -4,8 +4,8 @@
 // (periodic_checker.h) and the compaction hash check (compact_hash_checker.h). It also owns the
 // check in divergence_checker.h.
 //
-// Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the timers
-// stage and the read pool.
+// Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the `timers`
+// thread and the read pool.
 
 #include <memory>
 
@@ -43,7 +43,7 @@ class CorruptionChecks {
 
   // Runs InitialCheck if it is enabled. Blocks.
   Status CheckAtStart() const;
-  // Adds the recurring checks to the timers stage.
+  // Adds the recurring checks to the `timers` thread.
   void AddJobs();
   // Starts the checks of divergence_checker.h. May be called on any thread after AddJobs.
   void OnDivergentEntry();

@@ -10,7 +10,7 @@
 //
 // A peer that does not respond is skipped. Hashing reads all keys, so it runs on the read pool.
 //
-// Threads: Step runs on the timers stage and never blocks. Follows etcd
+// Threads: Step runs on the `timers` thread and never blocks. Follows etcd
 // server/etcdserver/corrupt.go PeriodicCheck, server/etcdserver/server.go monitorKVHash.
 
 #include <atomic>

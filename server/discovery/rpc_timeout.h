@@ -2,8 +2,8 @@
 // Timeouts for outgoing RPCs that do not depend on the wall clock.
 //
 // gRPC keeps deadlines on the monotonic clock, but its timer threads sleep in Abseil's timed waits,
-// which stall when the system clock is set back (see base/threads/cond_var.h). RpcTimeout therefore sets
-// the deadline, and also cancels the RPC from its own thread if gRPC misses that deadline.
+// which stall when the system clock is set back (see base/threads/cond_var.h). RpcTimeout therefore
+// sets the deadline, and also cancels the RPC from its own thread if gRPC misses that deadline.
 
 #include <grpc/support/time.h>
 #include <grpcpp/channel.h>

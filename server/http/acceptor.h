@@ -21,8 +21,8 @@ inline constexpr size_t kMaxConnections = 1024;
 
 class Acceptor {
  public:
-  // `server` and the objects in `handshake_options` must outlive the loop. `handshake_options` configures TLS
-  // handshakes.
+  // `server` and the objects in `handshake_options` must outlive the loop. `handshake_options`
+  // configures TLS handshakes.
   Acceptor(std::shared_ptr<IoLoop> loop, Server* server, TlsHandshaker::Options handshake_options);
   ~Acceptor();
 

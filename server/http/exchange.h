@@ -1,10 +1,10 @@
 #pragma once
 // Exchange is a handler's view of one HTTP request and its response, on any port.
 //
-// A handler that has the whole response calls Respond. A streaming handler calls StartResponse, then
-// Write any number of times, each after the previous one completes, and finally End. The writes use
-// chunked encoding; with HTTP/1.0 they are sent raw and the connection is closed at the end. The
-// handler may read the request body before or while it responds, or not at all. Any unread
+// A handler that has the whole response calls Respond. A streaming handler calls StartResponse,
+// then Write any number of times, each after the previous one completes, and finally End. The
+// writes use chunked encoding; with HTTP/1.0 they are sent raw and the connection is closed at the
+// end. The handler may read the request body before or while it responds, or not at all. Any unread
 // remainder is drained, or the connection is closed.
 //
 // Threads: the methods may be called on any thread, by one caller at a time. Callbacks run on the

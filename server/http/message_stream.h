@@ -150,8 +150,8 @@ class MessageStream {
     socket().shutdown(boost::asio::socket_base::shutdown_send, ignored);
   }
 
-  // Writes all of `buffers`, whose bytes must stay valid until `done` is called. The timeout applies
-  // to each partial write.
+  // Writes all of `buffers`, whose bytes must stay valid until `done` is called. The timeout
+  // applies to each partial write.
   void Write(const Stream::BufferArray& buffers, Duration timeout, Done done) {
     Expect(&write_deadline_, timeout);
     stream_.async_write_some(buffers, [this, left = buffers, timeout, done = std::move(done)](
@@ -164,8 +164,8 @@ class MessageStream {
       }
     });
   }
-  // Returns true if the kernel accepts all of `*parts` immediately. Otherwise the caller must pass
-  // the remainder in `*parts` to Write, which also reports any error.
+  // Returns true if the kernel accepts all of `*buffers` immediately. Otherwise the caller must
+  // pass the remainder in `*buffers` to Write, which also reports any error.
   bool TryWrite(Stream::BufferArray* buffers) {
     return !DropFirst(stream_.TryWrite(*buffers), buffers);
   }
@@ -173,7 +173,7 @@ class MessageStream {
  private:
   static constexpr size_t kReadAheadBytes = 4 << 10;
 
-  // Removes the first `bytes` bytes from `*parts`. Returns false if nothing remains.
+  // Removes the first `bytes` bytes from `*buffers`. Returns false if nothing remains.
   static bool DropFirst(size_t bytes, Stream::BufferArray* buffers) {
     for (boost::asio::const_buffer& part : *buffers) {
       const size_t n = std::min(bytes, part.size());

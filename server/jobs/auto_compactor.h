@@ -11,7 +11,7 @@
 // background. If a client or another leader has already compacted the revision, that counts as
 // success.
 //
-// Step runs on the timers stage. Follows etcd server/etcdserver/api/v3compactor.
+// Step runs on the `timers` thread. Follows etcd server/etcdserver/api/v3compactor.
 
 #include <atomic>
 #include <cstdint>

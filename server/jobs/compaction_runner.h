@@ -67,7 +67,8 @@ class CompactionRunner final : public Job {
   static constexpr Duration kFullDiskInterval = std::chrono::seconds(1);
 
   // `request_commit` makes the apply stage commit, and returns false if the disk is full.
-  // `reclaim_space` makes other components release spare disk space. All arguments must outlive this.
+  // `reclaim_space` makes other components release spare disk space. All arguments must outlive
+  // this.
   CompactionRunner(const StoreSlot& store, const mvcc::WatchableStore& watches, const Clock& clock,
                    CompactionPace pace, std::function<bool()> request_commit,
                    std::function<void()> reclaim_space);

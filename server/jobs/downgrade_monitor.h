@@ -2,7 +2,7 @@
 // DowngradeMonitor makes the leader end a downgrade once all members run the target release. In
 // practice this is a downgrade from a later release to 3.7, because a kvorum member is never older.
 //
-// Step runs on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
+// Step runs on the `timers` thread. Follows etcd server/etcdserver/version/monitor.go.
 
 #include "base/clock.h"
 #include "server/jobs/version_monitor.h"

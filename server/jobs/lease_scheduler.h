@@ -12,7 +12,7 @@
 // scan: a process that was suspended ticks before it learns of the new leader, which may have
 // renewed the lease. (etcd forwards such a revocation to the new leader.)
 //
-// Step runs on the timers stage. Follows etcd server/lease/lessor.go runLoop and
+// Step runs on the `timers` thread. Follows etcd server/lease/lessor.go runLoop and
 // server/etcdserver/server.go revokeExpiredLeases.
 
 #include <atomic>

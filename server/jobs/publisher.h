@@ -3,7 +3,7 @@
 // applied. The member is ready once that has happened and the cluster has agreed on a version
 // (server/jobs/version_monitor.h).
 //
-// Step runs on the timers stage; the other methods are thread-safe. Follows etcd
+// Step runs on the `timers` thread; the other methods are thread-safe. Follows etcd
 // server/etcdserver/server.go publishV3.
 
 #include <absl/base/thread_annotations.h>

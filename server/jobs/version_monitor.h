@@ -7,7 +7,7 @@
 // While a downgrade is enabled, the cluster version is lowered to its target so that members of
 // that release can join. See downgrade_monitor.h for how a downgrade ends.
 //
-// Step runs on the timers stage. Follows etcd server/etcdserver/version/monitor.go.
+// Step runs on the `timers` thread. Follows etcd server/etcdserver/version/monitor.go.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
@@ -51,8 +51,8 @@ class VersionMonitor final : public Job {
 
   TimePoint Step(TimePoint now) override;
 
-  // QueryMembers queries the version of every member. `done` receives the results on the thread that
-  // delivers the last response, or on the calling thread.
+  // QueryMembers queries the version of every member. `done` receives the results on the thread
+  // that delivers the last response, or on the calling thread.
   using Done = std::function<void(const MemberVersions&)>;
   static void QueryMembers(const Deps& deps, Done done);
 

@@ -1,7 +1,8 @@
 #pragma once
-// The checks of --check-config that a real start does not run in the same form: it leaves address
-// conflicts to the kernel, only warns of expired certificates, and validates the bootstrap settings
-// after it has opened the data directory. These functions write no files and use no network.
+// Additional checks for --check-config. A real start does not run them in this form: it leaves
+// address conflicts to the kernel, only warns of expired certificates, and validates the bootstrap
+// settings after it has opened the data directory. These functions write no files and use no
+// network.
 
 #include <string>
 #include <vector>
@@ -20,7 +21,7 @@ Status CheckAddressConflicts(const std::vector<std::string>& listen_urls);
 Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files);
 
 // Checks --initial-cluster or the discovery flags. A member that has a WAL ignores these settings,
-// so an error is only logged if the WAL directory lists a segment.
+// so if the WAL directory has a segment, an error is logged instead of returned.
 Status CheckBootstrapSettings(const Config& config, const discovery::Options& options);
 
 }  // namespace kvorum::server

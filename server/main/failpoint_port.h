@@ -1,6 +1,7 @@
 #pragma once
 // FailpointPort: an HTTP endpoint through which tests control the failpoints of a running server
-// (base/failpoint/failpoint.h). Only builds with failpoints open it. It implements gofail's protocol:
+// (base/failpoint/failpoint.h). Only builds with failpoints open it. It implements gofail's
+// protocol:
 //
 //   GET /               lists all failpoints, one "name=terms" per line
 //   GET /name           returns the terms, or 404 if the failpoint is disabled

@@ -64,7 +64,7 @@ class PeerClient {
   StatusOr<Versions> GetVersions(const Urls& urls, Duration timeout);
 
   // GET /members/hashkv. kCompacted, kFutureRevision and kClusterIdMismatch are returned in the
-  // Answer, and all other failures in the Status.
+  // Response, and all other failures in the Status.
   StatusOr<Response<HashKvResult>> HashKv(const Urls& urls, ClusterId cluster, Revision revision,
                                           Duration timeout);
 
@@ -112,8 +112,8 @@ class PeerClient {
   Status QueryEach(const Urls& urls, const Request& request, Duration timeout,
                    const std::function<Status(const http::Reply&)>& take,
                    std::string_view error_text = "failed to reach the peer URL");
-  // The asynchronous form of QueryEach, with one timeout for all URLs. `take` parses a response into
-  // a T or returns an error.
+  // The asynchronous form of QueryEach, with one timeout for all URLs. `take` parses a response
+  // into a T or returns an error.
   template <typename T>
   void QueryUntil(const Urls& urls, Request request, Duration timeout,
                   std::function<Error(const http::Reply&, T*)> take, Completion<T> done);

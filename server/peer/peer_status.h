@@ -1,6 +1,6 @@
 #pragma once
-// PeerStatus tracks whether a peer is reachable, and since when. All channels of a peer share one
-// status, so it flaps if one channel works and another fails.
+// PeerStatus tracks whether a peer is reachable, and since when. The streams and the pipeline to a
+// peer share one status, so it flaps if one of them works and another fails.
 //
 // Thread-safe. Follows etcd rafthttp/peer_status.go.
 

@@ -2,7 +2,8 @@
 // Pipeline sends messages to one member as individual POST requests, several at a time and in no
 // particular order. It is the fallback when no stream is connected.
 //
-// Threads: Push on any thread, the rest on the dial loop. Follows etcd rafthttp/pipeline.go.
+// Threads: Push on any thread, the rest on the event loop for outgoing connections
+// (PeerContext::dial_loop). Follows etcd rafthttp/pipeline.go.
 
 #include <cstdint>
 #include <map>

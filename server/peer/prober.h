@@ -2,7 +2,7 @@
 // Prober periodically checks a peer's health, round-trip time and clock. The results go only to
 // metrics and the server log, and affect no decision.
 //
-// Threads: the dial loop. Follows etcd rafthttp/probing_status.go.
+// Threads: the event loop for outgoing connections. Follows etcd rafthttp/probing_status.go.
 
 #include <memory>
 #include <string>

@@ -5,7 +5,7 @@
 // A stream that is silent for the I/O timeout is closed; the writer sends three heartbeats in that
 // time. Messages from one connection reach the handler in order.
 //
-// Threads: the dial loop. Follows etcd rafthttp/stream.go.
+// Threads: the event loop for outgoing connections. Follows etcd rafthttp/stream.go.
 
 #include <memory>
 #include <string>

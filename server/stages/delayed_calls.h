@@ -1,6 +1,6 @@
 #pragma once
 // DelayedCalls runs callbacks after a delay, for example to retry a request while there is no
-// leader. It is a job of the timers stage.
+// leader. It is a job of the `timers` thread.
 //
 // After and Close are thread-safe. Step runs the callbacks on the stage's thread, so they must not
 // block.

@@ -31,10 +31,11 @@ namespace kvorum::server {
 
 class DiskSpaceGuard {
  public:
-  // kReservedBytes is the free space required in addition to the unflushed memtables. kReservedWalBytes is
-  // the space required in the current WAL segment.
+  // The free space required in addition to the size of the unflushed memtables.
   static constexpr int64_t kReservedBytes = 16 << 20;
+  // The unused space required in the WAL's preallocated segments.
   static constexpr uint64_t kReservedWalBytes = 4 << 20;
+  // Interval between checks of the free space.
   static constexpr Duration kInterval = std::chrono::milliseconds(100);
   // Free space is rechecked after admitting this many bytes, even within kInterval.
   static constexpr int64_t kRecheckBytes = 1 << 20;
@@ -51,8 +52,8 @@ class DiskSpaceGuard {
   // Everything that the options point to must outlive this.
   explicit DiskSpaceGuard(Options options) : options_(std::move(options)) {}
 
-  // Returns true if a client request with this SpaceCost must be rejected for lack of disk space.
-  // Rechecks the free space when due. Thread-safe.
+  // Returns true if a client request that adds `cost` bytes (SpaceCost) must be rejected for lack
+  // of disk space. Rechecks the free space when due. Thread-safe.
   bool Refuses(int64_t cost);
   // Rechecks the free space if kInterval has passed, for periods without writes. Thread-safe.
   void Refresh();
@@ -74,8 +75,9 @@ class DiskSpaceGuard {
     uint64_t needed_bytes = 0;
   };
   void Check();
+  // `left` is the result of Backend::BytesLeft: the free bytes after a flush of the memtables.
   Lack Measure(int64_t left);
-  // For a WAL that has a file system of its own, on which preallocation does not cover writes.
+  // Checks a separate WAL file system on which even writes to a preallocated file need space.
   Lack MeasureWalDisk();
 
   const Options options_;

@@ -5,7 +5,7 @@
 // silently aborts a transfer after an election timeout, so a failed transfer ends at the client's
 // deadline. Step polls the leader once per tick.
 //
-// Step runs on the timers stage; the other methods are thread-safe. Follows etcd
+// Step runs on the `timers` thread; the other methods are thread-safe. Follows etcd
 // server/etcdserver/server.go MoveLeader.
 
 #include <absl/base/thread_annotations.h>

@@ -1,7 +1,7 @@
 #pragma once
-// ReadPool runs reads that need the disk or take long, and low-priority ("yielding") work such as
-// backups. Short reads have separate threads, so they never queue behind long ones. Before Start,
-// work runs inline, because a manually stepped server has only one thread.
+// ReadPool runs reads that need the disk or take long, and low-priority work such as backups. Short
+// reads have separate threads, so they never queue behind long ones. Before Start, work runs
+// inline, because a manually stepped server has only one thread.
 //
 // A low CPU priority does not affect the disk, the network or the receiver. So while the other
 // pools are in use (for client reads, but also hashes for peers), low-priority work also sleeps

@@ -62,9 +62,9 @@ class WaitList {
   // Returns the timeline that the stages fill in, or null if tracing is disabled.
   LogTimeline* timeline() const { return timeline_.get(); }
 
-  // Registers `waiter` under `id`. If `error_override` is not kOk, the waiter receives it instead of the
-  // entry's result. `operation` labels the latency metric. Returns false and does nothing after
-  // Close.
+  // Registers `waiter` under `id`. If `error_override` is not kOk, the waiter receives it instead
+  // of the entry's result. `operation` labels the latency metric. Returns false and does nothing
+  // after Close.
   [[nodiscard]] bool Add(uint64_t id, TimePoint deadline, ProposalWaiter* waiter,
                          Error error_override = Error::kOk,
                          Operation operation = Operation::kOther);

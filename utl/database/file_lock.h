@@ -19,7 +19,8 @@ class FileLock {
   enum class Kind {
     kShared,
     kExclusive,
-    // A shared fcntl(2) lock. It conflicts with File::TryLock() and RocksDB's lock; flock does not.
+    // A shared fcntl(2) lock, which unlike flock(2) conflicts with the locks of a running server
+    // (File::TryLock and RocksDB).
     kSharedFcntl,
   };
 

@@ -47,7 +47,7 @@ class Gateway {
     uint32_t max_concurrent_streams = 0;  // 0: no limit
     size_t max_request_bytes = 0;         // The services' limit for one message.
     size_t max_held_bytes = 0;            // Limit for incomplete bodies, and for unread responses.
-    Duration stall_timeout{};             // see FrontEndOptions
+    Duration stall_timeout{};             // See FrontEndOptions::stall_timeout.
     // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
     // CommonName, so it then rejects clients that present one. Null means never.
     std::function<bool()> knows_users_by_name;
@@ -104,11 +104,11 @@ class Gateway {
   void Handle(std::shared_ptr<http::Exchange> exchange);
   Detached ServeUnary(std::shared_ptr<http::Exchange> exchange, const GatewayRoute* route,
                       bool is_websocket);
-  // Waits for `reservation` before it prints a large response.
+  // Waits for `reservation` before it converts a large response to JSON.
   Task<http::Reply> CallUnary(http::Exchange& exchange, const GatewayRoute& route,
                               std::shared_ptr<LocalCall> call,
                               ResponseBudget::Reservation* reservation);
-  // Thread-safe.
+  // Converts the result of a unary call to a JSON response. Thread-safe.
   http::Reply ToReply(const grpc::Status& status, ByteBuffer response,
                       const google::protobuf::Descriptor* type);
   // Reads the whole body and encodes its first JSON value as the request. An empty body is an empty
@@ -120,6 +120,7 @@ class Gateway {
   grpc::Status FramerStatus(const JsonFramer& framer) const;
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
   Detached Stop();
+  // Notifies quiet_ if the gateway is shutting down and no unary call is left.
   void NoteIfQuiet();
 
   const Options options_;

@@ -36,7 +36,8 @@ TEST_F(RocksDbOptionsTest, NoFileIsRewrittenForItsAge) {
   EXPECT_EQ(db_->GetOptions().ttl, 0u);
 }
 
-// Newer RocksDB versions default to a format that 7.8 rejects, and to compacting into the last level.
+// Newer RocksDB versions default to a format that 7.8 rejects, and to compacting into the last
+// level.
 TEST_F(RocksDbOptionsTest, FormatAndLevelsDoNotDependOnRocksDbVersion) {
   for (const char* value : {"old", "new"}) {
     ASSERT_TRUE(db_->Put(rocksdb::WriteOptions(), "key", value).ok());

@@ -57,7 +57,7 @@ class FakeHandler final : public Handler {
   Response<HashKvResult> hash;
   Response<int64_t> renewed;
   Response<LeaseTtl> ttl;
-  std::function<void()> before_write;  // of a piece of a database, on its thread
+  std::function<void()> before_write;  // Called on the writing thread for each chunk.
 
   // Arguments of the calls that came.
   std::string promote_token;
@@ -90,7 +90,7 @@ class FakeHandler final : public Handler {
   int abandoned_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-// A database of so many bytes, each piece made when it is asked for. Byte i is i * 7 % 251.
+// A database of the given size whose chunks are generated on demand. Byte i is i * 7 % 251.
 class FakeSource final : public SnapshotSource {
  public:
   // Announces `size`, and ends at `end`.
