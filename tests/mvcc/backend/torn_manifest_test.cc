@@ -84,6 +84,30 @@ TEST_F(TornManifestTest, ASectorBoundaryMayCutTheHeader) {
   }
 }
 
+TEST(TornManifestCrashTest, OpensAfterAPowerCutAtTheSyncOfAnyEdit) {
+  for (uint64_t seed = 0; seed < 60; ++seed) {
+    SCOPED_TRACE(seed);
+    FaultEnv env;
+    ASSERT_OK_AND_ASSIGN(auto backend,
+                         OpenBackend({.env = &env, .directory = "/s", .create = true}));
+    ASSERT_OK(env.SyncDir("/"));
+    env.Inject({.op = FaultEnv::Op::kSync,
+                .nth = static_cast<int64_t>(1 + seed % 3),
+                .path_part = "MANIFEST",
+                .power_off = true});
+    uint64_t flushed = 0;
+    for (;; ++flushed) {
+      backend->batch().Put(Bucket::kAlarm, std::string(1 + 37 * seed, 'k'), "value");
+      ASSERT_OK(backend->Commit({.index = Index(flushed + 1), .term = Term(1)}, {}));
+      if (!backend->Flush().ok()) break;
+    }
+    backend.reset();
+    env.PowerOn({.files = Unsynced::kSectorsKept, .seed = seed});
+    ASSERT_OK_AND_ASSIGN(backend, OpenBackend({.env = &env, .directory = "/s"}));
+    EXPECT_GE(backend->FlushedIndex().value(), Index(flushed));
+  }
+}
+
 TEST_F(TornManifestTest, OtherDamageIsCorruption) {
   Flush(2000);
   const size_t earlier_edit = last_edit_;
