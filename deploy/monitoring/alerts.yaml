@@ -111,3 +111,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptor limit"
+      - alert: kvorumCertificateExpiring
+        expr: (kvorum_certificate_expiration_timestamp_seconds - time()) / 86400 < 30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | printf \"%.0f\" }} days"
+          description: "Renew the certificate. See docs/tls.md."
+      - alert: kvorumCertificateExpiryImminent
+        expr: (kvorum_certificate_expiration_timestamp_seconds - time()) / 86400 < 7
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
+          description: "TLS handshakes fail with an expired certificate. See docs/tls.md."

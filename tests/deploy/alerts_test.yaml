@@ -57,3 +57,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: etcd, instance: a}
             exp_annotations: {summary: a of etcd has no leader}
+  - name: certificates that expire in 31 days, in 20 days and now, and one that is renewed
+    interval: 1m
+    input_series: # The test's clock starts at 0.
+      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="a", flag="cert-file", subject="CN=a"}', values: 2678400x20}
+      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="b", flag="cert-file", subject="CN=b"}', values: 1728000x20}
+      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="c", flag="peer-cert-file", subject="CN=c"}', values: 900x20}
+      - {series: 'kvorum_certificate_expiration_timestamp_seconds{instance="d", flag="cert-file", subject="CN=d"}', values: 900x12 31536000x8}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: kvorumCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b, flag: cert-file, subject: CN=b}
+            exp_annotations:
+              summary: The certificate CN=b in --cert-file of b expires in 20 days
+              description: Renew the certificate. See docs/tls.md.
+          - exp_labels: {severity: warning, instance: c, flag: peer-cert-file, subject: CN=c}
+            exp_annotations:
+              summary: The certificate CN=c in --peer-cert-file of c expires in 0 days
+              description: Renew the certificate. See docs/tls.md.
+      - eval_time: 20m
+        alertname: kvorumCertificateExpiryImminent
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: c, flag: peer-cert-file, subject: CN=c}
+            exp_annotations:
+              summary: The certificate CN=c in --peer-cert-file of c has expired or expires within 7 days
+              description: TLS handshakes fail with an expired certificate. See docs/tls.md.
