@@ -1,5 +1,6 @@
 # Tests the files of deploy/ on this host. `./dev release` tests the release files separately.
 set(parts
+  build_info_test build_info_test.cc 120
   dev_test dev_test.cc 120
   environment_file_test environment_file_test.cc 120
   lint_scripts_test lint_scripts_test.cc 600
@@ -9,7 +10,7 @@ if(TARGET manual)  # Only builds that can be installed have this target.
   list(APPEND parts install_test install_test.cc 120 static_test static_test.cc 600)
 endif()
 kvorum_test_parts(deploy_test
-  DEPS kvorum_e2e kvorum_server_flags GTest::gmock
+  DEPS kvorum_build_info kvorum_e2e kvorum_server_flags GTest::gmock
   LABELS e2e
   PARTS ${parts})
 target_compile_definitions(deploy_test PRIVATE

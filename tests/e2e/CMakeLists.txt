@@ -91,6 +91,7 @@ kvorum_test_parts(e2e_test
     backup_test backup_test.cc 120
     bad_input_test bad_input_test.cc 300
     certs_test certs_test.cc 300
+    check_config_test check_config_test.cc 300
     waiter_queue_test waiter_queue_test.cc 120
     e2e_cluster_test cluster_test.cc 900
     e2e_discovery_test discovery_test.cc 300

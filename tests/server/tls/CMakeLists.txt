@@ -1,6 +1,7 @@
 kvorum_test(tls_test PROGRAM network_tests
   SOURCES
     context_test.cc
+    expiry_test.cc
     fixture.cc
     flag_errors_test.cc
     garbage_test.cc

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/build_info.h"
 #include "base/strings.h"
 #include "server/version.h"
 #include "tests/utl/tool_fixture.h"
@@ -142,7 +143,8 @@ TEST_F(CommandLineTest, UsesTheInvokedProgramName) {
   EXPECT_THAT(out(), StartsWith("Usage:\n  kvorumutl [command]\n"));
   EXPECT_EQ(Run("version"), 0);
   EXPECT_THAT(out(), StartsWith(StrCat("etcdutl version: ", server::kServerVersion,
-                                       "\nAPI version: 3.7\nkvorumutl version: ")));
+                                       "\nAPI version: 3.7\nkvorumutl version: ", kKvorumVersion,
+                                       "\nGit SHA: ", kKvorumCommit, "\n")));
 }
 
 }  // namespace
