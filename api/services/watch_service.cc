@@ -130,7 +130,8 @@ class WatchSession {
   Task<bool> Admit(mvcc::WatchCreate* create) {
     const std::string_view first_key("\0", 1);
     const std::string_view key = create->key.empty() ? first_key : create->key;
-    const Error error = co_await authenticator_.AdmitRead(call_, key, create->range_end, &user_);
+    Error error = co_await authenticator_.Identify(call_, &user_);
+    if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
     co_await call_.loop().Switch();
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;
