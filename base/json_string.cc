@@ -48,7 +48,7 @@ void AppendUnicodeEscape(std::string* out, uint32_t code) {
 void AppendJsonString(std::string* out, std::string_view text, JsonDialect dialect) {
   out->push_back('"');
   while (!text.empty()) {
-    const Rune rune = TakeRune(text);
+    const Rune rune = DecodeRune(text);
     const std::string_view escape = ShortJsonEscape(rune.code, dialect);
     if (!rune.valid && dialect == JsonDialect::kProtobuf) {
       AppendRune(kReplacementCharacter, out);

@@ -2,7 +2,7 @@
 
 namespace kvorum {
 
-Rune TakeRune(std::string_view text) {
+Rune DecodeRune(std::string_view text) {
   const auto byte = [&](size_t i) { return static_cast<unsigned char>(text[i]); };
   const unsigned char first = byte(0);
   if (first < 0x80) return {first, 1, true};
@@ -20,7 +20,7 @@ Rune TakeRune(std::string_view text) {
 
 bool IsUtf8(std::string_view text) {
   while (!text.empty()) {
-    const Rune rune = TakeRune(text);
+    const Rune rune = DecodeRune(text);
     if (!rune.valid) return false;
     text.remove_prefix(rune.bytes);
   }

@@ -17,7 +17,7 @@ struct Rune {
 
 // Decodes the first character of `text`. If it is malformed, returns an invalid Rune of one byte.
 // REQUIRES: `text` is not empty.
-Rune TakeRune(std::string_view text);
+Rune DecodeRune(std::string_view text);
 
 // Returns true if `text` is well-formed UTF-8 or empty.
 bool IsUtf8(std::string_view text);

@@ -108,7 +108,7 @@ class FrontEndImpl final : public FrontEnd {
                                         .max_request_bytes = grpc_->max_request_bytes(),
                                         .max_held_bytes = options_.gateway_memory_bytes,
                                         .stall_timeout = options_.stall_timeout,
-                                        .knows_users_by_name = [this, server] {
+                                        .uses_cert_auth = [this, server] {
                                           return options_.tls.client_cert_auth &&
                                                  server->auth().enabled();
                                         }};

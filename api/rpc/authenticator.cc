@@ -67,7 +67,7 @@ Task<Error> Authenticator::Admit(Source call, RequiredRole required_role) {
   co_return user.revision == 0 ? Error::kUserEmpty : Error::kOk;
 }
 
-Task<Error> Authenticator::Sign(Source call, etcdserverpb::InternalRaftRequest* request) {
+Task<Error> Authenticator::AttachUser(Source call, etcdserverpb::InternalRaftRequest* request) {
   AuthInfo user;
   const Error error = co_await Identify(call, &user);
   if (error == Error::kOk && user.revision != 0) {

@@ -6,7 +6,7 @@
 // certificate's CommonName. That does not apply to gateway requests, which carry no certificate.
 //
 // A read is authorized after its read index, because permissions may have changed by then, and is
-// checked again when it finishes (IsStale). A write carries its user in the Raft entry (Sign) and
+// checked again when it finishes (IsStale). A write carries its user in the Raft entry (AttachUser) and
 // is authorized when it is applied.
 //
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
@@ -70,8 +70,8 @@ class Authenticator {
   }
   // Identifies the user and records it in the header of `request`.
   template <typename Call>
-  Task<server::Error> Sign(Call& call, etcdserverpb::InternalRaftRequest* request) {
-    return Sign({call.context, call.loop(), call.deadline()}, request);
+  Task<server::Error> AttachUser(Call& call, etcdserverpb::InternalRaftRequest* request) {
+    return AttachUser({call.context, call.loop(), call.deadline()}, request);
   }
 
   // Returns the client's host, also for gateway requests. All Unix socket clients share one value.
@@ -92,7 +92,7 @@ class Authenticator {
 
   Task<server::Error> Identify(Source call, server::AuthInfo* user);
   Task<server::Error> Admit(Source call, RequiredRole required_role);
-  Task<server::Error> Sign(Source call, etcdserverpb::InternalRaftRequest* request);
+  Task<server::Error> AttachUser(Source call, etcdserverpb::InternalRaftRequest* request);
 
   const server::AuthStore& auth() const { return server_.auth(); }
   // Returns the user named by a verified client certificate, or an empty user.

@@ -116,12 +116,12 @@ Task<Reply> Service::Serve(size_t method, UnaryCall& call, const grpc::Status& r
 
 // This is not a coroutine, which saves a frame per write while authentication is disabled.
 Task<Reply> Service::Propose(UnaryCall& call, RaftRequest request) {
-  if (authenticator().enabled()) return ProposeSigned(call, std::move(request));
+  if (authenticator().enabled()) return ProposeAsUser(call, std::move(request));
   return api::Propose(server(), interceptors(), call, std::move(request));
 }
 
-Task<Reply> Service::ProposeSigned(UnaryCall& call, RaftRequest request) {
-  const server::Error error = co_await authenticator().Sign(call, request.get());
+Task<Reply> Service::ProposeAsUser(UnaryCall& call, RaftRequest request) {
+  const server::Error error = co_await authenticator().AttachUser(call, request.get());
   if (error != server::Error::kOk) co_return error;
   co_return co_await api::Propose(server(), interceptors(), call, std::move(request));
 }

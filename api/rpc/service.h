@@ -112,7 +112,7 @@ class Service {
 
  private:
   // Records the authenticated user in the request's header, and then proposes the request.
-  Task<Reply> ProposeSigned(UnaryCall& call, RaftRequest request);
+  Task<Reply> ProposeAsUser(UnaryCall& call, RaftRequest request);
   std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
   Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);
   void LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply, Duration spent) const;

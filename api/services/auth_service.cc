@@ -197,7 +197,7 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
     const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (current != Error::kOk) co_return current;
   }
-  const Error known = co_await authenticator().Sign(call, request.get());
+  const Error known = co_await authenticator().AttachUser(call, request.get());
   if (known != Error::kOk) co_return known;
   server::Normalize(request.get());
   const server::Divergence divergence =

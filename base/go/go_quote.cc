@@ -35,7 +35,7 @@ void AppendEscape(std::string* out, uint32_t code) {
 std::string GoQuote(std::string_view text) {
   std::string out = "\"";
   while (!text.empty()) {
-    const Rune rune = TakeRune(text);
+    const Rune rune = DecodeRune(text);
     if (!rune.valid) {
       char escape[8];
       std::snprintf(escape, sizeof(escape), "\\x%02x", static_cast<unsigned char>(text[0]));

@@ -23,8 +23,8 @@ std::string BaseName(const std::string& path) { return path.substr(path.rfind('/
 
 int64_t DeadRows(const FileHistory& history, const RevisionSet& dead) {
   const int64_t known = dead.CountBetween(history.first_main, history.last_main);
-  const int64_t left_out = history.generation == dead.generation() ? history.left_out : 0;
-  return std::clamp(known - left_out, int64_t{0}, history.rows);
+  const int64_t dropped = history.generation == dead.generation() ? history.dropped : 0;
+  return std::clamp(known - dropped, int64_t{0}, history.rows);
 }
 
 }  // namespace
@@ -45,8 +45,8 @@ StatusOr<bool> FilePurger::ReadRows(const std::vector<rocksdb::LiveFileMetaData>
   return std::all_of(files.begin(), files.end(), known);
 }
 
-FilePurger::Candidate FilePurger::Weigh(const rocksdb::LiveFileMetaData& file,
-                                        const RevisionSet& dead) const {
+FilePurger::Candidate FilePurger::Evaluate(const rocksdb::LiveFileMetaData& file,
+                                           const RevisionSet& dead) const {
   Candidate candidate{.files = {BaseName(file.name)},
                       .output_level = std::max(file.level, 1),
                       .bytes = file.size,
@@ -70,7 +70,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
     if (file.level == 0) {
       level0.push_back(&file);
     } else {
-      candidates.push_back(Weigh(file, dead));
+      candidates.push_back(Evaluate(file, dead));
     }
   }
   if (level0.empty()) return candidates;
@@ -86,7 +86,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
     young.busy |= file.busy;
   };
   for (const rocksdb::LiveFileMetaData* file : level0) {
-    const Candidate one = Weigh(*file, dead);
+    const Candidate one = Evaluate(*file, dead);
     young.rows += one.rows;
     young.dead += one.dead;
     if (young.bytes >= kYoungBytes) continue;
@@ -98,7 +98,7 @@ std::vector<FilePurger::Candidate> FilePurger::WeighAll(
   // RocksDB also rewrites the overlapping level-1 files.
   for (const rocksdb::LiveFileMetaData& file : files) {
     if (file.level == 1 && file.smallestkey <= last && file.largestkey >= first) {
-      add(Weigh(file, dead));
+      add(Evaluate(file, dead));
     }
   }
   candidates.push_back(std::move(young));

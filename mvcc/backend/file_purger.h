@@ -50,7 +50,7 @@ class FilePurger {
   };
   // Updates `rows_` to cover `files`. Returns false if one of them has already been deleted.
   StatusOr<bool> ReadRows(const std::vector<rocksdb::LiveFileMetaData>& files);
-  Candidate Weigh(const rocksdb::LiveFileMetaData& file, const RevisionSet& dead) const;
+  Candidate Evaluate(const rocksdb::LiveFileMetaData& file, const RevisionSet& dead) const;
   // Returns all candidates. The level-0 files form a single candidate.
   std::vector<Candidate> WeighAll(const std::vector<rocksdb::LiveFileMetaData>& files,
                                   const RevisionSet& dead) const;

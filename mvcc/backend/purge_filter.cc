@@ -45,9 +45,9 @@ class PurgeFilter : public rocksdb::CompactionFilter {
 
 class HistoryCollector : public rocksdb::TablePropertiesCollector {
  public:
-  // `left_out` is the dead set that filtered this file, or null if it was not filtered.
-  explicit HistoryCollector(std::shared_ptr<const RevisionSet> left_out)
-      : left_out_(std::move(left_out)) {}
+  // `dropped` is the dead set that filtered this file, or null if it was not filtered.
+  explicit HistoryCollector(std::shared_ptr<const RevisionSet> dropped)
+      : left_out_(std::move(dropped)) {}
   const char* Name() const override { return "kvorum.HistoryCollector"; }
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType type, rocksdb::SequenceNumber, uint64_t) override {
@@ -64,11 +64,11 @@ class HistoryCollector : public rocksdb::TablePropertiesCollector {
     if (history_.rows == 0) return rocksdb::Status::OK();
     if (left_out_ != nullptr) {
       history_.generation = left_out_->generation();
-      history_.left_out = left_out_->CountBetween(history_.first_main, history_.last_main);
+      history_.dropped = left_out_->CountBetween(history_.first_main, history_.last_main);
     }
     std::string value;
     for (const int64_t v : {history_.rows, history_.first_main.value(), history_.last_main.value(),
-                            history_.generation, history_.left_out}) {
+                            history_.generation, history_.dropped}) {
       AppendBigEndian64(&value, static_cast<uint64_t>(v));
     }
     properties->insert({kHistoryProperty, value});
@@ -140,7 +140,7 @@ std::optional<FileHistory> ReadFileHistory(const rocksdb::TableProperties& prope
                      .first_main = Revision(number(1)),
                      .last_main = Revision(number(2)),
                      .generation = number(3),
-                     .left_out = number(4)};
+                     .dropped = number(4)};
 }
 
 std::string_view RowSummariesOf(const rocksdb::TableProperties& properties) {

@@ -38,11 +38,11 @@ struct FileHistory {
   int64_t rows = 0;
   Revision first_main;
   Revision last_main;
-  // `left_out` is the number of revisions in that range that the dead set of this `generation`
+  // `dropped` is the number of revisions in that range that the dead set of this `generation`
   // contained when the file was written, and that were therefore dropped. Any further dead
   // revisions in the range are still in the file.
   int64_t generation = 0;
-  int64_t left_out = 0;
+  int64_t dropped = 0;
 };
 // Returns a collector that stores a FileHistory in each new SST file, and also row summaries if its
 // values are large.

@@ -90,7 +90,7 @@ void Proposer::ProposeInternal(etcdserverpb::InternalRaftRequest request, OnDone
 void Proposer::ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest request, OnDone done) {
   SignAsRoot(*deps_.auth, &request);
   Submit(request, KindOf(request), TimePoint::max(), NewInternalProposal(std::move(done)),
-         {.leads_in = term});
+         {.required_leader_term = term});
 }
 
 void Proposer::RaiseNoSpace(const std::vector<uint64_t>& ids) {
@@ -105,7 +105,7 @@ void Proposer::RaiseNoSpace(const std::vector<uint64_t>& ids) {
 }
 
 void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind,
-                      TimePoint deadline, ProposalWaiter* waiter, const How& how) {
+                      TimePoint deadline, ProposalWaiter* waiter, const SubmitOptions& how) {
   const uint64_t id = deps_.request_ids->Next();
   request.mutable_header()->set_id(id);
   std::optional<std::string> data = TrySerialize(request);
@@ -120,7 +120,7 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
   const bool queued = deps_.raft->Propose({.request_id = id,
                                            .deadline = deadline,
                                            .data = SharedBytes(*std::move(data)),
-                                           .leads_in = how.leads_in});
+                                           .required_leader_term = how.required_leader_term});
   if (!queued) deps_.wait_list->Fail(id, Error::kTooManyRequests);
 }
 

@@ -71,12 +71,12 @@ class Proposer {
   // then fails `waiter` with kNoSpace.
   bool RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                        TimePoint deadline, ProposalWaiter* waiter);
-  struct How {
+  struct SubmitOptions {
     Error error_override = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
-    Term leads_in{0};                   // See Proposal::leads_in.
+    Term required_leader_term{0};       // See Proposal::required_leader_term.
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
-              ProposalWaiter* waiter, const How& how);
+              ProposalWaiter* waiter, const SubmitOptions& how);
   bool Overloaded(const etcdserverpb::InternalRaftRequest& request) const;
   // Returns the current time plus the server's request timeout.
   TimePoint LatestDeadline() const;

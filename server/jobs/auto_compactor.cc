@@ -16,7 +16,7 @@ std::unique_ptr<AutoCompactor> AutoCompactor::New(const CompactionRetention& ret
 }
 
 TimePoint AutoCompactor::Step(TimePoint now) {
-  if (under_way_) {
+  if (in_progress_) {
     if (!finished_.load(std::memory_order_acquire)) return TimePoint::max();  // Until RunSoon.
     Finish(now);
     wait_until_ = BeginWait(now);
@@ -35,7 +35,7 @@ TimePoint AutoCompactor::Step(TimePoint now) {
 
 void AutoCompactor::Start(Revision revision, TimePoint now) {
   LogStarting(revision);
-  under_way_ = revision;
+  in_progress_ = revision;
   started_at_ = now;
   finished_.store(false, std::memory_order_relaxed);
   deps_.compact(revision, [this](Error error) {
@@ -46,7 +46,7 @@ void AutoCompactor::Start(Revision revision, TimePoint now) {
 }
 
 void AutoCompactor::Finish(TimePoint now) {
-  const Revision revision = *std::exchange(under_way_, std::nullopt);
+  const Revision revision = *std::exchange(in_progress_, std::nullopt);
   if (result_ == Error::kOk || result_ == Error::kCompacted) {
     OnDone(revision, now, now - started_at_);
   } else if (result_ != Error::kStopped) {

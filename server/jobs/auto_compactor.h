@@ -81,7 +81,7 @@ class AutoCompactor : public Job {
 
   // Accessed only by the stage.
   std::optional<TimePoint> wait_until_;  // Unset before the first round.
-  std::optional<Revision> under_way_;
+  std::optional<Revision> in_progress_;
   TimePoint started_at_;
 
   Error result_ = Error::kOk;  // Written before `finished_` is set.

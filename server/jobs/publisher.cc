@@ -21,8 +21,8 @@ TimePoint Publisher::Step(TimePoint now) {
       Set(State::kReady);
     }
     if (state_ == State::kReady || state_ == State::kStopped) return TimePoint::max();
-    if (under_way_ || state_ == State::kPublished) return now + kInterval;
-    under_way_ = true;
+    if (in_progress_ || state_ == State::kPublished) return now + kInterval;
+    in_progress_ = true;
   }
   PublishAttributes();
   return now + kInterval;
@@ -30,7 +30,7 @@ TimePoint Publisher::Step(TimePoint now) {
 
 void Publisher::Advance(State from, State to) {
   absl::MutexLock lock(&mutex_);
-  under_way_ = false;
+  in_progress_ = false;
   if (state_ == from) Set(to);
 }
 

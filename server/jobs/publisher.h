@@ -53,7 +53,7 @@ class Publisher final : public Job {
   mutable absl::Mutex mutex_;
   absl::CondVar changed_;  // Signaled when `state_` changes.
   State state_ ABSL_GUARDED_BY(mutex_) = State::kPublishing;
-  bool under_way_ ABSL_GUARDED_BY(mutex_) = false;  // True while a proposal is in flight.
+  bool in_progress_ ABSL_GUARDED_BY(mutex_) = false;  // True while a proposal is in flight.
 };
 
 }  // namespace kvorum::server

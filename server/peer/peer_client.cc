@@ -234,7 +234,7 @@ void PeerClient::QueryUntil(const Urls& urls, Request request, Duration timeout,
 }
 
 void PeerClient::Begin(const std::shared_ptr<Round>& round) {
-  size_t& queries = under_way_[round->key()];
+  size_t& queries = in_progress_[round->key()];
   if (queries == kMaxQueries) return round->done(Error::kTooManyRequests);
   ++queries;
   QueryNext(round);
@@ -255,8 +255,8 @@ void PeerClient::QueryNext(const std::shared_ptr<Round>& round) {
 }
 
 void PeerClient::End(const Round& round, Error error) {
-  const auto queries = under_way_.find(round.key());
-  if (--queries->second == 0) under_way_.erase(queries);
+  const auto queries = in_progress_.find(round.key());
+  if (--queries->second == 0) in_progress_.erase(queries);
   round.done(error);
 }
 

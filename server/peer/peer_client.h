@@ -125,7 +125,7 @@ class PeerClient {
   http::Client client_;
   http::Client renewal_client_;
   // Counts the pending rounds by first URL and Request::is_renewal. Used on the loop's thread.
-  std::map<std::pair<std::string, bool>, size_t> under_way_;
+  std::map<std::pair<std::string, bool>, size_t> in_progress_;
 };
 
 }  // namespace kvorum::server::peer

@@ -10,7 +10,7 @@ namespace kvorum::server {
 bool DiskSpaceGuard::Refuses(int64_t cost) {
   if (cost == 0) return false;
   // A fast disk can fill up before the next periodic check.
-  if (unseen_.fetch_add(cost, std::memory_order_relaxed) + cost > kRecheckBytes) {
+  if (admitted_since_check_.fetch_add(cost, std::memory_order_relaxed) + cost > kRecheckBytes) {
     Check();
   } else {
     Refresh();
@@ -31,30 +31,31 @@ TimePoint DiskSpaceGuard::Step(TimePoint now) {
 }
 
 void DiskSpaceGuard::ReclaimSpace() {
-  if (log_shares_disk_) options_.log->YieldSpareBytes();
+  if (wal_shares_disk_) options_.log->YieldSpareBytes();
 }
 
-DiskSpaceGuard::Lack DiskSpaceGuard::Measure(int64_t left) {
+DiskSpaceGuard::Deficit DiskSpaceGuard::Measure(int64_t left) {
   const WalStage& log = *options_.log;
-  const bool shared = log_shares_disk_;
+  const bool shared = wal_shares_disk_;
   // The store can use the spare segment's space only until the WAL starts writing to it.
   const uint64_t spare = log.spare_bytes();
-  const bool lends = shared && log.free_bytes() >= spare + kReservedWalBytes;
-  int64_t lacking = kReservedBytes - left - (lends ? static_cast<int64_t>(spare) : 0);
+  const bool wal_has_spare = shared && log.free_bytes() >= spare + kReservedWalBytes;
+  int64_t lacking = kReservedBytes - left - (wal_has_spare ? static_cast<int64_t>(spare) : 0);
   // The WAL allocates its next segment on demand, so there must be space for one.
-  const bool log_ends = log.free_bytes() < kReservedWalBytes;
-  if (log_ends && shared) lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
-  const bool of_log = log_ends && !shared && lacking <= 0;
-  Lack lack{.low = lacking > 0 || of_log,
-            .directory = of_log ? options_.paths.wal : store_directory_};
+  const bool wal_nearly_full = log.free_bytes() < kReservedWalBytes;
+  if (wal_nearly_full && shared)
+    lacking = std::max(lacking, int64_t{wal::kSegmentBytes} + 1 - left);
+  const bool of_wal = wal_nearly_full && !shared && lacking <= 0;
+  Deficit lack{.low = lacking > 0 || of_wal,
+               .directory = of_wal ? options_.paths.wal : store_directory_};
   if (!lack.low) return !shared && log.writes_need_space() ? MeasureWalDisk() : lack;
   lack.free_bytes = options_.env->FreeBytes(lack.directory).value_or(0);
   lack.needed_bytes =
-      of_log ? wal::kSegmentBytes : lack.free_bytes + static_cast<uint64_t>(lacking);
+      of_wal ? wal::kSegmentBytes : lack.free_bytes + static_cast<uint64_t>(lacking);
   return lack;
 }
 
-DiskSpaceGuard::Lack DiskSpaceGuard::MeasureWalDisk() {
+DiskSpaceGuard::Deficit DiskSpaceGuard::MeasureWalDisk() {
   const uint64_t free = options_.env->FreeBytes(options_.paths.wal).value_or(Env::kUnlimitedBytes);
   const bool low = free + options_.log->spare_bytes() < uint64_t{kReservedBytes};
   return {.low = low,
@@ -64,11 +65,11 @@ DiskSpaceGuard::Lack DiskSpaceGuard::MeasureWalDisk() {
 }
 
 void DiskSpaceGuard::Check() {
-  unseen_.store(0, std::memory_order_relaxed);
+  admitted_since_check_.store(0, std::memory_order_relaxed);
   const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
   if (!left.ok()) return;
   if (*left < 0) ReclaimSpace();  // The memtables would not fit.
-  const Lack lack = Measure(*left);
+  const Deficit lack = Measure(*left);
   {
     absl::MutexLock lock(&mutex_);
     lack_ = lack;

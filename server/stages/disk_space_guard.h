@@ -68,7 +68,7 @@ class DiskSpaceGuard {
 
  private:
   // Describes the disk that is short of space.
-  struct Lack {
+  struct Deficit {
     bool low = false;
     std::string directory;
     uint64_t free_bytes = 0;
@@ -76,25 +76,25 @@ class DiskSpaceGuard {
   };
   void Check();
   // `left` is the result of Backend::BytesLeft: the free bytes after a flush of the memtables.
-  Lack Measure(int64_t left);
+  Deficit Measure(int64_t left);
   // Checks a separate WAL file system on which even writes to a preallocated file need space.
-  Lack MeasureWalDisk();
+  Deficit MeasureWalDisk();
 
   const Options options_;
   // This cannot be derived from the flags: --wal-dir may be on the backend's file system, and
   // member/wal may be a mount point or a symbolic link.
-  const bool log_shares_disk_ =
+  const bool wal_shares_disk_ =
       OnSameFileSystem(*options_.env, options_.paths.wal, options_.paths.member);
   // The directory that messages name for the backend's file system.
   const std::string store_directory_ =
       OnSameFileSystem(*options_.env, options_.paths.data, options_.paths.member)
           ? options_.paths.data
           : options_.paths.member;
-  std::atomic<int64_t> next_check_ = 0;  // Earliest time of the next periodic check.
-  std::atomic<int64_t> unseen_ = 0;      // Bytes admitted since the last check.
+  std::atomic<int64_t> next_check_ = 0;            // Earliest time of the next periodic check.
+  std::atomic<int64_t> admitted_since_check_ = 0;  // Bytes admitted since the last check.
   std::atomic<bool> low_ = false;
   mutable absl::Mutex mutex_;
-  Lack lack_ ABSL_GUARDED_BY(mutex_);
+  Deficit lack_ ABSL_GUARDED_BY(mutex_);
   DiskUsage usage_{*options_.env, options_.paths};
 };
 

@@ -72,7 +72,9 @@ void HeldProposals::Expire(TimePoint now) {
 void HeldProposals::GiveUpDeposed(const raft::RawNode& node) {
   const bool leads = node.role() == raft::Role::kLeader;
   std::erase_if(writes_, [&](const Proposal& proposal) {
-    if (proposal.leads_in == Term(0) || (leads && proposal.leads_in == node.term())) return false;
+    if (proposal.required_leader_term == Term(0) ||
+        (leads && proposal.required_leader_term == node.term()))
+      return false;
     bytes_ -= CostOf(proposal);
     wait_list_.Fail(proposal.request_id, Error::kNotLeader);
     return true;

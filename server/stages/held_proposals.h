@@ -26,7 +26,7 @@ struct Proposal {
   SharedBytes data;
   // If not 0, the proposal fails with kNotLeader once this member is no longer the leader of this
   // term, so that it never reaches another leader.
-  Term leads_in{0};
+  Term required_leader_term{0};
 };
 
 struct ConfChangeProposal {
@@ -61,7 +61,7 @@ class HeldProposals {
   // Fails expired proposals with kDeadlineExceeded. They never entered the Raft log, so they are
   // certain to have no effect.
   void Expire(TimePoint now);
-  // Fails proposals with kNotLeader if `node` is not the leader of their `leads_in` term.
+  // Fails proposals with kNotLeader if `node` is not the leader of their `required_leader_term` term.
   void GiveUpDeposed(const raft::RawNode& node);
   // Proposes all writes, and membership changes until one is pending, because Raft would silently
   // drop a second one.

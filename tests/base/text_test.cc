@@ -32,7 +32,7 @@ TEST(Utf8Test, CharactersSurviveTheRoundTrip) {
        {0x0u, 0x7fu, 0x80u, 0x7ffu, 0x800u, 0xd7ffu, 0xe000u, 0xffffu, 0x10000u, 0x10ffffu}) {
     std::string text;
     AppendRune(code, &text);
-    const Rune rune = TakeRune(text + "x");
+    const Rune rune = DecodeRune(text + "x");
     EXPECT_TRUE(rune.valid) << code;
     EXPECT_EQ(rune.code, code);
     EXPECT_EQ(rune.bytes, text.size());
@@ -44,7 +44,7 @@ TEST(Utf8Test, InvalidSequenceConsumesOneByte) {
        {std::string("\x80"), std::string("\xc3"), std::string("\xc0\x80"),
         std::string("\xe0\x80\x80"), std::string("\xed\xa0\x80"), std::string("\xf4\x90\x80\x80"),
         std::string("\xf5\x80\x80\x80"), std::string("\xe2\x82x"), std::string("\xff")}) {
-    const Rune rune = TakeRune(text);
+    const Rune rune = DecodeRune(text);
     EXPECT_FALSE(rune.valid) << text;
     EXPECT_EQ(rune.bytes, 1u);
   }

@@ -47,7 +47,7 @@ StatusOr<std::unique_ptr<FileLock>> FileLock::Take(const std::string& path, Kind
     if (fd < 0) return Failed("open", path);
     std::unique_ptr<FileLock> lock(new FileLock(fd));
     RETURN_IF_ERROR(lock->Wait(path, kind, deadline));
-    if (lock->IsOf(path)) return lock;
+    if (lock->IsAtPath(path)) return lock;
   }
 }
 
@@ -63,14 +63,14 @@ Status FileLock::Wait(const std::string& path, Kind kind, TimePoint deadline) {
   return absl::OkStatus();
 }
 
-bool FileLock::IsOf(const std::string& path) const {
+bool FileLock::IsAtPath(const std::string& path) const {
   struct stat locked = {};
   struct stat found = {};
   return fstat(fd_, &locked) == 0 && stat(path.c_str(), &found) == 0 &&
          locked.st_dev == found.st_dev && locked.st_ino == found.st_ino;
 }
 
-bool FileLock::nameless() const {
+bool FileLock::unlinked() const {
   struct stat locked = {};
   return fstat(fd_, &locked) == 0 && locked.st_nlink == 0;
 }

@@ -32,7 +32,7 @@ class FileLock {
   ~FileLock();
 
   // Returns true if the locked file has no hard links left, because it was removed or replaced.
-  bool nameless() const;
+  bool unlinked() const;
 
   FileLock(const FileLock&) = delete;
   FileLock& operator=(const FileLock&) = delete;
@@ -41,7 +41,7 @@ class FileLock {
   explicit FileLock(int fd) : fd_(fd) {}
   Status Wait(const std::string& path, Kind kind, TimePoint deadline);
   // Returns true if `path` still refers to the locked file.
-  bool IsOf(const std::string& path) const;
+  bool IsAtPath(const std::string& path) const;
 
   const int fd_;
 };

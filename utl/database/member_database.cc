@@ -92,7 +92,7 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   // write to an unlinked file and lose that data, so the old meta pages are erased to make it fail.
   // It opens the new file when restarted. A file that still has another hard link is someone's
   // copy, and is left intact.
-  return database->lock->nameless() ? EraseMetas(**replaced, *meta) : absl::OkStatus();
+  return database->lock->unlinked() ? EraseMetas(**replaced, *meta) : absl::OkStatus();
 }
 
 }  // namespace kvorum::utl

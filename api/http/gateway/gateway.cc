@@ -67,8 +67,8 @@ void Gateway::Join() {
 }
 
 void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
-  if (!exchange->request().client_name.empty() && options_.knows_users_by_name &&
-      options_.knows_users_by_name()) {
+  if (!exchange->request().client_name.empty() && options_.uses_cert_auth &&
+      options_.uses_cert_auth()) {
     exchange->Respond(http::TextReply(400, kNameIgnored));
     return;
   }
@@ -199,10 +199,10 @@ Detached Gateway::Stop() {
   for (GatewayStream* stream : streams_) {
     if (stream->streams_requests()) stream->Cancel();
   }
-  NoteIfQuiet();
+  NotifyIfDrained();
 }
 
-void Gateway::NoteIfQuiet() {
+void Gateway::NotifyIfDrained() {
   if (stopping_ && unary_calls_ == 0) quiet_.Notify();
 }
 

@@ -50,7 +50,7 @@ class Gateway {
     Duration stall_timeout{};             // See FrontEndOptions::stall_timeout.
     // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
     // CommonName, so it then rejects clients that present one. Null means never.
-    std::function<bool()> knows_users_by_name;
+    std::function<bool()> uses_cert_auth;
   };
 
   // `services` must outlive this object.
@@ -76,7 +76,7 @@ class Gateway {
     UnaryCount(const UnaryCount&) = delete;
     ~UnaryCount() {
       --gateway_.unary_calls_;
-      gateway_.NoteIfQuiet();
+      gateway_.NotifyIfDrained();
     }
 
    private:
@@ -121,7 +121,7 @@ class Gateway {
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
   Detached Stop();
   // Notifies quiet_ if the gateway is shutting down and no unary call is left.
-  void NoteIfQuiet();
+  void NotifyIfDrained();
 
   const Options options_;
   const GatewayRoutes routes_;

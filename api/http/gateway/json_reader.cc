@@ -90,7 +90,7 @@ bool JsonReader::ReadString(JsonToken* token) {
       if (!ReadEscape(&at, &token->text)) return false;
       continue;
     }
-    const Rune rune = TakeRune(value_.substr(at));
+    const Rune rune = DecodeRune(value_.substr(at));
     if (!rune.valid) return Fail("invalid UTF-8 in string");
     token->text.append(value_.substr(at, rune.bytes));
     at += rune.bytes;
@@ -147,7 +147,7 @@ std::string JsonReader::Position(size_t at) const {
   const auto line = 1 + std::count(before.begin(), before.end(), '\n');
   size_t column = 1;
   for (size_t i = before.rfind('\n') + 1; i < before.size(); ++column) {
-    i += TakeRune(before.substr(i)).bytes;
+    i += DecodeRune(before.substr(i)).bytes;
   }
   return "(line " + std::to_string(line) + ":" + std::to_string(column) + ")";
 }

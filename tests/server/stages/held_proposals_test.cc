@@ -41,12 +41,12 @@ class HeldProposalsTest : public testing::Test {
     EXPECT_TRUE(wait_list_.Add(id, TimePoint::max(), &call));
     return call;
   }
-  Call& Hold(uint64_t id, size_t bytes, Term leads_in = Term(0)) {
+  Call& Hold(uint64_t id, size_t bytes, Term required_leader_term = Term(0)) {
     Call& call = Waiting(id);
     held_.Hold(Proposal{.request_id = id,
                         .deadline = Deadline(),
                         .data = SharedBytes(std::string(bytes, 'x')),
-                        .leads_in = leads_in});
+                        .required_leader_term = required_leader_term});
     return call;
   }
   Call& HoldChange(uint64_t id, uint64_t learner) {

@@ -51,10 +51,10 @@ TEST(FileLockTest, WaiterLocksTheFileCurrentlyAtThePath) {
   while (Openings(path) < 2) std::this_thread::yield();
   ASSERT_OK(PosixEnv().WriteFile(dir / "new", "new"));
   ASSERT_OK(PosixEnv().Rename(dir / "new", path));
-  EXPECT_TRUE(first->nameless());
+  EXPECT_TRUE(first->unlinked());
   first.reset();
   waiter.join();
-  EXPECT_FALSE(second->nameless());
+  EXPECT_FALSE(second->unlinked());
   EXPECT_CODE(kDeadlineExceeded, FileLock::Take(path, FileLock::Kind::kShared, kAtOnce));
 }
 
