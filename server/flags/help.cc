@@ -38,7 +38,7 @@ std::string UsageText() {
   kvorum -h | --help
     List the flags.
 
-Every flag below has an environment variable, such as ETCD_LISTEN_CLIENT_URLS for --listen-client-urls.
+Each flag below has an environment variable: ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.
 
 )";
 }
