@@ -53,7 +53,7 @@ http::Reply Put(std::string_view name, std::string_view body) {
   return Refuse(kBadRequest, "fail to set failpoint: ", set);
 }
 
-http::Reply Handle(const http::Request& request, std::string_view body) {
+http::Reply Route(const http::Request& request, std::string_view body) {
   std::string_view name = request.path;
   if (!name.starts_with('/')) return http::TextReply(kBadRequest, "malformed request URI");
   name.remove_prefix(1);
@@ -94,7 +94,7 @@ FailpointPort::~FailpointPort() {
 void FailpointPort::Handle(const std::shared_ptr<http::Exchange>& exchange) {
   bodies_.Read(exchange, kMaxBodyBytes, [exchange](const StatusOr<std::string>& body) {
     std::shared_ptr<const void> responded = failpoint::HoldUpPanics();
-    http::Reply reply = body.ok() ? Handle(exchange->request(), *body)
+    http::Reply reply = body.ok() ? Route(exchange->request(), *body)
                                   : Refuse(kBadRequest, "failed to read the body: ", body.status());
     reply.charge = std::move(responded);
     exchange->Respond(std::move(reply));
