@@ -77,10 +77,10 @@ void RawNode::Step(Message m) {
     // A request may come from this member itself, if a peer has forwarded it back.
     if (m.term != Term(0)) return;
     if (m.type == MessageType::kProp) m.from = id();
-  } else if (m.type != MessageType::kTransferLeader && m.from == id()) {
-    return;  // kTransferLeader is exempt because its `from` names the transferee.
-  } else if (m.term == Term(0) && NeedsTerm(m.type)) {
-    return;
+  } else {
+    // kTransferLeader is exempt because its `from` names the transferee.
+    if (m.type != MessageType::kTransferLeader && m.from == id()) return;
+    if (m.term == Term(0) && NeedsTerm(m.type)) return;
   }
   if (IsResponseMessage(m.type) && core_->progress().count(m.from) == 0) return;
   core_->Step(std::move(m));

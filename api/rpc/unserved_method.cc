@@ -12,8 +12,8 @@
 namespace kvorum::api {
 namespace {
 
-grpc::Status Unimplemented(std::string text) {
-  return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, std::move(text));
+grpc::Status Unimplemented(const std::string& text) {
+  return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, text);
 }
 
 // A static library's object files are linked only if something refers to them.

@@ -51,7 +51,7 @@ int CreateWithSignalStack(decltype(&pthread_create) create, pthread_t* thread,
 
 #ifdef KVORUM_STATIC
 // A static program has no dlsym(). The linker's --wrap option redirects the calls instead.
-// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+// NOLINTBEGIN(clang-diagnostic-reserved-identifier,readability-identifier-naming)
 extern "C" decltype(pthread_create) __real_pthread_create;
 
 extern "C" int __wrap_pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
@@ -59,7 +59,7 @@ extern "C" int __wrap_pthread_create(pthread_t* thread, const pthread_attr_t* at
   return kvorum::CreateWithSignalStack(__real_pthread_create, thread, attributes, routine,
                                        argument);
 }
-// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+// NOLINTEND(clang-diagnostic-reserved-identifier,readability-identifier-naming)
 #else
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
                               void* (*routine)(void*), void* argument) noexcept {

@@ -4,5 +4,6 @@
 
 #include <cstddef>
 
+// NOLINTNEXTLINE(readability-identifier-naming): the name belongs to jemalloc.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old, size_t* old_size,
                                              void* given, size_t given_size);

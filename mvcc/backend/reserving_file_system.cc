@@ -142,7 +142,7 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
-    std::shared_ptr<rocksdb::FileSystem> target) {
+    const std::shared_ptr<rocksdb::FileSystem>& target) {
   return std::make_shared<ReservingFileSystem>(target);
 }
 

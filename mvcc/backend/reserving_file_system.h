@@ -17,7 +17,7 @@
 namespace kvorum::mvcc {
 
 std::shared_ptr<rocksdb::FileSystem> NewReservingFileSystem(
-    std::shared_ptr<rocksdb::FileSystem> target);
+    const std::shared_ptr<rocksdb::FileSystem>& target);
 
 // While set, creating an SST file on this thread fails with NoSpace.
 void RefuseTablesHere(bool refuse);

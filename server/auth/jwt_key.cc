@@ -151,8 +151,7 @@ std::string DerOfRaw(std::string_view raw, int coordinate_bytes) {
   }
   unsigned char* der = nullptr;
   const int size = i2d_ECDSA_SIG(pair.get(), &der);  // Allocates `der`.
-  const std::string copy(reinterpret_cast<const char*>(der),
-                         static_cast<size_t>(std::max(size, 0)));
+  std::string copy(reinterpret_cast<const char*>(der), static_cast<size_t>(std::max(size, 0)));
   OPENSSL_free(der);
   return copy;
 }

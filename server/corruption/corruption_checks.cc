@@ -82,7 +82,7 @@ void CorruptionChecks::AddCompactHashCheck() {
                                .raise_corrupt = [this](MemberId id) { RaiseCorrupt(id); }}));
 }
 
-void CorruptionChecks::Hash(std::function<void(PeriodicChecker::OwnHash)> done) {
+void CorruptionChecks::Hash(const std::function<void(PeriodicChecker::OwnHash)>& done) {
   const bool queued = deps_.server->RunOnReadPool([this, done] {
     etcdserverpb::HashKVResponse response;
     const Error error = deps_.server->HashKv(Revision(0), &response);

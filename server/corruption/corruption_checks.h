@@ -53,7 +53,7 @@ class CorruptionChecks {
   void AddCompactHashCheck();
   void AddDivergenceCheck();
   void CatchUp(OnDone done);
-  void Hash(std::function<void(PeriodicChecker::OwnHash)> done);
+  void Hash(const std::function<void(PeriodicChecker::OwnHash)>& done);
   void RaiseCorrupt(MemberId id);
 
   const Deps deps_;

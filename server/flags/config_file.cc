@@ -78,6 +78,7 @@ bool MeansDefault(std::string_view flag, std::string_view text) {
          (flag == "self-signed-cert-validity" && text == "0");
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the values are moved out of the map.
 void TakeTheRest(ConfigSettings settings, FlagValues* values) {
   for (auto& [flag, setting] : settings.by_flag) {
     if (auto* list = std::get_if<std::vector<std::string>>(&setting)) {

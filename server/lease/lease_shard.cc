@@ -21,6 +21,7 @@ int64_t SecondsIn(Duration d) {
 
 // ---- The shard as a whole -----------------------------------------------------------------------
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the leases are moved out of the map.
 std::vector<LeaseShard::Callback> LeaseShard::Replace(Leases leases, TimePoint now) {
   absl::flat_hash_map<LeaseId, std::unique_ptr<Entry>> entries;
   entries.reserve(leases.size());

@@ -159,8 +159,8 @@ void DropDemands(Options* options) {
   options->allowed_hostnames.clear();
 }
 
-Status Refuse(std::string text) {
-  const Status status = absl::InvalidArgumentError(std::move(text));
+Status Refuse(const std::string& text) {
+  const Status status = absl::InvalidArgumentError(text);
   LOG_WARN("cannot generate cert", {"error", status.message()});
   return status;
 }

@@ -7,7 +7,7 @@
 
 namespace kvorum::server {
 
-void ReadIndexQueue::Finish(Batch batch, Error error) {
+void ReadIndexQueue::Finish(const Batch& batch, Error error) {
   std::vector<Waiter*> waiters;
   waiters.reserve(batch.size());
   for (const Read& read : batch) {
@@ -68,7 +68,7 @@ void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
     requesting_.clear();
     TakeApplied(applied_, &done);
   }
-  Finish(std::move(done), Error::kOk);
+  Finish(done, Error::kOk);
 }
 
 void ReadIndexQueue::OnLeaderChange() {
@@ -79,7 +79,7 @@ void ReadIndexQueue::OnLeaderChange() {
     failed.swap(requesting_);
   }
   if (!failed.empty()) read_indexes_failed_total.Add();
-  Finish(std::move(failed), Error::kLeaderChanged);
+  Finish(failed, Error::kLeaderChanged);
 }
 
 void ReadIndexQueue::Expire(TimePoint now) {
@@ -108,8 +108,8 @@ void ReadIndexQueue::Expire(TimePoint now) {
     slow_read_indexes_total.Add();
     read_indexes_failed_total.Add();
   }
-  Finish(std::move(late), Error::kDeadlineExceeded);
-  Finish(std::move(unanswered), Error::kTimeout);
+  Finish(late, Error::kDeadlineExceeded);
+  Finish(unanswered, Error::kTimeout);
 }
 
 void ReadIndexQueue::TakeApplied(Index applied, Batch* done) {
@@ -127,7 +127,7 @@ void ReadIndexQueue::OnApplied(Index applied) {
     applied_ = applied;
     TakeApplied(applied, &done);
   }
-  Finish(std::move(done), Error::kOk);
+  Finish(done, Error::kOk);
 }
 
 void ReadIndexQueue::Close(Error error) {
@@ -141,7 +141,7 @@ void ReadIndexQueue::Close(Error error) {
     requested_ids_.clear();
     confirmed_.clear();
   }
-  Finish(std::move(all), error);
+  Finish(all, error);
 }
 
 }  // namespace kvorum::server

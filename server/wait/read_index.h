@@ -78,7 +78,7 @@ class ReadIndexQueue {
     Until until;
   };
   using Batch = std::vector<Read>;
-  static void Finish(Batch batch, Error error);
+  static void Finish(const Batch& batch, Error error);
   void TakeApplied(Index applied, Batch* done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   template <typename F>
   void ForEachBatch(F f) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -21,8 +21,8 @@ using grpc::StatusCode;
 constexpr char kMetadataPrefix[] = "grpc-metadata-";
 constexpr char kBinary[] = "-bin";
 
-grpc::Status Invalid(std::string text) {
-  return grpc::Status(StatusCode::INVALID_ARGUMENT, std::move(text));
+grpc::Status Invalid(const std::string& text) {
+  return grpc::Status(StatusCode::INVALID_ARGUMENT, text);
 }
 
 // Returns false for keys that are invalid in gRPC metadata or are reserved.
