@@ -22,7 +22,7 @@ TEST(UnusedPathTest, DoesNotTreatAnUnreadablePathAsUnused) {
   FaultEnv env;
   ASSERT_OK(env.CreateDirs("/a"));
   ASSERT_OK(env.WriteFile("/a/copy", "contents"));
-  env.FailNthCall(FaultEnv::Op::kAny, 1, absl::InternalError("injected"));
+  env.FailNthCall(FaultEnv::Op::kInspect, 1, absl::InternalError("injected"));
   EXPECT_TRUE(absl::IsInternal(UnusedPath(env, "/a/copy", "-").status()));
 }
 
