@@ -46,8 +46,9 @@ function(kvorum_static_program program)
   target_link_libraries(${target} PRIVATE kvorum_static_setup
     -Wl,--start-group ${ARGN} ${own_archives} ${system_archives} -Wl,--end-group)
   # Without PIE, libgcc's unwinder takes a lock, which is not safe in a signal handler.
-  # deploy/release/collect-programs reads the map to list the libraries.
-  target_link_options(${target} PRIVATE -static-pie LINKER:-Map=${directory}/${program}.map)
+  # deploy/release/collect-programs reads the list of inputs to find the libraries.
+  target_link_options(${target} PRIVATE -static-pie
+    LINKER:--dependency-file=${directory}/${program}.inputs)
   add_dependencies(static ${target})
 endfunction()
 
