@@ -162,6 +162,9 @@ func ask(t *testing.T, client *http.Client, s *peers.Server, r request, header h
 		t.Errorf("%s: %s: %v", s.Name, r.path, err)
 	}
 	answer.Header.Del("Date")
+	// Only kvorum identifies its build.
+	answer.Header.Del("X-Kvorum-Version")
+	answer.Header.Del("X-Kvorum-Commit")
 	for name := range answer.Header {
 		// On ports with TLS the reference's gateway passes on what its HTTP handlers add to gRPC's.
 		if strings.HasPrefix(name, "Grpc-Metadata-") && name != "Grpc-Metadata-Content-Type" {

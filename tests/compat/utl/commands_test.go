@@ -32,11 +32,11 @@ func TestCommandLinesAreAlike(t *testing.T) {
 	}
 }
 
-// The first two lines; ours has one of its own.
+// The first two lines are etcdutl's. kvorumutl adds its version and its commit.
 func TestVersionIsTheOriginals(t *testing.T) {
 	want := original(t).must(t, t.TempDir(), "version").Stdout
 	got := ours(t).must(t, t.TempDir(), "version").Stdout
-	if !strings.HasPrefix(got, want) || strings.Count(got, "\n") != 3 {
+	if !strings.HasPrefix(got, want) || strings.Count(got, "\n") != 4 {
 		t.Errorf("version: %q, the original %q", got, want)
 	}
 }
