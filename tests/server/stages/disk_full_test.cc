@@ -151,7 +151,7 @@ TEST_F(DiskFullTest, OneLogLineAndTheStatusReportTheSpaceThatWritesNeed) {
   EXPECT_EQ(member_.Put("b", "1"), Error::kNoSpace);
   const std::vector<std::string> errors = member_.server->status().errors;
   ASSERT_EQ(errors.size(), 1u);
-  const std::string free = StrCat("of /data: ", kFree, " bytes are free, writes need ");
+  const std::string free = StrCat("in /data: ", kFree, " bytes are free, writes need ");
   const size_t at = errors[0].find(free);
   ASSERT_NE(at, std::string::npos) << errors[0];
   const uint64_t needed = std::stoull(errors[0].substr(at + free.size()));
