@@ -6,8 +6,8 @@
 // certificate's CommonName. That does not apply to gateway requests, which carry no certificate.
 //
 // A read is authorized after its read index, because permissions may have changed by then, and is
-// checked again when it finishes (IsStale). A write carries its user in the Raft entry (AttachUser) and
-// is authorized when it is applied.
+// checked again when it finishes (IsStale). A write carries its user in the Raft entry (AttachUser)
+// and is authorized when it is applied.
 //
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.

@@ -61,7 +61,7 @@ class HeldProposals {
   // Fails expired proposals with kDeadlineExceeded. They never entered the Raft log, so they are
   // certain to have no effect.
   void Expire(TimePoint now);
-  // Fails proposals with kNotLeader if `node` is not the leader of their `required_leader_term` term.
+  // Fails proposals with kNotLeader if `node` is not the leader in `required_leader_term`.
   void GiveUpDeposed(const raft::RawNode& node);
   // Proposes all writes, and membership changes until one is pending, because Raft would silently
   // drop a second one.

@@ -9,7 +9,7 @@
 
 namespace kvorum::server::tls {
 
-// What to do if the key pair does not exist yet.
+// The action to take if the key pair does not exist yet.
 enum class IfMissing {
   kGenerate,
   kSkip,  // Writes nothing, and returns options without a key pair.

@@ -22,6 +22,7 @@ endif()
 
 find_program(KVORUM_PYTHON python3)
 if(KVORUM_PYTHON)
-  add_test(NAME lint_cpp_test COMMAND ${KVORUM_PYTHON} -B ${PROJECT_SOURCE_DIR}/.ci/lint_cpp_test.py)
+  add_test(NAME lint_cpp_test
+    COMMAND ${KVORUM_PYTHON} -B ${PROJECT_SOURCE_DIR}/.ci/lint_cpp_test.py)
   set_tests_properties(lint_cpp_test PROPERTIES TIMEOUT 300 LABELS e2e)
 endif()

@@ -97,7 +97,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
         "server/apply", "server/discovery", "server/stages", "server/calls", "server/jobs",
         "server/corruption", "server/etcdserver", "server/main"}},
       {"api",
-       {"api", "api/async", "api/wire", "api/listener", "api/tracing", "api/transport", "api/rpc",
+       {"api", "api/async", "api/wire", "api/listener", "api/transport", "api/tracing", "api/rpc",
         "api/services", "api/http", "api/http/gateway", "api/main"}},
       {"utl", {"utl/cli", "utl/database", "utl/commands", "utl"}},
   };

@@ -276,7 +276,7 @@ TEST(NamedByCMake, BySomeListAtOrAboveTheFile) {
       File("CMakeLists.txt", "project(x)"),
       File("mvcc/CMakeLists.txt", "kvorum_library(mvcc SOURCES store.cc backend/schema.cc)"),
       File("proto/CMakeLists.txt", "set(protos rpc kv)"),
-      File("mvcc/store/store.cc", ""),
+      File("mvcc/store.cc", ""),
       File("mvcc/backend/schema.cc", ""),
       File("mvcc/forgotten.cc", ""),
       File("mvcc/my_store.cc", ""),
