@@ -66,8 +66,8 @@ TEST(BoltCheckerTest, RejectsAnInvalidFreelist) {
     Patch(&image, 2 * kPageBytes + offset, value);
     return std::string(CheckImage(image).status().message());
   };
-  EXPECT_EQ(error(0, 7), "page 2: not a freelist");
-  EXPECT_EQ(error(8, kLeafPage), "page 2: not a freelist");
+  EXPECT_EQ(error(0, 7), "page 2: not a freelist page");
+  EXPECT_EQ(error(8, kLeafPage), "page 2: not a freelist page");
   EXPECT_EQ(error(12, 9), "page 2: overflow pages extend beyond the last page");
   EXPECT_EQ(error(16, 9999), "page 2: the freelist has more page IDs than fit in its pages");
   EXPECT_EQ(error(22, 0xFFFF), "page 2: the freelist has more page IDs than fit in its pages");

@@ -98,7 +98,7 @@ TEST_F(BoltReaderTest, AChildOutsideTheFileIsRefused) {
 
 TEST_F(BoltReaderTest, RejectsAMetaPageAsANode) {
   SetChild(bucket_root_, 0, 1);
-  EXPECT_NE(ErrorOfReading().find("page 1: not among"), std::string::npos);
+  EXPECT_NE(ErrorOfReading().find("page 1: out of range"), std::string::npos);
 }
 
 TEST_F(BoltReaderTest, RejectsAFreelistPageAsANode) {

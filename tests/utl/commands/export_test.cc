@@ -47,7 +47,7 @@ TEST_F(ExportTest, ExportedDirectoryHasWalAndDatabase) {
   EXPECT_EQ(records->back().index, Index(1));
   EXPECT_EQ(PosixEnv().List(out_dir_ + "/member/snap")->size(), 2u);
   EXPECT_EQ(RunOurs({"export", out_dir_, "--data-dir", data_}), 1);
-  EXPECT_THAT(err(), HasSubstr(out_dir_ + " exists"));
+  EXPECT_THAT(err(), HasSubstr(out_dir_ + " already exists"));
 }
 
 TEST_F(ExportTest, SnapshotHasItsChecksum) {
