@@ -125,6 +125,8 @@ set_target_properties(kvorum PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_FAILPOINTS)
   include(cmake/install.cmake)
+  add_library(kvorum_static_setup OBJECT EXCLUDE_FROM_ALL
+    base/net/static_glibc.cc server/tls/static_openssl.cc)
   include(cmake/static.cmake)
 endif()
 

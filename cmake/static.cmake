@@ -31,8 +31,6 @@ function(kvorum_own_archives variable target)
   set(${variable} ${found} PARENT_SCOPE)
 endfunction()
 
-add_library(kvorum_static_setup OBJECT EXCLUDE_FROM_ALL
-  base/net/static_glibc.cc server/tls/static_openssl.cc)
 add_custom_target(static)
 
 # kvorum_static_program(<program> [<library to link first>...]) adds the target <program>_static.
