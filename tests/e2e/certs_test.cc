@@ -55,7 +55,8 @@ class CertsTest : public ::testing::Test {
     return result.out;
   }
   std::string Text(const std::string& certificate) const {
-    return Openssl({"x509", "-in", Path(certificate), "-noout", "-text"});
+    // The default format of names differs between OpenSSL versions.
+    return Openssl({"x509", "-in", Path(certificate), "-noout", "-text", "-nameopt", "oneline"});
   }
   std::string Serial(const std::string& certificate) const {
     const std::string line = Openssl({"x509", "-in", Path(certificate), "-noout", "-serial"});

@@ -1,4 +1,4 @@
-// Runs the stock etcdctl (Debian's 3.4) against a real member. Checks the basic commands, their
+// Runs the stock etcdctl (3.4 or 3.5) against a real member. Checks the basic commands, their
 // exact output, and the errors that users and scripts match on.
 
 #include <gmock/gmock.h>
@@ -148,7 +148,8 @@ TEST_F(EtcdctlTest, AnExpiredLeaseDeletesItsKey) {
 TEST_F(EtcdctlTest, ServesStatusHealthHashAndMemberList) {
   Ok({"put", "a", "1"});
   EXPECT_THAT(Ok({"endpoint", "status"}), HasSubstr(server::kServerVersion));
-  EXPECT_THAT(member_->Etcdctl({"endpoint", "health"}).err, HasSubstr("is healthy"));
+  const CommandResult health = member_->Etcdctl({"endpoint", "health"});
+  EXPECT_THAT(health.out + health.err, HasSubstr("is healthy"));  // etcdctl 3.4 prints to stderr.
   EXPECT_THAT(Ok({"endpoint", "hashkv"}), HasSubstr(member_->endpoint() + ", "));
   EXPECT_THAT(Ok({"member", "list"}), HasSubstr(", started, m1, "));
   EXPECT_EQ(Ok({"alarm", "list"}), "");
