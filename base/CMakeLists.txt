@@ -81,8 +81,9 @@ endif()
 # The definitions of build_info.h, in a library of their own so that nothing else is recompiled.
 set(build_info ${CMAKE_CURRENT_BINARY_DIR}/build_info.cc)
 set(write_build_info ${CMAKE_COMMAND}
-  -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
-  -DOUTPUT=${build_info} -P ${PROJECT_SOURCE_DIR}/cmake/build_info.cmake)
+  -DSOURCE_DIR=${PROJECT_SOURCE_DIR}
+  -DVERSION=${PROJECT_VERSION} -DOUTPUT=${build_info}
+  -P ${PROJECT_SOURCE_DIR}/cmake/build_info.cmake)
 # Tools that read compile_commands.json need the file before the first build.
 execute_process(COMMAND ${write_build_info} COMMAND_ERROR_IS_FATAL ANY)
 add_custom_target(build_info COMMAND ${write_build_info} BYPRODUCTS ${build_info}
