@@ -1,12 +1,15 @@
 # The target "static" links kvorum and kvorumutl a second time, without shared libraries, into
 # static/ (docs/design/building.md). It reuses the object files of the regular programs.
 
-pkg_check_modules(STATIC_GRPC REQUIRED grpc++ protobuf absl_flat_hash_map absl_symbolize)
-pkg_check_modules(STATIC_OTHERS REQUIRED libnghttp2 libcares yaml-0.1 openssl zlib)
-# RocksDB's pkg-config file does not list its dependencies.
-set(system_archives rocksdb gflags snappy bz2 lz4 zstd crypt profiler
-  ${STATIC_GRPC_STATIC_LIBRARIES} ${STATIC_OTHERS_STATIC_LIBRARIES})
-list(REMOVE_DUPLICATES system_archives)
+# The archives are listed here, because pkg-config needs half a minute to resolve Abseil's and does
+# not know RocksDB's. The linker takes only the members that are needed.
+get_target_property(abseil_directory absl::base LOCATION)
+cmake_path(GET abseil_directory PARENT_PATH abseil_directory)
+file(GLOB abseil_archives ${abseil_directory}/libabsl_*.a)
+set(system_archives
+  rocksdb gflags snappy bz2 lz4 zstd
+  grpc++ grpc gpr upb address_sorting re2 cares protobuf ${abseil_archives}
+  nghttp2 yaml ssl crypto crypt z profiler atomic)
 
 # Sets `variable` to the project's own archives that `target` links, directly or indirectly. Linking
 # them as targets would also link the shared libraries that they depend on.
