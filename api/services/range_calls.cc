@@ -187,7 +187,7 @@ Task<Reply> RangeCalls::RangeOnPool(UnaryCall& call, const RangeRequest& request
 // loop, except for the reads.
 class RangeCalls::ChunkReader {
  public:
-  ChunkReader(RangeCalls* calls, StreamCall* call, RangeRequest request)
+  ChunkReader(RangeCalls* calls, StreamCall* call, const RangeRequest& request)
       : calls_(*calls),
         call_(*call),
         loop_(call->loop()),
@@ -262,7 +262,7 @@ class RangeCalls::ChunkReader {
 };
 
 Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest request) {
-  ChunkReader reader(this, &call, std::move(request));
+  ChunkReader reader(this, &call, request);
   reader.Start();
   for (;;) {
     co_await reader.Ready();

@@ -133,7 +133,7 @@ class TornManifestFileSystem : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> WithoutTornManifestTail(
-    std::shared_ptr<rocksdb::FileSystem> target) {
+    const std::shared_ptr<rocksdb::FileSystem>& target) {
   return std::make_shared<TornManifestFileSystem>(target);
 }
 

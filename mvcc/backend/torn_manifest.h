@@ -15,7 +15,7 @@
 namespace kvorum::mvcc {
 
 std::shared_ptr<rocksdb::FileSystem> WithoutTornManifestTail(
-    std::shared_ptr<rocksdb::FileSystem> target);
+    const std::shared_ptr<rocksdb::FileSystem>& target);
 
 // Returns the offset of the first invalid record in `tail` if it looks torn: its part of some
 // sector is all zeros, and no intact record after it can add an SST file. `tail` is the end of a

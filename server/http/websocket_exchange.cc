@@ -42,12 +42,14 @@ class Transport {
   }
 
   // Hooks that Beast calls after a timeout and after the closing handshake.
+  // NOLINTBEGIN(readability-identifier-naming)
   friend void beast_close_socket(Transport& transport) { transport.stream_.Close(); }
   template <typename Handler>
   friend void async_teardown(beast::role_type, Transport& transport, Handler&& handler) {
     asio::post(transport.get_executor(),
                beast::bind_front_handler(std::forward<Handler>(handler), error_code()));
   }
+  // NOLINTEND(readability-identifier-naming)
 
  private:
   tls::Stream& stream_;

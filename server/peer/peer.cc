@@ -107,6 +107,7 @@ void Remote::Stop() {
 
 void Remote::Send(raft::Message message) {
   if (pipeline_->Push(std::move(message))) return;
+  // NOLINTNEXTLINE(bugprone-use-after-move): Push leaves a rejected message intact.
   LogDropped(*context_, id_, message, "pipeline", status_->active());
   status_->metrics().SendFailed();
 }

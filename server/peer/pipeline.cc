@@ -60,11 +60,11 @@ void Pipeline::Pump() {
     std::vector<raft::Message> one = queue_.Take(1, 0);
     if (one.empty()) return;
     ++workers_;
-    Post(std::move(one.front()));
+    Post(one.front());
   }
 }
 
-void Pipeline::Post(raft::Message message) {
+void Pipeline::Post(const raft::Message& message) {
   Sending sending = {.id = next_request_++,
                      .url = picker_->Pick(),
                      .is_snapshot = message.type == raft::MessageType::kSnap,

@@ -31,7 +31,7 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
  private:
   struct Sending;
   void Pump();
-  void Post(raft::Message message);
+  void Post(const raft::Message& message);
   void OnReply(const Sending& sending, StatusOr<http::Reply> reply);
 
   const PeerContext* const context_;

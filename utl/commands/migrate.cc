@@ -136,7 +136,7 @@ StatusOr<std::optional<Release>> Migration::ReadLogRelease() {
 }
 
 StatusOr<std::vector<Release>> Migration::Plan(const Release& current) {
-  const auto refuse = [](std::string why) {
+  const auto refuse = [](const std::string& why) {
     return absl::InvalidArgumentError(StrCat("cannot create migration plan: ", why));
   };
   if (current.major != target_.major) {
