@@ -12,3 +12,5 @@ kvorum_library(kvorum_server_discovery
   DEPS
     kvorum_base kvorum_proto_grpc kvorum_server kvorum_server_member kvorum_server_tls
     gRPC::grpc++ PkgConfig::CARES absl::strings)
+# Newer c-ares deprecates functions whose replacements Debian 12's version lacks.
+target_compile_definitions(kvorum_server_discovery PRIVATE CARES_NO_DEPRECATED)
