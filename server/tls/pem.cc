@@ -175,6 +175,10 @@ StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& k
 
 StatusOr<std::vector<X509Ptr>> LoadCertificates(const std::string& file) {
   ASSIGN_OR_RETURN(PemFile pem, ReadPem(file, /*warn=*/false));
+  for (PemBlock& block : pem.blocks) {
+    // LoadCaBundle ignores block types, so it also trusts a certificate with this obsolete one.
+    if (block.type == "X509 CERTIFICATE") block.type = "CERTIFICATE";
+  }
   StatusOr<std::vector<X509Ptr>> certificates = ParseChain(pem);
   // The file may also contain the private key.
   for (PemBlock& block : pem.blocks) OPENSSL_cleanse(block.der.data(), block.der.size());

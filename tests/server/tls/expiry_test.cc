@@ -1,5 +1,6 @@
 #include "server/tls/expiry.h"
 
+#include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -88,6 +89,12 @@ TEST_F(ExpiryTest, ACaBundleNeedsOneValidCertificate) {
   EXPECT_THAT(Error(File("", true)), HasSubstr("failed to find any PEM data"));
 }
 
+TEST_F(ExpiryTest, ReadsACaWithTheObsoletePemType) {
+  std::string pem = Pem("ca", 100);
+  ASSERT_EQ(absl::StrReplaceAll({{"CERTIFICATE-----", "X509 CERTIFICATE-----"}}, &pem), 2);
+  EXPECT_EQ(Error(File(pem, true)), "");
+}
+
 TEST_F(ExpiryTest, ExportsEachCertificateAndIgnoresAKeyInTheFile) {
   const int64_t far_days = int64_t{7000} * 365;  // Beyond the range of WallTime.
   const std::string key = ca_.Issue({.common_name = "other"}).key_pem;
@@ -126,7 +133,8 @@ TEST_F(ExpiryTest, WarnsFromThirtyDaysBeforeAndThenDaily) {
 TEST_F(ExpiryTest, AReplacedFileIsReportedImmediately) {
   ExpiryMonitor monitor({File(Pem("first", 5))}, &clock_);
   EXPECT_THAT(LogOfPoll(monitor), HasSubstr("CN=first"));
-  File(Pem("the-second", 50, 1));
+  // The modification time may be unchanged, so the size must differ by more than a signature's can.
+  File(Pem("the-second", 50, 1) + std::string(64, '\n'));
   EXPECT_THAT(LogOfPoll(monitor), HasSubstr("certificate is not yet valid"));
   EXPECT_THAT(Scrape(monitor), ElementsAre(Pair("cert-file 0 CN=the-second", InDays(50))));
 }
