@@ -93,6 +93,14 @@ TEST_F(StaticProgramTest, ChecksPasswordsAndSavesSnapshots) {
               ::testing::HasSubstr("authentication failed"));
 }
 
+TEST_F(StaticProgramTest, RunsJemallocWithoutExecutableStacks) {
+  ASSERT_TRUE(Start("127.0.0.1")) << server_->output();
+  const std::string process = "/proc/" + std::to_string(server_->pid());
+  EXPECT_THAT(RunCommand({"sh", "-c", "cat " + process + "/task/*/comm"}).out,
+              ::testing::HasSubstr("jemalloc_bg_thd"));
+  EXPECT_EQ(RunCommand({"grep", "-c", " rwx", process + "/maps"}).out, "0\n");
+}
+
 TEST_F(StaticProgramTest, CrashReportHasFunctionNames) {
   ASSERT_TRUE(Start("127.0.0.1")) << server_->output();
   // kill() may pick another thread, whose stack does not contain main().
