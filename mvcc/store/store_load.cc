@@ -15,8 +15,7 @@ StatusOr<std::optional<Revision>> ReadMetaRevision(Backend& backend, std::string
   if (!row) return std::optional<Revision>();
   const std::optional<RowKey> parsed = ParseRowKey(*row);
   if (!parsed)
-    return absl::DataLossError("damaged meta record " + std::string(key) +
-                               " is not a valid revision");
+    return absl::DataLossError("meta record " + std::string(key) + " is not a valid revision");
   return std::optional<Revision>(parsed->revision.main);
 }
 
