@@ -1,10 +1,16 @@
 #include "utl/database/store_defrag.h"
 
+#include <absl/strings/ascii.h>
+
 #include <thread>
 
+#include "base/files/durable_dirs.h"
 #include "base/strings.h"
+#include "mvcc/backend/torn_manifest.h"
 #include "mvcc/store/compaction.h"
+#include "server/bootstrap/open_store.h"
 #include "utl/cli/progress.h"
+#include "wal/inspect.h"
 
 namespace kvorum::utl {
 namespace {
@@ -30,6 +36,33 @@ Status AwaitUnused(const std::string& directory, Duration timeout, const Command
     constexpr Duration kRetryInterval = std::chrono::milliseconds(50);
     std::this_thread::sleep_for(kRetryInterval);
   }
+}
+
+constexpr char kStartOrCheck[] =
+    ". Start kvorum on this directory and stop it, or run `kvorumutl check`";
+
+// Only the WAL can show whether an ignored record had been synced, and it may be in a directory
+// that this command does not know.
+Status CheckManifestIsNotTorn(Env& env, const std::string& directory) {
+  std::string name = env.ReadFile(JoinPath(directory, "CURRENT")).value_or("");
+  absl::StripTrailingAsciiWhitespace(&name);
+  const std::string path = JoinPath(directory, name);
+  // Opening the backend reports a file that cannot be read.
+  if (!mvcc::FindTornManifestRecord(env.ReadFile(path).value_or(""))) return absl::OkStatus();
+  return absl::DataLossError(StrCat(path, " ends with a torn or damaged record", kStartOrCheck));
+}
+
+// Detects a MANIFEST that has lost whole records, if the WAL is in its default directory.
+Status CheckBackendReachesWal(Env& env, const std::string& directory) {
+  const StatusOr<wal::Inspection> log = wal::Inspect(env, JoinPath(ParentDir(directory), "wal"));
+  if (!log.ok()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> backend,
+                   mvcc::OpenBackend({.env = &env, .directory = directory, .read_only = true}));
+  ASSIGN_OR_RETURN(const raft::EntryId applied, server::AppliedTo(*backend));
+  if (applied.index >= log->start.index) return absl::OkStatus();
+  return absl::DataLossError(StrCat(directory, " has applied entry ", applied.index.value(),
+                                    ", but the WAL begins only after entry ",
+                                    log->start.index.value(), kStartOrCheck));
 }
 
 // Commits without changing the applied index or term.
@@ -67,6 +100,10 @@ StatusOr<std::unique_ptr<mvcc::Store>> OpenOfflineStore(const std::string& direc
                                                         Duration timeout,
                                                         const CommandContext& context) {
   RETURN_IF_ERROR(AwaitUnused(directory, timeout, context));
+  // A writable open deletes the SST files that the MANIFEST does not list. If the MANIFEST is
+  // damaged, they may be the only copy of acknowledged writes.
+  RETURN_IF_ERROR(CheckManifestIsNotTorn(*context.env, directory));
+  RETURN_IF_ERROR(CheckBackendReachesWal(*context.env, directory));
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend,
                    mvcc::OpenBackend({.env = context.env, .directory = directory}));
   return mvcc::Store::Open(std::move(backend), {});

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/bytes.h"
 #include "base/log/log.h"
 #include "mvcc/boltfile/meta.h"
 #include "mvcc/store/store.h"
@@ -148,6 +149,40 @@ TEST_F(OurDefragTest, FullyCompactsAKvorumStore) {
   EXPECT_EQ(store->opened_at().index, Index(2));
   EXPECT_EQ(store->key_count(), 2);  // "a" of the snapshot, and "k"
   EXPECT_TRUE(store->backend().Get(mvcc::Bucket::kMeta, mvcc::kFinishedCompactKey)->has_value());
+}
+
+TEST_F(OurDefragTest, KeepsTheSstFileOfADamagedManifestRecord) {
+  ASSERT_OK_AND_ASSIGN(const auto dir, mvcc::CurrentStoreDir(PosixEnv(), data_ + "/member"));
+  ASSERT_OK_AND_ASSIGN(auto store, Open());
+  const std::string current = *PosixEnv().ReadFile(dir + "/CURRENT");
+  const std::string path = JoinPath(dir, current.substr(0, current.size() - 1));
+  const size_t intact_bytes = PosixEnv().ReadFile(path)->size();
+  ASSERT_OK(store->Commit({.index = Index(3), .term = Term(1)}));
+  ASSERT_OK(store->backend().Flush());
+  store.reset();
+  std::string manifest = *PosixEnv().ReadFile(path);
+  const size_t lost_bytes = manifest.size() - intact_bytes;
+  manifest.replace(intact_bytes, lost_bytes, lost_bytes, '\0');
+  ASSERT_OK(PosixEnv().WriteFile(path, manifest));
+
+  const auto before = TreeState(data_);
+  EXPECT_EQ(Defrag(), 1);
+  EXPECT_THAT(err(), HasSubstr(path + " ends with a torn or damaged record"));
+  EXPECT_EQ(TreeState(data_), before);
+}
+
+TEST_F(OurDefragTest, ABackendThatEndsBeforeTheWalIsLeftAlone) {
+  ASSERT_OK_AND_ASSIGN(const auto dir, mvcc::CurrentStoreDir(PosixEnv(), data_ + "/member"));
+  ASSERT_OK_AND_ASSIGN(auto backend, mvcc::OpenBackend({.env = &PosixEnv(), .directory = dir}));
+  backend->batch().Put(mvcc::Bucket::kMeta, mvcc::kConsistentIndexKey, BigEndian64(0));
+  ASSERT_OK(backend->Commit({}, {}));
+  ASSERT_OK(backend->Flush());
+  backend.reset();
+
+  const auto before = TreeState(data_);
+  EXPECT_EQ(Defrag(), 1);
+  EXPECT_THAT(err(), HasSubstr("has applied entry 0, but the WAL begins only after entry 1"));
+  EXPECT_EQ(TreeState(data_), before);
 }
 
 TEST_F(OurDefragTest, RootKeepsTheOwnerOfTheBackend) { ExpectKeepsOwner("defrag"); }
