@@ -171,7 +171,7 @@ Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, const GatewayR
   if (state == JsonFramer::State::kError) co_return FramerStatus(framer);
   if (state == JsonFramer::State::kMore) co_return grpc::Status::OK;  // an empty body is {}
   StatusOr<ByteBuffer> encoded = co_await EncodeRequest(framer.TakeValue(), route);
-  if (encoded.ok()) *request = *std::move(encoded);
+  if (encoded.ok()) *request = std::move(*encoded);
   co_return ToGrpc(encoded.status());
 }
 

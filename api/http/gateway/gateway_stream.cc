@@ -126,7 +126,7 @@ Task<bool> GatewayStream::ForwardResponses() {
     if (line.ok()) {
       if (!std::exchange(responded_, true)) exchange_->StartResponse(200, ResponseHeaders());
       bytes = ByteBuffer();  // releases its part of the budget
-      client_there = co_await WriteLine(*std::move(line));
+      client_there = co_await WriteLine(std::move(*line));
     } else {
       failure_ = ToGrpc(line.status());
     }
