@@ -2,8 +2,11 @@
 // Lets RocksDB open a database after a power cut has torn the last append to its MANIFEST.
 //
 // RocksDB ignores a last record that is cut short, but reports one with a missing sector as
-// corruption. Such a record was never synced, so nothing depends on it. This file system hides it
-// from readers, without changing the file.
+// corruption. This file system hides such a record from readers, without changing the file.
+//
+// Later damage to a synced record can look the same, and a writable open deletes the SST files that
+// the MANIFEST does not list. So callers must first open read-only, and check that the WAL has
+// every entry that the backend lacks (server/bootstrap/verify_directory.h).
 
 #include <rocksdb/file_system.h>
 
