@@ -30,6 +30,7 @@ class FailingFile : public rocksdb::FSWritableFile {
   IOStatus Close(const IOOptions&, rocksdb::IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Flush(const IOOptions&, rocksdb::IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Sync(const IOOptions&, rocksdb::IODebugContext*) override { return Failure(); }
+  uint64_t GetFileSize(const IOOptions&, rocksdb::IODebugContext*) override { return 0; }
 
  private:
   IOStatus Failure() const {
