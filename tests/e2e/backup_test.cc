@@ -39,7 +39,7 @@ class BackupTest : public ::testing::Test {
   }
   // Creates a file that looks like a backup made `days` days ago.
   std::string Old(int days) {
-    const std::string name = "kvorum-2020010" + std::to_string(9 - days / 10) + "T000000Z.tar.gz";
+    std::string name = "kvorum-2020010" + std::to_string(9 - days / 10) + "T000000Z.tar.gz";
     fs::create_directories(backups());
     std::ofstream(backups() + "/" + name) << "old";
     fs::last_write_time(backups() + "/" + name,

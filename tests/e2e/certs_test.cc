@@ -87,6 +87,7 @@ TEST_F(CertsTest, MembersGetServerAndPeerCertificates) {
   for (const std::string member : {"m1", "m2", "m3"}) {
     const std::string ca = "members/" + member + "/ca.pem";
     for (const std::string name : {"server", "peer"}) {
+      // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
       const std::string certificate = "members/" + member + "/" + name + ".pem";
       EXPECT_THAT(Verify(ca, certificate, {"-purpose", "sslserver"}), EndsWith(": OK\n"));
       EXPECT_THAT(Verify(ca, certificate, {"-purpose", "sslclient"}), EndsWith(": OK\n"));

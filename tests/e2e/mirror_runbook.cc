@@ -14,7 +14,7 @@ namespace {
 std::string OldEtcd() {
   const char* other = std::getenv("ETCD_3_4");
   if (other != nullptr) return other;
-  const std::string of_debian_13 = KVORUM_SOURCE_DIR "/build/etcd-3.5/usr/bin/etcd";
+  std::string of_debian_13 = KVORUM_SOURCE_DIR "/build/etcd-3.5/usr/bin/etcd";
   if (std::filesystem::exists(of_debian_13)) return of_debian_13;
   return KVORUM_SOURCE_DIR "/build/etcd-3.4/usr/bin/etcd";
 }

@@ -33,7 +33,7 @@ inline std::string LargestSstFile(Env& env, const std::string& dir) {
 
 // Flips a bit in the middle of that file, and returns its path.
 inline std::string DamageLargestSstFile(Env& env, const std::string& dir) {
-  const std::string path = LargestSstFile(env, dir);
+  std::string path = LargestSstFile(env, dir);
   FlipBitAt(env, path, env.Stat(path)->size / 2);
   return path;
 }

@@ -386,6 +386,7 @@ Findings CheckTodos(const SourceFile& file) {
   }
   for (const std::string& mark : other_marks) {
     for (size_t at : FindWord(comments, mark)) {
+      // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
       found.push_back({file.path, LineOf(comments, at), mark + ": write " + todo + "(#issue)"});
     }
   }

@@ -284,8 +284,11 @@ TEST_F(ConfigFileTest, AliasesAndDepthAreBounded) {
   for (int i = 1; i < 1000; ++i) {
     const std::string now = "a" + std::to_string(i);
     const std::string before = "*a" + std::to_string(i - 1);
+    // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
     const std::string pair = before + ", " + before;
+    // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
     if (i < 9) bomb += now + ": &" + now + " [" + pair + ", " + pair + ", " + pair + "]\n";
+    // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
     chain += now + ": &" + now + " [" + before + "]\n";
   }
   EXPECT_THAT(Error(bomb), EndsWith("yaml: document contains excessive aliasing"));

@@ -437,7 +437,7 @@ TEST(FlagsTest, AutoCompactionReachesTheConfigAsItIs) {
 
 // Once a gate is set, only a later setting of its own name changes it, in any flag.
 TEST(FlagsTest, AllAlphaAndAllBetaSetOnlyUnsetGates) {
-  const auto merge = [](std::vector<std::string> texts) {
+  const auto merge = [](const std::vector<std::string>& texts) {
     std::string value;
     for (const std::string& text : texts) value = *MergeFeatureGates(value, text);
     return value;

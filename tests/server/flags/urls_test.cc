@@ -87,6 +87,7 @@ TEST(UrlsTest, MalformedUrls) {
            {"http://%zz:1", "invalid URL escape \"%zz\""},
            {"http://a%20:1", "invalid URL escape \"%20\""},
            {"http://a%41:1", "invalid URL escape \"%41\""}}) {
+    // NOLINTNEXTLINE(performance-inefficient-string-concatenation)
     EXPECT_EQ(Error(url), "parse \"" + url + "\": " + why);
   }
   EXPECT_EQ(Error("http://a\x01:1"),

@@ -25,12 +25,13 @@ class WalStageTest : public testing::Test {
     EXPECT_OK(env_.CreateDirs(kSnapDir));
     auto wal = wal::Wal::Create(env_, kWalDir, {.node = MemberId(1), .cluster = ClusterId(2)});
     EXPECT_OK(wal.status());
-    stage_ = std::make_unique<WalStage>(*std::move(wal), wal::snap::Snapshotter(env_, kSnapDir),
-                                        HardState(), clock != nullptr ? *clock : clock_,
-                                        WalStage::Output{.on_durable = [this](WalStage::Durable) {
-                                          written_on_ = std::this_thread::get_id();
-                                          ++writes_;
-                                        }});
+    stage_ =
+        std::make_unique<WalStage>(*std::move(wal), wal::snap::Snapshotter(env_, kSnapDir),
+                                   HardState(), clock != nullptr ? *clock : clock_,
+                                   WalStage::Output{.on_durable = [this](const WalStage::Durable&) {
+                                     written_on_ = std::this_thread::get_id();
+                                     ++writes_;
+                                   }});
   }
   ~WalStageTest() override {
     if (!closed_) stage_->Close();
