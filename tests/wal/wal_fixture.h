@@ -16,10 +16,11 @@
 
 namespace kvorum::wal {
 
-#define ASSERT_OK(expr)                         \
-  do {                                          \
-    const Status assert_ok_ = (expr);           \
-    ASSERT_TRUE(assert_ok_.ok()) << assert_ok_; \
+#define ASSERT_OK(expr)                                               \
+  do {                                                                \
+    /* NOLINTNEXTLINE(performance-unnecessary-copy-initialization) */ \
+    const Status assert_ok_ = (expr);                                 \
+    ASSERT_TRUE(assert_ok_.ok()) << assert_ok_;                       \
   } while (false)
 #define EXPECT_OK(expr)                         \
   do {                                          \
