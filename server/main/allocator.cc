@@ -15,8 +15,8 @@ namespace {
 // A background thread returns free pages to the kernel even while the server is idle. Otherwise the
 // memory of a large range read would stay resident until the next request.
 //
-// `malloc_conf` would start the thread too early. A static glibc allocates memory before it has read
-// the program's stack flags, so the thread would request an executable stack, which systemd's
+// `malloc_conf` would start the thread too early. A static glibc allocates memory before it has
+// read the program's stack flags, so the thread would request an executable stack, which systemd's
 // MemoryDenyWriteExecute= refuses.
 [[gnu::constructor]] void StartAllocatorBackgroundThread() {
   const char* const options = std::getenv("MALLOC_CONF");
