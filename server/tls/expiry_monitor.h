@@ -44,8 +44,8 @@ class ExpiryMonitor {
  private:
   struct Watched {
     CertificateFile file;
-    FileStamp stamp;    // Of the last successful read.
-    std::string error;  // Of the last read. Empty if it succeeded.
+    FileStamp stamp;    // Identifies the file version that was last read.
+    std::string error;  // The error of the last read, or empty if it succeeded.
     std::vector<Validity> certificates;
     TimePoint next_warning = TimePoint::min();
   };
