@@ -2,6 +2,7 @@
 // acknowledged write must be present and none may be partial. The control test at the end shows
 // that these checks detect a disk that ignores syncs.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
@@ -61,18 +62,24 @@ class CrashRun {
                                  absl::InternalError("power cut"));
     }
     try {
-      const uint64_t steps = 50 + random_->Uniform(300);
-      for (uint64_t i = 0; i < steps; ++i) WorkABit();
+      Work(50 + random_->Uniform(300));
     } catch (const PowerCut&) {
     }
+    // Tears only at sector boundaries, because the WAL reader, like etcd's, assumes atomic sectors.
+    Crash({.files = random_->Uniform(2) == 0 ? Unsynced::kLost : Unsynced::kSectorsKept,
+           .names = static_cast<Unsynced>(random_->Uniform(2)),
+           .seed = random_->Next()});
+  }
+
+  void Work(uint64_t steps) {
+    for (uint64_t i = 0; i < steps; ++i) WorkABit();
+  }
+
+  void Crash(const CrashOptions& options) {
     member.env.PowerOff();
     member.server.reset();
     pending_.clear();
-    // Tears only at sector boundaries, because the WAL reader, like etcd's, assumes atomic sectors.
-    member.env.PowerOn(
-        {.files = random_->Uniform(2) == 0 ? Unsynced::kLost : Unsynced::kSectorsKept,
-         .names = static_cast<Unsynced>(random_->Uniform(2)),
-         .seed = random_->Next()});
+    member.env.PowerOn(options);
   }
 
   // Returns all violations of the acknowledged results.
@@ -299,22 +306,22 @@ TEST(CrashTest, AcknowledgedWritesSurviveAHundredCrashes) {
   RecordProperty("writes", static_cast<int>(writes));
 }
 
+// The disk loses everything since it began to ignore syncs, so it holds a consistent earlier state.
+// A partial loss would usually make the member refuse to start, before the checks could run.
 TEST(CrashTest, ADiskThatLiesAboutSyncingIsNoticed) {
-  int lost = 0;
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
-    CrashRun run(seed);
-    ASSERT_NO_FATAL_FAILURE(run.member.OpenAndWaitReady());
-    run.member.env.SetSyncIsNoop(true);
-    run.WorkAndCrash();
-    run.member.env.SetSyncIsNoop(false);
-    // Startup may also fail, because files from different times are inconsistent.
-    if (!run.member.Open().ok()) continue;
-    ASSERT_TRUE(run.member.StepUntil([&] { return run.member.server->ready(); }));
-    for (const std::string& violation : run.Violations()) {
-      if (violation.ends_with(" is lost")) ++lost;
-    }
+  CrashRun run(/*seed=*/1);
+  ASSERT_NO_FATAL_FAILURE(run.member.OpenAndWaitReady());
+  run.member.env.SetSyncIsNoop(true);
+  run.Work(/*steps=*/1000);
+  ASSERT_GE(run.acknowledged.writes.size(), 10u);
+  run.Crash({.files = Unsynced::kLost, .names = Unsynced::kLost});
+  run.member.env.SetSyncIsNoop(false);
+
+  ASSERT_NO_FATAL_FAILURE(run.member.OpenAndWaitReady());
+  const std::vector<std::string> violations = run.Violations();
+  for (const Acknowledged::Write& write : run.acknowledged.writes) {
+    EXPECT_THAT(violations, testing::Contains(StrCat("revision ", write.revision, " is lost")));
   }
-  EXPECT_GT(lost, 10);
 }
 
 }  // namespace
