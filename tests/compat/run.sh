@@ -4,7 +4,8 @@
 # those of etcd's own that suite/ runs. "suite" and its arguments: only these, for instance suite -list, or
 # suite -run TestCtlV3Snapshot e2e. "kubernetes": Kubernetes' own tests of its storage, and a
 # kube-apiserver over kvorum and etcd; both are built, which takes a while. Other arguments: only ours,
-# and they go to `go test`, for instance -run TestHistory. The binary under test is $KVORUM_BIN, default
+# and they go to `go test`, for instance -run TestHistory. A leading "-share I/N" runs the core of our
+# tests and one of N parts of the others. The binary under test is $KVORUM_BIN, default
 # build/release/kvorum.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
 # With COMPAT_SHORT=1 clusters are of kvorum alone, not mixed with the original as well, and etcd's tests
@@ -73,6 +74,20 @@ go_tests() {
   add_counts "$(grep -acE '^ *--- PASS' "$log")" "$(grep -acE '^ *--- FAIL' "$log")" "$status"
 }
 
+# Prints a pattern of the tests that share I/N omits. Only the slow packages are divided, except for
+# their core tests. The part of a test depends only on its name, so a share is the same on every host.
+tests_outside_share() {
+  local index=${1%/*} count=${1#*/} name sum omitted=()
+  local slow_packages=(bench cluster kubernetes runbooks tls utl)
+  local core='^Test(Storm|LeaderKilled|LeaderCutFromTheRest|FollowerCatchesUpBySnapshot'
+  core+='|RollingMigration|TakeOverEtcd|WalkThrough|AnswersAreAlike|WhatKvorumSavedTheOriginalServes)$'
+  while read -r name; do
+    read -r sum _ < <(cksum <<<"$name")
+    if [[ ! $name =~ $core ]] && ((sum % count + 1 != index)); then omitted+=("$name"); fi
+  done < <(grep -rhoP --include='*_test.go' '^func \KTest\w+' "${slow_packages[@]}")
+  (IFS='|' && echo "^(${omitted[*]})\$")
+}
+
 etcds_tests() {
   echo "compat: running etcd's tests/common and tests/e2e"
   local status=0 p=0 f=0 counts='^suite: [0-9]+ run: ([0-9]+) passed, .* ([0-9]+) failed, ([0-9]+) retried$'
@@ -107,6 +122,10 @@ if [[ ${1:-} == suite ]]; then
   etcds_tests "${@:2}"
 elif [[ ${1:-} == kubernetes ]]; then
   kubernetes_tests
+elif [[ ${1:-} == -share ]]; then
+  [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) ||
+    fail "-share expects I/N with 1 <= I <= N, such as 2/3"
+  go_tests -skip "$(tests_outside_share "$2")" "${@:3}" ./...
 else
   go_tests "$@" ./...
   if (($# == 0)); then etcds_tests; fi
