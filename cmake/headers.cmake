@@ -24,5 +24,9 @@ endfunction()
 function(kvorum_use_headers target)
   if(KVORUM_PRECOMPILED AND test_headers)
     target_precompile_headers(${target} REUSE_FROM ${test_headers})
+    # g++ rejects the set unless the macros of the set's libraries are defined here too.
+    target_compile_definitions(${target} PRIVATE
+      $<TARGET_PROPERTY:${test_headers},COMPILE_DEFINITIONS>)
+    target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:${test_headers},COMPILE_OPTIONS>)
   endif()
 endfunction()
