@@ -1,12 +1,13 @@
 # Tests mirror the source tree: tests/<folder>/<file>_test.cc for <folder>/<file>.cc. tests/testing
 # holds the doubles and fixtures that several of them share.
 
-# Compiling is what takes long about most tests, not running: what they test is optimized all the
-# same.
-add_compile_options($<$<CONFIG:Release>:-O0>)
+# Most tests take longer to compile than to run. The libraries under test are still optimized.
+if(NOT KVORUM_FUZZ)
+  add_compile_options(-O0)
+endif()
 
-# The sets of headers of which each folder uses one: ${test_headers}. They fit only what is compiled
-# with the same options, and these come with gtest.
+# Each folder selects one set of precompiled headers with ${test_headers}. A set requires the
+# options that it was compiled with, so all tests get the options that GoogleTest adds.
 add_compile_options(-pthread)
 add_compile_definitions(GTEST_HAS_PTHREAD=1)
 set(common_headers
