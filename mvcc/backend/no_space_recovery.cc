@@ -2,6 +2,8 @@
 
 #include <rocksdb/version.h>
 
+#include <algorithm>
+
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/backend/reserving_file_system.h"
@@ -14,6 +16,14 @@ namespace {
 // Free space that a RocksDB compaction must leave for flushes and the WAL.
 constexpr uint64_t kMergeReserveBytes = 16 << 20;
 constexpr Duration kReportInterval = std::chrono::minutes(1);
+constexpr Duration kMaxResumeBackoff = std::chrono::seconds(10);
+
+// In RocksDB 9.10, unlike 7.8, a resume aborts flushes that were requested for another reason, and
+// seals the active memtable even if it is empty.
+constexpr bool kResumeNeedsItsOwnFlush = ROCKSDB_MAJOR >= 9;
+
+// The database that this thread is resuming, if any.
+thread_local rocksdb::DB* resuming_db = nullptr;
 
 bool IsNoSpace(const rocksdb::Status& status) {
   return absl::IsResourceExhausted(FromRocksDb(status));
@@ -72,15 +82,43 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
         StrCat("not enough disk space to flush the RocksDB memtables: ", free, " bytes are free, ",
                in_memory, " are needed"));
   }
+  if (SystemClock().Now() < next_attempt_) {
+    return absl::ResourceExhaustedError(
+        "not enough disk space to flush the RocksDB memtables; the last attempt failed");
+  }
+  resuming_db = &db;
   const rocksdb::Status status = ResumeRocksDb(db);
+  resuming_db = nullptr;
   if (!status.ok()) {
     tried_with_ = free;
+    if (kResumeNeedsItsOwnFlush) BackOff();
     return WithContext(FromRocksDb(status), "failed to flush the RocksDB memtables");
   }
   tried_with_ = 0;
+  failing_since_.reset();
   if (stopped_.exchange(false))
     LOG_INFO("disk space is available again; the RocksDB backend accepts writes");
   return absl::OkStatus();
+}
+
+// Each failed attempt leaves an empty memtable, which uses memory and slows down reads until a
+// flush succeeds. Attempts fail repeatedly if the file system reports free space but rejects
+// writes, for example when it has no free inodes. The backoff prolongs such an outage by at most a
+// sixteenth.
+void NoSpaceRecovery::BackOff() {
+  const TimePoint now = SystemClock().Now();
+  if (!failing_since_) failing_since_ = now;
+  next_attempt_ = now + std::min<Duration>((now - *failing_since_) / 16, kMaxResumeBackoff);
+}
+
+// RocksDB queues at most one flush. If a flush was requested while the previous one was failing, it
+// is still queued at the resume, whose own request is then dropped as a duplicate. RocksDB aborts
+// the old request, and the resume waits forever. A resume seals the memtable after it has scheduled
+// the old request and before it makes its own, so this callback waits for the queue to drain.
+void NoSpaceRecovery::OnMemTableSealed(const rocksdb::MemTableInfo&) {
+  if (!kResumeNeedsItsOwnFlush || resuming_db == nullptr) return;
+  // Pausing waits for all scheduled jobs. RocksDB does not hold its mutex during this callback.
+  if (resuming_db->PauseBackgroundWork().ok()) resuming_db->ContinueBackgroundWork();
 }
 
 void NoSpaceRecovery::OnBackgroundError(rocksdb::BackgroundErrorReason reason,

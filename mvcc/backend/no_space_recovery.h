@@ -18,6 +18,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -48,12 +49,15 @@ class NoSpaceRecovery : public rocksdb::EventListener {
                             bool* auto_recovery) override {
     *auto_recovery = false;
   }
+  void OnMemTableSealed(const rocksdb::MemTableInfo&) override;
   void OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) override;
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override;
 
  private:
   Status ResumeExclusively(rocksdb::DB& db) ABSL_EXCLUSIVE_LOCKS_REQUIRED(work_mutex_);
+  // Sets next_attempt_ after a failed attempt to resume.
+  void BackOff() ABSL_EXCLUSIVE_LOCKS_REQUIRED(work_mutex_);
   // Logs a warning, at most once per minute.
   void ReportRefusedMerge(uint64_t needed, uint64_t free);
 
@@ -65,6 +69,9 @@ class NoSpaceRecovery : public rocksdb::EventListener {
   absl::Mutex work_mutex_;
   // Free bytes at the last attempt to resume if it failed, otherwise 0.
   uint64_t tried_with_ ABSL_GUARDED_BY(work_mutex_) = 0;
+  // When the current series of failed attempts to resume began.
+  std::optional<TimePoint> failing_since_ ABSL_GUARDED_BY(work_mutex_);
+  TimePoint next_attempt_ ABSL_GUARDED_BY(work_mutex_);
   absl::Mutex report_mutex_;
   TimePoint next_report_ ABSL_GUARDED_BY(report_mutex_);
 };

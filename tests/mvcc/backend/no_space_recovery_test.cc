@@ -8,6 +8,8 @@
 #include <thread>
 
 #include "base/random.h"
+#include "mvcc/backend/closable_env.h"
+#include "mvcc/backend/rocksdb_options.h"
 #include "mvcc/store/compaction.h"
 #include "tests/mvcc/store_fixture.h"
 
@@ -164,6 +166,88 @@ TEST_F(NoSpaceRecoveryTest, WritesFailWithoutSpaceForRocksDbCompactions) {
   ASSERT_OK(CommitOnceSpaceIsFree());
   CommitAndReopen();
   EXPECT_EQ(store_->key_count(), flushes);
+}
+
+// A RocksDB database whose flush has failed although the file system reports free space, as with
+// an exhausted disk quota. The tests use it directly to control what is queued at a resume.
+class StoppedRocksDbTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_OK(log::Configure({.level = log::Level::kError}));
+    rocksdb_env_->EndSleeps();  // RocksDB sleeps for a second after a failed flush.
+    rocksdb::Options options = MakeRocksDbOptions({.create = true}, rocksdb_env_.get());
+    options.listeners = {recovery_};
+    rocksdb::DB* db = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(options, "/db", &db).ok());
+    db_.reset(db);
+    rocksdb::WriteOptions without_wal;
+    without_wal.disableWAL = true;
+    ASSERT_TRUE(db_->Put(without_wal, "key", "value").ok());
+    files_.Inject({.op = FaultEnv::Op::kWrite,
+                   .and_all_after = true,
+                   .path_part = ".sst",
+                   .status = absl::ResourceExhaustedError("no space left on device")});
+    ASSERT_TRUE(db_->Flush({}).IsNoSpace());
+    ASSERT_TRUE(recovery_->stopped());
+    WaitUntilNoFlushRuns();
+  }
+
+  uint64_t Property(const std::string& name) {
+    uint64_t value = 0;
+    EXPECT_TRUE(db_->GetIntProperty(name, &value)) << name;
+    return value;
+  }
+  void WaitUntilNoFlushRuns() {
+    while (Property(rocksdb::DB::Properties::kNumRunningFlushes) > 0) std::this_thread::yield();
+  }
+  // Has the same effect as a flush request or a full memtable just before the failure.
+  void QueueFlush() {
+    rocksdb::FlushOptions options;
+    options.wait = false;
+    options.allow_write_stall = true;
+    ASSERT_TRUE(db_->Flush(options).ok());
+  }
+  void ExpectRecoveryOnceSpaceIsFree() {
+    files_.ClearFaults();
+    Status resumed = recovery_->Resume(*db_);
+    for (; absl::IsResourceExhausted(resumed); resumed = recovery_->Resume(*db_)) {
+      std::this_thread::yield();
+    }
+    ASSERT_OK(resumed);
+    EXPECT_FALSE(recovery_->stopped());
+    rocksdb::ReadOptions from_disk;
+    from_disk.read_tier = rocksdb::kPersistedTier;
+    std::string value;
+    EXPECT_TRUE(db_->Get(from_disk, "key", &value).ok());
+    EXPECT_EQ(value, "value");
+  }
+
+  FaultEnv files_;
+  const std::unique_ptr<ClosableEnv> rocksdb_env_ = ClosableEnv::New(files_);
+  const std::shared_ptr<NoSpaceRecovery> recovery_ =
+      std::make_shared<NoSpaceRecovery>(files_, "/db");
+  std::unique_ptr<rocksdb::DB> db_;
+};
+
+TEST_F(StoppedRocksDbTest, ResumesWithAQueuedFlush) {
+  QueueFlush();
+  ExpectRecoveryOnceSpaceIsFree();
+}
+
+TEST_F(StoppedRocksDbTest, ResumeWithAQueuedFlushFailsUntilThereIsSpace) {
+  QueueFlush();
+  EXPECT_CODE(kResourceExhausted, recovery_->Resume(*db_));
+  ExpectRecoveryOnceSpaceIsFree();
+}
+
+TEST_F(StoppedRocksDbTest, RetriesDoNotAddAMemtableEach) {
+  constexpr uint64_t kRetries = 1000;
+  for (uint64_t i = 0; i < kRetries; ++i) {
+    WaitUntilNoFlushRuns();
+    ASSERT_TRUE(absl::IsResourceExhausted(recovery_->Resume(*db_)));
+  }
+  EXPECT_LT(Property(rocksdb::DB::Properties::kNumImmutableMemTable), kRetries / 2);
+  ExpectRecoveryOnceSpaceIsFree();
 }
 
 }  // namespace
