@@ -1,6 +1,7 @@
 // Tests that a rejected handshake has the same log message and sends the same alert as with Go.
 
 #include <gmock/gmock.h>
+#include <openssl/crypto.h>
 #include <openssl/ssl.h>
 
 #include <string>
@@ -24,6 +25,14 @@ class RefusalTest : public TlsTest {
     ConnectAndRun();
     EXPECT_EQ(ServerError(), by_server);
     EXPECT_EQ(ClientError(), at_client);
+  }
+  // `offered` lists the client's suites in hexadecimal. Before OpenSSL 3.4, a client appends the
+  // renegotiation SCSV to them; later versions send an extension instead.
+  void ExpectNoCommonSuite(const std::string& offered) {
+    const std::string scsv = OpenSSL_version_num() < 0x30400000 ? " ff" : "";
+    ExpectRefusal("tls: no cipher suite supported by both client and server; client offered: [" +
+                      offered + scsv + "]",
+                  "remote error: tls: handshake failure");
   }
   void ExpectRefusalByClient(const std::string& by_client, const std::string& server_name) {
     ConnectAndRun(server_name);
@@ -281,9 +290,7 @@ TEST_F(RefusalTest, NoCommonCipherSuite) {
   server_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"};
   client_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   client_options_.max_version = Version::kTls12;
-  ExpectRefusal(
-      "tls: no cipher suite supported by both client and server; client offered: [c02b ff]",
-      "remote error: tls: handshake failure");
+  ExpectNoCommonSuite("c02b");
 }
 
 TEST_F(RefusalTest, ListingOnlyTls13SuitesDisablesAllTls12Suites) {
@@ -292,18 +299,14 @@ TEST_F(RefusalTest, ListingOnlyTls13SuitesDisablesAllTls12Suites) {
   EXPECT_TRUE(Connected());
   client_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   client_options_.max_version = Version::kTls12;
-  ExpectRefusal(
-      "tls: no cipher suite supported by both client and server; client offered: [c02b ff]",
-      "remote error: tls: handshake failure");
+  ExpectNoCommonSuite("c02b");
 }
 
 TEST_F(RefusalTest, CertificateIncompatibleWithTheOfferedSuites) {
   UseForServer(ca_.Issue({.common_name = "s", .ips = {"127.0.0.1"}, .key = KeyKind::kRsa2048}));
   client_options_.cipher_suites = {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"};
   client_options_.max_version = Version::kTls12;
-  ExpectRefusal(
-      "tls: no cipher suite supported by both client and server; client offered: [c02b ff]",
-      "remote error: tls: handshake failure");
+  ExpectNoCommonSuite("c02b");
 }
 
 }  // namespace
