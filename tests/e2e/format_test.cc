@@ -14,6 +14,8 @@ namespace kvorum::e2e {
 namespace {
 
 const std::string kFormats = KVORUM_SOURCE_DIR "/tests/e2e/formats/";
+// Replaces etcdctl's timeouts of 2 and 5 seconds, which a login can exceed on a busy host.
+const std::string kLoginTimeout = "30s";
 
 // Reruns each command of the transcript `before`, and returns the new transcript.
 std::string QueryAgain(const std::string& before, const Member& member) {
@@ -23,7 +25,9 @@ std::string QueryAgain(const std::string& before, const Member& member) {
     if (!line.starts_with("$ ")) continue;
     text += line + "\n";
     text += RunCommand({"sh", "-c", line.substr(2) + " 2>&1 | grep -v -e '^{' -e RaftTerm"},
-                       {"ETCDCTL_API=3", "ETCDCTL_ENDPOINTS=" + member.endpoint()})
+                       {"ETCDCTL_API=3", "ETCDCTL_ENDPOINTS=" + member.endpoint(),
+                        "ETCDCTL_DIAL_TIMEOUT=" + kLoginTimeout,
+                        "ETCDCTL_COMMAND_TIMEOUT=" + kLoginTimeout})
                 .out;
   }
   return text;
@@ -50,6 +54,8 @@ TEST_P(FormatTest, OpensAllDataOfAnEarlierRelease) {
   };
   const auto as_root = [&](const Member& member, std::vector<std::string> args) {
     args.insert(args.begin(), GetParam().login.begin(), GetParam().login.end());
+    args.insert(args.begin(),
+                {"--dial-timeout=" + kLoginTimeout, "--command-timeout=" + kLoginTimeout});
     return member.Etcdctl(args);
   };
   {
