@@ -326,7 +326,7 @@ TEST_F(CertsTest, OverviewMarksRevokedAndOldCertificates) {
   std::istringstream lines(Certs({"list"}).out);
   for (std::string line; std::getline(lines, line);) {
     const bool is_new = line.find("authority ") == 3 || line.find("members/m1/server ") == 0;
-    EXPECT_EQ(line.find("of an old authority") == std::string::npos, is_new) << line;
+    EXPECT_EQ(line.find("signed by an old CA") == std::string::npos, is_new) << line;
   }
 }
 
