@@ -43,7 +43,9 @@ kvorum_library(kvorum_base
     stack_trace.cc
     status.cc
     system_clock.cc
+    threads/cgroup_quota.cc
     threads/cond_var.cc
+    threads/cpu_budget.cc
     threads/low_priority_thread.cc
     threads/wakeup_batch.cc
     threads/worker_pool.cc
