@@ -68,7 +68,7 @@ func callsBesidePuts(ctx context.Context, b *Bed, rate, clients int,
 		return nil, err
 	}
 	took, err := steadily(load, rate, time.Duration(len(kinds))*b.Sizes.Window, len(kinds),
-		func(kind int) error { return kinds[kind](ctx, client) })
+		func(kind int, _ time.Time) error { return kinds[kind](ctx, client) })
 	var samples []Sample
 	for _, ofKind := range took {
 		samples = append(samples, latencies(ofKind))
@@ -91,7 +91,7 @@ func awaitRevision(ctx context.Context, client *clientv3.Client, revision int64)
 // steadily calls do at each due time, for the next of so many kinds, whether or not the calls before have
 // returned. It returns the latencies of each kind.
 func steadily(ctx context.Context, rate int, window time.Duration, kinds int,
-	do func(kind int) error) ([][]time.Duration, error) {
+	do func(kind int, due time.Time) error) ([][]time.Duration, error) {
 	var running sync.WaitGroup
 	var mu sync.Mutex
 	took := make([][]time.Duration, kinds)
@@ -104,7 +104,7 @@ func steadily(ctx context.Context, rate int, window time.Duration, kinds int,
 		for ; !due.After(time.Now()); due = due.Add(interval) {
 			thisDue, kind := due, int(due.Sub(begin)/interval)%kinds
 			running.Go(func() {
-				err := do(kind)
+				err := do(kind, thisDue)
 				latency := time.Since(thisDue)
 				mu.Lock()
 				defer mu.Unlock()

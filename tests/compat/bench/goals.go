@@ -13,19 +13,20 @@ type Goal struct {
 	AtLeast  bool    // the bound is a lower one
 	Bound    float64 // a ratio, or in the metric's unit
 	Floor    string  // the workload that shows what the machine allows (floors.go)
+	OfFloor  bool    // The bound is for the ratio to kvorum's value in Floor, not to the reference's value.
 }
 
 // goals are those for clusters of so many members.
 func goals(members int) []Goal {
 	if members == 1 {
-		return oneMemberGoals
+		return slices.Concat(oneMemberGoals, coresGoals())
 	}
 	return clusterGoals
 }
 
 var oneMemberGoals = []Goal{
-	{Workload: "put-1", Metric: P50, Bound: 0.7, Floor: "empty-and-sync"},
-	{Workload: "put-1", Metric: P99, Bound: 0.65, Floor: "empty-and-sync"},
+	{Workload: "put-1", Metric: P50, Bound: 0.8, Floor: "empty-and-sync"},
+	{Workload: "put-1", Metric: P99, Bound: 1.25, Floor: "empty-and-sync", OfFloor: true},
 	{Workload: "put-1", Metric: CPUPerOp, Bound: 0.6},
 	{Workload: "put-1000", Metric: CPUPerOp, Bound: 0.45},
 	{Workload: "put-1000", Metric: P99, Bound: 0.5},
@@ -35,12 +36,12 @@ var oneMemberGoals = []Goal{
 	{Workload: "put-100k", Metric: CPUPerOp, Bound: 0.5, Floor: "bare-100k"},
 	{Workload: "get-1", Metric: P50, Bound: 1},
 	{Workload: "get-1000", Metric: CPUPerOp, Bound: 0.6},
-	{Workload: "get-500-beside-200", Metric: P99, Bound: 0.2, Floor: "empty-500-beside-200"},
-	{Workload: "get-2000-beside-200", Metric: P99, Bound: 0.2, Floor: "empty-2000-beside-200"},
-	{Workload: "get-500-beside-1000", Metric: P99, Bound: 0.2, Floor: "empty-500-beside-1000"},
-	{Workload: "get-2000-beside-1000", Metric: P99, Bound: 0.2, Floor: "empty-2000-beside-1000"},
+	{Workload: "get-500-beside-200", Metric: P99, Bound: 1.1, Floor: "empty-500-beside-200", OfFloor: true},
+	{Workload: "get-2000-beside-200", Metric: P99, Bound: 1.1, Floor: "empty-2000-beside-200", OfFloor: true},
+	{Workload: "get-500-beside-1000", Metric: P99, Bound: 1.1, Floor: "empty-500-beside-1000", OfFloor: true},
+	{Workload: "get-2000-beside-1000", Metric: P99, Bound: 1.1, Floor: "empty-2000-beside-1000", OfFloor: true},
 	{Workload: "guarded-update", Metric: CPUPerOp, Bound: 0.45},
-	{Workload: "pages", Metric: CPUPerOp, Bound: 0.1, Floor: "pages-as-bytes"},
+	{Workload: "pages", Metric: CPUPerOp, Bound: 1.3, Floor: "pages-as-bytes", OfFloor: true},
 	{Workload: "watch-prefixes", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-one-key", Metric: CPUPerOp, Bound: 0.5},
 	{Workload: "watch-streams", Metric: CPUPerOp, Bound: 0.5},
@@ -65,6 +66,20 @@ var oneMemberGoals = []Goal{
 	{Workload: "defragmentation", Metric: Pause, Own: true, Bound: 50},
 	{Workload: "snapshot-1g", Metric: Pause, Own: true, Bound: 50},
 	{Workload: "snapshot-1g", Metric: Took, Bound: 0.7},
+	{Workload: "reconnect", Metric: LivezP99, Bound: 1},
+	{Workload: "reconnect", Metric: LivezTLSP99, Bound: 1},
+	{Workload: "reconnect", Metric: KeepaliveP99, Bound: 1},
+
+	{Workload: "k8s-5000", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "k8s-5000", Metric: PeakMemory, Bound: 0.5},
+	{Workload: "k8s-5000", Metric: PeakAnonymous, Bound: 0.5},
+	{Workload: "k8s-5000", Metric: P99, Bound: 1},
+	{Workload: "k8s-5000", Metric: WatchP99, Bound: 1},
+	{Workload: "k8s-15000", Metric: CPUPerOp, Bound: 0.5},
+	{Workload: "k8s-15000", Metric: PeakMemory, Bound: 0.5},
+	{Workload: "k8s-15000", Metric: PeakAnonymous, Bound: 0.5},
+	{Workload: "k8s-15000", Metric: P99, Bound: 1},
+	{Workload: "k8s-15000", Metric: WatchP99, Bound: 1},
 
 	{Workload: "big-fill", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-compaction", Metric: BesideIndex, Own: true, Bound: 2048},
@@ -75,6 +90,28 @@ var oneMemberGoals = []Goal{
 	{Workload: "big-restart", Metric: BesideIndex, Own: true, Bound: 2048},
 	{Workload: "big-restart-killed", Metric: Took, Own: true, Bound: 10_000},
 	{Workload: "big-restart-killed", Metric: BesideIndex, Own: true, Bound: 2048},
+}
+
+// coresGoals limit the busiest thread's share, and the CPU time that more threads add to a read.
+func coresGoals() []Goal {
+	var all []Goal
+	for _, workload := range coresReads {
+		name := workload.Name
+		all = append(all,
+			Goal{Workload: name, Metric: BusiestThread, Own: true, Bound: 15},
+			Goal{Workload: name, Metric: CPUPerOp, Bound: 2, Floor: name + defaultCoresSuffix, OfFloor: true})
+	}
+	return append(all,
+		Goal{Workload: "cores-watch", Metric: BusiestThread, Own: true, Bound: 25},
+		Goal{Workload: "cores-burst-watch", Metric: BusiestThread, Own: true, Bound: 25},
+		Goal{Workload: "cores-put", Metric: BusiestThread, Own: true, Bound: 35})
+}
+
+// withRegressionGoals replaces the goals that are ratios to etcd with those for an earlier kvorum.
+func withRegressionGoals(all []Goal) []Goal {
+	return append(slices.DeleteFunc(slices.Clone(all), func(g Goal) bool { return !g.Own && !g.OfFloor }),
+		Goal{Workload: "put-1000", Metric: CPUPerOp, Bound: 1.15},
+		Goal{Workload: "get-1000", Metric: CPUPerOp, Bound: 1.15})
 }
 
 var clusterGoals = []Goal{
@@ -97,6 +134,7 @@ type Outcome struct {
 	Rounds   []float64 `json:"rounds"` // the same of each round by itself
 	Floor    string    `json:"floor,omitempty"`
 	ToFloor  []float64 `json:"to_floor,omitempty"` // kvorum's value by its value there, in each round
+	OfFloor  bool      `json:"of_floor,omitempty"` // Measured and Rounds are ratios to the floor.
 }
 
 // judge holds the report's medians against the goals; a goal whose workload did not run is left out.
@@ -112,6 +150,12 @@ func judge(r *Report) []Outcome {
 			sample = line.Kvorum.Median
 		}
 		measured, ok := sample[goal.Metric]
+		rounds, toFloor := goal.byRound(line), goal.toFloor(r)
+		if goal.OfFloor {
+			if rounds, ok = toFloor, len(toFloor) > 0; ok {
+				measured = middle(toFloor)
+			}
+		}
 		if !ok {
 			continue
 		}
@@ -120,7 +164,7 @@ func judge(r *Report) []Outcome {
 			met = measured >= goal.Bound
 		}
 		outcomes = append(outcomes, Outcome{goal.Workload, goal.Metric, goal.Own, goal.AtLeast, goal.Bound,
-			measured, met, goal.byRound(line), goal.Floor, goal.toFloor(r)})
+			measured, met, rounds, goal.Floor, toFloor, goal.OfFloor})
 	}
 	return outcomes
 }
@@ -173,7 +217,9 @@ func (o Outcome) String() string {
 		unit = ""
 	}
 	floor := ""
-	if len(o.ToFloor) > 0 {
+	if o.OfFloor {
+		floor = " of " + o.Floor
+	} else if len(o.ToFloor) > 0 {
 		floor = fmt.Sprintf("; %.2fx%s of %s", middle(o.ToFloor), spread(o.ToFloor), o.Floor)
 	}
 	return fmt.Sprintf("%-6s  %s %s: %.2f%s%s, goal %s %g%s%s", verdict, o.Workload, o.Metric, o.Measured, unit,

@@ -69,7 +69,7 @@ func TestAGoalShowsTheSpreadOfItsRounds(t *testing.T) {
 }
 
 func TestAGoalShowsHowFarItIsFromItsFloor(t *testing.T) {
-	report := reportOf("put-1", Sample{P50: 4}, Sample{P50: 3})
+	report := reportOf("put-1", Sample{P50: 3.5}, Sample{P50: 3})
 	report.add("empty-and-sync", "kvorum", Sample{P50: 2}, nil)
 	report.summarise()
 	if got := report.Goals[0]; got.Met || !strings.HasSuffix(got.String(), "; 1.50x of empty-and-sync") {
@@ -85,6 +85,33 @@ func TestAFloorThatTookTurnsSaysItselfHowFarTheGoalIs(t *testing.T) {
 	report.summarise()
 	if got := report.Goals[0].String(); !strings.HasSuffix(got, "; 1.20x (1.10 to 1.40) of empty-and-sync") {
 		t.Error(got)
+	}
+}
+
+func TestAGoalCanBeARatioToItsBaseline(t *testing.T) {
+	for cpu, want := range map[float64]string{
+		20: "met     cores-get cpu_us_per_op: 2.00x, goal <= 2x of cores-get-default",
+		21: "missed  cores-get cpu_us_per_op: 2.10x, goal <= 2x of cores-get-default",
+	} {
+		report := newReport(Plan{Members: 1, Only: regexp.MustCompile("cores-get")})
+		report.add("cores-get", "kvorum", Sample{CPUPerOp: cpu}, nil)
+		if report.summarise(); len(report.Goals) != 0 {
+			t.Errorf("judged without a baseline: %v", report.Goals)
+		}
+		report.add("cores-get-default", "kvorum", Sample{CPUPerOp: 10}, nil)
+		if report.summarise(); len(report.Goals) != 1 || report.Goals[0].String() != want {
+			t.Errorf("got %v, want %s", report.Goals, want)
+		}
+	}
+}
+
+func TestAnEarlierKvorumIsComparedByRegressionGoals(t *testing.T) {
+	for cpu, met := range map[float64]bool{114: true, 116: false} {
+		report := reportOf("put-1000", Sample{CPUPerOp: 100, P99: 1}, Sample{CPUPerOp: cpu, P99: 1})
+		report.AgainstKvorum = true
+		if report.summarise(); len(report.Goals) != 1 || report.Goals[0].Met != met {
+			t.Errorf("%v against 100: got %v, want one goal, met %v", cpu, report.Goals, met)
+		}
 	}
 }
 
@@ -110,7 +137,7 @@ func TestLongSessionsRunOnlyByTheirName(t *testing.T) {
 
 func TestEveryGoalNamesAWorkload(t *testing.T) {
 	for _, members := range []int{1, 3} {
-		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big")})
+		report := newReport(Plan{Members: members, Only: regexp.MustCompile(".|big|cores|k8s")})
 		for _, goal := range goals(members) {
 			if report.line(goal.Workload) == nil {
 				t.Errorf("%d members: no workload is called %s", members, goal.Workload)

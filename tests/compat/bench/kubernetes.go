@@ -83,21 +83,33 @@ func pages(ctx context.Context, b *Bed) (Sample, error) {
 // watchers has so many streams with so many watches each, all of the same prefixes in turn, and puts that
 // each of them hears of. The CPU time is that of an event that was sent, and its share of the put.
 func watchers(streams, watches, prefixes int, stalled bool) func(context.Context, *Bed) (Sample, error) {
+	return watchersOnConnections(1, 1, streams, watches, prefixes, stalled)
+}
+
+// watchersOnConnections is like watchers, but distributes the streams over several connections, and
+// has several puts in flight.
+func watchersOnConnections(connections, writers, streams, watches, prefixes int,
+	stalled bool) func(context.Context, *Bed) (Sample, error) {
 	return func(ctx context.Context, b *Bed) (Sample, error) {
 		streams, watches, prefixes := b.Sizes.part(streams), b.Sizes.part(watches), b.Sizes.part(prefixes)
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		client, err := b.Server.Connect(ctx)
-		if err != nil {
-			return nil, err
+		var clients []*clientv3.Client
+		for range b.Sizes.part(connections) {
+			client, err := b.Server.Connect(ctx)
+			if err != nil {
+				return nil, err
+			}
+			defer client.Close()
+			clients = append(clients, client)
 		}
-		defer client.Close()
+		client := clients[0]
 		var heard atomic.Int64
 		for i := range streams {
 			own := streamContext(ctx, i)
 			for j := range watches {
 				prefix := fmt.Sprintf("watched/%03d/", (i*watches+j)%prefixes)
-				events := client.Watch(own, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+				events := clients[i%len(clients)].Watch(own, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 				if response := <-events; !response.Created {
 					return nil, fmt.Errorf("watch %d of stream %d: %w", j, i, response.Err())
 				}
@@ -118,11 +130,12 @@ func watchers(streams, watches, prefixes int, stalled bool) func(context.Context
 		expected := each * int64(puts)
 		return withUsage(b.Cluster, int(expected), func() (Sample, error) {
 			begin := time.Now()
-			for i := range puts {
-				key := fmt.Sprintf("watched/%03d/key", i%prefixes)
-				if _, err := client.Put(ctx, key, string(make([]byte, 256))); err != nil {
-					return nil, err
-				}
+			err := forEach(ctx, b, puts, writers, func(_ *clientv3.Client, i int) error {
+				_, err := client.Put(ctx, fmt.Sprintf("watched/%03d/key", i%prefixes), string(make([]byte, 256)))
+				return err
+			})
+			if err != nil {
+				return nil, err
 			}
 			for heard.Load() < expected {
 				if time.Since(begin) > time.Minute {

@@ -29,6 +29,7 @@ import (
 const quickBudget = 10 * time.Minute
 
 func main() {
+	runIfChildProcess()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:]); err != nil {
@@ -80,7 +81,7 @@ func parseFlags(args []string) (Plan, string, error) {
 		"would take the total time beyond "+quickBudget.String())
 	rounds := flags.Int("rounds", 3, "number of times that each workload runs on each server")
 	only := flags.String("run", "", "run only the groups of workloads in which a name matches this regular expression;\n"+
-		"\"big\" (kvorum only) and \"growth\" (draws a plot) run only if it contains that word")
+		"\"big\" and \"cores\" (kvorum only), \"k8s\" and \"growth\" (draws a plot) run only if it contains that word")
 	bigGiB := flags.Int64("big-gib", fullSizes.BigBytes>>30, "total size of the values in the \"big\" workloads, in GiB")
 	kvorum := flags.String("kvorum", filepath.Join(build, "release", "kvorum"), "path of the kvorum binary to measure")
 	against := flags.String("against", peers.ToolPath("etcd"),
@@ -89,7 +90,7 @@ func parseFlags(args []string) (Plan, string, error) {
 	members := flags.Int("members", 1, "number of members in each cluster; multi-member clusters run different workloads")
 	secure := flags.Bool("tls", false, "measure puts and gets over mutual TLS")
 	auth := flags.Bool("auth", false, "measure puts and gets with authentication enabled")
-	port := flags.Int("port", 23790, "first port on 127.0.0.1; each member uses two consecutive ports")
+	port := flags.Int("port", 23790, "first port on 127.0.0.1; each member uses two consecutive ports, or three in \"reconnect\"")
 	jsonPath := flags.String("json", "", "file for the raw results\n"+
 		"(default build/bench[-tls][-auth][-MEMBERS].json, depending on --tls, --auth and --members)")
 	if err := flags.Parse(args); err != nil {

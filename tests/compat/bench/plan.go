@@ -51,7 +51,8 @@ func (p Plan) Execute(ctx context.Context) (*Report, error) {
 		}
 		report.Versions = append(report.Versions, version)
 	}
-	var err error
+	_, err := versionOf(ctx, side{"kvorum", p.Reference})
+	report.AgainstKvorum = err == nil
 	if p.secure, err = p.makeCertificates(); err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 			report.add(workload.Name, side.name, nil, err)
 		}
 	}
-	dir, cluster, err := p.startCluster(ctx, side, session.quotaBytes())
+	dir, cluster, err := p.startCluster(ctx, side, session)
 	if err != nil {
 		failAll(err)
 		return
@@ -129,7 +130,7 @@ func (p Plan) runSession(ctx context.Context, session Session, side side, report
 
 // startCluster starts members on empty directories inside the one it returns. If one does not start,
 // the ends of the logs are in the error.
-func (p Plan) startCluster(ctx context.Context, side side, quotaBytes int64) (string, Cluster, error) {
+func (p Plan) startCluster(ctx context.Context, side side, session Session) (string, Cluster, error) {
 	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
 		return "", nil, err
 	}
@@ -138,9 +139,16 @@ func (p Plan) startCluster(ctx context.Context, side side, quotaBytes int64) (st
 	if err != nil {
 		return "", nil, err
 	}
-	cluster := newCluster(side.binary, dir, p.Members, p.Port, p.secure)
+	var certificates *secure
+	if p.usesTLS(session) {
+		certificates = p.secure
+	}
+	cluster := newCluster(side.binary, dir, p.Members, p.Port, certificates)
 	for _, member := range cluster {
-		member.quotaBytes, member.auth = quotaBytes, p.Auth
+		member.quotaBytes, member.auth = session.quotaBytes(), p.Auth
+		if configure := session[0].configure; configure != nil {
+			configure(member)
+		}
 	}
 	err = cluster.Start(ctx)
 	if err == nil && p.Auth {
@@ -166,7 +174,7 @@ func (s Session) keyword() string {
 	case s[0].point != nil:
 		return "growth"
 	}
-	return ""
+	return s[0].keyword
 }
 
 func (s Session) names() string {

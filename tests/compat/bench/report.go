@@ -26,6 +26,8 @@ type Report struct {
 	Sizes     Sizes     `json:"sizes"`
 	Workloads []*Line   `json:"workloads"`
 	Goals     []Outcome `json:"goals"`
+
+	AgainstKvorum bool `json:"against_kvorum"` // The server that is labeled "etcd" is another kvorum.
 }
 
 // Line is one workload on both servers.
@@ -138,6 +140,7 @@ func (r *Report) WriteTable(w io.Writer) {
 		writeRow(table, columns, "", "ratio", line.Ratio, "x")
 	}
 	table.Flush()
+	r.writeBusiestThreads(w)
 	fmt.Fprintln(w, "\nGoals:")
 	for _, outcome := range r.Goals {
 		fmt.Fprintf(w, "  %s\n", outcome)

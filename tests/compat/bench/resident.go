@@ -16,13 +16,21 @@ func residentOf(work func(context.Context, *Bed) error) func(context.Context, *B
 		if err := work(ctx, b); err != nil {
 			return nil, err
 		}
-		select {
-		case <-time.After(b.Sizes.Rest):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := sleep(ctx, b.Sizes.Rest); err != nil {
+			return nil, err
 		}
 		mib, err := b.Server.ResidentMiB()
 		return Sample{Resident: mib}, err
+	}
+}
+
+// sleep waits for the duration, and returns an error if ctx is done first.
+func sleep(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-time.After(duration):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

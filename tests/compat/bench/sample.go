@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -23,6 +24,14 @@ const (
 	Pause        Metric = "pause_ms"         // slowest put meanwhile, less the slowest without
 	Retained     Metric = "retained_pct"     // by how much the memory at rest exceeds that before the workload
 	Refused      Metric = "refused_pct"      // of the calls
+
+	BusiestThread Metric = "busiest_thread_pct" // of the process's CPU time
+	SteadyCPU     Metric = "steady_cpu_pct"     // of one CPU, without a compaction or a list
+	PeakAnonymous Metric = "peak_anon_mib"      // highest resident memory that no file backs
+	WatchP99      Metric = "watch_p99_ms"       // from a write's intended send time to the arrival of its event
+	LivezP99      Metric = "livez_p99_ms"       // on the metrics port
+	LivezTLSP99   Metric = "livez_tls_p99_ms"   // on the client port, including the TLS handshake
+	KeepaliveP99  Metric = "keepalive_p99_ms"   // on an established connection
 )
 
 // toFloor names, in a floor's sample, the goal's value by the floor's. It is no column of the report.
@@ -31,7 +40,7 @@ func (m Metric) toFloor() Metric { return m + "_to_floor" }
 // The order of the report's columns.
 var metrics = []Metric{
 	OpsPerSecond, P50, P99, P999, Slowest, CPUPerOp, Resident, PeakMemory, PeakGrowth, BesideIndex, Took, Pause,
-	Retained, Refused,
+	Retained, Refused, BusiestThread, SteadyCPU, PeakAnonymous, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
 }
 
 // Sample is what one run of one workload measured. A metric that has no meaning for the workload, or
@@ -87,6 +96,12 @@ func latencies(durations []time.Duration) Sample {
 	}
 	result[Slowest] = milliseconds(sorted[len(sorted)-1])
 	return result
+}
+
+// p99 returns the 99th percentile in milliseconds, which for up to 100 durations is the longest.
+func p99(durations []time.Duration) float64 {
+	sample := latencies(durations)
+	return cmp.Or(sample[P99], sample[Slowest])
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

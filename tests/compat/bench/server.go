@@ -31,6 +31,8 @@ type Server struct {
 	initialCluster string // names and URLs of all members
 	quotaBytes     int64
 	ownFlags       []string // of kvorum, where it runs alone
+	maxProcs       int      // GOMAXPROCS; if it is not 0, samples include the shares of the threads
+	metricsURL     string   // of a separate listener for metrics and probes, if it is not empty
 	secure         *secure
 	auth           bool // calls need a user
 	authEnabled    bool // by now
@@ -44,11 +46,18 @@ func (s *Server) peerURL() string { return fmt.Sprintf("%s127.0.0.1:%d", s.secur
 
 func (s *Server) flags() []string {
 	client, peer := s.secure.scheme()+s.Addr(), s.peerURL()
-	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.ownFlags),
+	return append(slices.Concat(s.secure.serverFlags(), s.authFlags(), s.metricsFlags(), s.ownFlags),
 		"--name="+s.name, "--data-dir="+filepath.Join(s.dir, "data"),
 		"--listen-client-urls="+client, "--advertise-client-urls="+client,
 		"--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
 		"--initial-cluster="+s.initialCluster, fmt.Sprintf("--quota-backend-bytes=%d", s.quotaBytes))
+}
+
+func (s *Server) metricsFlags() []string {
+	if s.metricsURL == "" {
+		return nil
+	}
+	return []string{"--listen-metrics-urls=" + s.metricsURL}
 }
 
 // Start starts the server on its directory and returns once it answered a linearizable read, with
@@ -70,6 +79,9 @@ func (s *Server) launch() error {
 	defer log.Close()
 	cmd := exec.Command(s.binary, s.flags()...)
 	cmd.Env = []string{} // no ETCD_* of the user's
+	if s.maxProcs > 0 {
+		cmd.Env = append(cmd.Env, fmt.Sprintf("GOMAXPROCS=%d", s.maxProcs))
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -98,9 +110,10 @@ func (s *Server) awaitRead(ctx context.Context) error {
 			return fmt.Errorf("%s does not respond: %w; see %s", s.binary, err, s.logPath())
 		}
 		return nil
-	case err := <-s.exited:
+	case <-s.exited:
+		state := s.cmd.ProcessState
 		s.cmd = nil
-		return fmt.Errorf("%s exited during startup: %w; see %s", s.binary, err, s.logPath())
+		return fmt.Errorf("%s exited during startup: %v; see %s", s.binary, state, s.logPath())
 	}
 }
 

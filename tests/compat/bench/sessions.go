@@ -1,6 +1,9 @@
 package main
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // Workload is one line of the report.
 type Workload struct {
@@ -10,6 +13,11 @@ type Workload struct {
 	own  bool // of kvorum alone: it needs a flag or a store that etcd does not have
 
 	point *Point // of growthSessions
+
+	// These fields apply to the whole session, and are read from its first workload.
+	keyword   string        // The session runs only if the --run pattern contains this word.
+	tls       bool          // The session uses mTLS even without --tls.
+	configure func(*Server) // It is called for each member before the member starts.
 }
 
 // Session is a sequence of workloads on one server that starts empty. The later ones count on what the
@@ -35,7 +43,7 @@ func sessions(members int) []Session {
 }
 
 func oneMemberSessions() []Session {
-	return append([]Session{
+	return slices.Concat([]Session{
 		{
 			{Name: "put-1", Run: oneClient("put", puts...)},
 			{Name: "empty-and-sync", Run: emptyCallAndSync},
@@ -94,8 +102,9 @@ func oneMemberSessions() []Session {
 			{Name: "restart", Run: restart},
 		},
 		{{Name: "snapshot-1g", Run: snapshot}},
+		reconnectSession(),
 		bigSession(),
-	}, growthSessions()...)
+	}, growthSessions(), coresSessions(), k8sSessions())
 }
 
 // The load generator's connections go to all members in turn, so most calls are made at followers.
@@ -104,6 +113,7 @@ func clusterSessions() []Session {
 		{{Name: "put-1", Run: oneClient("put", puts...)}},
 		{{Name: "put-1000", Run: manyClients("put", puts...)}},
 		{{Name: "get-1000", Run: manyClientsGet("l")}},
+		{{Name: "keepalive-forwarded", Run: forwardedKeepalives}},
 		{{Name: "failover", Run: failover}},
 		{{Name: "move-leader", Run: moveLeaderOfLeases}},
 	}
@@ -161,6 +171,9 @@ func calls(ctx context.Context, b *Bed, total, clients, conns int, args []string
 // withUsage adds to run's sample the members' CPU time for each of its operations, and their memory, both
 // summed over the members.
 func withUsage(c Cluster, operations int, run func() (Sample, error)) (Sample, error) {
+	if c[0].maxProcs > 0 {
+		run = c[0].withThreadShares(run)
+	}
 	residentMiB, err := c.ResetPeak()
 	if err != nil {
 		return nil, err

@@ -33,6 +33,8 @@ type Sizes struct {
 
 	Kills int // of leaders
 
+	K8sWindow time.Duration // how long the "k8s" workloads send writes
+
 	Fraction int // of clients, watches and objects, of which there are fixed numbers; 0: all
 }
 
@@ -47,7 +49,7 @@ var fullSizes = Sizes{
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
 	Leases: 50_000, LeaseSeconds: 15, ManyLeases: 1_000_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Kills: 10,
+	Kills: 10, K8sWindow: 2 * time.Minute,
 }
 
 var quickSizes = Sizes{
@@ -58,5 +60,5 @@ var quickSizes = Sizes{
 	BigBytes: 20 << 30, BigSuperseded: 400_000,
 	Leases: 10_000, LeaseSeconds: 10, ManyLeases: 100_000,
 	FewKeys: 100_000, ManyKeys: 1_000_000, Rest: 30 * time.Second,
-	Kills: 5,
+	Kills: 5, K8sWindow: 30 * time.Second,
 }

@@ -22,7 +22,7 @@ var tinySizes = Sizes{
 	BigBytes: 4 << 20, BigSuperseded: 400,
 	Leases: 100, LeaseSeconds: 2, ManyLeases: 100,
 	FewKeys: 1000, ManyKeys: 2000, Rest: time.Millisecond,
-	Kills: 1, Fraction: 100,
+	Kills: 1, Fraction: 100, K8sWindow: 400 * time.Millisecond,
 }
 
 // The metrics that every workload has to measure, whatever their values.
@@ -33,6 +33,8 @@ var expected = map[string][]Metric{
 	"snapshot-1g":     {OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory, PeakGrowth, Took, Pause},
 	"restart":         {CPUPerOp, PeakMemory, Took},
 	"failover":        {P50, Slowest},
+	"reconnect":       {CPUPerOp, Took, LivezP99, LivezTLSP99, KeepaliveP99},
+	"k8s-5000":        {OpsPerSecond, P50, Slowest, CPUPerOp, SteadyCPU, PeakMemory, PeakAnonymous, Took, WatchP99},
 
 	"get-500-beside-200":   {P50, Slowest},
 	"get-2000-beside-200":  {P50, Slowest},
@@ -81,6 +83,11 @@ var expectedOfCalls = []Metric{OpsPerSecond, P50, Slowest, CPUPerOp, PeakMemory,
 // smokePort stays below the ports of the tests in the other packages, which may run meanwhile.
 func smokePort() int { return 20000 + 6*rand.IntN(63) }
 
+func TestMain(m *testing.M) {
+	runIfChildProcess()
+	m.Run()
+}
+
 func TestEveryWorkloadRunsOnBothServers(t *testing.T) { runEveryWorkload(t, smokePlan(t, 1)) }
 
 func TestEveryWorkloadRunsOnClustersOfBoth(t *testing.T) {
@@ -122,6 +129,33 @@ func TestGrowthRunsOnBothIfAskedFor(t *testing.T) {
 	}
 }
 
+func TestKubernetesScaleRunsOnBothServers(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile("^k8s-5000$")
+	runEveryWorkload(t, plan)
+}
+
+// The baselines run the same code with the default settings, so the test runs only one of them.
+func TestCoresWorkloadsMeasureTheBusiestThread(t *testing.T) {
+	plan := smokePlan(t, 1)
+	plan.Only = regexp.MustCompile("^cores-(.*(get|pages|keepalive|handshake|watch|put)|get-default)$")
+	report, err := plan.Execute(context.Background())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := report.FirstFailure(); err != nil {
+		t.Fatal(err)
+	}
+	for _, goal := range coresGoals() {
+		measured := slices.ContainsFunc(report.Goals, func(o Outcome) bool {
+			return o.Workload == goal.Workload && o.Metric == goal.Metric && o.Measured > 0
+		})
+		if !measured && (goal.Metric == BusiestThread || goal.Workload == "cores-get") {
+			t.Errorf("%s: no %s in %v", goal.Workload, goal.Metric, report.Goals)
+		}
+	}
+}
+
 func smokePlan(t *testing.T, members int) Plan {
 	return Plan{Sizes: tinySizes, Rounds: 1, Dir: t.TempDir(), Members: members, Port: smokePort(),
 		Progress: t.Output(), Generator: peers.Tool(t, "benchmark"), Drain: peers.Tool(t, "drain"),
@@ -158,7 +192,9 @@ func checkRuns(t *testing.T, what string, runs Runs, metrics []Metric) {
 			t.Errorf("%s: no %s in %v", what, metric, runs.Median)
 		}
 	}
-	for _, metric := range []Metric{P50, Slowest, PeakMemory, Took} {
+	for _, metric := range []Metric{
+		P50, Slowest, PeakMemory, PeakAnonymous, Took, WatchP99, LivezP99, LivezTLSP99, KeepaliveP99,
+	} {
 		if value, ok := runs.Median[metric]; ok && value <= 0 {
 			t.Errorf("%s: %s is %v", what, metric, value)
 		}

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -25,7 +26,7 @@ type secure struct {
 
 // makeCertificates makes what the plan needs, which is nothing in plain text.
 func (p Plan) makeCertificates() (*secure, error) {
-	if !p.TLS {
+	if !slices.ContainsFunc(p.selected(), p.usesTLS) {
 		return nil, nil
 	}
 	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
@@ -37,6 +38,8 @@ func (p Plan) makeCertificates() (*secure, error) {
 	}
 	return newSecure(dir)
 }
+
+func (p Plan) usesTLS(session Session) bool { return p.TLS || session[0].tls }
 
 func (s *secure) remove() {
 	if s != nil {
@@ -189,8 +192,12 @@ var callGoals = []Goal{
 
 // goals are those that the report is held against.
 func (r *Report) goals() []Goal {
+	all := goals(r.Members)
 	if r.TLS || r.Auth {
-		return callGoals
+		all = callGoals
 	}
-	return goals(r.Members)
+	if r.AgainstKvorum {
+		return withRegressionGoals(all)
+	}
+	return all
 }
