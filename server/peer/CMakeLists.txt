@@ -13,6 +13,9 @@ kvorum_library(kvorum_server_peer
     pipeline.cc
     prober.cc
     raft_routes.cc
+    renewal_batcher.cc
+    renewal_codec.cc
+    renewal_receiver.cc
     routes.cc
     snapshot_receiver.cc
     snapshot_sender.cc

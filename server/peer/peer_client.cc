@@ -14,6 +14,7 @@
 #include "server/error_text.h"
 #include "server/http/url.h"
 #include "server/peer/identity.h"
+#include "server/peer/renewal_codec.h"
 #include "server/peer/responses.h"
 
 namespace kvorum::server::peer {
@@ -138,7 +139,10 @@ http::Client::Options HttpOptions(const PeerClient::Options& options, size_t max
 
 PeerClient::PeerClient(const Options& options)
     : client_(io_.shared_loop(), HttpOptions(options, kMaxOtherConnections)),
-      renewal_client_(io_.shared_loop(), HttpOptions(options, kMaxRenewalConnections)) {}
+      renewal_client_(io_.shared_loop(), HttpOptions(options, kMaxRenewalConnections)),
+      renewals_(&io_.loop(), &SystemClock(),
+                {.batch = std::bind_front(&PeerClient::SendRenewalBatch, this),
+                 .single = std::bind_front(&PeerClient::SendRenewal, this)}) {}
 
 void PeerClient::Query(const std::string& url, const Request& request, Duration timeout,
                        http::Client::Done done) {
@@ -342,6 +346,35 @@ PeerClient::Request PeerClient::LeaseRequest(std::string path, std::string body)
 
 void PeerClient::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                             Completion<int64_t> done) {
+  const TimePoint deadline = SystemClock().Now() + timeout;
+  const bool posted = io_.loop().Post([this, urls = urls, id, deadline, done]() mutable {
+    renewals_.Renew(urls, id, deadline, std::move(done));
+  });
+  if (!posted) done({.error = Error::kStopped});
+}
+
+// etcd responds with 404, which here does not mean that a lease is missing. A proxy may respond
+// with anything, so every unexpected response means that batches are not supported.
+void PeerClient::SendRenewalBatch(const Urls& urls, std::vector<LeaseId> ids, Duration timeout,
+                                  Completion<RenewalBatcher::Results> done) {
+  Request request = {.method = "POST",
+                     .path = kRenewalBatchPath,
+                     .headers = {{"Content-Type", "application/octet-stream"}},
+                     .body = EncodeRenewalBatch(ids),
+                     .is_renewal = true};
+  QueryUntil<RenewalBatcher::Results>(
+      urls, std::move(request), timeout,
+      [ids = std::move(ids)](const http::Reply& reply, RenewalBatcher::Results* results) {
+        const Error error = LeaseError(reply);
+        if (error == Error::kNotPrimaryLessor) return error;
+        if (error == Error::kOk) *results = DecodeRenewalResults(ids, reply.body);
+        return Error::kOk;
+      },
+      std::move(done));
+}
+
+void PeerClient::SendRenewal(const Urls& urls, LeaseId id, Duration timeout,
+                             Completion<int64_t> done) {
   etcdserverpb::LeaseKeepAliveRequest message;
   message.set_id(id.value());
   Request request = LeaseRequest("/leases", SerializeBounded(message));

@@ -34,6 +34,7 @@
 #include "server/member.h"
 #include "server/peer/handler.h"
 #include "server/peer/peers.h"
+#include "server/peer/renewal_batcher.h"
 
 namespace kvorum::server::peer {
 
@@ -76,8 +77,8 @@ class PeerClient {
   // usable response) are retryable. Other errors come from PromoteFailureOf.
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token, Duration timeout,
                      Completion<std::vector<MemberInfo>> done);
-  // POST /leases. kLeaseNotFound is final. kTimeout, kTimeoutWaitAppliedIndex, kNotPrimaryLessor
-  // and kNoLeader (no usable response) are retryable.
+  // Renews in a batch (renewal_batcher.h), or with POST /leases. kLeaseNotFound is final. kTimeout,
+  // kTimeoutWaitAppliedIndex, kNotPrimaryLessor and kNoLeader (no usable response) are retryable.
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
   // POST /leases/internal. Fails with the same errors as RenewLease.
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
@@ -99,6 +100,10 @@ class PeerClient {
   };
   struct Round;
   static Request LeaseRequest(std::string path, std::string body);
+  // The senders of `renewals_`.
+  void SendRenewalBatch(const Urls& urls, std::vector<LeaseId> ids, Duration timeout,
+                        Completion<RenewalBatcher::Results> done);
+  void SendRenewal(const Urls& urls, LeaseId id, Duration timeout, Completion<int64_t> done);
 
   // Sends `request` to one URL. Must run on the event loop's thread.
   void Query(const std::string& url, const Request& request, Duration timeout,
@@ -124,6 +129,7 @@ class PeerClient {
   http::IoThread io_{"peer-ask"};
   http::Client client_;
   http::Client renewal_client_;
+  RenewalBatcher renewals_;
   // Counts the pending rounds by first URL and Request::is_renewal. Used on the loop's thread.
   std::map<std::pair<std::string, bool>, size_t> in_progress_;
 };

@@ -128,12 +128,14 @@ std::optional<LeaseId> ParseRenewRequest(const std::string& body) {
 }
 
 http::Reply RenewReply(LeaseId id, const Response<int64_t>& result) {
-  if (result.error != Error::kOk) return LeaseErrorReply(result.error, 400);
+  if (result.error != Error::kOk) return RenewErrorReply(result.error);
   etcdserverpb::LeaseKeepAliveResponse response;
   response.set_id(id.value());
   response.set_ttl(result.value);
   return ProtobufReply(response);
 }
+
+http::Reply RenewErrorReply(Error error) { return LeaseErrorReply(error, 400); }
 
 std::optional<LeaseRequest> ParseTimeToLiveRequest(const std::string& body) {
   leasepb::LeaseInternalRequest request;

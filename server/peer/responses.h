@@ -29,6 +29,7 @@ std::string HashKvJson(const HashKvResult& result);
 
 std::optional<LeaseId> ParseRenewRequest(const std::string& body);
 http::Reply RenewReply(LeaseId id, const Response<int64_t>& result);
+http::Reply RenewErrorReply(Error error);
 
 struct LeaseRequest {
   LeaseId id;

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "server/error_text.h"
 #include "server/peer/prober.h"
+#include "server/peer/renewal_codec.h"
 #include "server/peer/responses.h"
 
 namespace kvorum::server::peer {
@@ -44,6 +45,7 @@ class Returner {
 Routes::Routes(const PeerContext* context, PeerRegistry* registry)
     : context_(context),
       registry_(registry),
+      renewals_(context->accept_loop.get(), context->handler),
       snapshots_(context, [registry](MemberId id) { return registry->IsPeer(id); }) {}
 
 void Routes::Handle(const Exchange& exchange) {
@@ -55,7 +57,7 @@ void Routes::Handle(const Exchange& exchange) {
     Promote(exchange);
   } else if (path == "/members/hashkv") {
     HashKv(exchange);
-  } else if (path == "/leases" || path == "/leases/internal") {
+  } else if (path == "/leases" || path == "/leases/internal" || path == kRenewalBatchPath) {
     Lease(exchange);
   } else if (path == "/version") {
     Version(exchange);
@@ -163,6 +165,8 @@ void Routes::OnLeaseBody(const Exchange& exchange, const StatusOr<std::string>& 
     exchange->Respond(http::TextReply(400, "error reading body"));
   } else if (exchange->request().path == "/leases") {
     RenewLease(exchange, *body);
+  } else if (exchange->request().path == kRenewalBatchPath) {
+    RenewLeases(exchange, *body);
   } else {
     LeaseTimeToLive(exchange, *body);
   }
@@ -178,6 +182,15 @@ void Routes::RenewLease(const Exchange& exchange, const std::string& body) {
       *id, [id = *id, response = Returner(context_, exchange)](const Response<int64_t>& result) {
         response(RenewReply(id, result));
       });
+}
+
+void Routes::RenewLeases(const Exchange& exchange, const std::string& body) {
+  const std::optional<std::vector<LeaseId>> ids = DecodeRenewalBatch(body);
+  if (!ids) {
+    exchange->Respond(http::TextReply(400, "error unmarshalling request"));
+    return;
+  }
+  renewals_.Serve(*ids, Returner(context_, exchange));
 }
 
 void Routes::LeaseTimeToLive(const Exchange& exchange, const std::string& body) {

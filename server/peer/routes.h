@@ -13,6 +13,7 @@
 #include "server/http/body_reader.h"
 #include "server/http/exchange.h"
 #include "server/peer/peer_context.h"
+#include "server/peer/renewal_receiver.h"
 #include "server/peer/snapshot_receiver.h"
 #include "server/peer/stream_codec.h"
 
@@ -60,6 +61,7 @@ class Routes {
   void Lease(const Exchange& exchange);
   void OnLeaseBody(const Exchange& exchange, const StatusOr<std::string>& body);
   void RenewLease(const Exchange& exchange, const std::string& body);
+  void RenewLeases(const Exchange& exchange, const std::string& body);
   void LeaseTimeToLive(const Exchange& exchange, const std::string& body);
   void Version(const Exchange& exchange);
   void DowngradeEnabled(const Exchange& exchange);
@@ -71,6 +73,7 @@ class Routes {
   const PeerContext* const context_;
   PeerRegistry* const registry_;
   http::BodyReader bodies_;
+  RenewalReceiver renewals_;
   SnapshotReceivers snapshots_;
 };
 

@@ -14,6 +14,9 @@ kvorum_test(peer_test PROGRAM network_tests
     messages.cc
     peer_client_test.cc
     raw_http.cc
+    renewal_batcher_test.cc
+    renewal_codec_test.cc
+    renewal_receiver_test.cc
     routes_test.cc
     stream_codec_test.cc
     tls_fixture.cc

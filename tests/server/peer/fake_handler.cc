@@ -90,6 +90,7 @@ void FakeHandler::HashKv(Revision revision, Completion<HashKvResult> done) {
 
 void FakeHandler::RenewLease(LeaseId id, Completion<int64_t> done) {
   lease = id;
+  if (renew) return renew(id, std::move(done));
   done(renewed);
 }
 

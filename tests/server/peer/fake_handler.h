@@ -56,6 +56,7 @@ class FakeHandler final : public Handler {
   Response<std::vector<MemberInfo>> promoted;
   Response<HashKvResult> hash;
   Response<int64_t> renewed;
+  std::function<void(LeaseId, Completion<int64_t>)> renew;  // If set, it replaces `renewed`.
   Response<LeaseTtl> ttl;
   std::function<void()> before_write;  // Called on the writing thread for each chunk.
 

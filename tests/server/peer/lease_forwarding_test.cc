@@ -6,16 +6,20 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "server/peer/peer_client.h"
+#include "tests/server/peer/cluster.h"
 #include "tests/server/peer/raw_http.h"
 
 namespace kvorum::server::peer {
 namespace {
 
-// A leader that knows no lease. It responds to renewals of kResponded, and to nothing else.
+// An etcd leader, which does not support batches. It renews kResponded for a TTL of 60 s, and does
+// not respond to other lease requests.
 class CountingLeader {
  public:
   static constexpr LeaseId kResponded{7};
@@ -38,9 +42,17 @@ class CountingLeader {
     }
   }
   static void Serve(RawConnection& connection) {
-    while (connection.ReadUntil("\r\n\r\n").starts_with("POST /leases ") &&
-           connection.Read(2) == "\x08\x07") {
-      connection.Send("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
+    while (true) {
+      const std::string head = connection.ReadUntil("\r\n\r\n");
+      if (head.starts_with("POST /kvorum/leases ")) {
+        constexpr std::string_view kLength = "Content-Length: ";
+        connection.Read(std::stoul(head.substr(head.find(kLength) + kLength.size())));
+        connection.Send("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
+      } else if (head.starts_with("POST /leases ") && connection.Read(2) == "\x08\x07") {
+        connection.Send("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n\x10\x07\x18\x3c");
+      } else {
+        break;
+      }
     }
     connection.ReadToEnd();
   }
@@ -67,7 +79,7 @@ class LeaseForwardingTest : public testing::Test {
   void ExpectResponsesToBurst(const PeerClient::Urls& urls, int size) {
     std::vector<std::future<Error>> results;
     for (int i = 0; i < size; ++i) results.push_back(Renew(urls, CountingLeader::kResponded));
-    for (auto& result : results) ASSERT_EQ(result.get(), Error::kLeaseNotFound);
+    for (auto& result : results) ASSERT_EQ(result.get(), Error::kOk);
   }
 
   CountingLeader leader_;
@@ -85,6 +97,18 @@ TEST_F(LeaseForwardingTest, SlowRenewalsDoNotBlockOthers) {
   ExpectResponsesToBurst(leader_.urls(), 1);
 }
 
+TEST_F(LeaseForwardingTest, SlowRenewalsDoNotBlockTheirBatchAtAKvorumLeader) {
+  std::vector<Completion<int64_t>> held;  // A handler may drop these only after the shutdown.
+  TestMember leader(1);
+  leader.handler.renew = [&held](LeaseId id, Completion<int64_t> done) {
+    if (id == kUnanswered) return held.push_back(std::move(done));
+    done({.value = 60});
+  };
+  for (int i = 0; i < 20; ++i) Renew({leader.url()}, kUnanswered);
+  ExpectResponsesToBurst({leader.url()}, 500);
+  client_.Stop();
+}
+
 TEST_F(LeaseForwardingTest, RenewalsDoNotWaitBehindTimeToLiveRequests) {
   for (int i = 0; i < 300; ++i) {
     client_.LeaseTimeToLive(leader_.urls(), kUnanswered, true, kTimeout, [](const auto&) {});
@@ -93,6 +117,7 @@ TEST_F(LeaseForwardingTest, RenewalsDoNotWaitBehindTimeToLiveRequests) {
 }
 
 TEST_F(LeaseForwardingTest, QueuedRenewalTimesOut) {
+  ExpectResponsesToBurst(leader_.urls(), 1);  // Later renewals are sent alone, in order.
   for (size_t i = 0; i < PeerClient::kMaxRenewalConnections; ++i) {
     Renew(leader_.urls(), kUnanswered);
   }

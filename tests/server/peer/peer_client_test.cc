@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/strings.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
@@ -144,6 +145,21 @@ TEST_F(PeerClientTest, LeasesAndTheirRefusals) {
   }
 }
 
+// A mismatch between the two sides would go unnoticed, because the client falls back to /leases.
+TEST_F(PeerClientTest, RenewsInABatch) {
+  RawListener proxy;
+  auto renewal = StartRenewal({"http://" + proxy.address()});
+  const auto from_client = proxy.Accept();
+  const std::string head = from_client->ReadUntil("\r\n\r\n");
+  ASSERT_TRUE(head.starts_with("POST /kvorum/leases ")) << head;
+  member_.handler.renewed.value = 60;
+  const RawReply reply =
+      Ask(member_.address(), "POST /kvorum/leases HTTP/1.1\r\n", from_client->Read(8));
+  from_client->Send("HTTP/1.1 200 OK\r\nContent-Length: 16\r\n\r\n" + reply.body);
+  EXPECT_EQ(renewal.get().value, 60);
+  EXPECT_EQ(member_.handler.lease, LeaseId(7));
+}
+
 // Nobody accepts on a port that is bound and not served: the kernel takes the connection.
 TEST_F(PeerClientTest, UnresponsivePeerTimesOut) {
   ASSERT_OK_AND_ASSIGN(const auto silent, http::Port::Bind({"http://127.0.0.1:0"}));
@@ -221,8 +237,9 @@ TEST_F(PeerClientTest, ConsecutiveRequestsShareAConnection) {
     const auto connection = listener.Accept();
     for (int i = 0; i < 100; ++i) {
       connection->ReadUntil("\r\n\r\n");
-      connection->Read(2);  // field 1 is 7
-      connection->Send("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");
+      const std::string id = connection->Read(8);
+      const std::string not_found(8, '\xff');
+      connection->Send(StrCat("HTTP/1.1 200 OK\r\nContent-Length: 16\r\n\r\n", id, not_found));
     }
   });
   for (int i = 0; i < 100; ++i) {

@@ -90,6 +90,7 @@ TEST_F(RoutesTest, WrongMethodsAreRefusedByEachPath) {
   }
   EXPECT_EQ(Get("/leases").status, 405);
   EXPECT_EQ(Get("/leases/internal").status, 405);
+  EXPECT_EQ(Get("/kvorum/leases").status, 405);
 }
 
 TEST_F(RoutesTest, RejectsNonHttpInput) {
@@ -281,7 +282,7 @@ TEST_F(RoutesTest, TimeToLiveOfALease) {
 }
 
 TEST_F(RoutesTest, RejectsMalformedAndOversizedRequests) {
-  for (const char* path : {"/leases", "/leases/internal"}) {
+  for (const char* path : {"/leases", "/leases/internal", "/kvorum/leases"}) {
     RawReply reply = Post(path, "\xff\xff\xff");
     EXPECT_EQ(reply.status, 400);
     EXPECT_EQ(reply.body, "error unmarshalling request\n");
