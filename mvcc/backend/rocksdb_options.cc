@@ -91,7 +91,8 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.level0_file_num_compaction_trigger = 8;
   o.level0_slowdown_writes_trigger = 40;
   o.level0_stop_writes_trigger = 64;
-  // One flush and two compactions, so that a long compaction does not block all others.
+  // One flush and two compactions, so that a long compaction does not block all others. They mostly
+  // wait for the disk, so their number does not depend on the CPU budget.
   o.max_background_jobs = 3;
   o.bytes_per_sync = 1 << 20;
   o.target_file_size_base = kTableBytes;
@@ -102,6 +103,9 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   // The caller flushes what must be durable. Closing must not fail on a full disk.
   o.avoid_flush_during_shutdown = true;
   o.max_open_files = -1;
+  // By default, each open starts 15 more threads, and aborts the process if one fails to start. A
+  // running member opens a backend when it receives a snapshot.
+  o.max_file_opening_threads = 1;
   // Let the kernel read ahead asynchronously for sequential access. RocksDB's own readahead is
   // synchronous and made scans from disk 1.7 times slower.
   o.advise_random_on_open = false;

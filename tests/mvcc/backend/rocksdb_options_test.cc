@@ -8,6 +8,7 @@
 #include "mvcc/backend/purge_filter.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
+#include "tests/testing/no_more_threads.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -34,6 +35,20 @@ class RocksDbOptionsTest : public ::testing::Test {
 TEST_F(RocksDbOptionsTest, NoFileIsRewrittenForItsAge) {
   EXPECT_EQ(db_->GetOptions().periodic_compaction_seconds, 0u);
   EXPECT_EQ(db_->GetOptions().ttl, 0u);
+}
+
+// A running member opens a second database when it receives a snapshot.
+TEST_F(RocksDbOptionsTest, OpeningAnotherDatabaseStartsNoThread) {
+  ASSERT_OK(files_.CreateDirs("/next"));
+  const NoMoreThreads full;
+  for (const bool create : {true, false}) {
+    const BackendOptions options{.env = &files_, .directory = "/next", .create = create};
+    rocksdb::DB* opened = nullptr;
+    ASSERT_TRUE(rocksdb::DB::Open(MakeRocksDbOptions(options, env_.get()), "/next", &opened).ok());
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    ASSERT_TRUE(db->Put(rocksdb::WriteOptions(), "key", "value").ok());
+    ASSERT_TRUE(db->Flush(rocksdb::FlushOptions()).ok());
+  }
 }
 
 // Newer RocksDB versions default to a format that 7.8 rejects, and to compacting into the last
