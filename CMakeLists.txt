@@ -110,7 +110,8 @@ add_subdirectory(utl)
 # The only target that depends on every layer.
 add_executable(kvorum)
 kvorum_sources(kvorum server/main/main.cc server/main/certificate_files.cc
-  server/main/check_config.cc server/main/init_daemon.cc server/main/signals.cc)
+  server/main/check_config.cc server/main/cpu_report.cc server/main/init_daemon.cc
+  server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
   kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator

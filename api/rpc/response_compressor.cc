@@ -7,13 +7,13 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "api/rpc/await_server.h"
 #include "api/wire/response_budget.h"
 #include "base/check.h"
+#include "base/threads/cpu_budget.h"
 
 namespace kvorum::api {
 namespace {
@@ -22,7 +22,7 @@ namespace {
 constexpr size_t kCompressionChunkBytes = 1 << 20;
 // Incompressible data grows by less than 1 MiB per GiB, and clients reject messages of 2 GiB.
 constexpr size_t kMaxCompressibleBytes = (size_t{2} << 30) - (8 << 20);
-constexpr unsigned kMaxCompressionThreads = 8;
+constexpr size_t kMaxCompressionThreads = 8;
 
 class GzipWriter {
  public:
@@ -101,7 +101,7 @@ class ChunkedCompression {
 }  // namespace
 
 ResponseCompressor::ResponseCompressor() {
-  pool_.Start(std::clamp(std::thread::hardware_concurrency() / 2, 1u, kMaxCompressionThreads));
+  pool_.Start(std::clamp<size_t>(CpuBudget() / 2, 1, kMaxCompressionThreads));
 }
 
 bool ResponseCompressor::CompressIfSmall(ByteBuffer* message) {

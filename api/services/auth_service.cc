@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/threads/cpu_budget.h"
 #include "server/apply/divergence.h"
 #include "server/auth/password.h"
 
@@ -52,7 +52,8 @@ bool IsAlreadyGranted(const etcdserverpb::AuthRoleGrantPermissionRequest& grant,
 
 AuthService::AuthService(const ServiceContext& context)
     : Service(context, "etcdserverpb.Auth"), limiter_(&SystemClock()) {
-  passwords_.Start(std::max(1u, std::thread::hardware_concurrency()));
+  constexpr size_t kMaxPasswordThreads = 16;
+  passwords_.Start(std::min(CpuBudget(), kMaxPasswordThreads));
   guesses_.Start(1);
   Add(UnaryMethod{.name = "Authenticate",
                   .handle = Handler(&AuthService::Authenticate),

@@ -31,6 +31,7 @@
 #include "server/main/auto_tls.h"
 #include "server/main/certificate_files.h"
 #include "server/main/check_config.h"
+#include "server/main/cpu_report.h"
 #include "server/main/init_daemon.h"
 #include "server/main/memory_lock.h"
 #include "server/main/release_pages.h"
@@ -204,6 +205,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
   LogStart(config, retention);
+  server::ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
   RETURN_IF_ERROR(expiry.Start());
   Env& env = config.unsafe_no_fsync ? UnsyncedEnv() : PosixEnv();

@@ -23,12 +23,15 @@ TimePoint LowPriorityPacer::paused_until() const {
   return paused_until_;
 }
 
-void ReadPool::Start() {
+void ReadPool::Start(size_t cpus) {
+  constexpr size_t kMinThreads = 2;  // One thread can run while another waits for the disk.
+  constexpr size_t kMaxThreads = 32;
+  constexpr size_t kMaxLowPriorityThreads = 4;
   started_ = true;
-  const size_t threads = std::max(2u, std::thread::hardware_concurrency());
+  const size_t threads = std::clamp(cpus, kMinThreads, kMaxThreads);
   urgent_.Start(threads);
   short_.Start(threads);
-  low_priority_.Start(threads, WorkerPool::Priority::kLow);
+  low_priority_.Start(std::min(threads, kMaxLowPriorityThreads), WorkerPool::Priority::kLow);
 }
 
 void ReadPool::Stop() {

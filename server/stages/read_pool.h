@@ -13,6 +13,7 @@
 #include <functional>
 
 #include "base/clock.h"
+#include "base/threads/cpu_budget.h"
 #include "base/threads/worker_pool.h"
 
 namespace kvorum::server {
@@ -41,7 +42,8 @@ class ReadPool {
   // Exceeds the number of RPCs that the front end admits, so that its budgets bound the queues.
   static constexpr size_t kQueueLength = 128 << 10;
 
-  void Start();
+  // Threads start on demand. `cpus` determines their maximum number.
+  void Start(size_t cpus = CpuBudget());
   void Stop();
 
   // See WorkerPool::Run.

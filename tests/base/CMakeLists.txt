@@ -31,10 +31,13 @@ kvorum_test(base_test
     status_test.cc
     text_test.cc
     threads/bounded_queue_test.cc
+    threads/cgroup_quota_test.cc
     threads/cond_var_test.cc
+    threads/cpu_budget_test.cc
     threads/low_priority_thread_test.cc
     threads/start_thread_test.cc
     threads/wakeup_batch_test.cc
+    threads/worker_pool_test.cc
     utf8_test.cc
     varint_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json

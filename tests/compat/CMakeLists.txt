@@ -3,5 +3,3 @@
 add_executable(grpc_relay route/relay/grpc_relay.cc)
 # Debian's gRPC package does not declare its dependency on absl::synchronization.
 target_link_libraries(grpc_relay PRIVATE gRPC::grpc++ absl::synchronization)
-
-add_library(many_cpus MODULE isolation/preload/many_cpus.cc)

@@ -79,6 +79,8 @@ target_compile_definitions(clock_step_test
   PRIVATE STEPPED_CLOCK_LIBRARY="$<TARGET_FILE:stepped_clock>")
 add_dependencies(clock_step_test stepped_clock)
 
+add_library(large_host MODULE large_host.cc)
+target_link_libraries(large_host PRIVATE ${CMAKE_DL_LIBS})
 add_library(stalled_disk MODULE stalled_disk.cc)
 target_link_libraries(stalled_disk PRIVATE ${CMAKE_DL_LIBS})
 add_library(other_name_server MODULE other_name_server.cc)
@@ -94,6 +96,7 @@ kvorum_test_parts(e2e_test
     check_config_test check_config_test.cc 300
     waiter_queue_test waiter_queue_test.cc 120
     e2e_cluster_test cluster_test.cc 900
+    e2e_cpu_budget_test cpu_budget_test.cc 120
     e2e_discovery_test discovery_test.cc 300
     e2e_flags_test flags_test.cc 120
     e2e_quota_test quota_test.cc 120
@@ -106,9 +109,10 @@ kvorum_test_parts(e2e_test
     e2e_tracing_test tracing_test.cc 300
     units_test units_test.cc 120)
 target_compile_definitions(e2e_test PRIVATE
+  LARGE_HOST_LIBRARY="$<TARGET_FILE:large_host>"
   STALLED_DISK_LIBRARY="$<TARGET_FILE:stalled_disk>"
   OTHER_NAME_SERVER_LIBRARY="$<TARGET_FILE:other_name_server>")
-add_dependencies(e2e_test stalled_disk other_name_server)
+add_dependencies(e2e_test large_host stalled_disk other_name_server)
 
 # Runbook tests, which run the commands that operators type. Each runs for seconds.
 kvorum_library(kvorum_e2e_runbook SOURCES runbook.cc DEPS kvorum_e2e GTest::gmock)

@@ -246,7 +246,7 @@ func TestIsolationFromAStuckClient(t *testing.T) {
 // stay within the memory limit and its documented tolerance of 10%.
 func TestIsolationFromSortedRangesUnderAMemoryLimit(t *testing.T) {
 	const ranges = 64
-	site := peers.Site{Enter: []string{"env", "LD_PRELOAD=" + peers.Helper(t, "libmany_cpus.so")}}
+	site := peers.Site{Enter: []string{"env", "GOMAXPROCS=64"}}
 	e := route.TCP.To(t, peers.StartKvorumAt(t, site, memoryLimitFlag(t)))
 	fill(t, e, largeRangeKeys, largeRangeValueBytes)
 	request := heavyRange()
