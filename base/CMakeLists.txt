@@ -40,6 +40,8 @@ kvorum_library(kvorum_base
     release.cc
     sha1.cc
     sha256.cc
+    sharded.cc
+    sharded_counter.cc
     stack_trace.cc
     status.cc
     system_clock.cc
@@ -47,6 +49,7 @@ kvorum_library(kvorum_base
     threads/cond_var.cc
     threads/cpu_budget.cc
     threads/low_priority_thread.cc
+    threads/sharded_mutex.cc
     threads/wakeup_batch.cc
     threads/worker_pool.cc
     types.cc

@@ -7,7 +7,7 @@
 namespace kvorum::api {
 namespace {
 
-metrics::Gauge& pending_events = metrics::Default().AddGauge(
+metrics::ShardedGauge& pending_events = metrics::Default().AddShardedGauge(
     "etcd_debugging_mvcc_pending_events_total", "Total number of pending events to be sent.");
 
 int64_t EventsOf(const mvcc::WatchResponse& response) {

@@ -26,7 +26,8 @@ MetricType Fill(const Counter& counter, ClientMetric* metric) {
   return MetricType::Counter;
 }
 
-MetricType Fill(const Gauge& gauge, ClientMetric* metric) {
+template <typename AnyGauge>
+MetricType Fill(const AnyGauge& gauge, ClientMetric* metric) {
   metric->gauge.value = static_cast<double>(gauge.value());
   return MetricType::Gauge;
 }
@@ -93,23 +94,38 @@ class Scrape final : public Samples {
 
 // ---- Instruments --------------------------------------------------------------------------------
 
-Histogram::Histogram(std::vector<double> bounds)
-    : bounds_(std::move(bounds)), counts_(new std::atomic<uint64_t>[bounds_.size() + 1]()) {
+void Counter::Add(uint64_t n) { shards_.local().fetch_add(n, std::memory_order_relaxed); }
+
+uint64_t Counter::value() const {
+  uint64_t value = 0;
+  shards_.ForEachInUse([&value](const std::atomic<uint64_t>& shard) { value += shard.load(); });
+  return value;
+}
+
+Histogram::Histogram(std::vector<double> bounds) : bounds_(std::move(bounds)) {
   CHECK(std::is_sorted(bounds_.begin(), bounds_.end()));
+  CHECK_LE(bounds_.size(), kMaxBounds);
 }
 
 void Histogram::Observe(double value) {
   const auto bucket = std::lower_bound(bounds_.begin(), bounds_.end(), value);
-  counts_[bucket - bounds_.begin()].fetch_add(1, std::memory_order_relaxed);
-  sum_.fetch_add(value, std::memory_order_relaxed);
+  Shard& shard = shards_.local();
+  shard.counts[bucket - bounds_.begin()].fetch_add(1, std::memory_order_relaxed);
+  shard.sum.fetch_add(value, std::memory_order_relaxed);
 }
 
 std::vector<uint64_t> Histogram::Counts() const {
   std::vector<uint64_t> counts(bounds_.size() + 1);
-  for (size_t i = 0; i < counts.size(); ++i) {
-    counts[i] = counts_[i].load(std::memory_order_relaxed);
-  }
+  shards_.ForEachInUse([&counts](const Shard& shard) {
+    for (size_t i = 0; i < counts.size(); ++i) counts[i] += shard.counts[i].load();
+  });
   return counts;
+}
+
+double Histogram::sum() const {
+  double sum = 0;
+  shards_.ForEachInUse([&sum](const Shard& shard) { sum += shard.sum.load(); });
+  return sum;
 }
 
 std::vector<double> ExponentialBounds(double start, double factor, int count) {
@@ -139,6 +155,10 @@ Counter& Registry::AddCounter(std::string_view name, std::string_view help, cons
 
 Gauge& Registry::AddGauge(std::string_view name, std::string_view help, const Labels& labels) {
   return Add<Gauge>(name, help, labels);
+}
+
+ShardedGauge& Registry::AddShardedGauge(std::string_view name, std::string_view help) {
+  return Add<ShardedGauge>(name, help, {});
 }
 
 Histogram& Registry::AddHistogram(std::string_view name, std::string_view help,

@@ -10,9 +10,10 @@
 //   ...
 //   put_total.Add();
 //
-// An update is one relaxed atomic operation (two for a histogram), and instruments are aligned to
-// cache lines to avoid false sharing. A scrape does not block updates, so its values may be a few
-// operations apart. A histogram's count always equals its last bucket.
+// Counters and histograms are sharded by thread (base/sharded.h), so an update is one relaxed
+// atomic operation (two for a histogram) on a cache line that no other thread writes. A scrape sums
+// the shards and does not block updates, so its values may be a few operations apart. A histogram's
+// count always equals its last bucket.
 //
 // Instruments are process-wide. Per-member values, such as the database size, are not stored here:
 // a Collector computes them at each scrape.
@@ -23,8 +24,10 @@
 //
 // Everything is thread-safe. Follows prometheus/client_golang.
 
+#include <array>
 #include <atomic>
 #include <functional>
+#include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -35,22 +38,22 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/sharded.h"
+#include "base/sharded_counter.h"
 
 namespace kvorum::metrics {
 
 // Maps label names to values.
 using Labels = std::map<std::string, std::string>;
 
-inline constexpr size_t kCacheLineBytes = 64;
-
 // A monotonically increasing count.
-class alignas(kCacheLineBytes) Counter {
+class Counter {
  public:
-  void Add(uint64_t n = 1) { value_.fetch_add(n, std::memory_order_relaxed); }
-  uint64_t value() const { return value_.load(std::memory_order_relaxed); }
+  void Add(uint64_t n = 1);
+  uint64_t value() const;
 
  private:
-  std::atomic<uint64_t> value_{0};
+  LazySharded<std::atomic<uint64_t>> shards_;
 };
 
 class alignas(kCacheLineBytes) Gauge {
@@ -63,8 +66,20 @@ class alignas(kCacheLineBytes) Gauge {
   std::atomic<int64_t> value_{0};
 };
 
-class alignas(kCacheLineBytes) Histogram {
+// A gauge for an amount that every request changes, such as the length of all send queues.
+class ShardedGauge {
  public:
+  void Add(int64_t n) { amount_.Add(n); }
+  int64_t value() const { return amount_.Sum(); }
+
+ private:
+  ShardedCounter amount_{std::numeric_limits<int64_t>::max()};
+};
+
+class Histogram {
+ public:
+  static constexpr size_t kMaxBounds = 30;
+
   // `bounds` are the inclusive upper bounds of the buckets, in ascending order. One more bucket
   // holds larger values.
   explicit Histogram(std::vector<double> bounds);
@@ -76,12 +91,16 @@ class alignas(kCacheLineBytes) Histogram {
   const std::vector<double>& bounds() const { return bounds_; }
   // Returns the non-cumulative count of each bucket. There is one more bucket than bounds.
   std::vector<uint64_t> Counts() const;
-  double sum() const { return sum_.load(std::memory_order_relaxed); }
+  double sum() const;
 
  private:
+  struct Shard {
+    std::atomic<double> sum = 0;
+    std::array<std::atomic<uint64_t>, kMaxBounds + 1> counts = {};
+  };
+
   const std::vector<double> bounds_;
-  const std::unique_ptr<std::atomic<uint64_t>[]> counts_;
-  std::atomic<double> sum_{0};
+  LazySharded<Shard> shards_;
 };
 
 // Returns `count` bounds: start, start * factor, and so on. They are computed by repeated
@@ -109,6 +128,7 @@ class Registry {
   // existing instrument as another kind fails a CHECK.
   Counter& AddCounter(std::string_view name, std::string_view help, const Labels& labels = {});
   Gauge& AddGauge(std::string_view name, std::string_view help, const Labels& labels = {});
+  ShardedGauge& AddShardedGauge(std::string_view name, std::string_view help);
   Histogram& AddHistogram(std::string_view name, std::string_view help,
                           const std::vector<double>& bounds, const Labels& labels = {});
 
@@ -117,7 +137,7 @@ class Registry {
   std::string Text(std::span<const Collector> collectors = {}) const;
 
  private:
-  using Instrument = std::variant<Counter, Gauge, Histogram>;
+  using Instrument = std::variant<Counter, Gauge, ShardedGauge, Histogram>;
   struct Family {
     std::string help;
     std::map<Labels, Instrument> children;

@@ -42,6 +42,10 @@ kvorum_test(base_test
     varint_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json
     kvorum_spdlog ZLIB::ZLIB)
+kvorum_test(sharded_test
+  SOURCES sharded_test.cc
+  DEPS kvorum_base
+  LABELS unit threads)
 if(NOT KVORUM_SANITIZE)  # the sanitizers handle these signals themselves
   kvorum_test(crash_handler_test
     SOURCES log/crash_handler_test.cc
