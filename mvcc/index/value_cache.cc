@@ -2,9 +2,9 @@
 
 namespace kvorum::mvcc {
 
-SharedBytes ValueCache::Get(const KeyIndex& key) {
+const SharedBytes& ValueCache::Get(const KeyIndex& key) {
   const KeyIndex::CacheSlot& slot = key.cache();
-  if (slot.position < 0) return {};
+  if (slot.position < 0) return slot.row;
   // Store only on a change, to avoid cache line contention between readers.
   if (!slot.used.load(std::memory_order_relaxed)) slot.used.store(true, std::memory_order_relaxed);
   return slot.row;

@@ -1,11 +1,11 @@
 #pragma once
 // ValueCache caches the newest row of each key, up to a capacity in bytes.
 //
-// A row is stored in its key's KeyIndex::CacheSlot, so a hit needs no second lookup and only copies
-// a pointer. Eviction uses the CLOCK algorithm: readers mark the rows that they use, and the hand
-// clears marks until it finds an unmarked row. A put replaces the key's row and a deletion removes
-// it. ForgetUnread also evicts unread rows while the cache is below capacity, so a burst of writes
-// or a large range read does not hold memory permanently.
+// A row is stored in its key's KeyIndex::CacheSlot, so a hit needs no second lookup. Eviction uses
+// the CLOCK algorithm: readers mark the rows that they use, and the hand clears marks until it
+// finds an unmarked row. A put replaces the key's row and a deletion removes it. ForgetUnread also
+// evicts unread rows while the cache is below capacity, so a burst of writes or a large range read
+// does not hold memory permanently.
 //
 // Guarded by the store's lock: shared for Get (marking is an atomic store), exclusive for the rest.
 
@@ -26,7 +26,7 @@ class ValueCache {
   explicit ValueCache(int64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 
   // Returns the key's newest row, or empty bytes on a miss.
-  static SharedBytes Get(const KeyIndex& key);
+  static const SharedBytes& Get(const KeyIndex& key);
   // Caches `row`, evicting others if necessary. Rows over 1/64 of the capacity are not cached.
   void Put(KeyIndex& key, SharedBytes row);
   // Like Put, for a row that was just written. A large row is not cached until it is read: fetching

@@ -46,7 +46,7 @@ Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
       slice_keys_(batch_limit == 0 ? kSliceKeys : std::min(kSliceKeys, batch_limit)),
       slice_revisions_(batch_limit == 0 ? kSliceRevisions : std::min(kSliceRevisions, batch_limit)),
       done_(kNeverCompacted.value()) {
-  absl::ReaderMutexLock lock(&store_.mutex_);
+  ShardedReaderLock lock(&store_.mutex_);
   // A compaction that finished before the restart may still need its purge. If another one is
   // scheduled, parts of the dead set are not persisted yet, so the purge waits for that one.
   if (store_.finished_ == kNeverCompacted || !store_.scheduled_.empty()) return;
@@ -79,7 +79,7 @@ StatusOr<Compactor::Progress> Compactor::StepPhase() {
       FinishIndex();
       return Progress::kMore;
     case Phase::kFinish: {
-      absl::ReaderMutexLock lock(&store_.mutex_);
+      ShardedReaderLock lock(&store_.mutex_);
       if (store_.finished_ < job_.revision) return Progress::kWaitCommit;
       phase_ = Phase::kDurable;
       return Progress::kMore;
@@ -93,7 +93,7 @@ StatusOr<Compactor::Progress> Compactor::StepPhase() {
 }
 
 StatusOr<Compactor::Progress> Compactor::Begin() {
-  absl::MutexLock lock(&store_.mutex_);
+  ShardedWriterLock lock(&store_.mutex_);
   if (store_.scheduled_.empty()) return Progress::kIdle;
   job_ = store_.scheduled_.front();
   store_.scheduled_.pop_front();
@@ -118,7 +118,7 @@ StatusOr<Compactor::Progress> Compactor::HashSlice() {
   LOG_INFO("storing new hash", {"hash", hash_->hash()}, {"revision", job_.revision.value()},
            {"compact-revision", job_.previous.value()});
   {
-    absl::MutexLock lock(&store_.mutex_);
+    ShardedWriterLock lock(&store_.mutex_);
     store_.compaction_hashes_.Add({hash_->hash(), job_.revision, job_.previous});
   }
   phase_ = Phase::kIndex;
@@ -134,7 +134,7 @@ Compactor::Progress Compactor::IndexSlice() {
 // The plan stays valid until DropSlice, because only this thread drops entries or erases keys.
 std::vector<std::pair<KeyIndex*, size_t>> Compactor::PlanSlice() {
   std::vector<std::pair<KeyIndex*, size_t>> losing;
-  absl::ReaderMutexLock lock(&store_.mutex_);
+  ShardedReaderLock lock(&store_.mutex_);
   FAILPOINT(compactAfterAcquiredBatchTxLock);  // Blocks writers.
   TreeIndex::Cursor it = store_.index_.Seek(resume_);
   size_t revisions = 0;
@@ -166,7 +166,7 @@ void Compactor::DropSlice(const std::vector<std::pair<KeyIndex*, size_t>>& keys)
   unneeded.reserve(keys.size());
   const TimePoint began = clock_.Now();
   {
-    absl::MutexLock lock(&store_.mutex_);
+    ShardedWriterLock lock(&store_.mutex_);
     for (const auto& [key, drop] : keys) {
       unneeded.push_back(store_.index_.DropOldest(*key, drop));
       if (key->empty()) store_.index_.Erase(std::string(key->key()));
@@ -179,7 +179,7 @@ void Compactor::DropSlice(const std::vector<std::pair<KeyIndex*, size_t>>& keys)
 void Compactor::FinishIndex() {
   std::shared_ptr<const RevisionSet> before;
   {
-    absl::ReaderMutexLock lock(&store_.mutex_);
+    ShardedReaderLock lock(&store_.mutex_);
     before = store_.dead_;
   }
   // Copies megabytes, so this runs outside the lock. Only this thread changes the set.
@@ -190,7 +190,7 @@ void Compactor::FinishIndex() {
   FAILPOINT(compactBeforeSetFinishedCompact);
   const TimePoint began = clock_.Now();
   {
-    absl::MutexLock lock(&store_.mutex_);
+    ShardedWriterLock lock(&store_.mutex_);
     store_.dead_ = std::move(dead);
     store_.unsaved_dead_.merge(changed);
     store_.size_in_use_.fetch_sub(dropped_bytes_, std::memory_order_relaxed);
@@ -237,7 +237,7 @@ StatusOr<Compactor::Progress> Compactor::AwaitDurable() {
     return Progress::kWaitDurable;
   }
   request_flush_at_ = TimePoint();
-  absl::ReaderMutexLock lock(&store_.mutex_);
+  ShardedReaderLock lock(&store_.mutex_);
   purgeable_ = store_.dead_;
   store_.backend_->SetPurgeable(purgeable_);
   phase_ = Phase::kPurge;
@@ -251,7 +251,7 @@ StatusOr<Compactor::Progress> Compactor::PurgeOne() {
       store_.backend_->PurgeOneFile(set_too_large ? 0 : kPurgeDeadShare);
   FAILPOINT(compactAfterCommitBatch);
   if (absl::IsResourceExhausted(result.status())) {
-    absl::ReaderMutexLock lock(&store_.mutex_);
+    ShardedReaderLock lock(&store_.mutex_);
     if (store_.scheduled_.empty()) return result.status();
     // The next compaction's purge includes this one's, and its additional dead rows may reduce the
     // space that a rewrite needs.
@@ -278,7 +278,7 @@ StatusOr<Compactor::Progress> Compactor::PurgeOne() {
 
 // Resets the dead set. REQUIRES: no SST file contains a purgeable row.
 void Compactor::ForgetPurged() {
-  absl::MutexLock lock(&store_.mutex_);
+  ShardedWriterLock lock(&store_.mutex_);
   // Keep the set if the index has since dropped more revisions, which are not purgeable yet.
   if (purgeable_ == nullptr || purgeable_->empty() || purgeable_ != store_.dead_) return;
   store_.stale_dead_.merge(purgeable_->ChunkNumbers());
@@ -289,7 +289,7 @@ void Compactor::ForgetPurged() {
 
 bool Compactor::Unfinished() const {
   if (phase_ != Phase::kIdle) return phase_ != Phase::kPurge;
-  absl::ReaderMutexLock lock(&store_.mutex_);
+  ShardedReaderLock lock(&store_.mutex_);
   return !store_.scheduled_.empty();
 }
 

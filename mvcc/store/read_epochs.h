@@ -13,20 +13,25 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 
+#include "base/sharded.h"
+
 namespace kvorum::mvcc {
 
-// Thread-safe.
+// Thread-safe. Reads register in the shard of their thread.
 class ReadEpochs {
+  struct Shard;
+
  public:
   // Keeps a read in its epoch until released or destroyed. It must not outlive the ReadEpochs.
   class Guard {
    public:
     Guard() = default;
-    Guard(Guard&& other) noexcept : epochs_(other.epochs_), epoch_(other.epoch_) {
-      other.epochs_ = nullptr;
+    Guard(Guard&& other) noexcept : shard_(other.shard_), epoch_(other.epoch_) {
+      other.shard_ = nullptr;
     }
     Guard& operator=(Guard&& other) noexcept;
     ~Guard() { Release(); }
@@ -34,8 +39,8 @@ class ReadEpochs {
 
    private:
     friend class ReadEpochs;
-    Guard(ReadEpochs* epochs, int64_t epoch) : epochs_(epochs), epoch_(epoch) {}
-    ReadEpochs* epochs_ = nullptr;
+    Guard(Shard* shard, int64_t epoch) : shard_(shard), epoch_(epoch) {}
+    Shard* shard_ = nullptr;
     int64_t epoch_ = 0;
   };
 
@@ -49,12 +54,14 @@ class ReadEpochs {
   bool QuietBefore(int64_t epoch) const;
 
  private:
-  void Leave(int64_t epoch);
+  struct Shard {
+    absl::Mutex mutex;
+    // The number of open reads per epoch. Epochs without reads are erased.
+    std::map<int64_t, int64_t> inside ABSL_GUARDED_BY(mutex);
+  };
 
-  mutable absl::Mutex mutex_;
-  int64_t current_ ABSL_GUARDED_BY(mutex_) = 0;
-  // The number of open reads per epoch. Epochs without reads are erased.
-  std::map<int64_t, int64_t> inside_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<int64_t> current_ = 0;
+  Sharded<Shard> shards_;
 };
 
 }  // namespace kvorum::mvcc

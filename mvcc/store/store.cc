@@ -27,17 +27,17 @@ Store::Store(std::unique_ptr<Backend> backend, const StoreOptions& options)
 Store::~Store() = default;
 
 Revision Store::compacted_revision() const {
-  absl::ReaderMutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return compacted_;
 }
 
 int64_t Store::key_count() const {
-  absl::ReaderMutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return index_.live_keys();
 }
 
 int64_t Store::index_bytes() const {
-  absl::ReaderMutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return index_.memory_bytes();
 }
 
@@ -52,7 +52,7 @@ void Store::Publish(WriteTxn& txn) {
     left = left.subspan(slice.size());
     // The mutex is not fair: this work between two holds gives waiting readers time to acquire it.
     AddToBatch(slice);
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     FAILPOINT(beforeWritebackBuf);
     ApplyToIndex(slice, &events);
     index_ahead_ = !left.empty();
@@ -115,7 +115,7 @@ Counters Store::MakeCounters() {
   size_in_use_.fetch_add(backend_->TakeSizeDelta(), std::memory_order_relaxed);
   const int64_t high_water = defragmented_.exchange(false) ? 0 : size_bytes();
   size_.store(std::max(high_water, size_in_use_bytes()), std::memory_order_relaxed);
-  absl::ReaderMutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return Counters{.current_revision = current_revision(),
                   .key_rows = index_.revisions(),
                   .size_in_use_bytes = size_in_use_bytes(),
@@ -129,7 +129,7 @@ void Store::NoteFinishedCompaction() {
   std::set<int64_t> stale;
   std::set<int64_t> unsaved;
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     dead = dead_;
     stale.swap(stale_dead_);
     if (finish_wanted_) {
@@ -172,7 +172,7 @@ Status Store::Commit(const CommitPosition& position) {
   commit_write_seconds.Observe(took);
   std::vector<PendingRow> written;  // Freeing the rows is slow, so it happens outside the lock.
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     written = pending_.TakeAll();
   }
   if (options_.events != nullptr) options_.events->Flush();
@@ -186,14 +186,14 @@ Error Store::Compact(Revision revision) {
   backend_->batch().Put(Bucket::kMeta, kScheduledCompactKey, EncodeRowKey({.main = revision}));
   FAILPOINT(compactBeforeCommitScheduledCompact);
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     job.hash_wanted = finished_ == compacted_;
     compacted_ = revision;
   }
   // Reads in the new epoch see the compaction. Older reads may still need what it removes.
   job.epoch = epochs_.Advance();
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     scheduled_.push_back(job);
   }
   if (options_.events != nullptr) {

@@ -2,7 +2,6 @@
 // Store is the multi-version key space. See mvcc.h for the contract and store_txn.h for writes.
 
 #include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <cstdint>
@@ -16,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
+#include "base/threads/sharded_mutex.h"
 #include "base/types.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/index/tree_index.h"
@@ -82,7 +82,7 @@ class Store {
 
   StatusOr<RangeResult> Range(const KeyRange& range, const RangeOptions& options = {}) const;
   // Like Range, but returns nullopt if the read needs the backend or more than about `max_rows`
-  // rows. It blocks only on the store's lock.
+  // rows. It blocks only on the store's lock. A get of a small row writes no shared cache line.
   std::optional<RangeResult> TryRangeInMemory(const KeyRange& range, const RangeOptions& options,
                                               int64_t max_rows = 64) const;
   // Returns the size of Range's result from the index alone, or nullopt if that takes more than
@@ -127,7 +127,7 @@ class Store {
   int64_t size_bytes() const { return size_.load(std::memory_order_relaxed); }
   // Returns the position of the last commit before Open, where replay begins; 0 for a new store.
   CommitPosition opened_at() const { return opened_at_; }
-  // Returns the number of reads in progress.
+  // Returns the number of reads in progress, except those of TryRangeInMemory.
   int64_t open_reads() const { return epochs_.open(); }
   // Evicts cached rows that have not been read since the last call. Call it periodically.
   void ForgetUnread();
@@ -163,13 +163,13 @@ class Store {
   void StartScan(Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void ScanSlice(Scan* scan, int64_t max_keys) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void Visit(const KeyIndex& key, Scan* scan) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
-  SharedBytes RowInMemory(const KeyIndex& key, const RowRevision& revision) const
+  const SharedBytes* RowInMemory(const KeyIndex& key, const RowRevision& revision) const
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   Status FetchMissing(Scan* scan) const;
   Status FetchSome(std::span<const MissingRow> missing, bool in_runs, std::vector<Row>* rows) const;
   Status FetchRuns(std::span<const MissingRow> missing, std::vector<Row>* rows) const;
   StatusOr<SharedBytes> FetchFrom(Iterator& it, const RowRevision& revision, bool step) const;
-  void FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const;
+  void FillCache(const Scan& scan, std::vector<MissingRow> fetched) const;
   StatusOr<SharedBytes> FetchRow(const RowRevision& revision) const;
 
   // store_events.cc: returns all rows with first <= main <= last, including dead rows. The caller
@@ -207,7 +207,7 @@ class Store {
   mutable ReadEpochs epochs_;
 
   // Lock order: no other lock of this module is taken while this one is held.
-  mutable absl::Mutex mutex_;
+  mutable ShardedMutex mutex_;
   TreeIndex index_ ABSL_GUARDED_BY(mutex_);
   // True while the index holds a part of the next revision. Its counters of live keys then match no
   // revision.

@@ -10,7 +10,7 @@ namespace kvorum::mvcc {
 std::unique_ptr<RowReader> Store::ReadRows(Revision first, Revision last, Reading reading) const {
   std::vector<PendingRow> pending;
   {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     for (const PendingRow& row : pending_.From({.main = first})) {
       if (row.revision.main > last) break;
       pending.push_back(row);

@@ -48,7 +48,7 @@ StatusOr<bool> Store::HistoryHash::Step() {
 }
 
 void Store::HistoryHash::PlanSlice() {
-  absl::ReaderMutexLock lock(&store_.mutex_);
+  ShardedReaderLock lock(&store_.mutex_);
   TreeIndex::Cursor it = store_.index_.Seek(resume_);
   for (int64_t n = 0; n < kSliceKeys && it.valid(); ++n, it.Next()) PlanKey(*it);
   planned_ = !it.valid();
@@ -88,7 +88,7 @@ StatusOr<HashKvResult> Store::HashKv(Revision revision) const {
   const ReadEpochs::Guard guard = epochs_.Enter();
   HashKvResult result;
   {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     result.current = current_revision();
     if (const std::optional<CompactionHash> stored = compaction_hashes_.Find(revision)) {
       result.hash = stored->hash;
@@ -117,7 +117,7 @@ StatusOr<HashKvResult> Store::HashKv(Revision revision) const {
 }
 
 std::vector<CompactionHash> Store::compaction_hashes() const {
-  absl::ReaderMutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return compaction_hashes_.all();
 }
 
@@ -149,11 +149,11 @@ std::unique_ptr<LogicalRows> Store::NewLogicalRows(NewRows new_rows) const {
   for (;;) {
     std::shared_ptr<const RevisionSet> dead;
     {
-      absl::ReaderMutexLock lock(&mutex_);
+      ShardedReaderLock lock(&mutex_);
       dead = dead_;
     }
     std::unique_ptr<Iterator> rows = (*backend_.*new_rows)();
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     // If a compaction finished in between, the set and the rows may not match, so retry.
     if (dead == dead_) {
       return std::make_unique<LogicalRows>(

@@ -70,7 +70,7 @@ StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
 }
 
 Status Store::Loader::Run() {
-  absl::MutexLock lock(&store.mutex_);
+  ShardedWriterLock lock(&store.mutex_);
   RETURN_IF_ERROR(ReadMeta());
   RETURN_IF_ERROR(ReadDead());
   RETURN_IF_ERROR(ReadRows());

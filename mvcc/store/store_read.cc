@@ -13,6 +13,12 @@ namespace {
 // A read that fetches up to this many rows may evict cached rows. Larger reads only fill free
 // capacity.
 constexpr size_t kCachedFetches = 64;
+// Evicting takes the store's lock exclusively, so only one in this many reads of a thread may do
+// it. A frequently read row still enters a full cache soon.
+constexpr unsigned kReadsPerEviction = 16;
+// A get copies a row of up to this size instead of sharing it. The reference count of a frequently
+// read row would be a contended cache line.
+constexpr size_t kCopiedRowBytes = 16 << 10;
 // Up to this many rows are fetched by point lookups, without an iterator.
 constexpr size_t kSingleFetches = 32;
 // Maximum number of rows requested from the disk at once. Their blocks wait in the page cache.
@@ -27,6 +33,11 @@ metrics::Counter& rows_fetched_total =
     metrics::Default().AddCounter("kvorum_mvcc_rows_fetched_total",
                                   "Total number of records that range requests read from the "
                                   "RocksDB backend because they were not cached in memory.");
+
+bool TakeTurnToEvict() {
+  thread_local unsigned reads = 0;
+  return reads++ % kReadsPerEviction == 0;
+}
 
 bool BeyondEnd(const KeyRange& range, std::string_view key) {
   return !range.unbounded() && key >= range.end;
@@ -69,6 +80,7 @@ void Store::StartScan(Scan* scan) const {
     return;
   }
   scan->counted = scan->options.uncounted;
+  scan->cache_full = !cache_.HasCapacity();
   if (scan->range.single()) {
     const KeyIndex* key = index_.Find(scan->range.key);
     if (key != nullptr) Visit(*key, scan);
@@ -101,18 +113,26 @@ void Store::Visit(const KeyIndex& key, Scan* scan) const {
     scan->result.rows.push_back({meta->modified, SharedBytes(kv.Encode())});
     return;
   }
-  SharedBytes bytes = RowInMemory(key, meta->modified);
-  if (bytes.empty()) scan->missing.push_back({meta->modified, scan->result.rows.size()});
-  scan->result.rows.push_back({meta->modified, std::move(bytes)});
+  std::vector<Row>& rows = scan->result.rows;
+  const SharedBytes* const bytes = RowInMemory(key, meta->modified);
+  if (bytes == nullptr) {
+    scan->missing.push_back({meta->modified, rows.size(), meta->modified == key.modified()});
+    rows.push_back({meta->modified, SharedBytes()});
+  } else if (scan->copies_small_rows && bytes->size() <= kCopiedRowBytes) {
+    rows.push_back({meta->modified, SharedBytes(std::string(bytes->view()))});
+  } else {
+    rows.push_back({meta->modified, *bytes});
+  }
 }
 
-SharedBytes Store::RowInMemory(const KeyIndex& key, const RowRevision& revision) const {
+// Returns null if the row is only in the backend.
+const SharedBytes* Store::RowInMemory(const KeyIndex& key, const RowRevision& revision) const {
   if (revision == key.modified()) {
-    SharedBytes cached = ValueCache::Get(key);
-    if (!cached.empty()) return cached;
+    const SharedBytes& cached = ValueCache::Get(key);
+    if (!cached.empty()) return &cached;
   }
   const PendingRow* pending = pending_.Find(revision);
-  return pending != nullptr ? pending->bytes : SharedBytes();
+  return pending != nullptr ? &pending->bytes : nullptr;
 }
 
 void Store::ScanSlice(Scan* scan, int64_t max_keys) const {
@@ -143,12 +163,12 @@ StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& op
   const ReadEpochs::Guard guard = epochs_.Enter();
   Scan scan{.range = range, .options = options};
   {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     StartScan(&scan);
     if (!scan.done) ScanSlice(&scan, kSliceKeys);
   }
   while (!scan.done) {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     ScanSlice(&scan, kSliceKeys);
   }
   RETURN_IF_ERROR(FetchMissing(&scan));
@@ -158,9 +178,9 @@ StatusOr<RangeResult> Store::Range(const KeyRange& range, const RangeOptions& op
 std::optional<RangeResult> Store::TryRangeInMemory(const KeyRange& range,
                                                    const RangeOptions& options,
                                                    int64_t max_rows) const {
-  const ReadEpochs::Guard guard = epochs_.Enter();
-  Scan scan{.range = range, .options = options};
-  absl::ReaderMutexLock lock(&mutex_);
+  Scan scan{.range = range, .options = options, .copies_small_rows = range.single()};
+  // The read needs no epoch, because it holds the lock throughout and does not use the backend.
+  ShardedReaderLock lock(&mutex_);
   StartScan(&scan);
   const int64_t rows =
       options.limit > 0 ? std::min(options.limit, scan.result.count) : scan.result.count;
@@ -179,7 +199,7 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
   };
   std::string resume;
   for (std::string_view from = range.key;; from = resume) {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     const Revision current = current_revision();
     const Revision at = options.revision.value() > 0 ? options.revision : current;
     if (at > current || at < compacted_) return RangeSize();
@@ -217,7 +237,7 @@ Status Store::FetchMissing(Scan* scan) const {
     RETURN_IF_ERROR(FetchSome(left.first(count), missing.size() > kSingleFetches, &rows));
     left = left.subspan(count);
   }
-  FillCache(rows, missing);
+  FillCache(*scan, std::move(missing));
   return absl::OkStatus();
 }
 
@@ -289,10 +309,13 @@ StatusOr<SharedBytes> Store::FetchRow(const RowRevision& revision) const {
   return SharedBytes(*std::move(value));
 }
 
-void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow>& fetched) const {
+void Store::FillCache(const Scan& scan, std::vector<MissingRow> fetched) const {
+  const std::vector<Row>& rows = scan.result.rows;
   const bool evict = fetched.size() <= kCachedFetches;
+  std::erase_if(fetched, [](const MissingRow& row) { return !row.newest; });
+  if (fetched.empty() || (scan.cache_full && !(evict && TakeTurnToEvict()))) return;
   for (size_t begin = 0; begin < fetched.size(); begin += kCachedFetches) {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     for (size_t i = begin; i < std::min(begin + kCachedFetches, fetched.size()); ++i) {
       if (!evict && !cache_.HasCapacity()) return;
       const Row& row = rows[fetched[i].index];
@@ -312,7 +335,7 @@ void Store::FillCache(const std::vector<Row>& rows, const std::vector<MissingRow
 
 void Store::ForgetUnread() {
   for (bool more = true; more;) {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     more = cache_.ForgetUnread(kSliceKeys);
   }
 }
@@ -320,7 +343,7 @@ void Store::ForgetUnread() {
 StatusOr<std::optional<Row>> Store::ReadRow(const RowRevision& revision) const {
   const ReadEpochs::Guard guard = epochs_.Enter();
   {
-    absl::ReaderMutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     if (const PendingRow* pending = pending_.Find(revision)) {
       if (pending->tombstone) return std::optional<Row>();
       return std::optional<Row>(Row{revision, pending->bytes});

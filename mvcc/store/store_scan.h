@@ -12,7 +12,8 @@ namespace kvorum::mvcc {
 // A row that must be fetched from the backend. Sorts in the backend's order.
 struct Store::MissingRow {
   RowRevision revision;
-  size_t index = 0;  // Position in result.rows.
+  size_t index = 0;     // Position in result.rows.
+  bool newest = false;  // True if it was the key's newest row, which the value cache can hold.
 
   friend auto operator<=>(const MissingRow&, const MissingRow&) = default;
 };
@@ -28,7 +29,9 @@ struct Store::Scan {
   Revision at;
   bool counted = false;  // True once result.count is final.
   bool done = false;
-  std::string resume;  // The first key of the next slice.
+  bool copies_small_rows = false;
+  bool cache_full = false;  // The state of the value cache when the scan began.
+  std::string resume;       // The first key of the next slice.
   std::vector<MissingRow> missing;
   RangeResult result;
 

@@ -42,7 +42,7 @@ std::optional<KeyMeta> WriteTxn::Lookup(std::string_view key) const {
                    .version = change->version,
                    .lease = change->lease};
   }
-  absl::ReaderMutexLock lock(&store_->mutex_);
+  ShardedReaderLock lock(&store_->mutex_);
   const KeyIndex* found = store_->index_.Find(key);
   return found == nullptr ? std::nullopt : found->Latest();
 }

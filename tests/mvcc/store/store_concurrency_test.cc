@@ -136,5 +136,30 @@ TEST_F(StoreConcurrencyTest, ReadersSeeTransactionsAtomically) {
   }
 }
 
+// A get that begins after another has ended, on any thread, must not return an older revision.
+TEST_F(StoreConcurrencyTest, GetsNeverGoBackInTime) {
+  const auto newest = std::make_shared<std::atomic<int64_t>>(Put("hot", "").value());
+  for (int i = 0; i < 3; ++i) {
+    Run([this, newest](Random&) {
+      const Revision before(newest->load());
+      std::optional<RangeResult> result = store_->TryRangeInMemory({"hot"}, {});
+      if (!result) result = Range("hot");
+      ASSERT_EQ(result->rows.size(), 1u);
+      const auto kv = KeyValueView::Parse(result->rows[0].bytes.view());
+      ASSERT_TRUE(kv);
+      ASSERT_EQ(kv->mod_revision, result->current);
+      ASSERT_GE(result->current, before);
+      newest->store(result->current.value());
+    });
+  }
+  Compactor compactor(*store_, SystemClock());
+  for (int n = 1; n < 5000 && !HasFailure(); ++n) {
+    newest->store(Put("hot", std::to_string(n)).value());
+    if (n % 10 == 0) Commit();
+    if (n % 500 == 0) (void)store_->Compact(store_->current_revision());
+    ASSERT_OK(compactor.Step());
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc

@@ -235,5 +235,38 @@ TEST_F(StoreTest, MissingDatabaseIsNotTreatedAsNew) {
   EXPECT_FALSE(OpenStoreDir(DirOptions()).ok());
 }
 
+TEST_F(StoreTest, GetsOfASmallRowShareNoReferenceCount) {
+  Put("small", "1");
+  Put("large", std::string(32 << 10, 'x'));
+  const auto shares_row = [this](std::string_view key) {
+    const auto first = store_->TryRangeInMemory({key}, {});
+    const auto second = store_->TryRangeInMemory({key}, {});
+    return first.value().rows.at(0).bytes.view().data() ==
+           second.value().rows.at(0).bytes.view().data();
+  };
+  EXPECT_FALSE(shares_row("small"));
+  EXPECT_TRUE(shares_row("large"));
+}
+
+TEST_F(StoreTest, AFullCacheAdmitsFrequentlyReadRowsButFewOthers) {
+  options_.value_cache_bytes = 64 << 10;
+  constexpr int kKeys = 1000;
+  for (int i = 0; i < kKeys; ++i) Put("k" + std::to_string(i), std::string(100, 'x'));
+  Put("hot", "1");
+  CommitAndReopen();
+  const auto cached = [this](const std::string& key) {
+    return store_->TryRangeInMemory({key}, {}).has_value();
+  };
+  int admitted = 0;
+  for (int i = 0; i < kKeys; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    Range(key);
+    if (i >= kKeys / 2 && cached(key)) ++admitted;
+  }
+  EXPECT_LT(admitted, kKeys / 10);
+  for (int i = 0; i < 16; ++i) Range("hot");
+  EXPECT_TRUE(cached("hot"));
+}
+
 }  // namespace
 }  // namespace kvorum::mvcc
