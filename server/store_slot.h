@@ -8,12 +8,15 @@
 //
 // Threads: any thread may call the getters; only the apply stage calls the setters. A returned
 // store stays valid while it is held but can be superseded at any time, so each read must use a
-// single Get.
+// single Get. The getters write no cache line that threads share.
 
-#include <atomic>
+#include <absl/base/thread_annotations.h>
+
 #include <memory>
 #include <utility>
 
+#include "base/sharded.h"
+#include "base/threads/sharded_mutex.h"
 #include "mvcc/store/store.h"
 
 namespace kvorum::server {
@@ -21,26 +24,39 @@ namespace kvorum::server {
 class StoreSlot {
  public:
   // Returns the store for statistics and for the stages that write. Never returns null.
-  std::shared_ptr<mvcc::Store> Get() const { return store_.load(std::memory_order_acquire); }
+  std::shared_ptr<mvcc::Store> Get() const {
+    ShardedReaderLock lock(&mutex_);
+    return store_.local();
+  }
   // Returns the store for reading records, or null while the slot holds a placeholder.
   std::shared_ptr<mvcc::Store> GetReadable() const {
-    return readable_.load(std::memory_order_acquire);
+    ShardedReaderLock lock(&mutex_);
+    return readable_ ? store_.local() : nullptr;
+  }
+  // Returns a pointer that expires with the store. A weak_ptr made from Get may expire sooner.
+  std::weak_ptr<mvcc::Store> GetWeak() const {
+    ShardedReaderLock lock(&mutex_);
+    return store_.weak();
   }
   // Shorthand for a single call, as in slot->Range(...).
   std::shared_ptr<mvcc::Store> operator->() const { return Get(); }
 
-  void Set(std::shared_ptr<mvcc::Store> store) {
-    store_.store(store, std::memory_order_release);
-    readable_.store(std::move(store), std::memory_order_release);
-  }
+  void Set(std::shared_ptr<mvcc::Store> store) { Replace(std::move(store), /*readable=*/true); }
   void SetPlaceholder(std::shared_ptr<mvcc::Store> placeholder) {
-    readable_.store(nullptr, std::memory_order_release);
-    store_.store(std::move(placeholder), std::memory_order_release);
+    Replace(std::move(placeholder), /*readable=*/false);
   }
 
  private:
-  std::atomic<std::shared_ptr<mvcc::Store>> store_;
-  std::atomic<std::shared_ptr<mvcc::Store>> readable_;
+  void Replace(std::shared_ptr<mvcc::Store> store, bool readable) {
+    ShardedPtr<mvcc::Store> other(std::move(store));  // Releases the old store after the lock.
+    ShardedWriterLock lock(&mutex_);
+    std::swap(store_, other);
+    readable_ = readable;
+  }
+
+  mutable ShardedMutex mutex_;
+  ShardedPtr<mvcc::Store> store_ ABSL_GUARDED_BY(mutex_);
+  bool readable_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::server

@@ -77,7 +77,7 @@ void AuthStore::CountChange(mvcc::Batch& batch) {
 
 Error AuthStore::Enable(mvcc::Batch& batch) {
   if (enabled()) return Error::kOk;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto root = users_.find(kRootName);
   if (root == users_.end()) return Error::kRootUserNotExist;
   const auto& roles = root->second.roles();
@@ -91,7 +91,7 @@ Error AuthStore::Enable(mvcc::Batch& batch) {
 void AuthStore::Disable(mvcc::Batch& batch) {
   if (!enabled()) return;
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     batch.Put(mvcc::Bucket::kAuth, mvcc::kAuthEnabledKey, std::string_view("\0", 1));
     CountChange(batch);
     enabled_.store(false, std::memory_order_release);
@@ -114,7 +114,7 @@ Error AuthStore::Authenticate(const etcdserverpb::InternalAuthenticateRequest& r
 
 Error AuthStore::AddUser(const etcdserverpb::AuthUserAddRequest& request, mvcc::Batch& batch) {
   if (request.name().empty()) return Error::kUserEmpty;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   if (users_.contains(request.name())) return Error::kUserAlreadyExists;
   authpb::User user;
   user.set_name(request.name());
@@ -135,7 +135,7 @@ Error AuthStore::DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request,
                             mvcc::Batch& batch) {
   if (enabled() && request.name() == kRootName) return Error::kInvalidAuthManagement;
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     if (users_.erase(request.name()) == 0) return Error::kUserNotFound;
     password_revisions_.erase(request.name());
     batch.Delete(mvcc::Bucket::kAuthUsers, request.name());
@@ -149,7 +149,7 @@ Error AuthStore::DeleteUser(const etcdserverpb::AuthUserDeleteRequest& request,
 Error AuthStore::ChangePassword(const etcdserverpb::AuthUserChangePasswordRequest& request,
                                 mvcc::Batch& batch) {
   {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     const auto it = users_.find(request.name());
     if (it == users_.end()) return Error::kUserNotFound;
     authpb::User user = it->second;
@@ -170,7 +170,7 @@ Error AuthStore::ChangePassword(const etcdserverpb::AuthUserChangePasswordReques
 
 Error AuthStore::GrantRole(const etcdserverpb::AuthUserGrantRoleRequest& request,
                            mvcc::Batch& batch) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto it = users_.find(request.user());
   if (it == users_.end()) return Error::kUserNotFound;
   // The root role can be granted without having been created.
@@ -193,7 +193,7 @@ Error AuthStore::RevokeRole(const etcdserverpb::AuthUserRevokeRoleRequest& reque
   if (enabled() && request.name() == kRootName && request.role() == kRootName) {
     return Error::kInvalidAuthManagement;
   }
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto it = users_.find(request.name());
   if (it == users_.end()) return Error::kUserNotFound;
   authpb::User user = it->second;
@@ -209,7 +209,7 @@ Error AuthStore::RevokeRole(const etcdserverpb::AuthUserRevokeRoleRequest& reque
 
 Error AuthStore::AddRole(const etcdserverpb::AuthRoleAddRequest& request, mvcc::Batch& batch) {
   if (request.name().empty()) return Error::kRoleEmpty;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   if (roles_.contains(request.name())) return Error::kRoleAlreadyExists;
   authpb::Role role;
   role.set_name(request.name());
@@ -222,7 +222,7 @@ Error AuthStore::AddRole(const etcdserverpb::AuthRoleAddRequest& request, mvcc::
 Error AuthStore::DeleteRole(const etcdserverpb::AuthRoleDeleteRequest& request,
                             mvcc::Batch& batch) {
   if (enabled() && request.role() == kRootName) return Error::kInvalidAuthManagement;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   if (roles_.erase(request.role()) == 0) return Error::kRoleNotFound;
   batch.Delete(mvcc::Bucket::kAuthRoles, request.role());
   for (auto& [name, user] : users_) {
@@ -239,7 +239,7 @@ Error AuthStore::GrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequ
   if (!request.has_perm()) return Error::kPermissionNotGiven;
   const authpb::Permission& granted = request.perm();
   if (!IsPermissionRange(granted.key(), granted.range_end())) return Error::kInvalidAuthManagement;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto it = roles_.find(request.name());
   if (it == roles_.end()) return Error::kRoleNotFound;
   authpb::Role role = it->second;
@@ -261,7 +261,7 @@ Error AuthStore::GrantPermission(const etcdserverpb::AuthRoleGrantPermissionRequ
 
 Error AuthStore::RevokePermission(const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                   mvcc::Batch& batch) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto it = roles_.find(request.role());
   if (it == roles_.end()) return Error::kRoleNotFound;
   authpb::Role role = it->second;

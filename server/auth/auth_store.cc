@@ -73,7 +73,7 @@ Status AuthStore::Load(mvcc::Backend& backend) {
     changed.push_back(std::move(name));
   }
 
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   permitted_.clear();
   users_ = std::move(users);
   roles_ = std::move(roles);
@@ -94,7 +94,7 @@ Error AuthStore::FindToken(std::string_view token, AuthInfo* user) const {
 
 bool AuthStore::PredatesPassword(const AuthInfo& user) const {
   if (user.revision >= revision()) return false;  // The common case takes no lock.
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto since = password_revisions_.find(user.username);
   return since == password_revisions_.end() || user.revision < since->second;
 }
@@ -124,32 +124,49 @@ Error AuthStore::May(const AuthInfo& user, Access Permitted::*what, std::string_
   if (!enabled()) return Error::kOk;
   if (user.revision == 0) return Error::kUserEmpty;
   if (user.revision < revision()) return Error::kAuthOldRevision;
-  absl::MutexLock lock(&mutex_);
-  const auto found = users_.find(user.username);
-  if (found == users_.end()) return Error::kPermissionDenied;
-  if (IsRoot(found->second)) return Error::kOk;
-  const bool covered = (PermittedTo(found->second).*what).Permits(key, end);
-  return covered ? Error::kOk : Error::kPermissionDenied;
+  {
+    ShardedReaderLock lock(&mutex_);
+    if (const auto decision = Decide(user.username, what, key, end)) return *decision;
+  }
+  return FillCacheAndDecide(user.username, what, key, end);
+}
+
+std::optional<Error> AuthStore::Decide(const std::string& username, Access Permitted::*what,
+                                       std::string_view key, std::string_view end) const {
+  const auto user = users_.find(username);
+  if (user == users_.end()) return Error::kPermissionDenied;
+  if (IsRoot(user->second)) return Error::kOk;
+  const auto cached = permitted_.find(username);
+  if (cached == permitted_.end()) return std::nullopt;
+  const Access& access = cached->second.*what;
+  if (!access.ranges.Cover(key, end)) return Error::kPermissionDenied;
+  if (!IsReversedRange(key, end)) return Error::kOk;
+  if (!access.tree) return std::nullopt;
+  return access.tree->PermitsReversed(key, end) ? Error::kOk : Error::kPermissionDenied;
+}
+
+Error AuthStore::FillCacheAndDecide(const std::string& username, Access Permitted::*what,
+                                    std::string_view key, std::string_view end) const {
+  ShardedWriterLock lock(&mutex_);
+  if (const auto user = users_.find(username); user != users_.end()) {
+    Access& access = PermittedTo(username, user->second).*what;
+    if (IsReversedRange(key, end) && !access.tree) access.tree.emplace(access.permissions);
+  }
+  return *Decide(username, what, key, end);
 }
 
 Error AuthStore::MayAdminister(const AuthInfo& user) const {
   if (!enabled()) return Error::kOk;
   if (user.username.empty()) return Error::kUserEmpty;
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto found = users_.find(user.username);
   if (found == users_.end()) return Error::kUserNotFound;
   return IsRoot(found->second) ? Error::kOk : Error::kPermissionDenied;
 }
 
-bool AuthStore::Access::Permits(std::string_view key, std::string_view end) {
-  if (!ranges.Cover(key, end)) return false;
-  if (!IsReversedRange(key, end)) return true;
-  if (!tree) tree.emplace(permissions);
-  return tree->PermitsReversed(key, end);
-}
-
-AuthStore::Permitted& AuthStore::PermittedTo(const authpb::User& user) const {
-  const auto [it, is_new] = permitted_.try_emplace(user.name());
+AuthStore::Permitted& AuthStore::PermittedTo(const std::string& username,
+                                             const authpb::User& user) const {
+  const auto [it, is_new] = permitted_.try_emplace(username);
   if (!is_new) return it->second;
   for (const std::string& name : user.roles()) {
     const auto role = roles_.find(name);
@@ -175,23 +192,23 @@ bool AuthStore::HasRole(std::string_view user, std::string_view role) const {
 }
 
 std::vector<std::string> AuthStore::Users() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return NamesOf(users_);
 }
 
 std::vector<std::string> AuthStore::Roles() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return NamesOf(roles_);
 }
 
 std::optional<authpb::User> AuthStore::FindUser(std::string_view name) const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto it = users_.find(name);
   return it == users_.end() ? std::nullopt : std::optional(it->second);
 }
 
 std::optional<authpb::Role> AuthStore::FindRole(std::string_view name) const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto it = roles_.find(name);
   return it == roles_.end() ? std::nullopt : std::optional(it->second);
 }

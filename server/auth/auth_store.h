@@ -23,7 +23,6 @@
 // server/storage/schema/auth*.go.
 
 #include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <cstdint>
@@ -36,6 +35,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/threads/sharded_mutex.h"
 #include "mvcc/backend/backend.h"
 #include "proto/auth.pb.h"
 #include "proto/raft_internal.pb.h"
@@ -126,8 +126,6 @@ class AuthStore {
  private:
   // The permissions of one user for one kind of access.
   struct Access {
-    bool Permits(std::string_view key, std::string_view end);
-
     KeyRanges ranges;
     std::vector<const authpb::Permission*> permissions;  // Point into `roles_`, in etcd's order.
     std::optional<PermissionTree> tree;                  // Built for the first reversed range.
@@ -142,7 +140,14 @@ class AuthStore {
 
   Error May(const AuthInfo& user, Access Permitted::*what, std::string_view key,
             std::string_view end) const;
-  Permitted& PermittedTo(const authpb::User& user) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Returns nullopt if the decision needs permissions that are not cached yet.
+  std::optional<Error> Decide(const std::string& username, Access Permitted::*what,
+                              std::string_view key, std::string_view end) const
+      ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  Error FillCacheAndDecide(const std::string& username, Access Permitted::*what,
+                           std::string_view key, std::string_view end) const;
+  Permitted& PermittedTo(const std::string& username, const authpb::User& user) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   void Put(const authpb::User& user, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Put(const authpb::Role& role, mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -153,7 +158,7 @@ class AuthStore {
   std::atomic<bool> enabled_ = false;
   std::atomic<uint64_t> revision_ = 1;
 
-  mutable absl::Mutex mutex_;
+  mutable ShardedMutex mutex_;
   std::map<std::string, authpb::User, std::less<>> users_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, authpb::Role, std::less<>> roles_ ABSL_GUARDED_BY(mutex_);
   // For each user in `users_`, the oldest revision at which this member knows that the user had the

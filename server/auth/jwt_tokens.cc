@@ -117,22 +117,19 @@ StatusOr<JwtText> JwtTokens::Check(std::string_view token, WallTime now) const {
 }
 
 std::optional<AuthInfo> JwtTokens::Recall(std::string_view token, WallTime now) {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto known = good_.Find(token);
   if (known == good_.end()) return std::nullopt;
-  if (known->second.end && now >= *known->second.end) {
-    good_.Erase(known);
-    return std::nullopt;
-  }
-  good_.Use(known);
+  if (known->second.end && now >= *known->second.end) return std::nullopt;
+  good_.Mark(known);
   return known->second.user;
 }
 
 void JwtTokens::Remember(std::string_view token, const JwtText& parsed) {
   if (token.size() > kRememberedBytesMax) return;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   if (good_.Find(token) != good_.end()) return;  // A concurrent call has cached it.
-  if (good_.size() >= kRememberedMax) good_.Erase(good_.begin());
+  if (good_.size() >= kRememberedMax) good_.Erase(good_.NextToEvict());
   good_.Insert(std::string(token), {.user = parsed.user, .end = parsed.end});
 }
 

@@ -3,13 +3,11 @@
 // member with the key can verify them, so a login needs no Raft entry. This class cannot revoke a
 // token; AuthStore rejects outdated tokens by their revision.
 //
-// Verifying a signature costs more than the rest of a request, so valid tokens are cached until
-// they expire.
+// Verifying a signature costs more than the rest of a request, so valid tokens are cached.
 //
 // Thread-safe. Follows etcd server/auth/jwt.go and options.go.
 
 #include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 
 #include <cstddef>
 #include <map>
@@ -21,6 +19,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "base/threads/sharded_mutex.h"
 #include "server/auth/jwt_format.h"
 #include "server/auth/jwt_key.h"
 #include "server/auth/lru_map.h"
@@ -64,7 +63,7 @@ class JwtTokens : public TokenProvider {
   const Duration ttl_;
   const Clock* const clock_;
 
-  absl::Mutex mutex_;
+  ShardedMutex mutex_;
   LruMap<Good> good_ ABSL_GUARDED_BY(mutex_);
 };
 

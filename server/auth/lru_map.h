@@ -1,7 +1,10 @@
 #pragma once
 // A string-keyed map that keeps its entries in least-recently-used order, so that idle entries can
-// be found without a search. Not thread-safe.
+// be found without a search.
+//
+// Find and Mark may run concurrently under a reader lock. The other methods are not thread-safe.
 
+#include <atomic>
 #include <cstddef>
 #include <list>
 #include <string>
@@ -14,8 +17,13 @@ namespace kvorum::server {
 template <typename Value>
 class LruMap {
  public:
-  // `first` is the key, as in a std::map.
-  using Entry = std::pair<const std::string, Value>;
+  struct Entry {
+    Entry(std::string key, Value value) : first(std::move(key)), second(std::move(value)) {}
+
+    const std::string first;  // The key, as in a std::map.
+    Value second;
+    std::atomic<bool> marked = false;
+  };
   using iterator = typename std::list<Entry>::iterator;
 
   size_t size() const { return entries_.size(); }
@@ -29,8 +37,24 @@ class LruMap {
     const auto it = places_.find(key);
     return it == places_.end() ? entries_.end() : it->second;
   }
-  // Marks `entry` as the most recently used.
+  // Makes `entry` the most recently used.
   void Use(iterator entry) { entries_.splice(entries_.end(), entries_, entry); }
+  // Records a use without reordering, and without a write if the entry is already marked.
+  void Mark(iterator entry) {
+    if (!entry->marked.load(std::memory_order_relaxed)) entry->marked.store(true);
+  }
+  // If `entry` is marked, clears the mark, calls Use and returns true.
+  bool UseIfMarked(iterator entry) {
+    if (!entry->marked.exchange(false)) return false;
+    Use(entry);
+    return true;
+  }
+  // Returns the oldest entry that has no mark, as the CLOCK algorithm does. REQUIRES: !empty().
+  iterator NextToEvict() {
+    while (UseIfMarked(begin())) {
+    }
+    return begin();
+  }
 
   // Inserts an entry as the most recently used. REQUIRES: the key is absent.
   iterator Insert(std::string key, Value value) {

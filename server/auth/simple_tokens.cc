@@ -12,9 +12,13 @@ namespace {
 
 constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 constexpr size_t kPrefixLength = 16;
-// A call adds at most one token and evicts up to two, so expired tokens do not accumulate and no
-// single call has to evict a large backlog.
-constexpr int kDropsPerCall = 2;
+// A login adds one token and evicts up to two, and lookups sweep a bounded number periodically. So
+// expired tokens do not accumulate, and no single call has to evict a large backlog.
+constexpr int kDropsPerLogin = 2;
+constexpr int kDropsPerSweep = 1000;
+constexpr Duration kSweepInterval = std::chrono::seconds(1);
+// A use is not recorded this soon after another, because all event loops may use the same token.
+constexpr Duration kLastUseResolution = std::chrono::milliseconds(1);
 
 }  // namespace
 
@@ -40,15 +44,15 @@ std::string SimpleTokens::NewPrefix() {
 Error SimpleTokens::Assign(const AuthInfo& user, std::string_view prefix, Index index,
                            std::string* token) {
   *token = StrCat(prefix, ".", index.value() - 1);
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const TimePoint now = clock_->Now();
-  DropIdle(now);
+  DropIdle(now, kDropsPerLogin);
   // Each entry is applied once. If a token nevertheless repeats, the later user owns it.
   if (const auto known = tokens_.Find(*token); known != tokens_.end()) Drop(known);
-  if (tokens_.size() >= kTokensMax) Drop(tokens_.begin());
+  if (tokens_.size() >= kTokensMax) Drop(tokens_.NextToEvict());
   const auto owner = users_.try_emplace(user.username, 0).first;
   ++owner->second;
-  tokens_.Insert(*token, {.user = owner, .last_use = now});
+  tokens_.Insert(*token, Token(owner, now));
   return Error::kOk;
 }
 
@@ -67,18 +71,21 @@ Index SimpleTokens::EntryOf(std::string_view token) const {
 }
 
 std::optional<AuthInfo> SimpleTokens::Find(std::string_view token, uint64_t revision) {
-  absl::MutexLock lock(&mutex_);
   const TimePoint now = clock_->Now();
-  DropIdle(now);
+  SweepIfDue(now);
+  ShardedReaderLock lock(&mutex_);
   const auto known = tokens_.Find(token);
   if (known == tokens_.end() || IsOver(known->second, now)) return std::nullopt;
-  known->second.last_use = now;
-  tokens_.Use(known);
+  TimePoint last_use = known->second.last_use.load();
+  if (now - last_use >= kLastUseResolution) {
+    known->second.last_use.compare_exchange_strong(last_use, now);
+  }
+  tokens_.Mark(known);
   return AuthInfo{.username = known->second.user->first, .revision = revision};
 }
 
 void SimpleTokens::InvalidateUser(std::string_view username) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto user = users_.find(username);
   if (user == users_.end()) return;
   size_t left = user->second;  // Dropping the last token also erases `user`.
@@ -90,15 +97,25 @@ void SimpleTokens::InvalidateUser(std::string_view username) {
 }
 
 void SimpleTokens::InvalidateAll() {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   tokens_.Clear();
   users_.clear();
 }
 
-void SimpleTokens::DropIdle(TimePoint now) {
-  for (int i = 0; i < kDropsPerCall && !tokens_.empty(); ++i) {
-    if (!IsOver(tokens_.begin()->second, now)) return;
-    Drop(tokens_.begin());
+void SimpleTokens::SweepIfDue(TimePoint now) {
+  TimePoint due = next_sweep_.load();
+  if (now < due || !next_sweep_.compare_exchange_strong(due, now + kSweepInterval)) return;
+  ShardedWriterLock lock(&mutex_);
+  DropIdle(now, kDropsPerSweep);
+}
+
+void SimpleTokens::DropIdle(TimePoint now, int limit) {
+  for (int i = 0; i < limit && !tokens_.empty(); ++i) {
+    if (IsOver(tokens_.begin()->second, now)) {
+      Drop(tokens_.begin());
+    } else if (!tokens_.UseIfMarked(tokens_.begin())) {
+      return;
+    }
   }
 }
 

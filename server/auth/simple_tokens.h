@@ -7,13 +7,13 @@
 //
 // A token expires after being unused for the TTL. Members receive different requests, so the expiry
 // differs between members, and a client logs in again if one has dropped its token. There is no
-// background thread; each call evicts a few expired tokens.
+// background thread; logins and lookups evict expired tokens.
 //
 // Thread-safe. Follows etcd server/auth/simple_token.go.
 
 #include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -21,6 +21,7 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "base/threads/sharded_mutex.h"
 #include "server/auth/lru_map.h"
 #include "server/auth/token_provider.h"
 
@@ -28,7 +29,7 @@ namespace kvorum::server {
 
 class SimpleTokens : public TokenProvider {
  public:
-  // About 50 MB. Beyond this, the least recently used token is evicted.
+  // About 50 MB. Beyond this, a token that has not been used recently is evicted.
   static constexpr size_t kTokensMax = 250'000;
 
   // `ttl` must be positive and counts from the last use. `clock` must outlive this object.
@@ -50,19 +51,28 @@ class SimpleTokens : public TokenProvider {
   // The number of tokens per user. Each name, which may be long, is stored only once.
   using Users = std::map<std::string, size_t, std::less<>>;
   struct Token {
+    Token(Users::iterator owner, TimePoint now) : user(owner), last_use(now) {}
+    Token(Token&& other) noexcept : user(other.user), last_use(other.last_use.load()) {}
+
     Users::iterator user;
-    TimePoint last_use;
+    std::atomic<TimePoint> last_use;  // Find updates it under the reader lock.
   };
   using Tokens = LruMap<Token>;
 
-  bool IsOver(const Token& token, TimePoint now) const { return now - token.last_use > ttl_; }
-  void DropIdle(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool IsOver(const Token& token, TimePoint now) const {
+    return now - token.last_use.load() > ttl_;
+  }
+  void SweepIfDue(TimePoint now);
+  // Visits up to `limit` of the oldest tokens, and drops those that have expired.
+  void DropIdle(TimePoint now, int limit) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Tokens::iterator Drop(Tokens::iterator token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Duration ttl_;
   const Clock* const clock_;
 
-  absl::Mutex mutex_;
+  std::atomic<TimePoint> next_sweep_ = TimePoint::min();
+
+  ShardedMutex mutex_;
   Users users_ ABSL_GUARDED_BY(mutex_);
   Tokens tokens_ ABSL_GUARDED_BY(mutex_);
 };

@@ -44,7 +44,7 @@ Status StoreExchange::Build(Index index) {
   // STORE already names the new store if an earlier attempt failed while syncing that file.
   if (former.ok() && *former != mvcc::StoreDirPath(deps_.paths.member, index.value())) {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().Get(), *former);
+    former_.emplace_back(deps_.state->store().GetWeak(), *former);
   }
   return deps_.state->Replace(std::move(backend));
 }
@@ -58,7 +58,7 @@ Status StoreExchange::ReleasePrevious(Index index) {
   RETURN_IF_ERROR(mvcc::DisownStoreDir(*deps_.env, deps_.paths.member));
   {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().Get(), std::move(former));
+    former_.emplace_back(deps_.state->store().GetWeak(), std::move(former));
   }
   RETURN_IF_ERROR(deps_.state->UsePlaceholderStore());
   databases_.EndAll();

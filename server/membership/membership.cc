@@ -103,7 +103,7 @@ StatusOr<raftpb::ConfState> ParseConfStateJson(std::string_view json) {
 
 Status Membership::Load(mvcc::Backend& backend) {
   using mvcc::Bucket;
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   table_.members.clear();
   table_.removed.clear();
   cluster_version_.clear();
@@ -119,7 +119,7 @@ Status Membership::Load(mvcc::Backend& backend) {
 }
 
 Status Membership::LoadRow(const mvcc::Iterator& row) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   return ReadRow(row);
 }
 
@@ -183,7 +183,7 @@ void Membership::Change(const raftpb::ConfChange& change, const ConfChangeContex
 
 StatusOr<Error> Membership::ApplyConfChange(const raftpb::ConfChange& change, mvcc::Batch& batch) {
   ASSIGN_OR_RETURN(const ConfChangeContext context, ContextOf(change));
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const Error error = table_.Refusal(change, context);
   if (error == Error::kOk) Change(change, context, batch);
   return error;
@@ -191,7 +191,7 @@ StatusOr<Error> Membership::ApplyConfChange(const raftpb::ConfChange& change, mv
 
 void Membership::ApplyAttributes(const membershippb::ClusterMemberAttrSetRequest& request,
                                  mvcc::Batch& batch) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   const auto it = table_.members.find(MemberId(request.member_id()));
   if (it == table_.members.end()) {
     // The member published its attributes just before it was removed.
@@ -209,7 +209,7 @@ void Membership::ApplyAttributes(const membershippb::ClusterMemberAttrSetRequest
 }
 
 void Membership::ApplyClusterVersion(const std::string& version, mvcc::Batch& batch) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   if (cluster_version_.empty()) {
     LOG_INFO("set initial cluster version", {"cluster-version", version});
   } else if (cluster_version_ != version) {
@@ -230,7 +230,7 @@ void Membership::ApplyClusterVersion(const std::string& version, mvcc::Batch& ba
 
 void Membership::ApplyDowngrade(const membershippb::DowngradeInfoSetRequest& request,
                                 mvcc::Batch& batch) {
-  absl::MutexLock lock(&mutex_);
+  ShardedWriterLock lock(&mutex_);
   downgrade_ = {.enabled = request.enabled(),
                 .target_version = request.enabled() ? request.ver() : ""};
   batch.Put(mvcc::Bucket::kCluster, kDowngradeKey, EncodeDowngradeJson(downgrade_));
@@ -239,7 +239,7 @@ void Membership::ApplyDowngrade(const membershippb::DowngradeInfoSetRequest& req
 }
 
 std::vector<MemberInfo> Membership::Members() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   std::vector<MemberInfo> members;
   members.reserve(table_.members.size());
   for (const auto& [id, member] : table_.members) members.push_back(member);
@@ -247,34 +247,34 @@ std::vector<MemberInfo> Membership::Members() const {
 }
 
 size_t Membership::member_count() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return table_.members.size();
 }
 
 std::optional<MemberInfo> Membership::Find(MemberId id) const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto it = table_.members.find(id);
   return it == table_.members.end() ? std::nullopt : std::optional(it->second);
 }
 
 bool Membership::IsLearner(MemberId id) const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   const auto it = table_.members.find(id);
   return it != table_.members.end() && it->second.is_learner;
 }
 
 bool Membership::IsRemoved(MemberId id) const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return table_.removed.contains(id);
 }
 
 std::vector<MemberId> Membership::Removed() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return {table_.removed.begin(), table_.removed.end()};
 }
 
 std::string Membership::cluster_version() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return cluster_version_;
 }
 
@@ -283,22 +283,22 @@ bool Membership::at_former_release() const {
 }
 
 Downgrade Membership::downgrade() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return downgrade_;
 }
 
 std::string Membership::storage_version() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return storage_version_;
 }
 
 MemberTable Membership::Table() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return table_;
 }
 
 raftpb::ConfState Membership::conf_state() const {
-  absl::MutexLock lock(&mutex_);
+  ShardedReaderLock lock(&mutex_);
   return table_.conf_state();
 }
 

@@ -11,7 +11,6 @@
 // Follows etcd server/etcdserver/api/membership/cluster.go.
 
 #include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
 
 #include <optional>
 #include <string>
@@ -19,6 +18,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/threads/sharded_mutex.h"
 #include "base/types.h"
 #include "mvcc/backend/backend.h"
 #include "proto/membership.pb.h"
@@ -90,7 +90,7 @@ class Membership {
               mvcc::Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const MemberId self_;
-  mutable absl::Mutex mutex_;
+  mutable ShardedMutex mutex_;  // Every RPC calls IsLearner.
   MemberTable table_ ABSL_GUARDED_BY(mutex_);
   std::string cluster_version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);

@@ -25,16 +25,38 @@ void ReadIndexQueue::ForEachBatch(F f) {
 }
 
 ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Until until) {
-  absl::MutexLock lock(&mutex_);
-  if (closed_) return Added::kClosed;
-  next_.push_back({.waiter = waiter, .deadline = deadline, .until = until});
-  earliest_deadline_ = std::min(earliest_deadline_, deadline);
+  {
+    Arrivals& arrivals = arrivals_.local();
+    absl::MutexLock lock(&arrivals.mutex);
+    if (closed_.load()) return Added::kClosed;
+    arrivals.reads.push_back({.waiter = waiter, .deadline = deadline, .until = until});
+  }
+  if (arrived_.load() || arrived_.exchange(true)) return Added::kQueued;
   // While a round is running, the loop checks the queue again when that round ends.
-  return next_.size() == 1 && requested_ids_.empty() ? Added::kWakeRaft : Added::kQueued;
+  return running_.load() ? Added::kQueued : Added::kWakeRaft;
+}
+
+void ReadIndexQueue::CollectArrivals() {
+  const size_t known = next_.size();
+  auto& next = next_;  // The thread safety analysis does not follow the lock into the lambda.
+  arrivals_.ForEachInUse([&next](Arrivals& arrivals) {
+    absl::MutexLock lock(&arrivals.mutex);
+    next.insert(next.end(), arrivals.reads.begin(), arrivals.reads.end());
+    arrivals.reads.clear();
+  });
+  for (size_t i = known; i < next_.size(); ++i) {
+    earliest_deadline_ = std::min(earliest_deadline_, next_[i].deadline);
+  }
+}
+
+void ReadIndexQueue::EndRound() {
+  requested_ids_.clear();
+  running_.store(false);
 }
 
 bool ReadIndexQueue::Abandon(Waiter* waiter) {
   absl::MutexLock lock(&mutex_);
+  CollectArrivals();
   bool found = false;
   ForEachBatch([&](Batch& batch) {
     found |= std::erase_if(batch, [&](const Read& r) { return r.waiter == waiter; }) > 0;
@@ -45,7 +67,9 @@ bool ReadIndexQueue::Abandon(Waiter* waiter) {
 bool ReadIndexQueue::StartRound(TimePoint now, uint64_t next_id, bool retry_now) {
   absl::MutexLock lock(&mutex_);
   if (requested_ids_.empty()) {
+    if (arrived_.load() && arrived_.exchange(false)) CollectArrivals();
     if (next_.empty()) return false;
+    running_.store(true);
     requesting_.swap(next_);
     round_deadline_ = now + round_timeout_;
   } else if (now < retry_at_ && !retry_now) {
@@ -61,7 +85,7 @@ void ReadIndexQueue::OnResponse(uint64_t id, Index index) {
   {
     absl::MutexLock lock(&mutex_);
     if (std::find(requested_ids_.begin(), requested_ids_.end(), id) == requested_ids_.end()) return;
-    requested_ids_.clear();
+    EndRound();
     Batch& waiting = confirmed_[index];
     for (const Read& read : requesting_)
       (read.until == Until::kApplied ? waiting : done).push_back(read);
@@ -75,7 +99,7 @@ void ReadIndexQueue::OnLeaderChange() {
   Batch failed;
   {
     absl::MutexLock lock(&mutex_);
-    requested_ids_.clear();
+    EndRound();
     failed.swap(requesting_);
   }
   if (!failed.empty()) read_indexes_failed_total.Add();
@@ -88,9 +112,10 @@ void ReadIndexQueue::Expire(TimePoint now) {
   {
     absl::MutexLock lock(&mutex_);
     if (!requested_ids_.empty() && now >= round_deadline_) {
-      requested_ids_.clear();
+      EndRound();
       unanswered.swap(requesting_);
     }
+    CollectArrivals();
     if (now >= earliest_deadline_) {
       earliest_deadline_ = TimePoint::max();
       ForEachBatch([&](Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -134,11 +159,12 @@ void ReadIndexQueue::Close(Error error) {
   Batch all;
   {
     absl::MutexLock lock(&mutex_);
-    closed_ = true;
+    closed_.store(true);
+    CollectArrivals();
     ForEachBatch([&](Batch& batch) { all.insert(all.end(), batch.begin(), batch.end()); });
     next_.clear();
     requesting_.clear();
-    requested_ids_.clear();
+    EndRound();
     confirmed_.clear();
   }
   Finish(all, error);

@@ -6,6 +6,8 @@
 // request with a fresh ID and reports the result. The batch then waits until the apply stage has
 // reached that index.
 //
+// Each thread adds reads to its own shard of `arrivals_`, and they move to `next_` in bulk.
+//
 //   next_  --StartRound-->  requesting_  --OnResponse(index)-->  confirmed_[index]  --OnApplied-->
 //   resumed
 //
@@ -20,12 +22,14 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/sharded.h"
 #include "base/types.h"
 #include "server/errors.h"
 #include "server/waiter.h"
@@ -78,12 +82,26 @@ class ReadIndexQueue {
     Until until;
   };
   using Batch = std::vector<Read>;
+  struct Arrivals {
+    absl::Mutex mutex;  // May be acquired while `mutex_` is held.
+    Batch reads ABSL_GUARDED_BY(mutex);
+  };
+
+  void CollectArrivals() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void EndRound() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   static void Finish(const Batch& batch, Error error);
   void TakeApplied(Index applied, Batch* done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   template <typename F>
   void ForEachBatch(F f) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Duration round_timeout_;
+
+  Sharded<Arrivals> arrivals_;
+  // True if a read may have arrived since the last round began. Add sets it before it loads
+  // `running_`, and the raft loop clears `running_` before it loads this, so no read is overlooked.
+  std::atomic<bool> arrived_ = false;
+  std::atomic<bool> running_ = false;  // True while `requested_ids_` is not empty.
+  std::atomic<bool> closed_ = false;
 
   absl::Mutex mutex_;
   Batch next_ ABSL_GUARDED_BY(mutex_);
@@ -96,7 +114,6 @@ class ReadIndexQueue {
   Index applied_ ABSL_GUARDED_BY(mutex_);
   // A lower bound on the deadlines of all reads.
   TimePoint earliest_deadline_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::server

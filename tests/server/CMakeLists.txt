@@ -67,7 +67,7 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/downgrade_monitor_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_threads_test
-  SOURCES threads_test.cc
+  SOURCES shared_state_test.cc threads_test.cc
   DEPS kvorum_server kvorum_testing
   LABELS unit threads)
 kvorum_test(auto_tls_test PROGRAM server_tests
