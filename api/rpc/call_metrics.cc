@@ -3,12 +3,12 @@
 #include <absl/strings/str_replace.h>
 #include <google/protobuf/descriptor.h>
 
-#include <memory>
-#include <mutex>
+#include <map>
 
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "base/threads/sharded_mutex.h"
 
 namespace kvorum::api {
 namespace {
@@ -121,48 +121,37 @@ namespace {
 constexpr char kNoVersion[] = "unknown";
 constexpr char kOtherVersions[] = "other";
 
-struct ClientVersion {
-  std::string version;
-  metrics::Counter& calls;
-};
-
-// One counter per client version. The last one is cached, because nearly all RPCs use the same.
+// One counter per client version.
 class ClientVersions {
  public:
   explicit ClientVersions(const char* type) : type_(type) {}
 
   void Count(std::string_view version) {
-    const ClientVersion* last = last_.load(std::memory_order_acquire);
-    if (last == nullptr || last->version != version) last = Find(version);
-    last->calls.Add();
+    {
+      ShardedReaderLock lock(&mutex_);
+      const auto it = known_.find(LabelOf(version));
+      if (it != known_.end()) return it->second->Add();
+    }
+    ShardedWriterLock lock(&mutex_);
+    const std::string label(LabelOf(version));
+    metrics::Counter& calls =
+        metrics::Default().AddCounter("etcd_server_client_requests_total",
+                                      "The total number of client requests per client version.",
+                                      {{"type", type_}, {"client_api_version", label}});
+    known_.emplace(label, &calls);
+    calls.Add();
   }
 
  private:
-  const ClientVersion* Find(std::string_view version) {
-    const std::lock_guard lock(mutex_);
-    auto it = known_.find(version);
-    if (it == known_.end()) {
-      const bool has_capacity =
-          known_.size() < kClientVersionsMax && version.size() <= kClientVersionBytes;
-      const std::string name(has_capacity ? version : kOtherVersions);
-      it = known_.find(name);
-      if (it == known_.end()) it = known_.emplace(name, Make(name)).first;
-    }
-    last_.store(it->second.get(), std::memory_order_release);
-    return it->second.get();
-  }
-  std::unique_ptr<ClientVersion> Make(const std::string& version) const {
-    return std::unique_ptr<ClientVersion>(new ClientVersion{
-        version,
-        metrics::Default().AddCounter("etcd_server_client_requests_total",
-                                      "The total number of client requests per client version.",
-                                      {{"type", type_}, {"client_api_version", version}})});
+  std::string_view LabelOf(std::string_view version) const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    const bool has_capacity =
+        known_.size() < kClientVersionsMax && version.size() <= kClientVersionBytes;
+    return has_capacity || known_.contains(version) ? version : kOtherVersions;
   }
 
   const char* const type_;
-  std::atomic<const ClientVersion*> last_{nullptr};
-  std::mutex mutex_;
-  std::map<std::string, std::unique_ptr<ClientVersion>, std::less<>> known_;
+  ShardedMutex mutex_;
+  std::map<std::string, metrics::Counter*, std::less<>> known_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace

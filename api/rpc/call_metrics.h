@@ -3,8 +3,7 @@
 // versions that clients report.
 //
 // Every method of the published services is registered at zero on startup, including those that
-// return Unimplemented. Thread-safe. Counting needs no lock and no lookup by name, unless the
-// client version differs from the previous one.
+// return Unimplemented. Thread-safe. Counting writes no cache line that threads share.
 //
 // Follows grpc-ecosystem/go-grpc-middleware providers/prometheus, etcd
 // server/etcdserver/api/v3rpc/{metrics,codec,interceptor}.go.

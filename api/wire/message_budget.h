@@ -1,22 +1,26 @@
 #pragma once
 // MessageBudget accounts for the memory of all client messages, from their first byte until their
-// RPC is answered. Thread-safe.
+// RPC is answered. Only large messages are counted. Another instance, the budget of calls, accounts
+// for every open RPC.
 //
-// Only large messages are counted, so that the many small ones do not contend on the counter.
+// Thread-safe. Far from the limit, threads rarely write a shared cache line.
 
-#include <atomic>
 #include <cstddef>
+#include <cstdint>
+
+#include "base/sharded_counter.h"
 
 namespace kvorum::api {
 
 class MessageBudget {
  public:
   // `bytes` limits the partially received messages, less what complete messages currently use.
-  explicit MessageBudget(size_t bytes) : bytes_(bytes) {}
+  explicit MessageBudget(size_t bytes) : bytes_(Signed(bytes)), taken_(bytes_) {}
 
   // Reserves `bytes`. Returns false, and reserves nothing, if that would exceed the budget.
   bool Take(size_t bytes) {
-    if (taken_.fetch_add(bytes, std::memory_order_relaxed) + bytes <= bytes_) return true;
+    Add(bytes);
+    if (!taken_.Exceeds(bytes_)) return true;
     GiveBack(bytes);
     return false;
   }
@@ -25,21 +29,23 @@ class MessageBudget {
   bool TakeShare(size_t bytes, size_t held) {
     constexpr size_t kHeldPerFreeByte = 7;
     const size_t reserve = held / kHeldPerFreeByte;
-    return (reserve < bytes || taken() + bytes + reserve <= bytes_) && Take(bytes);
+    return (reserve < bytes || !taken_.Exceeds(bytes_ - Signed(bytes + reserve))) && Take(bytes);
   }
   // Charges `bytes` even if that exceeds the budget.
-  void Add(size_t bytes) { taken_.fetch_add(bytes, std::memory_order_relaxed); }
-  void GiveBack(size_t bytes) { taken_.fetch_sub(bytes, std::memory_order_relaxed); }
-  size_t taken() const { return taken_.load(std::memory_order_relaxed); }
+  void Add(size_t bytes) { taken_.Add(Signed(bytes)); }
+  void GiveBack(size_t bytes) { taken_.Add(-Signed(bytes)); }
+  size_t taken() const { return static_cast<size_t>(taken_.Sum()); }
   // Returns true if more than three quarters are taken.
-  bool scarce() const { return taken() > bytes_ - bytes_ / 4; }
+  bool scarce() const { return taken_.Exceeds(bytes_ - bytes_ / 4); }
   // Returns true if more than twice the budget is in use. No further large message should be
   // accepted.
-  bool exhausted() const { return taken() > 2 * bytes_; }
+  bool exhausted() const { return taken_.Exceeds(2 * bytes_); }
 
  private:
-  const size_t bytes_;
-  std::atomic<size_t> taken_{0};
+  static int64_t Signed(size_t bytes) { return static_cast<int64_t>(bytes); }
+
+  const int64_t bytes_;
+  ShardedCounter taken_;
 };
 
 // Charges a fully received message to the budget for the lifetime of this object.

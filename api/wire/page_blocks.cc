@@ -38,7 +38,7 @@ void PageBlocks::Give(char* block) {
   {
     absl::MutexLock lock(&mutex_);
     --taken_;
-    if (kept_.size() < kKept) {
+    if (kept_.size() < max_kept_) {
       kept_.push_back(block);
       return;
     }

@@ -2,13 +2,17 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/node_hash_map.h>
+#include <absl/hash/hash.h>
 #include <absl/synchronization/mutex.h>
 
 #include <algorithm>
+#include <atomic>
 #include <list>
 #include <utility>
 
 #include "api/wire/page_blocks.h"
+#include "base/sharded_counter.h"
+#include "base/threads/sharded_mutex.h"
 
 namespace kvorum::api {
 namespace {
@@ -23,16 +27,29 @@ bool IsBlock(size_t size) { return size >= kBlockFromBytes && size <= PageBlocks
 
 // The state of a budget. Slices are released under their connection's lock, so this class calls
 // nothing but Timer, whose lock is a leaf.
+//
+// While no reservation waits, an operation concerns one account. It then holds `mutex_` as a
+// reader, and the lock of the account's bucket. All other operations hold `mutex_` exclusively.
 class ResponseBudget::Ledger {
  public:
-  explicit Ledger(int64_t capacity) : capacity_(capacity), share_(capacity / kSharesPerBudget) {}
+  explicit Ledger(int64_t capacity)
+      : capacity_(capacity), share_(capacity / kSharesPerBudget), pooled_(capacity) {}
 
   PageBlocks& blocks() { return blocks_; }
 
   bool Request(Reservation* reservation, int64_t bytes) {
-    absl::MutexLock lock(&mutex_);
-    Account& account = accounts_[reservation->client_];
-    const bool replaces = reservation->granted_;
+    bool replaces = false;
+    const auto grant = [&](Account& account) {
+      replaces = reservation->granted_;
+      Refund(account, reservation);
+      reservation->bytes_ = bytes;
+      return TryGrantConcurrently(account, reservation);
+    };
+    if (TryWithoutWaiters(reservation->client_, grant)) return true;
+
+    ShardedWriterLock lock(&mutex_);
+    Account& account = AccountOf(reservation->client_);
+    replaces |= reservation->granted_;
     Withdraw(account, reservation);
     reservation->bytes_ = bytes;
     const bool first = replaces || account.waiting.empty();
@@ -47,82 +64,161 @@ class ResponseBudget::Ledger {
   }
 
   void Release(Reservation* reservation) {
-    absl::MutexLock lock(&mutex_);
-    Withdraw(accounts_[reservation->client_], reservation);
+    const auto refund = [&](Account& account) {
+      Refund(account, reservation);
+      return true;
+    };
+    if (TryWithoutWaiters(reservation->client_, refund)) return;
+
+    ShardedWriterLock lock(&mutex_);
+    Withdraw(AccountOf(reservation->client_), reservation);
     GrantWaiting();
     EraseIfIdle(reservation->client_);
   }
 
   // Charges `bytes` without waiting, or releases them if they are negative.
   void Adjust(const ClientIdentity* client, bool overdraft, int64_t bytes) {
-    absl::MutexLock lock(&mutex_);
-    Book(accounts_[client], overdraft, bytes);
+    const auto book = [&](Account& account) {
+      Book(account, overdraft, bytes);
+      return true;
+    };
+    if (TryWithoutWaiters(client, book)) return;
+
+    ShardedWriterLock lock(&mutex_);
+    book(AccountOf(client));
     if (bytes < 0) GrantWaiting();
     EraseIfIdle(client);
   }
 
   bool IsGranted(const Reservation& reservation) {
-    absl::MutexLock lock(&mutex_);
+    ShardedReaderLock lock(&mutex_);
     return reservation.granted_;
   }
 
   // Returns false, and sets no timer, if the reservation is granted.
   bool SetTimer(Reservation* reservation, EventLoop* loop, TimePoint until, Tag* tag) {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     if (reservation->granted_) return false;
     reservation->timer_.Set(loop, until, tag);
     return true;
   }
 
   int64_t held_bytes() {
-    absl::MutexLock lock(&mutex_);
-    return pooled_ + overdrawn_;
+    ShardedWriterLock lock(&mutex_);
+    return pooled_.Sum() + overdrawn_.load();
   }
 
   Holders holders() {
-    absl::MutexLock lock(&mutex_);
+    ShardedWriterLock lock(&mutex_);
     const bool contended = IsContended();
     Holders holders;
-    for (const auto& [client, account] : accounts_) {
-      if (account.held <= kSmallResponseBytes) continue;
-      holders[client] = {
-          .bytes = account.held, .at_share = account.held >= share_, .contended = contended};
+    for (size_t i = 0; i < kShards; ++i) {
+      Bucket& bucket = buckets_[i];
+      absl::MutexLock bucket_lock(&bucket.mutex);
+      for (const auto& [client, account] : bucket.accounts) {
+        if (account.held <= kSmallResponseBytes) continue;
+        holders[client] = {
+            .bytes = account.held, .at_share = account.held >= share_, .contended = contended};
+      }
     }
     return holders;
   }
 
   bool IsBlocking(const ClientIdentity* client) {
-    absl::MutexLock lock(&mutex_);
-    const auto found = accounts_.find(client);
-    if (found == accounts_.end() || found->second.held <= kSmallResponseBytes) return false;
-    return !found->second.waiting.empty() || IsContended();
+    ShardedWriterLock lock(&mutex_);
+    const Account& account = AccountOf(client);
+    const bool blocking =
+        account.held > kSmallResponseBytes && (!account.waiting.empty() || IsContended());
+    EraseIfIdle(client);
+    return blocking;
   }
 
  private:
   struct Account {
+    bool idle() const { return held == 0 && waiting.empty(); }
+
     int64_t held = 0;
     std::list<Reservation*> waiting;
     std::list<Account*>::iterator turn;  // valid while `waiting` is not empty
   };
+  struct Bucket {
+    absl::Mutex mutex;
+    absl::node_hash_map<const ClientIdentity*, Account> accounts ABSL_GUARDED_BY(mutex);
+  };
+
+  // Uses different hash bits than the buckets' hash tables.
+  Bucket& BucketOf(const ClientIdentity* client) const {
+    return buckets_[(uint64_t{absl::Hash<const ClientIdentity*>()(client)} >> 32) % kShards];
+  }
+
+  // Returns the result of `change(Account&)`, or false without calling it if a reservation waits.
+  template <typename Change>
+  bool TryWithoutWaiters(const ClientIdentity* client, const Change& change) {
+    ShardedReaderLock lock(&mutex_);
+    if (!turns_.empty()) return false;
+    Bucket& bucket = BucketOf(client);
+    absl::MutexLock bucket_lock(&bucket.mutex);
+    const auto account = bucket.accounts.try_emplace(client).first;
+    const bool done = change(account->second);
+    if (account->second.idle()) bucket.accounts.erase(account);
+    return done;
+  }
+
+  Account& AccountOf(const ClientIdentity* client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Bucket& bucket = BucketOf(client);
+    absl::MutexLock lock(&bucket.mutex);
+    return bucket.accounts[client];
+  }
+
+  void EraseIfIdle(const ClientIdentity* client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Bucket& bucket = BucketOf(client);
+    absl::MutexLock lock(&bucket.mutex);
+    const auto found = bucket.accounts.find(client);
+    if (found->second.idle()) bucket.accounts.erase(found);
+  }
 
   bool IsContended() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const auto below_share = [this](const Account* account) { return account->held < share_; };
-    return pooled_ > capacity_ || std::any_of(turns_.begin(), turns_.end(), below_share);
+    return pooled_.Exceeds(capacity_) || std::any_of(turns_.begin(), turns_.end(), below_share);
   }
 
-  void Book(Account& account, bool overdraft, int64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void Book(Account& account, bool overdraft, int64_t bytes) {
     account.held += bytes;
-    (overdraft ? overdrawn_ : pooled_) += bytes;
+    if (overdraft) {
+      overdrawn_.fetch_add(bytes);
+    } else {
+      pooled_.Add(bytes);
+    }
   }
 
-  // Applies the rules in the header.
+  // These three express rules 4, 1 and 2 in the header.
+  static bool IsGuaranteed(const Account& account, int64_t bytes) {
+    return account.held < kSmallResponseBytes && bytes <= kSmallResponseBytes;
+  }
+  bool HoldsItsShare(const Account& account) const {
+    return account.held > 0 && account.held >= share_;
+  }
+  int64_t CapacityFor(int64_t bytes) const { return capacity_ - (bytes > share_ ? share_ : 0); }
+
+  // Grants only a reservation that certainly fits. It is booked before the check, so that two
+  // threads cannot both take the last bytes.
+  bool TryGrantConcurrently(Account& account, Reservation* reservation) {
+    const int64_t bytes = reservation->bytes_;
+    const bool guaranteed = IsGuaranteed(account, bytes);
+    if (!guaranteed && HoldsItsShare(account)) return false;
+    Book(account, /*overdraft=*/false, bytes);
+    reservation->granted_ = guaranteed || pooled_.UpperBound() <= CapacityFor(bytes);
+    if (!reservation->granted_) Book(account, /*overdraft=*/false, -bytes);
+    return reservation->granted_;
+  }
+
   bool TryGrant(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const int64_t bytes = reservation->bytes_;
-    const bool guaranteed = account.held < kSmallResponseBytes && bytes <= kSmallResponseBytes;
-    if (!guaranteed && account.held > 0 && account.held >= share_) return false;
-    const bool fits = guaranteed || pooled_ + bytes <= capacity_ - (bytes > share_ ? share_ : 0);
+    const bool guaranteed = IsGuaranteed(account, bytes);
+    if (!guaranteed && HoldsItsShare(account)) return false;
+    const bool fits = guaranteed || !pooled_.Exceeds(CapacityFor(bytes) - bytes);
     // The remainder of an overdraft is too small to evict its client for, so it must not block.
-    if (!fits && overdrawn_ > kSmallResponseBytes) return false;
+    if (!fits && overdrawn_.load() > kSmallResponseBytes) return false;
     reservation->granted_ = true;
     reservation->overdraft_ = !fits;
     Book(account, !fits, bytes);
@@ -145,29 +241,27 @@ class ResponseBudget::Ledger {
     }
   }
 
-  void Withdraw(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void Refund(Account& account, Reservation* reservation) {
     if (reservation->granted_) Book(account, reservation->overdraft_, -reservation->bytes_);
-    if (reservation->place_) {
-      account.waiting.erase(*std::exchange(reservation->place_, std::nullopt));
-      if (account.waiting.empty()) turns_.erase(account.turn);
-    }
     reservation->bytes_ = 0;
     reservation->granted_ = false;
     reservation->overdraft_ = false;
   }
 
-  void EraseIfIdle(const ClientIdentity* client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    const auto found = accounts_.find(client);
-    if (found->second.held == 0 && found->second.waiting.empty()) accounts_.erase(found);
+  void Withdraw(Account& account, Reservation* reservation) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Refund(account, reservation);
+    if (!reservation->place_) return;
+    account.waiting.erase(*std::exchange(reservation->place_, std::nullopt));
+    if (account.waiting.empty()) turns_.erase(account.turn);
   }
 
   const int64_t capacity_;
   const int64_t share_;
   PageBlocks blocks_;
-  absl::Mutex mutex_;
-  int64_t pooled_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes that count against the capacity
-  int64_t overdrawn_ ABSL_GUARDED_BY(mutex_) = 0;
-  absl::node_hash_map<const ClientIdentity*, Account> accounts_ ABSL_GUARDED_BY(mutex_);
+  ShardedMutex mutex_;
+  ShardedCounter pooled_;  // bytes that count against the capacity
+  std::atomic<int64_t> overdrawn_ = 0;
+  Sharded<Bucket> buckets_;                            // selected by client, not by thread
   std::list<Account*> turns_ ABSL_GUARDED_BY(mutex_);  // accounts with waiting reservations
 };
 
@@ -239,16 +333,16 @@ bool ResponseBudget::IsBlocking(const ClientIdentity* client) const {
 }
 
 bool ResponseBudget::Reservation::Request(ResponseBudget* budget, int64_t bytes) {
-  if (ledger_ != budget->ledger_) {
+  if (ledger_.get() != budget->ledger_.get()) {
     Release();
-    ledger_ = budget->ledger_;
+    ledger_ = budget->ledger_.local();
   }
   return ledger_->Request(this, bytes);
 }
 
 void ResponseBudget::Reservation::Force(ResponseBudget* budget) {
   Release();
-  ledger_ = budget->ledger_;
+  ledger_ = budget->ledger_.local();
   granted_ = true;
 }
 

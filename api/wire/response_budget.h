@@ -16,7 +16,8 @@
 //   4. A client that holds less than kSmallResponseBytes can always reserve that much.
 // The reservations of one client are granted in order, and waiting clients take turns.
 //
-// Thread-safe. Slices may outlive the budget.
+// Thread-safe. While no reservation waits and the budget is far from exhausted, the requests of
+// different clients share no lock. Slices may outlive the budget.
 
 #include <absl/container/flat_hash_map.h>
 
@@ -29,6 +30,7 @@
 #include "api/async/event_loop.h"
 #include "api/wire/byte_buffer.h"
 #include "base/bytes.h"
+#include "base/sharded.h"
 
 namespace kvorum::api {
 
@@ -66,7 +68,7 @@ class ResponseBudget {
   template <typename Bytes>
   struct ChargedBytes;
 
-  const std::shared_ptr<Ledger> ledger_;
+  const ShardedPtr<Ledger> ledger_;
 };
 
 // One response's claim on a budget. One thread at a time may use it.

@@ -12,6 +12,11 @@ kvorum_test(api_validate_test
   SOURCES services/downgrade_target_test.cc wire/errors_test.cc wire/validate_test.cc
   DEPS kvorum_api)
 
+kvorum_test(budget_concurrency_test
+  SOURCES wire/budget_concurrency_test.cc
+  DEPS kvorum_api
+  LABELS unit threads)
+
 kvorum_test_program(api_tests)
 kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES

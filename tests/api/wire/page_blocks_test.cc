@@ -23,18 +23,18 @@ TEST(PageBlocksTest, NeverHandsOutABlockTwice) {
   PageBlocks blocks;
   for (int round = 0; round < 3; ++round) {
     std::vector<char*> taken;
-    for (size_t i = 0; i < PageBlocks::kKept + 3; ++i) taken.push_back(blocks.Take());
+    for (size_t i = 0; i < blocks.max_kept() + 3; ++i) taken.push_back(blocks.Take());
     EXPECT_EQ(std::set<char*>(taken.begin(), taken.end()).size(), taken.size());
     for (char* block : taken) *block = 'x';
     for (char* block : taken) blocks.Give(block);
   }
 }
 
-// Blocks beyond kKept are unmapped, so querying their addresses finds no pages.
+// Blocks beyond max_kept() are unmapped, so querying their addresses finds no pages.
 TEST(PageBlocksTest, FreesBlocksBeyondTheCacheLimit) {
   PageBlocks blocks;
   std::vector<char*> taken;
-  for (size_t i = 0; i < PageBlocks::kKept + 8; ++i) taken.push_back(blocks.Take());
+  for (size_t i = 0; i < blocks.max_kept() + 8; ++i) taken.push_back(blocks.Take());
   for (char* block : taken) *block = 'x';
   for (char* block : taken) blocks.Give(block);
   size_t used_again = 0;
@@ -43,7 +43,7 @@ TEST(PageBlocksTest, FreesBlocksBeyondTheCacheLimit) {
     again.push_back(blocks.Take());
     used_again += *again.back() == 'x' ? 1 : 0;
   }
-  EXPECT_EQ(used_again, PageBlocks::kKept);
+  EXPECT_EQ(used_again, blocks.max_kept());
   for (char* block : again) blocks.Give(block);
 }
 
