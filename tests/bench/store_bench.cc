@@ -2,7 +2,9 @@
 
 #include <benchmark/benchmark.h>
 
+#include "base/sharded.h"
 #include "tests/bench/bench_store.h"
+#include "tests/testing/run_threads.h"
 
 namespace kvorum::mvcc {
 namespace {
@@ -19,6 +21,14 @@ void ApplyPuts(benchmark::State& state) {
   state.SetItemsProcessed(puts);
 }
 BENCHMARK(ApplyPuts)->Arg(1)->Arg(10)->Arg(100);
+
+// A writer visits every shard of the store's lock that a thread has used. The process keeps these
+// shards, so ApplyPuts must run first.
+void ApplyPutsWithAllShards(benchmark::State& state) {
+  RunThreads(kShards, [](size_t) { ThisShard(); });
+  ApplyPuts(state);
+}
+BENCHMARK(ApplyPutsWithAllShards)->Arg(1)->Arg(10)->Arg(100);
 
 // Benchmarks range reads with a limit, on a store with 100,000 keys in memory.
 void List(benchmark::State& state) {
