@@ -27,13 +27,9 @@ SharedBytes PreparedEvent::EncodeDelete() const {
   return SharedBytes(KeyValueView{.key = view_.key, .mod_revision = revision()}.Encode());
 }
 
-bool PreparedEvent::knows_previous() const {
-  return creates() || (follows_earlier_revision() && !event_.previous_row.empty());
-}
-
 StatusOr<SharedBytes> PreparedEvent::ReadPrevious() const {
   if (creates()) return SharedBytes();
-  if (knows_previous()) return event_.previous_row;
+  if (follows_earlier_revision() && !event_.previous_row.empty()) return event_.previous_row;
   std::optional<Row> row;
   if (follows_earlier_revision()) {
     ASSIGN_OR_RETURN(row, source_.ReadRow(*event_.previous));

@@ -26,9 +26,6 @@ class PreparedEvent {
   // Returns the event as a watcher receives it. An error is a storage failure.
   StatusOr<WatchEvent> Make(bool with_previous);
 
-  // Returns true if Make can provide the previous row without reading the store.
-  bool knows_previous() const;
-
  private:
   bool creates() const { return type() == EventType::kPut && view_.create_revision == revision(); }
   bool follows_earlier_revision() const {

@@ -55,28 +55,7 @@ void WatchInbox::Flush(bool watched) {
   if (!WakeupBatch::Add(this)) changed_.SignalAll();
 }
 
-void WatchInbox::WakeIfFilled(InlinePolicy policy) {
-  absl::ReleasableMutexLock lock(&mutex_);
-  if (policy != InlinePolicy::kNone && OfferLoneBatch() && idle_) return;
-  lock.Release();
-  changed_.SignalAll();
-}
-
-bool WatchInbox::OfferLoneBatch() {
-  if (!idle_ || running_inline_ || contents_.inputs.size() != 1) return false;
-  const auto* const batch = std::get_if<EventBatch>(&contents_.inputs.front());
-  if (batch == nullptr) return false;
-  running_inline_ = true;
-  mutex_.Unlock();
-  const bool delivered =
-      inline_handler_(*batch);  // `batch` stays valid: other threads only append.
-  mutex_.Lock();
-  running_inline_ = false;
-  if (!delivered) return false;
-  event_bytes_ -= CostOf(*batch);
-  contents_.inputs.pop_front();
-  return true;
-}
+void WatchInbox::WakeIfFilled(InlinePolicy /*policy*/) { changed_.SignalAll(); }
 
 void WatchInbox::PushAttach(AttachSource attach) {
   absl::MutexLock lock(&mutex_);
@@ -98,11 +77,8 @@ WatchInbox::Contents WatchInbox::Take() {
 
 void WatchInbox::Wait(TimePoint deadline) {
   absl::MutexLock lock(&mutex_);
-  idle_ = true;
   while (contents_.empty() && !woken_ && changed_.WaitUntil(mutex_, deadline)) {
   }
-  idle_ = false;
-  while (running_inline_) changed_.Wait(mutex_);
   woken_ = false;
 }
 

@@ -6,17 +6,12 @@
 // its revision at the same position in the queue. Compaction notices and AttachSource items are
 // never dropped. Senders limit the number of requests (see WatchSink::Respond). Thread-safe, with a
 // single consumer.
-//
-// While the consumer is idle, a single batch may be delivered inline through InlineHandler, on the
-// thread whose WakeupBatch would otherwise wake the consumer. The consumer stays in Wait meanwhile,
-// so the two never run concurrently.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -58,11 +53,7 @@ struct WatchRequest {
 
 class WatchInbox final : private WakeupBatch::Target {
  public:
-  // Delivers the batch without blocking, or returns false.
-  using InlineHandler = std::function<bool(const EventBatch&)>;
-
-  WatchInbox(int64_t event_bytes_max, InlineHandler inline_handler)
-      : event_bytes_max_(event_bytes_max), inline_handler_(std::move(inline_handler)) {}
+  explicit WatchInbox(int64_t event_bytes_max) : event_bytes_max_(event_bytes_max) {}
 
   // Queues events without waking the stage. Flush wakes it once for many batches.
   void PushBatch(EventBatch batch);
@@ -89,19 +80,14 @@ class WatchInbox final : private WakeupBatch::Target {
  private:
   void Signal() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { changed_.SignalAll(); }
   void WakeIfFilled(InlinePolicy policy) override;
-  // Tries to deliver the only queued batch inline. Returns false if the consumer must handle it.
-  bool OfferLoneBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int64_t event_bytes_max_;
-  const InlineHandler inline_handler_;
   mutable absl::Mutex mutex_;
   CondVar changed_;
   Contents contents_ ABSL_GUARDED_BY(mutex_);
   int64_t event_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t batches_dropped_ ABSL_GUARDED_BY(mutex_) = 0;
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  bool idle_ ABSL_GUARDED_BY(mutex_) = false;  // True while the consumer is in Wait.
-  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::mvcc

@@ -11,8 +11,6 @@ namespace {
 // Limits per Step: the events delivered, and the bytes read from the store for a spill.
 constexpr int64_t kEventsPerStep = 2000;
 constexpr int64_t kSpillReadBytes = 1 << 20;
-// Delivering inline to this many watchers costs no more than waking the stage.
-constexpr int kMaxInlineWatchers = 16;
 
 }  // namespace
 
@@ -29,10 +27,7 @@ std::unique_ptr<WatchableStore> WatchableStore::New(Random* random, const WatchO
 }
 
 WatchStage::WatchStage(Random* random, const WatchOptions& options)
-    : random_(random),
-      options_(options),
-      inbox_(options.event_queue_bytes,
-             [this](const auto& batch) { return DeliverIfLight(batch); }) {}
+    : random_(random), options_(options), inbox_(options.event_queue_bytes) {}
 
 void WatchStage::Attach(std::shared_ptr<const WatchSource> source) {
   AttachSource attach{.source = std::move(source)};
@@ -60,7 +55,7 @@ StatusOr<TimePoint> WatchStage::Step(TimePoint now) {
   if (work_.inputs.empty()) HandleRequests(now);
   RETURN_IF_ERROR(CatchUp());
   Tick(now);
-  CountSlow();
+  slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
   if (!work_.empty() || !unsynced_.empty()) return now;
   return ticks_.empty() ? TimePoint::max() : ticks_.begin()->first.first;
 }
@@ -94,10 +89,6 @@ StatusOr<int64_t> WatchStage::Handle(EventBatch& batch) {
   }
   if (batch.revision <= delivered_revision()) return 0;  // Already in the attached store.
   CHECK_EQ(batch.revision, delivered_revision() + 1) << "a revision was never published";
-  // After the last revision this thread would sleep, so it may as well write the responses itself.
-  // Before that, another thread can batch them better.
-  const WakeupBatch sinks(work_.inputs.size() == 1 ? InlinePolicy::kWithoutBlocking
-                                                   : InlinePolicy::kNone);
   RETURN_IF_ERROR(Notify(batch));
   return static_cast<int64_t>(batch.events.size());
 }
@@ -115,10 +106,7 @@ StatusOr<int64_t> WatchStage::Handle(Spill& spill) {
       source_->ReadEvents(spill.first, spill.last, kSpillReadBytes, compacted_revision()));
   CHECK(read.error == Error::kNone)
       << "undelivered events were compacted, starting at revision " << spill.first;
-  for (const EventBatch& batch : read.batches) {
-    const WakeupBatch sinks(InlinePolicy::kNone);
-    RETURN_IF_ERROR(Notify(batch));
-  }
+  for (const EventBatch& batch : read.batches) RETURN_IF_ERROR(Notify(batch));
   set_delivered(read.next - 1);
   spill.first = read.next;
   return kEventsPerStep;
@@ -148,33 +136,13 @@ void WatchStage::UnsyncAllThatNeed(Revision last) {
   }
 }
 
-// Delivers `batch` inline if it is cheap: one event, few watchers and no store read. Otherwise
-// returns false.
-bool WatchStage::DeliverIfLight(const EventBatch& batch) {
-  const bool next = work_.empty() && batch.revision == delivered_revision() + 1;
-  if (!next || source_ == nullptr || batch.events.size() != 1) return false;
-  const PreparedEvent event(batch.events.front(), *source_);
-  int watchers = 0;
-  bool wants_previous = false;
-  synced_.ForEachMatching(event.key(), [&](const Watcher& watcher) {
-    ++watchers;
-    wants_previous |= watcher.prev_kv;
-  });
-  if (watchers > kMaxInlineWatchers || (wants_previous && !event.knows_previous())) return false;
-  CHECK_OK(Notify(batch));
-  CountSlow();
-  return true;
-}
-
-void WatchStage::CountSlow() {
-  slow_count_.store(static_cast<int64_t>(unsynced_.size()) + victims_);
-}
-
 // Delivers one revision to the synced watchers.
 Status WatchStage::Notify(const EventBatch& batch) {
   CHECK_GT(batch.revision, delivered_revision()) << "event batches out of order";
   RETURN_IF_ERROR(Collect(batch, synced_));
   set_delivered(batch.revision);
+  // Each event loop is woken once, however many of its streams receive the revision.
+  const WakeupBatch sinks;
   for (Watcher* watcher : std::exchange(touched_, {})) {
     watcher->min_revision = batch.revision + 1;
     SendCollected(*watcher, batch.revision);

@@ -56,8 +56,6 @@ class WatchStage final : public WatchableStore {
   StatusOr<int64_t> Handle(Spill& spill);
   StatusOr<int64_t> Handle(AttachSource& attach);
   Status Notify(const EventBatch& batch);
-  bool DeliverIfLight(const EventBatch& batch);
-  void CountSlow();
   void UnsyncAllThatNeed(Revision last);
   void set_delivered(Revision revision) { delivered_.store(revision.value()); }
   void set_compacted(Revision revision) { compacted_.store(revision.value()); }
@@ -106,7 +104,7 @@ class WatchStage final : public WatchableStore {
   std::atomic<int64_t> slow_count_{0};
   std::atomic<int64_t> events_sent_{0};
 
-  // Accessed only by the stage's thread, or by a thread that delivers inline (watch_inbox.h).
+  // Accessed only by the stage's thread.
   std::shared_ptr<const WatchSource> source_;
   WatchInbox::Contents work_;
   std::map<const WatchStreamCore*, std::shared_ptr<WatchStreamCore>> streams_;

@@ -28,9 +28,10 @@
 //      from the store, in one scan for all synced watches.
 //
 // Attach and Publish run on the apply thread, and Step and Wait on the stage's thread. NewStream,
-// Wake, the accessors and WatchStream's methods are thread-safe. While the stage is idle, a thread
-// that calls Flush within a WakeupBatch may deliver one event to a few watches inline
-// (watch_inbox.h).
+// Wake, the accessors and WatchStream's methods are thread-safe.
+//
+// The stage only decides which watch receives which event. All responses refer to the same encoded
+// row, and the event loop of each stream's connection frames and sends them.
 //
 // api/ checks permissions (before Create, and through CancelIf when they change) and splits
 // responses into fragments.

@@ -1,5 +1,5 @@
 #pragma once
-// Watcher is the state of one watch. Its stream owns it, and only the thread that delivers events
+// Watcher is the state of one watch. Its stream owns it, and only the watch stage
 // (watch_stage.h) accesses it.
 
 #include <cstdint>

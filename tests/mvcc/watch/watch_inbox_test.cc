@@ -9,10 +9,9 @@ namespace kvorum::mvcc {
 namespace {
 
 EventBatch BatchAt(int64_t revision) { return {.revision = Revision(revision)}; }
-bool NeverRunsInline(const EventBatch&) { return false; }
 
 TEST(WatchInboxTest, BatchesAreVisibleBeforeTheyAreFlushed) {
-  WatchInbox inbox(1 << 20, NeverRunsInline);
+  WatchInbox inbox(1 << 20);
   inbox.PushBatch(BatchAt(2));
   inbox.PushBatch(BatchAt(3));
   inbox.Wait(TimePoint::max());  // returns at once
@@ -22,7 +21,7 @@ TEST(WatchInboxTest, BatchesAreVisibleBeforeTheyAreFlushed) {
 
 // This test hangs if Flush does not wake the stage.
 TEST(WatchInboxTest, FlushWakesTheWaiter) {
-  WatchInbox inbox(1 << 20, NeverRunsInline);
+  WatchInbox inbox(1 << 20);
   std::thread stage([&] { inbox.Wait(TimePoint::max()); });
   inbox.PushBatch(BatchAt(2));
   inbox.Flush(/*watched=*/true);
@@ -35,7 +34,7 @@ TEST(WatchInboxTest, WithoutWatchesCompactionOrMemoryUseWakesTheWaiter) {
   large.events.push_back({.row = SharedBytes(std::string(1 << 19, 'x'))});
   const EventBatch compaction = {.revision = Revision(2), .compacted = Revision(2)};
   for (int round = 0; round < 200; ++round) {
-    WatchInbox inbox(1 << 20, NeverRunsInline);
+    WatchInbox inbox(1 << 20);
     absl::Notification begun;
     std::thread stage([&] {
       begun.Notify();
