@@ -3,6 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -64,26 +65,68 @@ size_t EventBytes(const WatchEvent& event) {
          (event.prev_kv.empty() ? 0 : FieldBytes(event.prev_kv.size()));
 }
 
-uint8_t* WriteEvent(const WatchEvent& event, uint8_t* out) {
-  out = WriteHead(kWatchEvents, EventBytes(event), out);
-  if (event.is_delete) {
-    *out++ = kEventType;
-    *out++ = 1;
+size_t SharedSize(const SharedBytes& row) { return row.size() >= kSharedRowBytes ? row.size() : 0; }
+
+// Encodes one WatchResponse. Large rows become slices that all their recipients share, and the
+// bytes between them are written into one string.
+class WatchChunkWriter {
+ public:
+  // `copied_bytes` is the size of the message without its shared rows.
+  WatchChunkWriter(const etcdserverpb::WatchResponse& head, size_t copied_bytes)
+      : copied_(copied_bytes, '\0'), out_(head.SerializeWithCachedSizesToArray(Begin(copied_))) {}
+
+  void Write(const WatchEvent& event) {
+    out_ = WriteHead(kWatchEvents, EventBytes(event), out_);
+    if (event.is_delete) {
+      *out_++ = kEventType;
+      *out_++ = 1;
+    }
+    WriteRow(kEventKv, event.kv);
+    if (!event.prev_kv.empty()) WriteRow(kEventPrevKv, event.prev_kv);
   }
-  out = WriteField(kEventKv, event.kv.view(), out);
-  return event.prev_kv.empty() ? out : WriteField(kEventPrevKv, event.prev_kv.view(), out);
-}
+
+  ByteBuffer Finish() {
+    CHECK_EQ(written(), copied_.size()) << "the watch response differs from its computed size";
+    if (message_.empty()) return ByteBuffer(std::move(copied_));
+    if (appended_ < written()) AppendCopied();
+    return std::move(message_);
+  }
+
+ private:
+  size_t written() { return static_cast<size_t>(out_ - Begin(copied_)); }
+
+  void WriteRow(uint32_t tag, const SharedBytes& row) {
+    if (SharedSize(row) == 0) {
+      out_ = WriteField(tag, row.view(), out_);
+      return;
+    }
+    out_ = WriteHead(tag, row.size(), out_);
+    AppendCopied();
+    message_.Append(Slice(row.view(), std::make_shared<const SharedBytes>(row)));
+  }
+  void AppendCopied() {
+    message_.Append(Slice(copied_.substr(appended_, written() - appended_)));
+    appended_ = written();
+  }
+
+  std::string copied_;
+  uint8_t* out_;
+  size_t appended_ = 0;  // The bytes of `copied_` that are in `message_`.
+  ByteBuffer message_;
+};
 
 ByteBuffer EncodeChunk(const etcdserverpb::WatchResponse& head,
                        std::span<const WatchEvent> events) {
   size_t size = head.ByteSizeLong();
-  for (const WatchEvent& event : events) size += FieldBytes(EventBytes(event));
+  size_t shared = 0;
+  for (const WatchEvent& event : events) {
+    size += FieldBytes(EventBytes(event));
+    shared += SharedSize(event.kv) + SharedSize(event.prev_kv);
+  }
   if (size > kMaxProtobufBytes) return ByteBuffer::Oversized(size);
-  std::string bytes(size, '\0');
-  uint8_t* out = head.SerializeWithCachedSizesToArray(Begin(bytes));
-  for (const WatchEvent& event : events) out = WriteEvent(event, out);
-  CHECK(out == Begin(bytes) + size) << "the encoded watch response differs from its computed size";
-  return ByteBuffer(std::move(bytes));
+  WatchChunkWriter writer(head, size - shared);
+  for (const WatchEvent& event : events) writer.Write(event);
+  return writer.Finish();
 }
 
 etcdserverpb::WatchResponse WatchHead(const etcdserverpb::ResponseHeader& header,

@@ -24,7 +24,7 @@ ByteBuffer EncodeRangeResponse(const etcdserverpb::RangeResponse& rest,
 
 class RangeEnds;
 
-// RangeEncoder refers to rows of at least this size instead of copying them.
+// RangeEncoder and EncodeWatchResponse refer to rows of at least this size instead of copying them.
 inline constexpr size_t kSharedRowBytes = 16 << 10;
 
 // Encodes a RangeResponse of any size incrementally, into bounded slices that are freed as they are

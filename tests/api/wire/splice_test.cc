@@ -159,6 +159,29 @@ TEST(SpliceTest, WatchResponseMatchesProtobuf) {
   EXPECT_EQ(chunks[0].ToString(), expected.SerializeAsString());
 }
 
+TEST(SpliceTest, WatchResponsesShareLargeRows) {
+  for (const bool ends_with_large_row : {false, true}) {
+    mvcc::WatchResponse response;
+    etcdserverpb::WatchResponse expected;
+    *expected.mutable_header() = Header();
+    const size_t last_bytes = ends_with_large_row ? kSharedRowBytes : 1;
+    for (const size_t bytes : {size_t{1}, kSharedRowBytes, size_t{1}, last_bytes}) {
+      response.events.push_back(PutEvent("k", bytes));
+      *expected.add_events()->mutable_kv() = KeyValue("k", bytes);
+    }
+    response.events[1].prev_kv = response.events[1].kv;
+    *expected.mutable_events(1)->mutable_prev_kv() = KeyValue("k", kSharedRowBytes);
+
+    const auto chunks = EncodeWatchResponse(Header(), response, 1 << 20);
+    ASSERT_EQ(chunks.size(), 1u);
+    const char* const row = response.events[1].kv.view().data();
+    const auto is_row = [row](const Slice& slice) { return slice.view().data() == row; };
+    EXPECT_EQ(std::ranges::count_if(chunks[0].slices(), is_row), 2);
+    response.events.clear();
+    EXPECT_EQ(chunks[0].ToString(), expected.SerializeAsString());
+  }
+}
+
 TEST(SpliceTest, FragmentsStayBelowTheLimitAndAreFlagged) {
   mvcc::WatchResponse response;
   for (int i = 0; i < 10; ++i) response.events.push_back(PutEvent("k", 100));
