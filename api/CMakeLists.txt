@@ -1,13 +1,14 @@
-# The network front end. Only listener/, http/ and main/main/ use Beast and Asio, and only http/
-# and transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
+# The network front end. Only async/, listener/, http/ and main/ use Asio, and only http/ and
+# transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
 kvorum_library(kvorum_api
   SOURCES
     async/cancellation_observer.cc
     async/event_loop.cc
+    async/event_loops.cc
     async/keyed_lock.cc
     async/output_batch.cc
-    async/poll_turn.cc
     http/access_policy.cc
+    http/gateway/call_slots.cc
     http/gateway/gateway.cc
     http/gateway/gateway_stream.cc
     http/gateway/json_framer.cc
@@ -27,7 +28,6 @@ kvorum_library(kvorum_api
     http/http2_exchange.cc
     http/http2_headers.cc
     http/http2_requests.cc
-    http/io_executor.cc
     http/metrics.cc
     http/pprof_file.cc
     http/probes.cc
@@ -37,10 +37,12 @@ kvorum_library(kvorum_api
     http/vars.cc
     http/version.cc
     listener/endpoints.cc
+    listener/handshake_queue.cc
     listener/port_mux.cc
     listener/socket.cc
     main/front_end.cc
     main/grpc_front.cc
+    main/grpc_loop.cc
     rpc/admission.cc
     rpc/authenticator.cc
     rpc/await_server.cc

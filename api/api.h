@@ -32,9 +32,10 @@
 //      kSniffTimeout, kTlsHandshakeTimeout and kPrefaceTimeout, and HTTP/2 requests by
 //      http/http2_requests.h.
 //
-// Threads: one reads the HTTP/2 sockets and runs unary RPCs, one runs streams, one runs the
-// listener, handshakes and HTTP, and one runs the JSON gateway. An RPC's coroutine may also resume
-// on the server thread that completed its wait (async/event_loop.h).
+// Threads: there are several event loops (async/event_loop.h). A connection belongs to one of them,
+// which does its TLS handshake, HTTP/1.1 or HTTP/2, RPCs and JSON. Long reads and encodings move to
+// pools. The RPCs of locks, elections and health watches share state, so they run on the first
+// loop.
 //
 // Follows etcd server/embed/serve.go, server/etcdserver/api/v3rpc.
 
@@ -45,11 +46,15 @@
 #include "base/clock.h"
 #include "base/metrics/metrics.h"
 #include "base/status.h"
+#include "base/threads/cpu_budget.h"
 #include "server/memory_limit.h"
 #include "server/server.h"
 #include "server/tls/tls.h"
 
 namespace kvorum::api {
+
+// Each event loop needs five file descriptors and two periodic timers, even while it is idle.
+inline constexpr size_t kMaxEventLoops = 32;
 
 struct FrontEndOptions {
   // At least one of "http://host:port" (port 0 picks a free one), "unix://path", or their TLS
@@ -65,6 +70,9 @@ struct FrontEndOptions {
   // For all https and unixs URLs. On metrics_urls, a client certificate's SANs must match its
   // address.
   server::tls::Options tls;
+  // The number of event loops. There are at most kMaxEventLoops, and fewer if the limit on file
+  // descriptors is very low.
+  size_t event_loops = CpuBudget();
   bool reuse_port = false;  // Sets SO_REUSEPORT.
   // The minimum interval between client pings (etcd --grpc-keepalive-min-time), the idle time after
   // which the server pings, and the timeout of that ping.
@@ -90,7 +98,7 @@ struct FrontEndOptions {
   Duration stall_timeout = std::chrono::seconds(5);
   // The process's memory limit. Must outlive Join.
   server::MemoryLimit* memory = &server::NoMemoryLimit();
-  // Additional sources of samples for /metrics. They run on the HTTP thread and must not block.
+  // Additional sources of samples for /metrics. They run on one thread and must not block.
   std::vector<metrics::Collector> collectors;
 };
 

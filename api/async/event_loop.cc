@@ -11,59 +11,55 @@
 #include <chrono>
 #include <cstring>
 
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+
 #include "base/check.h"
 
 namespace kvorum::api {
 namespace {
 
 constexpr int kEventsPerPoll = 256;
-constexpr int kForever = -1;
-// A timer may fire this much late while a thread runs a stage inline. An earlier timeout would
-// reprogram the CPU's timer, which is expensive in a virtual machine.
-constexpr int kMinTimerDelayMs = 10;
+constexpr Duration kMaxLoopSleep = std::chrono::hours(1);
+// Maximum delay of batched wakeups and writes, in addition to the task that is running.
+constexpr Duration kFlushInterval = std::chrono::microseconds(200);
 constexpr size_t kWorthAWakeup = 256;  // Number of ready coroutines.
+
+thread_local const EventLoop* loop_of_thread = nullptr;
 
 void WriteEvent(int fd) { CHECK(eventfd_write(fd, 1) == 0) << strerror(errno); }
 
-// Rounds up, so that a timer does not fire early and the thread does not spin.
-int MillisecondsUntil(TimePoint time) {
-  constexpr Duration kMax = std::chrono::hours(1);
-  const Duration left = std::clamp(time - SystemClock().Now(), Duration::zero(), kMax);
-  return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(left).count());
-}
-
 }  // namespace
 
-EventLoop::EventLoop(Options options)
-    : options_(std::move(options)),
+struct EventLoop::Asio {
+  boost::asio::io_context io{/*concurrency_hint=*/1};
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
+  boost::asio::posix::stream_descriptor epoll{io};  // Owns `epoll_`.
+};
+
+EventLoop::EventLoop(std::string thread_name)
+    : thread_name_(std::move(thread_name)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      asio_(std::make_unique<Asio>()) {
   CHECK(epoll_ >= 0 && wake_ >= 0) << strerror(errno);
   // Each write is a new edge, so the 64-bit counter never needs to be read.
   epoll_event event = {.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   CHECK(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &event) == 0) << strerror(errno);
-  if (options_.second_thread) turn_.emplace(epoll_);
+  boost::system::error_code error;
+  asio_->epoll.assign(epoll_, error);
+  CHECK(!error) << error.message();
 }
 
 EventLoop::~EventLoop() {
-  CHECK(threads_.empty()) << "Finish() was not called";
-  close(epoll_);
+  CHECK(!thread_.joinable()) << "Finish() was not called";
   close(wake_);
 }
 
 void EventLoop::Start() {
-  for (int i = 0; i < (turn_ ? 2 : 1); ++i) {
-    std::thread& thread = threads_.emplace_back([this] { Run(); });
-    pthread_setname_np(thread.native_handle(), options_.thread_name.c_str());
-  }
-}
-
-bool EventLoop::AwaitIdle(Duration timeout) {
-  const TimePoint deadline = SystemClock().Now() + std::min(timeout, kLongestWait);
-  absl::MutexLock lock(&mutex_);
-  while (holds_ > 0 && idle_.WaitUntil(mutex_, deadline)) {
-  }
-  return holds_ == 0;
+  thread_ = std::thread([this] { Run(); });
+  pthread_setname_np(thread_.native_handle(), thread_name_.c_str());
 }
 
 void EventLoop::Finish() {
@@ -72,99 +68,140 @@ void EventLoop::Finish() {
     finishing_ = true;
     WakeIfAsleep();
   }
-  if (threads_.empty()) Run();  // never started
-  for (std::thread& thread : std::exchange(threads_, {})) thread.join();
+  thread_.joinable() ? thread_.join() : Run();  // It may never have been started.
 }
+
+boost::asio::io_context& EventLoop::io() { return asio_->io; }
 
 // ---- The thread ---------------------------------------------------------------------------------
 
 void EventLoop::Run() {
-  while (!turn_ || turn_->Take()) {
-    WakeupBatch::Target* const target = Poll();
-    if (target == nullptr) break;
-    target->WakeIfFilled(InlinePolicy::kAny);
-  }
-  if (turn_) turn_->End();
-}
-
-WakeupBatch::Target* EventLoop::Poll() {
   WakeupBatch wakeups;
-  std::vector<Ready> batch;
-  std::array<epoll_event, kEventsPerPoll> events;
-  while (const std::optional<int> timeout = Take(&batch)) {
-    for (const Ready& ready : batch) {
-      ready.tag != nullptr ? ready.tag->Complete(ready.ok) : ready.handle.resume();
-      Count(wakeups);
-    }
-    batch.clear();
-    if (*timeout != 0) {
-      WakeupBatch::Target* const target = wakeups.FlushButOne();
-      if (target != nullptr && LeaveFor(target, *timeout)) return target;
-    }
-    const bool polls = *timeout != 0 || !handlers_.empty();
-    const int n = polls ? epoll_wait(epoll_, events.data(), kEventsPerPoll, *timeout) : 0;
-    CHECK(n >= 0 || errno == EINTR) << strerror(errno);
-    if (*timeout != 0 && !handlers_.empty()) MarkAwake();
-    for (int i = 0; i < n; ++i) {
-      const epoll_event& event = events[static_cast<size_t>(i)];
-      if (event.data.ptr == nullptr) continue;  // a wake-up
-      static_cast<IoHandler*>(event.data.ptr)->OnEvents(event.events);
-      Count(wakeups);
-    }
+  wakeups_ = &wakeups;
+  loop_of_thread = this;
+  AwaitSockets();
+  while (const std::optional<Duration> timeout = PrepareToSleep()) {
+    RunAsio(*timeout);
+    if (sockets_ready_) RunSockets();
+    RunReady();
+    RunBackground(std::max(kSlice, task_begin_ - round_begin_));
+    if (!wakeups.empty() && !HasWork()) Flush();
     removed_handlers_.clear();
   }
-  return nullptr;
+  loop_of_thread = nullptr;
+  wakeups_ = nullptr;
 }
 
-bool EventLoop::LeaveFor(WakeupBatch::Target* target, int timeout) {
-  std::optional<Duration> until_timer;
-  if (timeout != kForever) {
-    until_timer = std::chrono::milliseconds(std::max(timeout, kMinTimerDelayMs));
-  }
-  if (turn_ && turn_->Leave(until_timer)) return true;
-  target->WakeIfFilled(InlinePolicy::kNone);
-  return false;
-}
-
-// `asleep_` is set before the last flush, so work that the flush posts here wakes the loop.
-std::optional<int> EventLoop::Take(std::vector<Ready>* batch) {
+std::optional<Duration> EventLoop::PrepareToSleep() {
   absl::MutexLock lock(&mutex_);
-  asleep_ = false;
-  const auto free = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !running_inline_; };
-  mutex_.Await(absl::Condition(&free));
-  if (!timers_.empty()) FireTimers();
-  if (!ready_.empty()) {
-    batch->swap(ready_);
-    return 0;
+  if (!ready_.empty() || !background_.empty() || !running_background_.empty()) {
+    return Duration::zero();
   }
   if (finishing_ && holds_ == 0 && timers_.empty() && handlers_.empty()) return std::nullopt;
   asleep_ = true;
-  return timers_.empty() ? kForever : MillisecondsUntil(timers_.begin()->first);
+  if (timers_.empty()) return kMaxLoopSleep;
+  return std::clamp(timers_.begin()->first - SystemClock().Now(), Duration::zero(), kMaxLoopSleep);
 }
 
-// Avoids a needless eventfd write when socket handlers post work.
-void EventLoop::MarkAwake() {
+// Asio runs its handlers in order, so stopping at the one for `epoll_` starves none of them. It
+// saves the system call with which Asio would look for more.
+void EventLoop::RunAsio(Duration timeout) {
+  const bool sleeps = timeout > Duration::zero();
+  bool ran = (sleeps ? io().run_one_for(timeout) : io().poll_one()) > 0;
+  {
+    absl::MutexLock lock(&mutex_);
+    asleep_ = false;
+  }
+  round_begin_ = task_begin_ = SystemClock().Now();
+  if (sleeps) flush_at_ = round_begin_ + kFlushInterval;
+  while (ran && !sockets_ready_ && task_begin_ - round_begin_ < kSlice) {
+    ran = io().poll_one() > 0;
+    EndTask();
+  }
+}
+
+void EventLoop::AwaitSockets() {
+  sockets_ready_ = false;
+  asio_->epoll.async_wait(boost::asio::posix::stream_descriptor::wait_read,
+                          [this](boost::system::error_code error) {
+                            CHECK(!error) << error.message();
+                            sockets_ready_ = true;
+                          });
+}
+
+void EventLoop::RunSockets() {
+  std::array<epoll_event, kEventsPerPoll> events;
+  const int n = epoll_wait(epoll_, events.data(), kEventsPerPoll, /*timeout=*/0);
+  CHECK(n >= 0 || errno == EINTR) << strerror(errno);
+  AwaitSockets();
+  for (int i = 0; i < n; ++i) {
+    const epoll_event& event = events[static_cast<size_t>(i)];
+    if (event.data.ptr == nullptr) continue;  // a wake-up
+    static_cast<IoHandler*>(event.data.ptr)->OnEvents(event.events);
+    EndTask();
+  }
+}
+
+void EventLoop::RunReady() {
+  {
+    absl::MutexLock lock(&mutex_);
+    FireTimers();
+    running_.swap(ready_);
+  }
+  for (const Ready& ready : running_) {
+    ready.tag != nullptr ? ready.tag->Complete(ready.ok) : ready.handle.resume();
+    EndTask();
+  }
+  running_.clear();
+}
+
+void EventLoop::RunBackground(Duration limit) {
+  std::coroutine_handle<> next = NextBackground();
+  if (!next) return;
+  Flush();  // Responses must not wait for a handshake.
+  const TimePoint end = task_begin_ + limit;
+  do {
+    next.resume();
+    EndTask();
+  } while (task_begin_ < end && (next = NextBackground()));
+}
+
+std::coroutine_handle<> EventLoop::NextBackground() {
+  if (running_background_.empty()) {
+    absl::MutexLock lock(&mutex_);
+    if (background_.empty()) return nullptr;
+    running_background_.swap(background_);
+  }
+  const std::coroutine_handle<> next = running_background_.front();
+  running_background_.pop_front();
+  return next;
+}
+
+bool EventLoop::HasWork() {
   absl::MutexLock lock(&mutex_);
-  asleep_ = false;
+  return !ready_.empty() || !background_.empty() || !running_background_.empty();
+}
+
+void EventLoop::EndTask() {
+  task_begin_ = SystemClock().Now();
+  if (task_begin_ >= flush_at_) Flush();
+}
+
+void EventLoop::Flush() {
+  wakeups_->Flush();
+  task_begin_ = SystemClock().Now();
+  flush_at_ = task_begin_ + kFlushInterval;
 }
 
 void EventLoop::FireTimers() {
-  const TimePoint now = SystemClock().Now();
-  while (!timers_.empty() && timers_.begin()->first <= now) {
+  while (!timers_.empty() && timers_.begin()->first <= task_begin_) {
     Timer* const timer = timers_.begin()->second;
     timers_.erase(timers_.begin());
     ready_.push_back({.handle = {}, .tag = std::exchange(timer->tag_, nullptr), .ok = true});
   }
 }
 
-void EventLoop::Count(WakeupBatch& wakeups) {
-  if (++since_flush_ < options_.completions_between_flushes) return;
-  since_flush_ = 0;
-  wakeups.Flush();
-}
-
 bool EventLoop::Watch(int fd, std::shared_ptr<IoHandler> handler) {
-  CHECK(!options_.run_inline) << "a loop that runs callbacks inline cannot watch sockets";
   epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                        .data = {.ptr = handler.get()}};
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) != 0) return false;
@@ -181,60 +218,63 @@ void EventLoop::Unwatch(int fd) {
 
 // ---- Any thread ---------------------------------------------------------------------------------
 
-void EventLoop::Resume(std::span<const std::coroutine_handle<>> batch) {
-  if (batch.size() > options_.direct_resumes) {
-    Post(batch);
-    return;
-  }
-  for (const std::coroutine_handle<> handle : batch) handle.resume();
-}
-
 void EventLoop::Post(std::span<const std::coroutine_handle<>> batch) {
-  absl::MutexLock lock(&mutex_);
-  for (const std::coroutine_handle<> handle : batch) ready_.push_back({.handle = handle});
-  WakeIfAsleep();
+  {
+    absl::MutexLock lock(&mutex_);
+    for (const std::coroutine_handle<> handle : batch) ready_.push_back({.handle = handle});
+    if (!ClaimWakeup()) return;
+  }
+  Wake();
 }
 
 void EventLoop::Post(Tag* tag, bool ok) {
-  absl::MutexLock lock(&mutex_);
-  ready_.push_back({.handle = {}, .tag = tag, .ok = ok});
-  WakeIfAsleep();
+  {
+    absl::MutexLock lock(&mutex_);
+    ready_.push_back({.handle = {}, .tag = tag, .ok = ok});
+    if (!ClaimWakeup()) return;
+  }
+  Wake();
 }
 
 void EventLoop::PostInBatch(std::coroutine_handle<> handle) {
-  absl::MutexLock lock(&mutex_);
-  ready_.push_back({.handle = handle});
-  if (asleep_ && !in_batch_ && WakeupBatch::Add(this)) {
-    in_batch_ = true;
-    ++holds_;
+  {
+    absl::MutexLock lock(&mutex_);
+    background_.push_back(handle);
+    if (asleep_ && !in_batch_ && loop_of_thread != this && WakeupBatch::Add(this)) {
+      in_batch_ = true;
+      ++holds_;
+    }
+    if ((in_batch_ && background_.size() < kWorthAWakeup) || !ClaimWakeup()) return;
   }
-  if (!in_batch_ || ready_.size() >= kWorthAWakeup) WakeIfAsleep();
+  Wake();
 }
 
-// Writes the eventfd outside the lock, which the woken thread would immediately contend for.
-void EventLoop::WakeIfFilled(InlinePolicy policy) {
-  absl::ReleasableMutexLock lock(&mutex_);
-  in_batch_ = false;
-  if (options_.run_inline && policy != InlinePolicy::kNone && asleep_ && !running_inline_)
-    RunInline();
-  const bool wakes = !ready_.empty() && std::exchange(asleep_, false);
-  lock.Release();
-  if (wakes) WriteEvent(wake_);
+void EventLoop::WakeIfFilled(InlinePolicy /*policy*/) {
+  bool wakes = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    in_batch_ = false;
+    wakes = !background_.empty() && ClaimWakeup();
+  }
+  if (wakes) Wake();
   Release();
 }
 
-// Only coroutines from PostInBatch can be ready, because any other work has woken the thread.
-void EventLoop::RunInline() {
-  const std::vector<Ready> batch = std::exchange(ready_, {});
-  running_inline_ = true;
-  mutex_.Unlock();
-  for (const Ready& ready : batch) ready.handle.resume();
-  mutex_.Lock();
-  running_inline_ = false;
+// The eventfd is written outside the lock, which the woken thread would immediately contend for.
+// The hold keeps the loop alive until then.
+bool EventLoop::ClaimWakeup() {
+  if (!std::exchange(asleep_, false) || loop_of_thread == this) return false;
+  ++holds_;
+  return true;
+}
+
+void EventLoop::Wake() {
+  WriteEvent(wake_);
+  Release();
 }
 
 void EventLoop::WakeIfAsleep() {
-  if (std::exchange(asleep_, false)) WriteEvent(wake_);
+  if (std::exchange(asleep_, false) && loop_of_thread != this) WriteEvent(wake_);
 }
 
 void EventLoop::Acquire() {
@@ -245,9 +285,7 @@ void EventLoop::Acquire() {
 void EventLoop::Release() {
   absl::MutexLock lock(&mutex_);
   CHECK_GT(holds_, 0);
-  if (--holds_ > 0) return;
-  idle_.SignalAll();
-  if (finishing_) WakeIfAsleep();
+  if (--holds_ == 0 && finishing_) WakeIfAsleep();
 }
 
 // ---- Timers -------------------------------------------------------------------------------------

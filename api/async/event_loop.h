@@ -1,41 +1,38 @@
 #pragma once
-// EventLoop is an epoll event loop for sockets, timers and coroutines.
+// EventLoop is one thread that serves sockets, timers and coroutines.
 //
-// An awaited operation finishes either by completing a Tag on the loop's thread or by resuming a
-// coroutine handle. RPCs that wait for the server (server/waiter.h) resume in one of two ways. A
-// batch of up to Options::direct_resumes waiters is resumed inline on the thread that completed it,
-// which saves a single put a second wakeup. A larger batch is queued with one wakeup, so that the
-// completing thread does not pay for serializing and sending. With direct_resumes == 0, coroutines
-// run only on the loop's thread and need no locks.
+// An awaited operation finishes either by completing a Tag or by resuming a coroutine handle. Both
+// happen on the loop's thread, whichever thread finished the operation. The stages of the server
+// therefore never encode or write a response.
 //
-// A loop without sockets may allow inline execution (Options::run_inline). While its thread sleeps,
-// coroutines from PostInBatch run on the thread that flushes their WakeupBatch. The loop's own
-// thread is held back meanwhile, so they still need no locks. "The loop's thread" below means
-// either one.
+// gRPC's sockets are in an edge-triggered epoll set, so reading and writing them needs no epoll_ctl
+// calls. HTTP/1.1 and TLS handshakes use Asio. The thread sleeps in Asio, which also watches that
+// epoll set.
 //
-// A loop may have a second thread (Options::second_thread). A thread that is about to sleep then
-// runs a stage that may block inline, and the other thread takes over the loop if an event arrives
-// meanwhile (poll_turn.h). "The loop's thread" is the one that has the turn.
+// Each round serves the sockets, Asio's handlers, the posted work and then the background work:
+// watch events and TLS handshakes. Background work may take as long as the rest of the round did,
+// or kSlice if that is longer, so neither side starves the other. A task that can continue without
+// waiting must check SliceExpired, and post its remainder.
 //
 // Outgoing work is batched. The loop wakes other stages (base/threads/wakeup_batch.h) and writes
-// responses (output_batch.h) when it becomes idle, or after Options::completions_between_flushes
-// completions. With a thousand clients, one wakeup per put took a tenth of the server's CPU time.
-//
-// Sockets are edge-triggered, so reading and writing them needs no epoll_ctl calls.
+// responses (output_batch.h) when it becomes idle, and every 0.2 ms while it is busy. With a
+// thousand clients, one wakeup per put took a tenth of the server's CPU time.
 //
 // Lifecycle: call Start() before running coroutines. Each coroutine keeps a Hold from before its
 // first operation until it ends. Finish() waits until all holds, sockets and timers are gone.
 //
 // Threads: all methods are thread-safe, except that only the owner calls Start and Finish, and only
-// the loop's thread calls Watch and Unwatch.
+// the loop's thread calls Watch, Unwatch and SliceExpired.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/btree_set.h>
 #include <absl/container/flat_hash_map.h>
 #include <absl/synchronization/mutex.h>
 
+#include <chrono>
 #include <coroutine>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <span>
@@ -44,11 +41,13 @@
 #include <utility>
 #include <vector>
 
-#include "api/async/poll_turn.h"
 #include "api/async/waiting.h"
 #include "base/clock.h"
-#include "base/threads/cond_var.h"
 #include "base/threads/wakeup_batch.h"
+
+namespace boost::asio {
+class io_context;
+}
 
 namespace kvorum::api {
 
@@ -110,14 +109,9 @@ class Timer;
 
 class EventLoop final : public Executor, private WakeupBatch::Target {
  public:
-  struct Options {
-    std::string thread_name;
-    size_t direct_resumes = 0;
-    // Bounds the delay of batched work to about 0.2 ms while the loop is never idle.
-    int completions_between_flushes = 16;
-    bool run_inline = false;
-    bool second_thread = false;
-  };
+  // The time after which a task should yield to others.
+  static constexpr Duration kSlice = std::chrono::microseconds(500);
+
   // Keeps the loop running for the coroutine that holds it.
   class Hold {
    public:
@@ -129,14 +123,19 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
     EventLoop* loop_;
   };
 
-  explicit EventLoop(Options options);
+  // `thread_name` may have at most 15 characters.
+  explicit EventLoop(std::string thread_name);
   ~EventLoop() override;
 
   void Start();
-  // Blocks for up to `timeout` until every Hold is released. Returns false on timeout.
-  bool AwaitIdle(Duration timeout);
-  // Blocks until no hold, socket or timer is left, and then stops the threads.
+  // Blocks until no hold, socket or timer is left, and then stops the thread. Asio's pending
+  // handlers are destroyed with the loop.
   void Finish();
+
+  // Returns the context whose handlers run on the loop's thread.
+  boost::asio::io_context& io();
+  // Returns true if the current task has run for kSlice.
+  bool SliceExpired() const { return SystemClock().Now() - task_begin_ >= kSlice; }
 
   // Delivers the events of `fd` to `handler`, starting with its current state, until Unwatch.
   // `handler` is kept alive until the current round of events is dispatched. Returns false and sets
@@ -144,39 +143,34 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   bool Watch(int fd, std::shared_ptr<IoHandler> handler);
   void Unwatch(int fd);
 
-  // Implements Executor. Resumes a small batch inline, and a larger one on the loop's thread.
-  void Resume(std::span<const std::coroutine_handle<>> batch) override;
-  // These always run the work on the loop's thread, never inline.
+  // These run the work on the loop's thread, never inline.
+  void Resume(std::span<const std::coroutine_handle<>> batch) override { Post(batch); }
   void Post(std::span<const std::coroutine_handle<>> batch);
   void Post(Tag* tag, bool ok);
-  // Like Post, but leaves the wakeup to the caller's WakeupBatch, unless many coroutines become
-  // ready first. Must not be called on an event loop's thread.
+  // Posts background work. Leaves the wakeup to the caller's WakeupBatch, unless many coroutines
+  // become ready first.
   void PostInBatch(std::coroutine_handle<> handle);
-  // Returns an executor that always resumes on the loop's thread, for coroutines without locks.
-  Executor& poster() { return poster_; }
   // co_await loop.Switch() resumes on the loop's thread.
-  auto Switch() { return SwitchAwaiter(this); }
+  auto Switch() { return SwitchAwaiter(this, /*background=*/false); }
+  // co_await loop.Yield() resumes there as background work.
+  auto Yield() { return SwitchAwaiter(this, /*background=*/true); }
 
  private:
   friend class Timer;
+  struct Asio;
 
-  class Poster final : public Executor {
-   public:
-    explicit Poster(EventLoop* loop) : loop_(loop) {}
-    void Resume(std::span<const std::coroutine_handle<>> batch) override { loop_->Post(batch); }
-
-   private:
-    EventLoop* loop_;
-  };
   class SwitchAwaiter {
    public:
-    explicit SwitchAwaiter(EventLoop* loop) : loop_(loop) {}
+    SwitchAwaiter(EventLoop* loop, bool background) : loop_(loop), background_(background) {}
     bool await_ready() const noexcept { return false; }
-    void await_suspend(std::coroutine_handle<> self) { loop_->Post({&self, 1}); }
+    void await_suspend(std::coroutine_handle<> self) {
+      background_ ? loop_->PostInBatch(self) : loop_->Post({&self, 1});
+    }
     void await_resume() const noexcept {}
 
    private:
     EventLoop* loop_;
+    bool background_;
   };
   // A coroutine or a tag.
   struct Ready {
@@ -186,48 +180,58 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   };
 
   void Run();
-  // Runs the loop until this thread has left its turn to run a target inline, and returns that
-  // target. Returns null when the loop is finished.
-  WakeupBatch::Target* Poll();
-  // Leaves the turn to run `target` inline. If that is not possible, wakes the target's own thread
-  // and returns false.
-  bool LeaveFor(WakeupBatch::Target* target, int timeout);
-  // Moves the ready work to `batch`. Returns the epoll timeout in milliseconds, or nullopt when the
-  // loop is finished.
-  std::optional<int> Take(std::vector<Ready>* batch);
-  void MarkAwake();
+  // Returns how long the thread may sleep, or nullopt when the loop is finished.
+  std::optional<Duration> PrepareToSleep();
+  // Waits up to `timeout` for an event, and runs Asio's handlers for up to kSlice.
+  void RunAsio(Duration timeout);
+  void AwaitSockets();
+  void RunSockets();
+  void RunReady();
+  void RunBackground(Duration limit);
+  // Returns the next coroutine of the background work, or null.
+  std::coroutine_handle<> NextBackground();
+  bool HasWork();
+  // Called after each task. Flushes the thread's WakeupBatch if that is due.
+  void EndTask();
+  void Flush();
   void FireTimers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Counts one completion, and flushes `wakeups` after every completions_between_flushes.
-  void Count(WakeupBatch& wakeups);
   void WakeIfFilled(InlinePolicy policy) override;
-  void RunInline() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Marks the loop as awake. Returns true if the caller must call Wake after unlocking.
+  [[nodiscard]] bool ClaimWakeup() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Wake() ABSL_LOCKS_EXCLUDED(mutex_);
+  // Wakes the loop without unlocking, for infrequent callers.
   void WakeIfAsleep() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Acquire();
   void Release();
 
-  const Options options_;
-  Poster poster_{this};
+  const std::string thread_name_;
   const int epoll_;
-  const int wake_;                // An eventfd.
-  std::optional<PollTurn> turn_;  // Set only with a second thread.
-  std::vector<std::thread> threads_;
+  const int wake_;  // An eventfd.
+  std::thread thread_;
 
   // Used only on the loop's thread.
-  int since_flush_ = 0;  // Completions since the last flush.
+  WakeupBatch* wakeups_ = nullptr;
+  TimePoint round_begin_;
+  TimePoint task_begin_;
+  TimePoint flush_at_;
+  bool sockets_ready_ = false;  // Asio has reported events in `epoll_`.
+  std::vector<Ready> running_;
+  std::deque<std::coroutine_handle<>> running_background_;
   absl::flat_hash_map<int, std::shared_ptr<IoHandler>> handlers_;
-  std::vector<std::shared_ptr<IoHandler>>
-      removed_handlers_;  // Kept alive until this round of events ends.
+  // Kept alive until this round of events ends.
+  std::vector<std::shared_ptr<IoHandler>> removed_handlers_;
 
   absl::Mutex mutex_;
-  CondVar idle_;  // Signalled when holds_ drops to zero.
   int64_t holds_ ABSL_GUARDED_BY(mutex_) = 0;
   bool finishing_ ABSL_GUARDED_BY(mutex_) = false;
   bool asleep_ ABSL_GUARDED_BY(mutex_) = false;  // Sleeping or about to sleep.
   // Registered with a WakeupBatch, which counts as a hold.
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;
-  bool running_inline_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Ready> ready_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::coroutine_handle<>> background_ ABSL_GUARDED_BY(mutex_);
   absl::btree_set<std::pair<TimePoint, Timer*>> timers_ ABSL_GUARDED_BY(mutex_);
+
+  const std::unique_ptr<Asio> asio_;
 };
 
 // A one-shot timer that completes a tag. Thread-safe. It may be set again after it has fired.

@@ -102,7 +102,7 @@ void Http2Exchange::Wake() {
 
 // ---- The handler's side -------------------------------------------------------------------------
 
-void Http2Exchange::OnHttpThread(std::function<void()> work) {
+void Http2Exchange::OnLoop(std::function<void()> work) {
   boost::asio::dispatch(requests_->executor(),
                         [self = shared_from_this(), work = std::move(work)] { work(); });
 }
@@ -128,7 +128,7 @@ void Http2Exchange::Poll() {
 }
 
 void Http2Exchange::ReadBody(std::function<void(http::BodyChunk)> done) {
-  OnHttpThread([this, done = std::move(done)]() mutable {
+  OnLoop([this, done = std::move(done)]() mutable {
     CHECK(!on_chunk_) << "a read is already pending";
     on_chunk_ = std::move(done);
     if (std::exchange(expects_continue_, false) && !headers_sent_) {
@@ -165,7 +165,7 @@ void Http2Exchange::DeliverBody() {
 }
 
 void Http2Exchange::OnGone(std::function<void()> gone) {
-  OnHttpThread([this, gone = std::move(gone)]() mutable {
+  OnLoop([this, gone = std::move(gone)]() mutable {
     on_gone_ = std::move(gone);
     Poll();
   });
@@ -176,7 +176,7 @@ void Http2Exchange::AddHeaders(const http::Headers& headers) {
 }
 
 void Http2Exchange::Respond(http::Reply reply) {
-  OnHttpThread([this, reply = std::move(reply)]() mutable {
+  OnLoop([this, reply = std::move(reply)]() mutable {
     const size_t charge = std::min(reply.body.size(), kMaxResponseCharge);
     if (charge <= kSmallHttp2ResponseBytes) {
       requests_->budget().Add(charge);
@@ -198,14 +198,14 @@ void Http2Exchange::Respond(http::Reply reply) {
 }
 
 void Http2Exchange::StartResponse(int status, http::Headers headers) {
-  OnHttpThread([this, status, headers = std::move(headers)]() mutable {
+  OnLoop([this, status, headers = std::move(headers)]() mutable {
     status_ = status;
     headers_ = std::move(headers);
   });
 }
 
 void Http2Exchange::Write(std::string bytes, std::function<void(Status)> done) {
-  OnHttpThread([this, bytes = std::move(bytes), done = std::move(done)]() mutable {
+  OnLoop([this, bytes = std::move(bytes), done = std::move(done)]() mutable {
     CHECK(!on_sent_) << "a write is already pending";
     on_sent_ = std::move(done);
     Send(std::move(bytes), /*last=*/false);
@@ -213,7 +213,7 @@ void Http2Exchange::Write(std::string bytes, std::function<void(Status)> done) {
 }
 
 void Http2Exchange::End() {
-  OnHttpThread([this] {
+  OnLoop([this] {
     // A response that is cut short must not look complete. Other streams are not affected.
     if (on_sent_) {
       requests_->WithSession(

@@ -2,7 +2,7 @@
 // Http2Exchange: the exchange of one HTTP/2 stream; see server/http/exchange.h. The response
 // headers are sent with the first bytes of the body. A Write is done when its bytes are framed.
 //
-// Threads: the handler's side runs on the HTTP thread, and the connection's side under the
+// Threads: the handler's side runs on the event loop, and the connection's side under the
 // connection's lock. They share the fields under mutex_, which is a leaf lock.
 
 #include <absl/base/thread_annotations.h>
@@ -47,8 +47,8 @@ class Http2Exchange final : public http::Exchange,
  private:
   // Copies the payload of the next DATA frame; the result is that of nghttp2's read callback.
   ssize_t TakeOutput(uint8_t* into, size_t size, uint32_t* flags);
-  void OnHttpThread(std::function<void()> work);
-  // Schedules Poll on the HTTP thread.
+  void OnLoop(std::function<void()> work);
+  // Schedules Poll on the event loop.
   void Wake() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Runs the handler's callbacks whose conditions hold.
   void Poll();
@@ -62,7 +62,7 @@ class Http2Exchange final : public http::Exchange,
   const int32_t stream_;
   const http::Request request_;
 
-  // Used by the HTTP thread only.
+  // Used by the event loop only.
   bool expects_continue_;
   size_t charged_;                      // to the connection's budget, in addition to body_
   std::shared_ptr<const void> charge_;  // from Respond

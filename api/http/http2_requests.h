@@ -3,8 +3,8 @@
 //
 // Every HTTP/2 connection is a GrpcConnection, and each request is dispatched by its content type,
 // as in etcd (server/embed/serve.go). gRPC calls stay in the transport. Every other request becomes
-// an Http2Exchange, which the HTTP server handles on its own thread, one request per connection in
-// turn.
+// an Http2Exchange, which the HTTP server handles on the same event loop, one request per
+// connection in turn.
 //
 // Headers, unread bodies and unsent responses are charged to a budget of kHttp2ConnectionBytes per
 // connection. When it is exhausted, new requests get REFUSED_STREAM, a stream that sends more body
@@ -15,7 +15,7 @@
 // for uploads: a body occupies that window until its handler reads it. This ends when the response
 // begins, because a streaming handler may then wait for its client and would block other streams.
 //
-// Threads: the HttpStreams events run under the connection's lock, the rest on the HTTP thread.
+// Threads: the HttpStreams events run under the connection's lock, the rest on the event loop.
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/functional/function_ref.h>
@@ -42,7 +42,7 @@ inline constexpr size_t kHttp2ConnectionBytes = 64 << 20;
 
 class Http2Requests final : public HttpStreams, public std::enable_shared_from_this<Http2Requests> {
  public:
-  // `stream` has completed its handshake; it supplies the client's identity and the HTTP thread.
+  // `stream` has completed its handshake; it supplies the client's identity and the event loop.
   // With `serves_grpc` false, `server` gets every request.
   Http2Requests(server::tls::Stream& stream, std::shared_ptr<http::ServerState> server,
                 bool serves_grpc);
@@ -102,7 +102,7 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
   Http2Headers headers_;
   absl::flat_hash_map<int32_t, OpenStream> streams_;
 
-  // Used by the HTTP thread only.
+  // Used by the event loop only.
   std::deque<Pending> pending_;
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/http/gzip.h"
+#include "api/rpc/await_server.h"
 #include "base/build_info.h"
 #include "base/metrics/metrics.h"
 #include "base/metrics/process_metrics.h"
@@ -20,7 +21,7 @@ metrics::Counter& ResponsesWithCode(const char* code) {
                                        {{"code", code}});
 }
 
-// One thread serves HTTP, so the current scrape is always the only one in flight.
+// One thread serves all scrapes, so the current scrape is always the only one in flight.
 void CollectOwn(metrics::Samples* samples) {
   samples->AddGauge("promhttp_metric_handler_requests_in_flight",
                     "Current number of scrapes being served.", 1);
@@ -28,12 +29,11 @@ void CollectOwn(metrics::Samples* samples) {
                     {{"version", kKvorumVersion}, {"etcd_version", server::kServerVersion}});
 }
 
-http::Reply Scrape(const http::Request& request, std::span<const metrics::Collector> collectors) {
+http::Reply Scrape(bool gzip, std::span<const metrics::Collector> collectors) {
   http::Reply reply;
   reply.headers = {{"Content-Type", kMetricsContentType}};
   reply.body = metrics::Default().Text(collectors);
-  const std::string* const encodings = request.Header("Accept-Encoding");
-  if (encodings != nullptr && PrefersGzip(*encodings)) {
+  if (gzip) {
     reply.headers.emplace_back("Content-Encoding", "gzip");
     reply.body = Gzip(reply.body);
   }
@@ -42,19 +42,40 @@ http::Reply Scrape(const http::Request& request, std::span<const metrics::Collec
 
 }  // namespace
 
-void AddMetrics(HttpRouter* router, server::Server* server,
-                std::vector<metrics::Collector> collectors) {
-  metrics::Counter& responded = ResponsesWithCode("200");
-  ResponsesWithCode("500");  // Never incremented, but dashboards expect the series.
+MetricsEndpoint::MetricsEndpoint(server::Server* server, std::vector<metrics::Collector> collectors)
+    : collectors_(std::move(collectors)), responded_(ResponsesWithCode("200")) {
+  ResponsesWithCode("500");  // Dashboards expect these series before they are incremented.
   ResponsesWithCode("503");
-  collectors.emplace_back(metrics::CollectProcess);
-  collectors.emplace_back(CollectOwn);
-  collectors.emplace_back([server](metrics::Samples* samples) { server->CollectMetrics(samples); });
-  router->Any("/metrics", [&responded, collectors](const http::Request& request,
-                                                   const HttpRouter::Respond& respond) {
-    respond(Scrape(request, collectors));
-    responded.Add();
+  collectors_.emplace_back(metrics::CollectProcess);
+  collectors_.emplace_back(CollectOwn);
+  collectors_.emplace_back(
+      [server](metrics::Samples* samples) { server->CollectMetrics(samples); });
+  thread_.Start(1);
+}
+
+void MetricsEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
+  router->Any("/metrics", [this, loop](const http::Request& request, HttpRouter::Respond respond) {
+    const std::string* const encodings = request.Header("Accept-Encoding");
+    Serve(loop, request.remote_host, encodings != nullptr && PrefersGzip(*encodings),
+          std::move(respond));
   });
+}
+
+Detached MetricsEndpoint::Serve(EventLoop* loop, std::string host, bool gzip,
+                                HttpRouter::Respond respond) {
+  const EventLoop::Hold hold(loop);
+  KeyedLock::Guard turn(hosts_, std::move(host), *loop);
+  co_await turn.Lock();
+  const server::Error entered = co_await EnterPool(thread_);
+  if (entered != server::Error::kOk) {
+    ResponsesWithCode("503").Add();
+    respond(http::TextReply(503, "cannot start a thread to collect the metrics"));
+    co_return;
+  }
+  http::Reply reply = Scrape(gzip, collectors_);
+  responded_.Add();
+  co_await loop->Switch();
+  respond(std::move(reply));
 }
 
 }  // namespace kvorum::api

@@ -51,15 +51,16 @@ Duration ProfileTime(const http::Request& request) {
 
 StatusOr<std::unique_ptr<Profiles>> Profiles::New() {
   ASSIGN_OR_RETURN(std::unique_ptr<http::TaskThread> thread, http::TaskThread::Start("profile"));
+  if (CpuProfile::Available()) {
+    LOG_INFO("pprof is enabled", {"path", "/debug/pprof"});
+  } else {
+    LOG_WARN("flag has no effect in a build with a sanitizer", {"flag", "enable-pprof"});
+  }
   return std::unique_ptr<Profiles>(new Profiles(std::move(thread)));
 }
 
 void Profiles::Mount(HttpRouter* router) {
-  if (!CpuProfile::Available()) {
-    LOG_WARN("flag has no effect in a build with a sanitizer", {"flag", "enable-pprof"});
-    return;
-  }
-  LOG_INFO("pprof is enabled", {"path", "/debug/pprof"});
+  if (!CpuProfile::Available()) return;
   router->Mount(kFolder, [this](std::shared_ptr<http::Exchange> exchange) {
     if (exchange->request().path == kCpuProfile) {
       Make(std::move(exchange));
@@ -71,17 +72,25 @@ void Profiles::Mount(HttpRouter* router) {
 }
 
 void Profiles::EndEarly() {
+  absl::MutexLock lock(&mutex_);
   if (const std::shared_ptr<End> end = current_.lock()) end->Call();
 }
 
+std::shared_ptr<Profiles::End> Profiles::Claim() {
+  absl::MutexLock lock(&mutex_);
+  if (!current_.expired()) return nullptr;
+  auto end = std::make_shared<End>();
+  current_ = end;
+  return end;
+}
+
 void Profiles::Make(std::shared_ptr<http::Exchange> exchange) {
-  if (!current_.expired()) {
+  std::shared_ptr<End> end = Claim();
+  if (end == nullptr) {
     exchange->Respond(NotEnabled("cpu profiling already in use"));
     return;
   }
-  auto end = std::make_shared<End>();
-  current_ = end;
-  exchange->OnGone([gone = current_] {
+  exchange->OnGone([gone = std::weak_ptr(end)] {
     if (const std::shared_ptr<End> end = gone.lock()) end->Call();
   });
   thread_->Post([end = std::move(end), exchange = std::move(exchange)]() mutable {

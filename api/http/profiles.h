@@ -6,7 +6,10 @@
 // etcd's other profiles are specific to the Go runtime, and their paths return 404 with that
 // reason.
 //
-// Threads: the HTTP thread, except for the constructor and destructor. Follows Go's net/http/pprof.
+// Thread-safe. Follows Go's net/http/pprof.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
 
 #include <memory>
 
@@ -44,10 +47,13 @@ class Profiles {
 
   explicit Profiles(std::unique_ptr<http::TaskThread> thread) : thread_(std::move(thread)) {}
 
+  // Returns the signal for a new profile, or null if another one is running.
+  std::shared_ptr<End> Claim();
   void Make(std::shared_ptr<http::Exchange> exchange);
   static StatusOr<std::string> Record(Duration time, const End& end);
 
-  std::weak_ptr<End> current_;
+  absl::Mutex mutex_;
+  std::weak_ptr<End> current_ ABSL_GUARDED_BY(mutex_);
   const std::unique_ptr<http::TaskThread> thread_;
 };
 

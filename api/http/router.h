@@ -34,7 +34,7 @@ std::string CleanPath(std::string_view path);
 class HttpRouter {
  public:
   using Respond = std::function<void(http::Reply)>;
-  // A handler calls its Respond once, immediately or later, on the HTTP thread.
+  // A handler calls its Respond once, immediately or later, on the connection's event loop.
   using Handler = std::function<void(const http::Request&, Respond)>;
   // A handler that responds through the exchange, immediately or later.
   using ExchangeHandler = std::function<void(std::shared_ptr<http::Exchange>)>;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <map>
 #include <optional>
@@ -13,8 +14,10 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "api/listener/handshake_queue.h"
 #include "api/listener/socket.h"
 #include "base/log/log.h"
 #include "base/net/socket_file.h"
@@ -50,36 +53,48 @@ Protocol Sniff(std::string_view first_bytes) {
   return seen == kPrefaceStart.size() ? Protocol::kGrpc : Protocol::kUnknown;
 }
 
-struct PortMux::State {
-  asio::io_context* io;
-  Duration sniff_timeout;
-  Sinks sinks;
-  bool stopped = false;
-  std::vector<std::unique_ptr<Listener>> listeners;
-  std::set<std::shared_ptr<Sniffer>> sniffers;
-  // Handshakes in progress.
-  std::map<uint64_t, std::shared_ptr<server::http::TlsHandshaker>> handshakers;
-  uint64_t next_handshaker = 0;
+// The connections of one event loop whose protocol is not known yet. Used on that loop's thread.
+struct PortMux::Dispatcher : std::enable_shared_from_this<Dispatcher> {
+  Dispatcher(EventLoop* loop, Duration sniff_timeout)
+      : io(loop->io()), sniff_timeout(sniff_timeout), handshake_steps(loop) {}
 
+  // Takes ownership of `fd`.
+  void Take(int fd, const ListenOptions& options);
   void StartHandshake(int fd, const ListenOptions& options);
   void Route(Stream stream, const ListenOptions& options);
+  void Stop();
+
+  asio::io_context& io;
+  const Duration sniff_timeout;
+  Sinks sinks;
+  // The number of connections that are on their way here, being sniffed or in a handshake. Any
+  // thread.
+  std::atomic<size_t> pending = 0;
+  std::set<std::shared_ptr<Sniffer>> sniffers;
+  std::map<uint64_t, std::shared_ptr<server::http::TlsHandshaker>> handshakers;
+  uint64_t next_handshaker = 0;
+  HandshakeQueue handshake_steps;
 };
 
-void PortMux::State::StartHandshake(int fd, const ListenOptions& options) {
-  StatusOr<Stream::Socket> socket = server::http::AdoptSocket(*io, fd);
+void PortMux::Dispatcher::StartHandshake(int fd, const ListenOptions& options) {
+  StatusOr<Stream::Socket> socket = server::http::AdoptSocket(io, fd);
   if (!socket.ok()) return;
   const uint64_t id = next_handshaker++;
   const auto handshaker = std::make_shared<server::http::TlsHandshaker>(
-      *std::move(socket), server::http::TlsHandshaker::Options{.context = options.tls.get(),
-                                                               .lookups = options.lookups});
+      *std::move(socket),
+      server::http::TlsHandshaker::Options{.context = options.tls.get(),
+                                           .lookups = options.lookups,
+                                           .schedule = handshake_steps.SchedulerFor(fd)});
   handshakers.emplace(id, handshaker);
+  ++pending;
   handshaker->Start([this, id, options](std::optional<Stream> stream) {
     handshakers.erase(id);
     if (stream) Route(*std::move(stream), options);
+    --pending;
   });
 }
 
-void PortMux::State::Route(Stream stream, const ListenOptions& options) {
+void PortMux::Dispatcher::Route(Stream stream, const ListenOptions& options) {
   if (stream.session()->alpn() == "h2") {
     sinks.http2(std::move(stream), options);
   } else if (options.http) {
@@ -87,11 +102,14 @@ void PortMux::State::Route(Stream stream, const ListenOptions& options) {
   }
 }
 
-// Reads the first bytes of one connection until its protocol is known. Runs on the I/O thread.
+// Reads the first bytes of one connection until its protocol is known.
 class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
  public:
-  Sniffer(std::shared_ptr<State> state, const ListenOptions& options)
-      : state_(std::move(state)), options_(options), socket_(*state_->io), timer_(*state_->io) {}
+  Sniffer(std::shared_ptr<Dispatcher> dispatcher, const ListenOptions& options)
+      : dispatcher_(std::move(dispatcher)),
+        options_(options),
+        socket_(dispatcher_->io),
+        timer_(dispatcher_->io) {}
 
   // Takes ownership of `fd`.
   void Start(int fd) {
@@ -99,7 +117,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
       LOG_WARN("closed a connection that could not be added to the event loop", {"error", watched});
       return Leave();
     }
-    timer_.expires_after(state_->sniff_timeout);
+    timer_.expires_after(dispatcher_->sniff_timeout);
     timer_.async_wait([self = shared_from_this()](error_code error) {
       if (!error) self->Close();
     });
@@ -127,7 +145,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
       const ssize_t n = recv(fd, bytes, 1, MSG_DONTWAIT | MSG_PEEK);
       if (n == 1 && Sniff({bytes, 1}) == Protocol::kTls) {
         timer_.cancel();
-        state_->StartHandshake(socket_.release(), options_);
+        dispatcher_->StartHandshake(socket_.release(), options_);
         return true;
       }
     }
@@ -143,7 +161,7 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
       case Protocol::kGrpc:
         if (!options_.grpc) return false;
         timer_.cancel();
-        state_->sinks.grpc(socket_.release(), std::move(read_));
+        dispatcher_->sinks.grpc(socket_.release(), std::move(read_));
         return true;
       case Protocol::kHttp:
         return options_.http && ToHttp();
@@ -152,38 +170,53 @@ class PortMux::Sniffer : public std::enable_shared_from_this<PortMux::Sniffer> {
   }
   bool ToHttp() {
     timer_.cancel();
-    StatusOr<Stream::Socket> socket = server::http::AdoptSocket(*state_->io, socket_.release());
-    if (socket.ok()) state_->sinks.http(Stream(*std::move(socket)), std::move(read_));
+    StatusOr<Stream::Socket> socket = server::http::AdoptSocket(dispatcher_->io, socket_.release());
+    if (socket.ok()) dispatcher_->sinks.http(Stream(*std::move(socket)), std::move(read_));
     return true;
   }
-  void Leave() { state_->sniffers.erase(shared_from_this()); }
+  void Leave() { dispatcher_->pending -= dispatcher_->sniffers.erase(shared_from_this()); }
 
-  const std::shared_ptr<State> state_;
+  const std::shared_ptr<Dispatcher> dispatcher_;
   const ListenOptions options_;
   asio::posix::stream_descriptor socket_;
   asio::steady_timer timer_;
   std::string read_;
 };
 
+void PortMux::Dispatcher::Take(int fd, const ListenOptions& options) {
+  if (!options.plain) return StartHandshake(fd, options);
+  const auto sniffer = std::make_shared<Sniffer>(shared_from_this(), options);
+  sniffers.insert(sniffer);
+  ++pending;
+  sniffer->Start(fd);
+}
+
+void PortMux::Dispatcher::Stop() {
+  for (const auto& sniffer : sniffers) sniffer->Close();
+  for (const auto& [id, handshaker] : std::exchange(handshakers, {})) handshaker->Close();
+}
+
+// Runs on the first event loop.
 class PortMux::Listener {
  public:
-  Listener(asio::io_context* io, ListeningSocket socket, const ListenOptions& options)
-      : options_(options),
+  Listener(PortMux* mux, ListeningSocket socket, const ListenOptions& options)
+      : mux_(*mux),
+        options_(options),
         socket_(std::move(socket)),
-        descriptor_(*io),
-        pause_(*io),
+        descriptor_(mux->loops_[0].io()),
+        pause_(mux->loops_[0].io()),
         descriptor_limit_(DescriptorLimit()) {}
 
   // Must be called first. After an error the listener is unusable.
   Status Open() { return WatchSocket(socket_.fd, &descriptor_); }
   const std::string& address() const { return socket_.address; }
-  void Start(const std::shared_ptr<State>& state) {
-    descriptor_.async_wait(asio::posix::stream_descriptor::wait_read,
-                           [this, state](error_code error) {
-                             if (!error && !state->stopped) AcceptAll(state);
-                           });
+  void Start() {
+    descriptor_.async_wait(asio::posix::stream_descriptor::wait_read, [this](error_code error) {
+      if (!error && descriptor_.is_open()) AcceptAll();
+    });
   }
   void Close() {
+    if (!descriptor_.is_open()) return;
     error_code ignored;
     descriptor_.close(ignored);
     pause_.cancel();
@@ -191,7 +224,7 @@ class PortMux::Listener {
   }
 
  private:
-  void AcceptAll(const std::shared_ptr<State>& state) {
+  void AcceptAll() {
     for (int i = 0; i < kAcceptsPerWake; ++i) {
       const int fd = AcceptConnection(socket_);
       if (fd < 0 && (errno == EINTR || errno == ECONNABORTED)) continue;
@@ -199,27 +232,22 @@ class PortMux::Listener {
       // The kernel assigns the lowest free descriptor, so its number shows how many are in use.
       if (fd < 0 || fd >= descriptor_limit_) {
         if (fd >= 0) close(fd);
-        Pause(state);
+        Pause();
         return;
       }
-      if (!options_.plain) {
-        state->StartHandshake(fd, options_);
-        continue;
-      }
-      auto sniffer = std::make_shared<Sniffer>(state, options_);
-      state->sniffers.insert(sniffer);
-      sniffer->Start(fd);
+      mux_.Assign(fd, options_);
     }
-    Start(state);
+    Start();
   }
-  void Pause(const std::shared_ptr<State>& state) {
+  void Pause() {
     LOG_WARN("too many open connections, pausing accept", {"address", socket_.address});
     pause_.expires_after(kAcceptPause);
-    pause_.async_wait([this, state](error_code error) {
-      if (!error && !state->stopped) Start(state);
+    pause_.async_wait([this](error_code error) {
+      if (!error && descriptor_.is_open()) Start();
     });
   }
 
+  PortMux& mux_;
   const ListenOptions options_;
   const ListeningSocket socket_;
   asio::posix::stream_descriptor descriptor_;
@@ -227,42 +255,64 @@ class PortMux::Listener {
   const int descriptor_limit_;
 };
 
-PortMux::PortMux(asio::io_context* io, Duration sniff_timeout) : state_(std::make_shared<State>()) {
-  state_->io = io;
-  state_->sniff_timeout = sniff_timeout;
+PortMux::PortMux(EventLoops* loops, Duration sniff_timeout) : loops_(*loops) {
+  for (size_t i = 0; i < loops_.size(); ++i) {
+    dispatchers_.push_back(std::make_shared<Dispatcher>(&loops_[i], sniff_timeout));
+  }
 }
 
 PortMux::~PortMux() {
-  // These own the I/O objects, whose pending handlers keep the state alive.
-  state_->listeners.clear();
-  state_->sniffers.clear();
-  state_->handshakers.clear();
+  // A sniffer keeps its dispatcher alive.
+  for (const auto& dispatcher : dispatchers_) dispatcher->sniffers.clear();
 }
 
 Status PortMux::Open(const std::string& url, const ListenOptions& options) {
   ASSIGN_OR_RETURN(ListeningSocket socket, OpenListeningSocket(url, options.reuse_port));
-  auto listener = std::make_unique<Listener>(state_->io, std::move(socket), options);
+  auto listener = std::make_unique<Listener>(this, std::move(socket), options);
   RETURN_IF_ERROR(listener->Open(), "listen " + url);
-  state_->listeners.push_back(std::move(listener));
+  listeners_.push_back(std::move(listener));
   return absl::OkStatus();
 }
 
 std::vector<std::string> PortMux::addresses() const {
   std::vector<std::string> addresses;
-  for (const auto& listener : state_->listeners) addresses.push_back(listener->address());
+  for (const auto& listener : listeners_) addresses.push_back(listener->address());
   return addresses;
 }
 
-void PortMux::Start(Sinks sinks) {
-  state_->sinks = std::move(sinks);
-  for (const auto& listener : state_->listeners) listener->Start(state_);
+void PortMux::Start(std::vector<Sinks> sinks) {
+  for (size_t i = 0; i < dispatchers_.size(); ++i) dispatchers_[i]->sinks = std::move(sinks.at(i));
+  loops_.RunOn(0, [this] {
+    for (const auto& listener : listeners_) listener->Start();
+  });
 }
 
+void PortMux::Assign(int fd, const ListenOptions& options) {
+  size_t best = 0;
+  size_t fewest = SIZE_MAX;
+  for (size_t i = 0; i < dispatchers_.size(); ++i) {
+    const size_t loop = (next_loop_ + i) % dispatchers_.size();
+    const size_t connections =
+        dispatchers_[loop]->pending + dispatchers_[loop]->sinks.connections();
+    if (connections >= fewest) continue;
+    best = loop;
+    fewest = connections;
+  }
+  next_loop_ = best + 1;
+  Dispatcher* const dispatcher = dispatchers_[best].get();
+  ++dispatcher->pending;
+  asio::post(dispatcher->io, [dispatcher, fd, options] {
+    dispatcher->Take(fd, options);
+    --dispatcher->pending;
+  });
+}
+
+// Each loop first takes the connections that were already assigned to it.
 void PortMux::Stop() {
-  if (std::exchange(state_->stopped, true)) return;
-  for (const auto& listener : state_->listeners) listener->Close();
-  for (const auto& sniffer : state_->sniffers) sniffer->Close();
-  for (const auto& [id, handshaker] : std::exchange(state_->handshakers, {})) handshaker->Close();
+  loops_.RunOn(0, [this] {
+    for (const auto& listener : listeners_) listener->Close();
+  });
+  loops_.RunOnEach([this](size_t loop) { dispatchers_[loop]->Stop(); });
 }
 
 }  // namespace kvorum::api

@@ -12,23 +12,23 @@
 // would wait for the client's delayed ACK. Accepting pauses before file descriptors run out, which
 // leaves some for files and peers.
 //
-// Threads: Open and Start may be called before the io_context runs. Everything else runs on its
-// thread.
+// The first event loop accepts. It passes each connection to the loop that has the fewest, which
+// then does everything else for it, starting with the detection and the handshake.
+//
+// Threads: only the owner calls the methods, and not on an event loop. Start and Stop require the
+// loops to be running.
 
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "api/async/event_loops.h"
 #include "base/clock.h"
 #include "base/status.h"
 #include "base/threads/worker_pool.h"
 #include "server/tls/context.h"
 #include "server/tls/stream.h"
-
-namespace boost::asio {
-class io_context;
-}
 
 namespace kvorum::api {
 
@@ -43,14 +43,18 @@ class PortMux {
  public:
   using Stream = server::tls::Stream;
   struct ListenOptions;
-  // Receivers of connections. `read` holds the bytes already read from the connection.
+  // Receivers of the connections of one event loop, which are called on its thread. `read` holds
+  // the bytes already read from the connection.
   struct Sinks {
     std::function<void(int fd, std::string read)> grpc;       // non-blocking
     std::function<void(Stream, std::string read)> http;       // HTTP/1.1
     std::function<void(Stream, const ListenOptions&)> http2;  // with TLS
+    // Returns the number of open connections that the loop has received. Must be thread-safe.
+    std::function<size_t()> connections;
   };
 
-  explicit PortMux(boost::asio::io_context* io, Duration sniff_timeout = kSniffTimeout);
+  // `loops` must outlive this object, and finish before it is destroyed.
+  explicit PortMux(EventLoops* loops, Duration sniff_timeout = kSniffTimeout);
   ~PortMux();
 
   // The protocols served on one address. Connections that use another are closed.
@@ -67,17 +71,25 @@ class PortMux {
   Status Open(const std::string& url, const ListenOptions& options);
   Status Open(const std::string& url) { return Open(url, ListenOptions()); }
   std::vector<std::string> addresses() const;
-  void Start(Sinks sinks);
-  // Closes the listeners and the connections not yet dispatched. No sink is called afterwards. Must
-  // run on the I/O thread.
+  // `sinks` has one element for each event loop.
+  void Start(std::vector<Sinks> sinks);
+  // Closes the listeners and the connections not yet dispatched. No sink is called afterwards.
   void Stop();
 
  private:
   class Listener;
   class Sniffer;
-  struct State;
+  struct Dispatcher;
 
-  std::shared_ptr<State> state_;
+  // Passes an accepted connection to an event loop.
+  void Assign(int fd, const ListenOptions& options);
+
+  EventLoops& loops_;
+  std::vector<std::shared_ptr<Dispatcher>> dispatchers_;  // One for each event loop.
+
+  // After Start, these are used only on the first event loop.
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  size_t next_loop_ = 0;  // Wins among equally loaded loops.
 };
 
 enum class Protocol { kUnknown, kGrpc, kHttp, kTls };

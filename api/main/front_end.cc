@@ -1,20 +1,15 @@
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <functional>
-#include <thread>
+#include <optional>
 #include <utility>
 
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
-
 #include "api/api.h"
+#include "api/async/event_loops.h"
 #include "api/http/gateway/gateway.h"
 #include "api/http/health.h"
 #include "api/http/http2_requests.h"
-#include "api/http/io_executor.h"
 #include "api/http/metrics.h"
 #include "api/http/probes.h"
 #include "api/http/profiles.h"
@@ -35,24 +30,37 @@
 
 namespace kvorum::api {
 
-namespace asio = boost::asio;
-
 namespace {
 
 // Minimum time for the last responses to be delivered, even if the grace period has expired.
 constexpr Duration kFinalResponseGrace = std::chrono::seconds(1);
 constexpr size_t kLookupThreads = 2;
+// An event loop is started only for every so many file descriptors that clients may use.
+constexpr int kDescriptorsPerLoop = 32;
 
-// Owns the thread that runs the listeners and HTTP, and the components on it.
+size_t LoopCount(const FrontEndOptions& options) {
+  const auto affordable = static_cast<size_t>(std::max(DescriptorLimit() / kDescriptorsPerLoop, 1));
+  return std::clamp<size_t>(options.event_loops, 1, std::min(affordable, kMaxEventLoops));
+}
+
+// The HTTP server of one event loop, for the client port or the metrics port.
+struct HttpPort {
+  explicit HttpPort(std::optional<AccessPolicy> policy) : router(std::move(policy)) {}
+
+  HttpRouter router;
+  http::Server server{[this](auto exchange) { router.Handle(std::move(exchange)); }};
+};
+
+// Owns the event loops and the components on them.
 class FrontEndImpl final : public FrontEnd {
  public:
   explicit FrontEndImpl(const FrontEndOptions& options)
-      : options_(options),
-        work_(asio::make_work_guard(io_)),
-        mux_(&io_),
-        metrics_mux_(&io_),
-        executor_(&io_),
-        router_(AccessPolicy(options.cors_origins, options.host_whitelist)) {}
+      : options_(options), loops_(LoopCount(options)), mux_(&loops_), metrics_mux_(&loops_) {
+    for (size_t i = 0; i < loops_.size(); ++i) {
+      client_http_.emplace_back(AccessPolicy(options.cors_origins, options.host_whitelist));
+      metrics_http_.emplace_back(std::nullopt);
+    }
+  }
   ~FrontEndImpl() override {
     Shutdown(Duration::zero());
     Join();
@@ -74,17 +82,14 @@ class FrontEndImpl final : public FrontEnd {
   std::vector<std::string> metrics_addresses() const override { return metrics_mux_.addresses(); }
 
   void ServeMetrics(server::Server* server) override {
-    AddChecks(&metrics_router_, server);
-    PortMux::Sinks sinks;
-    sinks.http = [this](Stream stream, const std::string& read) {
-      metrics_http_.Serve(std::move(stream), read);
-    };
-    sinks.http2 = [this](Stream stream, const PortMux::ListenOptions& listener) {
-      ServeHttp2(std::move(stream), listener, &metrics_http_);
-    };
+    StartLoops(server);
     if (std::ranges::any_of(options_.metrics_urls, IsSecure)) StartGrpc(server);
+    std::vector<PortMux::Sinks> sinks;
+    for (size_t i = 0; i < loops_.size(); ++i) {
+      AddChecks(&metrics_http_[i].router, &loops_[i], server);
+      sinks.push_back(SinksOf(i, &metrics_http_[i].server));
+    }
     metrics_mux_.Start(std::move(sinks));
-    StartThread();
     for (const std::string& url : options_.metrics_urls) {
       LOG_INFO("serving metrics", {"address", url});
     }
@@ -95,80 +100,73 @@ class FrontEndImpl final : public FrontEnd {
       LOG_INFO("starting with client TLS", {"tls-info", server::tls::Describe(options_.tls)},
                {"cipher-suites", options_.tls.cipher_suites});
     }
+    StartLoops(server);
     StartGrpc(server);
-    AddChecks(&router_, server);
-    AddVersion(&router_, server);
-    AddVars(&router_, server);
     if (options_.profiles) {
       ASSIGN_OR_RETURN(profiles_, Profiles::New());
-      profiles_->Mount(&router_);
     }
-    if (options_.json_gateway) {
-      const Gateway::Options options = {.max_concurrent_streams = options_.max_concurrent_streams,
-                                        .max_request_bytes = grpc_->max_request_bytes(),
-                                        .max_held_bytes = options_.gateway_memory_bytes,
-                                        .stall_timeout = options_.stall_timeout,
-                                        .uses_cert_auth = [this, server] {
-                                          return options_.tls.client_cert_auth &&
-                                                 server->auth().enabled();
-                                        }};
-      gateway_ = std::make_unique<Gateway>(grpc_.get(), options);
-      gateway_->Mount(&router_);
-      gateway_->Start();
+    if (options_.json_gateway) StartGateways(server);
+    std::vector<PortMux::Sinks> sinks;
+    for (size_t i = 0; i < loops_.size(); ++i) {
+      HttpRouter* const router = &client_http_[i].router;
+      AddChecks(router, &loops_[i], server);
+      AddVersion(router, server);
+      AddVars(router, server);
+      if (profiles_ != nullptr) profiles_->Mount(router);
+      if (options_.json_gateway) gateways_[i].Mount(router);
+      sinks.push_back(SinksOf(i, &client_http_[i].server));
     }
-    asio::post(io_, [this, sinks = ClientSinks()] { mux_.Start(sinks); });
-    StartThread();
+    mux_.Start(std::move(sinks));
     LogServing(endpoints_, addresses());
     return absl::OkStatus();
   }
 
   void Shutdown(Duration grace) override {
-    if (!thread_.joinable() || std::exchange(shut_down_, true)) return;
+    if (!running_ || std::exchange(shut_down_, true)) return;
     grace_end_ = SystemClock().Now() + grace;
-    OnIoThread([this] {
-      mux_.Stop();
-      metrics_mux_.Stop();
-      http_.EndWhenIdle();
-      metrics_http_.EndWhenIdle();
-      if (profiles_ != nullptr) profiles_->EndEarly();
+    mux_.Stop();
+    metrics_mux_.Stop();
+    loops_.RunOnEach([this](size_t i) {
+      client_http_[i].server.EndWhenIdle();
+      metrics_http_[i].server.EndWhenIdle();
     });
+    if (profiles_ != nullptr) profiles_->EndEarly();
     if (grpc_ == nullptr) return;
     grpc_->Drain(grace);
     // The gateway's calls must finish first, because shutting down gRPC would abort them.
-    if (gateway_ != nullptr) gateway_->Shutdown(RemainingGrace());
-    grpc_->Shutdown(RemainingGrace());
+    for (Gateway& gateway : gateways_) gateway.Stop();
+    for (const Gateway& gateway : gateways_) gateway.AwaitUnaryCalls(grace_end_);
+    grpc_->Shutdown(std::max(Duration::zero(), grace_end_ - SystemClock().Now()));
   }
 
   void Join() override {
-    if (!thread_.joinable()) return;
+    if (!std::exchange(running_, false)) return;
     CHECK(shut_down_) << "Shutdown() must be called before Join()";
     const TimePoint deadline = std::max(grace_end_, SystemClock().Now() + kFinalResponseGrace);
     if (grpc_ != nullptr) grpc_->Join(deadline);
     if (tracer_ != nullptr) tracer_->Stop();
-    for (http::Server* const server : {&http_, &metrics_http_}) CloseHttp(server, deadline);
-    if (gateway_ != nullptr) gateway_->Join();
-    io_.stop();
-    thread_.join();
+    CloseHttp(&client_http_, deadline);
+    CloseHttp(&metrics_http_, deadline);
+    loops_.Finish();
   }
 
  private:
   using Stream = server::tls::Stream;
 
-  Duration RemainingGrace() const {
-    return std::max(Duration::zero(), grace_end_ - SystemClock().Now());
-  }
   // Waits until the connections have delivered their responses and closed themselves. Closes those
-  // that are left at `deadline`.
-  void CloseHttp(http::Server* server, TimePoint deadline) {
-    Notification closed;
-    OnIoThread([&] { server->WhenClosed([&closed] { closed.Notify(); }); });
-    closed.WaitUntil(deadline);
-    Notification idle;
-    OnIoThread([&] {
-      server->CloseAll();
-      server->WhenIdle([&idle] { idle.Notify(); });
+  // that are left at `deadline`. All are closed before it waits for their requests, which may
+  // depend on memory that a connection of another loop holds.
+  void CloseHttp(std::deque<HttpPort>* ports, TimePoint deadline) {
+    std::vector<Notification> closed(loops_.size());
+    loops_.RunOnEach(
+        [&](size_t i) { (*ports)[i].server.WhenClosed([&closed, i] { closed[i].Notify(); }); });
+    for (const Notification& one : closed) one.WaitUntil(deadline);
+    std::vector<Notification> idle(loops_.size());
+    loops_.RunOnEach([&](size_t i) {
+      (*ports)[i].server.CloseAll();
+      (*ports)[i].server.WhenIdle([&idle, i] { idle[i].Notify(); });
     });
-    idle.Wait();
+    for (const Notification& one : idle) one.Wait();
   }
   Status OpenEndpoint(const Endpoint& endpoint, const Opener& open) {
     PortMux::ListenOptions listen;
@@ -192,27 +190,53 @@ class FrontEndImpl final : public FrontEnd {
     }
     return open(&metrics_mux_, url, listen);
   }
-  PortMux::Sinks ClientSinks() {
-    PortMux::Sinks sinks;
-    sinks.grpc = [this](int fd, std::string read) {
-      grpc_->Serve(fd, nullptr, std::move(read), nullptr);
-    };
-    sinks.http = [this](Stream stream, const std::string& read) {
-      http_.Serve(std::move(stream), read);
-    };
-    sinks.http2 = [this](Stream stream, const PortMux::ListenOptions& listener) {
-      ServeHttp2(std::move(stream), listener, &http_);
-    };
-    return sinks;
+  void StartLoops(server::Server* server) {
+    if (std::exchange(running_, true)) return;
+    metrics_ = std::make_unique<MetricsEndpoint>(server, options_.collectors);
+    loops_.Start();
   }
   // gRPC's transport runs all HTTP/2 connections, so a metrics port with TLS starts it early.
   void StartGrpc(server::Server* server) {
     if (grpc_ != nullptr) return;
     const server::Tracing& tracing = server->config().tracing;
     if (tracing.enabled) tracer_ = std::make_unique<Tracer>(tracing);
-    grpc_ = GrpcFront::Start(options_, server, tracer_.get());
+    grpc_ = GrpcFront::Start(options_, &loops_, server, tracer_.get());
   }
-  void ServeHttp2(Stream stream, const PortMux::ListenOptions& listener, http::Server* server) {
+  void StartGateways(server::Server* server) {
+    const Gateway::Options options = {.max_concurrent_streams = options_.max_concurrent_streams,
+                                      .max_request_bytes = grpc_->max_request_bytes(),
+                                      .max_held_bytes = options_.gateway_memory_bytes,
+                                      .stall_timeout = options_.stall_timeout,
+                                      .conversion_threads = loops_.size(),
+                                      .uses_cert_auth = [this, server] {
+                                        return options_.tls.client_cert_auth &&
+                                               server->auth().enabled();
+                                      }};
+    gateway_state_ = std::make_unique<Gateway::Shared>(options);
+    for (size_t i = 0; i < loops_.size(); ++i) {
+      gateways_.emplace_back(&loops_[i], &grpc_->loop(i), gateway_state_.get());
+    }
+  }
+  // A plaintext metrics port has no gRPC part, and never receives an HTTP/2 connection.
+  PortMux::Sinks SinksOf(size_t loop, http::Server* server) {
+    GrpcLoop* const grpc = grpc_ != nullptr ? &grpc_->loop(loop) : nullptr;
+    PortMux::Sinks sinks;
+    sinks.grpc = [grpc](int fd, const std::string& read) {
+      grpc->Serve(fd, nullptr, read, nullptr);
+    };
+    sinks.http = [server](Stream stream, const std::string& read) {
+      server->Serve(std::move(stream), read);
+    };
+    sinks.http2 = [grpc, server](Stream stream, const PortMux::ListenOptions& listener) {
+      ServeHttp2(std::move(stream), listener, grpc, server);
+    };
+    sinks.connections = [grpc, server] {
+      return server->state()->connections + (grpc != nullptr ? grpc->connection_count() : 0);
+    };
+    return sinks;
+  }
+  static void ServeHttp2(Stream stream, const PortMux::ListenOptions& listener, GrpcLoop* grpc,
+                         http::Server* server) {
     std::shared_ptr<HttpStreams> requests;
     if (listener.http) {
       requests = std::make_shared<Http2Requests>(stream, server->state(), listener.grpc);
@@ -220,48 +244,32 @@ class FrontEndImpl final : public FrontEnd {
     std::unique_ptr<server::tls::Session> session = stream.ReleaseSession();
     boost::system::error_code error;
     const int fd = stream.socket().release(error);
-    if (!error) grpc_->Serve(fd, std::move(session), "", std::move(requests));
+    if (!error) grpc->Serve(fd, std::move(session), "", requests);
   }
   // Adds the routes that the client and metrics ports share.
-  void AddChecks(HttpRouter* router, server::Server* server) {
-    AddHealth(router, server, &executor_);
-    AddProbes(router, server, &executor_);
-    AddMetrics(router, server, options_.collectors);
-  }
-  void StartThread() {
-    if (thread_.joinable()) return;
-    thread_ = std::thread([this] { io_.run(); });
-    pthread_setname_np(thread_.native_handle(), "http");
-  }
-  template <typename F>
-  void OnIoThread(F work) {
-    Notification done;
-    asio::post(io_, [&] {
-      work();
-      done.Notify();
-    });
-    done.Wait();
+  void AddChecks(HttpRouter* router, EventLoop* loop, server::Server* server) {
+    AddHealth(router, server, loop);
+    AddProbes(router, server, loop);
+    metrics_->Mount(router, loop);
   }
 
   const FrontEndOptions options_;
   std::vector<Endpoint> endpoints_;
-  asio::io_context io_;
-  asio::executor_work_guard<asio::io_context::executor_type> work_;
+  EventLoops loops_;
   std::shared_ptr<server::tls::Context> tls_;  // For the client port. Null if no URL uses TLS.
   WorkerPool lookups_;
   PortMux mux_;
   PortMux metrics_mux_;
-  IoExecutor executor_;
-  HttpRouter router_;
-  HttpRouter metrics_router_;
-  http::Server http_{[this](auto exchange) { router_.Handle(std::move(exchange)); }};
-  http::Server metrics_http_{
-      [this](auto exchange) { metrics_router_.Handle(std::move(exchange)); }};
+  // The deques have one element for each event loop.
+  std::deque<HttpPort> client_http_;
+  std::deque<HttpPort> metrics_http_;
+  std::unique_ptr<MetricsEndpoint> metrics_;
   std::unique_ptr<Tracer> tracer_;  // Null if tracing is disabled.
   std::unique_ptr<GrpcFront> grpc_;
-  std::unique_ptr<Gateway> gateway_;
+  std::unique_ptr<Gateway::Shared> gateway_state_;  // Null if the gateway is disabled.
+  std::deque<Gateway> gateways_;
   std::unique_ptr<Profiles> profiles_;  // null without the option
-  std::thread thread_;
+  bool running_ = false;
   bool shut_down_ = false;
   TimePoint grace_end_;  // set by Shutdown
 };

@@ -1,17 +1,16 @@
 #pragma once
-// GrpcFront is the gRPC part of the front end. It owns the event loops, connections and services.
+// GrpcFront is the gRPC part of the front end. It owns the services and budgets, which all event
+// loops share, and a GrpcLoop for each loop.
 //
-// It does not listen itself; the listener passes it connections. To stop it, call Drain, Shutdown
-// and Join in that order.
+// It does not listen itself; the listener passes connections to the GrpcLoops. To stop it, stop the
+// listener, call Drain, Shutdown and Join in that order, and finish the loops. These methods must
+// not be called on an event loop.
 
 #include <memory>
-#include <string>
 
 #include "api/api.h"
-#include "api/transport/call_context.h"
-#include "api/transport/http_streams.h"
-#include "api/transport/local_call.h"
-#include "server/tls/session.h"
+#include "api/async/event_loops.h"
+#include "api/main/grpc_loop.h"
 
 namespace kvorum::api {
 
@@ -20,24 +19,23 @@ inline constexpr size_t kGrpcOverheadBytes = 512 << 10;
 
 class Tracer;
 
-class GrpcFront : public LocalCaller {
+class GrpcFront {
  public:
-  // `server` and `tracer` must outlive the result. `tracer` may be null.
-  static std::unique_ptr<GrpcFront> Start(const FrontEndOptions& options, server::Server* server,
-                                          Tracer* tracer);
+  // The pointers must outlive the result. `loops` must be running, and `tracer` may be null.
+  static std::unique_ptr<GrpcFront> Start(const FrontEndOptions& options, EventLoops* loops,
+                                          server::Server* server, Tracer* tracer);
+  virtual ~GrpcFront() = default;
 
-  // Takes ownership of an HTTP/2 connection. `read` holds the bytes already read from it. `tls` is
-  // null for plaintext, and `http` is null on a port that serves only gRPC. Thread-safe.
-  virtual void Serve(int fd, std::unique_ptr<server::tls::Session> tls, std::string read,
-                     std::shared_ptr<HttpStreams> http) = 0;
+  // Returns the part that runs on the event loop with this index.
+  virtual GrpcLoop& loop(size_t index) = 0;
   // Returns the maximum size of one client message.
   virtual size_t max_request_bytes() const = 0;
   // Sends GOAWAY to all clients and waits briefly for the calls that were already in flight.
   virtual void Drain(Duration grace) = 0;
   // Stops open-ended streams, and waits up to `grace` for all other calls to finish.
   virtual void Shutdown(Duration grace) = 0;
-  // Delivers the remaining responses until `deadline`, then closes the connections and stops the
-  // threads. REQUIRES: no call can be waiting for the member.
+  // Delivers the remaining responses until `deadline`, then closes the connections and waits for
+  // the last RPC. REQUIRES: no call can be waiting for the member.
   virtual void Join(TimePoint deadline) = 0;
 };
 

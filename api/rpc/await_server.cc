@@ -26,23 +26,30 @@ Reply ToReply(const Interceptors& interceptors, server::ApplyResponse& response)
       response);
 }
 
-// A write's response with more records is encoded on the read pool, not on an event loop.
+// A write's response with more records or bytes is encoded on the read pool, not on an event loop.
 constexpr int64_t kMaxInlineRecords = 1000;
+constexpr size_t kMaxInlineEncodedBytes = 4 << 20;
 
 int64_t CountRecords(const etcdserverpb::TxnResponse& txn) {
   int64_t records = 0;
   for (const etcdserverpb::ResponseOp& op : txn.responses()) {
     records += op.response_range().kvs_size() + op.response_delete_range().prev_kvs_size();
+    if (op.response_put().has_prev_kv()) ++records;
     if (op.has_response_txn()) records += CountRecords(op.response_txn());
   }
   return records;
 }
 
-int64_t CountRecords(const server::ApplyResponse& response) {
+bool IsLarge(int64_t records, const google::protobuf::MessageLite& response) {
+  return records > kMaxInlineRecords ||
+         (records > 1 && response.ByteSizeLong() > kMaxInlineEncodedBytes);
+}
+
+bool IsLarge(const server::ApplyResponse& response) {
   const auto* txn = std::get_if<etcdserverpb::TxnResponse>(&response);
-  if (txn != nullptr) return CountRecords(*txn);
+  if (txn != nullptr) return IsLarge(CountRecords(*txn), *txn);
   const auto* deleted = std::get_if<etcdserverpb::DeleteRangeResponse>(&response);
-  return deleted == nullptr ? 0 : deleted->prev_kvs_size();
+  return deleted != nullptr && IsLarge(deleted->prev_kvs_size(), *deleted);
 }
 
 // Resumes the awaiting coroutine on a pool. `run` submits work, and returns false if the pool is
@@ -77,7 +84,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   co_await wait.Until([&] { server.Propose(std::move(request), deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;
   // The write is applied, so a full pool must not fail it: the response is then encoded here.
-  if (CountRecords(wait.response) > kMaxInlineRecords) co_await EnterReadPool(server);
+  if (IsLarge(wait.response)) co_await EnterReadPool(server);
   co_return ToReply(interceptors, wait.response);
 }
 

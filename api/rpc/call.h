@@ -113,7 +113,7 @@ class StreamCall {
   TimePoint deadline() const { return context.deadline; }
   EventLoop& loop() { return *loop_; }
   // Returns the executor for WaitFor, which resumes the stream on its own thread.
-  Executor& executor() { return loop_->poster(); }
+  Executor& executor() { return *loop_; }
 
   // Runs `work` when the stream is over, before a coroutine that awaits Done resumes.
   void OnDone(std::function<void()> work) { done_.work = std::move(work); }
@@ -168,6 +168,11 @@ class StreamCall {
       self_ = self;
       const Progress progress = static_cast<Derived*>(this)->Start();
       if (progress == Progress::kPending) return true;
+      // A client that pipelines messages must not keep the event loop.
+      if (call_.loop_->SliceExpired()) {
+        call_.loop_->Post(this, progress == Progress::kDone);
+        return true;
+      }
       End(progress == Progress::kDone);
       return false;
     }

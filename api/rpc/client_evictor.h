@@ -5,8 +5,8 @@
 // that is exhausted or the process is at its memory limit. A connection that has only exhausted its
 // own share is evicted after kStallTimeoutsAtShare timeouts. Any progress restarts the timeout.
 //
-// Threads: Start and Stop may be called on any thread. The checks run on the connections' event
-// loop.
+// Threads: each event loop has an evictor for its own connections. Start and Stop may be called on
+// any thread.
 
 #include <absl/container/flat_hash_map.h>
 

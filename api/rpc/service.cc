@@ -21,6 +21,18 @@ bool IsClientStreaming(const std::string& service, const std::string& method) {
   return found != nullptr && found->client_streaming();
 }
 
+// Counts an RPC as unfinished, and keeps the event loop on which it arrived running.
+class RunningCall {
+ public:
+  explicit RunningCall(ServiceLoop* home) : hold_(&home->loop), home_(*home) { ++home_.calls; }
+  RunningCall(const RunningCall&) = delete;
+  ~RunningCall() { --home_.calls; }
+
+ private:
+  const EventLoop::Hold hold_;
+  ServiceLoop& home_;
+};
+
 }  // namespace
 
 Service::Service(const ServiceContext& context, std::string full_name)
@@ -46,18 +58,19 @@ void Service::AddTo(Routes* routes) {
   }
 }
 
-Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream,
+Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream,
                              ReceivedMessage request) {
-  const EventLoop::Hold hold(context_.calls);
+  const RunningCall running(home);
+  EventLoop* const loop = &home->loop;
   Expand(stream->context().encoding, context_.max_request_bytes, &request);
   const grpc::Status received = request.refusal;
-  UnaryCall call(context_.calls, &stream->context(), std::move(request));
+  UnaryCall call(loop, &stream->context(), std::move(request));
   call.stream = stream.get();
   const WholeMessage message(context_.messages, call.request.size());
   if (unary_[method].may_wait_long) {
-    stream->Bind(context_.calls);
+    stream->Bind(loop);
     stream->NotifyWhenOver(&call.client.emplace());
-    call.client->WatchDeadline(context_.calls, call.deadline());
+    call.client->WatchDeadline(loop, call.deadline());
   }
   const TimePoint begin = SystemClock().Now();
   if (context_.tracer != nullptr) {
@@ -83,7 +96,7 @@ Detached Service::ServeUnary(size_t method, std::shared_ptr<ServerStream> stream
   }
   if (call.trace != nullptr) call.trace->End(reply.status, responded);
   if (!call.client) co_return;
-  co_await context_.calls->Switch();
+  co_await loop->Switch();
   co_await call.client->End();
 }
 
@@ -140,11 +153,20 @@ void Service::LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply
                 .range_count = reply.count});
 }
 
-Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> stream) {
+const MethodMetrics& Service::StreamMetrics(size_t method) {
+  LazyMetrics& lazy = stream_metrics_[method];
+  std::call_once(lazy.once, [&] { lazy.metrics.emplace(full_name_, streams_[method].name); });
+  return *lazy.metrics;
+}
+
+Detached Service::ServeStream(ServiceLoop* home, size_t method,
+                              std::shared_ptr<ServerStream> stream) {
   const StreamMethod& served = streams_[method];
-  EventLoop* const own = served.is_short ? context_.calls : context_.streams;
+  const RunningCall running(home);
+  ServiceLoop* const host = served.shares_state ? context_.shared_loop : home;
+  EventLoop* const own = &host->loop;
   const EventLoop::Hold hold(own);
-  if (own != context_.calls) co_await own->Switch();
+  if (host != home) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
   if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
   call.StopAtDeadline();
@@ -160,11 +182,8 @@ Detached Service::ServeStream(size_t method, std::shared_ptr<ServerStream> strea
   if (status.ok()) {
     call.is_finite = served.is_finite;
     call.requires_leader = RequiresLeader(call.context);
-    StreamRegistry* const registry = served.is_short ? context_.short_registry : context_.registry;
-    const StreamRegistry::Entry entry(registry, &call);
-    std::unique_ptr<MethodMetrics>& counts = stream_metrics_[method];
-    if (counts == nullptr) counts = std::make_unique<MethodMetrics>(full_name_, served.name);
-    call.counts = counts.get();
+    const StreamRegistry::Entry entry(&host->registry, &call);
+    call.counts = &StreamMetrics(method);
     began = call.counts->Begin();
     if (served.required_role != RequiredRole::kNone && authenticator().enabled()) {
       status = ToStatus(co_await authenticator().Admit(call, served.required_role));

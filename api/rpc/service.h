@@ -7,11 +7,17 @@
 // needed.
 //
 // A unary RPC passes the interceptors, the role check (RequiredRole) and the handler, and then its
-// response is sent. A stream does the same on its event loop, and is listed in that loop's
-// StreamRegistry meanwhile.
+// response is sent. A stream does the same, and is listed in its loop's StreamRegistry meanwhile.
+//
+// Threads: all event loops call one Service at once. An RPC runs on the loop of its connection,
+// unless its method has `shares_state`.
 
+#include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,18 +37,26 @@ class MessageBudget;
 class Tracer;
 struct AdmissionBudgets;
 
+// The RPCs of one event loop.
+struct ServiceLoop {
+  // Both arguments must outlive this object.
+  ServiceLoop(EventLoop* loop, server::Server* server) : loop(*loop), registry(loop, server) {}
+
+  EventLoop& loop;
+  StreamRegistry registry;  // The streams that run on this loop.
+  // The number of unfinished RPCs that arrived on this loop. They may finish on any thread.
+  std::atomic<int64_t> calls = 0;
+};
+
 // Dependencies that all services share. All pointers must outlive the services.
 struct ServiceContext {
   server::Server* server = nullptr;
   Interceptors* interceptors = nullptr;
   Authenticator* authenticator = nullptr;
-  EventLoop* calls = nullptr;                // Event loop for unary methods and short streams.
-  EventLoop* streams = nullptr;              // Event loop for all other streams.
-  StreamRegistry* registry = nullptr;        // The streams on `streams`.
-  StreamRegistry* short_registry = nullptr;  // The streams on `calls`.
-  AdmissionBudgets* budgets = nullptr;       // Memory budgets for responses.
-  MessageBudget* messages = nullptr;         // Memory budget for requests.
-  server::MemoryLimit* memory = nullptr;     // Memory limit of the process.
+  ServiceLoop* shared_loop = nullptr;     // See StreamMethod::shares_state.
+  AdmissionBudgets* budgets = nullptr;    // Memory budgets for responses.
+  MessageBudget* messages = nullptr;      // Memory budget for requests.
+  server::MemoryLimit* memory = nullptr;  // Memory limit of the process.
   ResponseCompressor* compressor = nullptr;
   Tracer* tracer = nullptr;  // Null if tracing is disabled.
   // Maximum size of a client message. As in etcd, it is --max-request-bytes plus 512 KiB.
@@ -64,10 +78,9 @@ struct StreamMethod {
   // Returns the stream's final status.
   std::function<Task<grpc::Status>(StreamCall&)> handle;
   OnLearner on_learner = OnLearner::kRefused;
-  // Set if clients often open the stream for a single request and get only one response per
-  // request. It is then served on the unary event loop, because a thread switch would cost more
-  // than the request.
-  bool is_short = false;
+  // Set if the method's RPCs share state without a lock. They all run on one event loop,
+  // ServiceContext::shared_loop.
+  bool shares_state = false;
   // How the client sees the method. A unary RPC that may wait long can be served as a one-message
   // stream.
   CallKind kind = CallKind::kStream;
@@ -84,10 +97,11 @@ class Service {
 
   void AddTo(Routes* routes);
 
-  // These serve one RPC. `method` is the index in the method's Route. Called on the `calls` event
-  // loop.
-  Detached ServeUnary(size_t method, std::shared_ptr<ServerStream> stream, ReceivedMessage request);
-  Detached ServeStream(size_t method, std::shared_ptr<ServerStream> stream);
+  // These serve one RPC. `method` is the index in the method's Route. Called on the thread of
+  // `home`.
+  Detached ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream,
+                      ReceivedMessage request);
+  Detached ServeStream(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream);
 
  protected:
   // These register a method. They are called by the derived class's constructor.
@@ -111,10 +125,16 @@ class Service {
   Task<Reply> Propose(UnaryCall& call, RaftRequest request);
 
  private:
+  struct LazyMetrics {
+    std::once_flag once;
+    std::optional<MethodMetrics> metrics;
+  };
+
   // Records the authenticated user in the request's header, and then proposes the request.
   Task<Reply> ProposeAsUser(UnaryCall& call, RaftRequest request);
   std::string PathOf(const std::string& method) const { return "/" + full_name_ + "/" + method; }
   Task<Reply> Serve(size_t method, UnaryCall& call, const grpc::Status& received);
+  const MethodMetrics& StreamMetrics(size_t method);
   void LogIfSlow(size_t method, const UnaryCall& call, const Reply& reply, Duration spent) const;
 
   const ServiceContext context_;
@@ -122,9 +142,9 @@ class Service {
   std::vector<UnaryMethod> unary_;
   std::vector<StreamMethod> streams_;
   std::vector<MethodMetrics> unary_metrics_;
-  // Each element is null until the method's first RPC, because etcd exports the lock and election
-  // series only from then on. Each is used only by the thread that serves its method.
-  std::vector<std::unique_ptr<MethodMetrics>> stream_metrics_;
+  // Each element is empty until the method's first RPC, because etcd exports the lock and election
+  // series only from then on.
+  std::deque<LazyMetrics> stream_metrics_;
 };
 
 }  // namespace kvorum::api

@@ -14,7 +14,7 @@
 //   - A member never removes a key that was already first when it took the key over.
 // A single-member cluster needs no rewrites, so its revisions are the same as etcd's.
 //
-// Threads: the event loop for streams.
+// Threads: the shared event loop (StreamMethod::shares_state).
 
 #include <cstdint>
 #include <memory>

@@ -132,6 +132,7 @@ ElectionService::ElectionService(WaiterQueueState* state)
                           CallKind kind) {
     Add(StreamMethod{.name = name,
                      .handle = Handler(method),
+                     .shares_state = true,
                      .kind = kind,
                      .required_role = RequiredRole::kNone});  // Permissions depend on the name.
   };

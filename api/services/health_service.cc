@@ -9,7 +9,7 @@ namespace kvorum::api {
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
 
-// Lets one Watch stream wait for a status change or its own end. Used on the streams' event loop.
+// Lets one Watch stream wait for a status change or its own end. Used on the shared event loop.
 class HealthService::Watcher {
  public:
   class Awaiter {
@@ -46,7 +46,7 @@ class HealthService::Watcher {
 };
 
 HealthService::HealthService(const ServiceContext& context)
-    : Service(context, "grpc.health.v1.Health"), streams_(context.streams) {
+    : Service(context, "grpc.health.v1.Health"), loop_(&context.shared_loop->loop) {
   Add(UnaryMethod{.name = "Check",
                   .handle = Handler(&HealthService::Check),
                   .required_role = RequiredRole::kNone});
@@ -55,6 +55,7 @@ HealthService::HealthService(const ServiceContext& context)
                   .required_role = RequiredRole::kNone});
   Add(StreamMethod{.name = "Watch",
                    .handle = Handler(&HealthService::Watch),
+                   .shares_state = true,
                    .required_role = RequiredRole::kNone});
 }
 
@@ -75,8 +76,8 @@ void HealthService::SetServing(bool serving) {
 }
 
 Detached HealthService::NotifyWatchers() {
-  const EventLoop::Hold hold(streams_);
-  co_await streams_->Switch();
+  const EventLoop::Hold hold(loop_);
+  co_await loop_->Switch();
   for (Watcher* watcher : watchers_) watcher->Wake();
 }
 
@@ -111,7 +112,7 @@ Task<grpc::Status> HealthService::Watch(StreamCall& call) {
   HealthCheckResponse unknown;
   unknown.set_status(HealthCheckResponse::SERVICE_UNKNOWN);
 
-  Watcher watcher(streams_, &watchers_);
+  Watcher watcher(loop_, &watchers_);
   bool over = false;
   call.OnDone([&] {
     over = true;

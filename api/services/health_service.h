@@ -29,9 +29,9 @@ class HealthService final : public Service {
   Detached NotifyWatchers();
   grpc::health::v1::HealthCheckResponse Response() const;
 
-  EventLoop* const streams_;
+  EventLoop* const loop_;  // The shared event loop, which runs all Watch streams.
   std::atomic<bool> serving_{true};
-  std::unordered_set<Watcher*> watchers_;  // Used only on the streams' event loop.
+  std::unordered_set<Watcher*> watchers_;  // Used only on `loop_`.
 };
 
 }  // namespace kvorum::api

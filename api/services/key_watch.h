@@ -1,7 +1,7 @@
 #pragma once
 // KeyWatch is an internal watch whose events an RPC handler consumes itself. It ends with the RPC.
 //
-// Threads: the streams' event loop.
+// Threads: the event loop of the RPC.
 
 #include <memory>
 

@@ -47,7 +47,6 @@ LeaseService::LeaseService(const ServiceContext& context) : Service(context, "et
   // Each renewal is authorized separately.
   Add(StreamMethod{.name = "LeaseKeepAlive",
                    .handle = Handler(&LeaseService::KeepAlive),
-                   .is_short = true,
                    .required_role = RequiredRole::kNone});
 }
 

@@ -9,10 +9,12 @@ LockService::LockService(WaiterQueueState* state)
     : Service(state->services, "v3lockpb.Lock"), state_(*state) {
   Add(StreamMethod{.name = "Lock",
                    .handle = Handler(&LockService::Lock),
+                   .shares_state = true,
                    .kind = CallKind::kUnary,
                    .required_role = RequiredRole::kNone});
   Add(StreamMethod{.name = "Unlock",
                    .handle = Handler(&LockService::Unlock),
+                   .shares_state = true,
                    .kind = CallKind::kUnary,
                    .required_role = RequiredRole::kNone});
 }

@@ -212,7 +212,6 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   co_return wait.error;
 }
 
-// All streams run on one event loop, so `snapshots_` needs no lock.
 Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
   ByteBuffer bytes;
   const bool received = co_await call.Read(&bytes);
@@ -220,21 +219,27 @@ Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
   etcdserverpb::SnapshotRequest request;
   const grpc::Status parsed = call.Parse(bytes, &request);
   if (!parsed.ok()) co_return parsed;
-  if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
-  ++snapshots_;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
+    ++snapshots_;
+  }
   BackupStream backup(&server(), &call);
   const grpc::Status status = co_await backup.Run();
+  absl::MutexLock lock(&mutex_);
   --snapshots_;
   co_return status;
 }
 
 void MaintenanceService::DefragmentStarted() {
   if (!server().config().stop_grpc_service_on_defrag) return;
+  absl::MutexLock lock(&mutex_);
   if (++defragmenting_ == 1) set_serving_(false);
 }
 
 void MaintenanceService::DefragmentEnded() {
   if (!server().config().stop_grpc_service_on_defrag) return;
+  absl::MutexLock lock(&mutex_);
   if (--defragmenting_ == 0) set_serving_(true);
 }
 

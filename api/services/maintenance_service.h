@@ -2,7 +2,9 @@
 // etcdserverpb.Maintenance: Alarm, Status, HashKV, Hash, Defragment, MoveLeader, Downgrade and
 // Snapshot. Follows etcd server/etcdserver/api/v3rpc/maintenance.go.
 
-#include <atomic>
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <functional>
 #include <string>
 
@@ -37,8 +39,9 @@ class MaintenanceService final : public Service {
   void DefragmentEnded();
 
   const std::function<void(bool)> set_serving_;
-  std::atomic<int> defragmenting_{0};  // Number of running Defragment RPCs.
-  int snapshots_ = 0;  // Number of running Snapshot RPCs. Used on the streams' event loop.
+  absl::Mutex mutex_;                              // Also orders the calls of `set_serving_`.
+  int defragmenting_ ABSL_GUARDED_BY(mutex_) = 0;  // Number of running Defragment RPCs.
+  int snapshots_ ABSL_GUARDED_BY(mutex_) = 0;      // Number of running Snapshot RPCs.
 };
 
 }  // namespace kvorum::api

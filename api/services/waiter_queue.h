@@ -6,14 +6,14 @@
 // such keys themselves, like etcd's Go package `concurrency`, join the same queue.
 //
 // Lock and Campaign are unary RPCs, but they can wait for hours and watch keys meanwhile, so all
-// RPCs of both services are served as streams on the event loop for streams. etcd serves them
+// RPCs of both services are served as streams on the shared event loop. etcd serves them
 // through an in-process client, so their errors have the code `Unknown` and the usual text.
 //
 // Every request passes the validation and the permission checks of the KV service. An RPC that
 // waits is authenticated once (see BeginWaiting). Only cleanup runs as root, because the user may
 // have lost the permission by then.
 //
-// Threads: the event loop for streams. Follows etcd client/v3/concurrency (session.go, mutex.go,
+// Threads: the shared event loop. Follows etcd client/v3/concurrency (session.go, mutex.go,
 // election.go, key.go).
 
 #include <memory>

@@ -1,7 +1,7 @@
 #pragma once
 // WaiterQueueState: the state that all lock and election RPCs of one member share.
 //
-// Threads: the event loop for streams, except `stopped`.
+// Threads: the shared event loop (StreamMethod::shares_state), except `stopped`.
 
 #include <atomic>
 #include <cstdint>

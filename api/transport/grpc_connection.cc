@@ -24,7 +24,7 @@ using TlsProgress = server::tls::Progress;
 namespace {
 
 constexpr size_t kReadBytes = 64 << 10;
-// Maximum bytes read from one client before other connections are served.
+// Maximum bytes written to one client before other connections are served.
 constexpr size_t kTurnBytes = 512 << 10;
 // Maximum bytes framed ahead of the socket. Beyond it, a message and its sender wait.
 constexpr size_t kAheadBytes = 256 << 10;
@@ -222,12 +222,15 @@ void GrpcConnection::Start(std::string_view read) {
   SetTimer(std::min(kPrefaceTimeout, settings_.keepalive_interval));
   Take(read);
   Flush();
+  if (!BeginQueuedCalls()) YieldTurn();
 }
 
 void GrpcConnection::OnEvents(uint32_t events) {
   if (closed_) return;
   const bool ends = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
-  if (!stopped_reading_) {
+  if (!BeginQueuedCalls()) {
+    YieldTurn();
+  } else if (!stopped_reading_) {
     Receive(ends);
   } else if ((events & (EPOLLHUP | EPOLLERR)) != 0) {
     Close();
@@ -244,7 +247,7 @@ void GrpcConnection::OnEvents(uint32_t events) {
 // pending does not, so `to_the_end` keeps reading.
 void GrpcConnection::Receive(bool to_the_end) {
   static thread_local std::array<char, kReadBytes> buffer;
-  for (size_t received = 0; received < kTurnBytes && !closed_;) {
+  do {
     size_t n = 0;
     switch (Read(buffer.data(), buffer.size(), &n)) {
       case Reading::kNothing:
@@ -254,20 +257,24 @@ void GrpcConnection::Receive(bool to_the_end) {
         return;
       case Reading::kSome:
         received_input_ = true;
-        received += n;
         if (linger_) {
           linger_->OnInput(n, SystemClock().Now());
           stopped_reading_ = linger_->is_flooded();
           if (stopped_reading_) return;
         } else {
           Take({buffer.data(), n});
+          if (!BeginQueuedCalls()) return YieldTurn();
         }
         if (!to_the_end && tls_ == nullptr && n < buffer.size()) return;
     }
-  }
+  } while (!closed_ && !settings_.loop->SliceExpired());
+  YieldTurn();  // More input may be pending, which raises no new event.
+}
+
+void GrpcConnection::YieldTurn() {
   if (closed_) return;
   absl::MutexLock lock(&mutex_);
-  PostTurn();  // More input may be pending, which raises no new event.
+  PostTurn();
 }
 
 GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n) {
@@ -294,29 +301,38 @@ GrpcConnection::Reading GrpcConnection::Read(char* bytes, size_t size, size_t* n
 }
 
 void GrpcConnection::Take(std::string_view bytes) {
-  std::vector<Begun> begun;
   bool continues = true;
   {
     absl::MutexLock lock(&mutex_);
     if (close_sent_ || broken_) return;
     continues = session_.Receive(bytes);
-    begun.swap(begun_);
+    queued_.swap(begun_);
     // An RPC whose reset has already arrived, typically after its deadline, is not executed.
-    std::erase_if(begun, [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
+    std::erase_if(queued_,
+                  [](const Begun& call) { return static_cast<Call&>(*call.stream).over_; });
     if (!continues && !session_.end_reason().empty()) {
       LOG_WARN("closing a client connection", {"remote-addr", client_->remote_address},
                {"reason", session_.end_reason()});
     }
     if (!continues) {
       StartClosing();
-    } else if (session_.wants_to_send() || (session_.owes_ping() && begun.empty())) {
+    } else if (session_.wants_to_send() || (session_.owes_ping() && queued_.empty())) {
       SendSoon();
     } else if (session_.owes_ping()) {
       SetPingTimer();
     }
   }
   if (!continues) StartLinger();
-  for (Begun& call : begun) settings_.begin(std::move(call));
+}
+
+bool GrpcConnection::BeginQueuedCalls() {
+  auto next = queued_.begin();
+  while (next != queued_.end() && (next == queued_.begin() || !settings_.loop->SliceExpired())) {
+    settings_.begin(std::move(*next++));
+  }
+  queued_.erase(queued_.begin(), next);
+  if (queued_.empty()) queued_ = std::vector<Begun>();  // Frees the memory of a burst.
+  return queued_.empty();
 }
 
 // ---- Socket output ------------------------------------------------------------------------------
@@ -341,6 +357,7 @@ void GrpcConnection::Flush() {
 
 void GrpcConnection::Send() {
   blocked_ = false;
+  const int64_t turn_end = written_bytes_ + int64_t{kTurnBytes};
   while (!broken_ && !close_sent_) {
     session_.Frame(kAheadBytes, &out_);
     // The ACK follows the data, because a client that is waiting for it sends no further PING.
@@ -349,6 +366,10 @@ void GrpcConnection::Send() {
       session_.Frame(kAheadBytes, &out_);
     }
     if (out_.empty() && record_.empty()) break;
+    if (written_bytes_ >= turn_end) {
+      blocked_ = true;
+      return PostTurn();
+    }
     if (!(tls_ != nullptr ? WriteTls() : WritePlain())) {
       blocked_ = !broken_;
       return;
@@ -539,6 +560,7 @@ void GrpcConnection::Close() {
     settings_.loop->Unwatch(fd_);
     close(fd_);
   }
+  queued_.clear();
   StopTimer();
   settings_.on_end(this);
 }

@@ -1,9 +1,13 @@
 #pragma once
 // GrpcConnection owns the socket of one gRPC client, with or without TLS, and its RPCs.
 //
-// The event loop's thread reads the socket. Any thread may submit a response, which is written with
-// that thread's output batch (output_batch.h) or immediately. One lock therefore guards all shared
-// state, above all the session. It is never held while a handler runs.
+// A connection belongs to one event loop, whose thread reads the socket. A pool thread or another
+// loop may submit a response, which is written with that thread's output batch (output_batch.h) or
+// immediately. One lock therefore guards all shared state, above all the session. It is never held
+// while a handler runs.
+//
+// In one turn, a connection reads and starts RPCs for one time slice of the loop, and writes a
+// limited number of bytes. It then yields to the other connections.
 //
 // A client that does not send its connection preface within kPrefaceTimeout is closed. A client
 // that is silent for one to two keepalive intervals is pinged, and closed if it does not respond.
@@ -55,7 +59,7 @@ class GrpcConnection final : public IoHandler,
     std::string path;
     ReceivedMessage request;
   };
-  // Shared by all connections, and must outlive them.
+  // Shared by the connections of one event loop, and must outlive them.
   struct Settings {
     EventLoop* loop = nullptr;
     const Routes* routes = nullptr;
@@ -123,8 +127,12 @@ class GrpcConnection final : public IoHandler,
   // These run on the event loop.
   void Receive(bool to_the_end);
   Reading Read(char* bytes, size_t size, size_t* n);
-  // Feeds `bytes` to the session and starts the RPCs that they complete.
+  // Feeds `bytes` to the session and queues the RPCs that they complete.
   void Take(std::string_view bytes);
+  // Starts the queued RPCs. Returns false if the time slice has expired first.
+  bool BeginQueuedCalls();
+  // Continues reading after the other connections have had their turn.
+  void YieldTurn();
   void OnEndOfInput();
   void StartLinger();
   void CheckLinger();
@@ -172,6 +180,7 @@ class GrpcConnection final : public IoHandler,
   bool ping_outstanding_ = false;  // A keepalive ping is outstanding.
   IdleTimer* timer_ = nullptr;     // owns itself
   PingTimer ping_timer_;
+  std::vector<Begun> queued_;  // No input is read until these have been started.
 
   absl::Mutex mutex_;
   const std::unique_ptr<server::tls::Session> tls_ ABSL_PT_GUARDED_BY(mutex_);
@@ -181,7 +190,7 @@ class GrpcConnection final : public IoHandler,
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;  // Nothing can be sent any more.
   bool close_sent_ ABSL_GUARDED_BY(mutex_) = false;  // The sending side is shut down.
   bool in_batch_ ABSL_GUARDED_BY(mutex_) = false;    // Registered in an output batch.
-  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;     // The socket's buffer is full.
+  bool blocked_ ABSL_GUARDED_BY(mutex_) = false;     // The socket is full, or the turn is over.
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;     // see StartClosing
   int64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t delivered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last IsReadingBacklog

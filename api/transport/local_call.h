@@ -67,11 +67,11 @@ class LocalCall final : public ServerStream {
   std::optional<grpc::Status> status_ ABSL_GUARDED_BY(mutex_);  // Set once the RPC is over.
 };
 
-// Starts in-process RPCs on this server's services.
+// Starts in-process RPCs on this server's services, on one event loop.
 class LocalCaller {
  public:
   virtual ~LocalCaller() = default;
-  // `path` is of the form "/etcdserverpb.KV/Put". Thread-safe.
+  // `path` is of the form "/etcdserverpb.KV/Put". Must be called on the loop's thread.
   virtual void Begin(std::shared_ptr<LocalCall> call, std::string path) = 0;
   // Returns true if the responses of `client` hold memory that a request waits for. Any thread.
   virtual bool HoldsAwaitedMemory(const ClientIdentity* client) const = 0;

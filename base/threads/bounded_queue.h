@@ -94,9 +94,9 @@ class BoundedQueue final : public WakeupBatch::Target {
   void WakeIfFilled(InlinePolicy policy) override {
     absl::ReleasableMutexLock lock(&mutex_);
     if (items_.empty() || signalled_) return;
-    if (items_.size() <= inline_handler_.max_items && idle_ && !woken_ && !running_inline_) {
-      if (policy >= inline_handler_.needs) return RunInline();
-      if (WakeupBatch::HandBack(this)) return;
+    const bool is_free = idle_ && !woken_ && !running_inline_;
+    if (is_free && items_.size() <= inline_handler_.max_items && policy >= inline_handler_.needs) {
+      return RunInline();
     }
     signalled_ = true;
     lock.Release();

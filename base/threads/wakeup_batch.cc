@@ -38,20 +38,6 @@ bool WakeupBatch::AddLast(Target* target) {
   return true;
 }
 
-bool WakeupBatch::HandBack(Target* target) {
-  if (batch_of_thread == nullptr || !batch_of_thread->takes_back_) return false;
-  batch_of_thread->takes_back_ = false;
-  batch_of_thread->handed_back_ = target;
-  return true;
-}
-
-WakeupBatch::Target* WakeupBatch::FlushButOne() {
-  takes_back_ = true;
-  Flush();
-  takes_back_ = false;
-  return std::exchange(handed_back_, nullptr);
-}
-
 // A target may run work inline, which can add further targets or itself again.
 void WakeupBatch::Flush() {
   while (!empty()) {

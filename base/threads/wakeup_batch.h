@@ -23,9 +23,9 @@ namespace kvorum {
 
 enum class Wakeup : bool { kNow, kMayWait };
 
-// Which work a thread may run inline instead of waking an idle consumer: none, only work that never
+// Which work a thread may run inline instead of waking an idle consumer: only work that never
 // blocks, or any work.
-enum class InlinePolicy { kNone, kWithoutBlocking, kAny };
+enum class InlinePolicy { kWithoutBlocking, kAny };
 
 class WakeupBatch {
  public:
@@ -50,23 +50,13 @@ class WakeupBatch {
   // Like Add, but `target` is woken after all others, including those added during the flush. A
   // batch can have only one such target.
   static bool AddLast(Target* target);
-  // Called by a target whose work could run inline if the thread were allowed to block. Returns
-  // true if the current FlushButOne() will return the target. Otherwise the target must wake its
-  // consumer now.
-  static bool HandBack(Target* target);
   bool empty() const { return targets_.empty() && last_ == nullptr; }
   void Flush();
-  // Like Flush, for a thread that may be able to block afterwards. Returns the one target that
-  // called HandBack successfully, or null. That target has not been woken, and the caller must call
-  // its WakeIfFilled.
-  [[nodiscard]] Target* FlushButOne();
 
  private:
   const InlinePolicy policy_;
   std::vector<Target*> targets_;  // Has no duplicates.
   Target* last_ = nullptr;
-  bool takes_back_ = false;
-  Target* handed_back_ = nullptr;
 };
 
 }  // namespace kvorum

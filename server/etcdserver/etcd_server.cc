@@ -199,13 +199,7 @@ TimeoutReason::Deps EtcdServer::TimeoutDeps() {
 RaftLoop::Output EtcdServer::RaftOutput() {
   const auto timeout_reason = std::make_shared<TimeoutReason>(TimeoutDeps());
   return {
-      .append =
-          [this](WalStage::Append append, Wakeup wakeup) {
-            // Only a single voter writes the WAL inline. With several voters, doing so raised the
-            // cost of puts under load.
-            const bool sole = raft_.sole_voter_read_point().has_value();
-            wal_.Push(std::move(append), sole ? wakeup : Wakeup::kNow);
-          },
+      .append = [this](WalStage::Append append) { wal_.Push(std::move(append)); },
       .log_congested = [this] { return wal_.congested(); },
       .apply =
           [this](std::vector<LogEntry> entries) {

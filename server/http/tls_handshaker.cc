@@ -25,8 +25,22 @@ void TlsHandshaker::Start(Done done) {
     return;
   }
   StartTimer(options_.timeout, &TlsHandshaker::OnTimeout);
-  stream_.Handshake(*std::move(session), [self = shared_from_this()](Stream::Error error) {
-    self->OnHandshake(!error);
+  const auto self = shared_from_this();
+  Stream::Scheduler schedule;
+  if (options_.schedule) schedule = [self](auto step) { self->Schedule(std::move(step)); };
+  stream_.Handshake(
+      *std::move(session), [self](Stream::Error error) { self->OnHandshake(!error); },
+      std::move(schedule));
+}
+
+void TlsHandshaker::Schedule(std::function<void()> step) {
+  if (!done_ || rejected_) return;
+  const bool first = !std::exchange(scheduled_, true);
+  if (first) StartTimer(2 * options_.timeout, &TlsHandshaker::OnTimeout);
+  options_.schedule([self = shared_from_this(), first, step = std::move(step)] {
+    if (!self->done_ || self->rejected_) return;
+    if (first) self->StartTimer(self->options_.timeout, &TlsHandshaker::OnTimeout);
+    step();
   });
 }
 

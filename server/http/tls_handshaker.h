@@ -41,6 +41,9 @@ class TlsHandshaker : public std::enable_shared_from_this<TlsHandshaker> {
     WorkerPool* lookups = nullptr;  // May be null unless verify_client_san is set.
     const char* port = "client";    // "client" or "peer", for log lines.
     Duration timeout = kTlsHandshakeTimeout;
+    // Paces the steps of the handshake, unless it is null. The first step may wait for twice the
+    // timeout, which then restarts.
+    Stream::Scheduler schedule = nullptr;
     // The blocking SAN check. Tests replace it.
     std::function<Status(const tls::PeerIdentity&, const std::string& remote_address)> look_up =
         [](const tls::PeerIdentity& peer, const std::string& remote_address) {
@@ -58,6 +61,7 @@ class TlsHandshaker : public std::enable_shared_from_this<TlsHandshaker> {
   void Close();
 
  private:
+  void Schedule(std::function<void()> step);
   void OnHandshake(bool good);
   void VerifyAddress();
   void OnVerified(const Status& status);
@@ -72,6 +76,7 @@ class TlsHandshaker : public std::enable_shared_from_this<TlsHandshaker> {
   const Options options_;
   const SocketAddress remote_;
   boost::asio::steady_timer timer_;
+  bool scheduled_ = false;  // A step has been passed to `options_.schedule`.
   bool rejected_ = false;
   std::atomic<bool> closed_ = false;  // Lets a queued DNS lookup be skipped.
   std::array<char, 4096> drained_bytes_;

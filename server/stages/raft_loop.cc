@@ -375,7 +375,7 @@ bool RaftLoop::PromisesNothingNew(const raft::Ready& ready) const {
 void RaftLoop::FlushDeferred() {
   if (deferred_.acks.empty()) return;
   disk_stall_.Begun(deferred_.acks.size());
-  output_.append(std::exchange(deferred_, {}), LazyWakeup());
+  output_.append(std::exchange(deferred_, {}));
 }
 
 void RaftLoop::OnSoftState(const raft::SoftState& state) {

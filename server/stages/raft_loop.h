@@ -73,7 +73,7 @@ class RaftLoop : public Stage {
   };
   // These callbacks run on the thread that steps the loop and must not block.
   struct Output {
-    std::function<void(WalStage::Append, Wakeup)> append;
+    std::function<void(WalStage::Append)> append;
     std::function<bool()> log_congested;
     std::function<void(std::vector<LogEntry>)> apply;
     // Returns true while the apply stage is blocked by a full disk.

@@ -42,10 +42,7 @@ void ReportSaved(const WalStage::LocalSnapshot& own) {
 
 WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter,
                    HardState hard_state, const Clock& clock, Output output, LogTimeline* timeline)
-    : inbox_(kQueueBytes,
-             {.max_items = 1,
-              .needs = InlinePolicy::kAny,
-              .handle = [this](std::vector<Task> tasks) { RunInline(std::move(tasks)); }}),
+    : inbox_(kQueueBytes),
       wal_(std::move(wal)),
       snapshotter_(std::move(snapshotter)),
       hard_state_(hard_state),
@@ -57,11 +54,10 @@ WalStage::WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapsho
 
 // This never rejects a write, because a Ready cannot be returned to Raft. The raft loop checks
 // congested() before it proposes more.
-void WalStage::Push(Append append, Wakeup wakeup) {
-  if (append.entries.size() != 1 || append.snapshot) wakeup = Wakeup::kNow;
+void WalStage::Push(Append append) {
   const int64_t cost = CostOf(append);
   if (!append.entries.empty()) wal_queue_length.Add(std::ssize(append.entries));
-  inbox_.Push(Task(std::move(append)), cost, wakeup);
+  inbox_.Push(Task(std::move(append)), cost);
 }
 
 void WalStage::Push(LocalSnapshot snapshot) { inbox_.Push(Task(std::move(snapshot)), 1); }
@@ -73,16 +69,7 @@ void WalStage::YieldSpareBytes() {
 
 bool WalStage::Step(Wait wait) {
   const TimePoint wake_at = waiting_.empty() ? TimePoint::max() : retry_at_;
-  return Work(wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll());
-}
-
-void WalStage::RunInline(std::vector<Task> tasks) {
-  Work(std::move(tasks));
-  // The stage's thread is sleeping without a retry deadline.
-  if (!waiting_.empty()) inbox_.Wake();
-}
-
-bool WalStage::Work(std::vector<Task> tasks) {
+  std::vector<Task> tasks = wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll();
   const bool news = !tasks.empty();
   if (abandoned_) return false;
   if (yield_wanted_.exchange(false)) ReleaseSpareSegment();

@@ -14,9 +14,8 @@
 // (disk_health.h). On file systems where a reservation does not hold (wal/wait_for_space.h), the
 // stage blocks in the write until there is space.
 //
-// Push is thread-safe. Unless noted, the rest runs on the stage's thread, or inline on another
-// thread for a single entry. Follows etcd server/etcdserver/raft.go and server/storage/storage.go,
-// and section 10.2.1 of the Raft thesis.
+// Push is thread-safe. Unless noted, the rest runs on the stage's thread. Follows etcd
+// server/etcdserver/raft.go and server/storage/storage.go, and section 10.2.1 of the Raft thesis.
 
 #include <atomic>
 #include <cstdint>
@@ -84,9 +83,7 @@ class WalStage : public Stage {
   WalStage(std::unique_ptr<wal::Wal> wal, wal::snap::Snapshotter snapshotter, HardState hard_state,
            const Clock& clock, Output output, LogTimeline* timeline = nullptr);
 
-  // Queues a write. With kMayWait, a single entry may be written inline by the thread of the
-  // caller's WakeupBatch.
-  void Push(Append append, Wakeup wakeup = Wakeup::kNow);
+  void Push(Append append);
   void Push(LocalSnapshot snapshot);
   // Returns true if the queue is over its limit or the stage is waiting for disk space.
   bool congested() const { return inbox_.cost() > kQueueBytes || waits_for_space_.load(); }
@@ -111,8 +108,6 @@ class WalStage : public Stage {
  private:
   using Task = std::variant<Append, LocalSnapshot>;
 
-  bool Work(std::vector<Task> tasks);
-  void RunInline(std::vector<Task> tasks);
   // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.

@@ -10,32 +10,51 @@ namespace {
 
 using Error = Stream::Error;
 
-// Drives the handshake to completion. The stream and its session must outlive the handshake, unless
-// the socket is closed first.
-void StepHandshake(Stream* stream, std::function<void(Error)> done) {
-  const Progress progress = stream->session()->Handshake();
-  if (progress == Progress::kDone) return done({});
-  if (progress != Progress::kWantRead && progress != Progress::kWantWrite) {
-    return done(Stream::kTlsFailed());
+// Drives a handshake to completion. The stream must outlive it.
+class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
+ public:
+  HandshakeDriver(Stream* stream, std::function<void(Error)> done, Stream::Scheduler schedule)
+      : stream_(*stream), done_(std::move(done)), schedule_(std::move(schedule)) {}
+
+  void Start() {
+    if (schedule_) return StepWhen(Stream::Socket::wait_read);
+    boost::asio::post(stream_.get_executor(), [self = shared_from_this()] { self->Step(); });
   }
-  const auto what =
-      progress == Progress::kWantRead ? Stream::Socket::wait_read : Stream::Socket::wait_write;
-  stream->socket().async_wait(what, [stream, done = std::move(done)](Error error) mutable {
-    if (error) return done(error);
-    if (!stream->socket().is_open()) return done(boost::asio::error::operation_aborted);
-    StepHandshake(stream, std::move(done));
-  });
-}
+
+ private:
+  void StepWhen(Stream::Socket::wait_type event) {
+    stream_.socket().async_wait(event, [self = shared_from_this()](Error error) {
+      if (error) return self->done_(error);
+      if (!self->schedule_) return self->Step();
+      self->schedule_([self] { self->Step(); });
+    });
+  }
+  void Step() {
+    if (!stream_.socket().is_open()) return done_(boost::asio::error::operation_aborted);
+    switch (stream_.session()->Handshake()) {
+      case Progress::kDone:
+        return done_({});
+      case Progress::kWantRead:
+        return StepWhen(Stream::Socket::wait_read);
+      case Progress::kWantWrite:
+        return StepWhen(Stream::Socket::wait_write);
+      default:
+        return done_(Stream::kTlsFailed());
+    }
+  }
+
+  Stream& stream_;
+  const std::function<void(Error)> done_;
+  const Stream::Scheduler schedule_;
+};
 
 }  // namespace
 
-void Stream::Handshake(std::unique_ptr<Session> session, std::function<void(Error)> done) {
+void Stream::Handshake(std::unique_ptr<Session> session, std::function<void(Error)> done,
+                       Scheduler schedule) {
   CHECK(session_ == nullptr);
   session_ = std::move(session);
-  boost::asio::post(get_executor(), [this, done = std::move(done)]() mutable {
-    if (!socket_.is_open()) return done(boost::asio::error::operation_aborted);
-    StepHandshake(this, std::move(done));
-  });
+  std::make_shared<HandshakeDriver>(this, std::move(done), std::move(schedule))->Start();
 }
 
 void Stream::Close() {

@@ -45,9 +45,13 @@ class Stream {
   // Transfers the session to a caller that continues without a Stream. No operation may be pending.
   std::unique_ptr<Session> ReleaseSession() { return std::move(session_); }
 
+  // Runs `step` later, on the stream's thread, or destroys it.
+  using Scheduler = std::function<void(std::function<void()> step)>;
   // Performs the handshake. All later reads and writes go through `session`. There is no timeout;
-  // the caller enforces one by calling Close.
-  void Handshake(std::unique_ptr<Session> session, std::function<void(Error)> done);
+  // the caller enforces one by calling Close. A server may pass `schedule`, which then receives
+  // each CPU-intensive step as soon as its input has arrived.
+  void Handshake(std::unique_ptr<Session> session, std::function<void(Error)> done,
+                 Scheduler schedule = nullptr);
   // Closes the socket. With TLS, it first sends close_notify.
   void Close();
 

@@ -62,12 +62,22 @@ kvorum_test(api_tracing_test PROGRAM api_tests
 
 kvorum_test(api_transport_test PROGRAM api_tests
   SOURCES
-    async/event_loop_test.cc
     listener/socket_test.cc
     transport/grpc_headers_test.cc
     transport/grpc_session_test.cc
     transport/output_buffer_test.cc
   DEPS kvorum_api)
+
+# This program is small, because CI also builds it with ThreadSanitizer.
+kvorum_test(api_threads_test
+  SOURCES
+    async/event_loop_test.cc
+    listener/handshake_queue_test.cc
+    listener/port_mux_test.cc
+    main/event_loops_test.cc
+    transport/grpc_connection_test.cc
+  DEPS kvorum_api kvorum_testing
+  LABELS unit threads)
 
 kvorum_test(api_session_property_test
   SOURCES transport/grpc_session_property_test.cc

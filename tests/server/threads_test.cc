@@ -2,13 +2,13 @@
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
+#include <pthread.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <future>
-#include <optional>
 #include <thread>
 #include <vector>
 
@@ -27,19 +27,20 @@ class BlockingPut : public ProposalWaiter, private Resumer {
     auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
     request->mutable_put()->set_key(key);
     request->mutable_put()->set_value(value);
-    std::optional<WakeupBatch> as_a_call_queue(std::in_place);
-    server.Propose(std::move(request), TimePoint::max(), this);
-    WakeupBatch::Target* const log = as_a_call_queue->FlushButOne();
-    as_a_call_queue.reset();
-    if (log != nullptr) log->WakeIfFilled(InlinePolicy::kAny);
+    {
+      const WakeupBatch like_an_event_loop;
+      server.Propose(std::move(request), TimePoint::max(), this);
+    }
     done_.WaitForNotification();
     return error;
   }
-  std::thread::id responded_on;
+  std::string completed_on;  // The name of the thread.
 
  private:
   void Resume(std::span<Waiter* const>) override {
-    responded_on = std::this_thread::get_id();
+    char name[16] = {};
+    pthread_getname_np(pthread_self(), name, sizeof(name));
+    completed_on = name;
     done_.Notify();
   }
   absl::Notification done_;
@@ -118,15 +119,15 @@ TEST_F(ThreadsTest, ConcurrentWritersAndReaders) {
 }
 
 // This does not hold for every put, because a tick or a snapshot may intervene.
-TEST_F(ThreadsTest, SinglePutIsLoggedAppliedAndCompletedOnTheProposingThread) {
+TEST_F(ThreadsTest, SinglePutIsAppliedAndCompletedOnTheWalThread) {
   auto server = Open();
-  int by_this_thread = 0;
-  for (int i = 0; i < 1000 && by_this_thread < 10; ++i) {
+  int applied_inline = 0;
+  for (int i = 0; i < 1000 && applied_inline < 10; ++i) {
     BlockingPut put;
     ASSERT_EQ(put.Run(*server, "key", "v"), Error::kOk);
-    if (put.responded_on == std::this_thread::get_id()) ++by_this_thread;
+    if (put.completed_on == "wal") ++applied_inline;
   }
-  EXPECT_EQ(by_this_thread, 10);
+  EXPECT_EQ(applied_inline, 10);
   server->Stop();
 }
 

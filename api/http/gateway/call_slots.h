@@ -1,11 +1,17 @@
 #pragma once
-// CallSlots is a FIFO semaphore for coroutines that limits the number of concurrent calls. Not
-// thread-safe.
+// CallSlots is a FIFO semaphore for coroutines that limits the number of concurrent calls.
+// Thread-safe.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
 #include <coroutine>
 #include <cstdint>
 #include <deque>
 #include <utility>
+
+#include "api/async/event_loop.h"
 
 namespace kvorum::api {
 
@@ -28,48 +34,41 @@ class CallSlots {
   };
   class Awaiter {
    public:
-    explicit Awaiter(CallSlots* slots) : slots_(slots) {}
-    bool await_ready() const noexcept { return slots_->closed_ || slots_->TryTake(); }
-    void await_suspend(std::coroutine_handle<> self) { slots_->line_.push_back(self); }
+    Awaiter(CallSlots* slots, EventLoop* loop) : slots_(slots), loop_(loop) {}
+    bool await_ready() const noexcept { return slots_->limit_ == 0; }
+    bool await_suspend(std::coroutine_handle<> self) { return slots_->Enqueue({loop_, self}); }
     Slot await_resume() const noexcept { return slots_->closed_ ? Slot() : Slot(slots_); }
 
    private:
     CallSlots* slots_;
+    EventLoop* loop_;
   };
 
   // A `limit` of 0 means unlimited.
   explicit CallSlots(uint32_t limit) : limit_(limit) {}
   CallSlots(const CallSlots&) = delete;
 
-  // co_await Take() yields a Slot.
-  Awaiter Take() { return Awaiter(this); }
+  // co_await Take(loop) yields a Slot. The caller runs on `loop`, holds it, and resumes there.
+  Awaiter Take(EventLoop* loop) { return Awaiter(this, loop); }
   // Makes all current and future waiters receive an empty Slot.
-  void Close() {
-    closed_ = true;
-    for (const std::coroutine_handle<> waiter : std::exchange(line_, {})) waiter.resume();
-  }
+  void Close();
 
  private:
-  bool TryTake() {
-    if (limit_ != 0 && taken_ >= limit_) return false;
-    ++taken_;
-    return true;
-  }
+  struct Waiter {
+    EventLoop* loop;
+    std::coroutine_handle<> handle;
+  };
+
+  // Returns true if the coroutine has to wait.
+  bool Enqueue(Waiter waiter);
   // Passes the slot directly to the next waiter, if there is one.
-  void Release() {
-    if (line_.empty()) {
-      --taken_;
-      return;
-    }
-    const std::coroutine_handle<> next = line_.front();
-    line_.pop_front();
-    next.resume();
-  }
+  void Release();
 
   const uint32_t limit_;
-  uint32_t taken_ = 0;
-  bool closed_ = false;
-  std::deque<std::coroutine_handle<>> line_;
+  std::atomic<bool> closed_ = false;
+  absl::Mutex mutex_;
+  uint32_t taken_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<Waiter> waiters_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::api

@@ -37,33 +37,24 @@ bool WaitsForTurn(const GatewayRoute& route) {
 
 }  // namespace
 
-Gateway::Gateway(LocalCaller* services, const Options& options)
-    : options_(options),
-      routes_(MakeGatewayRoutes()),
-      loop_({"gateway", 0}),
+Gateway::Shared::Shared(const Options& options)
+    : options(options),
+      routes(MakeGatewayRoutes()),
+      slots(options.max_concurrent_streams),
+      response_budgets(options.max_held_bytes),
+      workers(options.conversion_threads) {}
+
+Gateway::Gateway(EventLoop* loop, LocalCaller* services, Shared* shared)
+    : shared_(*shared),
+      options_(shared->options),
+      loop_(*loop),
       services_(*services),
-      slots_(options.max_concurrent_streams),
-      large_responses_(&loop_, services, options.max_held_bytes, options.stall_timeout) {}
+      large_responses_(loop, services, &shared->response_budgets, options_.stall_timeout) {}
 
 void Gateway::Mount(HttpRouter* router) {
   router->Mount(std::string(kPrefix),
                 [this](std::shared_ptr<http::Exchange> exchange) { Handle(std::move(exchange)); });
   router->Rename(std::string(kOldPrefix), std::string(kPrefix));
-}
-
-void Gateway::Start() {
-  workers_.Start();
-  loop_.Start();
-}
-
-void Gateway::Shutdown(Duration grace) {
-  Stop();
-  quiet_.WaitFor(grace);
-}
-
-void Gateway::Join() {
-  loop_.Finish();
-  workers_.Finish();
 }
 
 void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
@@ -75,8 +66,8 @@ void Gateway::Handle(std::shared_ptr<http::Exchange> exchange) {
   const bool is_websocket = WantsWebSocket(exchange->request());
   if (is_websocket) exchange = OpenWebSocket(exchange);
   if (exchange == nullptr) return;
-  const auto route = routes_.find(PresentPath(exchange->request().path));
-  if (route == routes_.end()) {
+  const auto route = shared_.routes.find(PresentPath(exchange->request().path));
+  if (route == shared_.routes.end()) {
     exchange->Respond(ErrorReply(grpc::Status(StatusCode::NOT_FOUND, "Not Found")));
   } else if (exchange->request().method != "POST") {
     exchange->Respond(ErrorReply(grpc::Status(StatusCode::UNIMPLEMENTED, "Method Not Allowed")));
@@ -116,7 +107,7 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   ByteBuffer request;
   const grpc::Status read = co_await ReadRequest(exchange, route, &request);
   if (!read.ok()) co_return ErrorReply(read);
-  const CallSlots::Slot slot = co_await slots_.Take();
+  const CallSlots::Slot slot = co_await shared_.slots.Take(&loop_);
   if (!slot) co_return ErrorReply(ToStatus(server::Error::kStopped));
   const UnaryCount count(this);
 
@@ -137,7 +128,7 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
   const auto print = [&] {
     return ToReply(call->status(), std::move(response), route.descriptor->output_type());
   };
-  co_return co_await workers_.Run(response.size(), print);
+  co_return co_await shared_.workers.Run(&loop_, response.size(), print);
 }
 
 http::Reply Gateway::ToReply(const grpc::Status& status, ByteBuffer response,
@@ -177,7 +168,7 @@ Task<grpc::Status> Gateway::ReadRequest(http::Exchange& exchange, const GatewayR
 
 Task<StatusOr<ByteBuffer>> Gateway::EncodeRequest(std::string json, const GatewayRoute& route) {
   const auto encode = [&] { return EncodeJsonRequest(json, route.descriptor->input_type()); };
-  co_return co_await workers_.Run(json.size(), encode);
+  co_return co_await shared_.workers.Run(&loop_, json.size(), encode);
 }
 
 grpc::Status Gateway::FramerStatus(const JsonFramer& framer) const {
@@ -192,7 +183,7 @@ Detached Gateway::Stop() {
   const EventLoop::Hold hold(&loop_);
   co_await loop_.Switch();
   stopping_ = true;
-  slots_.Close();
+  shared_.slots.Close();
   // Waiters would use up the grace period, which they need to remove their keys.
   for (LocalCall* waiter : waiters_) waiter->Finish(ToStatus(server::Error::kStopped));
   // GrpcFront::Shutdown stops the other streams, and lets a snapshot or a range read finish.

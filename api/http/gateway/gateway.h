@@ -17,10 +17,12 @@
 //     over one connection.
 //   - A stream reads its next message only after the client has accepted the previous one.
 //
-// Threads: a dedicated event loop runs all coroutines and converts small messages. Larger messages
-// are converted on other threads (json_workers.h), so that they delay no keepalive. Follows
-// grpc-gateway's runtime and etcd server/embed/serve.go (registerGateway).
+// Threads: each event loop has a Gateway for its own connections, and all of them share the limits.
+// The loop converts small messages. Larger ones are converted on other threads (json_workers.h), so
+// that they delay no keepalive. Follows grpc-gateway's runtime and etcd server/embed/serve.go
+// (registerGateway).
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -48,23 +50,34 @@ class Gateway {
     size_t max_request_bytes = 0;         // The services' limit for one message.
     size_t max_held_bytes = 0;            // Limit for incomplete bodies, and for unread responses.
     Duration stall_timeout{};             // See FrontEndOptions::stall_timeout.
+    size_t conversion_threads = 1;        // See JsonWorkers.
     // Returns true if client certificates currently identify users in gRPC. The gateway ignores the
     // CommonName, so it then rejects clients that present one. Null means never.
     std::function<bool()> uses_cert_auth;
   };
 
-  // `services` must outlive this object.
-  Gateway(LocalCaller* services, const Options& options);
+  // The state that the gateways of all event loops share. Thread-safe.
+  struct Shared {
+    explicit Shared(const Options& options);
+
+    const Options options;
+    const GatewayRoutes routes;
+    CallSlots slots;
+    std::atomic<size_t> held_bytes = 0;  // The size of the incomplete request bodies.
+    LargeResponses::Budgets response_budgets;
+    JsonWorkers workers;
+  };
+
+  // `services` starts RPCs on `loop`. The loop must finish before any argument or this object is
+  // destroyed.
+  Gateway(EventLoop* loop, LocalCaller* services, Shared* shared);
 
   // The router must not be used after this object is destroyed.
   void Mount(HttpRouter* router);
-  void Start();
-  // Fails open streams and new calls with "etcdserver: server stopped". Blocks for up to `grace`
-  // until the unary calls have finished.
-  void Shutdown(Duration grace);
-  // Blocks until every call has finished, which requires the services and the clients' connections
-  // to make progress.
-  void Join();
+  // Fails open streams and new calls with "etcdserver: server stopped". Any thread.
+  Detached Stop();
+  // Blocks after Stop until the unary calls have finished or `deadline` has passed.
+  void AwaitUnaryCalls(TimePoint deadline) const { quiet_.WaitUntil(deadline); }
 
  private:
   friend class GatewayStream;
@@ -83,17 +96,18 @@ class Gateway {
     Gateway& gateway_;
   };
 
-  // One call's share of held_bytes_.
+  // One call's share of Shared::held_bytes.
   class Holding {
    public:
     explicit Holding(Gateway* gateway) : gateway_(*gateway) {}
     Holding(const Holding&) = delete;
-    ~Holding() { gateway_.held_bytes_ -= bytes_; }
+    ~Holding() { Resize(0); }
     // Sets the share to `bytes`. Returns false if the total then exceeds the limit.
     bool Resize(size_t bytes) {
-      gateway_.held_bytes_ += bytes - bytes_;
+      std::atomic<size_t>& total = gateway_.shared_.held_bytes;
+      if (bytes != bytes_) total += bytes - bytes_;
       bytes_ = bytes;
-      return bytes == 0 || gateway_.held_bytes_ <= gateway_.options_.max_held_bytes;
+      return bytes == 0 || total <= gateway_.options_.max_held_bytes;
     }
 
    private:
@@ -119,21 +133,17 @@ class Gateway {
   // Returns the status for a JSON value that `framer` rejected.
   grpc::Status FramerStatus(const JsonFramer& framer) const;
   size_t max_value_bytes() const { return 2 * options_.max_request_bytes; }
-  Detached Stop();
   // Notifies quiet_ if the gateway is shutting down and no unary call is left.
   void NotifyIfDrained();
 
-  const Options options_;
-  const GatewayRoutes routes_;
-  EventLoop loop_;
-  JsonWorkers workers_{&loop_};
+  Shared& shared_;
+  const Options& options_;
+  EventLoop& loop_;
   LocalCaller& services_;
 
   // Used only on the event loop.
-  CallSlots slots_;
   bool stopping_ = false;
   int64_t unary_calls_ = 0;
-  size_t held_bytes_ = 0;
   std::unordered_set<GatewayStream*> streams_;
   std::unordered_set<LocalCall*> waiters_;  // Lock and Campaign requests without a response.
   LargeResponses large_responses_;

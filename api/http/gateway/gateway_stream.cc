@@ -26,7 +26,7 @@ Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
     self->exchange_->Respond(ErrorReply(prepared));
     co_return;
   }
-  const CallSlots::Slot slot = co_await self->gateway_.slots_.Take();
+  const CallSlots::Slot slot = co_await self->gateway_.shared_.slots.Take(&self->loop());
   if (!slot) {
     self->exchange_->Respond(ErrorReply(ToStatus(server::Error::kStopped)));
     co_return;
@@ -122,7 +122,8 @@ Task<bool> GatewayStream::ForwardResponses() {
                        PrintResponse(bytes, route_.descriptor->output_type()));
       return "{\"result\":" + json + "}\n";
     };
-    StatusOr<std::string> line = co_await gateway_.workers_.Run(bytes.size(), print);
+    StatusOr<std::string> line =
+        co_await gateway_.shared_.workers.Run(&loop(), bytes.size(), print);
     if (line.ok()) {
       if (!std::exchange(responded_, true)) exchange_->StartResponse(200, ResponseHeaders());
       bytes = ByteBuffer();  // releases its part of the budget

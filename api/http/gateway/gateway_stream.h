@@ -7,7 +7,7 @@
 // cancels the call. As in etcd's gateway, invalid JSON silently ends the requests but not the
 // stream.
 //
-// Threads: the gateway's event loop, except for the constructor.
+// Threads: the event loop of the connection.
 
 #include <memory>
 #include <string>
@@ -60,7 +60,7 @@ class GatewayStream {
   const std::shared_ptr<http::Exchange> exchange_;
   const GatewayRoute& route_;
   const bool is_websocket_;
-  // Shared with the HTTP thread, which cancels it if the client disconnects.
+  // Shared with the exchange, which cancels it if the client disconnects.
   const std::shared_ptr<LocalCall> call_;
   ByteBuffer only_request_;  // For a method without client streaming.
   grpc::Status failure_;     // A gateway error, which overrides the service's status.

@@ -1,18 +1,22 @@
 #pragma once
-// JsonWorkers: keeps long conversions between JSON and protobuf off the gateway's event loop.
+// JsonWorkers: keeps long conversions between JSON and protobuf off the event loops.
 //
-// Small messages are converted inline. Medium and large messages have one thread each, so a watch
+// Small messages are converted inline. Medium and large messages have separate threads, so a watch
 // event or a single value never waits behind a large range. Converting one large message at a time
 // also bounds memory: its protobuf objects and its JSON are several times as large as the message.
 //
 // The queues hold only suspended coroutines, whose input the caller has already accounted for.
+// Thread-safe.
 
 #include <cstddef>
+#include <cstdint>
 #include <type_traits>
 #include <utility>
 
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
+#include "api/rpc/await_server.h"
+#include "base/threads/worker_pool.h"
 
 namespace kvorum::api {
 
@@ -21,35 +25,26 @@ class JsonWorkers {
   static constexpr size_t kMaxInlineBytes = 8 << 10;
   static constexpr size_t kMaxMediumBytes = 512 << 10;
 
-  // `loop` is the gateway's event loop and must outlive this object.
-  explicit JsonWorkers(EventLoop* loop) : loop_(*loop) {}
-
-  void Start() {
-    medium_.Start();
-    large_.Start();
-  }
-  // Stops the threads. REQUIRES: the event loop has finished.
-  void Finish() {
-    medium_.Finish();
-    large_.Finish();
+  explicit JsonWorkers(size_t medium_threads) {
+    medium_.Start(medium_threads);
+    large_.Start(1);
   }
 
-  // Returns the result of `convert`, whose input has `bytes` bytes. The caller runs on the event
-  // loop, holds it, and resumes there.
+  // Returns the result of `convert`, whose input has `bytes` bytes. The caller runs on `loop`,
+  // holds it, and resumes there.
   template <typename Convert>
-  Task<std::invoke_result_t<Convert>> Run(size_t bytes, const Convert& convert) {
+  Task<std::invoke_result_t<Convert>> Run(EventLoop* loop, size_t bytes, const Convert& convert) {
     if (bytes <= kMaxInlineBytes) co_return convert();
-    EventLoop& worker = bytes <= kMaxMediumBytes ? medium_ : large_;
-    co_await worker.Switch();
+    WorkerPool& pool = bytes <= kMaxMediumBytes ? medium_ : large_;
+    co_await EnterPool(pool);  // If the pool cannot start a thread, this thread converts.
     auto result = convert();
-    co_await loop_.Switch();
+    co_await loop->Switch();
     co_return std::move(result);
   }
 
  private:
-  EventLoop& loop_;
-  EventLoop medium_{{.thread_name = "json-medium"}};
-  EventLoop large_{{.thread_name = "json-large"}};
+  WorkerPool medium_{/*queue_length=*/SIZE_MAX};
+  WorkerPool large_{/*queue_length=*/SIZE_MAX};
 };
 
 }  // namespace kvorum::api

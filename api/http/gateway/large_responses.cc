@@ -27,16 +27,13 @@ struct LargeResponses::Transfer {
   Timer timer;
 };
 
-LargeResponses::LargeResponses(EventLoop* loop, const LocalCaller* services, size_t max_bytes,
+LargeResponses::LargeResponses(EventLoop* loop, const LocalCaller* services, Budgets* budgets,
                                Duration stall_timeout)
-    : loop_(*loop),
-      services_(*services),
-      stall_timeout_(stall_timeout),
-      values_(static_cast<int64_t>(max_bytes / 2)),
-      ranges_(static_cast<int64_t>(max_bytes)) {}
+    : loop_(*loop), services_(*services), stall_timeout_(stall_timeout), budgets_(*budgets) {}
 
 Task<bool> LargeResponses::Reserve(ResponseBudget::Reservation* reservation, size_t message_bytes) {
-  ResponseBudget* const budget = message_bytes <= kLargestValueMessageBytes ? &values_ : &ranges_;
+  ResponseBudget* const budget =
+      message_bytes <= kLargestValueMessageBytes ? &budgets_.values : &budgets_.ranges;
   // Base64 adds a third. Write charges the exact size.
   bool granted = reservation->Request(budget, static_cast<int64_t>(message_bytes * 3 / 2));
   while (!granted) {
@@ -95,7 +92,7 @@ Detached LargeResponses::EvictIfStalled(std::shared_ptr<Transfer> transfer) {
 
 // Other requests from the same host count as others, because they may be other programs.
 bool LargeResponses::BlocksOthers(const ClientIdentity* client) const {
-  return values_.IsBlocking(client) || ranges_.IsBlocking(client) ||
+  return budgets_.values.IsBlocking(client) || budgets_.ranges.IsBlocking(client) ||
          services_.HoldsAwaitedMemory(client);
 }
 

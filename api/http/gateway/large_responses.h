@@ -6,7 +6,7 @@
 // Responses of about the size of one value have their own budget, so they never wait behind large
 // ranges. A response is written in chunks, and each chunk that the socket accepts is progress.
 //
-// Threads: the gateway's event loop.
+// Threads: each event loop has one object, and all of them share the budgets.
 
 #include <memory>
 #include <string>
@@ -21,6 +21,13 @@ namespace kvorum::api {
 
 class LargeResponses {
  public:
+  struct Budgets {
+    explicit Budgets(size_t max_bytes)
+        : values(static_cast<int64_t>(max_bytes / 2)), ranges(static_cast<int64_t>(max_bytes)) {}
+
+    ResponseBudget values;
+    ResponseBudget ranges;
+  };
   struct Recipient {
     http::Exchange* exchange = nullptr;
     LocalCall* call = nullptr;
@@ -32,8 +39,8 @@ class LargeResponses {
     kEvicted,  // The exchange has been ended, and the call cancelled.
   };
 
-  // `loop` and `services` must outlive this.
-  LargeResponses(EventLoop* loop, const LocalCaller* services, size_t max_bytes,
+  // The pointers must outlive this.
+  LargeResponses(EventLoop* loop, const LocalCaller* services, Budgets* budgets,
                  Duration stall_timeout);
 
   // Waits until there is memory for the JSON form of a message of `message_bytes`. Returns true.
@@ -52,8 +59,7 @@ class LargeResponses {
   EventLoop& loop_;
   const LocalCaller& services_;
   const Duration stall_timeout_;
-  ResponseBudget values_;
-  ResponseBudget ranges_;
+  Budgets& budgets_;
 };
 
 }  // namespace kvorum::api

@@ -8,8 +8,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <atomic>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -17,17 +15,15 @@
 #include <thread>
 #include <vector>
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+
 #include "api/async/task.h"
 
 namespace kvorum::api {
 namespace {
 
 using testing::ElementsAre;
-
-struct PostedInBatch : std::suspend_always {
-  void await_suspend(std::coroutine_handle<> self) const { loop->PostInBatch(self); }
-  EventLoop* loop;
-};
 
 Detached NotifyAfter(EventLoop* loop, Duration delay, absl::Notification* done) {
   const EventLoop::Hold hold(loop);
@@ -53,12 +49,24 @@ class EventLoopTest : public testing::Test {
   }
   Detached NotifyInBatch(absl::Notification* done) {
     const EventLoop::Hold hold(&loop_);
-    const PostedInBatch posted = {{}, &loop_};
-    co_await posted;
+    co_await loop_.Yield();
     done->Notify();
   }
 
-  EventLoop loop_{{"queue-test", 0}};
+  Detached Run(bool background, std::function<void()> work) {
+    const EventLoop::Hold hold(&loop_);
+    if (background) {
+      co_await loop_.Yield();
+    } else {
+      co_await loop_.Switch();
+    }
+    work();
+  }
+  void UseUpSlice() {
+    while (!loop_.SliceExpired()) std::this_thread::yield();
+  }
+
+  EventLoop loop_{"loop-test"};
   std::vector<std::string> resumed_;  // Accessed only on the event loop.
 };
 
@@ -67,11 +75,13 @@ TEST_F(EventLoopTest, TimersFireInDeadlineOrder) {
   Timer first;
   Timer second;
   Timer never;
-  AwaitTimer("second", &second, now + std::chrono::milliseconds(20));
-  AwaitTimer("first", &first, now + std::chrono::milliseconds(5));
-  AwaitTimer("never", &never, TimePoint::max());
   absl::Notification late;
-  NotifyAfter(&loop_, std::chrono::milliseconds(25), &late);
+  Run(/*background=*/false, [&] {  // No timer can fire before all are set.
+    AwaitTimer("second", &second, now + std::chrono::milliseconds(20));
+    AwaitTimer("first", &first, now + std::chrono::milliseconds(5));
+    AwaitTimer("never", &never, TimePoint::max());
+    NotifyAfter(&loop_, std::chrono::milliseconds(25), &late);
+  });
   late.WaitForNotification();
   never.Cancel();
   loop_.Finish();
@@ -97,17 +107,8 @@ TEST_F(EventLoopTest, TimersFireWhileTheLoopIsBusy) {
   loop_.Finish();
 }
 
-TEST_F(EventLoopTest, IsIdleOnceItsCoroutinesFinish) {
-  absl::Notification stop;
-  Busy(&stop);
-  EXPECT_FALSE(loop_.AwaitIdle(std::chrono::milliseconds(1)));
-  stop.Notify();
-  EXPECT_TRUE(loop_.AwaitIdle(std::chrono::seconds(30)));
-  loop_.Finish();
-}
-
 TEST(EventLoopLifecycleTest, CanBeDestroyedWithoutStarting) {
-  EventLoop loop({"queue-test", 0});
+  EventLoop loop("loop-test");
   loop.Finish();
 }
 
@@ -123,170 +124,84 @@ TEST_F(EventLoopTest, PostRunsAtBatchFlushOrImmediatelyWithoutABatch) {
   loop_.Finish();
 }
 
-class EventLoopInlineTest : public testing::Test {
- protected:
-  void SetUp() override { loop_.Start(); }
-  void TearDown() override { loop_.Finish(); }
-
-  // Runs `work` in a coroutine resumed by a batch. Returns true if it ran inline on this thread.
-  bool RunInBatch(
-      InlinePolicy policy, const std::function<void()>& work = [] {}) {
-    std::thread::id thread;
-    absl::Notification done;
-    const std::function<void()> all = [&] {
-      work();
-      thread = std::this_thread::get_id();
-    };
-    {
-      const WakeupBatch batch(policy);
-      InBatch(&all, &done);
-    }
-    done.WaitForNotification();
-    return thread == std::this_thread::get_id();
-  }
-  Detached InBatch(const std::function<void()>* work, absl::Notification* done) {
-    const EventLoop::Hold hold(&loop_);
-    const PostedInBatch posted = {{}, &loop_};
-    co_await posted;
-    (*work)();
-    done->Notify();
-  }
-  Detached CountOnQueue() {
-    const EventLoop::Hold hold(&loop_);
-    co_await loop_.Switch();
-    ++counted_;
-  }
-
-  EventLoop loop_{{.thread_name = "queue-test", .run_inline = true}};
-  std::atomic<int> counted_ = 0;
-};
-
-TEST_F(EventLoopInlineTest, RunsInlineOnlyOnThreadsThatAllowIt) {
-  for (int ran_inline = 0; ran_inline < 20;) {
-    EXPECT_FALSE(RunInBatch(InlinePolicy::kNone));
-    if (RunInBatch(InlinePolicy::kWithoutBlocking)) ++ran_inline;
-  }
-}
-
-// The thread that runs the event loop inline wakes the loop's own thread and then yields the CPU.
-TEST_F(EventLoopInlineTest, LoopThreadWaitsForAnInlineRun) {
-  int posted = 0;
-  const std::function<void()> post = [&] {
-    CountOnQueue();
-    std::this_thread::yield();
-    EXPECT_EQ(counted_, posted++);
+TEST_F(EventLoopTest, ResumesOnItsOwnThread) {
+  struct Resumed : std::suspend_always {
+    void await_suspend(std::coroutine_handle<> self) const { loop->Resume({&self, 1}); }
+    EventLoop* loop;
   };
-  for (int ran_inline = 0; ran_inline < 200;) {
-    if (RunInBatch(InlinePolicy::kWithoutBlocking, post)) ++ran_inline;
-    while (counted_ < posted) std::this_thread::yield();
-  }
+  const auto record = [](EventLoop* loop, std::thread::id* thread) -> Detached {
+    const EventLoop::Hold hold(loop);
+    const Resumed resumed = {{}, loop};
+    co_await resumed;
+    *thread = std::this_thread::get_id();
+  };
+  std::thread::id resumed_on;
+  std::thread::id asio_on;
+  record(&loop_, &resumed_on);
+  absl::Notification done;
+  boost::asio::post(loop_.io(), [&] {
+    asio_on = std::this_thread::get_id();
+    done.Notify();
+  });
+  done.WaitForNotification();
+  loop_.Finish();
+  EXPECT_EQ(resumed_on, asio_on);
 }
 
-// A stage that may block. When it runs inline, it blocks until LetGo is called.
-class BlockingStage final : public WakeupBatch::Target {
- public:
-  void WakeIfFilled(InlinePolicy policy) override {
-    if (WakeupBatch::HandBack(this)) return;
-    ran_inline_ = policy == InlinePolicy::kAny;
-    told_.Notify();
-    if (ran_inline_) let_go_.WaitForNotification();
-  }
-  // Returns true if the stage ran inline, or false if its own thread was woken.
-  bool AwaitPlaceholder() {
-    told_.WaitForNotification();
-    return ran_inline_;
-  }
-  void LetGo() { let_go_.Notify(); }
-
- private:
-  bool ran_inline_ = false;
-  absl::Notification told_;
-  absl::Notification let_go_;
-};
-
-class EventLoopSecondThreadTest : public testing::Test {
- protected:
-  void SetUp() override { loop_.Start(); }
-  void TearDown() override { loop_.Finish(); }
-
-  Detached OnQueue(std::function<void()> work) {
-    const EventLoop::Hold hold(&loop_);
-    co_await loop_.Switch();
-    work();
-  }
-  // Runs `before` on the event loop and then hands work to a new stage. Returns null if the stage
-  // did not run inline.
-  BlockingStage* Offer(const std::function<void()>& before = [] {}) {
-    BlockingStage* const stage = &stages_.emplace_back();
-    OnQueue([&] {
-      before();
-      WakeupBatch::Add(stage);
-    });
-    return stage->AwaitPlaceholder() ? stage : nullptr;
-  }
-  // Retries, because the second thread may not be waiting yet.
-  BlockingStage* Block(const std::function<void()>& before = [] {}) {
-    BlockingStage* stage = nullptr;
-    while (stage == nullptr) stage = Offer(before);
-    return stage;
-  }
-
-  std::deque<BlockingStage> stages_;
-  EventLoop loop_{{.thread_name = "queue-test", .second_thread = true}};
-};
-
-TEST_F(EventLoopSecondThreadTest, CoroutinesContinueWhileAThreadIsBlocked) {
-  int counted = 0;  // Needs no lock, because only one thread runs the event loop at a time.
-  for (int i = 0; i < 200; ++i) {
-    BlockingStage* const stage = Block([&] { ++counted; });
-    absl::Notification done;
-    if (i % 2 == 0) stage->LetGo();  // Both threads then compete for the event loop.
-    OnQueue([&] {
-      ++counted;
-      done.Notify();
-    });
-    EXPECT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "round " << i;
-    if (i % 2 != 0) stage->LetGo();
-  }
-  EXPECT_EQ(counted, 200 + std::ssize(stages_));
-}
-
-TEST_F(EventLoopSecondThreadTest, SocketsAreReadWhileAThreadIsBlocked) {
+// Background work may take as long as the rest of a round, so the test allows for several rounds.
+TEST_F(EventLoopTest, OtherWorkOvertakesBackgroundWork) {
   struct Readable final : IoHandler {
     void OnEvents(uint32_t events) override {
-      if ((events & EPOLLIN) != 0) heard.Notify();
+      if ((events & EPOLLIN) != 0) heard = true;
     }
-    absl::Notification heard;
+    bool heard = false;
   };
-  const auto readable = std::make_shared<Readable>();
+  const auto socket = std::make_shared<Readable>();
   const int fd = eventfd(0, EFD_CLOEXEC);
-  OnQueue([&] { EXPECT_TRUE(loop_.Watch(fd, readable)); });
-  BlockingStage* const stage = Block();
-  EXPECT_EQ(eventfd_write(fd, 1), 0);
-  EXPECT_TRUE(readable->heard.WaitForNotificationWithTimeout(absl::Seconds(30)));
-  stage->LetGo();
-  OnQueue([this, fd] {
-    loop_.Unwatch(fd);
-    close(fd);
+  bool posted = false;
+  bool handled = false;
+  int overtaken = 0;
+  const auto step = [&] {
+    if (socket->heard && posted && handled) {
+      ++overtaken;
+    } else {
+      UseUpSlice();
+    }
+  };
+  Run(/*background=*/false, [&] {
+    EXPECT_TRUE(loop_.Watch(fd, socket));
+    Run(/*background=*/true, [&] {
+      EXPECT_EQ(eventfd_write(fd, 1), 0);
+      Run(/*background=*/false, [&] { posted = true; });
+      boost::asio::post(loop_.io(), [&] { handled = true; });
+    });
+    for (int i = 0; i < 10000; ++i) Run(/*background=*/true, step);
+    Run(/*background=*/true, [&] { loop_.Unwatch(fd); });
   });
+  loop_.Finish();
+  close(fd);
+  EXPECT_GT(overtaken, 0);
 }
 
-TEST_F(EventLoopSecondThreadTest, EarlierTimerFiresWhileAThreadIsBlocked) {
-  std::deque<absl::Notification> fired;
-  BlockingStage* const stage =
-      Block([&] { NotifyAfter(&loop_, std::chrono::milliseconds(20), &fired.emplace_back()); });
-  for (const absl::Notification& one : fired) {
-    EXPECT_TRUE(one.WaitForNotificationWithTimeout(absl::Seconds(30)));
-  }
-  stage->LetGo();
+TEST_F(EventLoopTest, BackgroundWorkAndAsioRunWhileTheLoopIsBusy) {
+  absl::Notification stop;
+  Busy(&stop);
+  boost::asio::post(loop_.io(), [&] { NotifyInBatch(&stop); });
+  stop.WaitForNotification();
+  loop_.Finish();
 }
 
-TEST_F(EventLoopSecondThreadTest, LastThreadRefusesBlockingWork) {
-  BlockingStage* const first = Block();
-  BlockingStage* const second = Offer();
-  EXPECT_EQ(second, nullptr);
-  first->LetGo();
-  if (second != nullptr) second->LetGo();
+TEST_F(EventLoopTest, TimersFireWhileAsioIsBusy) {
+  absl::Notification fired;
+  absl::Notification stopped;
+  std::function<void()> repeat = [&] {
+    if (fired.HasBeenNotified()) return stopped.Notify();
+    boost::asio::post(loop_.io(), repeat);
+  };
+  boost::asio::post(loop_.io(), repeat);
+  NotifyAfter(&loop_, std::chrono::milliseconds(5), &fired);
+  stopped.WaitForNotification();
+  loop_.Finish();
 }
 
 }  // namespace

@@ -32,6 +32,8 @@ const std::string kNoSettings = Frame(FrameType::kSettings, 0, 0, "");
 class Http2Test : public HttpTest {
  protected:
   Http2Test() {
+    loops_.Start();
+    grpc_ = GrpcFront::Start(FrontEndOptions(), &loops_, &member_, nullptr);
     OnHttpThread([this] {
       router_.Mount("/echo/", [](auto exchange) { EchoWhole(exchange); });
       router_.Mount("/pieces/", [](auto exchange) {
@@ -58,6 +60,7 @@ class Http2Test : public HttpTest {
     grpc_->Shutdown(Duration::zero());
     member_.Stop();
     grpc_->Join(SystemClock().Now());
+    loops_.Finish();
     OnHttpThread([] {});  // The HTTP thread may still hold a connection.
   }
   void LetGo() {
@@ -72,7 +75,8 @@ class Http2Test : public HttpTest {
     OnHttpThread([&] {
       server::tls::Stream stream(*server::http::AdoptSocket(io_, fds[1]));
       auto requests = std::make_shared<Http2Requests>(stream, server_.state(), serves_grpc);
-      grpc_->Serve(stream.socket().release(), nullptr, "", std::move(requests));
+      loops_.RunOn(0,
+                   [&] { grpc_->loop(0).Serve(stream.socket().release(), nullptr, "", requests); });
     });
     return std::make_unique<RawClient>(fds[0]);
   }
@@ -109,7 +113,8 @@ class Http2Test : public HttpTest {
   }
 
   FakeServer member_;
-  const std::unique_ptr<GrpcFront> grpc_ = GrpcFront::Start(FrontEndOptions(), &member_, nullptr);
+  EventLoops loops_{1};
+  std::unique_ptr<GrpcFront> grpc_;
   std::vector<std::shared_ptr<http::Exchange>> held_;
   int gone_ = 0;
   int bodies_read_ = 0;

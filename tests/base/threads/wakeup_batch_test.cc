@@ -148,7 +148,6 @@ TEST(WakeupBatchTest, BlockingConsumerRunsInlineOnlyOnAThreadThatMayBlock) {
   };
   while (ran_inline < 20) {
     const int before = ran_inline;
-    push(InlinePolicy::kNone);
     push(InlinePolicy::kWithoutBlocking);
     EXPECT_EQ(ran_inline, before);
     push(InlinePolicy::kAny);
@@ -157,25 +156,6 @@ TEST(WakeupBatchTest, BlockingConsumerRunsInlineOnlyOnAThreadThatMayBlock) {
   consumer.join();
 }
 
-TEST(WakeupBatchTest, OnlyFlushButOneAcceptsAHandBackAndOnlyOnce) {
-  struct Blocking final : public WakeupBatch::Target {
-    void WakeIfFilled(InlinePolicy) override { woken += WakeupBatch::HandBack(this) ? 0 : 1; }
-    int woken = 0;
-  } first, second;
-  EXPECT_FALSE(WakeupBatch::HandBack(&first));
-  WakeupBatch batch;
-  WakeupBatch::Add(&first);
-  WakeupBatch::Add(&second);
-  EXPECT_EQ(batch.FlushButOne(), &first);
-  EXPECT_EQ(first.woken, 0);
-  EXPECT_EQ(second.woken, 1);
-  EXPECT_EQ(batch.FlushButOne(), nullptr);
-  WakeupBatch::Add(&first);
-  batch.Flush();
-  EXPECT_EQ(first.woken, 1);
-}
-
-// The inline handler itself pushes an item that wakes the consumer, and then yields the CPU.
 TEST(WakeupBatchTest, ConsumerAndInlineRunsAlternateInOrder) {
   int pushed = 0;
   int ran_inline = 0;

@@ -28,10 +28,9 @@ class RaftLoopTest : public testing::Test {
       : request_ids_(kSelf, WallTime()),
         loop_(MakeOptions(),
               {.wait_list = &wait_list_, .read_index = &reads_, .request_ids = &request_ids_},
-              {.append = [this](WalStage::Append append,
-                                Wakeup) { writes_.push_back(std::move(append)); },
+              {.append = [this](WalStage::Append append) { writes_.push_back(std::move(append)); },
                .log_congested = [] { return false; },
-               .apply = [this](std::vector<LogEntry> entries) { handed_out_ += entries.size(); },
+               .apply = [this](const auto& entries) { handed_out_ += entries.size(); },
                .disk_full = [] { return false; },
                .install = [](const raft::SnapshotPtr&) {},
                .send =

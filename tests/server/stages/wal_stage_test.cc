@@ -25,13 +25,10 @@ class WalStageTest : public testing::Test {
     EXPECT_OK(env_.CreateDirs(kSnapDir));
     auto wal = wal::Wal::Create(env_, kWalDir, {.node = MemberId(1), .cluster = ClusterId(2)});
     EXPECT_OK(wal.status());
-    stage_ =
-        std::make_unique<WalStage>(*std::move(wal), wal::snap::Snapshotter(env_, kSnapDir),
-                                   HardState(), clock != nullptr ? *clock : clock_,
-                                   WalStage::Output{.on_durable = [this](const WalStage::Durable&) {
-                                     written_on_ = std::this_thread::get_id();
-                                     ++writes_;
-                                   }});
+    stage_ = std::make_unique<WalStage>(
+        *std::move(wal), wal::snap::Snapshotter(env_, kSnapDir), HardState(),
+        clock != nullptr ? *clock : clock_,
+        WalStage::Output{.on_durable = [this](const WalStage::Durable&) { ++writes_; }});
   }
   ~WalStageTest() override {
     if (!closed_) stage_->Close();
@@ -70,15 +67,15 @@ class WalStageTest : public testing::Test {
     return indexes;
   }
 
-  void Push(const std::string& data, Wakeup wakeup) {
+  void Push(const std::string& data) {
     WalStage::Append append;
     append.entries.push_back(
         {.term = kWrittenTerm, .index = Index(++last_), .data = SharedBytes(data)});
     append.acks.emplace_back();
-    stage_->Push(std::move(append), wakeup);
+    stage_->Push(std::move(append));
   }
   void Write(const std::string& data = "") {
-    Push(data, Wakeup::kNow);
+    Push(data);
     while (stage_->Step(Wait::kNo)) {
     }
   }
@@ -87,7 +84,6 @@ class WalStageTest : public testing::Test {
   ManualClock clock_;
   uint64_t last_ = 0;
   std::atomic<int> writes_ = 0;
-  std::atomic<std::thread::id> written_on_;
   std::vector<uint64_t> saved_;
   bool closed_ = false;
   std::unique_ptr<WalStage> stage_;
@@ -155,30 +151,6 @@ class WalStageThreadTest : public WalStageTest {
   WalStageThreadTest() : WalStageTest(&SystemClock()) {}
 };
 
-// The stage's thread is sleeping without a deadline when an inline write finds the disk full.
-TEST_F(WalStageThreadTest, RetriesAnEntryThatFoundNoSpaceInline) {
-  env_.Inject({.op = FaultEnv::Op::kWrite,
-               .and_all_after = true,
-               .path_part = "/0.tmp",
-               .status = absl::ResourceExhaustedError("no space left on device")});
-  const StageThread thread(*stage_, "wal");
-  const auto push_alone = [this](const std::string& data) {
-    const WakeupBatch batch(InlinePolicy::kAny);
-    Push(data, Wakeup::kMayWait);
-  };
-  const auto await_writes = [this] {
-    while (writes_ < static_cast<int>(last_)) std::this_thread::yield();
-  };
-  while (written_on_ != std::this_thread::get_id()) {
-    push_alone("");
-    await_writes();
-  }
-  push_alone(std::string(wal::kSegmentBytes, 'x'));
-  while (!stage_->congested()) std::this_thread::yield();
-  env_.ClearFaults();
-  await_writes();
-}
-
 // On a copy-on-write file system, writes into the preallocated segment can fail.
 FaultEnv::Fault SegmentWriteFindsNoSpace(bool and_all_after) {
   return {.op = FaultEnv::Op::kWrite,
@@ -200,7 +172,7 @@ TEST_F(WalStageTest, WriteWithoutSpaceReclaimsTheNextSegment) {
 TEST_F(WalStageThreadTest, AWriteThatFindsNoSpaceWaitsForIt) {
   env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/true));
   const StageThread thread(*stage_, "wal");
-  Push("value", Wakeup::kNow);
+  Push("value");
   while (!stage_->congested()) std::this_thread::yield();
   EXPECT_EQ(writes_, 0);
   env_.ClearFaults();
@@ -211,9 +183,9 @@ TEST_F(WalStageThreadTest, AWriteThatFindsNoSpaceWaitsForIt) {
 TEST_F(WalStageThreadTest, ShutdownAbandonsABlockedWriteWithoutAcknowledgingIt) {
   env_.Inject(SegmentWriteFindsNoSpace(/*and_all_after=*/true));
   StageThread thread(*stage_, "wal");
-  Push("blocked", Wakeup::kNow);
+  Push("blocked");
   while (!stage_->congested()) std::this_thread::yield();
-  Push("queued", Wakeup::kNow);
+  Push("queued");
   stage_->StopWaitingForSpace();
   thread.Stop();
   EXPECT_EQ(writes_, 0);

@@ -255,14 +255,14 @@ int64_t CpuTicksOfThreads(const std::string& prefix) {
   return ticks;
 }
 
-// Keepalives share the gateway's event loop. CPU time shows where the work is done, whatever the
+// Keepalives share the event loops. CPU time shows where the work is done, whatever the
 // load of the host.
 void ExpectLittleWorkOnTheEventLoop(const std::function<void()>& request) {
   constexpr int64_t kSampleTicks = 30;
-  const int64_t loop_before = CpuTicksOfThreads("gateway");
+  const int64_t loop_before = CpuTicksOfThreads("loop-");
   const int64_t all_before = CpuTicksOfThreads("");
   while (CpuTicksOfThreads("") - all_before < kSampleTicks) request();
-  EXPECT_LT(CpuTicksOfThreads("gateway") - loop_before, (CpuTicksOfThreads("") - all_before) / 3);
+  EXPECT_LT(CpuTicksOfThreads("loop-") - loop_before, (CpuTicksOfThreads("") - all_before) / 3);
 }
 
 TEST_F(GatewayTest, LargeResponsesAreNotConvertedOnTheEventLoop) {

@@ -12,14 +12,8 @@ namespace {
 
 class JsonWorkersTest : public testing::Test {
  protected:
-  JsonWorkersTest() {
-    workers_.Start();
-    loop_.Start();
-  }
-  ~JsonWorkersTest() override {
-    loop_.Finish();
-    workers_.Finish();
-  }
+  JsonWorkersTest() { loop_.Start(); }
+  ~JsonWorkersTest() override { loop_.Finish(); }
 
   // Starts a conversion that lasts until `release`, and notifies `done` afterwards.
   Detached Convert(size_t bytes, const Notification* release, Notification* done) {
@@ -30,7 +24,7 @@ class JsonWorkersTest : public testing::Test {
       release->Wait();
       return bytes;
     };
-    const size_t result = co_await workers_.Run(bytes, convert);
+    const size_t result = co_await workers_.Run(&loop_, bytes, convert);
     EXPECT_EQ(result, bytes);
     EXPECT_EQ(std::this_thread::get_id(), loop_thread);
     done->Notify();
@@ -38,8 +32,8 @@ class JsonWorkersTest : public testing::Test {
 
   Notification release_[3];
   Notification done_[3];
-  EventLoop loop_{{.thread_name = "test"}};
-  JsonWorkers workers_{&loop_};
+  EventLoop loop_{"test"};
+  JsonWorkers workers_{/*medium_threads=*/1};
 };
 
 TEST_F(JsonWorkersTest, SmallerMessagesOvertakeLargerOnes) {
