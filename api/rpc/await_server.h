@@ -14,7 +14,7 @@ namespace kvorum::api {
 using RaftRequest = std::unique_ptr<etcdserverpb::InternalRaftRequest>;
 
 // Proposes `request` and waits until this member has applied it. Returns the response with its
-// header filled in, or the error. May resume on any thread.
+// header filled in, or the error. Resumes on the event loop or on the read pool.
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request);
 

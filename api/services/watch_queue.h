@@ -8,7 +8,7 @@
 // the reader awaits ResponsesBelowLimit, which applies backpressure to a client that sends requests
 // without reading.
 //
-// Threads: TrySend and Respond run on the watch stage, and the rest on the streams' event loop.
+// Threads: TrySend and Respond run on the watch stage, and the rest on the stream's event loop.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
