@@ -52,7 +52,7 @@ TimePoint CompactionRunner::Step(TimePoint now) {
     case Progress::kIdle:
       return TimePoint::max();
     case Progress::kMore:
-      if (rest_ == Duration::zero() || !compactor.EndedBatch()) return AfterPause(clock_, began);
+      if (rest_ == Duration::zero() || !compactor.EndedBatch()) return pauses_.After(clock_, began);
       return paused_until_ = clock_.Now() + rest_;
     case Progress::kWaitCommit:
     case Progress::kWaitReaders:

@@ -99,6 +99,7 @@ class CompactionRunner final : public Job {
   const Duration rest_;
   CurrentCompactor compactor_;
   uint64_t generation_ = 0;  // Identifies the store that was compacted last.
+  CombinedPauses pauses_;
   TimePoint paused_until_;
   const std::function<bool()> request_commit_;
   const std::function<void()> reclaim_space_;

@@ -25,6 +25,13 @@ TimePoint AfterPause(const Clock& clock, TimePoint began) {
   return now + std::min(now - began, kMaxSleep);
 }
 
+TimePoint CombinedPauses::After(const Clock& clock, TimePoint began) {
+  const TimePoint now = clock.Now();
+  worked_ += now - began;
+  if (worked_ < kMinWork) return now;
+  return AfterPause(clock, now - std::exchange(worked_, Duration(0)));
+}
+
 void Job::RunSoon() {
   if (stage_ != nullptr) stage_->inbox_.Push(size_t{number_});
 }

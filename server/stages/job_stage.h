@@ -37,6 +37,18 @@ class Job {
 // long as it worked, which leaves half of the time to other users of the same lock or disk.
 TimePoint AfterPause(const Clock& clock, TimePoint began);
 
+// Like AfterPause, for a job with very short steps. It pauses only once the steps add up to
+// kMinWork, because a sleep costs about as much CPU time as such a step.
+class CombinedPauses {
+ public:
+  static constexpr Duration kMinWork = std::chrono::milliseconds(1);
+
+  TimePoint After(const Clock& clock, TimePoint began);
+
+ private:
+  Duration worked_{0};  // Since the last pause.
+};
+
 class JobStage : public Stage {
  public:
   // `clock` must outlive the stage.

@@ -43,5 +43,21 @@ TEST(JobStageTest, RunSoonMakesAJobDue) {
   EXPECT_EQ(runs, 2);
 }
 
+TEST(CombinedPausesTest, PausesOnceForSeveralShortSteps) {
+  ManualClock clock;
+  CombinedPauses pauses;
+  const auto pause_after = [&](Duration work) {
+    const TimePoint began = clock.Now();
+    clock.Advance(work);
+    return pauses.After(clock, began) - clock.Now();
+  };
+  constexpr Duration kStep = CombinedPauses::kMinWork / 2;
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(pause_after(kStep), Duration(0));
+    EXPECT_EQ(pause_after(kStep), 2 * kStep);
+  }
+  EXPECT_EQ(pause_after(10 * kStep), 10 * kStep);
+}
+
 }  // namespace
 }  // namespace kvorum::server
