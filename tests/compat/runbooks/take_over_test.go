@@ -38,9 +38,9 @@ func TestTakeOverEtcd(t *testing.T) {
 			name: "Debian's environment file and a drop-in",
 			setup: writeFile("/etc/default/etcd", "ETCD_NAME = m1 \r\nETCD_CORS=http://a,\\\nhttp://b\r\n"+
 				"ETCD_INITIAL_CLUSTER_TOKEN=' a\\b\" '\nDAEMON_ARGS=--snapshot-count 77\n") +
-				writeFile(dropIn, "[Service]\nEnvironment=ETCD_MAX_WALS=7"),
+				writeFile(dropIn, "[Service]\nEnvironment=ETCD_MAX_WALS=7 GOMAXPROCS=3 GOGC=50"),
 			want: []string{"ETCD_CORS=http://a,http://b", `ETCD_INITIAL_CLUSTER_TOKEN=" a\\b\" "`,
-				"ETCD_MAX_WALS=7", "ETCD_NAME=m1", "ETCD_SNAPSHOT_COUNT=77"},
+				"ETCD_MAX_WALS=7", "ETCD_NAME=m1", "ETCD_SNAPSHOT_COUNT=77", "GOMAXPROCS=3"},
 		},
 		{
 			name: "a custom unit with substitutions",
@@ -66,7 +66,7 @@ func TestTakeOverEtcd(t *testing.T) {
 		if out := m.Run(1, reset+c.setup+"take-over-etcd"); strings.Contains(out, "missing hash") {
 			t.Errorf("%s: needless warning:\n%s", c.name, out)
 		}
-		got := m.Run(1, "grep ^ETCD_ /etc/default/kvorum | grep -vx ETCD_DATA_DIR=/var/lib/kvorum/data")
+		got := m.Run(1, "grep -E '^(ETCD_|GO)' /etc/default/kvorum | grep -vx ETCD_DATA_DIR=/var/lib/kvorum/data")
 		if want := strings.Join(c.want, "\n") + "\n"; got != want {
 			t.Errorf("%s: got\n%swant\n%s", c.name, got, want)
 		}
