@@ -40,6 +40,8 @@ std::string UsageText() {
 
 Each flag below has an environment variable: ETCD_LISTEN_CLIENT_URLS sets --listen-client-urls.
 
+The variable GOMAXPROCS sets the number of CPUs to use, overriding the affinity mask and CPU quota.
+
 )";
 }
 
