@@ -16,6 +16,7 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 
 #include "base/check.h"
+#include "base/sharded.h"
 
 namespace kvorum::api {
 namespace {
@@ -76,6 +77,7 @@ boost::asio::io_context& EventLoop::io() { return asio_->io; }
 // ---- The thread ---------------------------------------------------------------------------------
 
 void EventLoop::Run() {
+  ThisShard();  // Loops start together, so they get different shards however late they need them.
   WakeupBatch wakeups;
   wakeups_ = &wakeups;
   loop_of_thread = this;

@@ -18,7 +18,10 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include "api/async/event_loops.h"
 #include "api/async/task.h"
+#include "base/sharded.h"
+#include "tests/testing/run_threads.h"
 
 namespace kvorum::api {
 namespace {
@@ -105,6 +108,19 @@ TEST_F(EventLoopTest, TimersFireWhileTheLoopIsBusy) {
   NotifyAfter(&loop_, std::chrono::milliseconds(5), &done);
   done.WaitForNotification();
   loop_.Finish();
+}
+
+TEST(EventLoopLifecycleTest, LoopsHaveDifferentShardsAlthoughPoolsGrowBeforeTheirFirstRequests) {
+  EventLoops loops(2);
+  loops.Start();
+  loops.RunOnEach([](size_t /*index*/) {});
+  std::vector<size_t> shards;
+  for (size_t index = 0; index < loops.size(); ++index) {
+    loops.RunOn(index, [&shards] { shards.push_back(ThisShard()); });
+    RunThreads(kShards - 1, [](size_t /*thread*/) { ThisShard(); });
+  }
+  loops.Finish();
+  EXPECT_NE(shards[0], shards[1]);
 }
 
 TEST(EventLoopLifecycleTest, CanBeDestroyedWithoutStarting) {
