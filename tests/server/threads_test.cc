@@ -1,6 +1,5 @@
 // Tests a member as it runs in production, with its own threads, a real disk and the system clock.
 
-#include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <sys/resource.h>
@@ -12,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/threads/notification.h"
 #include "base/threads/wakeup_batch.h"
 #include "server/server.h"
 #include "tests/testing/expect_ok.h"
@@ -31,7 +31,7 @@ class BlockingPut : public ProposalWaiter, private Resumer {
       const WakeupBatch like_an_event_loop;
       server.Propose(std::move(request), TimePoint::max(), this);
     }
-    done_.WaitForNotification();
+    done_.Wait();
     return error;
   }
   std::string completed_on;  // The name of the thread.
@@ -43,7 +43,7 @@ class BlockingPut : public ProposalWaiter, private Resumer {
     completed_on = name;
     done_.Notify();
   }
-  absl::Notification done_;
+  Notification done_;
 };
 
 class BlockingRead : public Waiter, private Resumer {
@@ -51,13 +51,13 @@ class BlockingRead : public Waiter, private Resumer {
   BlockingRead() : Waiter(static_cast<Resumer&>(*this)) {}
   Error Run(Server& server) {
     server.ReadIndex(TimePoint::max(), this);
-    done_.WaitForNotification();
+    done_.Wait();
     return error;
   }
 
  private:
   void Resume(std::span<Waiter* const>) override { done_.Notify(); }
-  absl::Notification done_;
+  Notification done_;
 };
 
 class ThreadsTest : public ::testing::Test {
@@ -162,9 +162,9 @@ TEST_F(ThreadsTest, SecondProcessOnTheSameDirectoryIsRefused) {
 
 TEST_F(ThreadsTest, ReadPoolRunsWork) {
   auto server = Open();
-  absl::Notification ran;
+  Notification ran;
   ASSERT_TRUE(server->RunOnReadPool([&] { ran.Notify(); }));
-  ran.WaitForNotification();
+  ran.Wait();
   server->Stop();
   EXPECT_FALSE(server->RunOnReadPool([] {}));
 }

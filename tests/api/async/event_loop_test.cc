@@ -1,7 +1,5 @@
 #include "api/async/event_loop.h"
 
-#include <absl/synchronization/notification.h>
-#include <absl/time/time.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/epoll.h>
@@ -21,6 +19,7 @@
 #include "api/async/event_loops.h"
 #include "api/async/task.h"
 #include "base/sharded.h"
+#include "base/threads/notification.h"
 #include "tests/testing/run_threads.h"
 
 namespace kvorum::api {
@@ -28,7 +27,7 @@ namespace {
 
 using testing::ElementsAre;
 
-Detached NotifyAfter(EventLoop* loop, Duration delay, absl::Notification* done) {
+Detached NotifyAfter(EventLoop* loop, Duration delay, Notification* done) {
   const EventLoop::Hold hold(loop);
   Timer timer;
   co_await TimerAwaiter(&timer, loop, SystemClock().Now() + delay);
@@ -46,11 +45,11 @@ class EventLoopTest : public testing::Test {
     resumed_.push_back(name + (fired ? " rang" : " was cancelled"));
   }
   // Keeps the event loop busy until `stop` is notified.
-  Detached Busy(const absl::Notification* stop) {
+  Detached Busy(const Notification* stop) {
     const EventLoop::Hold hold(&loop_);
-    while (!stop->HasBeenNotified()) co_await loop_.Switch();
+    while (!stop->WaitFor(Duration::zero())) co_await loop_.Switch();
   }
-  Detached NotifyInBatch(absl::Notification* done) {
+  Detached NotifyInBatch(Notification* done) {
     const EventLoop::Hold hold(&loop_);
     co_await loop_.Yield();
     done->Notify();
@@ -78,14 +77,14 @@ TEST_F(EventLoopTest, TimersFireInDeadlineOrder) {
   Timer first;
   Timer second;
   Timer never;
-  absl::Notification late;
+  Notification late;
   Run(/*background=*/false, [&] {  // No timer can fire before all are set.
     AwaitTimer("second", &second, now + std::chrono::milliseconds(20));
     AwaitTimer("first", &first, now + std::chrono::milliseconds(5));
     AwaitTimer("never", &never, TimePoint::max());
     NotifyAfter(&loop_, std::chrono::milliseconds(25), &late);
   });
-  late.WaitForNotification();
+  late.Wait();
   never.Cancel();
   loop_.Finish();
   EXPECT_THAT(resumed_, ElementsAre("first rang", "second rang", "never was cancelled"));
@@ -95,18 +94,18 @@ TEST_F(EventLoopTest, TimersFireInDeadlineOrder) {
 // Between two timers, the event loop sleeps without a timeout.
 TEST_F(EventLoopTest, TimerSetByAnotherThreadWakesAnIdleLoop) {
   for (int i = 0; i < 100; ++i) {
-    absl::Notification done;
+    Notification done;
     NotifyAfter(&loop_, std::chrono::milliseconds(1), &done);
-    ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "alarm " << i;
+    ASSERT_TRUE(done.WaitFor(std::chrono::seconds(30))) << "alarm " << i;
   }
   loop_.Finish();
 }
 
 TEST_F(EventLoopTest, TimersFireWhileTheLoopIsBusy) {
-  absl::Notification done;
+  Notification done;
   Busy(&done);
   NotifyAfter(&loop_, std::chrono::milliseconds(5), &done);
-  done.WaitForNotification();
+  done.Wait();
   loop_.Finish();
 }
 
@@ -132,10 +131,10 @@ TEST_F(EventLoopTest, PostRunsAtBatchFlushOrImmediatelyWithoutABatch) {
   for (int i = 0; i < 200; ++i) {
     std::optional<WakeupBatch> batch;
     if (i % 2 == 0) batch.emplace();
-    absl::Notification done;
+    Notification done;
     NotifyInBatch(&done);
     batch.reset();
-    ASSERT_TRUE(done.WaitForNotificationWithTimeout(absl::Seconds(30))) << "post " << i;
+    ASSERT_TRUE(done.WaitFor(std::chrono::seconds(30))) << "post " << i;
   }
   loop_.Finish();
 }
@@ -154,12 +153,12 @@ TEST_F(EventLoopTest, ResumesOnItsOwnThread) {
   std::thread::id resumed_on;
   std::thread::id asio_on;
   record(&loop_, &resumed_on);
-  absl::Notification done;
+  Notification done;
   boost::asio::post(loop_.io(), [&] {
     asio_on = std::this_thread::get_id();
     done.Notify();
   });
-  done.WaitForNotification();
+  done.Wait();
   loop_.Finish();
   EXPECT_EQ(resumed_on, asio_on);
 }
@@ -200,23 +199,23 @@ TEST_F(EventLoopTest, OtherWorkOvertakesBackgroundWork) {
 }
 
 TEST_F(EventLoopTest, BackgroundWorkAndAsioRunWhileTheLoopIsBusy) {
-  absl::Notification stop;
+  Notification stop;
   Busy(&stop);
   boost::asio::post(loop_.io(), [&] { NotifyInBatch(&stop); });
-  stop.WaitForNotification();
+  stop.Wait();
   loop_.Finish();
 }
 
 TEST_F(EventLoopTest, TimersFireWhileAsioIsBusy) {
-  absl::Notification fired;
-  absl::Notification stopped;
+  Notification fired;
+  Notification stopped;
   std::function<void()> repeat = [&] {
-    if (fired.HasBeenNotified()) return stopped.Notify();
+    if (fired.WaitFor(Duration::zero())) return stopped.Notify();
     boost::asio::post(loop_.io(), repeat);
   };
   boost::asio::post(loop_.io(), repeat);
   NotifyAfter(&loop_, std::chrono::milliseconds(5), &fired);
-  stopped.WaitForNotification();
+  stopped.Wait();
   loop_.Finish();
 }
 
