@@ -19,6 +19,7 @@ metrics::Counter& pool_thread_failures_total = metrics::Default().AddCounter(
 // low-priority worker therefore never starts a thread.
 thread_local bool t_low_priority_worker = false;
 
+// The names are label values of kvorum_thread_cpu_seconds_total, so they must not change.
 const char* WorkerName(WorkerPool::Priority priority) {
   return priority == WorkerPool::Priority::kClient ? "read" : "read-yielding";
 }
