@@ -13,8 +13,9 @@ endif()
 add_executable(micro_bench EXCLUDE_FROM_ALL
   get_bench.cc
   index_bench.cc
+  micro_main.cc
   store_bench.cc
   wal_bench.cc
   watch_bench.cc)
 target_compile_options(micro_bench PRIVATE -O2)  # The benchmarks also measure inline functions.
-target_link_libraries(micro_bench PRIVATE kvorum_server benchmark::benchmark_main)
+target_link_libraries(micro_bench PRIVATE kvorum_server benchmark::benchmark)
