@@ -38,10 +38,10 @@ ReadIndexQueue::Added ReadIndexQueue::Add(TimePoint deadline, Waiter* waiter, Un
 
 void ReadIndexQueue::CollectArrivals() {
   const size_t known = next_.size();
-  auto& next = next_;  // The thread safety analysis does not follow the lock into the lambda.
-  arrivals_.ForEachInUse([&next](Arrivals& arrivals) {
+  arrivals_.ForEachInUse([this](Arrivals& arrivals) {
+    mutex_.AssertHeld();
     absl::MutexLock lock(&arrivals.mutex);
-    next.insert(next.end(), arrivals.reads.begin(), arrivals.reads.end());
+    next_.insert(next_.end(), arrivals.reads.begin(), arrivals.reads.end());
     arrivals.reads.clear();
   });
   for (size_t i = known; i < next_.size(); ++i) {
