@@ -1,9 +1,11 @@
 // An LD_PRELOAD library that makes time pass a million times faster. A fast command then shows the
-// behavior that it has only in long runs.
+// behavior that it has only in long runs. Each reading of the clock also adds a second, because two
+// readings can be less than a microsecond apart.
 
 #include <dlfcn.h>
 #include <time.h>
 
+#include <atomic>
 #include <cstdint>
 
 namespace {
@@ -20,7 +22,8 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) {
       reinterpret_cast<int (*)(clockid_t, timespec*)>(dlsym(RTLD_NEXT, "clock_gettime"));
   if (const int failed = real(clock, time); failed != 0 || clock != CLOCK_MONOTONIC) return failed;
   static const int64_t began = ToNanos(*time);
-  const int64_t now = began + (ToNanos(*time) - began) * kFactor;
+  static std::atomic<int64_t> readings = 0;
+  const int64_t now = began + (ToNanos(*time) - began) * kFactor + readings++ * kNanos;
   time->tv_sec = now / kNanos;
   time->tv_nsec = now % kNanos;
   return 0;
