@@ -74,7 +74,8 @@ class ForeignTimeToLive final : public LeaseTimeToLiveWaiter, private Resumer {
 
  private:
   void Resume(std::span<Waiter* const>) override {
-    const bool gone = error == Error::kOk && result.ttl_seconds < 0;
+    // The remaining time is also negative for a lease that has expired but is not revoked yet.
+    const bool gone = error == Error::kOk && result.granted_ttl_seconds == 0;
     done_({.error = gone ? Error::kLeaseNotFound : error,
            .value = {.ttl_seconds = result.ttl_seconds,
                      .granted_ttl_seconds = result.granted_ttl_seconds,

@@ -13,6 +13,7 @@ namespace {
 
 class ClusterLeasesTest : public ::testing::Test {
  protected:
+  static constexpr size_t kTimersStage = 0;
   static constexpr size_t kApplyStage = 3;
   static constexpr LeaseId kLease{7};
   static constexpr int64_t kTtl = 60;
@@ -226,6 +227,20 @@ TEST_F(ClusterLeasesTest, LeaderThatLosesItsQuorumDuringARenewalReportsNoLeader)
   cluster_.StepFor(cluster_.nodes[old_]->config.request_timeout() + std::chrono::seconds(1));
   ASSERT_TRUE(renewals_.back().done());
   EXPECT_EQ(renewals_.back().error, Error::kNoLeader);
+}
+
+TEST_F(ClusterLeasesTest, FollowerFindsALeaseThatHasExpiredButIsNotRevoked) {
+  const Stalled expiry = [this](size_t member, size_t stage) {
+    return member == old_ && stage == kTimersStage;
+  };
+  StepExcept(std::chrono::seconds(kTtl + 5), expiry);
+  TestTimeToLive& lookup = lookups_.emplace_back();
+  cluster_.at(next_).LeaseTimeToLive(kLease, false, TimePoint::max(), &lookup);
+  StepExcept(std::chrono::seconds(1), expiry);
+  ASSERT_TRUE(lookup.done());
+  EXPECT_EQ(lookup.error, Error::kOk);
+  EXPECT_LT(lookup.result.ttl_seconds, -1);
+  EXPECT_EQ(lookup.result.granted_ttl_seconds, kTtl);
 }
 
 TEST_F(ClusterLeasesTest, RetriesStopAtTheRequestTimeoutAndAtShutdown) {
