@@ -38,6 +38,12 @@ void ObserveMilliseconds(metrics::Histogram& histogram, Duration took) {
   histogram.Observe(std::chrono::duration<double, std::milli>(took).count());
 }
 
+// Returns true if `row`, the scheduled or the finished compaction, is at `revision` or later.
+bool RecordsCompaction(const std::optional<std::string>& row, Revision revision) {
+  const std::optional<RowKey> recorded = row ? ParseRowKey(*row) : std::nullopt;
+  return recorded && recorded->revision.main >= revision;
+}
+
 }  // namespace
 
 Compactor::Compactor(Store& store, const Clock& clock, size_t batch_limit)
@@ -75,9 +81,16 @@ StatusOr<Compactor::Progress> Compactor::StepPhase() {
       return HashSlice();
     case Phase::kIndex:
       return IndexSlice();
-    case Phase::kMerge:
+    case Phase::kMerge: {
+      // An export combines the dead set with the committed rows. Until the compaction is committed,
+      // these may lack the write that supersedes a dropped revision.
+      ASSIGN_OR_RETURN(const auto row, store_.backend_->Get(Bucket::kMeta, kScheduledCompactKey));
+      // An imported file may record a compaction only as finished.
+      const bool repeated = job_.revision == job_.previous;
+      if (!repeated && !RecordsCompaction(row, job_.revision)) return Progress::kWaitCommit;
       FinishIndex();
       return Progress::kMore;
+    }
     case Phase::kFinish: {
       ShardedReaderLock lock(&store_.mutex_);
       if (store_.finished_ < job_.revision) return Progress::kWaitCommit;
@@ -119,7 +132,7 @@ StatusOr<Compactor::Progress> Compactor::HashSlice() {
            {"compact-revision", job_.previous.value()});
   {
     ShardedWriterLock lock(&store_.mutex_);
-    store_.compaction_hashes_.Add({hash_->hash(), job_.revision, job_.previous});
+    store_.compaction_hashes_.Add({hash_->hash(), job_.revision, job_.previous, hash_->has_keys()});
   }
   phase_ = Phase::kIndex;
   return Progress::kMore;
@@ -220,16 +233,12 @@ void Compactor::LogFinished() const {
 
 StatusOr<Compactor::Progress> Compactor::AwaitDurable() {
   Backend& backend = *store_.backend_;
-  const auto has_it = [this](const std::optional<std::string>& row) {
-    const std::optional<RowKey> finished = row ? ParseRowKey(*row) : std::nullopt;
-    return finished && finished->revision.main >= job_.revision;
-  };
   ASSIGN_OR_RETURN(const auto flushed, backend.GetFlushed(Bucket::kMeta, kFinishedCompactKey));
-  if (!has_it(flushed)) {
+  if (!RecordsCompaction(flushed, job_.revision)) {
     // The apply thread sets `finished_` before it writes the commit. A flush requested in between
     // would miss that commit, and there may never be another write to trigger a second flush.
     ASSIGN_OR_RETURN(const auto written, backend.Get(Bucket::kMeta, kFinishedCompactKey));
-    if (!has_it(written)) return Progress::kWaitCommit;
+    if (!RecordsCompaction(written, job_.revision)) return Progress::kWaitCommit;
     if (clock_.Now() >= request_flush_at_) {
       RETURN_IF_ERROR(backend.RequestFlush());
       request_flush_at_ = clock_.Now() + kFlushInterval;

@@ -47,6 +47,9 @@ struct CompactionHash {
   uint32_t hash = 0;
   Revision revision;   // The revision of this compaction.
   Revision compacted;  // The revision of the previous compaction, or -1.
+  // False if no key is live at `revision`. The hash may then change when that revision is
+  // compacted, as in etcd, so a difference between two members does not prove corruption.
+  bool has_keys = true;
 };
 
 // The hashes of the last ten compactions, by revision. Not thread-safe.

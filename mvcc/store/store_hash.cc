@@ -57,6 +57,7 @@ void Store::HistoryHash::PlanSlice() {
 
 void Store::HistoryHash::PlanKey(const KeyIndex& key) {
   if (const std::optional<RowRevision> kept = key.KeptForHash(revision_)) {
+    has_keys_ = true;
     options_.keeps_any = true;
     if (kept->main <= compacted_) options_.keep.Insert(*kept);
   }

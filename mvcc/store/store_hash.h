@@ -28,6 +28,8 @@ class Store::HistoryHash {
   // missing.
   StatusOr<bool> Step();
   uint32_t hash() const { return hasher_->hash(); }
+  // Returns true if a key is live at the hashed revision. It is final once hash() is.
+  bool has_keys() const { return has_keys_; }
 
  private:
   void PlanSlice();
@@ -42,6 +44,7 @@ class Store::HistoryHash {
 
   // State of the first pass, which finds the revisions that belong to the history.
   bool planned_ = false;
+  bool has_keys_ = false;
   std::string resume_;
   KeyHashOptions options_;
   // The revisions <= compacted_ that logically exist. Other rows up to compacted_ are dead.

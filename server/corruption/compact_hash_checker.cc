@@ -65,9 +65,12 @@ using MembersByHash = std::map<uint32_t, std::vector<MemberId>>;
 // Returns the reason why a peer's hash cannot be compared, or an empty string if it can.
 std::string SkipReason(const CompactionHash& own, const PeerHash& peer) {
   if (!peer.hash) return "no response";
-  if (peer.hash->compacted == own.compacted) return "";
-  return StrCat("the peer's CompactRevision ", peer.hash->compacted.value(),
-                " doesn't match leader's CompactRevision ", own.compacted.value());
+  if (peer.hash->compacted != own.compacted) {
+    return StrCat("the peer's CompactRevision ", peer.hash->compacted.value(),
+                  " doesn't match leader's CompactRevision ", own.compacted.value());
+  }
+  if (own.has_keys || peer.hash->hash == own.hash) return "";
+  return "no key exists at the revision, so the hash depends on the progress of the compaction";
 }
 
 std::string HexIds(const std::vector<MemberId>& ids) {

@@ -86,10 +86,12 @@ void CorruptionChecks::Hash(const std::function<void(PeriodicChecker::OwnHash)>&
   const bool queued = deps_.server->RunOnReadPool([this, done] {
     etcdserverpb::HashKVResponse response;
     const Error error = deps_.server->HashKv(Revision(0), &response);
+    const Revision hashed(response.hash_revision());
     done({.error = error,
           .hash = {.hash = response.hash(),
-                   .revision = Revision(response.hash_revision()),
-                   .compacted = Revision(response.compact_revision())}});
+                   .revision = hashed,
+                   .compacted = Revision(response.compact_revision()),
+                   .has_keys = error == Error::kOk && HasKeys(*deps_.server, hashed)}});
   });
   if (!queued) done({.error = Error::kTooManyRequests, .hash = {}});
 }

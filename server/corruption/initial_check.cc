@@ -94,6 +94,11 @@ Status InitialCheck(const mvcc::Store& store, const Membership& membership, Peer
     for (size_t i = 0; i < others.size(); ++i)
       differs |= Differs(self, *own, others[i], responses[i]);
   }
+  if (differs && store.key_count() == 0 && own->compacted != mvcc::kNeverCompacted) {
+    LOG_WARN("ignored different hash values; without keys, they depend on compaction progress",
+             {"local-member-id", HexId(self)});
+    return absl::OkStatus();
+  }
   if (differs) return absl::DataLossError(HexId(self) + " found data inconsistency with peers");
   LOG_INFO("initial corruption checking passed; no corruption", {"local-member-id", HexId(self)});
   return absl::OkStatus();

@@ -106,6 +106,7 @@ bool IsAhead(const CompactionHash& leader, const PeerHash& peer) {
 // REQUIRES: peer.hash is set, and was computed at the revision of `first`.
 bool IsDifferent(const CompactionHash& first, const CompactionHash& second, const PeerHash& peer) {
   if (peer.hash->compacted != first.compacted || peer.hash->hash == first.hash) return false;
+  if (!first.has_keys) return false;
   LOG_WARN("same compact revision then hashes must match",
            {"leader-compact-revision", second.compacted.value()}, {"leader-hash", first.hash},
            {"follower-compact-revision", peer.hash->compacted.value()},

@@ -24,6 +24,11 @@ class CompactionTest : public StoreTest {
       }
     }
   }
+  // Commits the scheduled compaction, and steps until only its completion is left to commit.
+  void FinishIndex() {
+    Commit();
+    StepUntil(Compactor::Progress::kWaitCommit);
+  }
   void Finish() { StepUntil(Compactor::Progress::kIdle); }
   void CompactAt(Revision revision) {
     ASSERT_EQ(store_->Compact(revision), Error::kNone);
@@ -99,9 +104,23 @@ TEST_F(CompactionTest, NothingIsPurgedBeforeTheCompactionIsDurable) {
   Commit();
   ASSERT_OK(store_->backend().Flush());
   ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
-  StepUntil(Compactor::Progress::kWaitCommit);
+  FinishIndex();
   PurgeAll();
   EXPECT_EQ(RowsInBackend(), 200);
+}
+
+TEST_F(CompactionTest, ExportKeepsARevisionWhoseSuccessorIsNotCommitted) {
+  Put("a", "1");
+  Commit();
+  ASSERT_EQ(store_->Compact(Put("a", "2")), Error::kNone);
+  StepUntil(Compactor::Progress::kWaitCommit);
+  int64_t exported = 0;
+  const auto rows = store_->NewTwoPassIterator();
+  for (; rows->Valid(); rows->Next()) exported += rows->bucket() == Bucket::kKey ? 1 : 0;
+  EXPECT_OK(rows->status());
+  EXPECT_EQ(exported, 1);
+  Finish();
+  EXPECT_EQ(ListAll(), "a=2");
 }
 
 // Calls `before` just before each commit is written.
@@ -129,7 +148,7 @@ TEST_F(CompactionTest, RequestsNoFlushBeforeCompletionIsWritten) {
   Put("a", "1");
   Put("a", "2");
   ASSERT_EQ(store_->Compact(Revision(3)), Error::kNone);
-  StepUntil(Compactor::Progress::kWaitCommit);
+  FinishIndex();
   std::optional<Compactor::Progress> meanwhile;
   before_commit = [&] {
     do {
@@ -175,7 +194,7 @@ TEST_F(CompactionTest, PurgeResumesAfterARestart) {
   Commit();
   ASSERT_OK(store_->backend().Flush());
   ASSERT_EQ(store_->Compact(store_->current_revision()), Error::kNone);
-  StepUntil(Compactor::Progress::kWaitCommit);
+  FinishIndex();
   compactor_.reset();
   CommitAndReopen();
   EXPECT_EQ(RowsInBackend(), 100);
@@ -301,9 +320,9 @@ TEST_F(CompactionTest, DefragmentationDuringACompactionLosesNothing) {
   Delete("a");
   Put("b", "1");
   ASSERT_EQ(store_->Compact(Revision(4)), Error::kNone);
-  StepUntil(Compactor::Progress::kWaitCommit);
+  FinishIndex();
   Defragment();
-  EXPECT_EQ(RowsInBackend(), 0);  // nothing was committed yet
+  EXPECT_EQ(RowsInBackend(), 3);  // The compaction is not durable yet.
   Finish();
   CommitAndReopen();
   EXPECT_EQ(ListAll(), "b=1");
@@ -322,7 +341,7 @@ TEST_F(CompactionTest, LogicalRowsMatchTheStateAfterThePurge) {
   Commit();
   EXPECT_EQ(logical(), 11);
   ASSERT_EQ(store_->Compact(Revision(12)), Error::kNone);
-  StepUntil(Compactor::Progress::kWaitCommit);
+  FinishIndex();
   Commit();
   EXPECT_EQ(RowsInBackend(), 11);
   EXPECT_EQ(logical(), 2);

@@ -96,6 +96,8 @@ TEST_F(StoreHashTest, CompactionWithoutLiveKeysHasItsOwnHash) {
   ASSERT_EQ(store_->Compact(Revision(4)), Error::kNone);
   FinishCompactions();
   EXPECT_EQ(HashKv(4), 3295508914u);
+  EXPECT_TRUE(store_->compaction_hashes().front().has_keys);
+  EXPECT_FALSE(store_->compaction_hashes().back().has_keys);
 }
 
 TEST_F(StoreHashTest, TenCompactionHashesAreKept) {

@@ -23,6 +23,26 @@ class ClusterCorruptionTest : public ::testing::Test {
   void Put(const std::string& key, const std::string& value) {
     ASSERT_EQ(cluster_.Put(cluster_.leader(), key, value), Error::kOk);
   }
+  void Apply(const etcdserverpb::InternalRaftRequest& request) {
+    TestCall call;
+    cluster_.at(cluster_.leader())
+        .Propose(std::make_unique<etcdserverpb::InternalRaftRequest>(request), TimePoint::max(),
+                 &call);
+    ASSERT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
+    ASSERT_EQ(call.error, Error::kOk);
+    cluster_.StepFor(std::chrono::milliseconds(300));
+  }
+  // Compacts the latest revision, and waits until the running members have stored their hashes.
+  void Compact() {
+    const Revision revision = cluster_.at(cluster_.leader()).revision();
+    etcdserverpb::InternalRaftRequest request;
+    request.mutable_compaction()->set_revision(revision.value());
+    Apply(request);
+    ASSERT_TRUE(cluster_.StepUntil([&] {
+      const auto hashes = cluster_.at(cluster_.leader()).state().store()->compaction_hashes();
+      return !hashes.empty() && hashes.back().revision == revision;
+    }));
+  }
   // Silently changes the value of one key revision.
   void Damage(size_t i) {
     cluster_.StepFor(std::chrono::milliseconds(300));
@@ -117,6 +137,20 @@ TEST_F(ClusterCorruptionTest, ADamagedMemberDoesNotStart) {
   EXPECT_THAT(lines, HasSubstr("checkInitialHashKV failed"));
   EXPECT_THAT(lines, Not(HasSubstr("bootstrap failed")));
   Put("goes on", "without it");
+}
+
+TEST_F(ClusterCorruptionTest, AMemberWithoutKeysStartsAfterItsPeersHaveCompacted) {
+  Start(CheckAtStart);
+  Compact();
+  etcdserverpb::InternalRaftRequest remove_all;
+  remove_all.mutable_delete_range()->set_key(std::string(1, '\0'));
+  remove_all.mutable_delete_range()->set_range_end(std::string(1, '\0'));
+  Apply(remove_all);
+  cluster_.Stop(follower_);
+  Compact();
+  testing::internal::CaptureStderr();
+  EXPECT_OK(cluster_.Open(follower_));
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("ignored different hash values"));
 }
 
 TEST_F(ClusterCorruptionTest, AMemberThatIsAheadOfTheOthersStarts) {

@@ -86,6 +86,14 @@ TEST_F(CompactHashCheckerTest, NewestCommonHashCompletesTheRoundAndIsNotRechecke
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
+TEST_F(CompactHashCheckerTest, SkipsADifferentHashOfARevisionWithoutKeys) {
+  hashes_.back().has_keys = false;
+  Respond({200, 201});
+  Start(&peers_);
+  EXPECT_THAT(Round(), HasSubstr("no key exists at the revision"));
+  EXPECT_THAT(alarms_, IsEmpty());
+}
+
 TEST_F(CompactHashCheckerTest, TriesAnOlderHashIfAPeerLacksTheNewest) {
   Respond({200, std::nullopt});
   peers_.responses[10] = {{.id = MemberId(2), .hash = HashOf(100, 10, -1)},

@@ -85,6 +85,13 @@ TEST_F(PeriodicCheckerTest, DetectsAMismatchAtTheSameCompactRevision) {
   EXPECT_THAT(alarms_, ElementsAre(3));
 }
 
+TEST_F(PeriodicCheckerTest, IgnoresAMismatchAtARevisionWithoutKeys) {
+  own_.front().hash.has_keys = false;
+  Respond(2, HashOf(8, 20), 20);
+  EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
+  EXPECT_THAT(alarms_, IsEmpty());
+}
+
 TEST_F(PeriodicCheckerTest, IgnoresAMismatchAtAnEarlierCompactRevision) {
   Respond(2, HashOf(8, 20, /*compacted=*/5), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
