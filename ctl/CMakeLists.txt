@@ -7,9 +7,17 @@ kvorum_library(kvorum_ctl
     client/environment.cc
     client/options.cc
     client/password_prompt.cc
+    client/session.cc
     commands/commands.cc
+    commands/restore_keys_command.cc
     commands/status_command.cc
     ctl.cc
+    restore/apply.cc
+    restore/cluster.cc
+    restore/plan.cc
+    restore/read_cluster.cc
+    restore/read_snapshot.cc
+    restore/report.cc
     status/cluster_view.cc
     status/diagnosis.cc
     status/diagnosis_availability.cc
@@ -19,7 +27,8 @@ kvorum_library(kvorum_ctl
     status/report.cc
     status/survey.cc
   DEPS
-    kvorum_base kvorum_build_info kvorum_cli kvorum_proto kvorum_server_dial kvorum_server_tls
+    kvorum_base kvorum_build_info kvorum_cli kvorum_mvcc_format kvorum_proto kvorum_server_dial
+    kvorum_server_tls
     gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
 
 add_executable(kvorumctl main.cc)

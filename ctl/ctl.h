@@ -1,7 +1,8 @@
 #pragma once
 // kvorumctl is an online companion to etcdctl, with commands that etcdctl does not have.
 //
-//   status    Shows all members in one table, and then each problem with its remedy.
+//   restore-keys  Puts the keys of a prefix back, from an earlier revision or a snapshot.
+//   status        Shows all members in one table, and then each problem with its remedy.
 //   version, completion, help
 //
 // client/ turns etcdctl's flags and variables into authenticated connections, for all commands.

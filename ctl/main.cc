@@ -14,6 +14,17 @@
 #include "ctl/client/password_prompt.h"
 #include "ctl/ctl.h"
 
+namespace {
+
+bool ConfirmOnTerminal(const std::string& question) {
+  std::cerr << question << " [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   // Silences the libraries' log lines, which are useful only in a server.
@@ -24,6 +35,7 @@ int main(int argc, char** argv) {
   }
   kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
                          .look_up_srv = kvorum::server::discovery::LookUpSrv};
+  if (isatty(STDIN_FILENO) != 0) host.confirm = ConfirmOnTerminal;
   for (char** entry = environ; *entry != nullptr; ++entry) host.environment.emplace_back(*entry);
   const kvorum::cli::CommandContext context{.env = &kvorum::PosixEnv(),
                                             .clock = &kvorum::SystemClock(),

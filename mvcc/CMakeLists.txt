@@ -1,3 +1,13 @@
+# Reads snapshot files. It is separate so that kvorumctl can link it without RocksDB.
+kvorum_library(kvorum_mvcc_format
+  SOURCES
+    boltfile/meta.cc
+    boltfile/node.cc
+    boltfile/reader.cc
+    boltfile/tree_cursor.cc
+    revision.cc
+  DEPS kvorum_base absl::strings)
+
 kvorum_library(kvorum_mvcc
   SOURCES
     backend/closable_env.cc
@@ -25,18 +35,13 @@ kvorum_library(kvorum_mvcc
     boltfile/export.cc
     boltfile/file_checksum.cc
     boltfile/import.cc
-    boltfile/meta.cc
-    boltfile/node.cc
     boltfile/page_output.cc
-    boltfile/reader.cc
-    boltfile/tree_cursor.cc
     boltfile/tree_writer.cc
     boltfile/writer.cc
     index/key_index.cc
     index/tree_index.cc
     index/value_cache.cc
     key_value_view.cc
-    revision.cc
     revision_set.cc
     store/compaction.cc
     store/hash.cc
@@ -60,6 +65,6 @@ kvorum_library(kvorum_mvcc
     watch/watch_stream.cc
     watch/watcher_group.cc
   DEPS
-    kvorum_base kvorum_proto
+    kvorum_base kvorum_mvcc_format kvorum_proto
     absl::btree absl::flat_hash_map absl::inlined_vector absl::synchronization
     RocksDB::rocksdb)

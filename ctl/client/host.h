@@ -14,6 +14,8 @@ struct Host {
   std::vector<std::string> environment;  // "NAME=value" entries.
   std::function<StatusOr<std::string>()> read_password;
   std::function<decltype(server::discovery::LookUpSrv)> look_up_srv;
+  // Asks a question and returns true for "yes". Empty if there is no terminal.
+  std::function<bool(const std::string& question)> confirm;
 };
 
 }  // namespace kvorum::ctl

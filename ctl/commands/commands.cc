@@ -9,6 +9,7 @@
 #include "ctl/client/environment.h"
 #include "ctl/client/options.h"
 #include "ctl/commands/online_command.h"
+#include "ctl/commands/restore_keys_command.h"
 #include "ctl/commands/status_command.h"
 
 namespace kvorum::ctl {
@@ -38,6 +39,7 @@ cli::Ending RunOnline(OnlineCommand command, const Host& host, const cli::Invoca
   Client client(std::move(options));
   return command({.invocation = invocation,
                   .context = context,
+                  .host = host,
                   .client = client,
                   .format = format == "json" ? OutputFormat::kJson : OutputFormat::kTable});
 }
@@ -61,6 +63,13 @@ cli::Command KvorumctlCommands(const Host& host) {
                                    .help = "output format (json, table)",
                                    .choices = {"json", "table"}});
   root.commands = {
+      {.name = "restore-keys",
+       .use =
+           "restore-keys --prefix <prefix> (--from-revision <revision> | --from-snapshot <file>)",
+       .summary = "Puts the keys of a prefix back, from an earlier revision or a snapshot",
+       .flags = RestoreKeysFlags(),
+       .exact_args = 0,
+       .run = Online(RunRestoreKeys, host)},
       {.name = "status",
        .use = "status",
        .summary = "Shows all members of the cluster, and each problem with its remedy",

@@ -3,6 +3,7 @@
 
 #include "cli/command.h"
 #include "ctl/client/client.h"
+#include "ctl/client/host.h"
 
 namespace kvorum::ctl {
 
@@ -12,6 +13,7 @@ enum class OutputFormat { kTable, kJson };
 struct OnlineInvocation {
   const cli::Invocation& invocation;
   const cli::CommandContext& context;
+  const Host& host;
   Client& client;
   OutputFormat format;
 };

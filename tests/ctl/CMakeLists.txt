@@ -3,6 +3,7 @@ kvorum_test(ctl_test
   SOURCES
     client/connection_errors_test.cc
     client/options_test.cc
+    restore/restore_test.cc
     status/diagnosis_test.cc
     status/probe_test.cc
     status/report_test.cc

@@ -78,7 +78,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders(
       {"server", {"base", "proto", "raft", "wal", "mvcc", "server"}},
       {"api", {"base", "proto", "raft", "wal", "mvcc", "server", "api"}},
       {"cli", {"base", "cli"}},
-      {"ctl", {"base", "cli", "proto", "server", "ctl"}},
+      {"ctl", {"base", "cli", "proto", "mvcc", "server", "ctl"}},
       {"utl", {"base", "cli", "proto", "wal", "mvcc", "server", "utl"}},
   };
   return allowed;
@@ -101,7 +101,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
       {"api",
        {"api", "api/async", "api/wire", "api/listener", "api/transport", "api/tracing", "api/rpc",
         "api/services", "api/http", "api/http/gateway", "api/main"}},
-      {"ctl", {"ctl/client", "ctl/status", "ctl/commands", "ctl"}},
+      {"ctl", {"ctl/client", "ctl/restore", "ctl/status", "ctl/commands", "ctl"}},
       {"utl", {"utl/database", "utl/commands", "utl"}},
   };
   return orders;

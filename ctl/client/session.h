@@ -1,0 +1,34 @@
+#pragma once
+// Session runs the RPCs of a long command, and survives leader changes and the loss of members.
+
+#include <cstddef>
+#include <string>
+
+#include "base/status.h"
+#include "ctl/client/client.h"
+#include "ctl/client/connection.h"
+
+namespace kvorum::ctl {
+
+// One thread at a time may use a session.
+class Session {
+ public:
+  // `client` must outlive the session.
+  explicit Session(Client& client) : client_(client) {}
+
+  // Connects and logs in. Fails if no endpoint can be reached.
+  Status Open();
+
+  // Runs a unary RPC. After a temporary failure it tries the next endpoint, for a limited time, and
+  // it renews an expired login. `request` must therefore be safe to repeat. Sets `*ambiguous` if a
+  // failed attempt may have taken effect. REQUIRES: Open has succeeded.
+  Status Call(const std::string& method, const google::protobuf::MessageLite& request,
+              google::protobuf::MessageLite* response, bool* ambiguous = nullptr);
+
+ private:
+  Client& client_;
+  Connections connections_;
+  size_t current_ = 0;
+};
+
+}  // namespace kvorum::ctl
