@@ -8,8 +8,8 @@
 //   hash      Stores the hash of the history up to C, unless that history is incomplete.
 //   index     Drops dead revisions from the index, one slice per step. They are found under the
 //             store's shared lock and dropped under its exclusive lock.
-//   finish    Adds `finishedCompactRev` = C and the set of dead rows to the apply thread's next
-//             commit.
+//   finish    Waits until `scheduledCompactRev` is committed. Then adds `finishedCompactRev` = C
+//             and the set of dead rows to the apply thread's next commit.
 //   durable   Waits until that commit is flushed. A purge is not part of any write batch, so a
 //             crash could otherwise roll the store back to before C with rows already missing.
 //   purge     Rewrites SST files with many dead rows, one per step. All other RocksDB compactions

@@ -5,6 +5,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/corruption/conclusive_hash.h"
 
 namespace kvorum::server {
 
@@ -69,7 +70,7 @@ std::string SkipReason(const CompactionHash& own, const PeerHash& peer) {
     return StrCat("the peer's CompactRevision ", peer.hash->compacted.value(),
                   " doesn't match leader's CompactRevision ", own.compacted.value());
   }
-  if (own.has_keys || peer.hash->hash == own.hash) return "";
+  if (peer.hash->hash == own.hash || IsConclusive(own)) return "";
   return "no key exists at the revision, so the hash depends on the progress of the compaction";
 }
 

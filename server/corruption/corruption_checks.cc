@@ -21,6 +21,17 @@ bool HasKeys(Server& server, Revision revision) {
          !result.kvs.empty();
 }
 
+Error HashCurrent(Server& server, const StoreSlot& store, etcdserverpb::HashKVResponse* response) {
+  const Error error = server.HashKv(Revision(0), response);
+  if (error != Error::kOk || response->hash_revision() != 0) return error;
+  // As in etcd, the stored hash of a compaction at revision 0 hides the current hash.
+  const Error retried = server.HashKv(server.revision(), response);
+  if (retried != Error::kOk) return retried;
+  // The current revision may have a stored hash too, which names an outdated compaction.
+  const bool current = Revision(response->compact_revision()) == store.Get()->compacted_revision();
+  return current ? Error::kOk : Error::kCompacted;
+}
+
 }  // namespace
 
 CorruptionChecks::CorruptionChecks(const Deps& deps) : deps_(deps) {
@@ -85,7 +96,7 @@ void CorruptionChecks::AddCompactHashCheck() {
 void CorruptionChecks::Hash(const std::function<void(PeriodicChecker::OwnHash)>& done) {
   const bool queued = deps_.server->RunOnReadPool([this, done] {
     etcdserverpb::HashKVResponse response;
-    const Error error = deps_.server->HashKv(Revision(0), &response);
+    const Error error = HashCurrent(*deps_.server, *deps_.store, &response);
     const Revision hashed(response.hash_revision());
     done({.error = error,
           .hash = {.hash = response.hash(),

@@ -5,6 +5,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/worker_pool.h"
+#include "server/corruption/conclusive_hash.h"
 #include "server/error_text.h"
 
 namespace kvorum::server {
@@ -94,7 +95,7 @@ Status InitialCheck(const mvcc::Store& store, const Membership& membership, Peer
     for (size_t i = 0; i < others.size(); ++i)
       differs |= Differs(self, *own, others[i], responses[i]);
   }
-  if (differs && store.key_count() == 0 && own->compacted != mvcc::kNeverCompacted) {
+  if (differs && !IsConclusive({own->hash, own->hashed, own->compacted, store.key_count() > 0})) {
     LOG_WARN("ignored different hash values; without keys, they depend on compaction progress",
              {"local-member-id", HexId(self)});
     return absl::OkStatus();

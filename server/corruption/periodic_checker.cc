@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "server/corruption/conclusive_hash.h"
 
 namespace kvorum::server {
 
@@ -106,7 +107,11 @@ bool IsAhead(const CompactionHash& leader, const PeerHash& peer) {
 // REQUIRES: peer.hash is set, and was computed at the revision of `first`.
 bool IsDifferent(const CompactionHash& first, const CompactionHash& second, const PeerHash& peer) {
   if (peer.hash->compacted != first.compacted || peer.hash->hash == first.hash) return false;
-  if (!first.has_keys) return false;
+  if (!IsConclusive(first)) {
+    LOG_WARN("ignored different hash values; without keys, they depend on compaction progress",
+             {"revision", first.revision.value()}, {"follower-peer-id", HexId(peer.id)});
+    return false;
+  }
   LOG_WARN("same compact revision then hashes must match",
            {"leader-compact-revision", second.compacted.value()}, {"leader-hash", first.hash},
            {"follower-compact-revision", peer.hash->compacted.value()},

@@ -32,9 +32,8 @@ class ClusterCorruptionTest : public ::testing::Test {
     ASSERT_EQ(call.error, Error::kOk);
     cluster_.StepFor(std::chrono::milliseconds(300));
   }
-  // Compacts the latest revision, and waits until the running members have stored their hashes.
-  void Compact() {
-    const Revision revision = cluster_.at(cluster_.leader()).revision();
+  // Compacts the history, and waits until the leader has stored its hash.
+  void Compact(Revision revision) {
     etcdserverpb::InternalRaftRequest request;
     request.mutable_compaction()->set_revision(revision.value());
     Apply(request);
@@ -116,6 +115,16 @@ TEST_F(ClusterCorruptionTest, SkipsAnUnreachableMember) {
   EXPECT_EQ(Corrupt(), std::vector<uint64_t>{cluster_.IdOf(follower_).value()});
 }
 
+TEST_F(ClusterCorruptionTest, CompactionAtRevisionZeroNeitherRaisesNorHidesAnAlarm) {
+  Start(CheckOften);
+  Compact(Revision(0));
+  cluster_.StepFor(std::chrono::seconds(5));
+  ASSERT_TRUE(Corrupt().empty());
+  Damage(follower_);
+  cluster_.StepFor(std::chrono::seconds(5));
+  EXPECT_THAT(Corrupt(), testing::ElementsAre(cluster_.IdOf(follower_).value()));
+}
+
 TEST_F(ClusterCorruptionTest, HealthyMemberPassesTheInitialCheck) {
   Start(CheckAtStart);
   Status status;
@@ -141,13 +150,13 @@ TEST_F(ClusterCorruptionTest, ADamagedMemberDoesNotStart) {
 
 TEST_F(ClusterCorruptionTest, AMemberWithoutKeysStartsAfterItsPeersHaveCompacted) {
   Start(CheckAtStart);
-  Compact();
+  Compact(cluster_.at(cluster_.leader()).revision());
   etcdserverpb::InternalRaftRequest remove_all;
   remove_all.mutable_delete_range()->set_key(std::string(1, '\0'));
   remove_all.mutable_delete_range()->set_range_end(std::string(1, '\0'));
   Apply(remove_all);
   cluster_.Stop(follower_);
-  Compact();
+  Compact(cluster_.at(cluster_.leader()).revision());
   testing::internal::CaptureStderr();
   EXPECT_OK(cluster_.Open(follower_));
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("ignored different hash values"));

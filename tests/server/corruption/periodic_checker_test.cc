@@ -92,6 +92,14 @@ TEST_F(PeriodicCheckerTest, IgnoresAMismatchAtARevisionWithoutKeys) {
   EXPECT_THAT(alarms_, IsEmpty());
 }
 
+TEST_F(PeriodicCheckerTest, DetectsAMismatchWithoutKeysBeforeTheFirstCompaction) {
+  own_ = {{.hash = HashOf(7, 20, /*compacted=*/-1)}};
+  own_.front().hash.has_keys = false;
+  Respond(2, HashOf(8, 20, /*compacted=*/-1), 20);
+  Round();
+  EXPECT_THAT(alarms_, ElementsAre(2));
+}
+
 TEST_F(PeriodicCheckerTest, IgnoresAMismatchAtAnEarlierCompactRevision) {
   Respond(2, HashOf(8, 20, /*compacted=*/5), 20);
   EXPECT_THAT(Round(), HasSubstr("\"number-of-peers-checked\":1"));
