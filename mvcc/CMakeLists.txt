@@ -4,6 +4,7 @@ kvorum_library(kvorum_mvcc_format
     boltfile/meta.cc
     boltfile/node.cc
     boltfile/reader.cc
+    boltfile/snapshot_sum.cc
     boltfile/tree_cursor.cc
     revision.cc
   DEPS kvorum_base absl::strings)

@@ -24,7 +24,6 @@ kvorum_library(kvorum_utl
     database/output_dirs.cc
     database/restored_cluster.cc
     database/rewrite.cc
-    database/snapshot_sum.cc
     database/store_defrag.cc
     utl.cc
   DEPS

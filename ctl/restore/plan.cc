@@ -18,6 +18,7 @@ size_t Plan::Count(Kind kind, State state) const {
       differences, [&](const Difference& d) { return d.kind == kind && d.state == state; });
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the values of `source` are moved.
 Plan MakePlan(KeySet source, KeySet current, const Policy& policy) {
   Plan plan{.source_revision = source.revision, .current_revision = current.revision};
   for (auto& [key, wanted] : source.keys) {

@@ -1,46 +1,40 @@
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "base/serialize.h"
-#include "base/sha256.h"
 #include "base/strings.h"
 #include "ctl/restore/key_set.h"
 #include "mvcc/boltfile/reader.h"
+#include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
 
 namespace kvorum::ctl::restore {
 namespace {
 
-// The size of a bbolt file is a multiple of this.
-constexpr uint64_t kSectorBytes = 512;
-constexpr uint64_t kHashChunkBytes = 1 << 20;
+// kvorum-backup writes .tar.gz archives, which would otherwise be reported as damaged snapshots.
+Status RejectArchive(File& file) {
+  std::string magic(2, '\0');
+  RETURN_IF_ERROR(file.ReadAt(0, magic).status());
+  if (magic != "\x1f\x8b") return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the file is a compressed archive; unpack it with `tar -xzf` and use the .db file in it");
+}
 
 Status CheckHashIfPresent(File& file) {
   ASSIGN_OR_RETURN(const uint64_t size, file.Size());
-  if (size % kSectorBytes == 0) return absl::OkStatus();
-  if (size % kSectorBytes != Sha256::kSize) {
+  if (mvcc::boltfile::IsLengthWithoutHash(size)) return absl::OkStatus();
+  if (!mvcc::boltfile::IsLengthWithHash(size)) {
     return absl::DataLossError("the file is truncated, or is not a snapshot");
   }
-  const uint64_t end = size - Sha256::kSize;
-  Sha256 hash;
-  std::string chunk;
-  for (uint64_t at = 0; at < end;) {
-    chunk.resize(std::min(kHashChunkBytes, end - at));
-    ASSIGN_OR_RETURN(const size_t bytes, file.ReadAt(at, chunk));
-    if (bytes == 0) return absl::DataLossError("the file was truncated while it was being read");
-    hash.Update(std::string_view(chunk).substr(0, bytes));
-    at += bytes;
-  }
-  std::string expected(Sha256::kSize, '\0');
-  RETURN_IF_ERROR(file.ReadAt(end, expected).status());
-  if (hash.Finish() == expected) return absl::OkStatus();
+  const Status checked = mvcc::boltfile::CheckSnapshotSum(file, size);
+  if (!absl::IsDataLoss(checked)) return checked;
   return absl::DataLossError("the file is corrupt: its sha256 hash does not match");
 }
 
 StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const std::string& prefix) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, env.Open(path, OpenMode::kRead));
+  RETURN_IF_ERROR(RejectArchive(*file));
   RETURN_IF_ERROR(CheckHashIfPresent(*file));
   ASSIGN_OR_RETURN(const auto reader, mvcc::boltfile::Reader::Open(*file));
   const mvcc::boltfile::BucketInfo* const bucket = reader.FindBucket("key");

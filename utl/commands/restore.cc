@@ -13,11 +13,11 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "mvcc/boltfile/reader.h"
+#include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
 #include "utl/database/backup_archive.h"
 #include "utl/database/database_file.h"
 #include "utl/database/output_dirs.h"
-#include "utl/database/snapshot_sum.h"
 #include "wal/segment.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
@@ -227,7 +227,8 @@ Status Restorer::Run() {
   constexpr uint64_t kPasses = 3;
   progress_.emplace(context_, "restoring " + options_.snapshot, snapshot_bytes_ * kPasses);
   const std::unique_ptr<File> watched = cli::WatchReads(*snapshot_, *progress_);
-  if (!options_.skip_hash_check) RETURN_IF_ERROR(CheckSnapshotSum(*watched, snapshot_bytes_));
+  if (!options_.skip_hash_check)
+    RETURN_IF_ERROR(mvcc::boltfile::CheckSnapshotSum(*watched, snapshot_bytes_));
   RETURN_IF_ERROR(Write(*watched));
   LogStep("restored snapshot");
   return absl::OkStatus();

@@ -15,12 +15,12 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/checker.h"
 #include "mvcc/boltfile/reader.h"
+#include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/key_value_view.h"
 #include "mvcc/revision.h"
 #include "server/member.h"
 #include "server/membership/membership.h"
 #include "utl/database/database_file.h"
-#include "utl/database/snapshot_sum.h"
 
 namespace kvorum::utl {
 namespace {
@@ -112,7 +112,7 @@ cli::Report ReportOf(const DatabaseStatus& status) {
 // Handles a snapshot whose length shows that it does not end in a SHA-256 hash.
 Status ReportMissingHash(const std::string& path, uint64_t bytes, const cli::Invocation& invocation,
                          const cli::CommandContext& context) {
-  if (!IsLengthWithoutHash(bytes)) {
+  if (!mvcc::boltfile::IsLengthWithoutHash(bytes)) {
     return absl::DataLossError(StrCat("snapshot missing hash: ", path,
                                       " is truncated or has trailing data (", bytes, " bytes)"));
   }
@@ -132,13 +132,14 @@ StatusOr<DatabaseStatus> ReadStatusOf(const std::string& path, const cli::Invoca
   ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, context));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
   // The file is read for its structure, for its rows and, if it has one, for its SHA-256 hash.
-  const uint64_t passes = IsLengthWithHash(bytes) ? 3 : 2;
+  const uint64_t passes = mvcc::boltfile::IsLengthWithHash(bytes) ? 3 : 2;
   cli::Progress progress(context, "reading " + path, bytes * passes);
   const std::unique_ptr<File> watched = cli::WatchReads(*database.file, progress);
   ASSIGN_OR_RETURN(DatabaseStatus status, ReadDatabaseStatus(*watched));
   progress.Hide();
-  RETURN_IF_ERROR(IsLengthWithHash(bytes) ? CheckSnapshotSum(*watched, bytes)
-                                          : ReportMissingHash(path, bytes, invocation, context));
+  RETURN_IF_ERROR(mvcc::boltfile::IsLengthWithHash(bytes)
+                      ? mvcc::boltfile::CheckSnapshotSum(*watched, bytes)
+                      : ReportMissingHash(path, bytes, invocation, context));
   return status;
 }
 

@@ -1,4 +1,4 @@
-#include "utl/database/snapshot_sum.h"
+#include "mvcc/boltfile/snapshot_sum.h"
 
 #include <algorithm>
 #include <string>
@@ -7,7 +7,7 @@
 #include "base/sha256.h"
 #include "base/strings.h"
 
-namespace kvorum::utl {
+namespace kvorum::mvcc::boltfile {
 namespace {
 
 // A file ends in a hash if its size is a multiple of this plus the size of the hash.
@@ -55,4 +55,4 @@ Status CheckSnapshotSum(File& file, uint64_t bytes) {
       StrCat("expected sha256 ", ByteList(expected), ", got ", ByteList(found)));
 }
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::mvcc::boltfile

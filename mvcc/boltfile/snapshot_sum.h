@@ -6,7 +6,7 @@
 #include "base/files/env.h"
 #include "base/status.h"
 
-namespace kvorum::utl {
+namespace kvorum::mvcc::boltfile {
 
 // Returns true if a file of this length is a plain bbolt file, such as a copy of member/snap/db. A
 // file that is neither that nor a bbolt file plus a hash has lost or gained bytes.
@@ -18,4 +18,4 @@ bool IsLengthWithHash(uint64_t bytes);
 // the hash does not match.
 Status CheckSnapshotSum(File& file, uint64_t bytes);
 
-}  // namespace kvorum::utl
+}  // namespace kvorum::mvcc::boltfile
