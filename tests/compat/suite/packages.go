@@ -101,6 +101,10 @@ func compat(name string, args ...string) *exec.Cmd {
 }
 
 func moduleDir(module string) (string, error) {
+	// "go list" prints an empty directory for a module that is not in the module cache yet.
+	if err := compat("go", "mod", "download", module).Run(); err != nil {
+		return "", fmt.Errorf("downloading %s: %w", module, err)
+	}
 	out, err := compat("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
 		return "", fmt.Errorf("locating %s: %w", module, err)
