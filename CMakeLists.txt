@@ -111,11 +111,12 @@ add_subdirectory(ctl)
 
 # The only target that depends on every layer.
 add_executable(kvorum)
-kvorum_sources(kvorum server/main/main.cc server/main/certificate_files.cc
-  server/main/check_config.cc server/main/cpu_report.cc server/main/init_daemon.cc
-  server/main/signals.cc)
+kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
+  server/main/certificate_files.cc server/main/check_config.cc server/main/cpu_report.cc
+  server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
-  kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags)
+  kvorum_api kvorum_backup_format kvorum_backup_store kvorum_server kvorum_server_discovery
+  kvorum_server_flags)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)
