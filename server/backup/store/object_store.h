@@ -6,10 +6,10 @@
 // After an error it may still appear. No name is ever written with two different contents, so a
 // store needs no conditional write.
 //
-// Every call blocks for a bounded time and retries transient failures. The errors are NotFound for a
-// missing object, Cancelled after Cancel, and any other code for a failure of the target. A missing
-// bucket or root directory is FailedPrecondition, never NotFound or an empty listing. Messages name
-// the object and contain no secret.
+// Every call blocks for a bounded time and retries transient failures. The errors are NotFound for
+// a missing object, Cancelled after Cancel, and any other code for a failure of the target. A
+// missing bucket or root directory is FailedPrecondition, never NotFound or an empty listing.
+// Messages name the object and contain no secret.
 //
 // A store is thread-safe. Its readers and writers are not, and must not outlive it.
 
@@ -24,8 +24,8 @@
 
 namespace kvorum::server::backup {
 
-// Writes an object of any size with bounded memory. Destroying it before Commit discards the object.
-// No call may follow an error.
+// Writes an object of any size with bounded memory. Destroying it before Commit discards the
+// object. No call may follow an error.
 class ObjectWriter {
  public:
   virtual ~ObjectWriter() = default;
@@ -53,14 +53,15 @@ class ObjectStore {
  public:
   virtual ~ObjectStore() = default;
 
-  // `expected_bytes` is an estimate of the object's size, by which S3 chooses the size of its parts.
+  // `expected_bytes` is an estimate of the object's size, by which S3 chooses the size of its
+  // parts.
   virtual StatusOr<std::unique_ptr<ObjectWriter>> NewWriter(const std::string& name,
                                                             uint64_t expected_bytes) = 0;
   // A missing object is reported by this call or by the first Read.
   virtual StatusOr<std::unique_ptr<ObjectReader>> NewReader(const std::string& name) = 0;
   // Returns the direct children of `directory` whose names sort after `after`, in byte order.
-  // `directory` has no trailing slash, and "" is the root. A missing directory is empty, and an empty
-  // directory may or may not be listed in its parent.
+  // `directory` has no trailing slash, and "" is the root. A missing directory is empty, and an
+  // empty directory may or may not be listed in its parent.
   virtual StatusOr<std::vector<ListedObject>> List(const std::string& directory,
                                                    const std::string& after) = 0;
   // Returns OK if the object does not exist.

@@ -23,7 +23,8 @@ struct S3Options {
   Duration first_backoff = std::chrono::milliseconds(200);
   // The limit for an established connection that makes no progress.
   Duration stall_timeout = std::chrono::seconds(30);
-  // The limit for one attempt, which an upload extends by its size. No retry starts after this time.
+  // The limit for one attempt, which an upload extends by its size. No retry starts after this
+  // time.
   Duration request_timeout = std::chrono::minutes(2);
   size_t min_part_bytes = 8 << 20;
   size_t range_bytes = 8 << 20;

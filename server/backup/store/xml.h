@@ -18,8 +18,8 @@ struct XmlElement {
   std::vector<XmlElement> children;
 };
 
-// Returns the root element. Returns InvalidArgument for malformed XML, for a DTD, which could define
-// entities, and for a document that is deeper or has more elements than any S3 response.
+// Returns the root element. Returns InvalidArgument for malformed XML, for a DTD, which could
+// define entities, and for a document that is deeper or has more elements than any S3 response.
 StatusOr<XmlElement> ParseXml(std::string_view document);
 
 // Escapes `text` for use as the content of an element.
