@@ -176,7 +176,7 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
   return blank;
 }
 
-// The cluster ID distinguishes this WAL from the result of `snapshot restore`, which is never blank.
+// The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
 std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
   const auto additions = ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
   if (!additions.ok()) return std::nullopt;

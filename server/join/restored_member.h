@@ -1,7 +1,7 @@
 #pragma once
 // Creates the files of a founder whose cluster starts from a backup. They are those of a member
 // that has opened the result of `snapshot restore`: the WAL records a snapshot after the founders'
-// entries, so the leader sends a later member a snapshot instead of a log without the restored data.
+// entries, so the leader sends a later member a snapshot instead of a log that lacks the data.
 
 #include <string>
 
@@ -20,8 +20,8 @@ std::string RestoreDir(const DataPaths& paths);
 // Removes all temporary files of a restore. It writes nothing if there are none.
 Status RemoveRestoreFiles(Env& env, const DataPaths& paths);
 
-// Creates the WAL and then the backend, and removes the temporary files. A crash leaves no WAL, a WAL
-// on which no start succeeds because its backend is missing, or both.
+// Creates the WAL and then the backend, and removes the temporary files. A crash leaves no WAL, a
+// WAL without a backend, which Bootstrap refuses, or a complete member.
 // REQUIRES: the member has no WAL, and `file` is in RestoreDir.
 Status CreateRestoredMember(const Config& config, Env& env, Clock& clock, const ClusterPlan& plan,
                             const RestoredFile& file);
