@@ -1,4 +1,4 @@
-# What a backup contains, and its retention.
+# Lists the contents of a backup, and applies its retention.
 kvorum_library(kvorum_backup_catalog
   SOURCES catalog.cc retention.cc
   DEPS kvorum_backup_format kvorum_base)

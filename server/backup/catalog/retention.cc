@@ -56,8 +56,8 @@ class RetentionRun {
     return ended ? recent : recent - 1;
   }
 
-  // Returns true if the chain of `base` does not reach `next`, and its end was superseded before the
-  // cutoff. Only a gap record proves that. Without one, the cluster may have been idle at the
+  // Returns true if the chain of `base` does not reach `next`, and its end was superseded before
+  // the cutoff. Only a gap record proves that. Without one, the cluster may have been idle at the
   // cutoff, and the segments that lead to `next` may still be in flight.
   StatusOr<bool> EndedBeforeCutoff(const BaseName& base, const BaseName& next) {
     Index superseded;  // Entries up to this index were committed before the cutoff.

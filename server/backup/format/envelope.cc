@@ -31,7 +31,9 @@ constexpr uint32_t kFinalFrame = uint32_t{1} << 31;
 constexpr size_t kFrameTextBytes = 1 << 20;
 constexpr size_t kMaxPayloadBytes = kFrameTextBytes + (4 << 10);
 static_assert(ZSTD_COMPRESSBOUND(kFrameTextBytes) <= kMaxPayloadBytes);
-constexpr int kCompressionLevel = 1;
+// The leader compresses every write. Level 1 makes JSON a fifth smaller than this level does, but
+// uses twice the CPU time on values that do not compress, such as encrypted ones.
+constexpr int kCompressionLevel = -3;
 
 uint32_t Load32(std::string_view bytes) {
   uint32_t value = 0;
