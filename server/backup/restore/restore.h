@@ -1,6 +1,7 @@
 #pragma once
-// Restores a point of a continuous backup. It builds a RocksDB backend from a base snapshot, replays
-// the segments through the apply code of a member, and writes the result as an etcd snapshot file.
+// Restores a point of a continuous backup. It builds a RocksDB backend from a base snapshot,
+// replays the segments through the apply code of a member, and writes the result as an etcd
+// snapshot file.
 //
 // A missing, modified or conflicting object fails the restore with an error that names it, unless
 // another segment or an older base snapshot replaces an unreadable one. The result never silently
