@@ -21,7 +21,7 @@ struct Schedule {
   Duration segment_interval = std::chrono::seconds(1);
   // The payload after which a segment ends. Its last entry may exceed this.
   uint64_t segment_bytes = 4 << 20;
-  // How often a member looks at the uploads of the others while there are writes.
+  // How often a member checks the uploads of the others while there are writes.
   Duration check_interval = std::chrono::seconds(10);
   // The minimum time between recorded hashes.
   Duration checkpoint_interval = std::chrono::minutes(5);
@@ -30,7 +30,7 @@ struct Schedule {
 };
 
 struct Options {
-  // What --auto-join does when it would found a cluster and the target already has a backup.
+  // The action of --auto-join when it would found a cluster and the target already has a backup.
   struct Bootstrap {
     enum class Mode { kRefuse, kRestore, kEmpty };
     static constexpr char kLatestTimeline[] = "latest";

@@ -12,26 +12,26 @@ void SnapshotPacer::OnBegun(MemberId to) {
 
 void SnapshotPacer::OnTaken(MemberId to) {
   absl::MutexLock lock(&mutex_);
-  members_[to].failures = 0;
+  members_[to].backoff = Duration::zero();
 }
 
 void SnapshotPacer::OnFailed(MemberId to) {
-  Duration rest;
+  Duration pause;
   {
     absl::MutexLock lock(&mutex_);
     Member& member = members_[to];
-    rest = PauseAfter(member);
-    ++member.failures;
+    member.backoff = NextBackoff(member);
+    pause = std::max(member.backoff, kMinPause);
     ++member.unreported;
   }
-  delayed_.After(rest, [this, to] { ReportOne(to); });
+  delayed_.After(pause, [this, to] { ReportOne(to); });
 }
 
-Duration SnapshotPacer::PauseAfter(const Member& member) const {
-  constexpr int kDoublingsMax = 10;
+Duration SnapshotPacer::NextBackoff(const Member& member) const {
+  // Cheap attempts need no long pause, however often they fail.
+  constexpr int kMaxPausePerAttemptTime = 1024;
   const Duration took = std::min<Duration>(clock_.Now() - member.begun, kMaxPause);
-  return std::clamp<Duration>(took * (1 << std::min(member.failures, kDoublingsMax)), kMinPause,
-                              kMaxPause);
+  return std::min(std::clamp(2 * member.backoff, took, kMaxPausePerAttemptTime * took), kMaxPause);
 }
 
 void SnapshotPacer::ReportOne(MemberId to) {
@@ -50,7 +50,7 @@ void SnapshotPacer::OnProcessEnded(MemberId id) {
     absl::MutexLock lock(&mutex_);
     const auto it = members_.find(id);
     if (it == members_.end()) return;
-    it->second.failures = 0;
+    it->second.backoff = Duration::zero();
     unreported = std::exchange(it->second.unreported, 0);
   }
   for (; unreported > 0; --unreported) report_(id);

@@ -3,10 +3,10 @@
 //
 // Raft retries at the first heartbeat after it learns of a failure, and each attempt reads the
 // whole store and saturates the network. A member that lacks disk space rejects every attempt. The
-// pacer therefore delays the failure report by the duration of the attempt, and doubles the delay
-// with each consecutive failure, between kMinPause and kMaxPause. If the member's process exits,
-// the failure is reported immediately, because the restarted process may accept the snapshot. Until
-// the report, Raft sends the member only heartbeats.
+// pacer therefore delays the failure report by the duration of the attempt or by twice the previous
+// delay, whichever is longer, between kMinPause and kMaxPause. If the member's process exits, the
+// failure is reported immediately, because the restarted process may accept the snapshot. Until the
+// report, Raft sends the member only heartbeats.
 //
 // Thread-safe.
 
@@ -42,10 +42,10 @@ class SnapshotPacer {
  private:
   struct Member {
     TimePoint begun;
-    int failures = 0;    // Consecutive failures.
-    int unreported = 0;  // Failures not yet reported to Raft.
+    Duration backoff{0};  // The last delay, before kMinPause applies. Zero after a success.
+    int unreported = 0;   // Failures not yet reported to Raft.
   };
-  Duration PauseAfter(const Member& member) const;
+  Duration NextBackoff(const Member& member) const;
   void ReportOne(MemberId to);
 
   const Clock& clock_;

@@ -34,6 +34,7 @@
 #include "server/jobs/auto_compactor.h"
 #include "server/join/settings.h"
 #include "server/main/auto_tls.h"
+#include "server/main/backup_bootstrap.h"
 #include "server/main/backup_target.h"
 #include "server/main/certificate_files.h"
 #include "server/main/check_config.h"
@@ -207,6 +208,7 @@ void MarkRemoved(const server::Config& config, Env& env) {
 StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& config,
                                                      const server::Dependencies& dependencies,
                                                      const server::discovery::Options& discovery,
+                                                     const server::backup::Options& backup,
                                                      std::unique_ptr<api::FrontEnd>* front) {
   std::optional<server::WaitingPort> waiting;
   server::join::Hooks hooks;
@@ -218,6 +220,11 @@ StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& confi
   hooks.on_removed = [&] { MarkRemoved(config, *dependencies.env); };
   if (!discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(discovery, config); };
+  }
+  std::optional<server::BackupBootstrap> bootstrap;
+  if (dependencies.backup != nullptr) {
+    hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
+                                      dependencies.clock);
   }
   return server::OpenMember(config, dependencies, hooks);
 }
@@ -275,7 +282,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
                                              .backup = backup_target.get(),
                                              .on_end = on_removed};
   ASSIGN_OR_RETURN(const std::unique_ptr<server::Server> opened,
-                   OpenServer(config, dependencies, discovery, &front));
+                   OpenServer(config, dependencies, discovery, backup, &front));
   if (front == nullptr) {
     ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
   }

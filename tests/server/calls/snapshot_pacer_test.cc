@@ -45,6 +45,19 @@ TEST_F(SnapshotPacerTest, BackoffGrowsWithTheCostAndNumberOfAttempts) {
   EXPECT_EQ(RestAfterTry(seconds(5)), seconds(5));
 }
 
+TEST_F(SnapshotPacerTest, QuickFailuresDoNotMultiplyThePauseAfterATimeout) {
+  using std::chrono::seconds;
+  for (int i = 0; i < 4; ++i) RestAfterTry(std::chrono::milliseconds(1));
+  EXPECT_EQ(RestAfterTry(seconds(7)), seconds(7));
+  EXPECT_EQ(RestAfterTry(seconds(7)), seconds(14));
+}
+
+TEST_F(SnapshotPacerTest, CheapAttemptsKeepAShortPause) {
+  for (int i = 0; i < 30; ++i) {
+    EXPECT_EQ(RestAfterTry(std::chrono::microseconds(500)), SnapshotPacer::kMinPause);
+  }
+}
+
 TEST_F(SnapshotPacerTest, RestartedMemberDoesNotWait) {
   pacer_.OnBegun(kPeer);
   clock_.Advance(std::chrono::minutes(1));
