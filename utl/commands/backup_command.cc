@@ -228,22 +228,31 @@ cli::Command BackupRestoreCommand() {
           .run = RunBackupRestore};
 }
 
+// Adds the flags that all subcommands accept. As persistent flags, they would be missing from the
+// manual page.
+cli::Command WithBackupFlags(cli::Command command) {
+  command.flags.insert(
+      command.flags.end(),
+      {{.name = "allow-unencrypted",
+        .kind = cli::FlagKind::kBool,
+        .initial = "false",
+        .help = "With a key file, also accept objects that are not encrypted"},
+       {.name = "backup-key-file", .help = "Alias of --key-file"},
+       {.name = "key-file", .help = "File with the keys of an encrypted backup; list ignores it"},
+       {.name = "timeline",
+        .help = "Timeline to use; verify and restore require it if there are several"}});
+  return command;
+}
+
 }  // namespace
 
 cli::Command BackupCommand() {
-  return {.name = "backup",
-          .use = "backup <subcommand>",
-          .summary = "Reads a continuous backup at file:///DIR or s3://BUCKET/PREFIX",
-          .persistent_flags =
-              {{.name = "allow-unencrypted",
-                .kind = cli::FlagKind::kBool,
-                .initial = "false",
-                .help = "With a key file, also accept objects that are not encrypted"},
-               {.name = "backup-key-file", .help = "Alias of --key-file"},
-               {.name = "key-file", .help = "File with the keys of an encrypted backup"},
-               {.name = "timeline",
-                .help = "Timeline to use; verify and restore require it if there are several"}},
-          .commands = {BackupListCommand(), BackupRestoreCommand(), BackupVerifyCommand()}};
+  return {
+      .name = "backup",
+      .use = "backup <subcommand>",
+      .summary = "Reads a continuous backup at file:///DIR or s3://BUCKET/PREFIX",
+      .commands = {WithBackupFlags(BackupListCommand()), WithBackupFlags(BackupRestoreCommand()),
+                   WithBackupFlags(BackupVerifyCommand())}};
 }
 
 }  // namespace kvorum::utl
