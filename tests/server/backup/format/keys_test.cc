@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/strings.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
@@ -32,7 +33,7 @@ TEST(BackupKeys, NamesABadLineWithoutQuotingIt) {
   for (const std::string& line :
        {kHexKey.substr(1), kHexKey + "0", kHexKey.substr(1) + "g", kHexKey.substr(32),
         kBase64Key.substr(0, 43), kBase64Key + kBase64Key, std::string("a long passphrase")}) {
-    const Status status = KeyRing::Parse("# Comment\n" + line + "\n" + kBase64Key).status();
+    const Status status = KeyRing::Parse(StrCat("# Comment\n", line, "\n", kBase64Key)).status();
     EXPECT_CODE(kInvalidArgument, status) << line;
     EXPECT_THAT(status.ToString(), HasSubstr("line 2 "));
     EXPECT_THAT(status.ToString(), Not(HasSubstr(line.substr(0, 8))));
