@@ -109,13 +109,19 @@ add_subdirectory(cli)
 add_subdirectory(utl)
 add_subdirectory(ctl)
 
+# The first start from a backup. It is apart from kvorum_server, on which the restore depends.
+kvorum_library(kvorum_backup_bootstrap
+  SOURCES server/main/backup_bootstrap.cc
+  DEPS kvorum_backup_catalog kvorum_backup_restore)
+
 # The only target that depends on every layer.
 add_executable(kvorum)
-kvorum_sources(kvorum server/main/main.cc server/main/certificate_files.cc
-  server/main/check_config.cc server/main/cpu_report.cc server/main/init_daemon.cc
-  server/main/signals.cc)
+kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
+  server/main/certificate_files.cc server/main/check_config.cc server/main/cpu_report.cc
+  server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
-  kvorum_api kvorum_server kvorum_server_discovery kvorum_server_flags)
+  kvorum_api kvorum_backup_bootstrap kvorum_backup_format kvorum_backup_store kvorum_server
+  kvorum_server_discovery kvorum_server_flags)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)

@@ -9,7 +9,7 @@ file(GLOB abseil_archives ${abseil_directory}/libabsl_*.a)
 set(system_archives
   rocksdb gflags snappy bz2 lz4 zstd
   grpc++ grpc gpr upb address_sorting re2 cares protobuf ${abseil_archives}
-  nghttp2 yaml ssl crypto crypt z profiler atomic)
+  expat nghttp2 yaml ssl crypto crypt z profiler atomic)
 
 # Sets `variable` to the project's own archives that `target` links, directly or indirectly. Linking
 # them as targets would also link the shared libraries that they depend on.

@@ -21,6 +21,7 @@ kvorum_library(kvorum_ctl
     status/cluster_view.cc
     status/diagnosis.cc
     status/diagnosis_availability.cc
+    status/diagnosis_backup.cc
     status/diagnosis_certificates.cc
     status/diagnosis_space.cc
     status/probe.cc

@@ -1,5 +1,6 @@
 // kvorumctl, the online tool.
 
+#include <absl/strings/ascii.h>
 #include <absl/synchronization/mutex.h>
 #include <unistd.h>
 
@@ -20,7 +21,10 @@ bool ConfirmOnTerminal(const std::string& question) {
   std::cerr << question << " [y/N] ";
   std::string answer;
   std::getline(std::cin, answer);
-  return answer == "y" || answer == "Y" || answer == "yes";
+  if (!std::cin.good()) std::cerr << "\n";  // The terminal has echoed no newline.
+  absl::StripAsciiWhitespace(&answer);
+  absl::AsciiStrToLower(&answer);
+  return answer == "y" || answer == "yes";
 }
 
 }  // namespace

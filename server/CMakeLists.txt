@@ -90,6 +90,7 @@ kvorum_library(kvorum_server
     join/joiner.cc
     join/members.cc
     join/messages.cc
+    join/restored_member.cc
     join/service.cc
     join/settings.cc
     join/survey.cc
@@ -137,7 +138,7 @@ kvorum_library(kvorum_server
 kvorum_library(kvorum_server_failpoints
   SOURCES main/failpoint_port.cc
   DEPS kvorum_server_http kvorum_base)
-foreach(part auth discovery lease flags http tls peer)
+foreach(part auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

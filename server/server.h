@@ -60,6 +60,9 @@ class Lessor;
 class Membership;
 class Peers;
 class TxnReceipt;
+namespace backup {
+struct Target;
+}
 
 // The injected dependencies of a server. All must outlive it.
 struct Dependencies {
@@ -69,6 +72,8 @@ struct Dependencies {
   MemoryLimit* memory = &NoMemoryLimit();
   // The peer transport. If null, the member has no peers.
   Peers* peers = nullptr;
+  // The target of the continuous backup. If null, the member makes no backup.
+  const backup::Target* backup = nullptr;
   // Called once, on any thread, when the member must exit because the cluster has removed it.
   std::function<void()> on_end;
 };
@@ -127,6 +132,16 @@ struct MemberChange {
   std::string token;  // The caller's auth token, in case the request is forwarded to the leader.
 };
 
+// The continuous backup, as far as one member knows it.
+struct BackupStatus {
+  bool uploading = false;  // False if the member only monitors the uploads of another member.
+  std::string timeline;    // Empty until the member has found or started its timeline.
+  Revision revision;       // The latest revision that is known to be in the backup.
+  // The age of the oldest write that is not known to be restorable, or zero if there is none.
+  Duration age{0};
+  std::string error;  // The last failure, unless the operation has succeeded since.
+};
+
 // The state that Maintenance.Status and Diagnostics.Describe report, read without consensus.
 struct ServerStatus {
   int64_t db_size_bytes = 0;
@@ -142,6 +157,7 @@ struct ServerStatus {
   std::string downgrade_target;  // "3.6.0"; empty if no downgrade is announced
   // The last measurement of free disk space, by the part names of stages/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
+  std::optional<BackupStatus> backup;  // Set if the member runs with --backup-url.
 };
 
 // Exports a point-in-time view of this member's state as a bbolt file, in chunks and with bounded
@@ -159,6 +175,9 @@ class DatabaseExport {
   virtual Error Plan(bool* done) = 0;
   // Returns the size of the file. This and the following methods require that planning is done.
   virtual uint64_t bytes() const = 0;
+  // These return the last Raft entry that the file includes, and the revision after that entry.
+  virtual Index index() const = 0;
+  virtual Revision revision() const = 0;
   // Returns the schema version, such as "3.7.0", or "" if the cluster has not agreed on one yet.
   virtual const std::string& storage_version() const = 0;
   // Reads the next `size` bytes of the file; `size` must be positive. Yields fewer bytes at the end

@@ -2,11 +2,15 @@
 # utl.h.
 kvorum_library(kvorum_utl
   SOURCES
+    commands/backup_command.cc
+    commands/backup_list.cc
+    commands/backup_session.cc
     commands/check_command.cc
     commands/commands.cc
     commands/defrag.cc
     commands/export.cc
     commands/hashkv.cc
+    commands/interrupt_watcher.cc
     commands/migrate.cc
     commands/restore.cc
     commands/restore_command.cc
@@ -28,7 +32,8 @@ kvorum_library(kvorum_utl
     utl.cc
   DEPS
     kvorum_base kvorum_cli kvorum_proto kvorum_wal kvorum_mvcc kvorum_server kvorum_server_flags
-    kvorum_build_info absl::flat_hash_map absl::flat_hash_set absl::str_format
+    kvorum_backup_restore kvorum_backup_store kvorum_build_info
+    absl::flat_hash_map absl::flat_hash_set absl::str_format
     nlohmann_json::nlohmann_json ZLIB::ZLIB)
 
 add_executable(kvorumutl main.cc)

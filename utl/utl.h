@@ -10,6 +10,9 @@
 //   export             Writes a data directory in which etcd can continue (kvorumutl only).
 //   snapshot save      Writes a snapshot from a data directory (kvorumutl only).
 //   check              Finds damage in a data directory (kvorumutl only).
+//   backup list        Shows what a continuous backup can restore (kvorumutl only).
+//   backup verify      Restores such a backup and compares recorded hashes (kvorumutl only).
+//   backup restore     Writes a snapshot or a data directory from it (kvorumutl only).
 //   version, completion, help
 //
 // The command line, output, error messages and exit codes are those of etcdutl v3.7, whether the
@@ -19,15 +22,15 @@
 //   3. A failed command leaves no partial output. A killed command leaves a directory that no
 //      server mistakes for a complete one (restore.h).
 //   4. Memory use does not grow with the total size of the values. A command holds one record, a
-//      few pages and, if it must distinguish keys, the keys.
+//      few pages and, if it must distinguish keys, the keys. `backup` also has a member's caches.
 //   5. Long commands show their progress on a terminal.
 //   6. `snapshot status` verifies the SHA-256 hash, and warns if there is none.
 //   7. A snapshot may be given as an archive from kvorum-backup (backup_archive.h).
 //   8. `snapshot restore` accepts directories that contain only lost+found.
 //   9. When run as root, `defrag` and `migrate` preserve the owner of the data (file_owner.h).
 //
-// The tool may use the same libraries as the server's main.cc, and runs its commands on one thread.
-// Follows etcd etcdutl/.
+// The tool may use the same libraries as the server's main.cc, and runs its commands on one thread,
+// except for the downloads of `backup`. Follows etcd etcdutl/.
 
 #include <string>
 #include <vector>

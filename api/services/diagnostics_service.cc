@@ -1,8 +1,12 @@
 #include "api/services/diagnostics_service.h"
 
+#include <absl/strings/escaping.h>
+
+#include <chrono>
 #include <utility>
 
 #include "base/build_info.h"
+#include "base/utf8.h"
 #include "proto/kvorum.pb.h"
 #include "server/jobs/auto_compactor.h"
 
@@ -15,6 +19,15 @@ void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* 
   const StatusOr<server::CompactionRetention> retention = server::ParseCompactionRetention(
       config.auto_compaction_mode, config.auto_compaction_retention);
   response->set_auto_compaction(retention.ok() && !retention->off());
+}
+
+void DescribeBackup(const server::BackupStatus& status, kvorumpb::Backup* out) {
+  out->set_uploading(status.uploading);
+  out->set_timeline(status.timeline);
+  out->set_revision(status.revision.value());
+  out->set_age_milliseconds(std::chrono::floor<std::chrono::milliseconds>(status.age).count());
+  // The error may quote the target's response, and Protobuf rejects a string that is not UTF-8.
+  out->set_error(IsUtf8(status.error) ? status.error : absl::CHexEscape(status.error));
 }
 
 void DescribeCertificate(const server::tls::CertificateInUse& used, kvorumpb::Certificate* out) {
@@ -51,6 +64,7 @@ Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
     disk->set_part(part);
     disk->set_free_bytes(bytes);
   }
+  if (status.backup) DescribeBackup(*status.backup, response.mutable_backup());
   if (certificates_) {
     for (const server::tls::CertificateInUse& used : certificates_()) {
       DescribeCertificate(used, response.add_certificates());

@@ -95,7 +95,9 @@ std::vector<cli::FlagSpec> RestoreKeysFlags() {
        .initial = "0",
        .help = "take the keys from this revision of the cluster"},
       {.name = "from-snapshot", .help = "take the keys from this snapshot file"},
-      toggle("overwrite", "also revert keys whose value or lease has changed"),
+      toggle("overwrite",
+             "also revert keys whose value or lease has changed; by default, only "
+             "missing keys are re-created"),
       {.name = "prefix",
        .help = "restore the keys with this prefix; an empty prefix selects all keys",
        .required = true},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <tuple>
 
 #include "base/strings.h"
 #include "base/utf8.h"
@@ -72,6 +73,21 @@ std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now) {
     first = std::min(first.value_or(certificate.not_after), certificate.not_after);
   }
   return first;
+}
+
+// A member that has no leader or is far behind does not know of the latest writes. Of the others,
+// one that uploads has current figures, and one write needs only one successful upload.
+const Member* BackupReporterOf(const ClusterView& view) {
+  const auto rank = [&view](const MemberState& state) {
+    const bool outdated = state.leader == MemberId() || LagOf(state, view) > kLagEntriesMax;
+    return std::tuple(outdated, !state.backup->uploading, state.backup->age_milliseconds);
+  };
+  const Member* best = nullptr;
+  for (const Member& member : view.members) {
+    if (!member.state || !member.state->backup) continue;
+    if (best == nullptr || rank(*member.state) < rank(*best->state)) best = &member;
+  }
+  return best;
 }
 
 }  // namespace kvorum::ctl

@@ -27,6 +27,15 @@ struct Certificate {
   bool is_ca = false;
 };
 
+// The continuous backup, as far as one member knows it.
+struct BackupState {
+  bool uploading = false;
+  std::string timeline;  // Empty until the member has found or started its timeline.
+  Revision revision;
+  int64_t age_milliseconds = 0;  // The age of the oldest write that may not be restorable.
+  std::string error;
+};
+
 // The state that a member reports about itself.
 struct MemberState {
   ClusterId cluster;
@@ -51,6 +60,7 @@ struct MemberState {
   bool auto_join = false;
   bool auto_maintenance = false;
   std::optional<bool> auto_compaction;
+  std::optional<BackupState> backup;  // Set if the member runs with --backup-url.
   // Why a linearizable read failed. Only voters that have a leader are tested.
   std::string read_error;
   // Why `program` is unknown.
@@ -98,6 +108,9 @@ struct ClusterView {
   int64_t now = 0;  // In seconds since the Unix epoch.
 };
 
+// A member whose LagOf exceeds this counts as lagging.
+inline constexpr uint64_t kLagEntriesMax = 5000;
+
 enum class Role { kLeader, kFollower, kLearner, kLeaderless, kUnreachable, kUnstarted };
 
 Role RoleOf(const Member& member);
@@ -114,5 +127,7 @@ std::optional<uint64_t> FreeDiskOf(const MemberState& state);
 bool IsRetiredCa(const Certificate& certificate, const MemberState& state, int64_t now);
 // Returns the time at which the first of the member's certificates expires, except for retired CAs.
 std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now);
+// Returns the member whose figures describe the backup best, or null if no member has a backup.
+const Member* BackupReporterOf(const ClusterView& view);
 
 }  // namespace kvorum::ctl

@@ -59,6 +59,7 @@ Findings Diagnose(const ClusterView& view) {
   Findings findings;
   DiagnoseAvailability(view, &findings);
   DiagnoseSpace(view, &findings);
+  DiagnoseBackup(view, &findings);
   DiagnoseCertificates(view, &findings);
   DiagnoseVersions(view, &findings);
   std::ranges::stable_sort(findings, std::greater(), &Finding::severity);

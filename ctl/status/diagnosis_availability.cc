@@ -11,7 +11,6 @@ namespace kvorum::ctl {
 namespace {
 
 // With its default flags, a leader may have discarded the entries that such a member needs.
-constexpr uint64_t kLagEntriesMax = 5000;
 
 constexpr char kFindingMembersPage[] = "docs/kvorumctl.md#how-members-are-found";
 constexpr char kReplacePage[] = "docs/replace-member.md#the-cluster-still-has-a-quorum";

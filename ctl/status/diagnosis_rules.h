@@ -13,6 +13,7 @@ namespace kvorum::ctl {
 
 void DiagnoseAvailability(const ClusterView& view, Findings* findings);
 void DiagnoseSpace(const ClusterView& view, Findings* findings);
+void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
 
 // Returns "member a" or "members a, b and c".

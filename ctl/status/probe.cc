@@ -49,6 +49,14 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
   state->auto_join = response.auto_join();
   state->auto_maintenance = response.auto_maintenance();
   state->auto_compaction = response.auto_compaction();
+  if (response.has_backup()) {
+    const kvorumpb::Backup& backup = response.backup();
+    state->backup = {.uploading = backup.uploading(),
+                     .timeline = backup.timeline(),
+                     .revision = Revision(backup.revision()),
+                     .age_milliseconds = std::max<int64_t>(backup.age_milliseconds(), 0),
+                     .error = backup.error()};
+  }
   for (const kvorumpb::Disk& disk : response.disks()) {
     state->disk_free_bytes[disk.part()] = disk.free_bytes();
   }

@@ -90,6 +90,20 @@ cli::TableRow RowOf(const Member& member, const ClusterView& view) {
   return row;
 }
 
+// Returns a paragraph about the backup, or nothing if there is none.
+std::string BackupParagraph(const ClusterView& view) {
+  const Member* const reporter = BackupReporterOf(view);
+  if (reporter == nullptr) return "";
+  const BackupState& backup = *reporter->state->backup;
+  std::string line = StrCat("Backup: ", AgeText(backup.age_milliseconds), " behind");
+  if (!backup.timeline.empty()) {
+    StrAppend(&line, ", at revision ", backup.revision.value(), " of timeline ", backup.timeline);
+  }
+  StrAppend(&line, backup.uploading ? ", uploaded by " : ", as last checked by ",
+            NameOf(*reporter));
+  return cli::Printable(line) + ".\n\n";
+}
+
 template <typename T>
 Json OrNull(const std::optional<T>& value) {
   return value ? Json(*value) : Json();
@@ -101,6 +115,22 @@ Json CertificateJson(const Certificate& certificate) {
           {"isCA", certificate.is_ca},
           {"notBefore", UtcTimeText(certificate.not_before)},
           {"notAfter", UtcTimeText(certificate.not_after)}};
+}
+
+Json BackupJson(const BackupState& backup) {
+  return {{"uploading", backup.uploading},
+          {"timeline", backup.timeline.empty() ? Json() : Json(backup.timeline)},
+          {"revision", backup.revision.value()},
+          {"ageSeconds", static_cast<double>(backup.age_milliseconds) / 1000},
+          {"error", backup.error.empty() ? Json() : Json(backup.error)}};
+}
+
+Json ClusterBackupJson(const ClusterView& view) {
+  const Member* const reporter = BackupReporterOf(view);
+  if (reporter == nullptr) return nullptr;
+  Json json = BackupJson(*reporter->state->backup);
+  json["member"] = HexId(reporter->id);
+  return json;
 }
 
 Json StateJson(const Member& member, const MemberState& state, const ClusterView& view) {
@@ -125,7 +155,8 @@ Json StateJson(const Member& member, const MemberState& state, const ClusterView
           {"dbSizeInUse", state.db_in_use_bytes},
           {"dbSizeQuota", state.quota_bytes == 0 ? Json() : Json(state.quota_bytes)},
           {"diskFree", OrNull(FreeDiskOf(state))},
-          {"certificates", certificates}};
+          {"certificates", certificates},
+          {"backup", state.backup ? BackupJson(*state.backup) : Json()}};
 }
 
 Json MemberJson(const Member& member, const ClusterView& view) {
@@ -161,7 +192,7 @@ std::string StatusText(const ClusterView& view, const Findings& findings) {
     text = cli::TableText({"name", "ID", "program", "role", "lag", "DB size / quota", "free disk",
                            "alarms", "cert expiry"},
                           rows);
-    text += "\n";
+    StrAppend(&text, "\n", BackupParagraph(view));
   }
   for (const Finding& finding : findings) {
     StrAppend(&text, absl::AsciiStrToUpper(SeverityName(finding.severity)), ": ",
@@ -176,6 +207,7 @@ std::string StatusJson(const ClusterView& view, const Findings& findings) {
   const Severity worst = WorstOf(findings);
   Json json = {{"clusterID", view.id == ClusterId() ? Json() : Json(HexId(view.id))},
                {"health", worst == Severity::kNotice ? "healthy" : SeverityName(worst)},
+               {"backup", ClusterBackupJson(view)},
                {"members", Json::array()},
                {"findings", Json::array()}};
   for (const Member& member : view.members) json["members"].push_back(MemberJson(member, view));

@@ -1,5 +1,5 @@
 #pragma once
-// Formats the expiry times of certificates.
+// Formats times and durations.
 
 #include <absl/time/time.h>
 
@@ -22,6 +22,12 @@ inline std::string UtcTimeText(int64_t seconds) {
 inline std::string TimeLeftText(int64_t seconds) {
   const int64_t days = seconds / kSecondsPerDay;
   return days == 0 ? "less than a day" : StrCat(days, days == 1 ? " day" : " days");
+}
+
+// Returns whole seconds, such as "1h2m3s", or "less than 1s".
+inline std::string AgeText(int64_t milliseconds) {
+  if (milliseconds < 1000) return "less than 1s";
+  return absl::FormatDuration(absl::Seconds(milliseconds / 1000));
 }
 
 }  // namespace kvorum::ctl

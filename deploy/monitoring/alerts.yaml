@@ -127,6 +127,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has replaced itself because its files were damaged"
           description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md."
+      - alert: kvorumBackupBehind # The maximum, because an isolated member sees no new writes.
+        expr: max by (job) (kvorum_backup_age_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupFarBehind
+        expr: max by (job) (kvorum_backup_age_seconds) > 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup of {{ $labels.job }} is more than an hour behind"
+          description: "Save a snapshot, and run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupFailing
+        expr: increase(kvorum_backup_failures_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to access its backup"
+          description: "Its server log gives the error. See docs/continuous-backup.md."
+      - alert: kvorumBackupGap
+        expr: sum by (job) (increase(kvorum_backup_gaps_total[1h])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
+          description: "kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md."
       - alert: kvorumDiskLowSpace
         expr: kvorum_disk_free_bytes < 1e9
         for: 5m

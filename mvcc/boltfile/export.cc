@@ -8,6 +8,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/format.h"
+#include "mvcc/revision.h"
 
 namespace kvorum::mvcc::boltfile {
 
@@ -66,6 +67,7 @@ StatusOr<bool> DatabaseExport::Plan(const RowVisitor& visit) {
     if (AtRow()) {
       bytes += static_cast<int64_t>(rows_->value().size());
       if (rows_->bucket() == Bucket::kMeta) RETURN_IF_ERROR(NotePosition());
+      if (rows_->bucket() == Bucket::kKey) NoteRevision(rows_->key());
       if (visit && rows_->bucket() != Bucket::kKey) RETURN_IF_ERROR(visit(*rows_));
     }
     ASSIGN_OR_RETURN(const bool more, Step());
@@ -94,8 +96,14 @@ Status DatabaseExport::NotePosition() {
     position_.term = Term(term);
   } else if (key == kConfStateKey) {
     position_.conf_state = std::string(value);
+  } else if (key == kScheduledCompactKey || key == kFinishedCompactKey) {
+    NoteRevision(value);  // The compaction may have removed the newest rows.
   }
   return absl::OkStatus();
+}
+
+void DatabaseExport::NoteRevision(std::string_view row_key) {
+  if (const auto row = ParseRowKey(row_key)) revision_ = std::max(revision_, row->revision.main);
 }
 
 Status DatabaseExport::BeginWriting() {

@@ -61,6 +61,8 @@ class DatabaseExport {
   // Returns the Raft position of the rows. It has a ConfState once any membership change has been
   // applied. The index is 0 for a store without commits.
   const CommitPosition& position() const { return position_; }
+  // Returns the current revision of a store that is built from the file.
+  Revision revision() const { return revision_; }
   // Sets the file's bbolt transaction ID, which must be even. It distinguishes this file from
   // others and from its own later versions, because each bbolt commit increments it. REQUIRES:
   // nothing has been read yet.
@@ -85,12 +87,14 @@ class DatabaseExport {
   // Passes the next row, or the start of the next bucket, to the writer. Returns false at the end.
   StatusOr<bool> Step();
   Status NotePosition();
+  void NoteRevision(std::string_view row_key);
   Status BeginWriting();
 
   const std::unique_ptr<Iterator> rows_;
   std::unique_ptr<Writer> writer_;
   size_t buckets_ = 0;  // Number of kEtcdBuckets started so far.
   CommitPosition position_;
+  Revision revision_{1};
   std::optional<FileLayout> layout_;  // Set by the sizing pass.
   uint64_t txid_ = Writer::kTxid;
   bool writing_ = false;

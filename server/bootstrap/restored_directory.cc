@@ -6,7 +6,9 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/import.h"
+#include "mvcc/revision.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/membership/membership.h"
 
@@ -39,12 +41,25 @@ StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& 
                                               ", but has no entry that adds this member"));
 }
 
+// Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
+void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters) {
+  const std::string key = mvcc::EncodeRowKey({revision});
+  batch.Put(mvcc::Bucket::kKey, key, "");
+  batch.Put(mvcc::Bucket::kMeta, mvcc::kScheduledCompactKey, key);
+  counters->current_revision = revision;
+  ++counters->key_rows;
+  counters->size_in_use_bytes += mvcc::LogicalRowBytes(key.size(), 0);
+}
+
 // Replaces the imported membership and applied position with the new cluster's. Keeps the rest.
 Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSnapshot& start,
-              MemberId self, mvcc::boltfile::ImportedStore* imported) {
+              MemberId self, const RestoreChanges& changes,
+              mvcc::boltfile::ImportedStore* imported) {
   mvcc::Backend& backend = *imported->backend;
   ASSIGN_OR_RETURN(const raftpb::ConfState state, WriteMembers(additions, self, backend));
   mvcc::Counters counters = imported->counters;
+  if (changes.clear_alarms) RETURN_IF_ERROR(ClearBucket(backend, mvcc::Bucket::kAlarm));
+  if (changes.bump_to) BumpRevision(*changes.bump_to, backend.batch(), &counters);
   counters.size_in_use_bytes += backend.TakeSizeDelta();
   counters.size_bytes = counters.size_in_use_bytes;
   RETURN_IF_ERROR(backend.Commit(
@@ -79,16 +94,17 @@ StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const Da
 
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions) {
-  LOG_INFO("building the RocksDB backend from a restored snapshot",
-           {"path", paths.etcd_database()});
+    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
+    const RestoreChanges& changes) {
   mvcc::boltfile::ImportOptions options;
-  options.database = paths.etcd_database();
+  options.database = changes.database.empty() ? paths.etcd_database() : changes.database;
+  LOG_INFO("building the RocksDB backend from a restored snapshot", {"path", options.database});
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = start.index.value();
   options.position = {.index = start.index, .term = start.term};
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
-  if (const Status status = Adjust(additions, start, identity.member, &imported); !status.ok()) {
+  if (const Status status = Adjust(additions, start, identity.member, changes, &imported);
+      !status.ok()) {
     imported.backend.reset();
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     return status;

@@ -12,6 +12,8 @@
 // Follows etcd etcdutl/snapshot/v3_snapshot.go, etcdctl 3.4 clientv3/snapshot.
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "base/files/env.h"
@@ -31,6 +33,15 @@ StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const Da
                                                               const wal::WalSnapshot& start,
                                                               bool continues);
 
+// The options of an import whose file `snapshot restore` has not prepared.
+struct RestoreChanges {
+  std::string database;  // If set, this file is read instead of `snap/db`, and is not removed.
+  bool clear_alarms = false;
+  // If set, this becomes the current revision, and all earlier revisions are compacted.
+  // REQUIRES: it is above the file's revision.
+  std::optional<Revision> bump_to;
+};
+
 // Builds the backend, makes it current and returns it, flushed. `additions` is the non-empty result
 // of ReadRestoredMembers. Takes about 2 us per record.
 //
@@ -38,6 +49,7 @@ StatusOr<std::vector<raftpb::ConfChange>> ReadRestoredMembers(Env& env, const Da
 // mvcc::boltfile::ImportDatabase. After these errors nothing has changed.
 StatusOr<std::unique_ptr<mvcc::Backend>> ImportRestoredDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
-    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions);
+    const wal::WalSnapshot& start, const std::vector<raftpb::ConfChange>& additions,
+    const RestoreChanges& changes = {});
 
 }  // namespace kvorum::server

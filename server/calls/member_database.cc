@@ -28,10 +28,16 @@ class MemberDatabase final : public DatabaseExport {
     const StatusOr<bool> planned = database_->Plan();
     if (!planned.ok()) return all_.on_fault_(planned.status());
     *done = *planned;
-    if (*done) bytes_ = database_->bytes();
+    if (*done) {
+      bytes_ = database_->bytes();
+      index_ = database_->position().index;
+      revision_ = database_->revision();
+    }
     return Error::kOk;
   }
   uint64_t bytes() const override { return bytes_; }
+  Index index() const override { return index_; }
+  Revision revision() const override { return revision_; }
   const std::string& storage_version() const override { return storage_version_; }
   Error Read(size_t size, std::string* bytes) override {
     absl::MutexLock lock(&mutex_);
@@ -51,8 +57,12 @@ class MemberDatabase final : public DatabaseExport {
  private:
   MemberDatabases& all_;
   const std::string storage_version_;
-  uint64_t bytes_ = 0;  // Accessed only by the reading thread.
   const SnapshotMeter meter_;
+
+  // Accessed only by the reading thread.
+  uint64_t bytes_ = 0;
+  Index index_;
+  Revision revision_;
 
   absl::Mutex mutex_;
   std::shared_ptr<mvcc::Store> store_ ABSL_GUARDED_BY(mutex_);

@@ -9,6 +9,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "server/backup/upload/service.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/damage.h"
@@ -154,7 +155,8 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
           },
           [this] { space_guard_.ReclaimSpace(); }),
       defragmenter_(DefragmenterOptions()),
-      exchange_(StoreExchangeDeps()) {
+      exchange_(StoreExchangeDeps()),
+      backup_(NewBackup()) {
   AddJobs();
   AddIdleMetrics();
   state_->SetFlushListener([this] {
@@ -229,8 +231,16 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
             peers_.OnConfChange(change);
             raft_.OnConfChange(index, std::move(change));
           },
-      .on_applied = [this](Index index) { raft_.OnApplied(index); },
+      .on_applied =
+          [this](Index index) {
+            raft_.OnApplied(index);
+            if (backup_) backup_->history().OnApplied(index, revision());
+          },
       .on_term_started = [this](Term term) { OnTermStarted(term); },
+      .on_term_changed =
+          [this](Index index, Term term) {
+            if (backup_) backup_->history().OnTermChanged(index, term);
+          },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },
       .reclaim_space = [this] { space_guard_.ReclaimSpace(); },
@@ -273,6 +283,7 @@ void EtcdServer::Start() {
   start(apply_, "apply");
   start(watch_, "watch");
   start(log_reads_, "log-reads");
+  if (backup_) backup_->Start();
 }
 
 // Returns the voter that has been connected the longest, or nullopt if none is connected.
@@ -332,6 +343,7 @@ void EtcdServer::Stop() {
     if (i == kRaftThread) raft_.Close();
   }
   threads_.clear();
+  if (backup_) backup_->Stop();
   read_pool_.Stop();
   state_->lessor().Demote();  // Fails renewals that wait for a revocation.
   // The flush only saves the next start a WAL replay; the data is already durable.

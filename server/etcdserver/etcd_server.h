@@ -49,6 +49,9 @@
 namespace kvorum::server {
 
 class AutoCompactor;
+namespace backup {
+class Service;
+}
 
 class EtcdServer final : public Server {
  public:
@@ -193,6 +196,8 @@ class EtcdServer final : public Server {
   WalStage::Output WalOutput();
   ApplyStage::Output ApplyOutput();
   void AddJobs();
+  // Returns null unless the member has a backup target.
+  std::shared_ptr<backup::Service> NewBackup();
   void CollectIdentity(metrics::Samples* samples);
   // Returns the compactor, which timers_ owns, or null if auto-compaction is off.
   AutoCompactor* AddAutoCompaction();
@@ -258,6 +263,7 @@ class EtcdServer final : public Server {
   Defragmenter defragmenter_;
   StoreExchange exchange_;
   ReadPool read_pool_;
+  std::shared_ptr<backup::Service> backup_;  // May be null. It runs only after Start().
 
   std::atomic<bool> stopped_ = false;
   // In shutdown order. Empty if the stages are stepped.

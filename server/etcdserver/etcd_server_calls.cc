@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "server/apply/range.h"
 #include "server/apply/txn.h"
+#include "server/backup/upload/service.h"
 #include "server/calls/member_database.h"
 #include "server/damage.h"
 #include "server/etcdserver/etcd_server.h"
@@ -206,6 +207,7 @@ ServerStatus EtcdServer::status() {
   status.disk_free_bytes = space_guard_.usage().free_bytes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
+  if (backup_) status.backup = backup_->progress().status();
   return status;
 }
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
@@ -70,6 +71,23 @@ void EtcdServer::AddJobs() {
   flush_job_ = &maintenance_.Add([this](TimePoint now) { return FlushStore(now); });
 }
 
+std::shared_ptr<backup::Service> EtcdServer::NewBackup() {
+  if (deps_.backup == nullptr) return nullptr;
+  return std::make_shared<backup::Service>(
+      backup::LocalMember{.target = deps_.backup,
+                          .server = this,
+                          .env = deps_.env,
+                          .clock = deps_.clock,
+                          .paths = DataPaths::Of(config_),
+                          .id = identity_.member,
+                          .start = apply_.applied(),
+                          .start_term = apply_.term(),
+                          .forked = config_.force_new_cluster,
+                          .ready = [this] { return ready(); },
+                          .leader = [this] { return raft_.leader(); }},
+      deps_.new_random);
+}
+
 AutoCompactor* EtcdServer::AddAutoCompaction() {
   const auto retention =
       ParseCompactionRetention(config_.auto_compaction_mode, config_.auto_compaction_retention);
@@ -129,6 +147,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
     Fatal("failed to build the RocksDB backend from a received snapshot", {{"error", installed}});
   }
   peers_.OnMembersReplaced();
+  if (backup_) backup_->history().OnSnapshot(index, snapshot.metadata.term);
   compactions_.RunSoon();
   exchange_.RunSoon();
   snapshot_in_progress.Set(0);

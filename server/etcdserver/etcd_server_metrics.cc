@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/version.h"
 #include "server/wait/write_steps.h"
@@ -62,6 +63,7 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
 }  // namespace
 
 void EtcdServer::CollectMetrics(metrics::Samples* samples) {
+  if (backup_) backup_->progress().CollectMetrics(samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",
                     Flag(has_leader()));

@@ -1,5 +1,6 @@
 kvorum_library(kvorum_server_flags
   SOURCES
+    backup_options.cc
     config_file.cc
     config_keys.cc
     config_settings.cc

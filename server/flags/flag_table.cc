@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view kMember = "Member";
 constexpr std::string_view kClustering = "Clustering";
+constexpr std::string_view kBackup = "Continuous backup";
 constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kAuth = "Auth";
 constexpr std::string_view kMonitoring = "Profiling and monitoring";
@@ -156,6 +157,28 @@ constexpr FlagDefinition kFlags[] = {
     {kClustering, "v2-deprecation", kChoices, "write-only", kInert,
      "Deprecated. Phase of etcd's v2 store removal; kvorum has no v2 store.",
      "write-only|write-only-skip-check|write-only-drop-data|gone"},
+
+    {kBackup, "backup-url", kString, "", kUsed,
+     "kvorum only: back up continuously to file:///DIR or s3://BUCKET/PREFIX. Use the same URL on "
+     "all members."},
+    {kBackup, "backup-key-file", kString, "", kUsed,
+     "kvorum only: file with the keys that encrypt the backup. If empty, it is not encrypted."},
+    {kBackup, "backup-retention", kDuration, "168h", kUsed,
+     "kvorum only: how far back the backup can be restored; 0 keeps everything."},
+    {kBackup, "backup-base-interval", kDuration, "6h", kUsed,
+     "kvorum only: maximum interval between base snapshots while there are writes."},
+    {kBackup, "backup-bootstrap", kChoice, "refuse", kUsed,
+     "kvorum only: what --auto-join does if it would create a cluster and a backup exists: "
+     "'refuse' waits, 'restore' restores the backup, and 'empty' starts without data.",
+     "refuse|restore|empty"},
+    {kBackup, "backup-restore-timeline", kString, "", kUsed,
+     "kvorum only: timeline for --backup-bootstrap=restore, or 'latest'. Required if the backup "
+     "has several."},
+    {kBackup, "backup-restore-revision", kInt, "0", kUsed,
+     "kvorum only: revision for --backup-bootstrap=restore; 0 is the end of the timeline."},
+    {kBackup, "backup-restore-bump-revision", kInt, "0", kUsed,
+     "kvorum only: amount by which --backup-bootstrap=restore raises the revision. Earlier "
+     "revisions are marked as compacted, as Kubernetes requires."},
 
     {kSecurity, "cert-file", kString, "", kUsed,
      "TLS certificate of the client port, in PEM format."},

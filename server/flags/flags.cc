@@ -4,6 +4,7 @@
 
 #include "base/go/go_value.h"
 #include "base/strings.h"
+#include "server/flags/backup_options.h"
 #include "server/flags/config_file.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
@@ -89,6 +90,7 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   }
   outcome.config = MakeConfig(values, &outcome.lines);
   outcome.discovery = DiscoveryOptions(values, &outcome.lines);
+  outcome.backup = BackupOptions(values);
   outcome.profiles = values.Bool("enable-pprof");
   outcome.lines.push_back(RunningLine(args));
   DeriveDefaults(default_host, &*outcome.config, &outcome.lines);

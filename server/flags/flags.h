@@ -25,6 +25,7 @@
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
 #include "base/status.h"
+#include "server/backup_config.h"
 #include "server/config.h"
 #include "server/discovery_config.h"
 
@@ -43,6 +44,7 @@ struct Outcome {
   std::optional<Config> config;
   // How to discover config->initial_cluster. Valid if `config` is set.
   discovery::Options discovery;
+  backup::Options backup;  // Valid if `config` is set.
   int exit_code = 0;
   std::string out;  // Text for stdout.
   std::string err;  // Text for stderr.

@@ -5,9 +5,22 @@ namespace {
 
 constexpr std::string_view kMask = "***";
 
+// A backup URL with credentials is rejected, but only after it has been logged.
+std::string WithoutUrlCredentials(std::string_view url) {
+  if (url.starts_with("file:")) return std::string(url);
+  const size_t scheme = url.find("://");
+  const size_t host = scheme == std::string_view::npos ? 0 : scheme + 3;
+  const size_t at = url.rfind('@');
+  std::string masked(url);
+  if (at != std::string_view::npos && at >= host) masked.replace(host, at - host, kMask);
+  const size_t query = masked.find('?');
+  return query == std::string::npos ? masked : masked.substr(0, query + 1).append(kMask);
+}
+
 }  // namespace
 
 std::string WithoutPassword(std::string_view flag, std::string_view value) {
+  if (flag == "backup-url") return WithoutUrlCredentials(value);
   size_t password = value.size();  // The offset at which the password begins.
   if (flag == "discovery-password") password = 0;
   if (const size_t colon = value.find(':'); flag == "discovery-user" && colon < value.size()) {

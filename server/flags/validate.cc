@@ -7,6 +7,7 @@
 #include "base/go/go_value.h"
 #include "base/strings.h"
 #include "base/utf8.h"
+#include "server/flags/backup_options.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_values.h"
@@ -164,6 +165,7 @@ Status Validate(const FlagValues& values) {
   RETURN_IF_ERROR(ValidateMemory(values));
   RETURN_IF_ERROR(ValidateFeatures(values));
   RETURN_IF_ERROR(ValidateTls(values));
+  RETURN_IF_ERROR(ValidateBackup(values));
   return ValidateTexts(values);
 }
 

@@ -27,9 +27,14 @@ Decision WaitFor(Reason reason, std::string detail) {
   return {.reason = reason, .detail = std::move(detail)};
 }
 
-ClusterId ClusterIdOf(const std::vector<MemberInfo>& founders) {
+constexpr std::string_view kOriginSeparator = " with the data of ";
+
+// The hash for a restored cluster includes the invalid ID 0. No member, whatever its release and
+// flags, can therefore mistake it for a cluster whose founders write an empty WAL.
+ClusterId ClusterIdOf(const std::vector<MemberInfo>& founders, bool restored) {
   std::vector<MemberId> ids;
-  ids.reserve(founders.size());
+  ids.reserve(founders.size() + 1);
+  if (restored) ids.emplace_back(0);
   for (const MemberInfo& member : founders) ids.push_back(member.id);
   return ComputeClusterId(std::move(ids));
 }
@@ -194,13 +199,17 @@ class Decider {
     if (const std::optional<Decision> wait = WaitForOthers()) return *wait;
     for (const Responder& peer : all_) {
       const State& state = peer.state();
-      if (FindMember(state.members, self_.id) != nullptr &&
-          AreFounders(state.members, state.cluster)) {
+      if (FindMember(state.members, self_.id) == nullptr) continue;
+      const bool restored = AreRestoredFounders(state.members, state.cluster);
+      if (restored && !view_.origin) return {.kind = Kind::kCheckBackup};
+      if (restored ? !view_.origin->empty() : AreFounders(state.members, state.cluster)) {
         return {.kind = Kind::kCreate,
-                .plan = {.cluster = state.cluster, .self = self_.id, .members = state.members}};
+                .plan = {.cluster = state.cluster, .self = self_.id, .members = state.members},
+                .restores = restored};
       }
     }
     if (const std::optional<Decision> wait = CheckList()) return *wait;
+    if (!view_.origin) return CheckBackup();
     Decision decision = CollectFounders();
     decision.confirms_list = true;
     return decision;
@@ -224,6 +233,16 @@ class Decider {
     return std::nullopt;
   }
 
+  // A listed member that does not respond may have data, in which case the backup is irrelevant.
+  Decision CheckBackup() const {
+    for (const auto& [name, urls] : view_.list) {
+      if (name != self_.name && ResponseOf(urls) == nullptr) {
+        return Unreachable(urls.front(), "a listed member");
+      }
+    }
+    return {.kind = Kind::kCheckBackup};
+  }
+
   // Returns why the listed member `name` does not count as a founder, if it does not.
   std::optional<Decision> CheckFounder(const std::string& name, const std::string& url,
                                        const Response& response) const {
@@ -238,10 +257,17 @@ class Decider {
     if (state.phase != Phase::kEmpty || state.confirmed_list.empty()) {
       return WaitFor(Reason::kStarting, StrCat(url, " has not confirmed a new cluster yet"));
     }
-    if (state.confirmed_list != ListText(view_.list)) {
-      return differs(StrCat("a different list of members: ", state.confirmed_list));
+    if (state.confirmed_list == ConfirmationText(view_)) return std::nullopt;
+    const std::string& theirs = state.confirmed_list;
+    const size_t end = theirs.find(kOriginSeparator);
+    if (theirs.substr(0, end) != ListText(view_.list)) {
+      return differs(StrCat("a different list of members: ", theirs));
     }
-    return std::nullopt;
+    const std::string origin =
+        end == std::string::npos ? "no backup" : theirs.substr(end + kOriginSeparator.size());
+    return differs(StrCat("different --backup-* flags or sees a different backup: it restores ",
+                          origin, ", and this member restores ",
+                          view_.origin->empty() ? "no backup" : *view_.origin));
   }
 
   Decision CollectFounders() const {
@@ -262,8 +288,11 @@ class Decider {
       founders.push_back({.id = state->id, .name = state->name, .peer_urls = urls});
     }
     std::ranges::sort(founders, {}, &MemberInfo::id);
-    return {.kind = founders == view_.proposed ? Kind::kCreate : Kind::kPropose,
-            .plan = {.cluster = ClusterIdOf(founders), .self = self_.id, .members = founders}};
+    const bool restores = !view_.origin->empty();
+    return {
+        .kind = founders == view_.proposed ? Kind::kCreate : Kind::kPropose,
+        .plan = {.cluster = ClusterIdOf(founders, restores), .self = self_.id, .members = founders},
+        .restores = restores};
   }
 
   // ---- This member has a WAL without data ----
@@ -325,13 +354,23 @@ std::string ListText(const InitialCluster& list) {
   return absl::StrJoin(members, ",");
 }
 
+std::string ConfirmationText(const View& view) {
+  const std::string list = ListText(view.list);
+  return view.origin->empty() ? list : StrCat(list, kOriginSeparator, *view.origin);
+}
+
 bool AreFounders(const std::vector<MemberInfo>& members, ClusterId cluster) {
-  return !members.empty() && ClusterIdOf(members) == cluster;
+  return !members.empty() && ClusterIdOf(members, /*restored=*/false) == cluster;
+}
+
+bool AreRestoredFounders(const std::vector<MemberInfo>& members, ClusterId cluster) {
+  return !members.empty() && ClusterIdOf(members, /*restored=*/true) == cluster;
 }
 
 std::string_view NextStep(Reason reason) {
   switch (reason) {
     case Reason::kStarting:
+    case Reason::kRestoring:
       return "";
     case Reason::kFormerMemberActive:
       return "if this persists, check whether another running member has this --name";
@@ -375,6 +414,14 @@ std::string_view NextStep(Reason reason) {
     case Reason::kRefused:
       return "if this persists, check the cluster with `etcdctl member list` and `etcdctl endpoint "
              "health --cluster`";
+    case Reason::kBackupExists:
+      return "restart all members with --backup-bootstrap=restore to restore the backup, or with "
+             "--backup-bootstrap=empty to start without its data; see "
+             "docs/auto-join.md#first-start-from-a-backup";
+    case Reason::kBackupFailed:
+      return "check the target with `kvorumutl backup list`, the --backup-* flags and the free "
+             "disk "
+             "space; see docs/auto-join.md#first-start-from-a-backup";
   }
   return "";
 }

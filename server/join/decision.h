@@ -4,6 +4,7 @@
 // safe.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,16 +33,20 @@ struct View {
   std::set<std::string> others;
   // The founders that the previous survey proposed, if it ended before this one began.
   std::vector<MemberInfo> proposed;
+  // The data of a new cluster: "" for none, or RestoredFile::origin. It is nullopt while the member
+  // has yet to check its backup.
+  std::optional<std::string> origin = "";
 };
 
 struct Decision {
   enum class Kind {
     kWait,
-    kPropose,    // All founders have confirmed `plan`. A second survey must show the same.
-    kCreate,     // Create the WAL of `plan`.
-    kAskLeader,  // Send a join request for plan.cluster to `leader_url`.
-    kStart,      // Start Raft on the existing WAL, with plan.members as the peers.
-    kDiscard,    // Delete the WAL, which has no data and whose cluster can never form.
+    kPropose,      // All founders have confirmed `plan`. A second survey must show the same.
+    kCreate,       // Create the WAL of `plan`.
+    kAskLeader,    // Send a join request for plan.cluster to `leader_url`.
+    kStart,        // Start Raft on the existing WAL, with plan.members as the peers.
+    kDiscard,      // Delete the WAL, which has no data and whose cluster can never form.
+    kCheckBackup,  // Determine View::origin, because no listed member has data.
   };
   Kind kind = Kind::kWait;
   ClusterPlan plan;
@@ -50,14 +55,20 @@ struct Decision {
   std::string detail;
   // True if this member has no objection to founding a cluster with its list.
   bool confirms_list = false;
+  bool restores = false;  // For kCreate: the member starts with the data of View::origin.
 };
 
 Decision Decide(const View& view);
 
 // Returns the URLs of `list` in a form that is the same for all members with that list.
 std::string ListText(const InitialCluster& list);
-// Returns true if `members` are exactly the founders of `cluster`.
+// Returns what a founder confirms: its list, and the origin of the data if there is any.
+// REQUIRES: view.origin is set.
+std::string ConfirmationText(const View& view);
+// Returns true if `members` are exactly the founders of `cluster`, and it started empty.
 bool AreFounders(const std::vector<MemberInfo>& members, ClusterId cluster);
+// Like AreFounders, for a cluster that started from a backup.
+bool AreRestoredFounders(const std::vector<MemberInfo>& members, ClusterId cluster);
 // Returns what the operator can do about `reason`, or an empty string if nothing is needed.
 std::string_view NextStep(Reason reason);
 

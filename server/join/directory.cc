@@ -17,6 +17,9 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
+#include "server/bootstrap/etcd_files.h"
+#include "server/bootstrap/open_store.h"
+#include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/join/decision.h"
 #include "server/membership/member_table.h"
@@ -32,6 +35,11 @@ std::string CopyIn(const std::string& dir) { return JoinPath(dir, "damaged"); }
 bool IsMemberFile(const std::string& name) { return name != "lost+found" && name != "damaged"; }
 
 bool IsSegmentFile(const std::string& name) { return name.ends_with(".wal"); }
+
+// Returns true for a snapshot that a leader's entries led to. Founders write theirs in term 1.
+bool IsLaterSnapFile(const std::string& name) {
+  return name.ends_with(".snap") && !name.starts_with("0000000000000001-");
+}
 
 std::string FirstSegment() {
   return wal::SegmentName{.seq = 0, .first_index = Index(0)}.ToString();
@@ -138,7 +146,7 @@ Status Directory::RemoveRecord() {
 std::optional<BlankLog> Directory::ReadBlankLog() {
   // These checks spare most members a second read of their WAL.
   const StatusOr<std::vector<std::string>> snapshots = env_.List(paths_.snap);
-  if (snapshots.ok() ? std::ranges::any_of(*snapshots, IsMemberFile)
+  if (snapshots.ok() ? std::ranges::any_of(*snapshots, IsLaterSnapFile)
                      : !absl::IsNotFound(snapshots.status())) {
     return std::nullopt;
   }
@@ -150,7 +158,9 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
   }
   if (wal::IsLocked(env_, paths_.wal)) return std::nullopt;
   const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
-  if (!log.ok() || log->start.index != Index(0)) return std::nullopt;
+  if (!log.ok()) return std::nullopt;
+  if (log->start.index != Index(0)) return ReadRestoredLog(*log);
+  if (snapshots.ok() && std::ranges::any_of(*snapshots, IsMemberFile)) return std::nullopt;
   BlankLog blank{.identity = log->replay.metadata};
   for (const LogEntry& entry : log->replay.entries) {
     std::optional<MemberInfo> founder = FounderOf(entry);
@@ -164,6 +174,36 @@ std::optional<BlankLog> Directory::ReadBlankLog() {
     blank.founders.clear();
   }
   return blank;
+}
+
+// The cluster ID tells this WAL from the result of `snapshot restore`, which is never blank.
+std::optional<BlankLog> Directory::ReadRestoredLog(const wal::Inspection& log) {
+  const auto additions = ReadRestoredMembers(env_, paths_, log.start, !log.replay.entries.empty());
+  if (!additions.ok()) return std::nullopt;
+  BlankLog blank{.identity = log.replay.metadata, .restored = true};
+  for (const raftpb::ConfChange& addition : *additions) {
+    const StatusOr<ConfChangeContext> context = ContextOf(addition);
+    if (!context.ok()) return std::nullopt;
+    blank.founders.push_back(context->member);
+  }
+  if (!AreRestoredFounders(blank.founders, blank.identity.cluster)) return std::nullopt;
+  // The backend is missing while it is created or discarded. One that is ahead has data.
+  const StatusOr<bool> has_store = HasStore(env_, paths_);
+  if (!has_store.ok() || (*has_store && !VerifyDataDirectory(env_, paths_).ok())) {
+    return std::nullopt;
+  }
+  return blank;
+}
+
+Status Directory::DiscardRestoredLog() {
+  RETURN_IF_ERROR(mvcc::DisownStoreDir(env_, paths_.member));
+  RETURN_IF_ERROR(RemoveEtcdDatabase(env_, paths_));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env_.List(paths_.snap));
+  for (const std::string& name : names) {
+    if (IsMemberFile(name)) RETURN_IF_ERROR(env_.RemoveAll(JoinPath(paths_.snap, name)));
+  }
+  RETURN_IF_ERROR(env_.SyncDir(paths_.snap));
+  return DiscardBlankLog();
 }
 
 // The WAL goes last, because a backend without a WAL is refused.

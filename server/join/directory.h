@@ -19,6 +19,7 @@
 #include "base/types.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/member.h"
+#include "wal/inspect.h"
 #include "wal/wal.h"
 
 namespace kvorum::server::join {
@@ -40,6 +41,8 @@ struct Record {
 struct BlankLog {
   wal::Metadata identity;
   std::vector<MemberInfo> founders;  // Empty unless the WAL has all their entries.
+  // True if the founders have restored a backup. The backend then has the data of that backup.
+  bool restored = false;
 };
 
 class Directory {
@@ -55,6 +58,9 @@ class Directory {
   std::optional<BlankLog> ReadBlankLog();
   // Deletes the WAL and the backend. REQUIRES: ReadBlankLog has returned a value.
   Status DiscardBlankLog();
+  // Like DiscardBlankLog, for a restored one. REQUIRES: a record exists, so that the next start
+  // repeats an interrupted call.
+  Status DiscardRestoredLog();
 
   // Returns FailedPrecondition if damaged files have been moved aside before.
   Status CheckNoDamagedCopy();
@@ -66,6 +72,7 @@ class Directory {
   std::string copy_path() const;
 
  private:
+  std::optional<BlankLog> ReadRestoredLog(const wal::Inspection& log);
   bool HasOwnWalDir() const { return paths_.wal != JoinPath(paths_.member, "wal"); }
 
   Env& env_;

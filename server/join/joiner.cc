@@ -3,8 +3,10 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "base/files/durable_dirs.h"
 #include "base/go/urls.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
@@ -15,6 +17,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/join/members.h"
+#include "server/join/restored_member.h"
 #include "server/version.h"
 
 namespace kvorum::server::join {
@@ -24,9 +27,11 @@ namespace {
 // election timeouts by default.
 constexpr int kListenTimeouts = 3;
 constexpr int kGiveUpTimeouts = 10;
+constexpr int kBackupCheckTimeouts = 5;
 
 constexpr Duration kLookupInterval = std::chrono::seconds(5);
 constexpr Duration kWaitLogInterval = std::chrono::minutes(1);
+constexpr Duration kRestoreLogInterval = std::chrono::seconds(10);
 constexpr size_t kMaxOtherUrls = 256;
 
 metrics::Gauge& WaitingGauge() {
@@ -90,6 +95,7 @@ Joiner::Joiner(Deps deps)
   view_.list_has_names = !deps_.hooks.discover;
   view_.expected_size = config_.auto_join_expect;
   view_.may_found_alone = config_.auto_join_bootstrap;
+  if (deps_.hooks.backup != nullptr) view_.origin.reset();
 }
 
 StatusOr<Outcome> Joiner::Run(const Status& damage) {
@@ -131,6 +137,7 @@ Status Joiner::Begin(const Status& damage) {
 
 Status Joiner::LoadDirectory() {
   const DataPaths paths = DataPaths::Of(config_);
+  RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
   ASSIGN_OR_RETURN(const std::optional<Record> record, directory_.ReadRecord());
   if (record) responder_->AddOthers(record->peer_urls);
   if (record && record->removed) {
@@ -156,13 +163,15 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
   if (log && record && !record->damaged) {
     ASSIGN_OR_RETURN(const bool has_store, HasStore(*deps_.env, DataPaths::Of(config_)));
     if (!has_store) {
-      RETURN_IF_ERROR(directory_.DiscardBlankLog());
+      RETURN_IF_ERROR(log->restored ? directory_.DiscardRestoredLog()
+                                    : directory_.DiscardBlankLog());
       return BecomeEmpty(*record);
     }
   }
   // A killed process may have removed the record without a sync.
   RETURN_IF_ERROR(directory_.RemoveRecord());
-  if (log) {
+  // A restored founder has data from which --force-new-cluster can make a cluster.
+  if (log && !(log->restored && config_.force_new_cluster)) {
     BecomePrepared(*log);
   } else {
     outcome_.emplace();
@@ -199,6 +208,7 @@ Status Joiner::BecomeDamaged(const Record& record) {
 }
 
 void Joiner::BecomePrepared(const BlankLog& log) {
+  has_restored_log_ = log.restored;
   view_.self = {.phase = Phase::kPrepared,
                 .id = log.identity.node,
                 .name = config_.name,
@@ -243,7 +253,7 @@ Status Joiner::GiveUpReplacement() {
   return absl::OkStatus();
 }
 
-Status Joiner::CreateLog(const ClusterPlan& plan) {
+Status Joiner::CreateLog(const ClusterPlan& plan, bool restores) {
   std::vector<std::string> members;
   members.reserve(plan.members.size());
   for (const MemberInfo& member : plan.members) members.push_back(Describe(member));
@@ -251,11 +261,106 @@ Status Joiner::CreateLog(const ClusterPlan& plan) {
       plan.joins ? "auto-join is joining the cluster" : "auto-join is bootstrapping a new cluster",
       {"cluster-id", HexId(plan.cluster)}, {"local-member-id", HexId(plan.self)},
       {"members", members});
-  RETURN_IF_ERROR(CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
+  if (restores) {
+    LOG_INFO("auto-join is starting from the backup", {"origin", restored_file_->origin});
+    RETURN_IF_ERROR(CreateRestoredMember(config_, *deps_.env, *deps_.clock, plan, *restored_file_));
+  } else {
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
+    RETURN_IF_ERROR(CreateMemberLog(config_, *deps_.env, *deps_.clock, plan));
+  }
+  restored_file_.reset();
+  if (deps_.hooks.backup != nullptr) view_.origin.reset();
   RETURN_IF_ERROR(directory_.RemoveRecord());
   BecomePrepared({.identity = {.node = plan.self, .cluster = plan.cluster},
-                  .founders = plan.joins ? std::vector<MemberInfo>() : plan.members});
+                  .founders = plan.joins ? std::vector<MemberInfo>() : plan.members,
+                  .restored = restores});
   if (plan.joins) outcome_ = {.has_data = false, .peers = plan.members};
+  return absl::OkStatus();
+}
+
+StatusOr<Duration> Joiner::Discard() {
+  const Record record{.id = NewMemberId(*deps_.random, true)};
+  if (has_restored_log_) {
+    // The restored data may be deleted only while the backup still exists.
+    BackupSource* const backup = deps_.hooks.backup;
+    const StatusOr<std::string> point = backup != nullptr ? backup->ChoosePoint() : "";
+    if (point.ok() ? point->empty() : !absl::IsAlreadyExists(point.status())) {
+      RETURN_IF_ERROR(
+          Wait(Reason::kBackupFailed,
+               StrCat("the other founders have lost their data, and this member keeps its restored "
+                      "copy because it cannot restore it again",
+                      point.ok() ? "" : StrCat(" (", point.status().message(), ")"),
+                      ". To use the copy, start this member once with --force-new-cluster; to "
+                      "discard it, empty the data directory"))
+              .status());
+      return kBackupCheckTimeouts * election_timeout_;
+    }
+    RETURN_IF_ERROR(directory_.WriteRecord(record));
+  }
+  RETURN_IF_ERROR(has_restored_log_ ? directory_.DiscardRestoredLog()
+                                    : directory_.DiscardBlankLog());
+  LOG_WARN("auto-join discarded a bootstrap that cannot complete",
+           {"cluster-id", HexId(view_.self.cluster)});
+  RETURN_IF_ERROR(BecomeEmpty(record));
+  return Duration::zero();
+}
+
+// ---- The backup ---------------------------------------------------------------------------------
+
+StatusOr<Duration> Joiner::CheckBackup() {
+  const TimePoint began = deps_.clock->Now();
+  if (backup_error_.ok() || began >= next_backup_check_) {
+    // The liveness probe must succeed while the target does not respond.
+    if (!logged_reason_) RETURN_IF_ERROR(Wait(Reason::kStarting, "checking the backup").status());
+    backup_error_ = DetermineOrigin();
+    // A restore that fails late is repeated for at most half of the time.
+    const TimePoint now = deps_.clock->Now();
+    const Duration pause = kBackupCheckTimeouts * election_timeout_;
+    next_backup_check_ =
+        now + (backup_error_.ok() ? pause : std::max<Duration>(pause, now - began));
+  }
+  if (backup_error_.ok()) return Duration::zero();
+  return Wait(absl::IsAlreadyExists(backup_error_) ? Reason::kBackupExists : Reason::kBackupFailed,
+              std::string(backup_error_.message()));
+}
+
+// A restored point is confirmed only if a check after the restore still chooses it.
+Status Joiner::DetermineOrigin() {
+  ASSIGN_OR_RETURN(const std::string point, deps_.hooks.backup->ChoosePoint());
+  if (restored_file_ && point != restored_point_) {
+    restored_file_.reset();
+    RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, DataPaths::Of(config_)));
+    return absl::AbortedError(StrCat("the backup has changed since this member restored ",
+                                     restored_point_, "; another cluster may still write to it"));
+  }
+  if (!restored_file_ && !point.empty()) return RestoreBackup(point);
+  view_.origin = restored_file_ ? restored_file_->origin : "";
+  return absl::OkStatus();
+}
+
+Status Joiner::RestoreBackup(const std::string& point) {
+  const DataPaths paths = DataPaths::Of(config_);
+  RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
+  RETURN_IF_ERROR(CreateDurableDirs(*deps_.env, RestoreDir(paths)));
+  LOG_INFO("auto-join is restoring the backup", {"point", point});
+  RETURN_IF_ERROR(Wait(Reason::kRestoring, point).status());
+  TimePoint next_report = deps_.clock->Now() + kRestoreLogInterval;
+  StatusOr<RestoredFile> file =
+      deps_.hooks.backup->Restore(RestoreDir(paths), [&](const std::string& progress) -> Status {
+        if (responder_->others() != view_.others) {
+          return absl::CancelledError("a member of a cluster has contacted this member");
+        }
+        if (deps_.clock->Now() < next_report) return absl::OkStatus();
+        next_report = deps_.clock->Now() + kRestoreLogInterval;
+        logged_reason_.reset();
+        return Wait(Reason::kRestoring, StrCat(point, ": ", progress)).status();
+      });
+  if (!file.ok()) {
+    (void)RemoveRestoreFiles(*deps_.env, paths);
+    return absl::AbortedError(StrCat("cannot restore ", point, ": ", file.status().message()));
+  }
+  restored_file_ = *std::move(file);
+  restored_point_ = point;
   return absl::OkStatus();
 }
 
@@ -320,7 +425,7 @@ bool Joiner::SurveyPeers() {
 
 StatusOr<bool> Joiner::BindToList() {
   const std::string digest =
-      Digest(StrCat(responder_->token_digest(), ListText(view_.list), " ", config_.name));
+      Digest(StrCat(responder_->token_digest(), ConfirmationText(view_), " ", config_.name));
   if (record_.list_digest == digest) return true;
   if (!record_.list_digest.empty()) {
     RETURN_IF_ERROR(SaveWithNewId(record_, IsPromotable(record_.id)));
@@ -340,12 +445,18 @@ StatusOr<Duration> Joiner::Step() {
   }
   const Decision decision = Decide(view_);
   view_.proposed.clear();
-  if (decision.confirms_list) {
+  // The ID of a founder that resumes a restore must have confirmed the same origin before.
+  if (decision.confirms_list || decision.restores) {
     ASSIGN_OR_RETURN(const bool bound, BindToList());
     if (!bound) return Duration::zero();
   }
-  view_.self.confirmed_list = decision.confirms_list ? ListText(view_.list) : "";
+  view_.self.confirmed_list = decision.confirms_list ? ConfirmationText(view_) : "";
   responder_->Publish(view_.self, view_.others);
+  // The backup may change while the member waits for its peers or for other settings.
+  if (deps_.hooks.backup != nullptr && decision.kind == Decision::Kind::kWait &&
+      decision.reason != Reason::kStarting && deps_.clock->Now() >= next_backup_check_) {
+    view_.origin.reset();
+  }
   return Act(decision);
 }
 
@@ -359,17 +470,15 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
       view_.proposed = decision.plan.members;
       break;
     case Decision::Kind::kCreate:
-      RETURN_IF_ERROR(CreateLog(decision.plan));
+      RETURN_IF_ERROR(CreateLog(decision.plan, decision.restores));
       break;
     case Decision::Kind::kStart:
       outcome_ = {.has_data = false, .peers = decision.plan.members};
       break;
     case Decision::Kind::kDiscard:
-      RETURN_IF_ERROR(directory_.DiscardBlankLog());
-      LOG_WARN("auto-join discarded a bootstrap that cannot complete",
-               {"cluster-id", HexId(view_.self.cluster)});
-      RETURN_IF_ERROR(BecomeEmpty({.id = NewMemberId(*deps_.random, true)}));
-      break;
+      return Discard();
+    case Decision::Kind::kCheckBackup:
+      return CheckBackup();
   }
   return Duration::zero();
 }

@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "server/config.h"
+#include "server/join/backup_source.h"
 #include "server/join/decision.h"
 #include "server/join/directory.h"
 #include "server/peer/join_port.h"
@@ -35,6 +36,8 @@ struct Hooks {
   std::function<void(const std::string& reason)> on_wait;
   // Called before the start fails because an operator has removed the member.
   std::function<void()> on_removed;
+  // Consulted before the member founds a cluster. If it is null, a new cluster starts empty.
+  BackupSource* backup = nullptr;
 };
 
 // The result of joining, with which the member starts Raft.
@@ -88,10 +91,16 @@ class Joiner {
   // Returns false if the ID has confirmed another list, and had to be replaced.
   StatusOr<bool> BindToList();
   StatusOr<Duration> Act(const Decision& decision);
-  Status CreateLog(const ClusterPlan& plan);
+  Status CreateLog(const ClusterPlan& plan, bool restores = false);
+  StatusOr<Duration> Discard();
   StatusOr<Duration> AskLeader(const Decision& decision);
   StatusOr<Duration> Wait(Reason reason, const std::string& detail);
   Status GiveUpReplacement();
+
+  StatusOr<Duration> CheckBackup();
+  // Sets view_.origin, or restores the backup so that the next call can set it.
+  Status DetermineOrigin();
+  Status RestoreBackup(const std::string& point);
 
   const Deps deps_;
   const Config& config_;
@@ -106,6 +115,12 @@ class Joiner {
   std::optional<Reason> logged_reason_;
   TimePoint next_log_;
   std::optional<Outcome> outcome_;
+
+  bool has_restored_log_ = false;  // In kPrepared: BlankLog::restored.
+  std::optional<RestoredFile> restored_file_;
+  std::string restored_point_;  // The result of BackupSource::ChoosePoint for `restored_file_`.
+  Status backup_error_;         // The result of the last check of the backup.
+  TimePoint next_backup_check_;
 };
 
 // Updates the metric that shows a copy of damaged files, and returns true if there is one.

@@ -26,7 +26,7 @@ constexpr size_t kMaxListItems = 128;
 constexpr std::array<std::string_view, 4> kPhaseNames = {"empty", "prepared", "running", "damaged"};
 constexpr std::array<std::string_view, 5> kVerdictNames = {"wait", "confirm_former", "removed",
                                                            "not_a_member", "assigned"};
-constexpr std::array<std::string_view, 16> kReasonNames = {"starting",
+constexpr std::array<std::string_view, 19> kReasonNames = {"starting",
                                                            "no_list",
                                                            "not_listed",
                                                            "single_member",
@@ -41,8 +41,11 @@ constexpr std::array<std::string_view, 16> kReasonNames = {"starting",
                                                            "former_member_active",
                                                            "learner_limit",
                                                            "url_unverified",
-                                                           "refused"};
-static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kRefused) + 1);
+                                                           "refused",
+                                                           "backup_exists",
+                                                           "backup_failed",
+                                                           "restoring"};
+static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kRestoring) + 1);
 
 // Reads the fields of one JSON object. An invalid or missing field sets `*error` and yields a
 // default value.

@@ -34,7 +34,7 @@ struct State {
   bool has_data = false;
   MemberId leader;
   std::vector<MemberInfo> members;
-  // In kEmpty: the URLs of its list of members, if it is willing to found a cluster with them.
+  // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
 
   friend bool operator==(const State&, const State&) = default;
@@ -70,6 +70,10 @@ enum class Reason {
   kLearnerLimit,
   kUrlUnverified,
   kRefused,
+  // A leader never sends these, because earlier releases would reject them.
+  kBackupExists,
+  kBackupFailed,
+  kRestoring,
 };
 std::string_view NameOf(Reason reason);
 

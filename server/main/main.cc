@@ -34,6 +34,8 @@
 #include "server/jobs/auto_compactor.h"
 #include "server/join/settings.h"
 #include "server/main/auto_tls.h"
+#include "server/main/backup_bootstrap.h"
+#include "server/main/backup_target.h"
 #include "server/main/certificate_files.h"
 #include "server/main/check_config.h"
 #include "server/main/cpu_report.h"
@@ -153,7 +155,8 @@ std::vector<server::tls::CertificateFile> AllCertificateFiles(
 }
 
 // Runs the checks of Serve in the same order, without writing files or using the network.
-Status CheckConfig(server::Config config, const server::discovery::Options& discovery) {
+Status CheckConfig(server::Config config, const server::discovery::Options& discovery,
+                   const server::backup::Options& backup) {
   if (!EnoughDescriptors()) return absl::FailedPreconditionError(kTooFewDescriptors);
   if (const Status locked = config.memory_mlock ? server::LockMemory() : Status(); !locked.ok()) {
     // This is not an error, because a service usually has other limits than a shell.
@@ -171,6 +174,7 @@ Status CheckConfig(server::Config config, const server::discovery::Options& disc
   if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
+  RETURN_IF_ERROR(server::OpenBackupTarget(backup).status());
   RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
   return server::CheckBootstrapSettings(config, discovery);
 }
@@ -182,7 +186,7 @@ int ReportCheck(const server::flags::Outcome& outcome) {
     if (outcome.exit_code != 0) std::fputs("The configuration is invalid.\n", stderr);
     return outcome.exit_code;
   }
-  const Status status = CheckConfig(*outcome.config, outcome.discovery);
+  const Status status = CheckConfig(*outcome.config, outcome.discovery, outcome.backup);
   log::Flush();  // Warnings must precede the result.
   if (status.ok()) {
     std::puts("The configuration is valid.");
@@ -204,6 +208,7 @@ void MarkRemoved(const server::Config& config, Env& env) {
 StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& config,
                                                      const server::Dependencies& dependencies,
                                                      const server::discovery::Options& discovery,
+                                                     const server::backup::Options& backup,
                                                      std::unique_ptr<api::FrontEnd>* front) {
   std::optional<server::WaitingPort> waiting;
   server::join::Hooks hooks;
@@ -215,6 +220,11 @@ StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& confi
   hooks.on_removed = [&] { MarkRemoved(config, *dependencies.env); };
   if (!discovery.domain.empty()) {
     hooks.discover = [&] { return server::discovery::LookUpCluster(discovery, config); };
+  }
+  std::optional<server::BackupBootstrap> bootstrap;
+  if (dependencies.backup != nullptr) {
+    hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
+                                      dependencies.clock);
   }
   return server::OpenMember(config, dependencies, hooks);
 }
@@ -232,7 +242,7 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
 StatusOr<int> Serve(server::Config config, const server::discovery::Options& discovery,
-                    bool profiles, StopSignals& signals) {
+                    const server::backup::Options& backup, bool profiles, StopSignals& signals) {
   RETURN_IF_ERROR(server::PreparePeerTls(&config));
   RETURN_IF_ERROR(server::PrepareClientTls(&config));
   api::FrontEndOptions front_options = FrontEndOptionsOf(config);
@@ -251,6 +261,7 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
+  ASSIGN_OR_RETURN(const auto backup_target, server::OpenBackupTarget(backup));
   LogStart(config, retention);
   server::ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
@@ -268,9 +279,10 @@ StatusOr<int> Serve(server::Config config, const server::discovery::Options& dis
                                              .new_random = [] { return NewSystemRandom(); },
                                              .memory = &memory,
                                              .peers = peers.get(),
+                                             .backup = backup_target.get(),
                                              .on_end = on_removed};
   ASSIGN_OR_RETURN(const std::unique_ptr<server::Server> opened,
-                   OpenServer(config, dependencies, discovery, &front));
+                   OpenServer(config, dependencies, discovery, backup, &front));
   if (front == nullptr) {
     ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
   }
@@ -330,7 +342,7 @@ int Main(int argc, char** argv) {
   StatusOr<int> ended = EXIT_FAILURE;
   {
     StopSignals signals;
-    ended = Serve(config, outcome.discovery, outcome.profiles, signals);
+    ended = Serve(config, outcome.discovery, outcome.backup, outcome.profiles, signals);
   }
   if (!ended.ok()) return FailStart(ended.status());
   if (*ended != 0) StopSignals::EndBy(*ended);

@@ -101,6 +101,9 @@ void ApplyStage::Take(std::vector<LogEntry>& entries) {
     CHECK_EQ(entry.index, batch_index_ + 1);
     const size_t results = batch_.results.size();
     entries_.Apply(entry, rows, &batch_);
+    if (entry.term != batch_term_ && output_.on_term_changed) {
+      output_.on_term_changed(entry.index, entry.term);
+    }
     batch_index_ = entry.index;
     batch_term_ = entry.term;
     batch_bytes_ += LogBytes(entry);

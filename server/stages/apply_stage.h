@@ -56,6 +56,9 @@ class ApplyStage : public Stage {
     std::function<void(Index, raftpb::ConfChange)> on_conf_change;
     std::function<void(Index)> on_applied;
     std::function<void(Term)> on_term_started;
+    // Optional. Receives each entry whose term differs from that of the entry or snapshot before
+    // it, ahead of on_applied.
+    std::function<void(Index, Term)> on_term_changed;
     // Signals that a compaction was applied and the compactor has work.
     std::function<void()> on_compaction;
     // Replaces the store, and all state derived from it, with the database received for this

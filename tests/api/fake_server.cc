@@ -233,6 +233,8 @@ class FakeServer::FakeDatabase final : public server::DatabaseExport {
     return server_.read_error;
   }
   uint64_t bytes() const override { return server_.database_bytes; }
+  Index index() const override { return Index(1); }
+  Revision revision() const override { return server_.revision(); }
   const std::string& storage_version() const override { return version_; }
   Error Read(size_t size, std::string* bytes) override {
     if (read_ + size > server_.readable_bytes) return Error::kInternal;

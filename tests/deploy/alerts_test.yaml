@@ -127,3 +127,44 @@ tests:
             exp_annotations:
               summary: b has replaced itself because its files were damaged
               description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md.
+  - name: a backup that falls behind, and one that recovers from a short outage
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_backup_age_seconds{job="a", instance="a"}', values: 0+60x70}
+      - {series: 'kvorum_backup_age_seconds{job="a", instance="isolated"}', values: 0x70}
+      - {series: 'kvorum_backup_age_seconds{job="b", instance="b"}', values: 20x15 60+60x4 1x49}
+      - {series: 'kvorum_backup_failures_total{job="a", instance="a"}', values: 0+2x70}
+      - {series: 'kvorum_backup_failures_total{job="b", instance="b"}', values: 0x15 2+2x4 10x49}
+      - {series: 'kvorum_backup_gaps_total{job="a", instance="a"}', values: 0x4 1x65}
+      - {series: 'kvorum_backup_gaps_total{job="b", instance="b"}', values: 0x70}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: kvorumBackupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: The backup of a lacks the writes of the last 20m 0s
+              description: Run kvorumctl status. See docs/continuous-backup.md.
+      - {eval_time: 60m, alertname: kvorumBackupFarBehind}
+      - eval_time: 70m
+        alertname: kvorumBackupFarBehind
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a}
+            exp_annotations:
+              summary: The backup of a is more than an hour behind
+              description: Save a snapshot, and run kvorumctl status. See docs/continuous-backup.md.
+      - eval_time: 22m
+        alertname: kvorumBackupFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: a}
+            exp_annotations:
+              summary: a keeps failing to access its backup
+              description: Its server log gives the error. See docs/continuous-backup.md.
+      - eval_time: 20m
+        alertname: kvorumBackupGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: The backup of a has a gap, whose revisions cannot be restored
+              description: kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md.
+      - {eval_time: 70m, alertname: kvorumBackupGap}

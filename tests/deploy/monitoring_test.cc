@@ -69,8 +69,11 @@ std::set<std::string> Missing(const std::vector<std::string>& queries, const std
 
 TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   const ScratchDir dir;
+  const std::string backup = dir.path() + "/backup";
+  std::filesystem::create_directory(backup);
   Cluster cluster({.dir = dir.path(),
-                   .extra_args = {"--metrics=extensive", "--peer-auto-tls", "--auto-join"},
+                   .extra_args = {"--metrics=extensive", "--peer-auto-tls", "--auto-join",
+                                  "--backup-url=file://" + backup},
                    .peer_scheme = "https"});
   cluster.Start();
   EXPECT_EQ(cluster.Etcdctl(0, {"put", "a", "1"}).exit_code, 0);

@@ -109,10 +109,11 @@ kvorum_test_parts(e2e_test
     e2e_tracing_test tracing_test.cc 300
     units_test units_test.cc 120)
 target_compile_definitions(e2e_test PRIVATE
+  KVORUMUTL_PROGRAM="$<TARGET_FILE:kvorumutl>"
   LARGE_HOST_LIBRARY="$<TARGET_FILE:large_host>"
   STALLED_DISK_LIBRARY="$<TARGET_FILE:stalled_disk>"
   OTHER_NAME_SERVER_LIBRARY="$<TARGET_FILE:other_name_server>")
-add_dependencies(e2e_test large_host stalled_disk other_name_server)
+add_dependencies(e2e_test kvorumutl large_host stalled_disk other_name_server)
 
 # Runbook tests, which run the commands that operators type. Each runs for seconds.
 kvorum_library(kvorum_e2e_runbook SOURCES runbook.cc DEPS kvorum_e2e GTest::gmock)

@@ -1,5 +1,7 @@
-// Checks that data directories written by earlier releases (see formats/write) open without loss.
+// Checks that data directories written by earlier releases (see formats/write) open without loss,
+// and that their continuous backups (see formats/write-backup) can be restored.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -75,6 +77,33 @@ INSTANTIATE_TEST_SUITE_P(Formats, FormatTest,
                          ::testing::Values(Format{"1", {}},
                                            Format{"1-users", {"--user=root:secret"}}),
                          [](const auto& info) { return "Number" + std::to_string(info.index); });
+
+TEST(BackupLayoutTest, RestoresTheBackupOfAnEarlierRelease) {
+  const ScratchDir dir;
+  const std::string path = kFormats + "backup-1";
+  ASSERT_EQ(RunCommand({"tar", "-C", dir.path(), "-xJf", path + ".tar.xz"}).exit_code, 0);
+  const auto backup = [&](std::vector<std::string> args) {
+    args.insert(args.begin(), {KVORUMUTL_PROGRAM, "backup"});
+    args.insert(args.end(), {"file://" + dir.path() + "/backup", "--key-file", dir.path() + "/key",
+                             "--work-dir", dir.path()});
+    const CommandResult result = RunCommand(args);
+    EXPECT_EQ(result.exit_code, 0) << result.err;
+    return result.out;
+  };
+  EXPECT_THAT(backup({"verify", "--all"}),
+              ::testing::ContainsRegex("Base snapshots: 2, .* matching hashes: 2"));
+  for (const bool middle : {true, false}) {
+    std::ifstream file(path + (middle ? "-middle.txt" : ".txt"));
+    const std::string before(std::istreambuf_iterator<char>(file), {});
+    ASSERT_NE(before, "");
+    const std::string data_dir = dir.path() + (middle ? "/middle" : "/latest");
+    std::vector<std::string> args = {"restore", "--data-dir", data_dir};
+    if (middle) args.emplace_back("--to-revision=40");
+    backup(args);
+    const Member member({.data_dir = data_dir});
+    EXPECT_EQ(QueryAgain(before, member), before);
+  }
+}
 
 }  // namespace
 }  // namespace kvorum::e2e

@@ -30,6 +30,7 @@ function(kvorum_fuzz source)
   kvorum_label(${name}_fuzz unit)
 endfunction()
 
+kvorum_fuzz(backup_fuzz.cc DEPS kvorum_backup_format)
 kvorum_fuzz(boltfile_fuzz.cc DEPS kvorum_mvcc)
 kvorum_fuzz(config_file_fuzz.cc DEPS kvorum_server_flags)
 kvorum_fuzz(flags_fuzz.cc DEPS kvorum_server_flags)

@@ -78,6 +78,9 @@ kvorum_test(server_join_test
     join/messages_test.cc
     join/settings_test.cc
   DEPS kvorum_server kvorum_testing)
+kvorum_test(backup_bootstrap_test
+  SOURCES main/backup_bootstrap_test.cc
+  DEPS kvorum_backup_bootstrap)
 kvorum_test(server_threads_test
   SOURCES shared_state_test.cc threads_test.cc
   DEPS kvorum_server kvorum_testing
@@ -123,7 +126,7 @@ kvorum_test(server_power_cut_test
   TIMEOUT 900
   LABELS unit crash)
 kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
-foreach(part auth discovery lease flags http tls peer)
+foreach(part auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -5,6 +5,7 @@ kvorum_test(utl_test
     cli/console_log_test.cc
     cli/output_test.cc
     cli/progress_test.cc
+    commands/backup_test.cc
     commands/check_test.cc
     commands/defrag_test.cc
     commands/export_test.cc

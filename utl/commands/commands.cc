@@ -3,6 +3,7 @@
 #include "base/build_info.h"
 #include "cli/program.h"
 #include "server/version.h"
+#include "utl/commands/backup_command.h"
 #include "utl/commands/check_command.h"
 #include "utl/commands/defrag.h"
 #include "utl/commands/export.h"
@@ -65,6 +66,7 @@ cli::Command EtcdutlCommands(const std::string& name) {
        .run = PrintVersion},
   };
   if (extended) {
+    root.commands.push_back(BackupCommand());
     root.commands.push_back(CheckCommand());
     root.commands.push_back(ExportCommand());
   }

@@ -48,6 +48,8 @@ class Restorer {
         member_dir_(JoinPath(options.data_dir, "member")),
         snap_dir_(JoinPath(member_dir_, "snap")) {}
 
+  // Plans the cluster and checks the directories.
+  Status Prepare();
   Status Run();
 
  private:
@@ -75,12 +77,14 @@ class Restorer {
 
 Status Restorer::CheckDirectories() {
   ASSIGN_OR_RETURN(const bool has_data_dir, env_.CheckExists(options_.data_dir));
-  if (has_data_dir && !IsUnusedDirectory(env_, options_.data_dir)) {
+  if (has_data_dir && !IsUnusedDirectory(env_, options_.data_dir, options_.ignored_entry)) {
     return absl::AlreadyExistsError(
         StrCat("data-dir ", GoQuote(options_.data_dir), " not empty or could not be read"));
   }
   ASSIGN_OR_RETURN(const bool has_wal_dir, env_.CheckExists(options_.wal_dir));
-  if (!has_wal_dir || IsUnusedDirectory(env_, options_.wal_dir)) return absl::OkStatus();
+  if (!has_wal_dir || IsUnusedDirectory(env_, options_.wal_dir, options_.ignored_entry)) {
+    return absl::OkStatus();
+  }
   return absl::AlreadyExistsError(StrCat("wal-dir ", GoQuote(options_.wal_dir), " exists"));
 }
 
@@ -218,9 +222,13 @@ Status Restorer::Write(File& snapshot) {
   return absl::OkStatus();
 }
 
-Status Restorer::Run() {
+Status Restorer::Prepare() {
   ASSIGN_OR_RETURN(cluster_, PlanRestoredCluster(options_.cluster, *context_.clock));
-  RETURN_IF_ERROR(CheckDirectories());
+  return CheckDirectories();
+}
+
+Status Restorer::Run() {
+  RETURN_IF_ERROR(Prepare());
   LogStep("restoring snapshot");
   RETURN_IF_ERROR(OpenSnapshot());
   // The file is read to verify its hash, to size the new file, and to write it.
@@ -235,6 +243,13 @@ Status Restorer::Run() {
 }
 
 }  // namespace
+
+Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandContext& context) {
+  if (options.bump_revision > static_cast<uint64_t>(kRevisionMax)) {
+    return absl::InvalidArgumentError("--bump-revision would exceed the maximum revision");
+  }
+  return WithGoErrorText(Restorer(options, context).Prepare());
+}
 
 Status Restore(const RestoreOptions& options, const cli::CommandContext& context) {
   return WithGoErrorText(Restorer(options, context).Run());

@@ -35,7 +35,13 @@ struct RestoreOptions {
   // If nonzero, the revision is increased by this amount, and all earlier revisions are marked as
   // compacted.
   uint64_t bump_revision = 0;
+  // The name of the caller's temporary directory, which the two directories may contain.
+  std::string ignored_entry;
 };
+
+// Returns the error with which Restore would reject the directories or the cluster's flags. It
+// neither reads the snapshot nor writes anything.
+Status CheckRestoreOptions(const RestoreOptions& options, const cli::CommandContext& context);
 
 // Restores the snapshot. Errors have etcdutl's messages. FailedPrecondition means that the file is
 // not a database, a case in which etcdutl panics. On error, everything that was created is removed.

@@ -91,6 +91,41 @@ persistence:
   size: 8Gi
   annotations: {}
 
+# The continuous backup; see docs/continuous-backup.md.
+backup:
+  # s3://BUCKET/PREFIX, or file:///DIR with existingClaim. "" disables the backup.
+  url: ""
+  # How far back the backup can be restored. "0" keeps everything.
+  retention: 168h
+  baseInterval: 6h
+  # For file:///DIR: a PersistentVolumeClaim that every pod mounts at DIR, usually ReadWriteMany.
+  existingClaim: ""
+  s3:
+    # The URL of a service other than AWS, such as https://minio.example.com:9000.
+    endpoint: ""
+    region: ""
+    # A Secret with a credentials file in AWS's format. A change needs no restart.
+    existingSecret: ""
+    credentialsFilename: credentials
+    # A Secret with the endpoint's CA bundle, if the image does not trust that CA.
+    existingCASecret: ""
+    caFilename: ca.crt
+  encryption:
+    # A Secret with the key file. Keep a copy elsewhere: no restore is possible without it.
+    existingSecret: ""
+    keyFilename: keys
+  # What the pods do if none of them has data and a backup exists: refuse waits, restore restores the
+  # backup, and empty starts without data. A change of this value or of those under "restore"
+  # restarts no pod.
+  bootstrap: refuse
+  restore:
+    # A name from `kvorumutl backup list`, or latest. It is required if there are several timelines.
+    timeline: ""
+    # 0 is the end of the timeline.
+    revision: 0
+    # Use 1000000000 if the client is a Kubernetes API server.
+    bumpRevision: 0
+
 resources:
   requests: {cpu: 200m, memory: 512Mi}
   limits: {memory: 1Gi}

@@ -54,6 +54,7 @@ func TestMain(m *testing.M) {
 type member struct {
 	*peers.Server
 	pb.KVClient
+	pb.LeaseClient
 	pb.ClusterClient
 	pb.MaintenanceClient
 	pb.AuthClient
@@ -127,8 +128,8 @@ func (c *cluster) connect(server *peers.Server) *member {
 		}))
 	must(c.t, err)
 	m := &member{
-		server, pb.NewKVClient(conn), pb.NewClusterClient(conn), pb.NewMaintenanceClient(conn),
-		pb.NewAuthClient(conn), c.t,
+		server, pb.NewKVClient(conn), pb.NewLeaseClient(conn), pb.NewClusterClient(conn),
+		pb.NewMaintenanceClient(conn), pb.NewAuthClient(conn), c.t,
 	}
 	c.t.Cleanup(func() {
 		conn.Close()

@@ -28,6 +28,7 @@ var variants = map[string]string{
 replicaCount: 1
 auth: {client: {secureTransport: false}, peer: {secureTransport: false}}
 persistence: {enabled: false}
+backup: {url: "file:///backup", existingClaim: "123", retention: 0}
 podAntiAffinityPreset: ""
 resources: null`,
 	"stopped": `
@@ -42,6 +43,12 @@ auth:
   rbac: {existingSecret: "123", existingSecretPasswordKey: "true"}
   client: {existingSecret: server, existingRootSecret: root, caFilename: ca.pem}
   peer: {existingSecret: peer, allowedCN: [a, b]}
+backup:
+  url: s3://bucket/prefix
+  s3: {endpoint: "https://s3.test:9000", region: "1", existingSecret: "1", existingCASecret: ca}
+  encryption: {existingSecret: keys, keyFilename: "true"}
+  bootstrap: restore
+  restore: {timeline: latest, revision: 12345678901, bumpRevision: 1000000000}
 autoCompactionMode: revision
 autoCompactionRetention: 10000000
 extraEnvVars: [{name: ETCD_LOG_LEVEL, value: debug}]

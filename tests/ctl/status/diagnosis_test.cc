@@ -247,5 +247,37 @@ TEST_F(DiagnosisTest, VersionsAndDowngrades) {
   EXPECT_EQ(Codes(), "member-incomplete! downgrade");
 }
 
+TEST_F(DiagnosisTest, ABackupThatIsBehindOrFailing) {
+  for (size_t i = 0; i < 3; ++i) state(i).backup = {.timeline = "t", .age_milliseconds = 70'000};
+  state(0).backup = {.uploading = true, .timeline = "t", .age_milliseconds = 60'000};
+  EXPECT_EQ(Codes(), "");
+  state(0).backup->age_milliseconds = 61'000;
+  EXPECT_EQ(Codes(), "backup-behind!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("last 1m1s"));
+  // Another member uploads in place of the failing one.
+  state(0).backup->error = "run `reboot` " + std::string(5000, 'x');
+  state(1).backup = {.uploading = true, .timeline = "t"};
+  EXPECT_EQ(Codes(), "backup-failing!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("member m1: run 'reboot' x"));
+  EXPECT_LT(findings_[0].summary.size(), 600u);
+}
+
+TEST_F(DiagnosisTest, AnIsolatedMemberDoesNotHideTheBackupAge) {
+  state(0).backup = {.uploading = true, .age_milliseconds = 90'000};
+  state(1).backup = state(2).backup = {.uploading = true, .age_milliseconds = 90'000};
+  state(2).backup->age_milliseconds = 0;
+  state(2).leader = MemberId();
+  EXPECT_THAT(Codes(), HasSubstr("backup-behind!"));
+}
+
+TEST_F(DiagnosisTest, BackupSettingsDiffer) {
+  state(0).backup = {.uploading = true, .timeline = "t"};
+  state(1).backup.emplace();
+  EXPECT_EQ(Codes(), "backup-partial!");
+  EXPECT_EQ(findings_[0].members, std::vector{state(2).id});
+  state(2).backup = {.timeline = "u"};
+  EXPECT_EQ(Codes(), "backup-timelines-differ!");
+}
+
 }  // namespace
 }  // namespace kvorum::ctl

@@ -32,14 +32,32 @@ TEST(ReportTest, RowsShowWhatIsKnown) {
 TEST(ReportTest, JsonOfAHealthyCluster) {
   const ClusterView view = HealthyView(1);
   EXPECT_EQ(StatusJson(view, {}),
-            R"({"clusterID":"c1","health":"healthy","members":[{"id":"a1","name":"m1",)"
+            R"({"clusterID":"c1","health":"healthy","backup":null,)"
+            R"("members":[{"id":"a1","name":"m1",)"
             R"("role":"leader","isLearner":false,"peerURLs":["http://m1:2380"],)"
             R"("clientURLs":["http://m1:2379"],"alarms":[],"status":{"endpoint":"http://m1:2379",)"
             R"("program":"kvorum","etcdVersion":"3.7.4","kvorumVersion":"1.2.3","leader":"a1",)"
             R"("raftTerm":2,"raftIndex":10000,"raftAppliedIndex":10000,"lag":0,"dbSize":20000000,)"
             R"("dbSizeInUse":10000000,"dbSizeQuota":2000000000,"diskFree":50000000000,)"
-            R"("certificates":[]}}],"findings":[]})"
+            R"("certificates":[],"backup":null}}],"findings":[]})"
             "\n");
+}
+
+TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {
+  ClusterView view = HealthyView();
+  EXPECT_THAT(StatusText(view, {}), ::testing::Not(HasSubstr("Backup")));
+  for (Member& member : view.members)
+    member.state->backup = {.timeline = "t", .revision = Revision(5)};
+  EXPECT_THAT(StatusText(view, {}),
+              HasSubstr("Backup: less than 1s behind, at revision 5 of timeline t, as last checked "
+                        "by m1.\n"));
+  view.members[1].state->backup = {
+      .uploading = true, .timeline = "t", .revision = Revision(7), .age_milliseconds = 62'500};
+  EXPECT_THAT(StatusText(view, {}),
+              HasSubstr("Backup: 1m2s behind, at revision 7 of timeline t, uploaded by m2.\n"));
+  EXPECT_THAT(StatusJson(view, {}),
+              HasSubstr(R"("backup":{"uploading":true,"timeline":"t","revision":7,)"
+                        R"("ageSeconds":62.5,"error":null,"member":"a2"})"));
 }
 
 TEST(ReportTest, TextFromTheClusterCannotControlTheTerminal) {
@@ -49,6 +67,7 @@ TEST(ReportTest, TextFromTheClusterCannotControlTheTerminal) {
   MemberState& state = *view.members[0].state;
   state.kvorum_version = hostile;
   state.errors = {hostile};
+  state.backup = {.timeline = hostile, .error = hostile};
   state.certificates = {{.flag = hostile, .subject = hostile}};
   view.alarms = {{state.id, hostile}};
   MakeUnreachable(&view.members[2]);

@@ -11,8 +11,12 @@
 #include <cstring>
 #include <map>
 
+#include "base/sha256.h"
+#include "mvcc/boltfile/writer.h"
 #include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/verify_directory.h"
 #include "server/join/members.h"
+#include "server/join/restored_member.h"
 #include "tests/server/join/fixture.h"
 #include "tests/testing/captured_log.h"
 #include "tests/testing/expect_ok.h"
@@ -693,6 +697,232 @@ TEST_F(JoinerTest, ADamagedRecordYieldsANewId) {
   Start(1);
   EXPECT_NE(StateOf(1).id, first);
   EXPECT_FALSE(env.Exists("/data/damaged"));
+}
+
+// ---- A first start from a backup ----
+
+// A backup whose every point is one empty database.
+class FakeBackup final : public BackupSource {
+ public:
+  explicit FakeBackup(const std::unique_ptr<FaultEnv>* env) : env_(env) {}
+
+  StatusOr<std::string> ChoosePoint() override {
+    ++checks;
+    return point;
+  }
+  StatusOr<RestoredFile> Restore(const std::string& dir, const OnProgress& on_progress) override {
+    ++restores;
+    const RestoredFile file{.path = JoinPath(dir, "snapshot"), .origin = point.value()};
+    during_restore();
+    RETURN_IF_ERROR(on_progress("halfway"));
+    RETURN_IF_ERROR((*env_)->WriteFile(file.path, SnapshotBytes()));
+    return file;
+  }
+
+  StatusOr<std::string> point = "point 1";
+  std::function<void()> during_restore = [] {};
+  int checks = 0;
+  int restores = 0;
+
+ private:
+  static std::string SnapshotBytes() {
+    const auto feed = [](mvcc::boltfile::Writer& writer) {
+      EXPECT_OK(writer.StartBucket("key"));
+      EXPECT_OK(writer.StartBucket("meta"));
+      return writer.Finish().value();
+    };
+    mvcc::boltfile::Writer sizing;
+    std::string bytes;
+    mvcc::boltfile::Writer writer(feed(sizing), [&bytes](std::string_view chunk) {
+      bytes += chunk;
+      return absl::OkStatus();
+    });
+    feed(writer);
+    Sha256 sum;
+    sum.Update(bytes);
+    return bytes + sum.Finish();
+  }
+
+  const std::unique_ptr<FaultEnv>* env_;
+};
+
+class BackupJoinerTest : public JoinerTest {
+ protected:
+  BackupJoinerTest() {
+    for (const uint64_t n : {1, 2, 3}) {
+      hosts_[n].hooks.backup = &backups_.try_emplace(n, &hosts_[n].env).first->second;
+    }
+  }
+
+  FakeBackup& backup(uint64_t n) { return backups_.at(n); }
+  void SetPoint(const StatusOr<std::string>& point) {
+    for (auto& [n, source] : backups_) source.point = point;
+  }
+  // Expects that the members have started from a snapshot, or that all have started empty.
+  void ExpectFounded(bool restored, const std::vector<uint64_t>& members = {1, 2, 3}) {
+    ASSERT_NO_FATAL_FAILURE(ExpectOneCluster(members));
+    for (const uint64_t n : members) {
+      Host& host = hosts_[n];
+      ASSERT_OK_AND_ASSIGN(const auto state, VerifyDataDirectory(*host.env, host.paths()));
+      EXPECT_EQ(state.start.index, Index(restored ? 3 : 0)) << n;
+      EXPECT_EQ(state.applied.has_value(), restored) << n;
+      EXPECT_FALSE(host.joiner->outcome()->has_data) << n;
+      EXPECT_FALSE(host.env->Exists(RestoreDir(host.paths()))) << n;
+    }
+  }
+  // Runs until only member 1 has written its WAL, and returns its cluster ID.
+  ClusterId FoundHalfway() {
+    StartAll({1, 2, 3});
+    Run([this] {
+      return !StateOf(2).confirmed_list.empty() && !StateOf(3).confirmed_list.empty();
+    });
+    while (!hosts_[1].HasWal() && hosts_[1].joiner) Step(1);
+    EXPECT_FALSE(hosts_[2].HasWal() || hosts_[3].HasWal());
+    return hosts_[1].Identity().cluster;
+  }
+
+  std::map<uint64_t, FakeBackup> backups_;
+};
+
+TEST_F(BackupJoinerTest, RestoresOnlyOnceEveryListedMemberIsKnownToBeEmpty) {
+  StartAll({1, 2});
+  Run();
+  ExpectWaiting(1, "peer_unreachable");
+  EXPECT_EQ(backup(1).checks, 0);
+  Start(3);
+  Run();
+  ExpectFounded(/*restored=*/true);
+  EXPECT_EQ(backup(1).restores, 1);
+}
+
+TEST_F(BackupJoinerTest, AWipedMemberOfARunningClusterIgnoresTheBackup) {
+  LoseMember3();
+  Start(3);
+  Run();
+  ExpectJoined(3);
+  EXPECT_EQ(backup(3).checks, 0);
+}
+
+TEST_F(BackupJoinerTest, WaitsUntilItKnowsThatThereIsNoBackup) {
+  hosts_[3].hooks.backup = nullptr;
+  SetPoint(absl::UnavailableError("timeout"));
+  StartAll({1, 2, 3});
+  Run();
+  ExpectWaiting(1, "backup_failed: timeout");
+  SetPoint(absl::AlreadyExistsError("found"));
+  Run();
+  ExpectWaiting(1, "backup_exists");
+  ExpectWaiting(3, "starting");
+  EXPECT_LE(backup(1).checks, 9);
+  SetPoint("");
+  Run();
+  ExpectFounded(/*restored=*/false);
+}
+
+TEST_F(BackupJoinerTest, FoundersMustAgreeOnThePoint) {
+  StartAll({1, 2, 3});
+  for (const char* const other : {"", "point 2"}) {
+    backup(3).point = other;
+    Run();
+    for (const uint64_t n : {1, 2, 3}) EXPECT_FALSE(hosts_[n].HasWal());
+    Run([this] { return hosts_[1].reason.starts_with("settings_differ"); });
+    EXPECT_THAT(hosts_[1].reason, HasSubstr("this member restores point 1"));
+  }
+  SetPoint("point 2");
+  Run();
+  ExpectFounded(/*restored=*/true);
+}
+
+TEST_F(BackupJoinerTest, ABackupThatIsStillGrowingIsNotUsed) {
+  hosts_[1].config.initial_cluster = ListOf({1});
+  hosts_[1].config.auto_join_bootstrap = true;
+  backup(1).during_restore = [this] { backup(1).point->append("0"); };
+  Start(1);
+  Run();
+  EXPECT_FALSE(hosts_[1].HasWal());
+  EXPECT_GT(backup(1).restores, 1);
+}
+
+TEST_F(BackupJoinerTest, AClusterThatAppearsCancelsTheRestore) {
+  hosts_[3].config.initial_cluster = ListOf({3});
+  hosts_[3].config.auto_join_bootstrap = true;
+  backup(3).during_restore = [this] {
+    EXPECT_EQ(hosts_[3].reason, "restoring: point 1");
+    LoseMember3();
+    hosts_[3].handlers.on_raft_request({UrlOf(2)});
+  };
+  Start(3);
+  Run([this] { return backup(3).restores > 0; });
+  EXPECT_THAT(hosts_[3].reason, HasSubstr("has contacted this member"));
+  Run();
+  ExpectJoined(3);
+  EXPECT_FALSE(hosts_[3].env->Exists(RestoreDir(hosts_[3].paths())));
+}
+
+TEST_F(BackupJoinerTest, RestartedFoundersResumeTheSameCluster) {
+  const ClusterId cluster = FoundHalfway();
+  StartAll({1, 2, 3});
+  Run();
+  ExpectFounded(/*restored=*/true);
+  EXPECT_EQ(hosts_[1].Identity().cluster, cluster);
+}
+
+// Either would have the ID and the Raft log of a founder, but other data.
+TEST_F(BackupJoinerTest, AFounderThatRestartsWithOtherFlagsStaysOut) {
+  FoundHalfway();
+  hosts_[2].hooks.backup = nullptr;
+  backup(3).point = "point 2";
+  StartAll({2, 3});
+  Run();
+  EXPECT_FALSE(hosts_[2].HasWal() || hosts_[3].HasWal());
+}
+
+TEST_F(BackupJoinerTest, AnUnusedRestoreIsDiscardedOnlyWhileTheBackupExists) {
+  const ClusterId first = FoundHalfway();
+  Wipe(2);
+  Wipe(3);
+  SetPoint("");
+  StartAll({1, 2, 3});
+  Run();
+  EXPECT_EQ(hosts_[1].Identity().cluster, first);
+  EXPECT_THAT(hosts_[1].reason, HasSubstr("keeps its restored copy"));
+  SetPoint("point 1");
+  StartAll({2, 3});
+  Run();
+  ExpectFounded(/*restored=*/true);
+  EXPECT_NE(hosts_[1].Identity().cluster, first);
+}
+
+TEST_F(BackupJoinerTest, AFounderSurvivesACrashAtEveryStep) {
+  ForEachCrash([this](const auto& arm) {
+    arm(hosts_[1]);
+    StartAll({1, 2, 3});
+    Run();
+    // A failed restore is retried instead of ending the process.
+    if (hosts_[1].reason.starts_with("backup_failed")) hosts_[1].error = absl::AbortedError("");
+    Stop(1);
+    if (!Reboot(1)) return false;
+    Start(1);
+    Run();
+    ExpectFounded(/*restored=*/true);
+    return true;
+  });
+}
+
+TEST_F(BackupJoinerTest, DiscardingARestoreSurvivesACrashAtEveryStep) {
+  ForEachCrash([this](const auto& arm) {
+    FoundHalfway();
+    Wipe(2);
+    Wipe(3);
+    StartAll({2, 3});
+    arm(hosts_[1]);
+    Run([this] { return !hosts_[1].joiner || StateOf(1).phase == Phase::kEmpty; });
+    if (!Reboot(1)) return false;
+    Start(1);
+    Run();
+    ExpectFounded(/*restored=*/true);
+    return true;
+  });
 }
 
 }  // namespace

@@ -137,7 +137,8 @@ check_password() {
   ctl "the root password cannot be checked" "$ETCDCTL_ENDPOINTS" auth status && return
   case $output in *"authentication failed"*)
     fail "the cluster rejects the root password in the Secret. The chart does not change the
-password of a running cluster; use 'etcdctl user passwd root'. See docs/helm.md."
+password of a running cluster, and a restored cluster has the password of its backup. Correct the
+Secret, or use 'etcdctl user passwd root'. See docs/helm.md."
     ;;
   esac
   return 1

@@ -41,8 +41,10 @@ if [ -e "$data/member/REMOVED" ]; then
   sync "$volume"
 fi
 
-# A single member has no peer to tell it that a cluster exists. A hook records that instead.
-if [ "$REPLICAS" = 1 ] && [ "$INSTALLATION" != "${BOOTSTRAPPED:-}" ]; then
+# A single member has no peer to tell it that a cluster exists. A hook records that instead. A
+# member that restores a backup may create its cluster again.
+if [ "$REPLICAS" = 1 ] &&
+  { [ "$INSTALLATION" != "${BOOTSTRAPPED:-}" ] || [ "${ETCD_BACKUP_BOOTSTRAP:-}" = restore ]; }; then
   export ETCD_AUTO_JOIN_BOOTSTRAP="${ETCD_AUTO_JOIN_BOOTSTRAP:-true}"
 fi
 

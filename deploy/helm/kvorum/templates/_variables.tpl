@@ -39,6 +39,7 @@ ETCD_PEER_CERT_ALLOWED_CN: {{ include "kvorum.literal" (join "," $peer.allowedCN
 {{- else }}
 ETCD_AUTO_JOIN_INSECURE: "true"
 {{- end }}
+{{- include "kvorum.backupVariables" . }}
 ETCDCTL_ENDPOINTS: {{ $clientURL }}
 {{ include "kvorum.credentials" (dict "root" . "optional" false) }}
 SERVICE_URL: {{ include "kvorum.serviceURL" . }}

@@ -20,6 +20,21 @@
   {{- end }}
 {{- end }}
 
+{{- with .Values.backup }}
+  {{- if and (not .url) (eq .bootstrap "restore") }}
+    {{- fail "backup.bootstrap=restore requires backup.url" }}
+  {{- end }}
+  {{- if and .existingClaim (hasPrefix "s3:" .url) }}
+    {{- fail "backup.existingClaim requires a backup.url of the form file:///DIR" }}
+  {{- end }}
+  {{- if hasPrefix "file:///var/lib/etcd/" (print .url "/") }}
+    {{- fail "backup.url cannot be on a member's own volume, because all members write one backup, which must outlive them" }}
+  {{- end }}
+  {{- if and (hasPrefix "file:" .url) (not .existingClaim) (not $.Values.extraVolumeMounts) }}
+    {{- fail "a backup.url of the form file:///DIR requires backup.existingClaim, or a shared volume in extraVolumeMounts" }}
+  {{- end }}
+{{- end }}
+
 {{- range .Values.extraEnvVars }}
   {{- if eq .name "ETCD_FORCE_NEW_CLUSTER" }}
     {{- fail "extraEnvVars cannot set ETCD_FORCE_NEW_CLUSTER, because each pod would become a cluster of its own; see \"Recover from quorum loss\" in docs/helm.md" }}

@@ -13,3 +13,13 @@ data:
   initialCluster: {{ join "," $members | quote }}
   peerURL: {{ quote $peerURL }}
   installation: {{ include "kvorum.installation" . | quote }}
+  {{- with .Values.backup }}
+  {{- if .url }}
+  backupBootstrap: {{ .bootstrap }}
+  {{- end }}
+  {{- if and .url (eq .bootstrap "restore") }}
+  restoreTimeline: {{ quote .restore.timeline }}
+  restoreRevision: {{ int64 .restore.revision | quote }}
+  restoreBumpRevision: {{ int64 .restore.bumpRevision | quote }}
+  {{- end }}
+  {{- end }}

@@ -5,6 +5,9 @@
 {{- if and $existing.immutable $given (ne $given $stored) }}
   {{- fail (printf "the Secret %s has a generated root password; change the password with 'etcdctl user passwd root', and delete the Secret, before you set auth.rbac.rootPassword" $existing.metadata.name) }}
 {{- end }}
+{{- if and (eq .Values.backup.bootstrap "restore") (not (or $given $stored)) }}
+  {{- fail "a restored cluster keeps the root password of its backup, so the chart cannot generate one; set auth.rbac.rootPassword or auth.rbac.existingSecret to that password" }}
+{{- end }}
 # The password is part of the data, so this Secret outlives the release, as the volumes do.
 apiVersion: v1
 kind: Secret

@@ -3,6 +3,7 @@
 {{- $client := .Values.auth.client }}
 {{- $peer := .Values.auth.peer }}
 {{- $roles := concat ($client.secureTransport | ternary (list "server" "root") list) ($peer.secureTransport | ternary (list "peer") list) }}
+{{- $backupVolumes := include "kvorum.backupVolumes" . | trim }}
 {{- $variables := include "kvorum.memberVariables" . | fromYaml }}
 {{- range .Values.extraEnvVars }}{{ $_ := unset $variables .name }}{{ end }}
 apiVersion: apps/v1
@@ -75,16 +76,22 @@ spec:
             {{- range $roles }}
             - {name: {{ . }}-tls, mountPath: /tls/{{ . }}, readOnly: true}
             {{- end }}
+            {{- with include "kvorum.backupMounts" . | trim }}
+            {{- nindent 12 . }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or $roles .Values.extraVolumes (not .Values.persistence.enabled) }}
+      {{- if or $roles $backupVolumes .Values.extraVolumes (not .Values.persistence.enabled) }}
       volumes:
         {{- range $roles }}
         {{- include "kvorum.tlsVolume" (dict "root" $ "role" . "optional" false) | nindent 8 }}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
+        {{- end }}
+        {{- with $backupVolumes }}
+        {{- nindent 8 . }}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

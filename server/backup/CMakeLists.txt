@@ -1,0 +1,4 @@
+# The continuous backup. Start reading at target.h.
+foreach(part store format catalog restore upload)
+  add_subdirectory(${part})
+endforeach()

@@ -1,0 +1,15 @@
+# Restores and verifies a backup. Start reading at restore.h.
+kvorum_library(kvorum_backup_restore
+  SOURCES
+    hash_checker.cc
+    merged_log.cc
+    missing_entries.cc
+    replay.cc
+    replica.cc
+    restore.cc
+    segment_reader.cc
+    snapshot_output.cc
+    verify.cc
+  DEPS
+    kvorum_backup_catalog kvorum_backup_format kvorum_server kvorum_mvcc kvorum_proto kvorum_base
+    absl::time)

@@ -1,0 +1,76 @@
+#include "server/backup/restore/hash_checker.h"
+
+#include <utility>
+
+#include "base/strings.h"
+#include "proto/backup.pb.h"
+#include "server/backup/catalog/catalog.h"
+#include "server/backup/format/envelope.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+constexpr uint64_t kMaxCheckpointBytes = 64 << 10;
+
+}  // namespace
+
+Status HashChecker::List(Revision from) {
+  ASSIGN_OR_RETURN(const auto names, ListCheckpoints(*request_.store, request_.timeline));
+  for (const CheckpointName& name : names) {
+    if (name.revision >= from) unread_.push_back(name);
+  }
+  return absl::OkStatus();
+}
+
+StatusOr<HashChecker::Recorded> HashChecker::ReadNext() {
+  const CheckpointName name = unread_.front();
+  unread_.pop_front();
+  const std::string object = name.Path(request_.timeline);
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   ReadObject(*request_.store, *request_.keys, object, kMaxCheckpointBytes));
+  backuppb::Checkpoint checkpoint;
+  if (!checkpoint.ParseFromString(bytes) || Revision(checkpoint.revision()) != name.revision) {
+    return absl::DataLossError(StrCat(object, " is not a hash of the revision in its name"));
+  }
+  return Recorded{.object = object,
+                  .revision = name.revision,
+                  .compacted = Revision(checkpoint.compact_revision()),
+                  .hash = checkpoint.hash()};
+}
+
+Status HashChecker::SkipBefore(Revision revision) {
+  while (!unread_.empty() && unread_.front().revision < revision) {
+    RETURN_IF_ERROR(ReadNext().status());
+  }
+  return absl::OkStatus();
+}
+
+Status HashChecker::Compare(const Recorded& recorded, const mvcc::Store& store) {
+  ASSIGN_OR_RETURN(const mvcc::HashKvResult result, store.HashKv(recorded.revision));
+  if (result.error != mvcc::Error::kNone || result.compacted != recorded.compacted) {
+    return absl::OkStatus();
+  }
+  if (result.hash != recorded.hash) {
+    return absl::DataLossError(StrCat("hash mismatch at revision ", recorded.revision.value(),
+                                      ": the restored state has ", result.hash, ", but ",
+                                      recorded.object, " records ", recorded.hash));
+  }
+  ++checked_;
+  return absl::OkStatus();
+}
+
+Status HashChecker::Check(const mvcc::Store& store) {
+  while (!unread_.empty() && unread_.front().revision <= store.current_revision()) {
+    ASSIGN_OR_RETURN(Recorded recorded, ReadNext());
+    waiting_.push_back(std::move(recorded));
+  }
+  if (waiting_.empty()) return absl::OkStatus();
+  const Revision compacted = store.compacted_revision();
+  for (const Recorded& recorded : waiting_) {
+    if (recorded.compacted == compacted) RETURN_IF_ERROR(Compare(recorded, store));
+  }
+  std::erase_if(waiting_, [&](const Recorded& hash) { return hash.compacted <= compacted; });
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::server::backup

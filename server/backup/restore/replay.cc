@@ -1,0 +1,70 @@
+#include "server/backup/restore/replay.h"
+
+#include <algorithm>
+
+#include "base/files/durable_dirs.h"
+#include "base/strings.h"
+#include "server/backup/restore/reporting.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+constexpr uint64_t kEntriesPerProgressReport = 256;
+
+// Fails if a segment holds the last entry of the base snapshot with another term.
+Status CheckLogMatchesBase(const std::string& base, MergedLog& log, const Replica& replica) {
+  ASSIGN_OR_RETURN(const MergedLog::Entry* const last, log.Find(replica.index()));
+  if (last == nullptr || last->entry.term == replica.term()) return absl::OkStatus();
+  return absl::DataLossError(StrCat("conflicting objects: ", base, " and ", *last->object,
+                                    " differ in the term of entry ", replica.index().value()));
+}
+
+}  // namespace
+
+StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan, MergedLog& log,
+                          HashChecker& hashes, Replica& replica) {
+  const mvcc::Store& store = replica.store();
+  RETURN_IF_ERROR(CheckLogMatchesBase(plan.base.Path(request.timeline), log, replica));
+  RETURN_IF_ERROR(hashes.Check(store));
+  Timestamp time = plan.base.time;
+  while (replica.index() < plan.last && store.current_revision() != plan.point.revision) {
+    if (const uint64_t done = replica.index() - plan.base.index;
+        done % kEntriesPerProgressReport == 0) {
+      RETURN_IF_ERROR(
+          ReportProgress(request, {.phase = RestoreProgress::Phase::kReplay,
+                                   .done = done,
+                                   .total = std::max(done, plan.expected - plan.base.index)}));
+    }
+    const Index index = replica.index() + 1;
+    ASSIGN_OR_RETURN(const MergedLog::Entry* const next, log.Require(index));
+    if (next == nullptr) {
+      return absl::NotFoundError(StrCat("the segment with entry ", index.value(), " of timeline ",
+                                        request.timeline, " was deleted during the replay"));
+    }
+    if (plan.point.time && next->time > *plan.point.time) break;
+    RETURN_IF_ERROR(replica.Apply(next->entry),
+                    StrCat("cannot apply entry ", index.value(), " of ", *next->object));
+    time = std::max(time, next->time);
+    RETURN_IF_ERROR(hashes.Check(store));
+    if (replica.NeedsSettling()) RETURN_IF_ERROR(replica.Settle());
+  }
+  RETURN_IF_ERROR(replica.Settle());
+  return Restored{.base = plan.base,
+                  .index = replica.index(),
+                  .revision = store.current_revision(),
+                  .time = time,
+                  .hashes_checked = hashes.checked()};
+}
+
+Status InWorkDirectory(const RestoreRequest& request, const std::function<Status()>& work) {
+  Env& env = *request.env;
+  RETURN_IF_ERROR(env.CreateDirs(ParentDir(request.work_dir)), "cannot create the work directory");
+  RETURN_IF_ERROR(env.CreateDir(request.work_dir), "cannot create the work directory");
+  Status result = work();
+  if (const Status removed = env.RemoveAll(request.work_dir); !removed.ok()) {
+    ReportWarning(request, StrCat("cannot remove the work directory: ", removed.message()));
+  }
+  return result;
+}
+
+}  // namespace kvorum::server::backup

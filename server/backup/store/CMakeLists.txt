@@ -1,0 +1,21 @@
+# The object stores of a backup: a directory or an S3 bucket. Start reading at object_store.h.
+pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+kvorum_library(kvorum_backup_store
+  SOURCES
+    blocking_client.cc
+    credentials.cc
+    detached_threads.cc
+    file_store.cc
+    object_directory.cc
+    object_name.cc
+    open_store.cc
+    s3_client.cc
+    s3_error.cc
+    s3_store.cc
+    s3_transfer.cc
+    signature.cc
+    store_url.cc
+    xml.cc
+  DEPS
+    kvorum_server_http kvorum_server_tls kvorum_base absl::strings absl::str_format
+    absl::synchronization absl::time OpenSSL::Crypto PkgConfig::EXPAT)

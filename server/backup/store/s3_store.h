@@ -1,0 +1,39 @@
+#pragma once
+// The ObjectStore of an s3:// URL.
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "base/status.h"
+#include "server/backup/store/object_store.h"
+#include "server/backup/store/store_url.h"
+
+namespace kvorum::server::http {
+class Resolver;
+}
+
+namespace kvorum::server::backup {
+
+// Only tests change these values.
+struct S3Options {
+  int attempts = 4;
+  // The delay doubles with each retry, and jitter shortens it by up to half.
+  Duration first_backoff = std::chrono::milliseconds(200);
+  // The limit for an established connection that makes no progress.
+  Duration stall_timeout = std::chrono::seconds(30);
+  // The limit for one attempt, which an upload extends by its size. No retry starts after this
+  // time.
+  Duration request_timeout = std::chrono::minutes(2);
+  size_t min_part_bytes = 8 << 20;
+  size_t range_bytes = 8 << 20;
+  std::shared_ptr<http::Resolver> resolver;  // If null, the system's resolver is used.
+};
+
+// Validates the URL, the credentials and the CA bundle, without contacting the endpoint.
+StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url,
+                                                   const GetVariable& variable,
+                                                   const S3Options& options = {});
+
+}  // namespace kvorum::server::backup

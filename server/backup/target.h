@@ -1,0 +1,29 @@
+#pragma once
+// The continuous backup. Members upload base snapshots and segments of committed Raft entries to an
+// object store, and a restore replays the segments on a base snapshot. The folders, from the lowest
+// to the highest:
+//
+//   store/    Object stores: a directory or an S3 bucket.
+//   format/   The names, encryption and contents of objects (format.md).
+//   catalog/  The listing and the retention of a backup.
+//   restore/  The replay, for kvorumutl and for the first start of a cluster.
+//   upload/   The jobs of a running member.
+//
+// docs/design/backup.md gives the reasons for the design.
+
+#include <memory>
+
+#include "server/backup/format/keys.h"
+#include "server/backup/store/object_store.h"
+#include "server/backup_config.h"
+
+namespace kvorum::server::backup {
+
+// Where and how one process writes its backup.
+struct Target {
+  std::unique_ptr<ObjectStore> store;
+  KeyRing keys;
+  Schedule schedule;
+};
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,66 @@
+#pragma once
+// BaseUploader does the slow work of the uploading member. It takes base snapshots, records hashes,
+// checks that the newest chain is whole, and applies the retention.
+//
+// It pauses as long as it works, and blocks on the target, so it needs a stage of its own.
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/random.h"
+#include "server/backup/format/envelope.h"
+#include "server/backup/upload/member.h"
+#include "server/backup/upload/progress.h"
+#include "server/stages/job_stage.h"
+
+namespace kvorum::server::backup {
+
+class BaseUploader : public Job {
+ public:
+  // The references must outlive this.
+  BaseUploader(const LocalMember& member, const ApplyHistory& history, Progress& progress,
+               std::unique_ptr<Random> random);
+
+  TimePoint Step(TimePoint now) override;
+  // Makes the next step the last one. Thread-safe.
+  void Stop() { stopped_ = true; }
+
+ private:
+  // A base snapshot in progress.
+  struct Transfer {
+    std::string timeline;
+    BaseName name;
+    std::unique_ptr<DatabaseExport> database;
+    std::unique_ptr<EnvelopeWriter> writer;  // Null while the export is planned.
+  };
+
+  // Returns true if more work is due.
+  StatusOr<bool> Work(TimePoint now);
+  bool BaseIsDue(const TimelineState& timeline) const;
+  Status ContinueTransfer();
+  Status RecordHash(const std::string& timeline);
+  Status CheckChain(const TimelineState& timeline);
+  // Returns true if more objects have expired.
+  StatusOr<bool> DeleteExpired();
+  UploadId NewUploadId() { return {member_.id, random_->Next()}; }
+
+  const LocalMember& member_;
+  const Target& target_;
+  const ApplyHistory& history_;
+  Progress& progress_;
+  const std::unique_ptr<Random> random_;
+
+  std::optional<Transfer> transfer_;
+  bool base_wanted_ = false;  // The newest base snapshot is missing or has another key.
+  bool hash_wanted_ = false;
+  bool deletion_wanted_ = false;
+  Revision hashed_;
+  TimePoint next_hash_ = TimePoint::min();
+  TimePoint next_audit_ = TimePoint::min();
+  Duration backoff_{0};
+  std::atomic<bool> stopped_ = false;
+};
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,110 @@
+#include "server/backup/upload/progress.h"
+
+#include <algorithm>
+
+#include "base/log/log.h"
+
+namespace kvorum::server::backup {
+
+TimelineState Progress::timeline() const {
+  absl::MutexLock lock(&mutex_);
+  return timeline_;
+}
+
+void Progress::Learn(const TimelineState& learned, bool may_switch) {
+  const std::optional<TimePoint> oldest_pending = history_.FirstWriteAfter(timeline().last());
+  absl::MutexLock lock(&mutex_);
+  if (learned.name != timeline_.name) {
+    if (!may_switch) return;
+    timeline_ = {.name = learned.name};
+    restorable_ = Revision(0);
+  }
+  if (learned.last() > timeline_.last()) timeline_.tip = learned.tip;
+  if (learned.base && (!timeline_.base || learned.base->index >= timeline_.base->index)) {
+    timeline_.base = learned.base;
+  }
+  timeline_.last_missing = std::max(timeline_.last_missing, learned.last_missing);
+  if (timeline_.NeedsBase()) {
+    if (!unprotected_since_) unprotected_since_ = oldest_pending.value_or(clock_.Now());
+    return;
+  }
+  unprotected_since_.reset();
+  restorable_ = std::max({restorable_, timeline_.base->revision,
+                          timeline_.tip ? timeline_.tip->revision : Revision(0)});
+}
+
+bool Progress::uploading() const {
+  absl::MutexLock lock(&mutex_);
+  return uploading_;
+}
+
+void Progress::SetUploading(bool uploading) {
+  absl::MutexLock lock(&mutex_);
+  uploading_ = uploading;
+}
+
+void Progress::Report(Activity activity, const Status& status) {
+  if (absl::IsCancelled(status)) return;  // The member is stopping.
+  bool changed = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    std::string& error = errors_[static_cast<size_t>(activity)];
+    changed = error.empty() != status.ok();
+    error = status.ok() ? "" : status.ToString(absl::StatusToStringMode::kWithNoExtraData);
+    if (!status.ok()) ++failures_;
+  }
+  if (!changed) return;
+  const char* const part = activity == Activity::kSegments ? "segments" : "base snapshots";
+  if (status.ok()) {
+    LOG_INFO("the backup has recovered", {"part", part});
+  } else {
+    LOG_WARN("the backup failed; will retry", {"part", part}, {"error", status});
+  }
+}
+
+void Progress::CountUpload(uint64_t bytes) {
+  absl::MutexLock lock(&mutex_);
+  uploaded_bytes_ += bytes;
+}
+
+void Progress::CountGap() {
+  absl::MutexLock lock(&mutex_);
+  ++gaps_;
+}
+
+BackupStatus Progress::status() const {
+  std::optional<TimePoint> since = history_.FirstWriteAfter(timeline().last());
+  absl::MutexLock lock(&mutex_);
+  if (unprotected_since_) since = unprotected_since_;
+  return {.uploading = uploading_,
+          .timeline = timeline_.name,
+          .revision = restorable_,
+          .age = since ? clock_.Now() - *since : Duration::zero(),
+          .error = errors_[0].empty() ? errors_[1] : errors_[0]};
+}
+
+void Progress::CollectMetrics(metrics::Samples* samples) const {
+  using Seconds = std::chrono::duration<double>;
+  const BackupStatus now = status();
+  samples->AddGauge("kvorum_backup_age_seconds",
+                    "The age of the oldest write that is not known to be restorable.",
+                    Seconds(now.age).count());
+  samples->AddGauge("kvorum_backup_uploading", "1 if this member uploads the backup, else 0.",
+                    now.uploading ? 1 : 0);
+  samples->AddGauge("kvorum_backup_revision", "The latest revision that is known to be restorable.",
+                    static_cast<double>(now.revision.value()));
+  absl::MutexLock lock(&mutex_);
+  samples->AddGauge("kvorum_backup_last_base_timestamp_seconds",
+                    "The time of the newest base snapshot, or 0 if none is known.",
+                    timeline_.base ? Seconds(timeline_.base->time.time_since_epoch()).count() : 0);
+  samples->AddCounter("kvorum_backup_failures_total", "The number of failed backup operations.",
+                      static_cast<double>(failures_));
+  samples->AddCounter("kvorum_backup_gaps_total",
+                      "The number of times that this member found entries missing from the backup.",
+                      static_cast<double>(gaps_));
+  samples->AddCounter("kvorum_backup_uploaded_bytes_total",
+                      "The stored size of the objects that this member uploaded.",
+                      static_cast<double>(uploaded_bytes_));
+}
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,34 @@
+#include "server/backup/upload/service.h"
+
+#include <utility>
+
+namespace kvorum::server::backup {
+
+Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random)
+    : member_(std::move(member)),
+      history_(*member_.clock, member_.start, member_.start_term),
+      progress_(*member_.clock, history_),
+      segments_(member_, history_, progress_, new_random()),
+      bases_(member_, history_, progress_, new_random()),
+      segment_stage_(*member_.clock),
+      base_stage_(*member_.clock) {
+  segment_stage_.Add(segments_);
+  base_stage_.Add(bases_);
+}
+
+void Service::Start() {
+  segment_thread_.emplace(segment_stage_, "backup-log");
+  base_thread_.emplace(base_stage_, "backup-base");
+}
+
+void Service::Stop() {
+  if (!segment_thread_) return;
+  bases_.Stop();
+  segments_.Finish(member_.clock->Now() + kStopTimeout);
+  member_.target->store->Cancel();
+  bases_.RunSoon();
+  segment_thread_.reset();
+  base_thread_.reset();
+}
+
+}  // namespace kvorum::server::backup

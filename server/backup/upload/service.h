@@ -1,0 +1,44 @@
+#pragma once
+// Service is the continuous backup of a running member. It runs SegmentUploader and BaseUploader on
+// one thread each.
+//
+// The member never waits for it, except briefly at shutdown. The apply stage only updates the
+// history, and the entries are read back from the WAL.
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "server/backup/upload/base_uploader.h"
+#include "server/backup/upload/segment_uploader.h"
+
+namespace kvorum::server::backup {
+
+class Service {
+ public:
+  // How long Stop waits for the upload of the last entries.
+  static constexpr Duration kStopTimeout = std::chrono::seconds(3);
+
+  Service(LocalMember member, const std::function<std::unique_ptr<Random>()>& new_random);
+
+  void Start();
+  // Uploads the last entries if the target responds in time, and cancels the target's store.
+  // REQUIRES: the member fails new read index requests.
+  void Stop();
+
+  ApplyHistory& history() { return history_; }
+  const Progress& progress() const { return progress_; }
+
+ private:
+  const LocalMember member_;
+  ApplyHistory history_;
+  Progress progress_;
+  SegmentUploader segments_;
+  BaseUploader bases_;
+  JobStage segment_stage_;
+  JobStage base_stage_;
+  std::optional<StageThread> segment_thread_;
+  std::optional<StageThread> base_thread_;
+};
+
+}  // namespace kvorum::server::backup

@@ -1,0 +1,39 @@
+#pragma once
+// BackupBootstrap applies --backup-bootstrap and the --backup-restore-* flags to the backup at the
+// target, for a member that is about to found a cluster.
+
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/files/env.h"
+#include "base/status.h"
+#include "server/backup/restore/restore.h"
+#include "server/backup/target.h"
+#include "server/backup_config.h"
+#include "server/join/backup_source.h"
+
+namespace kvorum::server {
+
+class BackupBootstrap final : public join::BackupSource {
+ public:
+  // All pointers must outlive this object.
+  BackupBootstrap(backup::Options::Bootstrap options, const backup::Target* target, Env* env,
+                  const Clock* clock)
+      : options_(std::move(options)), target_(*target), env_(*env), clock_(*clock) {}
+
+  StatusOr<std::string> ChoosePoint() override;
+  StatusOr<join::RestoredFile> Restore(const std::string& dir,
+                                       const OnProgress& on_progress) override;
+
+ private:
+  const backup::Options::Bootstrap options_;
+  const backup::Target& target_;
+  Env& env_;
+  const Clock& clock_;
+  // The last choice.
+  std::string timeline_;
+  backup::RestorePoint point_;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,35 @@
+#include "server/main/backup_target.h"
+
+#include <string>
+#include <utility>
+
+#include "base/files/env.h"
+#include "base/go/go_quote.h"
+#include "base/strings.h"
+#include "server/backup/format/names.h"
+#include "server/backup/store/open_store.h"
+
+namespace kvorum::server {
+
+StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options) {
+  if (options.url.empty()) return nullptr;
+  const std::string& timeline = options.bootstrap.timeline;
+  if (!timeline.empty() && timeline != backup::Options::Bootstrap::kLatestTimeline &&
+      !backup::TimelineStart(timeline)) {
+    return absl::InvalidArgumentError(
+        StrCat("--backup-restore-timeline: ", GoQuote(timeline),
+               " is neither 'latest' nor a name from `kvorumutl backup list`"));
+  }
+  auto target = std::make_unique<backup::Target>();
+  target->schedule = options.schedule;
+  auto store = backup::OpenObjectStore(options.url);
+  RETURN_IF_ERROR(store.status(), "--backup-url");
+  target->store = *std::move(store);
+  if (options.key_file.empty()) return target;
+  StatusOr<backup::KeyRing> keys = backup::KeyRing::Load(PosixEnv(), options.key_file);
+  RETURN_IF_ERROR(keys.status(), "--backup-key-file");
+  target->keys = *std::move(keys);
+  return target;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,110 @@
+package helm
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"strings"
+	"testing"
+
+	"kvorum/tests/compat/peers"
+)
+
+const restore = "--set=backup.bootstrap=restore"
+
+func TestBackupValuesReachTheServer(t *testing.T) {
+	t.Parallel()
+	values := variants["customized"]
+	noPassword := "--set=auth.rbac.create=false,fullnameOverride=kvorum"
+	all := render(t, values, noPassword)
+	set := all["StatefulSet/kvorum"]
+	variables := environment(t, set.container(), "kvorum-0", all)
+	for name, want := range map[string]string{
+		"ETCD_BACKUP_URL": "s3://bucket/prefix", "AWS_ENDPOINT_URL": "https://s3.test:9000", "AWS_REGION": "1",
+		"ETCD_BACKUP_BOOTSTRAP": "restore", "ETCD_BACKUP_RESTORE_TIMELINE": "latest",
+		"ETCD_BACKUP_RESTORE_REVISION": "12345678901", "ETCD_BACKUP_RESTORE_BUMP_REVISION": "1000000000",
+	} {
+		expectEqual(t, name, variables[name], want)
+	}
+
+	// Each file is a key of a Secret, in a mounted directory so that the kubelet updates it.
+	files := map[string]string{}
+	for _, volume := range set.pod().at("volumes").items() {
+		for _, mount := range set.container().at("volumeMounts").items() {
+			if mount.at("name").text() != volume.at("name").text() || mount.at("subPath").Value != nil {
+				continue
+			}
+			for _, item := range volume.at("secret", "items").items() {
+				files[path.Join(mount.at("mountPath").text(), item.at("path").text())] =
+					volume.at("secret", "secretName").text() + "/" + item.at("key").text()
+			}
+		}
+	}
+	for name, want := range map[string]string{
+		"AWS_SHARED_CREDENTIALS_FILE": "1/credentials", "AWS_CA_BUNDLE": "ca/ca.crt", "ETCD_BACKUP_KEY_FILE": "keys/true",
+	} {
+		expectEqual(t, name, files[variables[name]], want)
+	}
+
+	// Leaving the restore mode restarts no pod, and leaves no setting that the server would reject.
+	all = render(t, values, noPassword, "--set=backup.bootstrap=refuse")
+	expectEqual(t, "StatefulSet", all["StatefulSet/kvorum"], set)
+	variables = environment(t, set.container(), "kvorum-0", all)
+	expectEqual(t, "revision", variables["ETCD_BACKUP_RESTORE_REVISION"], "")
+}
+
+func TestBadBackupValuesAreRejected(t *testing.T) {
+	t.Parallel()
+	for values, text := range map[string]string{
+		`backup: {url: "s3://id:secret@bucket"}`:       "/backup/url",
+		`backup: {retention: 7d}`:                      "/backup/retention",
+		`backup: {bootstrap: restore}`:                 "requires backup.url",
+		`backup: {url: "file:///backup"}`:              "requires backup.existingClaim",
+		`backup: {url: "file:///var/lib/etcd/backup"}`: "a member's own volume",
+		`backup: {url: "s3://b/p", existingClaim: a}`:  "requires a backup.url of the form",
+
+		`{backup: {url: "s3://b/p", bootstrap: restore}, auth: {rbac: {create: true}}}`: "keeps the root password",
+	} {
+		_, err := template(t, values, certManager)
+		expectError(t, err, text)
+	}
+}
+
+func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{1, 3} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			t.Parallel()
+			pods := []int{0, 1, 2}[:count]
+			r := installLocally(t, count, withPassword, "--set=backup.existingClaim=claim,backup.url=file://"+t.TempDir())
+			r.start(pods...)
+			r.enableAuthentication(0)
+			check(t, r.postUpgrade(r.render(count)))
+			r.etcdctl(0, "put", "key", "value")
+			peers.Eventually(t, func() string {
+				out, err := output(r.command(r.member(), 0, "sh", "-c",
+					`curl -s "http://${ETCD_LISTEN_METRICS_URLS#http://}/metrics" | grep ^kvorum_backup_`))
+				if !strings.Contains(out, "_revision 2\n") || !strings.Contains(out, "_age_seconds 0\n") {
+					return fmt.Sprint("the backup is behind: ", out, err)
+				}
+				return ""
+			})
+
+			for _, ordinal := range pods {
+				r.pods[ordinal].kill()
+			}
+			for _, ordinal := range pods {
+				check(t, os.RemoveAll(r.volume(ordinal)))
+			}
+			r.live = r.render(count, restore)
+			r.start(pods...)
+			for _, ordinal := range pods {
+				r.enableAuthentication(ordinal)
+				expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "value")
+			}
+			check(t, r.postUpgrade(r.live))
+			expectError(t, r.postUpgrade(r.render(count, "--set-literal=auth.rbac.rootPassword=other")),
+				"the password of its backup")
+		})
+	}
+}

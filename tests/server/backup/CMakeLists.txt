@@ -1,0 +1,3 @@
+foreach(part store format catalog restore upload)
+  add_subdirectory(${part})
+endforeach()
