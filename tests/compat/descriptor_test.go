@@ -48,8 +48,8 @@ var textAsBytes = map[protoreflect.FullName]bool{"membershippb.Attributes": true
 // Of OpenTelemetry's protocol we have the part that a sender needs; tracing_test.go reads what is sent.
 const tracePackage = "opentelemetry.proto.collector.trace.v1"
 
-// ownPackage holds kvorum's own service, which etcd does not have.
-const ownPackage = "kvorumpb"
+// ownPackages hold kvorum's own service and the records of its backup, which etcd does not have.
+var ownPackages = map[protoreflect.FullName]bool{"backuppb": true, "kvorumpb": true}
 
 // Every message, enum, service and extension of proto/ equals the one of the same full name that the
 // original was built from: names, numbers, types, labels, packing, oneofs, streaming, HTTP rules and
@@ -61,7 +61,7 @@ func TestProtoFilesDescribeTheOriginalsWire(t *testing.T) {
 
 	compared := 0
 	for name, d := range have {
-		if p := d.ParentFile().Package(); p == tracePackage || p == ownPackage {
+		if p := d.ParentFile().Package(); p == tracePackage || ownPackages[p] {
 			continue
 		}
 		other, ok := want[name]
