@@ -7,35 +7,22 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kvorum/tests/compat/peers"
 )
 
-func kvorumutl(t *testing.T, args ...string) []byte {
-	t.Helper()
-	var stderr strings.Builder
-	cmd := exec.Command(filepath.Join(filepath.Dir(peers.Kvorum(t)), "kvorumutl"), args...)
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("kvorumutl %q: %v\n%s", args, err, stderr.String())
-	}
-	return out
-}
-
 // restoredHash restores a revision of the only timeline, and returns the hash of the result.
 func restoredHash(t *testing.T, target string, revision int64) uint32 {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "snapshot.db")
-	kvorumutl(t, "backup", "restore", "file://"+target, "--output", file, "--to-revision", fmt.Sprint(revision))
+	file, _ := restoreSnapshot(t, "file://"+target, fmt.Sprint("--to-revision=", revision))
 	var restored struct{ Hash uint32 }
-	must(t, json.Unmarshal(kvorumutl(t, "hashkv", file, "-w", "json"), &restored))
+	must(t, json.Unmarshal(runTool(t, peers.Kvorumutl(t), "hashkv", file, "-w", "json"), &restored))
 	return restored.Hash
 }
 
@@ -48,61 +35,137 @@ func expectTimelines(t *testing.T, target string, want int) {
 	}
 }
 
-func TestBackupRestoresRevisionsAcrossKillsAndOutages(t *testing.T) {
-	t.Parallel()
-	c, target := newBackedUpCluster(t, 3, "--backup-base-interval=1m")
-	leader, _ := c.leader()
-	leader.putBackedUp("key", "first")
-	hashes := map[int64]uint32{}
-	var revisions []int64
-	write := func() {
-		leader, _ = c.leader()
-		lease := retry(t, leader.LeaseGrant, &pb.LeaseGrantRequest{TTL: 3600}).ID
-		for i := range 20 {
-			retry(t, leader.Put, &pb.PutRequest{
-				Key: fmt.Append(nil, "key", rand.IntN(15)), Value: fmt.Append(nil, i), Lease: lease * int64(i%2),
-			})
-			hash := retry(t, leader.HashKV, &pb.HashKVRequest{})
-			hashes[hash.HashRevision] = hash.Hash
-			revisions = append(revisions, hash.HashRevision)
+// awaitBackup waits until all writes so far are restorable, while further writes continue.
+func (c *cluster) awaitBackup() {
+	c.t.Helper()
+	revision := retry(c.t, c.members[0].Range, &pb.RangeRequest{Key: []byte("key")}).Header.Revision
+	peers.Eventually(c.t, func() string {
+		if leader, _ := c.leader(); leader.metric("kvorum_backup_revision") < float64(revision) {
+			return fmt.Sprintf("revision %d is not in the backup", revision)
 		}
-		change(t, leader.LeaseRevoke, &pb.LeaseRevokeRequest{ID: lease}, "not found")
-		change(t, leader.Compact, &pb.CompactionRequest{Revision: leader.header().Revision - 5}, "compacted")
+		return ""
+	})
+}
+
+// awaitBackupFailure waits until another backup operation has failed.
+func (c *cluster) awaitBackupFailure() {
+	c.t.Helper()
+	failures := func() (sum float64) {
+		for _, m := range c.members {
+			sum += m.metric("kvorum_backup_failures_total")
+		}
+		return sum
 	}
-	for round := range 3 {
-		write()
-		if round > 0 {
-			must(t, os.Rename(target, target+".away"))
+	before := failures()
+	peers.Eventually(c.t, func() string {
+		if failures() == before {
+			return "no member has noticed the outage of the target"
 		}
-		write()
-		killed := []*member{leader}
-		if round == 2 { // No running process then knows the terms of the entries that wait.
-			killed = c.members
-		}
-		for _, m := range killed {
-			m.Kill()
-		}
-		launch(killed...)
-		write()
-		if round > 0 {
-			must(t, os.Rename(target+".away", target))
-		}
-	}
-	leader, _ = c.leader()
-	last := leader.putBackedUp("key", "last")
-	hashes[last] = leader.hash()
+		return ""
+	})
+}
+
+func (c *cluster) killAll() {
 	for _, m := range c.members {
 		m.Kill()
+	}
+}
+
+func (c *cluster) crashLeader() {
+	leader, _ := c.leader()
+	leader.Kill()
+	leader.Launch()
+}
+
+func TestBackupRestoresRevisionsAcrossKillsAndOutages(t *testing.T) {
+	t.Parallel()
+	t.Run("Directory", func(t *testing.T) {
+		t.Parallel()
+		testBackupUnderFaults(t, newDirectoryTarget(t), "")
+	})
+	t.Run("EncryptedS3", func(t *testing.T) {
+		t.Parallel()
+		keyFile := filepath.Join(t.TempDir(), "keys")
+		must(t, os.WriteFile(keyFile, []byte(strings.Repeat("1", 64)), 0o600))
+		testBackupUnderFaults(t, newMinioTarget(t), keyFile)
+	})
+}
+
+func testBackupUnderFaults(t *testing.T, target backupTarget, keyFile string) {
+	const (
+		size    = 3
+		maxLoss = 5 * time.Second
+		// The load needs at least maxLoss for this many writes, and longer on a slow host.
+		maxLostWrites = size * int(maxLoss/loadInterval)
+	)
+	rounds, restores := 3, 20
+	if testing.Short() {
+		rounds, restores = 1, 3
+	}
+	var keys []string
+	if keyFile != "" {
+		keys = []string{"--backup-key-file=" + keyFile}
+	}
+	c := newClusterAt(t, mainCA(t).Site, kvorums(size), append(keys, "--client-cert-auth", "--bcrypt-cost=4",
+		"--backup-url="+target.url, "--backup-base-interval=10s")...).start()
+	c.members[0].enableAuth()
+	l := startLoad(t, c.members...)
+	c.awaitBackup()
+	c.members[0].expireLease()
+
+	h := history{cluster: c, load: l}
+	for range rounds {
+		h.step()
+		c.crashLeader()
+		h.step()
+		target.stop()
+		c.awaitBackupFailure()
+		c.crashLeader()
+		h.step()
+		c.killAll() // No running process then knows the terms of the entries that wait.
+		launch(c.members...)
+		h.step()
+		target.start()
+		c.awaitBackup()
+	}
+
+	// The target stays healthy. The members die under load, after more writes than may be lost.
+	c.crashLeader()
+	for end := l.count() + maxLostWrites*6/5; l.count() < end; {
+		l.awaitProgress()
+	}
+	c.killAll()
+	l.stop()
+	l.writers.Wait()
+	snapshot, latest := restoreSnapshot(t, target.url, keys...)
+	lost, span := l.after(latest)
+	t.Logf("the backup ends at revision %d, and lacks %d writes of the last %v", latest, lost, span)
+	if lost > maxLostWrites || span > maxLoss && !testing.Short() {
+		t.Errorf("more than %v of acknowledged writes are lost", maxLoss)
+	}
+
+	// The cluster runs once more, with another target, to report its state at that revision.
+	otherTarget := "--backup-url=" + newDirectoryTarget(t).url
+	for _, m := range c.members {
+		m.AddFlags(otherTarget)
+		m.Launch()
+	}
+	want := c.members[0].stateAt(latest)
+	c.killAll()
+	for _, m := range c.members {
 		m.wipe()
 	}
 
-	expectTimelines(t, target, 1)
-	kvorumutl(t, "backup", "verify", "--all", "file://"+target)
-	rand.Shuffle(len(revisions), func(i, j int) { revisions[i], revisions[j] = revisions[j], revisions[i] })
-	for _, revision := range append(revisions[:20], last) {
-		if got := restoredHash(t, target, revision); got != hashes[revision] {
-			t.Errorf("revision %d is restored with the hash %d; want %d", revision, got, hashes[revision])
-		}
+	runTool(t, peers.Kvorumutl(t), append([]string{"backup", "verify", "--all", target.url}, keys...)...)
+	for _, program := range []peers.Program{peers.KvorumProgram, peers.EtcdProgram} {
+		m, user := expectServed(t, program, snapshot, want), userOfStep(h.steps)
+		retry(t, m.putAs(user), &pb.PutRequest{Key: []byte(user)})
+		m.Kill()
+	}
+	for _, i := range rand.Perm(len(h.states))[:restores] {
+		want := h.states[i]
+		snapshot, _ := restoreSnapshot(t, target.url, append(keys, fmt.Sprint("--to-revision=", want.Revision))...)
+		expectServed(t, peers.KvorumProgram, snapshot, want).Kill()
 	}
 }
 

@@ -45,9 +45,7 @@ func (m *member) putBackedUp(key, value string) int64 {
 
 // relaunchEmpty wipes all members, and launches them with further flags.
 func (c *cluster) relaunchEmpty(flags ...string) {
-	for _, m := range c.members {
-		m.Kill()
-	}
+	c.killAll()
 	for _, m := range c.members {
 		m.wipe()
 		m.AddFlags(flags...)

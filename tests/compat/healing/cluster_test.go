@@ -45,6 +45,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", parallelTests); err != nil {
 		panic(err)
 	}
+	setS3Variables()
 	code := netns.Run(m)
 	removeAuthorities()
 	os.Exit(code)

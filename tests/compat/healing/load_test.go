@@ -3,6 +3,7 @@ package healing
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -26,12 +27,17 @@ type load struct {
 	writers sync.WaitGroup
 
 	mu           sync.Mutex
-	acknowledged map[string]*pb.ResponseHeader
+	acknowledged map[string]acknowledgement
+}
+
+type acknowledgement struct {
+	*pb.ResponseHeader
+	received time.Time
 }
 
 func startLoad(t *testing.T, members ...*member) *load {
 	ctx, stop := context.WithCancel(t.Context())
-	l := &load{t: t, stop: stop, acknowledged: map[string]*pb.ResponseHeader{}}
+	l := &load{t: t, stop: stop, acknowledged: map[string]acknowledgement{}}
 	t.Cleanup(l.writers.Wait)
 	for _, m := range members {
 		l.writers.Go(func() { l.write(ctx, m) })
@@ -47,7 +53,7 @@ func (l *load) write(ctx context.Context, m *member) {
 		key := fmt.Sprintf("%s%s/%d", loadPrefix, m.Name, n)
 		if response, err := once(m.Put, &pb.PutRequest{Key: []byte(key), Value: []byte(key)}); err == nil {
 			l.mu.Lock()
-			l.acknowledged[key] = response.Header
+			l.acknowledged[key] = acknowledgement{response.Header, time.Now()}
 			l.mu.Unlock()
 		}
 	}
@@ -57,6 +63,22 @@ func (l *load) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.acknowledged)
+}
+
+// after returns the number of acknowledged writes after a revision, and the time that they span.
+func (l *load) after(revision int64) (int, time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var times []time.Time
+	for _, write := range l.acknowledged {
+		if write.Revision > revision {
+			times = append(times, write.received)
+		}
+	}
+	if len(times) == 0 {
+		return 0, 0
+	}
+	return len(times), slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare))
 }
 
 // awaitProgress waits until further writes have been acknowledged.
