@@ -124,6 +124,7 @@ func TestWithAPIServer(t *testing.T) {
 	}
 	subtest("secrets", testSecretsSurvive)
 	subtest("addresses", testAddressesCannotChange)
+	subtest("recovery", testValuesOfTheDisasterRecovery)
 	subtest("bootstrap", testReinstallationBootstrapsOnlyWithoutVolumes)
 }
 

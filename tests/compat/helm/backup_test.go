@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,6 +70,28 @@ func TestBadBackupValuesAreRejected(t *testing.T) {
 		_, err := template(t, values, certManager)
 		expectError(t, err, text)
 	}
+}
+
+// This test takes its --set flags from the two Helm commands of docs/disaster-recovery.md.
+func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
+	const timeline = "20260131T080000Z-9f3c02ab"
+	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "disaster-recovery.md"))
+	check(t, err)
+	sets := regexp.MustCompile(`(?m)^  --set "?([^"\s]+)`).FindAllStringSubmatch(
+		strings.ReplaceAll(string(page), "$timeline", timeline), -1)
+	if len(sets) != 2 {
+		t.Fatalf("the page has the flags %q; want two", sets)
+	}
+	setting := func(name string) string { return n.get("configmap/kvorum-members").at("data", name).text() }
+
+	check(t, n.upgrade(noHooks, plaintext, "--set=backup.url=s3://b/p,backup.restore.revision=7", "--set="+sets[0][1]))
+	expectEqual(t, "timeline", setting("restoreTimeline"), timeline)
+	check(t, n.upgrade(noHooks, "--set="+sets[1][1]))
+	expectEqual(t, "mode", setting("backupBootstrap"), "refuse")
+	expectEqual(t, "generation", n.get("statefulset/kvorum").at("metadata", "generation").text(), "1")
+	check(t, n.upgrade(noHooks, restore))
+	expectEqual(t, "timeline of the next restore", setting("restoreTimeline"), "")
+	expectEqual(t, "revision of the next restore", setting("restoreRevision"), "0")
 }
 
 func TestARestoredClusterKeepsItsAuthentication(t *testing.T) {

@@ -1,9 +1,13 @@
 package runbooks
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"kvorum/tests/compat/peers"
 	"kvorum/tests/compat/runbooks/machines"
 )
 
@@ -38,6 +42,74 @@ func TestRestoreFromTheTimersArchive(t *testing.T) {
 	if lost := m.Run(1, "etcdctl get lost"); lost != "" {
 		t.Errorf("the cluster still has a write from after the backup: %s", lost)
 	}
+}
+
+// This test enables the continuous backup, undoes a delete, and recovers from the loss of all hosts.
+func TestDisasterRecovery(t *testing.T) {
+	t.Parallel()
+	target, err := os.MkdirTemp("", "backup-") // The user kvorum cannot enter t.TempDir().
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(target) })
+	m := startThree(t, 3)
+	m.Install("kvorumctl", filepath.Join(filepath.Dir(peers.Kvorum(t)), "kvorumctl"))
+	m.Run(1, "chown kvorum: "+target)
+	set := func(block, variable, value string) string {
+		return regexp.MustCompile(`\b`+variable+`=\S+`).ReplaceAllLiteralString(block, variable+"="+value)
+	}
+	url := "file://" + target
+	operator := m.Run(0, `echo -n "$PWD"`)
+	eventually := func(script string) {
+		t.Helper()
+		peers.Eventually(t, func() string {
+			if out, err := m.Try(1, "url="+url+"\n"+script); err != nil {
+				return script + "\n" + out
+			}
+			return ""
+		})
+	}
+	awaitRevision := func(revision string) {
+		t.Helper()
+		eventually(`kvorumutl backup list "$url" | grep ' to ` + revision + `,'`)
+	}
+
+	enable := blocks(t, "continuous-backup.md", "Enable it")
+	m.MustPaste(0, "cat >credentials <<END\n"+enable[0]+"END\n"+enable[1])
+	if _, ok := m.Paste(0, enable[1]); ok {
+		t.Fatal("repeating the step has replaced the key")
+	}
+	for n := 1; n <= 3; n++ {
+		m.Run(n, "cp "+operator+"/{credentials,keys} .")
+		m.MustPaste(n, set(enable[2], "url", url))
+	}
+	eventually(enable[3])
+
+	m.Run(1, "etcdctl put /app/config 1")
+	awaitRevision("3")
+	before := m.Run(1, `echo -n "$(date -u +%FT%T.%NZ)"; etcdctl del /app/config >/dev/null`)
+	awaitRevision("4")
+	undo := strings.NewReplacer("--output", "--key-file keys --output", "--prefix", "--yes --prefix").Replace(
+		blocks(t, "restore-keys.md", "From the continuous backup")[0])
+	m.MustPaste(1, set(set(undo, "url", url), "time", before))
+	awaitRevision("5")
+
+	m.Each(kill + "systemctl stop kvorum; rm -r /var/lib/kvorum /etc/kvorum ./*; : >/etc/default/kvorum")
+	list := set(blocks(t, "disaster-recovery.md", "Choose the point to restore")[0], "url", url)
+	timeline := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(m.MustPaste(0, list))
+	steps := blocks(t, "disaster-recovery.md", "On hosts")
+	m.MustPaste(0, list+set(steps[0], "timeline", timeline))
+	if _, ok := m.Paste(1, steps[2]); ok {
+		t.Fatal("a member has started without the restored data")
+	}
+	for n := 1; n <= 3; n++ {
+		m.Run(n, "cp "+operator+"/{backup.db,credentials,keys} .")
+		m.MustPaste(n, set(on(n, steps[1]), "url", url))
+		m.MustPaste(n, steps[2])
+	}
+	eventually(strings.TrimSpace(steps[3]) + " | grep '^Backup: .* revision 5 of timeline' | grep -v " + timeline)
+	expectMembers(t, m, 3, "m1", "m2", "m3")
+	m.Run(2, "etcdctl get /app/config --print-value-only | grep -x 1")
 }
 
 func TestBackupDuringANospaceAlarm(t *testing.T) {
