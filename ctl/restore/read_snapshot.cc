@@ -49,7 +49,8 @@ StatusOr<KeySet> ReadSnapshotFile(Env& env, const std::string& path, const std::
       return absl::DataLossError(StrCat("a record after revision ", set.revision, " is corrupt"));
     }
     set.revision = row->revision.main.value();
-    if (!kv.key().starts_with(prefix)) continue;
+    // --bump-revision leaves a record without a key.
+    if (kv.key().empty() || !kv.key().starts_with(prefix)) continue;
     if (row->tombstone) {
       set.keys.erase(kv.key());
     } else {

@@ -96,10 +96,14 @@ std::string BackupParagraph(const ClusterView& view) {
   if (reporter == nullptr) return "";
   const BackupState& backup = *reporter->state->backup;
   std::string line = StrCat("Backup: ", AgeText(backup.age_milliseconds), " behind");
-  if (!backup.timeline.empty()) {
+  if (backup.revision == Revision(0)) {
+    line = "Backup: nothing is known to be restorable";
+  } else if (!backup.timeline.empty()) {
     StrAppend(&line, ", at revision ", backup.revision.value(), " of timeline ", backup.timeline);
   }
-  StrAppend(&line, backup.uploading ? ", uploaded by " : ", as last checked by ",
+  StrAppend(&line,
+            backup.uploading && backup.revision != Revision(0) ? ", uploaded by "
+                                                               : ", as last checked by ",
             NameOf(*reporter));
   return cli::Printable(line) + ".\n\n";
 }

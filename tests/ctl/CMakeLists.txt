@@ -7,5 +7,5 @@ kvorum_test(ctl_test
     status/diagnosis_test.cc
     status/probe_test.cc
     status/report_test.cc
-  DEPS kvorum_ctl)
+  DEPS kvorum_ctl kvorum_mvcc kvorum_testing)
 target_compile_definitions(ctl_test PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

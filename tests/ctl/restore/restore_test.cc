@@ -7,6 +7,10 @@
 
 #include "ctl/restore/apply.h"
 #include "ctl/restore/report.h"
+#include "mvcc/boltfile/writer.h"
+#include "mvcc/revision.h"
+#include "tests/testing/expect_ok.h"
+#include "tests/testing/temp_dir.h"
 
 namespace kvorum::ctl::restore {
 namespace {
@@ -185,6 +189,30 @@ TEST(RestoreKeysTest, ListIsEscapedAndCutShort) {
   EXPECT_TRUE(PlanText(plan, false).starts_with("missing  \\x1b  (create)\n"));
   EXPECT_NE(PlanText(plan, false).find("... and 10 more"), std::string::npos);
   EXPECT_EQ(PlanText(plan, true).find("more"), std::string::npos);
+}
+
+TEST(ReadSnapshotTest, TheRecordOfARevisionBumpIsNotAKey) {
+  mvccpb::KeyValue kv;
+  kv.set_key("a");
+  const auto fill = [&](mvcc::boltfile::Writer& writer) {
+    EXPECT_OK(writer.StartBucket("key"));
+    EXPECT_OK(writer.Add(mvcc::EncodeRowKey({Revision(2)}), kv.SerializeAsString()));
+    EXPECT_OK(writer.Add(mvcc::EncodeRowKey({Revision(1002)}), ""));
+    return writer.Finish().value();
+  };
+  std::string bytes;
+  mvcc::boltfile::Writer sizing;
+  mvcc::boltfile::Writer writer(fill(sizing), [&](std::string_view chunk) {
+    bytes.append(chunk);
+    return absl::OkStatus();
+  });
+  fill(writer);
+  const TempDir dir;
+  ASSERT_OK(PosixEnv().WriteFile(dir / "db", bytes));
+  ASSERT_OK_AND_ASSIGN(const KeySet set, ReadSnapshot(PosixEnv(), dir / "db", ""));
+  EXPECT_EQ(set.revision, 1002);
+  EXPECT_EQ(set.keys.size(), 1);
+  EXPECT_TRUE(set.keys.contains("a"));
 }
 
 }  // namespace

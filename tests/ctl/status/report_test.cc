@@ -46,6 +46,9 @@ TEST(ReportTest, JsonOfAHealthyCluster) {
 TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {
   ClusterView view = HealthyView();
   EXPECT_THAT(StatusText(view, {}), ::testing::Not(HasSubstr("Backup")));
+  view.members[0].state->backup = {.uploading = true, .timeline = "t"};
+  EXPECT_THAT(StatusText(view, {}),
+              HasSubstr("Backup: nothing is known to be restorable, as last checked by m1.\n"));
   for (Member& member : view.members)
     member.state->backup = {.timeline = "t", .revision = Revision(5)};
   EXPECT_THAT(StatusText(view, {}),
