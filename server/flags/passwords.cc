@@ -1,5 +1,7 @@
 #include "server/flags/passwords.h"
 
+#include <algorithm>
+
 namespace kvorum::server::flags {
 namespace {
 
@@ -12,6 +14,10 @@ std::string WithoutUrlCredentials(std::string_view url) {
   const size_t host = scheme == std::string_view::npos ? 0 : scheme + 3;
   const size_t at = url.rfind('@');
   std::string masked(url);
+  // The '?' may be part of a password, or the '@' part of a parameter.
+  if (at != std::string_view::npos && url.find('?') < at) {
+    return masked.substr(0, std::min(host, url.find('?'))).append(kMask);
+  }
   if (at != std::string_view::npos && at >= host) masked.replace(host, at - host, kMask);
   const size_t query = masked.find('?');
   return query == std::string::npos ? masked : masked.substr(0, query + 1).append(kMask);

@@ -30,6 +30,19 @@ Status CheckCredentials(const Credentials& credentials) {
   return absl::OkStatus();
 }
 
+// Returns a value without its quotes and without a comment that follows white space.
+std::string ProfileValue(absl::string_view text) {
+  text = absl::StripAsciiWhitespace(text);
+  if (!text.empty() && (text[0] == '"' || text[0] == '\'')) {
+    const size_t end = text.find(text[0], 1);
+    if (end != text.npos) return std::string(text.substr(1, end - 1));
+  }
+  for (const char* const comment : {" #", "\t#", " ;", "\t;"}) {
+    text = text.substr(0, text.find(comment));
+  }
+  return std::string(absl::StripAsciiWhitespace(text));
+}
+
 StatusOr<Credentials> ReadProfile(const std::string& file, const std::string& profile) {
   ASSIGN_OR_RETURN(const FileInfo info, PosixEnv().Stat(file));
   if (info.size == 0 || info.size > kMaxCredentialsFileBytes) {
@@ -39,7 +52,7 @@ StatusOr<Credentials> ReadProfile(const std::string& file, const std::string& pr
   Credentials credentials;
   bool selected = false;
   bool found = false;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+  for (absl::string_view line : absl::StrSplit(absl::StripPrefix(text, "\xEF\xBB\xBF"), '\n')) {
     line = absl::StripAsciiWhitespace(line);
     if (absl::ConsumePrefix(&line, "[")) {
       selected = absl::StripAsciiWhitespace(line.substr(0, line.find(']'))) == profile;
@@ -47,7 +60,7 @@ StatusOr<Credentials> ReadProfile(const std::string& file, const std::string& pr
     } else if (const size_t equals = line.find('='); selected && equals != line.npos) {
       const std::string key =
           absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals)));
-      const std::string value(absl::StripAsciiWhitespace(line.substr(equals + 1)));
+      const std::string value = ProfileValue(line.substr(equals + 1));
       if (key == "aws_access_key_id") credentials.access_key_id = value;
       if (key == "aws_secret_access_key") credentials.secret_access_key = value;
       if (key == "aws_session_token") credentials.session_token = value;

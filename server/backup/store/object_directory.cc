@@ -153,7 +153,8 @@ Status ObjectDirectory::CheckRoot() {
   const StatusOr<FileInfo> info = env_.Stat(root_);
   if (absl::IsNotFound(info.status())) {
     return absl::FailedPreconditionError(
-        StrCat("the backup directory ", root_, " does not exist; create it, or mount its volume"));
+        StrCat("the backup directory ", root_,
+               " does not exist; check the URL, mount its volume, or create it for a new backup"));
   }
   if (info.ok() && !info->is_directory) {
     return absl::FailedPreconditionError(StrCat(root_, " is not a directory"));

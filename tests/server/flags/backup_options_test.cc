@@ -113,5 +113,13 @@ TEST(BackupOptionsTest, CredentialsInTheUrlAreNotLogged) {
   }
 }
 
+TEST(BackupOptionsTest, AnAtSignAfterAQuestionMarkRevealsNoSecret) {
+  for (const std::string url : {"s3://b/p?user=a@b&key=secret", "s3://id:secret?secret@b/p"}) {
+    const std::string logged = LoggedText(ParseBackupFlags({"--backup-url=" + url}));
+    EXPECT_THAT(logged, HasSubstr("s3://***"));
+    EXPECT_THAT(logged, ::testing::Not(HasSubstr("secret")));
+  }
+}
+
 }  // namespace
 }  // namespace kvorum::server::flags

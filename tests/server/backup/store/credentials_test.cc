@@ -44,5 +44,16 @@ TEST(CredentialsTest, ReadsTheProfileAndFollowsCompleteChanges) {
   EXPECT_EQ(source->Get(), (Credentials{"c", "d"}));
 }
 
+TEST(CredentialsTest, IgnoresABomQuotesAndComments) {
+  const TempDir dir;
+  ASSERT_OK(PosixEnv().WriteFile(dir / "file",
+                                 "\xEF\xBB\xBF[default]\naws_access_key_id = #a;b  # old\n"
+                                 "aws_secret_access_key = \"c #d\" ; new\naws_session_token='e'"));
+  ASSERT_OK_AND_ASSIGN(
+      const auto source,
+      CredentialSource::Open(Variables({{"AWS_SHARED_CREDENTIALS_FILE", dir / "file"}})));
+  EXPECT_EQ(source->Get(), (Credentials{"#a;b", "c #d", "e"}));
+}
+
 }  // namespace
 }  // namespace kvorum::server::backup
