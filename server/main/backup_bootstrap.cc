@@ -1,10 +1,14 @@
 #include "server/main/backup_bootstrap.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "base/log/log.h"
 #include "base/strings.h"
 #include "server/backup/catalog/catalog.h"
+#include "server/backup/restore/latest_timeline.h"
+#include "server/backup/restore/missing_entries.h"
 
 namespace kvorum::server {
 namespace {
@@ -15,9 +19,11 @@ using BootstrapFlags = backup::Options::Bootstrap;
 constexpr int64_t kMaxBumpedRevision = int64_t{1} << 62;
 
 // REQUIRES: `timelines` is not empty.
-StatusOr<std::string> ChooseTimeline(const std::vector<std::string>& timelines,
+StatusOr<std::string> ChooseTimeline(backup::ObjectStore& store,
+                                     const std::vector<std::string>& timelines,
                                      const std::string& wanted) {
   if (wanted == BootstrapFlags::kLatestTimeline || (wanted.empty() && timelines.size() == 1)) {
+    RETURN_IF_ERROR(backup::CheckLatestEndsLast(store, timelines), "--backup-restore-timeline");
     return timelines.back();
   }
   if (wanted.empty()) {
@@ -39,13 +45,12 @@ StatusOr<Index> EndOfTimeline(backup::ObjectStore& store, const std::string& tim
                "with --backup-restore-timeline, or pass --backup-bootstrap=empty"));
   }
   ASSIGN_OR_RETURN(const backup::Chain chain, backup::FollowChain(store, timeline, bases.back()));
-  ASSIGN_OR_RETURN(const auto later,
-                   backup::ListNewestSegments(store, timeline, chain.last + 1, /*limit=*/1));
-  if (later.empty()) return chain.last;
+  ASSIGN_OR_RETURN(const auto missing, backup::FindMissingEntries(store, timeline, chain.last));
+  if (!missing) return chain.last;
   return absl::FailedPreconditionError(
-      StrCat("timeline ", timeline, " reaches revision ", later.back().revision.value(),
-             ", but entry ", chain.last.value() + 1, " is missing; to restore without the later ",
-             "writes, pass --backup-restore-revision=", chain.revision.value()));
+      StrCat("entries ", missing->first.value(), " to ", missing->last.value(), " of timeline ",
+             timeline, " are missing; to restore the state before them, without any later write, ",
+             "pass --backup-restore-revision=", chain.revision.value()));
 }
 
 std::string ProgressText(const backup::RestoreProgress& progress) {
@@ -78,16 +83,21 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
   if (timelines->empty()) {
     const bool named =
         !options_.timeline.empty() && options_.timeline != BootstrapFlags::kLatestTimeline;
-    if (!named && options_.revision == 0) return "";
-    return absl::NotFoundError(
-        "a timeline or revision to restore is set, but there is no backup at --backup-url");
+    if (named || options_.revision != 0) {
+      return absl::NotFoundError(
+          "a timeline or revision to restore is set, but there is no backup at --backup-url");
+    }
+    if (options_.mode == BootstrapFlags::Mode::kRestore && !std::exchange(warned_empty_, true)) {
+      LOG_WARN("there is no backup to restore at --backup-url; a new cluster starts empty");
+    }
+    return "";
   }
   if (options_.mode == BootstrapFlags::Mode::kRefuse) {
     return absl::AlreadyExistsError(
         StrCat("no member has data, but there is a backup at --backup-url (latest timeline: ",
                timelines->back(), ")"));
   }
-  ASSIGN_OR_RETURN(timeline_, ChooseTimeline(*timelines, options_.timeline));
+  ASSIGN_OR_RETURN(timeline_, ChooseTimeline(store, *timelines, options_.timeline));
   if (options_.revision > 0) {
     point_ = {.revision = Revision(options_.revision)};
     return StrCat("revision ", options_.revision, " of timeline ", timeline_);
@@ -100,18 +110,23 @@ StatusOr<std::string> BackupBootstrap::ChoosePoint() {
 StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
                                                       const OnProgress& on_progress) {
   join::RestoredFile file{.path = JoinPath(dir, "snapshot")};
-  ASSIGN_OR_RETURN(const backup::Restored restored,
-                   backup::Restore({.env = &env_,
-                                    .clock = &clock_,
-                                    .store = target_.store.get(),
-                                    .keys = &target_.keys,
-                                    .timeline = timeline_,
-                                    .point = point_,
-                                    .work_dir = JoinPath(dir, "work"),
-                                    .output = file.path,
-                                    .on_progress = [&](const backup::RestoreProgress& progress) {
-                                      return on_progress(ProgressText(progress));
-                                    }}));
+  backup::RestoreRequest request{.env = &env_,
+                                 .clock = &clock_,
+                                 .store = target_.store.get(),
+                                 .keys = &target_.keys,
+                                 .timeline = timeline_,
+                                 .point = point_,
+                                 .work_dir = JoinPath(dir, "work"),
+                                 .output = file.path,
+                                 .parallel_reads = backup::kParallelSegmentReads,
+                                 .memory_limit_bytes = memory_limit_bytes_};
+  request.on_progress = [&](const backup::RestoreProgress& progress) {
+    return on_progress(ProgressText(progress));
+  };
+  request.on_warning = [](const std::string& warning) {
+    LOG_WARN("the restore found a problem in the backup", {"detail", warning});
+  };
+  ASSIGN_OR_RETURN(const backup::Restored restored, backup::Restore(request));
   const int64_t revision = restored.revision.value();
   file.origin =
       StrCat("timeline ", timeline_, " at entry ", restored.index.value(), ", revision ", revision);

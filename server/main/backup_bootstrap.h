@@ -2,6 +2,7 @@
 // BackupBootstrap applies --backup-bootstrap and the --backup-restore-* flags to the backup at the
 // target, for a member that is about to found a cluster.
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -19,8 +20,12 @@ class BackupBootstrap final : public join::BackupSource {
  public:
   // All pointers must outlive this object.
   BackupBootstrap(backup::Options::Bootstrap options, const backup::Target* target, Env* env,
-                  const Clock* clock)
-      : options_(std::move(options)), target_(*target), env_(*env), clock_(*clock) {}
+                  const Clock* clock, int64_t memory_limit_bytes = 0)
+      : options_(std::move(options)),
+        target_(*target),
+        env_(*env),
+        clock_(*clock),
+        memory_limit_bytes_(memory_limit_bytes) {}
 
   StatusOr<std::string> ChoosePoint() override;
   StatusOr<join::RestoredFile> Restore(const std::string& dir,
@@ -31,6 +36,8 @@ class BackupBootstrap final : public join::BackupSource {
   const backup::Target& target_;
   Env& env_;
   const Clock& clock_;
+  const int64_t memory_limit_bytes_;
+  bool warned_empty_ = false;
   // The last choice.
   std::string timeline_;
   backup::RestorePoint point_;

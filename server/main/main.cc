@@ -224,7 +224,7 @@ StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& confi
   std::optional<server::BackupBootstrap> bootstrap;
   if (dependencies.backup != nullptr) {
     hooks.backup = &bootstrap.emplace(backup.bootstrap, dependencies.backup, dependencies.env,
-                                      dependencies.clock);
+                                      dependencies.clock, config.memory_limit_bytes);
   }
   return server::OpenMember(config, dependencies, hooks);
 }

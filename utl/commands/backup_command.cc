@@ -121,6 +121,9 @@ StatusOr<std::optional<RestoreOptions>> DataDirOptionsOf(const cli::FlagValues& 
       return absl::InvalidArgumentError("--output or --data-dir is required");
     return NewDataDirOptions(flags);
   }
+  if (flags.Text("output") == "-") {
+    return absl::InvalidArgumentError("--output needs a file; standard output is not supported");
+  }
   if (given == specs.end()) return std::nullopt;
   return absl::InvalidArgumentError(StrCat("--output and --", given->name, " exclude each other"));
 }
@@ -240,7 +243,7 @@ cli::Command WithBackupFlags(cli::Command command) {
        {.name = "backup-key-file", .help = "Alias of --key-file"},
        {.name = "key-file", .help = "File with the keys of an encrypted backup; list ignores it"},
        {.name = "timeline",
-        .help = "Timeline to use; verify and restore require it if there are several"}});
+        .help = "Timeline to use, or latest; verify and restore require it if there are several"}});
   return command;
 }
 

@@ -47,6 +47,11 @@ StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocati
   return timelines;
 }
 
+const char* CauseText(const MissingEntries& missing) {
+  if (missing.lost) return "are missing from the target";
+  return missing.recorded ? "were never uploaded" : "are only in the next base snapshot";
+}
+
 std::string ListAsText(const std::vector<ListedTimeline>& timelines) {
   if (timelines.empty()) return "There is no backup at this URL.\n";
   std::string text;
@@ -59,9 +64,8 @@ std::string ListAsText(const std::vector<ListedTimeline>& timelines) {
                 chain.revision.value(), ", ", TimestampText(first.time), " to ",
                 TimestampText(chain.time), ", base snapshots: ", chain.bases.size(), "\n");
       if (!missing) continue;
-      StrAppend(&text, missing->recorded ? "  gap" : "  lost", ": entries ", missing->first.value(),
-                " to ", missing->last.value(),
-                missing->recorded ? " were never uploaded\n" : " are missing from the target\n");
+      StrAppend(&text, missing->lost ? "  lost" : "  gap", ": entries ", missing->first.value(),
+                " to ", missing->last.value(), " ", CauseText(*missing), "\n");
     }
   }
   return text;
@@ -78,7 +82,7 @@ std::string ListAsTable(const std::vector<ListedTimeline>& timelines) {
                       TimestampText(first.time), TimestampText(chain.time),
                       range(first.index, chain.last), StrCat(chain.bases.size())});
       if (!missing) continue;
-      rows.push_back({timeline.name, missing->recorded ? "gap" : "lost", "", "", "",
+      rows.push_back({timeline.name, missing->lost ? "lost" : "gap", "", "", "",
                       range(missing->first, missing->last), ""});
     }
   }

@@ -3,19 +3,22 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 
 #include "base/go/go_quote.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "server/backup/catalog/catalog.h"
+#include "server/backup/restore/latest_timeline.h"
 #include "server/backup/store/open_store.h"
+#include "server/backup_config.h"
 
 namespace kvorum::utl {
 namespace {
 
 using server::backup::RestoreProgress;
 
-constexpr size_t kParallelSegmentReads = 16;
 constexpr int kExitSignalBase = 128;
 
 const char* PhaseText(RestoreProgress::Phase phase) {
@@ -32,12 +35,32 @@ const char* PhaseText(RestoreProgress::Phase phase) {
   return "exporting the snapshot";
 }
 
+// Also accepts a pipe, so that a key from a secret manager need not be written to a disk.
+StatusOr<server::backup::KeyRing> LoadKeysOrPipe(Env& env, const std::string& path) {
+  if (std::error_code error; !std::filesystem::is_fifo(path, error)) {
+    return server::backup::KeyRing::Load(env, path);
+  }
+  constexpr std::streamsize kMaxBytes = 1 << 20;
+  std::string text(kMaxBytes, '\0');
+  std::ifstream in(path);
+  if (!in.read(text.data(), kMaxBytes).eof()) {
+    return absl::InvalidArgumentError(
+        StrCat("backup key file ", path, " is unreadable or too large"));
+  }
+  text.resize(in.gcount());
+  return server::backup::KeyRing::Parse(text);
+}
+
 }  // namespace
 
 StatusOr<std::vector<std::string>> SelectTimelines(server::backup::ObjectStore& store,
                                                    const std::string& wanted) {
   ASSIGN_OR_RETURN(std::vector<std::string> timelines, server::backup::ListTimelines(store));
   if (wanted.empty()) return timelines;
+  if (wanted == server::backup::Options::Bootstrap::kLatestTimeline && !timelines.empty()) {
+    RETURN_IF_ERROR(server::backup::CheckLatestEndsLast(store, timelines), "--timeline");
+    return std::vector{timelines.back()};
+  }
   if (std::ranges::find(timelines, wanted) != timelines.end()) return std::vector{wanted};
   return absl::NotFoundError(StrCat("the backup has no timeline ", GoQuote(wanted), "; it has ",
                                     timelines.empty() ? "none" : absl::StrJoin(timelines, ", ")));
@@ -51,8 +74,7 @@ Status BackupSession::LoadKeys() {
     return absl::InvalidArgumentError("--key-file and --backup-key-file name different files");
   }
   if (path.empty() && alias.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(keys_,
-                   server::backup::KeyRing::Load(*context_.env, path.empty() ? alias : path));
+  ASSIGN_OR_RETURN(keys_, LoadKeysOrPipe(*context_.env, path.empty() ? alias : path));
   keys_.accept_unencrypted = flags.Bool("allow-unencrypted");
   return absl::OkStatus();
 }
@@ -108,7 +130,7 @@ server::backup::RestoreRequest BackupSession::NewRequest() {
                 if (progress_) progress_->Hide();
                 *context_.err << "Warning: " << warning << "\n";
               },
-          .parallel_reads = kParallelSegmentReads};
+          .parallel_reads = server::backup::kParallelSegmentReads};
 }
 
 cli::Ending BackupSession::Failure(const Status& error) const {

@@ -294,7 +294,9 @@ StatusOr<const Key*> FindObjectKey(const KeyRing& keys, const EnvelopeHeader& he
   };
   if (header.key_id.empty()) {
     if (keys.keys.empty() || keys.accept_unencrypted) return nullptr;
-    return denied("is not encrypted, although a key was given");
+    return denied(
+        "is not encrypted, although a key was given; if it predates the encryption, use kvorumutl "
+        "with --allow-unencrypted");
   }
   std::string known;
   for (const Key& key : keys.keys) {
@@ -302,7 +304,7 @@ StatusOr<const Key*> FindObjectKey(const KeyRing& keys, const EnvelopeHeader& he
     StrAppend(&known, known.empty() ? "" : ", ", key.id);
   }
   return denied(StrCat("is encrypted with key ", absl::CHexEscape(header.key_id),
-                       known.empty() ? ", but no key was given"
+                       known.empty() ? ", but no key was given with --backup-key-file"
                                      : ", but the wrong key was given: the key file has only ",
                        known));
 }

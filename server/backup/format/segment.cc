@@ -13,16 +13,39 @@
 namespace kvorum::server::backup {
 namespace {
 
-// Fields of backuppb::Segment and backuppb::Entry.
+// Fields of backuppb::Segment, backuppb::Entry and backuppb::ApplySettings.
 constexpr uint64_t kFirstIndexTag = wire::Tag(1, wire::kVarint);
 constexpr uint64_t kEntryTag = wire::Tag(2, wire::kBytes);
 constexpr uint64_t kTermTag = wire::Tag(1, wire::kVarint);
 constexpr uint64_t kTypeTag = wire::Tag(2, wire::kVarint);
 constexpr uint64_t kDataTag = wire::Tag(3, wire::kBytes);
 constexpr uint64_t kTimeTag = wire::Tag(4, wire::kVarint);
+constexpr uint64_t kSettingsTag = wire::Tag(5, wire::kBytes);
+constexpr uint64_t kMinLeaseTtlTag = wire::Tag(1, wire::kVarint);
+constexpr uint64_t kMaxLearnersTag = wire::Tag(2, wire::kVarint);
 
 // Returns the number of bytes that wire::AppendNonZero writes for one of the tags above.
 size_t NonZeroBytes(uint64_t number) { return number == 0 ? 0 : 1 + VarintSize(number); }
+
+// Returns the field Entry.settings, including its tag.
+std::string EncodeSettingsField(const ApplySettings& settings) {
+  std::string message;
+  wire::AppendNonZero(&message, kMinLeaseTtlTag, settings.min_lease_ttl_seconds);
+  wire::AppendNonZero(&message, kMaxLearnersTag, settings.max_learners);
+  std::string field;
+  AppendVarint(&field, kSettingsTag);
+  AppendVarint(&field, message.size());
+  return field + message;
+}
+
+[[nodiscard]] bool DecodeSettings(std::string_view message, ApplySettings* settings) {
+  *settings = {.min_lease_ttl_seconds = 0, .max_learners = 0};
+  return wire::ForEachField(message, [&](const wire::Field& field) {
+    const auto number = static_cast<int64_t>(field.number);
+    if (field.tag == kMinLeaseTtlTag) settings->min_lease_ttl_seconds = number;
+    if (field.tag == kMaxLearnersTag) settings->max_learners = number;
+  });
+}
 
 // Decodes a segment as its chunks arrive, so that it holds no second copy of the entries and stops
 // at the first bad field.
@@ -87,13 +110,17 @@ class SegmentDecoder {
     uint64_t type = 0;
     uint64_t millis = 0;
     std::string_view data;
+    std::optional<std::string_view> settings;
     const bool valid = wire::ForEachField(message, [&](const wire::Field& field) {
       if (field.tag == kTermTag) term = field.number;
       if (field.tag == kTypeTag) type = field.number;
       if (field.tag == kDataTag) data = field.bytes;
       if (field.tag == kTimeTag) millis = field.number;
+      if (field.tag == kSettingsTag) settings = field.bytes;
     });
-    if (!valid) return Invalid(StrCat("entry ", index.value(), " is malformed"));
+    if (!valid || (settings && !DecodeSettings(*settings, &settings_))) {
+      return Invalid(StrCat("entry ", index.value(), " is malformed"));
+    }
     if (type > static_cast<uint64_t>(EntryType::kConfChange)) {
       return Invalid(StrCat("entry ", index.value(), " has the unsupported type ", type));
     }
@@ -103,7 +130,9 @@ class SegmentDecoder {
       return Invalid(StrCat("the time of entry ", index.value(), " is out of order or range"));
     }
     entries_.push_back(
-        {{static_cast<EntryType>(type), Term(term), index, SharedBytes(std::string(data))}, at});
+        {{static_cast<EntryType>(type), Term(term), index, SharedBytes(std::string(data))},
+         at,
+         settings_});
     return absl::OkStatus();
   }
 
@@ -119,6 +148,7 @@ class SegmentDecoder {
   std::string_view unread_;  // A suffix of `buffer_`.
   uint64_t total_bytes_ = 0;
   std::vector<TimedEntry> entries_;
+  ApplySettings settings_;  // The settings of the last entry.
 };
 
 }  // namespace
@@ -135,6 +165,7 @@ std::string EncodeSegment(std::span<const TimedEntry> entries) {
   Index index = entries.front().entry.index;
   wire::AppendNonZero(&out, kFirstIndexTag, index.value());
   Timestamp previous;
+  ApplySettings settings;
   for (const TimedEntry& timed : entries) {
     CHECK_EQ(timed.entry.index, index);
     ++index;
@@ -143,15 +174,19 @@ std::string EncodeSegment(std::span<const TimedEntry> entries) {
     const Timestamp at = std::max(previous, ClampTimestamp(timed.time));
     const uint64_t millis = at == previous ? 0 : at.time_since_epoch().count();
     previous = at;
+    const std::string settings_field =
+        timed.settings == settings ? "" : EncodeSettingsField(timed.settings);
+    settings = timed.settings;
     AppendVarint(&out, kEntryTag);
     AppendVarint(&out, NonZeroBytes(entry.term.value()) + NonZeroBytes(type) +
                            NonZeroBytes(entry.data.size()) + entry.data.size() +
-                           NonZeroBytes(millis));
+                           NonZeroBytes(millis) + settings_field.size());
     wire::AppendNonZero(&out, kTermTag, entry.term.value());
     wire::AppendNonZero(&out, kTypeTag, type);
     wire::AppendNonZero(&out, kDataTag, entry.data.size());
     out.append(entry.data.view());
     wire::AppendNonZero(&out, kTimeTag, millis);
+    out.append(settings_field);
   }
   return out;
 }

@@ -15,9 +15,19 @@
 
 namespace kvorum::server::backup {
 
+// The settings of a member on which the result of an entry depends. The default values are part of
+// the layout.
+struct ApplySettings {
+  int64_t min_lease_ttl_seconds = 2;  // It follows from --election-timeout.
+  int64_t max_learners = 1;
+
+  friend bool operator==(const ApplySettings&, const ApplySettings&) = default;
+};
+
 struct TimedEntry {
   LogEntry entry;
   Timestamp time;  // A time by which the uploading member had applied the entry.
+  ApplySettings settings;
 };
 
 // The largest encoded segment that can be read. It exceeds the largest entry, which has 2 GiB.

@@ -2,6 +2,7 @@
 kvorum_library(kvorum_backup_restore
   SOURCES
     hash_checker.cc
+    latest_timeline.cc
     merged_log.cc
     missing_entries.cc
     replay.cc

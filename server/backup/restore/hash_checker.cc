@@ -6,6 +6,7 @@
 #include "proto/backup.pb.h"
 #include "server/backup/catalog/catalog.h"
 #include "server/backup/format/envelope.h"
+#include "server/backup/restore/reporting.h"
 
 namespace kvorum::server::backup {
 namespace {
@@ -20,6 +21,11 @@ Status HashChecker::List(Revision from) {
     if (name.revision >= from) unread_.push_back(name);
   }
   return absl::OkStatus();
+}
+
+void HashChecker::Sample(const CheckpointName& name) {
+  unread_ = {name};
+  only_warns_ = true;
 }
 
 StatusOr<HashChecker::Recorded> HashChecker::ReadNext() {
@@ -60,6 +66,15 @@ Status HashChecker::Compare(const Recorded& recorded, const mvcc::Store& store) 
 }
 
 Status HashChecker::Check(const mvcc::Store& store) {
+  Status status = CompareApplicable(store);
+  if (status.ok() || !only_warns_ || !IsUnreadableObject(status)) return status;
+  waiting_.clear();
+  ReportWarning(request_,
+                StrCat("the restored keys may differ from the cluster's: ", status.message()));
+  return absl::OkStatus();
+}
+
+Status HashChecker::CompareApplicable(const mvcc::Store& store) {
   while (!unread_.empty() && unread_.front().revision <= store.current_revision()) {
     ASSIGN_OR_RETURN(Recorded recorded, ReadNext());
     waiting_.push_back(std::move(recorded));
@@ -71,6 +86,27 @@ Status HashChecker::Check(const mvcc::Store& store) {
   }
   std::erase_if(waiting_, [&](const Recorded& hash) { return hash.compacted <= compacted; });
   return absl::OkStatus();
+}
+
+std::optional<CheckpointName> NewestHash(std::span<const CheckpointName> names,
+                                         const RestorePoint& limit) {
+  std::optional<CheckpointName> newest;
+  for (const CheckpointName& name : names) {
+    if (name.revision <= limit.revision.value_or(name.revision) &&
+        name.time <= limit.time.value_or(name.time)) {
+      newest = name;
+    }
+  }
+  return newest;
+}
+
+void WarnOfLaterRevision(const RestoreRequest& request, const std::optional<CheckpointName>& hash,
+                         Revision restored) {
+  if (!hash || hash->revision <= restored) return;
+  ReportWarning(request, StrCat("the restored state has revision ", restored.value(),
+                                ", but the cluster had reached revision ", hash->revision.value(),
+                                " by ", TimestampText(hash->time), ", as ",
+                                hash->Path(request.timeline), " records"));
 }
 
 }  // namespace kvorum::server::backup

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,6 +25,9 @@ class HashChecker {
 
   // Lists the hashes of revision `from` and later. Without this call, there is nothing to compare.
   Status List(Revision from);
+  // Instead of List, selects one hash. Its damage or mismatch is only a warning, because a state
+  // that may be wrong is still the best that the backup has.
+  void Sample(const CheckpointName& name);
   // Reads the hashes below `revision` to detect damage, but does not compare them.
   Status SkipBefore(Revision revision);
   // Compares the hashes that have become applicable, and returns DataLoss on a mismatch. Call it
@@ -41,12 +46,23 @@ class HashChecker {
   };
 
   StatusOr<Recorded> ReadNext();
+  Status CompareApplicable(const mvcc::Store& store);
   Status Compare(const Recorded& recorded, const mvcc::Store& store);
 
   const RestoreRequest& request_;
   std::deque<CheckpointName> unread_;  // Ordered by revision.
   std::vector<Recorded> waiting_;      // These wait for their compaction.
   uint64_t checked_ = 0;
+  bool only_warns_ = false;
 };
+
+// Returns the last of `names` that is not after the revision or the time of `limit`. REQUIRES:
+// `names` is ordered by revision.
+std::optional<CheckpointName> NewestHash(std::span<const CheckpointName> names,
+                                         const RestorePoint& limit);
+
+// Warns if `hash` proves that the cluster had a revision after `restored`.
+void WarnOfLaterRevision(const RestoreRequest& request, const std::optional<CheckpointName>& hash,
+                         Revision restored);
 
 }  // namespace kvorum::server::backup

@@ -15,7 +15,10 @@ Status MergedLog::Merge(const SegmentName& name, std::vector<TimedEntry> entries
   for (size_t i = 0; i < entries.size(); ++i) {
     TimedEntry& copy = entries[i];
     if (i == window_.size()) {
-      window_.push_back({.entry = std::move(copy.entry), .time = copy.time, .object = object});
+      window_.push_back({.entry = std::move(copy.entry),
+                         .time = copy.time,
+                         .settings = copy.settings,
+                         .object = object});
       continue;
     }
     Entry& known = window_[i];

@@ -26,6 +26,7 @@ class MergedLog {
   struct Entry {
     LogEntry entry;
     Timestamp time;                             // The earliest time of all copies.
+    ApplySettings settings;                     // The settings of the first copy.
     std::shared_ptr<const std::string> object;  // The first segment that holds the entry.
   };
 

@@ -27,8 +27,8 @@ Index EndOfRecordedGaps(std::vector<GapName> gaps, Index end) {
 
 StatusOr<std::optional<MissingEntries>> FindMissingEntries(ObjectStore& store,
                                                            const std::string& timeline, Index end) {
-  // A running cluster may extend the chain meanwhile. It uploads a base snapshot after the segments
-  // before it, so the base snapshots are listed first.
+  // A running cluster may extend the chain meanwhile. It usually uploads a base snapshot after
+  // the segments before it, so the base snapshots are listed first.
   ASSIGN_OR_RETURN(const std::vector<BaseName> bases, ListBases(store, timeline));
   ASSIGN_OR_RETURN(const std::optional<SegmentName> segment,
                    SegmentCursor::New(store, timeline, end + 1)->Next());
@@ -44,6 +44,7 @@ StatusOr<std::optional<MissingEntries>> FindMissingEntries(ObjectStore& store,
   return MissingEntries{.first = end + 1,
                         .last = last.value_or(recorded),
                         .recorded = recorded >= last.value_or(recorded),
+                        .lost = segment && recorded < last.value_or(recorded),
                         .followed = last.has_value()};
 }
 
@@ -61,8 +62,12 @@ StatusOr<std::string> ReadGapReason(const RestoreRequest& request, const GapName
 std::string ExplainMissingEntries(const RestoreRequest& request, const MissingEntries& missing) {
   const std::string entries = StrCat("entries ", missing.first.value(), " to ",
                                      missing.last.value(), " of timeline ", request.timeline);
-  if (!missing.recorded) {
+  if (missing.lost) {
     return StrCat(entries, " are missing and no gap record explains that, so objects were lost");
+  }
+  if (!missing.recorded) {
+    return StrCat(entries, " are only in a base snapshot; their segments have not been uploaded ",
+                  "or were deleted");
   }
   StatusOr<std::string> reason = absl::NotFoundError("it was deleted");
   for (const GapName& gap :

@@ -13,7 +13,10 @@ namespace kvorum::server::backup {
 struct MissingEntries {
   Index first;
   Index last;
-  bool recorded = false;  // True if gap records cover all of them. Otherwise objects were lost.
+  bool recorded = false;  // True if gap records cover all of them.
+  // True if a later segment exists and they are not recorded. A later base snapshot proves no loss,
+  // because it may overtake a backlog of segments.
+  bool lost = false;
   // True if a segment or a base snapshot follows. Otherwise only a gap record tells of them.
   bool followed = false;
 };

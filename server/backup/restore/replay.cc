@@ -19,6 +19,16 @@ Status CheckLogMatchesBase(const std::string& base, MergedLog& log, const Replic
                                     " differ in the term of entry ", replica.index().value()));
 }
 
+// Returns the entry after the replica's last. If its segment is damaged, the error says how far the
+// backup is intact, which the names of the objects cannot tell.
+StatusOr<const MergedLog::Entry*> NextEntry(MergedLog& log, const Replica& replica) {
+  StatusOr<const MergedLog::Entry*> next = log.Require(replica.index() + 1);
+  if (!absl::IsDataLoss(next.status())) return next;
+  return absl::DataLossError(StrCat(next.status().message(), "; revision ",
+                                    replica.store().current_revision().value(),
+                                    " is the last one before this error"));
+}
+
 }  // namespace
 
 StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan, MergedLog& log,
@@ -36,13 +46,13 @@ StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan,
                                    .total = std::max(done, plan.expected - plan.base.index)}));
     }
     const Index index = replica.index() + 1;
-    ASSIGN_OR_RETURN(const MergedLog::Entry* const next, log.Require(index));
+    ASSIGN_OR_RETURN(const MergedLog::Entry* const next, NextEntry(log, replica));
     if (next == nullptr) {
       return absl::NotFoundError(StrCat("the segment with entry ", index.value(), " of timeline ",
                                         request.timeline, " was deleted during the replay"));
     }
     if (plan.point.time && next->time > *plan.point.time) break;
-    RETURN_IF_ERROR(replica.Apply(next->entry),
+    RETURN_IF_ERROR(replica.Apply(next->entry, next->settings),
                     StrCat("cannot apply entry ", index.value(), " of ", *next->object));
     time = std::max(time, next->time);
     RETURN_IF_ERROR(hashes.Check(store));

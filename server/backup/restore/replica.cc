@@ -1,8 +1,10 @@
 #include "server/backup/restore/replica.h"
 
+#include <limits>
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/random.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
@@ -50,7 +52,11 @@ StatusOr<std::unique_ptr<ReplicatedState>> OpenBaseState(const RestoreRequest& r
                                                          const std::string& database,
                                                          const std::string& dir) {
   Config config;
+  config.memory_limit_bytes = request.memory_limit_bytes;
   config.auth_token_ttl = Duration(1);  // Nobody uses the tokens of replayed logins.
+  // Replica::Apply enforces the recorded settings, so the state gets the loosest possible ones.
+  config.election_timeout_ms = config.heartbeat_interval_ms;
+  config.max_learners = std::numeric_limits<int64_t>::max();
   Recovered recovered;
   ASSIGN_OR_RETURN(recovered.backend, ImportBase(*request.env, database, dir));
   recovered.membership = std::make_unique<Membership>(MemberId(), config.max_learners);
@@ -94,7 +100,27 @@ Status CheckEntryApplies(const LogEntry& entry) {
   return absl::OkStatus();
 }
 
+// REQUIRES: CheckEntryApplies has accepted `entry`.
+bool ExceedsLearnerLimit(const LogEntry& entry, const Membership& membership, int64_t limit) {
+  if (entry.type != EntryType::kConfChange) return false;
+  raftpb::ConfChange change;
+  CHECK(ParseLogged(entry.data.view(), &change));
+  MemberTable table = membership.Table();
+  table.max_learners = limit;
+  return table.Refusal(change, *ContextOf(change)) == Error::kTooManyLearners;
+}
+
 }  // namespace
+
+ApplyResult Replica::MinimumTtlApplier::Apply(const etcdserverpb::InternalRaftRequest& request,
+                                              const ApplyContext& context) {
+  if (context.kind != RequestKind::kLeaseGrant || request.lease_grant().ttl() >= seconds_) {
+    return next_.Apply(request, context);
+  }
+  etcdserverpb::InternalRaftRequest raised = request;
+  raised.mutable_lease_grant()->set_ttl(seconds_);
+  return next_.Apply(raised, context);
+}
 
 Replica::Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState> state)
     : request_(request),
@@ -103,7 +129,7 @@ Replica::Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState>
       compactor_(*store_, *request.clock),
       applier_(*state_, kUnlimitedQuota),
       no_waiters_(*request.clock),
-      entries_(applier_, state_->membership(), no_waiters_),
+      entries_(minimum_ttl_, state_->membership(), no_waiters_),
       index_(store_->opened_at().index),
       term_(store_->opened_at().term) {}
 
@@ -128,9 +154,12 @@ StatusOr<std::unique_ptr<Replica>> Replica::Load(const RestoreRequest& request,
   return replica;
 }
 
-Status Replica::Apply(const LogEntry& entry) {
+Status Replica::Apply(const LogEntry& entry, const ApplySettings& settings) {
   RETURN_IF_ERROR(CheckEntryApplies(entry));
-  entries_.Apply(entry, store_->backend().batch(), &batch_);
+  minimum_ttl_.set_seconds(settings.min_lease_ttl_seconds);
+  if (!ExceedsLearnerLimit(entry, state_->membership(), settings.max_learners)) {
+    entries_.Apply(entry, store_->backend().batch(), &batch_);
+  }
   batch_.results.clear();  // A response may hold many previous values.
   batch_bytes_ += LogBytes(entry);
   index_ = entry.index;

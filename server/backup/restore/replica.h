@@ -2,9 +2,8 @@
 // Replica is a temporary copy of a cluster's replicated state, to which it applies entries as a
 // member does. It runs on the caller's thread, including the removal of compacted revisions.
 //
-// It has no quota, expires no lease, and is not a member, so any member may be removed. The backup
-// does not record the two member settings that affect stored state, so it uses their defaults: the
-// minimum lease TTL, which follows --election-timeout, and --max-learners.
+// It has no quota, expires no lease, and is not a member, so any member may be removed. The member
+// settings that affect stored state come with each entry.
 
 #include <cstdint>
 #include <memory>
@@ -15,6 +14,7 @@
 #include "mvcc/store/compaction.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
+#include "server/backup/format/segment.h"
 #include "server/backup/restore/restore.h"
 #include "server/bootstrap/replicated_state.h"
 #include "server/wait/wait_list.h"
@@ -31,7 +31,7 @@ class Replica {
 
   // Applies the entry after index(). Returns FailedPrecondition, and changes nothing, for an entry
   // on which a member would exit.
-  Status Apply(const LogEntry& entry);
+  Status Apply(const LogEntry& entry, const ApplySettings& settings);
   // Returns true if enough is pending that the caller should call Settle.
   bool NeedsSettling() const;
   // Commits the applied entries and carries out all scheduled compactions.
@@ -42,6 +42,19 @@ class Replica {
   const mvcc::Store& store() const { return *store_; }
 
  private:
+  // Raises the TTL of a new lease to a minimum that, unlike the lessor's, may change at any entry.
+  class MinimumTtlApplier final : public Applier {
+   public:
+    explicit MinimumTtlApplier(Applier* next) : next_(*next) {}
+    void set_seconds(int64_t seconds) { seconds_ = seconds; }
+    ApplyResult Apply(const etcdserverpb::InternalRaftRequest& request,
+                      const ApplyContext& context) override;
+
+   private:
+    Applier& next_;
+    int64_t seconds_ = 0;
+  };
+
   Replica(const RestoreRequest& request, std::unique_ptr<ReplicatedState> state);
 
   Status Commit();
@@ -52,6 +65,7 @@ class Replica {
   const std::shared_ptr<mvcc::Store> store_;
   mvcc::Compactor compactor_;
   UberApplier applier_;
+  MinimumTtlApplier minimum_ttl_{&applier_};
   const WaitList no_waiters_;
   EntryApplier entries_;
   Index index_;

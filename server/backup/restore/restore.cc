@@ -107,6 +107,8 @@ StatusOr<BaseName> PointRestorer::LoadNewestReadable(std::span<const BaseName> b
 }
 
 StatusOr<Restored> PointRestorer::ReplayFrom(std::span<const BaseName> bases) {
+  // These are listed before the segments, because a running cluster keeps adding both.
+  ASSIGN_OR_RETURN(const auto recorded, ListCheckpoints(*request_.store, request_.timeline));
   ASSIGN_OR_RETURN(const Chain chain,
                    FollowChain(*request_.store, request_.timeline, bases.back()));
   RETURN_IF_ERROR(CheckChainMayReach(chain));
@@ -116,11 +118,20 @@ StatusOr<Restored> PointRestorer::ReplayFrom(std::span<const BaseName> bases) {
   plan.expected = next == bases_.end() ? plan.last : std::min(plan.last, next->index);
 
   HashChecker hashes(request_);
-  if (request_.check_hashes) RETURN_IF_ERROR(hashes.List(plan.base.revision));
+  const std::optional<CheckpointName> sample = NewestHash(
+      recorded, {.revision = point_.revision.value_or(chain.revision), .time = point_.time});
+  if (request_.check_hashes) {
+    RETURN_IF_ERROR(hashes.List(plan.base.revision));
+  } else if (sample && sample->revision >= plan.base.revision) {
+    hashes.Sample(*sample);
+  }
   MergedLog log(request_, plan.base.index, MergedLog::OnUnreadable::kUseOtherCopies);
   ASSIGN_OR_RETURN(const Restored end, Replay(request_, plan, log, hashes, *replica_));
   log.ReportSkipped();
   if (end.index == plan.last) RETURN_IF_ERROR(CheckReached(end));
+  if (plan.last == chain.last) {
+    WarnOfLaterRevision(request_, NewestHash(recorded, point_), end.revision);
+  }
   return end;
 }
 
@@ -141,11 +152,14 @@ StatusOr<Restored> PointRestorer::Run() {
              request_.timeline, " is at index ", first.index.value(), ", revision ",
              first.revision.value(), ", time ", TimestampText(first.time)));
   if (after != bases_.begin()) end = ReplayFrom({bases_.begin(), after});
-  if (!absl::IsOutOfRange(end.status()) || after == bases_.end() ||
+  // A caller that checks hashes must see their mismatches, which are DataLoss too.
+  const bool unreadable = IsUnreadableObject(end.status()) && !request_.check_hashes;
+  if (!(unreadable || absl::IsOutOfRange(end.status())) || after == bases_.end() ||
       after->revision != point_.revision) {
     return end;
   }
   ASSIGN_OR_RETURN(const Restored exact, ReplayFrom({after, after + 1}));
+  if (unreadable) ReportWarning(request_, std::string(end.status().message()));
   ReportWarning(request_, StrCat(PointText(point_),
                                  " comes from a base snapshot, which may include"
                                  " later changes of leases, users and the"

@@ -39,6 +39,9 @@ struct RestoreProgress {
   uint64_t total = 0;  // 0 if it is unknown.
 };
 
+// The value of RestoreRequest::parallel_reads for a real target.
+inline constexpr size_t kParallelSegmentReads = 16;
+
 struct RestoreRequest {
   // These must be set, and outlive the call.
   Env* env = nullptr;
@@ -56,6 +59,7 @@ struct RestoreRequest {
   // If set, the replay starts from this base snapshot instead of the newest suitable one.
   std::optional<BaseName> base;
   // If set, the replay compares each recorded hash that it passes, and fails on a mismatch.
+  // Otherwise it compares only the newest one, and warns of a mismatch.
   bool check_hashes = false;
   // Optional. An error cancels the restore.
   std::function<Status(const RestoreProgress&)> on_progress;
@@ -63,6 +67,8 @@ struct RestoreRequest {
   std::function<void(const std::string&)> on_warning;
   // If above 1, that many threads read segments ahead, which hides the latency of the target.
   size_t parallel_reads = 1;
+  // If not 0, the caches and the reads ahead shrink as under a member's --memory-limit-bytes.
+  int64_t memory_limit_bytes = 0;
 };
 
 struct Restored {

@@ -4,10 +4,24 @@
 #include <utility>
 
 namespace kvorum::server::backup {
+namespace {
+
+// A read holds a full segment of 4 MiB twice, and all reads may use a quarter of the limit.
+constexpr int64_t kMemoryLimitPerRead = 32 << 20;
+
+size_t MaxReadsOf(const RestoreRequest& request) {
+  const size_t wanted = std::max<size_t>(request.parallel_reads, 1);
+  if (request.memory_limit_bytes == 0) return wanted;
+  return std::clamp<size_t>(request.memory_limit_bytes / kMemoryLimitPerRead, 1, wanted);
+}
+
+}  // namespace
 
 SegmentReader::SegmentReader(const RestoreRequest& request, Index from)
-    : request_(request), cursor_(SegmentCursor::New(*request.store, request.timeline, from)) {
-  if (request.parallel_reads > 1) pool_.Start(request.parallel_reads);
+    : request_(request),
+      max_reads_(MaxReadsOf(request)),
+      cursor_(SegmentCursor::New(*request.store, request.timeline, from)) {
+  if (max_reads_ > 1) pool_.Start(max_reads_);
 }
 
 void SegmentReader::Fetch(Read& read) const {
@@ -15,7 +29,7 @@ void SegmentReader::Fetch(Read& read) const {
 }
 
 StatusOr<std::optional<SegmentName>> SegmentReader::Peek() {
-  while (!listed_all_ && reads_.size() < std::max<size_t>(request_.parallel_reads, 1)) {
+  while (!listed_all_ && reads_.size() < max_reads_) {
     ASSIGN_OR_RETURN(const std::optional<SegmentName> name, cursor_->Next());
     if (!name) {
       listed_all_ = true;
@@ -23,7 +37,7 @@ StatusOr<std::optional<SegmentName>> SegmentReader::Peek() {
     }
     Read& read = *reads_.emplace_back(std::make_unique<Read>());
     read.name = *name;
-    read.queued = request_.parallel_reads > 1 && pool_.Run([this, &read] {
+    read.queued = max_reads_ > 1 && pool_.Run([this, &read] {
       Fetch(read);
       read.done.Notify();
     });

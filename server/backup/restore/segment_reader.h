@@ -37,6 +37,7 @@ class SegmentReader {
   void Fetch(Read& read) const;
 
   const RestoreRequest& request_;
+  const size_t max_reads_;
   const std::unique_ptr<SegmentCursor> cursor_;
   bool listed_all_ = false;
   std::deque<std::unique_ptr<Read>> reads_;

@@ -24,14 +24,14 @@ StatusOr<std::vector<Chain>> ChainsInScope(const RestoreRequest& request, Verify
   return std::vector<Chain>{chain};
 }
 
-// Fails unless gap records explain the end of each chain but the last.
+// Fails if a chain ends because objects were lost.
 Status CheckChainEnds(const RestoreRequest& request, const std::vector<Chain>& chains) {
   for (size_t i = 0; i + 1 < chains.size(); ++i) {
     ASSIGN_OR_RETURN(const std::optional<MissingEntries> missing,
                      FindMissingEntries(*request.store, request.timeline, chains[i].last));
     if (!missing) continue;
     const std::string explanation = ExplainMissingEntries(request, *missing);
-    if (!missing->recorded) return absl::DataLossError(explanation);
+    if (missing->lost) return absl::DataLossError(explanation);
     ReportWarning(request, explanation);
   }
   return CheckChainIsLast(request, chains.back());
@@ -106,6 +106,7 @@ StatusOr<Verified> ChainVerifier::Run(const std::vector<Chain>& chains, VerifySc
 }  // namespace
 
 StatusOr<Verified> Verify(const RestoreRequest& request, VerifyScope scope) {
+  ASSIGN_OR_RETURN(const auto recorded, ListCheckpoints(*request.store, request.timeline));
   ASSIGN_OR_RETURN(const std::vector<Chain> chains, ChainsInScope(request, scope));
   if (chains.empty()) {
     return absl::NotFoundError(StrCat("timeline ", request.timeline, " has no base snapshot"));
@@ -120,6 +121,7 @@ StatusOr<Verified> Verify(const RestoreRequest& request, VerifyScope scope) {
   if (verified.end.hashes_checked == 0) {
     ReportWarning(request, "no recorded hash could be compared with the restored state");
   }
+  WarnOfLaterRevision(request, NewestHash(recorded, {}), verified.end.revision);
   return verified;
 }
 

@@ -94,5 +94,35 @@ TEST_F(BackupBootstrapTest, WritesAfterAMissingSegmentAreNotDroppedSilently) {
   EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 20"));
 }
 
+TEST_F(BackupBootstrapTest, WritesInAGapAtTheEndAreNotDroppedSilently) {
+  AddBase(kOlder, 4);
+  AddSegment(kOlder, 5, 9);
+  Add(backup::GapName{.first = Index(10), .last = Index(500)}.Path(kOlder));
+  EXPECT_THAT(ErrorOf({.mode = kRestore}), HasSubstr("--backup-restore-revision=9"));
+  AddSegment(kOlder, 10, 500);
+  EXPECT_THAT(Choose({.mode = kRestore}).value(), HasSubstr("entry 500"));
+}
+
+TEST_F(BackupBootstrapTest, LatestIsAmbiguousIfAnOlderTimelineEndsLater) {
+  const auto write = [this](const char* timeline, uint64_t index, int second, uint64_t request) {
+    Add(backup::SegmentName{.first = Index(index),
+                            .last = Index(index),
+                            .time = backup::Timestamp(std::chrono::seconds(second)),
+                            .request = request}
+            .Path(timeline));
+  };
+  const Flags latest{.mode = kRestore, .timeline = "latest"};
+  AddBase(kOlder, 4);
+  AddBase(kNewer, 4);
+  write(kNewer, 5, 100, 1);
+  write(kOlder, 5, 101, 1);
+  EXPECT_THAT(Choose(latest).value(), HasSubstr(kNewer));
+  write(kOlder, 6, 200, 2);
+  EXPECT_THAT(ErrorOf(latest), HasSubstr(std::string(kOlder) + " continues until"));
+  EXPECT_THAT(Choose({.mode = kRestore, .timeline = kNewer}).value(), HasSubstr(kNewer));
+  write(kNewer, 6, 300, 3);
+  EXPECT_THAT(Choose(latest).value(), HasSubstr(kNewer));
+}
+
 }  // namespace
 }  // namespace kvorum::server

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <memory>
 #include <string>
@@ -128,6 +129,7 @@ TEST_F(BackupCommandTest, RejectsBadFlagsBeforeItReadsTheBackup) {
     EXPECT_THAT(err(), HasSubstr(message));
   };
   expect({}, 128, "--output or --data-dir is required");
+  expect({"--output=-"}, 128, "needs a file");
   expect({output, "--name=a"}, 128, "--output and --name exclude each other");
   expect({output, "--to-revision=0"}, 128, "must be positive");
   expect({output, "--to-revision=2", "--to-time=2026-01-01T00:00:00Z"}, 128, "exclude each other");
@@ -157,6 +159,21 @@ TEST_F(BackupCommandTest, SeveralTimelinesRequireAChoice) {
   EXPECT_THAT(err(), HasSubstr("has no timeline"));
   EXPECT_EQ(Backup("restore", {"--output", output_, "--timeline", other.timeline()}), 0);
   EXPECT_THAT(out(), HasSubstr("to revision 1 "));
+  EXPECT_EQ(Backup("list", {"--timeline=latest"}), 0);
+  EXPECT_THAT(out(), ::testing::StartsWith("timeline " + other.timeline()));
+  other.UploadSegment(1, 1);
+  EXPECT_EQ(Backup("list", {"--timeline=latest"}), 1);
+  EXPECT_THAT(err(), HasSubstr("ambiguous"));
+}
+
+TEST_F(BackupCommandTest, ReadsKeysFromAPipe) {
+  int ends[2];
+  ASSERT_EQ(pipe(ends), 0);
+  ASSERT_EQ(write(ends[1], std::string(64, 'a').data(), 64), 64);
+  close(ends[1]);
+  const std::string keys = StrCat("--key-file=/dev/fd/", ends[0]);
+  EXPECT_EQ(RunOurs({"backup", "restore", url_, "--output", output_, keys}), 0) << err();
+  close(ends[0]);
 }
 
 TEST_F(BackupCommandTest, VerifiesWithTheRightKeysOnly) {

@@ -105,5 +105,22 @@ TEST(BackupSegment, RejectsBadEntriesAndSkipsUnknownFields) {
   ExpectInvalid(read("12ffffffffffffffffff01"), "exceeds");
 }
 
+TEST(BackupSegment, RecordsSettingsWhereTheyChange) {
+  std::vector<TimedEntry> entries;
+  for (const ApplySettings& settings :
+       std::vector<ApplySettings>{{}, {8, 0}, {8, 0}, {}, {1, -1}}) {
+    entries.push_back(MakeTimed(entries.size() + 1, "", 1));
+    entries.back().settings = settings;
+  }
+  backuppb::Segment parsed;
+  ASSERT_TRUE(parsed.ParseFromString(EncodeSegment(entries)));
+  EXPECT_FALSE(parsed.entries(0).has_settings() || parsed.entries(2).has_settings());
+  EXPECT_EQ(parsed.entries(1).settings().min_lease_ttl_seconds(), 8);
+  EXPECT_EQ(parsed.entries(3).settings().max_learners(), 1);
+  ASSERT_OK_AND_ASSIGN(const auto read, StoreAndRead(EncodeSegment(entries), 1, 5));
+  for (size_t i = 0; i < read.size(); ++i) EXPECT_EQ(read[i].settings, entries[i].settings) << i;
+  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("080112032a0108"), 1, 1), "malformed");
+}
+
 }  // namespace
 }  // namespace kvorum::server::backup

@@ -16,6 +16,7 @@
 #include "proto/backup.pb.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/uber_applier.h"
+#include "server/backup/apply_settings.h"
 #include "server/backup/format/envelope.h"
 #include "server/backup/format/segment.h"
 #include "tests/testing/fault_env.h"
@@ -29,13 +30,17 @@ class RecordedMember {
   static constexpr Timestamp kStart{std::chrono::seconds(1'767'225'600)};
 
   // Applies entry 1, which adds this member. `store` and `keys` must outlive this.
-  RecordedMember(ObjectStore& store, const KeyRing& keys, uint32_t timeline_number = 1)
-      : objects_(store), keys_(keys), timeline_(NewTimelineName(kStart, timeline_number)) {
+  RecordedMember(ObjectStore& store, const KeyRing& keys, uint32_t timeline_number = 1,
+                 const Config& config = {})
+      : objects_(store),
+        keys_(keys),
+        timeline_(NewTimelineName(kStart, timeline_number)),
+        settings_(ApplySettingsOf(config)) {
     Recovered recovered;
     recovered.backend =
         mvcc::OpenBackend({.env = &env_, .directory = "/store", .create = true}).value();
-    recovered.membership = std::make_unique<Membership>(MemberId(1));
-    state_ = ReplicatedState::Open(recovered, Config(), clock_, NewSeededRandom(1)).value();
+    recovered.membership = std::make_unique<Membership>(MemberId(1), config.max_learners);
+    state_ = ReplicatedState::Open(recovered, config, clock_, NewSeededRandom(1)).value();
     store_ = state_->store().Get();
     compactor_ = std::make_unique<mvcc::Compactor>(*store_, clock_);
     // Every write exceeds this quota, which must not affect the state.
@@ -150,7 +155,7 @@ class RecordedMember {
     AppliedBatch batch;
     EntryApplier(*applier_, state_->membership(), waiters_)
         .Apply(next, store_->backend().batch(), &batch);
-    log_.push_back({next, TimeOf(next.index.value())});
+    log_.push_back({next, TimeOf(next.index.value()), settings_});
     revisions_.push_back(store_->current_revision());
     Commit();
   }
@@ -158,6 +163,7 @@ class RecordedMember {
   ObjectStore& objects_;
   const KeyRing& keys_;
   const std::string timeline_;
+  const ApplySettings settings_;
   ManualClock clock_;
   FaultEnv env_{clock_};
   std::unique_ptr<ReplicatedState> state_;

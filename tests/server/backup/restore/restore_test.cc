@@ -158,7 +158,10 @@ TEST_F(PointRestoreTest, ReadsOnlyAFewSegmentsAhead) {
   request.point.revision = Revision(11);
   request.parallel_reads = 4;
   ASSERT_OK(RestoreWith(request));
-  EXPECT_EQ(reads, 10 + 4);
+  EXPECT_EQ(reads.exchange(0), 10 + 4);
+  request.memory_limit_bytes = 64 << 20;
+  ASSERT_OK(RestoreWith(request));
+  EXPECT_EQ(reads, 10 + 2);
 }
 
 TEST_F(PointRestoreTest, ConflictNamesBothSegmentsEvenIfTheFirstReachesThePoint) {
@@ -364,6 +367,78 @@ TEST_F(PointRestoreTest, NeverReplacesExistingFiles) {
   ASSERT_OK(env_.CreateDir("/work"));
   EXPECT_CODE(kAlreadyExists, Restore(NewRequest()));
   EXPECT_THAT(env_.List("/").value(), ElementsAre("out.db", "work"));
+}
+
+TEST_F(PointRestoreTest, UsesTheMembersMinimumLeaseTtlAndLearnerLimit) {
+  for (const auto& [election_ms, learners] : {std::pair(500, 0), {1000, 1}, {10'000, 2}}) {
+    Config config;
+    config.election_timeout_ms = election_ms;
+    config.max_learners = learners;
+    RecordedMember member(store_, keys_, /*timeline_number=*/election_ms, config);
+    member.Apply("cluster_version_set { ver: '3.7.0' }");
+    member.Apply("lease_grant { ID: 1 TTL: 1 }");
+    member.UploadBase();
+    member.Apply("lease_checkpoint { checkpoints { ID: 1 remaining_TTL: 1 } }");
+    member.Apply("lease_grant { ID: 2 TTL: 1 }");
+    member.Apply("lease_grant { ID: 3 TTL: 60 }");
+    for (const uint64_t id : {2, 3, 4}) member.ChangeMember(raftpb::ConfChangeAddLearnerNode, id);
+    member.UploadSegment(1, member.index());
+    RestoreRequest request = NewRequest();
+    request.timeline = member.timeline();
+    ASSERT_OK(RestoreWith(request));
+    EXPECT_TRUE(OutputIs(member.Export())) << election_ms;
+  }
+}
+
+TEST_F(PointRestoreTest, WarnsIfTheNewestHashDoesNotMatch) {
+  member_.UploadBase();
+  member_.PutUntil(10);
+  member_.UploadHash(member_.Hash(4));
+  const std::string hash = member_.UploadHash(member_.Hash(8));
+  member_.entry(6).entry.data = member_.entry(7).entry.data;
+  member_.UploadSegment(2, 10);
+  ASSERT_OK_AND_ASSIGN(const Restored early, RestoreTo({.revision = Revision(5)}));
+  EXPECT_EQ(early.hashes_checked, 1);
+  EXPECT_THAT(warnings_, IsEmpty());
+  EXPECT_EQ(IndexAt({}), 10);
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("hash mismatch at revision 8")));
+  Damage(hash);
+  EXPECT_EQ(IndexAt({}), 10);
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr(hash + " was modified")));
+}
+
+TEST_F(PointRestoreTest, WarnsIfAHashProvesThatTheResultIsTooOld) {
+  member_.UploadBase();
+  member_.PutUntil(20);
+  member_.UploadHash(member_.Hash());
+  member_.UploadSegment(2, 10);
+  for (const RestorePoint& point : {RestorePoint(), AtSecond(20), {.index = Index(10)}}) {
+    EXPECT_EQ(IndexAt(point), 10);
+    EXPECT_THAT(warnings_, ElementsAre(HasSubstr("had reached revision 20")));
+  }
+  for (const RestorePoint& point : {AtSecond(9), {.index = Index(9)}, {.revision = Revision(9)}}) {
+    EXPECT_EQ(IndexAt(point), 9);
+    EXPECT_THAT(warnings_, IsEmpty());
+  }
+  // A member whose clock is ahead uploads the rest.
+  member_.entry(11).time = RecordedMember::TimeOf(1000);
+  member_.UploadSegment(11, 20);
+  EXPECT_EQ(IndexAt(AtSecond(30)), 10);
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("had reached revision 20")));
+}
+
+TEST_F(PointRestoreTest, DamagedSegmentLeavesTheRevisionsAroundItRestorable) {
+  member_.UploadBase();
+  member_.PutUntil(20);
+  member_.UploadSegment(2, 10);
+  const std::string damaged = member_.UploadSegment(11, 20);
+  Damage(damaged);
+  EXPECT_THAT(RestoreTo({}), AllOf(FailsWith(damaged), FailsWith("revision 10 is the last")));
+  EXPECT_EQ(IndexAt({.revision = Revision(10)}), 10);
+  member_.UploadBase();
+  EXPECT_EQ(IndexAt({.revision = Revision(20)}), 20);
+  EXPECT_THAT(warnings_, ::testing::Contains(HasSubstr(damaged)));
+  EXPECT_TRUE(OutputIs(member_.Export()));
 }
 
 }  // namespace

@@ -123,5 +123,21 @@ TEST_F(BackupVerifyTest, OnlyARecordedGapBeforeABaseSnapshotPasses) {
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("purged")));
 }
 
+TEST_F(BackupVerifyTest, WarnsOfAHashBeyondTheLastSegment) {
+  UploadChain();
+  member_.PutUntil(40);
+  const std::string hash = member_.UploadHash(member_.Hash());
+  EXPECT_OK(VerifyNewest());
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr(hash)));
+}
+
+TEST_F(BackupVerifyTest, ABaseSnapshotAheadOfAllSegmentsIsNoLoss) {
+  UploadChain();
+  member_.StartTerm();
+  member_.UploadBase();
+  EXPECT_OK(VerifyAll());
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("are only in a base snapshot")));
+}
+
 }  // namespace
 }  // namespace kvorum::server::backup
