@@ -8,12 +8,14 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/threads/notification.h"
 #include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/jobs/auto_maintenance.h"
 #include "server/jobs/downgrade_monitor.h"
+#include "server/wait/internal_call.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
@@ -72,19 +74,36 @@ void EtcdServer::AddJobs() {
 }
 
 std::shared_ptr<backup::Service> EtcdServer::NewBackup() {
+  const DataPaths paths = DataPaths::Of(config_);
+  if (config_.force_new_cluster) backup::LeaveTimeline(*deps_.env, paths, deps_.backup != nullptr);
   if (deps_.backup == nullptr) return nullptr;
+  const auto catch_up = [this] {
+    Notification done;
+    Error error = Error::kOk;
+    ReadIndex(deps_.clock->Now() + config_.request_timeout(), NewInternalWait([&](Error outcome) {
+                error = outcome;
+                done.Notify();
+              }));
+    done.Wait();
+    return error;
+  };
   return std::make_shared<backup::Service>(
       backup::LocalMember{.target = deps_.backup,
-                          .server = this,
+                          .config = &config_,
                           .env = deps_.env,
                           .clock = deps_.clock,
-                          .paths = DataPaths::Of(config_),
+                          .paths = paths,
                           .id = identity_.member,
                           .start = apply_.applied(),
                           .start_term = apply_.term(),
                           .forked = config_.force_new_cluster,
                           .ready = [this] { return ready(); },
-                          .leader = [this] { return raft_.leader(); }},
+                          .leader = [this] { return raft_.leader(); },
+                          .catch_up = catch_up,
+                          .revision = [this] { return revision(); },
+                          .database_bytes = [this] { return state_->store()->size_in_use_bytes(); },
+                          .export_database = [this] { return NewDatabaseExport(); },
+                          .hash = std::bind_front(&EtcdServer::HashKv, this, Revision(0))},
       deps_.new_random);
 }
 
@@ -130,6 +149,7 @@ void EtcdServer::OnTermStarted(Term term) {
   if (!raft_.is_leader()) state_->lessor().Demote();
   lease_scheduler_.RunSoon();  // Spreads out the expiry times if there are many leases.
   versions_.RunSoon();
+  if (backup_) backup_->OnElected();
 }
 
 Status EtcdServer::Install(const raft::Snapshot& snapshot) {

@@ -22,6 +22,10 @@ constexpr int kPausePerHashTime = 100;
 constexpr uint64_t kDeletionsPerStep = 1000;
 constexpr Duration kAbandonedAfter = std::chrono::hours(24);
 constexpr int kMaxBackoffChecks = 6;
+constexpr int kPollsPerSegment = 10;
+// A wrong clock would expire the whole history, so the operator gets time to correct it.
+constexpr Duration kMaxClockJump = std::chrono::hours(1);
+constexpr Duration kPauseAfterClockJump = std::chrono::hours(24);
 
 Status FromDatabaseError(Error error) {
   if (error == Error::kOk) return absl::OkStatus();
@@ -43,9 +47,11 @@ TimePoint BaseUploader::Step(TimePoint now) {
     transfer_.reset();
     return TimePoint::max();
   }
+  DetectClockJump();
+  const Schedule& schedule = target_.schedule;
+  if (AwaitsSegments(now)) return now + schedule.segment_interval / kPollsPerSegment;
   const StatusOr<bool> more = Work(now);
   if (!more.ok() || !*more) progress_.Report(Progress::Activity::kBases, more.status());
-  const Schedule& schedule = target_.schedule;
   if (!more.ok()) {
     transfer_.reset();
     backoff_ = std::min(2 * backoff_ + schedule.segment_interval,
@@ -59,19 +65,22 @@ TimePoint BaseUploader::Step(TimePoint now) {
 
 StatusOr<bool> BaseUploader::Work(TimePoint now) {
   if (transfer_) {
-    RETURN_IF_ERROR(ContinueTransfer());
+    RETURN_IF_ERROR(ContinueTransfer(now));
     return true;
   }
   const TimelineState timeline = progress_.timeline();
   if (!progress_.uploading() || timeline.name.empty()) {
     next_audit_ = TimePoint::min();
+    base_wanted_ = false;
     return false;
   }
   // Deletions come first after a failure, because the target may be full.
   const bool failed = backoff_ > Duration::zero();
-  if (BaseIsDue(timeline) && !(failed && deletion_wanted_)) {
+  // A new uploader first compares its key with that of its predecessor's base snapshot.
+  const bool audit_first = next_audit_ == TimePoint::min() && !timeline.NeedsBase();
+  if (BaseIsDue(timeline) && !audit_first && !(failed && deletion_wanted_)) {
     deletion_wanted_ = true;
-    transfer_ = {.timeline = timeline.name, .database = member_.server->NewDatabaseExport()};
+    transfer_ = {.timeline = timeline.name, .database = member_.export_database()};
     transfer_->name.time = TimestampNow(*member_.clock);
   } else if (now >= next_audit_) {
     // A check that keeps failing must not hold up the other work.
@@ -79,8 +88,7 @@ StatusOr<bool> BaseUploader::Work(TimePoint now) {
     RETURN_IF_ERROR(CheckChain(timeline));
     next_audit_ = now + target_.schedule.audit_interval;
     deletion_wanted_ = true;
-  } else if (!failed &&
-             (hash_wanted_ || (now >= next_hash_ && member_.server->revision() != hashed_))) {
+  } else if (!failed && (hash_wanted_ || (now >= next_hash_ && member_.revision() != hashed_))) {
     RETURN_IF_ERROR(RecordHash(timeline.name));
   } else if (std::exchange(deletion_wanted_, false)) {
     ASSIGN_OR_RETURN(deletion_wanted_, DeleteExpired());
@@ -91,26 +99,47 @@ StatusOr<bool> BaseUploader::Work(TimePoint now) {
 }
 
 bool BaseUploader::BaseIsDue(const TimelineState& timeline) const {
+  if (history_.applied() < timeline.end()) return false;  // It could not close a gap.
   if (base_wanted_ || timeline.NeedsBase()) return true;
   const Index last = history_.last_write();
   if (last <= timeline.base->index) return false;
   const Schedule& schedule = target_.schedule;
-  if (TimestampNow(*member_.clock) - timeline.base->time >= schedule.base_interval) return true;
+  // The age is negative if a clock was ahead when the last base snapshot was taken.
+  const auto age = TimestampNow(*member_.clock) - timeline.base->time;
+  if (std::chrono::abs(age) >= schedule.base_interval) return true;
   const uint64_t entries = last - timeline.base->index;
   return entries >= schedule.base_entries &&
-         entries >= static_cast<uint64_t>(member_.server->status().db_size_in_use_bytes) /
-                        kBaseBytesPerEntry;
+         entries >= static_cast<uint64_t>(member_.database_bytes()) / kBaseBytesPerEntry;
 }
 
-Status BaseUploader::ContinueTransfer() {
-  auto& [timeline, name, database, writer] = *transfer_;
-  if (writer == nullptr) {
+// A base snapshot beyond the last segment would look as if segments were lost. The wait is bounded,
+// because a backlog must not prevent base snapshots.
+bool BaseUploader::AwaitsSegments(TimePoint now) const {
+  if (!transfer_ || !transfer_->planned_at || transfer_->writer != nullptr) return false;
+  const TimelineState timeline = progress_.timeline();
+  return progress_.uploading() && timeline.base && timeline.end() < transfer_->name.index &&
+         now < *transfer_->planned_at + target_.schedule.check_interval;
+}
+
+Status BaseUploader::ContinueTransfer(TimePoint now) {
+  auto& [timeline, name, database, planned_at, writer] = *transfer_;
+  if (!planned_at) {
     bool planned = false;
     RETURN_IF_ERROR(FromDatabaseError(database->Plan(&planned)));
     if (!planned) return absl::OkStatus();
+    planned_at = now;
     name.index = database->index();
     name.revision = database->revision();
     name.upload = NewUploadId();
+    progress_.SetBaseInProgress(name.index);
+    return absl::OkStatus();
+  }
+  if (writer == nullptr) {
+    const TimelineState current = progress_.timeline();
+    if (!progress_.uploading() || current.name != timeline || name.index < current.last_missing) {
+      transfer_.reset();
+      return absl::OkStatus();
+    }
     ASSIGN_OR_RETURN(writer, EnvelopeWriter::Create(*target_.store, target_.keys,
                                                     name.Path(timeline), database->bytes()));
   }
@@ -132,7 +161,7 @@ Status BaseUploader::ContinueTransfer() {
 Status BaseUploader::RecordHash(const std::string& timeline) {
   const TimePoint began = member_.clock->Now();
   etcdserverpb::HashKVResponse hash;
-  const Error error = member_.server->HashKv(Revision(0), &hash);
+  const Error error = member_.hash(&hash);
   const TimePoint ended = member_.clock->Now();
   next_hash_ =
       ended + std::max(target_.schedule.checkpoint_interval, kPausePerHashTime * (ended - began));
@@ -165,15 +194,41 @@ Status BaseUploader::CheckChain(const TimelineState& timeline) {
              {"timeline", timeline.name}, {"first-index", chain.last.value() + 1});
     progress_.CountGap();
     progress_.Learn({.name = timeline.name, .last_missing = timeline.last()});
+    base_wanted_ = true;  // The missing object may be the newest base snapshot itself.
   }
+  ASSIGN_OR_RETURN(const auto hashes, ListCheckpoints(*target_.store, timeline.name));
+  if (!hashes.empty()) hashed_ = hashes.back().revision;
   const StatusOr<bool> current =
       UsesCurrentKey(*target_.store, target_.keys, bases.back().Path(timeline.name));
   if (!current.ok() && !absl::IsDataLoss(current.status())) return current.status();
-  if (!current.value_or(false)) base_wanted_ = true;
+  if (current.value_or(false)) return absl::OkStatus();
+  base_wanted_ = true;
+  if (!current.ok()) {
+    LOG_WARN("the newest base snapshot is damaged; taking a new one", {"error", current.status()});
+  } else if (target_.keys.keys.empty()) {
+    LOG_WARN(
+        "the backup was encrypted, but this member has no --backup-key-file and uploads "
+        "unencrypted objects",
+        {"timeline", timeline.name});
+  } else {
+    LOG_WARN("the newest base snapshot does not use this member's first key; taking a new one",
+             {"timeline", timeline.name}, {"key-id", target_.keys.keys.front().id});
+  }
   return absl::OkStatus();
 }
 
+void BaseUploader::DetectClockJump() {
+  const TimePoint now = member_.clock->Now();
+  const Duration offset = member_.clock->WallNow().time_since_epoch() - now.time_since_epoch();
+  const Duration jump = offset - std::exchange(wall_offset_, offset).value_or(offset);
+  if (jump <= kMaxClockJump) return;
+  LOG_WARN("the system clock jumped forward; this member deletes no backup objects for 24 hours",
+           {"jump-seconds", jump / std::chrono::seconds(1)});
+  no_deletions_until_ = now + kPauseAfterClockJump;
+}
+
 StatusOr<bool> BaseUploader::DeleteExpired() {
+  if (member_.clock->Now() < no_deletions_until_) return false;
   const Duration retention = target_.schedule.retention;
   if (retention > Duration::zero()) {
     const Timestamp cutoff =

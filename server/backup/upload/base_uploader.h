@@ -33,17 +33,22 @@ class BaseUploader : public Job {
     std::string timeline;
     BaseName name;
     std::unique_ptr<DatabaseExport> database;
-    std::unique_ptr<EnvelopeWriter> writer;  // Null while the export is planned.
+    std::optional<TimePoint> planned_at;
+    std::unique_ptr<EnvelopeWriter> writer;  // Null until the upload begins.
   };
 
   // Returns true if more work is due.
   StatusOr<bool> Work(TimePoint now);
   bool BaseIsDue(const TimelineState& timeline) const;
-  Status ContinueTransfer();
+  // Returns true while the transfer waits for the segments up to its index.
+  bool AwaitsSegments(TimePoint now) const;
+  Status ContinueTransfer(TimePoint now);
   Status RecordHash(const std::string& timeline);
   Status CheckChain(const TimelineState& timeline);
   // Returns true if more objects have expired.
   StatusOr<bool> DeleteExpired();
+  // Suspends deletions if the wall clock has jumped forward since the last call.
+  void DetectClockJump();
   UploadId NewUploadId() { return {member_.id, random_->Next()}; }
 
   const LocalMember& member_;
@@ -59,6 +64,8 @@ class BaseUploader : public Job {
   Revision hashed_;
   TimePoint next_hash_ = TimePoint::min();
   TimePoint next_audit_ = TimePoint::min();
+  std::optional<Duration> wall_offset_;  // The wall clock minus the monotonic clock.
+  TimePoint no_deletions_until_ = TimePoint::min();
   Duration backoff_{0};
   std::atomic<bool> stopped_ = false;
 };

@@ -31,6 +31,11 @@ void ApplySnapshotToRuns(const wal::WalSnapshot& snapshot, std::vector<TermRun>*
   if (run == runs->end() || run->term != snapshot.term) runs->clear();
 }
 
+// Applied entries are durable, so a record before them that looks torn is damaged too.
+bool IsWalDamage(const Status& status) {
+  return absl::IsDataLoss(status) || absl::IsOutOfRange(status);
+}
+
 }  // namespace
 
 CommittedLog::CommittedLog(Env& env, std::string wal_dir, const ApplyHistory& history, Index start,
@@ -49,7 +54,7 @@ StatusOr<std::vector<LogEntry>> CommittedLog::Read(Index first, Index last, uint
     if (!reader_) reader_.emplace(env_, dir_);
     const Index end = std::min(last, run->last) + 1;
     auto read = reader_->Read({.first = first, .end = end, .term = run->term}, max_bytes - bytes);
-    if (absl::IsDataLoss(read.status())) {
+    if (IsWalDamage(read.status())) {
       LOG_ERROR("failed to read the WAL for the backup", {"error", read.status()});
       break;
     }
@@ -73,7 +78,7 @@ StatusOr<std::optional<TermRun>> CommittedLog::RunFrom(Index index) {
   if (index > start_) return history_.RunFrom(index);
   if (!earlier_runs_) {
     auto runs = ScanEarlierRuns();
-    if (!runs.ok() && !absl::IsDataLoss(runs.status())) return runs.status();
+    if (!runs.ok() && !IsWalDamage(runs.status())) return runs.status();
     if (!runs.ok()) LOG_ERROR("failed to read the WAL for the backup", {"error", runs.status()});
     earlier_runs_ = std::move(runs).value_or(std::vector<TermRun>());
   }

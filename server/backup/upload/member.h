@@ -2,6 +2,7 @@
 // The dependencies of the upload jobs on their member.
 
 #include <functional>
+#include <memory>
 
 #include "base/files/env.h"
 #include "server/backup/target.h"
@@ -13,7 +14,7 @@ namespace kvorum::server::backup {
 // All pointers must outlive the jobs.
 struct LocalMember {
   const Target* target = nullptr;
-  Server* server = nullptr;
+  const Config* config = nullptr;
   Env* env = nullptr;
   const Clock* clock = nullptr;
   DataPaths paths;
@@ -23,8 +24,17 @@ struct LocalMember {
   Term start_term;
   // Whether the member has rewritten its history with --force-new-cluster.
   bool forked = false;
+
+  // Returns true once the member has applied a request that this process has proposed.
   std::function<bool()> ready;
   std::function<MemberId()> leader;
+  // Blocks until the member has applied all entries that were committed before the call.
+  std::function<Error()> catch_up;
+  std::function<Revision()> revision;
+  std::function<int64_t()> database_bytes;
+  std::function<std::unique_ptr<DatabaseExport>()> export_database;
+  // Hashes the keys at the current revision.
+  std::function<Error(etcdserverpb::HashKVResponse*)> hash;
 };
 
 }  // namespace kvorum::server::backup

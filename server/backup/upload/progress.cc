@@ -33,6 +33,23 @@ void Progress::Learn(const TimelineState& learned, bool may_switch) {
                           timeline_.tip ? timeline_.tip->revision : Revision(0)});
 }
 
+void Progress::ForgetBase(const BaseName& base) {
+  absl::MutexLock lock(&mutex_);
+  if (timeline_.base != base) return;
+  timeline_.base.reset();
+  restorable_ = Revision(0);
+}
+
+Index Progress::base_in_progress() const {
+  absl::MutexLock lock(&mutex_);
+  return base_in_progress_;
+}
+
+void Progress::SetBaseInProgress(Index index) {
+  absl::MutexLock lock(&mutex_);
+  base_in_progress_ = index;
+}
+
 bool Progress::uploading() const {
   absl::MutexLock lock(&mutex_);
   return uploading_;
@@ -50,7 +67,8 @@ void Progress::Report(Activity activity, const Status& status) {
     absl::MutexLock lock(&mutex_);
     std::string& error = errors_[static_cast<size_t>(activity)];
     changed = error.empty() != status.ok();
-    error = status.ok() ? "" : status.ToString(absl::StatusToStringMode::kWithNoExtraData);
+    error = std::string(status.message());
+    if (!status.ok() && error.empty()) error = status.ToString();
     if (!status.ok()) ++failures_;
   }
   if (!changed) return;
@@ -73,7 +91,7 @@ void Progress::CountGap() {
 }
 
 BackupStatus Progress::status() const {
-  std::optional<TimePoint> since = history_.FirstWriteAfter(timeline().last());
+  std::optional<TimePoint> since = history_.FirstWriteAfter(timeline().end());
   absl::MutexLock lock(&mutex_);
   if (unprotected_since_) since = unprotected_since_;
   return {.uploading = uploading_,

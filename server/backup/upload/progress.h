@@ -7,6 +7,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -25,6 +26,8 @@ struct TimelineState {
   Index last_missing;              // The last entry that is known to be missing, or 0.
 
   Index last() const { return tip ? tip->last : Index(0); }
+  // Returns the last entry that is either uploaded or known to be missing.
+  Index end() const { return std::max(last(), last_missing); }
   // Returns true if no chain leads to the tip.
   bool NeedsBase() const { return !base || base->index < last_missing; }
 };
@@ -40,6 +43,13 @@ class Progress {
   // Adds to what is known of a timeline. Another name replaces the timeline if `may_switch` is set,
   // and is ignored otherwise.
   void Learn(const TimelineState& learned, bool may_switch = false);
+  // Records that `base` has disappeared from the target.
+  void ForgetBase(const BaseName& base);
+
+  // Segments normally end at a write. They must also reach each base snapshot, which may follow
+  // the empty entries of elections.
+  Index base_in_progress() const;
+  void SetBaseInProgress(Index index);
 
   bool uploading() const;
   void SetUploading(bool uploading);
@@ -58,6 +68,7 @@ class Progress {
 
   mutable absl::Mutex mutex_;
   TimelineState timeline_ ABSL_GUARDED_BY(mutex_);
+  Index base_in_progress_ ABSL_GUARDED_BY(mutex_);
   Revision restorable_ ABSL_GUARDED_BY(mutex_);
   // While the timeline needs a base snapshot, the time of the oldest write that is not restorable.
   std::optional<TimePoint> unprotected_since_ ABSL_GUARDED_BY(mutex_);

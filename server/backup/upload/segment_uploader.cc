@@ -6,20 +6,36 @@
 #include "base/log/log.h"
 #include "base/serialize.h"
 #include "proto/backup.pb.h"
+#include "server/backup/apply_settings.h"
 #include "server/backup/catalog/catalog.h"
 #include "server/backup/format/envelope.h"
 
 namespace kvorum::server::backup {
 namespace {
 
-// A chain starts this many entries early, so that its first segment includes a request.
-constexpr uint64_t kLeadInEntries = 64;
+// The last request is searched among this many entries.
+constexpr uint64_t kRecentEntries = 64;
+// The leader retries within this many segment intervals, which bounds the loss after an outage.
+constexpr int kMaxLeaderBackoff = 3;
+// Without writes, the leader skips this many checks of the target in a row.
+constexpr int kSkippedIdleChecks = 5;
 
 // Ends the segment at a request if it has one, because timelines are recognized by that.
 void TrimToLastRequest(std::vector<LogEntry>* entries) {
   const auto last = std::find_if(entries->rbegin(), entries->rend(),
                                  [](const LogEntry& entry) { return RequestIdOf(entry) != 0; });
   if (last != entries->rend()) entries->erase(last.base(), entries->end());
+}
+
+// Returns the first entry of `gap` that no segment holds, or an index after the gap.
+StatusOr<Index> FirstUnfilled(ObjectStore& store, const std::string& timeline, const GapName& gap) {
+  Index next = gap.first;
+  for (const auto cursor = SegmentCursor::New(store, timeline, next); next <= gap.last;) {
+    ASSIGN_OR_RETURN(const std::optional<SegmentName> segment, cursor->Next());
+    if (!segment || segment->first > next) break;
+    next = std::max(next, segment->last + 1);
+  }
+  return next;
 }
 
 }  // namespace
@@ -36,18 +52,26 @@ SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& histor
 
 TimePoint SegmentUploader::Step(TimePoint now) {
   const bool finishing = finishing_;
-  const StatusOr<bool> more = finishing && !progress_.uploading() ? false : Work(now);
-  if (!more.ok()) progress_.Report(Progress::Activity::kSegments, more.status());
-  if (!more.ok() || !progress_.uploading()) log_.Close();
-  if (more.value_or(false)) return now;
-  if (finishing) {
-    finished_.Notify();
-    return TimePoint::max();
+  const Duration interval = schedule_.segment_interval;
+  const bool leads = member_.leader() == member_.id;
+  if (std::exchange(led_, leads) != leads) next_check_ = retry_at_ = now;
+  if (now < retry_at_ && !finishing) return std::min(retry_at_, now + interval);
+
+  const StatusOr<bool> more =
+      finishing && !leads && !progress_.uploading() ? false : Work(now, leads);
+  if (more.ok()) {
+    backoff_ = Duration::zero();
+  } else {
+    progress_.Report(Progress::Activity::kSegments, more.status());
+    const Duration limit = leads ? kMaxLeaderBackoff * interval : schedule_.check_interval;
+    backoff_ = std::min(2 * backoff_ + interval, std::max(limit, interval));
+    retry_at_ = member_.clock->Now() + backoff_;
   }
-  backoff_ = more.ok() ? Duration::zero()
-                       : std::min(2 * backoff_ + schedule_.segment_interval,
-                                  std::max(schedule_.check_interval, schedule_.segment_interval));
-  return more.ok() ? now + schedule_.segment_interval : member_.clock->Now() + backoff_;
+  if (more.value_or(false)) return now;
+  if (!more.ok() || !progress_.uploading()) log_.Close();
+  if (!finishing) return now + interval;
+  finished_.Notify();
+  return TimePoint::max();
 }
 
 void SegmentUploader::Finish(TimePoint deadline) {
@@ -56,30 +80,38 @@ void SegmentUploader::Finish(TimePoint deadline) {
   finished_.WaitUntil(deadline);
 }
 
-StatusOr<bool> SegmentUploader::Work(TimePoint now) {
-  if (!member_.ready()) return false;
-  const bool leads = member_.leader() == member_.id;
-  const bool role_changed = std::exchange(led_, leads) != leads;
-  if (role_changed) next_check_ = now;
+StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
+  // Under a leader that is not ready yet, the other members already accept writes.
+  if (!leads && !member_.ready()) return false;
   TimelineState timeline = progress_.timeline();
-  const bool ahead = history_.last_write() > timeline.last();
-  if (!ahead && !timeline.NeedsBase() && leads == progress_.uploading() &&
-      backoff_ == Duration::zero()) {
+  const bool failed = backoff_ > Duration::zero();
+  const bool overdue = leads && now >= next_check_ + kSkippedIdleChecks * schedule_.check_interval;
+  if (LastToUpload(timeline) <= timeline.end() && !timeline.NeedsBase() && open_gaps_.empty() &&
+      leads == progress_.uploading() && !failed && !overdue) {
     return false;
   }
-  if (now >= next_check_ || backoff_ > Duration::zero()) {
+  const bool check =
+      now >= next_check_ || failed || (progress_.uploading() && timeline.name.empty());
+  if (check) {
     RETURN_IF_ERROR(Check(leads));
     next_check_ = member_.clock->Now() + schedule_.check_interval;
     timeline = progress_.timeline();
   }
   bool more = false;
-  if (progress_.uploading() && timeline.name.empty()) {
-    RETURN_IF_ERROR(StartTimeline());
-  } else if (progress_.uploading()) {
-    ASSIGN_OR_RETURN(more, Continue(timeline));
+  if (progress_.uploading()) {
+    ASSIGN_OR_RETURN(more, timeline.name.empty() ? StartTimeline() : Continue(timeline, check));
+  }
+  if (!more) {
+    ASSIGN_OR_RETURN(more, FillGap(timeline.name));
   }
   progress_.Report(Progress::Activity::kSegments, absl::OkStatus());
   return more;
+}
+
+Index SegmentUploader::LastToUpload(const TimelineState& timeline) const {
+  const Index base =
+      std::max(progress_.base_in_progress(), timeline.base ? timeline.base->index : Index(0));
+  return std::max(history_.last_write(), std::min(base, history_.applied()));
 }
 
 Status SegmentUploader::Check(bool leads) {
@@ -98,34 +130,50 @@ Status SegmentUploader::Check(bool leads) {
   }
 
   TimelineState learned;
+  std::vector<GapName> gaps;
   if (found) {
     ObjectStore& store = *member_.target->store;
     learned = {.name = found->timeline, .tip = found->newest.back()};
     ASSIGN_OR_RETURN(const auto bases, ListBases(store, learned.name));
-    ASSIGN_OR_RETURN(const auto gaps, ListGaps(store, learned.name));
+    ASSIGN_OR_RETURN(gaps, ListGaps(store, learned.name));
     if (!bases.empty()) learned.base = bases.back();
-    for (const GapName& gap : gaps) {
-      learned.last_missing = std::max(learned.last_missing, gap.last);
-      const bool is_new = learned.name == before.name && gap.last > checked_last_;
-      if (is_new && gap.upload.member != member_.id) RETURN_IF_ERROR(FillGap(learned.name, gap));
-    }
+    if (!gaps.empty()) learned.last_missing = gaps.back().last;
     if (learned.name != before.name) {
       LOG_INFO("found the timeline of the backup", {"timeline", learned.name});
     }
+    finder_.Remember(learned.name);
+    pending_.reset();
+    start_wanted_since_.reset();
   }
+  NoteLostBase(before, learned);
+  if (learned.name != before.name) open_gaps_.clear();
+  for (const GapName& gap : gaps) {
+    if (std::ranges::count(listed_gaps_, gap) == 0) open_gaps_.push_back(gap);
+  }
+  listed_gaps_ = std::move(gaps);
   progress_.Learn(learned, /*may_switch=*/true);
   progress_.SetUploading(upload);
   if (upload != uploading) {
     LOG_INFO(upload ? "started to upload the backup" : "another member uploads the backup");
   }
   checked_last_ = learned.last();
-  was_ahead_ = history_.last_write() > checked_last_;
+  was_ahead_ = history_.last_write() > learned.end();
   history_.Forget(checked_last_);
-  return found ? finder_.Remember(learned.name) : absl::OkStatus();
+  return absl::OkStatus();
+}
+
+void SegmentUploader::NoteLostBase(const TimelineState& before, const TimelineState& listed) {
+  if (!before.base || (!listed.name.empty() && listed.name != before.name)) return;
+  if (listed.base && listed.base->index >= before.base->index) return;
+  LOG_WARN("objects of the backup have disappeared or were replaced", {"timeline", before.name});
+  progress_.CountGap();
+  progress_.ForgetBase(*before.base);
 }
 
 bool SegmentUploader::ShouldYield(const std::vector<SegmentName>& newest, Index known) const {
   const MemberId leader = member_.leader();
+  const bool cut_off = leader == MemberId(0) && newest.back().last > history_.applied();
+  if (cut_off) return true;
   return std::ranges::any_of(newest, [&](const SegmentName& segment) {
     const MemberId writer = segment.upload.member;
     return segment.last > known && writer != member_.id &&
@@ -133,50 +181,101 @@ bool SegmentUploader::ShouldYield(const std::vector<SegmentName>& newest, Index 
   });
 }
 
-Status SegmentUploader::FillGap(const std::string& timeline, const GapName& gap) {
-  const Index last = std::min(gap.last, history_.applied());
-  for (Index next = gap.first; next <= last;) {
-    ASSIGN_OR_RETURN(const auto segment, Upload(timeline, next, last, Timestamp(), gap.time));
-    if (!segment) break;
-    next = segment->last + 1;
+StatusOr<bool> SegmentUploader::FillGap(const std::string& timeline) {
+  if (open_gaps_.empty() || open_gaps_.front().last > history_.applied()) return false;
+  GapName& gap = open_gaps_.front();
+  ASSIGN_OR_RETURN(gap.first, FirstUnfilled(*member_.target->store, timeline, gap));
+  std::optional<SegmentName> segment;
+  if (gap.first <= gap.last) {
+    ASSIGN_OR_RETURN(segment, Upload(timeline, gap.first, gap.last, Timestamp(), gap.time));
   }
-  return absl::OkStatus();
+  if (segment && segment->last < gap.last) {
+    gap.first = segment->last + 1;
+    return true;
+  }
+  if (segment) {
+    LOG_INFO("filled a gap of the backup", {"timeline", timeline},
+             {"last-index", gap.last.value()});
+  }
+  open_gaps_.pop_front();
+  return !open_gaps_.empty();
 }
 
 StatusOr<std::optional<Index>> SegmentUploader::RecentStart(Index from) {
   const Index last = history_.last_write();
-  return log_.FirstAvailable(std::max(from, last - std::min(last.value(), kLeadInEntries)));
+  from = std::max(from, last - std::min(last.value(), kRecentEntries));
+  ASSIGN_OR_RETURN(std::optional<Index> start, log_.FirstAvailable(from));
+  for (std::optional<Index> next = start; next && *next <= last;) {
+    ASSIGN_OR_RETURN(const auto entries, log_.Read(*next, last, schedule_.segment_bytes));
+    if (entries.empty()) return std::nullopt;
+    for (const LogEntry& entry : entries) {
+      if (RequestIdOf(entry) != 0) start = entry.index;
+    }
+    const Index after = *next + entries.size();
+    ASSIGN_OR_RETURN(next, log_.FirstAvailable(after));
+    if (after <= last && next != after) start = next;  // A snapshot has replaced some entries.
+  }
+  return start;
 }
 
-Status SegmentUploader::StartTimeline() {
-  ASSIGN_OR_RETURN(const std::optional<Index> first, RecentStart(Index(1)));
-  if (!first) return absl::OkStatus();  // The member has just installed a snapshot.
-  const std::string name = finder_.NewName(static_cast<uint32_t>(random_->Next()));
-  const Index last = std::max(*first, history_.last_write());
-  ASSIGN_OR_RETURN(const auto segment, Upload(name, *first, last, Timestamp(), Timestamp::max()));
-  if (!segment) return absl::UnavailableError("the newest entries are not readable in the WAL");
-  LOG_INFO("started a timeline of the backup", {"timeline", name});
-  progress_.Learn({.name = name, .tip = segment}, /*may_switch=*/true);
+bool SegmentUploader::MayStartTimeline() {
+  // Until the member is ready, its last request may belong to a history that it has left.
+  if (member_.ready() && !finder_.undecided()) return true;
+  if (finder_.forked()) return false;
+  // The next segment of another member would show whether its timeline matches.
+  const TimePoint now = member_.clock->Now();
+  if (!start_wanted_since_) start_wanted_since_ = now;
+  const Duration wait = led_ ? schedule_.segment_interval * 3 / 2 : 2 * schedule_.check_interval;
+  return now - *start_wanted_since_ >= wait;
+}
+
+StatusOr<bool> SegmentUploader::StartTimeline() {
+  if (!MayStartTimeline()) return false;
+  // A retry repeats the segment, so that a failed upload that still arrives leaves no stray
+  // timeline.
+  if (!pending_ || pending_->name < finder_.newest_listed()) {
+    ASSIGN_OR_RETURN(const std::optional<Index> start, RecentStart(Index(1)));
+    if (!start) return absl::UnavailableError("the newest entries are not readable in the WAL");
+    pending_ = {.name = finder_.NewName(static_cast<uint32_t>(random_->Next())), .first = *start};
+  }
+  const PendingTimeline timeline = *pending_;
+  ASSIGN_OR_RETURN(const auto segment, Upload(timeline.name, timeline.first, timeline.first,
+                                              Timestamp(), Timestamp::max()));
+  pending_.reset();
+  if (!segment) return absl::UnavailableError("the timeline's first entry has left the WAL");
+  LOG_INFO("started a timeline of the backup", {"timeline", timeline.name});
+  if (const std::string& other = finder_.newest_listed();
+      !other.empty() && other != timeline.name) {
+    LOG_WARN("the backup target has an earlier timeline, which this cluster does not continue",
+             {"timeline", timeline.name}, {"earlier-timeline", other});
+  }
+  start_wanted_since_.reset();
+  progress_.Learn({.name = timeline.name, .tip = segment}, /*may_switch=*/true);
   checked_last_ = segment->last;
-  return finder_.Remember(name);
+  finder_.Remember(timeline.name);
+  return true;
 }
 
-StatusOr<bool> SegmentUploader::Continue(const TimelineState& timeline) {
-  const Index first = std::max(timeline.last(), timeline.last_missing) + 1;
-  const Index last = history_.last_write();
+StatusOr<bool> SegmentUploader::Continue(const TimelineState& timeline, bool checked) {
+  const Index first = timeline.end() + 1;
+  const Index last = LastToUpload(timeline);
   if (first > last) return false;
   ASSIGN_OR_RETURN(const auto segment,
                    Upload(timeline.name, first, last, timeline.tip->time, Timestamp::max()));
-  if (!segment) {
-    RETURN_IF_ERROR(SkipMissingEntries(timeline));
-    return false;
+  if (segment) {
+    progress_.Learn({.name = timeline.name, .tip = segment});
+    return segment->last < last;
   }
-  progress_.Learn({.name = timeline.name, .tip = segment});
-  return segment->last < last;
+  if (!checked) {  // Another member may have uploaded the entries since the last check.
+    next_check_ = TimePoint::min();
+    return true;
+  }
+  RETURN_IF_ERROR(SkipMissingEntries(timeline));
+  return false;
 }
 
 Status SegmentUploader::SkipMissingEntries(const TimelineState& timeline) {
-  const Index first = std::max(timeline.last(), timeline.last_missing) + 1;
+  const Index first = timeline.end() + 1;
   const Index applied = history_.applied();
   ASSIGN_OR_RETURN(const std::optional<Index> next, RecentStart(first + 1));
   const GapName gap{.first = first,
@@ -206,7 +305,8 @@ StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& 
   TrimToLastRequest(&read);
   std::vector<TimedEntry> entries;
   entries.reserve(read.size());
-  for (LogEntry& entry : read) entries.push_back({.entry = std::move(entry)});
+  const ApplySettings settings = ApplySettingsOf(*member_.config);
+  for (LogEntry& entry : read) entries.push_back({.entry = std::move(entry), .settings = settings});
   history_.SetTimes(entries);
   for (TimedEntry& timed : entries) {
     earliest = timed.time = std::clamp(timed.time, earliest, latest);

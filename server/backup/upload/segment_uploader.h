@@ -6,12 +6,16 @@
 // without a backup, and stops when it sees uploads of the leader or of a member with a lower ID.
 // Concurrent uploaders only waste space, since their segments hold the same committed entries.
 //
+// Every member fills the recorded gaps for which it still has the entries.
+//
 // The job blocks on the target and on the disk, so it needs a stage of its own.
 
 #include <atomic>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/random.h"
 #include "base/threads/notification.h"
@@ -35,17 +39,31 @@ class SegmentUploader : public Job {
   void Finish(TimePoint deadline);
 
  private:
-  // These return true if entries remain that should be uploaded without a pause.
-  StatusOr<bool> Work(TimePoint now);
-  StatusOr<bool> Continue(const TimelineState& timeline);
+  // A timeline whose first segment may or may not have reached the target.
+  struct PendingTimeline {
+    std::string name;
+    Index first;
+  };
 
+  // These return true if work remains that should be done without a pause.
+  StatusOr<bool> Work(TimePoint now, bool leads);
+  StatusOr<bool> StartTimeline();
+  // `checked` is set if `timeline` was listed in this step.
+  StatusOr<bool> Continue(const TimelineState& timeline, bool checked);
+  // Uploads at most one segment of the oldest open gap.
+  StatusOr<bool> FillGap(const std::string& timeline);
+
+  // Returns the last entry that the timeline should have.
+  Index LastToUpload(const TimelineState& timeline) const;
   // Lists the target, and updates the timeline and this member's role.
   Status Check(bool leads);
+  // Reports a base snapshot of `before` that a new listing should have shown.
+  void NoteLostBase(const TimelineState& before, const TimelineState& listed);
+  bool MayStartTimeline();
   bool ShouldYield(const std::vector<SegmentName>& newest, Index known) const;
-  Status FillGap(const std::string& timeline, const GapName& gap);
-  Status StartTimeline();
   Status SkipMissingEntries(const TimelineState& timeline);
-  // Returns where to begin when earlier entries do not matter, at `from` or later.
+  // Returns where to begin when earlier entries do not matter, at `from` or later. That is the last
+  // request if possible, so that the first segment identifies this member's present history.
   StatusOr<std::optional<Index>> RecentStart(Index from);
   // Uploads one segment that starts at `first`, with its times clamped to [earliest, latest].
   // Returns nullopt if this member does not have `first`.
@@ -66,7 +84,12 @@ class SegmentUploader : public Job {
   // The end of the timeline at the last check, and whether this member was ahead of it then.
   Index checked_last_;
   bool was_ahead_ = false;
+  std::optional<TimePoint> start_wanted_since_;
+  std::optional<PendingTimeline> pending_;
+  std::vector<GapName> listed_gaps_;
+  std::deque<GapName> open_gaps_;  // Those that this member has not yet tried to fill.
   Duration backoff_{0};
+  TimePoint retry_at_ = TimePoint::min();
   std::atomic<bool> finishing_ = false;
   Notification finished_;
 };

@@ -25,6 +25,8 @@ class Service {
   // Uploads the last entries if the target responds in time, and cancels the target's store.
   // REQUIRES: the member fails new read index requests.
   void Stop();
+  // Makes a new leader take over the uploads at once. Does not block.
+  void OnElected() { segments_.RunSoon(); }
 
   ApplyHistory& history() { return history_; }
   const Progress& progress() const { return progress_; }

@@ -1,14 +1,12 @@
 #include "server/backup/upload/timeline_finder.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "base/log/log.h"
 #include "base/strings.h"
-#include "base/threads/notification.h"
 #include "server/backup/catalog/catalog.h"
-#include "server/wait/internal_call.h"
+#include "server/error_text.h"
 
 namespace kvorum::server::backup {
 namespace {
@@ -18,14 +16,31 @@ constexpr char kTimelineFile[] = "BACKUP";
 constexpr char kStartNewTimeline[] = "new";
 constexpr size_t kListedSegments = 64;
 
+// Returns false after a failure, which must not stop the backup of a member whose disk is full.
+bool SaveTimeline(Env& env, const DataPaths& paths, const std::string& text) {
+  const std::string path = JoinPath(paths.member, kTimelineFile);
+  Status status = env.WriteFile(path + ".tmp", text);
+  if (status.ok()) status = env.Rename(path + ".tmp", path);
+  if (status.ok()) status = env.SyncDir(paths.member);
+  if (!status.ok()) LOG_WARN("failed to record the timeline of the backup", {"error", status});
+  return status.ok();
+}
+
 }  // namespace
+
+void LeaveTimeline(Env& env, const DataPaths& paths, bool has_backup) {
+  if (has_backup || env.Exists(JoinPath(paths.member, kTimelineFile))) {
+    SaveTimeline(env, paths, kStartNewTimeline);
+  }
+}
 
 StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known, bool verify) {
   if (!remembered_) RETURN_IF_ERROR(Load());
   ObjectStore& store = *member_.target->store;
   ASSIGN_OR_RETURN(const std::vector<std::string> timelines, ListTimelines(store));
   newest_listed_ = timelines.empty() ? "" : timelines.back();
-  if (remembered_ == kStartNewTimeline) return std::nullopt;
+  undecided_ = false;
+  if (forked()) return std::nullopt;
   for (auto name = timelines.rbegin(); name != timelines.rend() && *name >= *remembered_; ++name) {
     if (rejected_.contains(*name)) continue;
     const bool remembered = *name == remembered_;
@@ -35,6 +50,7 @@ StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known,
     if (verify || *name != matched_) {
       ASSIGN_OR_RETURN(const Match match, Compare(newest));
       if (match == Match::kNo) rejected_.insert(*name);
+      if (match == Match::kUnknown && !remembered) undecided_ = true;
       if (match == Match::kNo || (match == Match::kUnknown && !remembered)) continue;
     }
     matched_ = *name;
@@ -56,21 +72,10 @@ StatusOr<TimelineFinder::Match> TimelineFinder::Compare(const std::vector<Segmen
 }
 
 Status TimelineFinder::CatchUp() {
-  struct Outcome {
-    Notification done;
-    Error error = Error::kOk;
-  };
-  const auto outcome = std::make_shared<Outcome>();
-  member_.server->ReadIndex(member_.clock->Now() + member_.server->config().request_timeout(),
-                            NewInternalWait([outcome](Error error) {
-                              outcome->error = error;
-                              outcome->done.Notify();
-                            }));
-  outcome->done.Wait();
-  if (outcome->error == Error::kOk) return absl::OkStatus();
-  if (outcome->error == Error::kStopped) return absl::CancelledError("the member is stopping");
-  return absl::UnavailableError(
-      StrCat("comparing the backup with the Raft log: ", TextOf(outcome->error)));
+  const Error error = member_.catch_up();
+  if (error == Error::kOk) return absl::OkStatus();
+  if (error == Error::kStopped) return absl::CancelledError("the member is stopping");
+  return absl::UnavailableError(StrCat("comparing the backup with the Raft log: ", TextOf(error)));
 }
 
 std::string TimelineFinder::NewName(uint32_t random) const {
@@ -82,15 +87,16 @@ std::string TimelineFinder::NewName(uint32_t random) const {
   return NewTimelineName(start, random);
 }
 
-Status TimelineFinder::Remember(const std::string& timeline) {
-  if (remembered_ == timeline) return absl::OkStatus();
+bool TimelineFinder::forked() const { return remembered_ == kStartNewTimeline; }
+
+void TimelineFinder::Remember(const std::string& timeline) {
+  if (remembered_ == timeline && !unsaved_) return;
   remembered_ = matched_ = timeline;
-  return Store(timeline);
+  unsaved_ = !SaveTimeline(*member_.env, member_.paths, timeline);
 }
 
 Status TimelineFinder::Load() {
   if (member_.forked) {
-    RETURN_IF_ERROR(Store(kStartNewTimeline));
     remembered_ = kStartNewTimeline;
     return absl::OkStatus();
   }
@@ -99,13 +105,6 @@ Status TimelineFinder::Load() {
   if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
   remembered_ = text.ok() && (*text == kStartNewTimeline || TimelineStart(*text)) ? *text : "";
   return absl::OkStatus();
-}
-
-Status TimelineFinder::Store(const std::string& text) {
-  const std::string path = JoinPath(member_.paths.member, kTimelineFile);
-  RETURN_IF_ERROR(member_.env->WriteFile(path + ".tmp", text));
-  RETURN_IF_ERROR(member_.env->Rename(path + ".tmp", path));
-  return member_.env->SyncDir(member_.paths.member);
 }
 
 }  // namespace kvorum::server::backup

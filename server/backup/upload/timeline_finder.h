@@ -18,6 +18,10 @@
 
 namespace kvorum::server::backup {
 
+// Records that the member has rewritten its history, so that it starts a timeline even if it
+// restarts first. Does nothing unless `has_backup` is set or the member had a backup before.
+void LeaveTimeline(Env& env, const DataPaths& paths, bool has_backup);
+
 class TimelineFinder {
  public:
   struct Found {
@@ -35,14 +39,19 @@ class TimelineFinder {
   StatusOr<std::optional<Found>> Find(Index known, bool verify);
   // Returns a name that sorts after every timeline that the last Find saw.
   std::string NewName(uint32_t random) const;
-  // Records that the member uses `timeline`.
-  Status Remember(const std::string& timeline);
+  // Returns the newest timeline that the last Find saw, or "".
+  const std::string& newest_listed() const { return newest_listed_; }
+  // Returns true if the last Find skipped a timeline that it could not compare with the WAL.
+  bool undecided() const { return undecided_; }
+  // Returns true if the member has rewritten its history and has no timeline yet.
+  bool forked() const;
+  // Records that the member uses `timeline`. If the disk fails, the next call retries.
+  void Remember(const std::string& timeline);
 
  private:
   enum class Match { kYes, kNo, kUnknown };
 
   Status Load();
-  Status Store(const std::string& text);
   StatusOr<Match> Compare(const std::vector<SegmentName>& newest);
   Status CatchUp();
 
@@ -50,8 +59,10 @@ class TimelineFinder {
   const ApplyHistory& history_;
   CommittedLog& log_;
   std::optional<std::string> remembered_;  // The contents of member/BACKUP, once it is read.
+  bool unsaved_ = false;                   // Whether that file is still to be written.
   std::string matched_;                    // The last timeline that matched.
   std::string newest_listed_;
+  bool undecided_ = false;
   std::set<std::string> rejected_;
 };
 

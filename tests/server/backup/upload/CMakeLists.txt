@@ -1,3 +1,8 @@
 kvorum_test(backup_upload_test
-  SOURCES apply_history_test.cc
+  SOURCES
+    apply_history_test.cc
+    base_uploader_test.cc
+    committed_log_test.cc
+    segment_uploader_test.cc
+    timeline_finder_test.cc
   DEPS kvorum_server kvorum_testing)

@@ -1,0 +1,100 @@
+#include "server/backup/upload/base_uploader.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/server/backup/upload/upload_fixture.h"
+
+namespace kvorum::server::backup {
+namespace {
+
+class BaseUploaderTest : public UploadFixture {
+ protected:
+  BaseUploaderTest() { BackUpTenEntries(); }
+
+  void WriteAfterHours(int hours) {
+    clock_.Advance(std::chrono::hours(hours));
+    RunSeconds(2, all_);
+  }
+};
+
+TEST_F(BaseUploaderTest, TheSegmentsReachABaseThatFollowsAnElection) {
+  RunSeconds(5, all_);
+  Elect(all_, a_);
+  fails_ = [this](Call, const std::string&) {
+    EXPECT_EQ(ListChains(store_, Timelines()[0])->size(), 1u);
+    return false;
+  };
+  clock_.Advance(std::chrono::hours(6));
+  RunSeconds(3);
+  EXPECT_EQ(Bases(), 2u);
+  EXPECT_EQ(Chains(), "10-16");
+}
+
+TEST_F(BaseUploaderTest, FailingSegmentsOnlyDelayABase) {
+  fails_ = [](Call call, const std::string& name) {
+    return call == Call::kCommit && name.find("/log/") != std::string::npos;
+  };
+  WriteAfterHours(6);
+  EXPECT_EQ(Bases(), 1u);
+  RunSeconds(9);
+  EXPECT_EQ(Bases(), 2u);
+}
+
+TEST_F(BaseUploaderTest, AMemberThatIsBehindAGapTakesNoBase) {
+  a_.jobs->progress.Learn({.name = Timelines()[0], .last_missing = Index(50)});
+  RunSeconds(5);
+  EXPECT_EQ(Bases(), 1u);
+}
+
+TEST_F(BaseUploaderTest, ALostSegmentCausesANewBase) {
+  RunSeconds(5, all_);
+  const auto newest = ListNewestSegments(store_, Timelines()[0], Index(0), 3).value();
+  ASSERT_OK(store_.Delete(newest[0].Path(Timelines()[0])));
+  WriteAfterHours(1);
+  EXPECT_EQ(Chains(), "10-12 16-17");
+}
+
+TEST_F(BaseUploaderTest, AnEmptiedTargetGetsABaseAtTheNextCheck) {
+  RunSeconds(2, all_);
+  for (const auto& [name, bytes] : bucket_->Objects()) ASSERT_OK(store_.Delete(name));
+  RunSeconds(10, all_);
+  EXPECT_EQ(Chains(), "19-22");
+}
+
+TEST_F(BaseUploaderTest, AnIdleClusterNoticesAnEmptiedTargetWithinAMinute) {
+  for (const auto& [name, bytes] : bucket_->Objects()) ASSERT_OK(store_.Delete(name));
+  RunSeconds(60);
+  EXPECT_EQ(Chains(), "10-10");
+}
+
+TEST_F(BaseUploaderTest, ANewKeyCausesOneBase) {
+  a_.target.keys = KeyRing::Parse(std::string(64, '7')).value();
+  Restart(a_);
+  RunSeconds(2, all_);
+  WriteAfterHours(1);
+  EXPECT_EQ(Bases(), 2u);
+}
+
+TEST_F(BaseUploaderTest, ExpiredHistoryIsDeleted) {
+  WriteAfterHours(6);
+  WriteAfterHours(8 * 24);
+  EXPECT_EQ(Chains(), "11-14");
+}
+
+TEST_F(BaseUploaderTest, AClockJumpSuspendsDeletionsForADay) {
+  WriteAfterHours(6);
+  clock_.JumpWall(std::chrono::hours(365 * 24));
+  WriteAfterHours(1);
+  EXPECT_EQ(Chains(), "10-14");
+  WriteAfterHours(24);
+  EXPECT_EQ(Chains(), "11-16");
+}
+
+TEST_F(BaseUploaderTest, ABaseWithAFutureTimeDoesNotPreventTheNext) {
+  clock_.JumpWall(-std::chrono::hours(365 * 24));
+  WriteAfterHours(6);
+  EXPECT_EQ(Bases(), 2u);
+}
+
+}  // namespace
+}  // namespace kvorum::server::backup
