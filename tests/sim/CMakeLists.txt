@@ -35,7 +35,9 @@ kvorum_library(kvorum_sim_cluster
     simulation.cc
     volume_faults.cc
   DEPS kvorum_sim_backend kvorum_sim_check kvorum_sim_clients kvorum_sim_scheduler kvorum_server
-    kvorum_testing)
+    kvorum_backup_restore kvorum_testing)
+kvorum_sources(kvorum_sim_cluster
+  backup/faulty_target.cc backup/restore_checker.cc backup/simulated_backup.cc)
 kvorum_allow_own_types(kvorum_sim_cluster)
 
 add_executable(kvorum_sim)

@@ -1,5 +1,6 @@
 #include "tests/sim/node.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "server/join/service.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
+#include "wal/segment.h"
 
 namespace kvorum::sim {
 namespace {
@@ -107,6 +109,7 @@ void Node::RunMember(server::Peers* peers) {
                                     .clock = &process_->clock(),
                                     .new_random = [this] { return scheduler_.NewRandom(); },
                                     .peers = peers,
+                                    .backup = backup_ ? backup_->OnStart(*this) : nullptr,
                                     .on_end = on_removed},
                                    {});
   if (!opened.ok()) return OnRefusedToStart(opened.status());
@@ -159,6 +162,11 @@ void Node::SetVolumeAttached(bool attached) {
 
 bool Node::HasWal() { return disk_.Exists(server::DataPaths::Of(config_).wal); }
 
+bool Node::HasWholeWal() {
+  return !damage_ &&
+         disk_.Exists(JoinPath(server::DataPaths::Of(config_).wal, wal::SegmentName().ToString()));
+}
+
 // ---- Ending ----
 
 void Node::OnRefusedToStart(const Status& error) {
@@ -208,7 +216,9 @@ void Node::Terminate() {
 }
 
 void Node::Pause(Duration time) {
-  if (process_ != nullptr) process_->Pause(time);
+  if (process_ == nullptr) return;
+  process_->Pause(time);
+  paused_until_ = std::max(paused_until_, scheduler_.Now() + time);
 }
 
 void Node::End(Ending ending, std::string_view reason) {
@@ -222,6 +232,7 @@ void Node::End(Ending ending, std::string_view reason) {
   ending == Ending::kPowerLoss ? disk_.LosePower() : disk_.EndProcess();
   server_ = nullptr;
   stopping_ = false;
+  paused_until_ = Duration(0);
   scheduler_.world().Post(
       "down", [this, was_serving = std::exchange(serving_, false)] { AfterEnd(was_serving); });
   std::exchange(process_, nullptr)->Kill();
@@ -242,6 +253,7 @@ void Node::OnLogLine(std::string_view msg) {
     scheduler_.Fail(StrCat("availability: ", name(), " replaces itself, but its files are intact"));
   }
   if (msg.starts_with("auto-join moved the damaged files")) ++volumes_lost_;
+  if (backup_ != nullptr) backup_->OnLogLine(*this, msg);
   probe_->OnLogLine(msg);
 }
 
@@ -266,6 +278,8 @@ bool Node::leads() const {
 }
 
 Index Node::applied() const { return server_ == nullptr ? Index(0) : server_->applied(); }
+
+Revision Node::revision() const { return server_ == nullptr ? Revision(0) : server_->revision(); }
 
 std::vector<server::MemberInfo> Node::Members() const {
   return server_ == nullptr ? std::vector<server::MemberInfo>() : server_->Members();

@@ -28,6 +28,9 @@
 
 namespace kvorum::server {
 class EtcdServer;
+namespace backup {
+struct Target;
+}  // namespace backup
 }  // namespace kvorum::server
 
 namespace kvorum::sim {
@@ -44,6 +47,14 @@ class Node {
     // Called in the member's task, which must not be interrupted there.
     std::function<void(Node&, Milestone)> on_milestone;
   };
+  // Provides and observes the member's continuous backup.
+  class Backup {
+   public:
+    virtual ~Backup() = default;
+    // Returns the target for one run of the member.
+    virtual const server::backup::Target* OnStart(Node& node) = 0;
+    virtual void OnLogLine(Node& node, std::string_view msg) = 0;
+  };
   enum class Ending { kExit, kPowerLoss };
 
   Node(size_t number, Deps deps);
@@ -53,6 +64,8 @@ class Node {
 
   // Sets the flags of the same names, which matter only until the member has a WAL.
   void SetInitialCluster(std::string initial_cluster, std::string state);
+  // `backup` must outlive the node.
+  void SetBackup(Backup* backup) { backup_ = backup; }
   // Starts the member, and keeps restarting it until Retire. Later calls do nothing.
   void Enable();
   // Ends the restarts, because the member has been removed from the cluster.
@@ -92,11 +105,15 @@ class Node {
   const Process* process() const { return process_; }
   bool serving() const { return serving_; }
   bool has_started_raft() const { return has_started_raft_; }
+  bool paused() const { return scheduler_.Now() < paused_until_; }
   bool HasWal();
+  // Returns true if no WAL segment has been purged and no file is corrupt.
+  bool HasWholeWal();
   // These return empty values unless the member has opened its data directory.
   MemberId member_id() const;
   bool leads() const;
   Index applied() const;
+  Revision revision() const;
   std::vector<server::MemberInfo> Members() const;
   bool HasRemoved(MemberId id) const;
   // Returns the state as one line, for failure reports.
@@ -119,6 +136,7 @@ class Node {
   server::Config config_;
   Disk disk_;
   const int64_t drift_ppm_;
+  Backup* backup_ = nullptr;
   bool enabled_ = false;
   bool retired_ = false;
   bool corrupt_at_start_ = false;
@@ -134,6 +152,7 @@ class Node {
   Process* process_ = nullptr;
   server::EtcdServer* server_ = nullptr;
   std::optional<MemberProbe> probe_;
+  Duration paused_until_{0};
   bool serving_ = false;
   bool stopping_ = false;
 };

@@ -91,6 +91,17 @@ Settings Settings::From(Draw& draw) {
     settings.faults_during_bootstrap = !draw.OneIn(3);
     settings.fault_time = 35s;  // A replacement takes about 20 election timeouts.
   }
+  settings.backup = draw.OneIn(4);
+  if (settings.backup) {
+    // A few long stalls of the uploading thread would exceed the bound on lost writes.
+    settings.delays.max_stall = std::min<Duration>(settings.delays.max_stall, 200ms);
+    if (draw.OneIn(2)) {  // Members soon lack the entries that an outage has delayed.
+      settings.config.snapshot_count = 30;
+      settings.config.snapshot_catchup_entries = 10;
+      settings.config.max_wals = 1;
+      settings.config.log_bounds.segment_bytes = 8 << 10;
+    }
+  }
   return settings;
 }
 
@@ -104,7 +115,8 @@ std::string Settings::ToString() const {
                 " auto-join=", config.auto_join, " auto-maintenance=", config.auto_maintenance,
                 " drift-ppm=", max_drift_ppm, " delay=", FormatSeconds(delays.max_delay),
                 " stall=1/", delays.stall_one_in, " latency=", FormatSeconds(network_latency),
-                " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time));
+                " sync=", FormatSeconds(disk.sync_time), " faults=", FormatSeconds(fault_time),
+                backup ? " backup=1" : "");
 }
 
 }  // namespace kvorum::sim

@@ -29,6 +29,7 @@ struct Settings {
   Duration network_latency{0};  // The maximum one-way latency of a healthy link.
   PacketLoss background_loss;   // Applies to all links while faults are injected.
   DiskSettings disk;
+  bool backup = false;  // Whether the members run the continuous backup.
 
   bool faults_during_bootstrap = false;
   Duration fault_time{0};      // How long faults are injected.

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "tests/sim/backup/simulated_backup.h"
 #include "tests/sim/check/checkers.h"
 #include "tests/sim/clients/workload.h"
 #include "tests/sim/fault_injector.h"
@@ -53,6 +55,7 @@ class Simulation {
  private:
   void RunPhases() {
     scheduler_.Trace(settings_.ToString());
+    if (settings_.backup) backup_.emplace(&settings_, &cluster_, &checkers_);
     cluster_.Start();
     workload_.Start();
     if (!settings_.faults_during_bootstrap) AwaitAllServing();
@@ -64,9 +67,14 @@ class Simulation {
     Await("the members have not reached the same index", [this] { return Converged(); });
     checkers_.Finish(voters);
     FailOnViolation();
+    if (!backup_) return;
+    Await("the backup is behind", [this] { return backup_->CaughtUp(); });
+    backup_->CheckRestores();
+    FailOnViolation();
   }
 
   void InjectFaults() {
+    if (backup_) backup_->StartFaults();
     if (!settings_.config.auto_join) return faults_.Run();
     Notification volumes_done;
     scheduler_.world().Post("volume faults", [&] {
@@ -176,6 +184,7 @@ class Simulation {
   Workload workload_;
   MembershipChanger membership_;
   FaultInjector faults_;
+  std::optional<SimulatedBackup> backup_;
   Index target_;
 };
 

@@ -58,6 +58,16 @@ void Checkers::OnStoreCommit(const StoreCommit& commit) {
   state_->states.OnCommit(commit);
 }
 
+bool Checkers::OnRestored(mvcc::Backend& backend) {
+  const size_t earlier = state_->found.size();
+  const bool known = state_->states.HasStateAt(PositionOf(backend).applied.index);
+  state_->states.OnCommit({.backend = backend, .changes = {}, .opened = true});
+  for (Violation& violation : std::span(state_->found).subspan(earlier)) {
+    violation = {"backup", "the restored " + violation.detail};
+  }
+  return known;
+}
+
 void Checkers::OnFaultsStopped() { state_->healed = state_->history.Now(); }
 
 void Checkers::CheckSafety() {

@@ -21,6 +21,10 @@
 #include "tests/sim/check/observer.h"
 #include "tests/sim/check/violation.h"
 
+namespace kvorum::mvcc {
+class Backend;
+}  // namespace kvorum::mvcc
+
 namespace kvorum::sim {
 
 struct CheckOptions {
@@ -44,6 +48,10 @@ class Checkers final : public Observer {
   void OnMessageSent(const raft::Message& message) override;
   void OnRowChange(const RowChange& change) override;
   void OnStoreCommit(const StoreCommit& commit) override;
+
+  // Compares the keys of a restored backup with the ledger. If a member has committed the same
+  // index, it also compares the other buckets, and returns true.
+  bool OnRestored(mvcc::Backend& backend);
 
   // Marks the moment at which all faults have been healed.
   void OnFaultsStopped();

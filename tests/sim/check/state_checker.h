@@ -35,6 +35,7 @@ class StateChecker {
 
   void OnRowChange(const RowChange& change, Moment now);
   void OnCommit(const StoreCommit& commit);
+  bool HasStateAt(Index index) const { return states_.contains(index); }
 
  private:
   struct Summary {

@@ -1,0 +1,50 @@
+#pragma once
+// RestoreChecker restores points of a backup with the production code, and passes each snapshot
+// file to the checkers, which compare it with the state that the members had at its index.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/backup/catalog/catalog.h"
+#include "server/backup/restore/verify.h"
+#include "tests/sim/check/checkers.h"
+#include "tests/sim/draw.h"
+
+namespace kvorum::sim {
+
+// The restorable points of a timeline, as far as the names of its objects tell.
+struct ListedTimeline {
+  std::string name;
+  std::vector<server::backup::Chain> chains;  // Never empty.
+};
+
+// Returns the timeline that reaches the highest index, or nullopt if nothing is restorable.
+// REQUIRES: `store` does not fail.
+std::optional<ListedTimeline> FurthestTimeline(server::backup::ObjectStore& store);
+
+class RestoreChecker {
+ public:
+  // The pointers must outlive the checker, and the objects of `store` must not change.
+  RestoreChecker(server::backup::ObjectStore* store, const server::backup::KeyRing* keys,
+                 ListedTimeline timeline, Checkers* checkers);
+
+  // Restores the latest point, which must be the listed end, or the state before an open gap.
+  Status CheckLatest();
+  // Restores a random revision of a random chain.
+  Status CheckRandomRevision(Draw& draw);
+  // Runs the verification of kvorumutl, which compares overlapping objects and recorded hashes.
+  Status Verify(server::backup::VerifyScope scope);
+
+ private:
+  server::backup::RestoreRequest NewRequest(Env* env) const;
+  StatusOr<server::backup::Restored> RestoreAndCompare(const server::backup::RestorePoint& point);
+
+  server::backup::ObjectStore& store_;
+  const server::backup::KeyRing& keys_;
+  const ListedTimeline timeline_;
+  Checkers& checkers_;
+};
+
+}  // namespace kvorum::sim

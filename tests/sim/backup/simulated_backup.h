@@ -1,0 +1,76 @@
+#pragma once
+// SimulatedBackup gives every member a continuous backup on a faulty target, and checks it:
+//
+//   1. A write becomes restorable within kMaxLoss. Time counts while a running leader has applied
+//      the write and its target is healthy. After a fault of the target, the leader's backoff does
+//      not count either.
+//   2. A member records no gap while it has its whole Raft log.
+//   3. Restores equal the state that the cluster had, both from the objects at a random moment, as
+//      if all hosts had been lost then, and from those at the end.
+
+#include <deque>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "server/backup/target.h"
+#include "tests/sim/backup/faulty_target.h"
+#include "tests/sim/check/checkers.h"
+#include "tests/sim/simulated_cluster.h"
+
+namespace kvorum::sim {
+
+class SimulatedBackup final : public Node::Backup {
+ public:
+  static constexpr Duration kMaxLoss = std::chrono::seconds(5);
+
+  // The arguments must outlive this. REQUIRES: the cluster has not started.
+  SimulatedBackup(const Settings* settings, SimulatedCluster* cluster, Checkers* checkers);
+
+  // Starts the faults of the target, which last as long as those of the cluster.
+  void StartFaults();
+  // Returns true if the backup has every revision that a member had applied at the first call.
+  bool CaughtUp();
+  // REQUIRES: CaughtUp has returned true.
+  void CheckRestores();
+
+  const server::backup::Target* OnStart(Node& node) override;
+  void OnLogLine(Node& node, std::string_view msg) override;
+
+ private:
+  // A position that a leader had applied.
+  struct Write {
+    Index index;
+    Revision revision;
+    Duration seen_at{0};  // The value of healthy_time_ at that moment.
+  };
+  struct Uploader {
+    int failing_jobs = 0;
+    bool received_snapshot = false;
+  };
+
+  // Checks the first property, and schedules its next run.
+  void WatchLoss();
+  bool IsRestorable(const Write& write);
+  void Require(const Status& status);
+
+  const Settings& settings_;
+  SimulatedCluster& cluster_;
+  Scheduler& scheduler_;
+  Checkers& checkers_;
+  Draw draw_;
+  FaultyTarget target_;
+  const server::backup::Schedule schedule_;
+  server::backup::KeyRing keys_;
+  std::deque<server::backup::Target> targets_;  // One for each run of a member.
+  std::vector<Uploader> uploaders_;             // By node.
+
+  Duration healthy_time_{0};
+  Revision last_seen_{1};
+  std::deque<Write> unchecked_;
+  Write restorable_;  // The end of the backup at the last listing.
+  Write final_;
+  std::unique_ptr<server::backup::ObjectStore> at_disaster_;
+};
+
+}  // namespace kvorum::sim
