@@ -85,8 +85,11 @@ Settings Settings::From(Draw& draw) {
   settings.fault_interval = draw.OneOf<Duration>({400ms, 1s, 2s});
   if (draw.OneIn(4)) {
     settings.config.auto_join = true;
-    // With one entry in flight, a learner may never catch up, and is rightly not promoted.
-    settings.config.log_bounds.inflight_bytes = server::LogBounds().inflight_bytes;
+    // With tiny limits the clients can outrun a learner, which is then rightly not promoted.
+    const server::LogBounds defaults;
+    settings.config.log_bounds.inflight_bytes = defaults.inflight_bytes;
+    settings.config.log_bounds.message_bytes = defaults.message_bytes;
+    settings.config.log_bounds.catchup_bytes = defaults.catchup_bytes;
     settings.config.max_learners = draw.OneOf<int64_t>({1, 1, 2});
     settings.faults_during_bootstrap = !draw.OneIn(3);
     settings.fault_time = 35s;  // A replacement takes about 20 election timeouts.

@@ -61,6 +61,11 @@ void VolumeFaults::InjectOne() {
   if (!CanLose(victim) || (!victim.serving() && !draw_.OneIn(15))) return;
   if (!victim.serving() || draw_.OneIn(4)) {
     volume_wiped.Hit();
+    // A joiner may have been removed already, so that no peer dials it. If it lists only itself,
+    // it then waits for an operator to complete the list.
+    if (!victim.serving() && settings_.founders == 1 && &victim == &cluster_.node(0)) {
+      victim.SetInitialCluster(SimulatedCluster::InitialClusterOf(cluster_.ActiveNodes()), "new");
+    }
     return victim.Wipe();
   }
   victim.CorruptAtNextStart(true);
