@@ -2,6 +2,10 @@
 # transport/ use nghttp2. The gRPC library provides grpc::Status and the tracing client.
 kvorum_library(kvorum_api
   SOURCES
+    activity/accesses.cc
+    activity/heavy_hitters.cc
+    activity/monitor.cc
+    activity/sample.cc
     async/cancellation_observer.cc
     async/event_loop.cc
     async/event_loops.cc
@@ -43,21 +47,26 @@ kvorum_library(kvorum_api
     main/front_end.cc
     main/grpc_front.cc
     main/grpc_loop.cc
+    rpc/activity_recorder.cc
     rpc/admission.cc
     rpc/authenticator.cc
     rpc/await_server.cc
     rpc/call.cc
+    rpc/call_audit.cc
     rpc/call_metrics.cc
     rpc/client_evictor.cc
     rpc/eviction.cc
     rpc/header_trace.cc
     rpc/interceptors.cc
+    rpc/prefix_quota_check.cc
     rpc/read_size.cc
     rpc/request_stats.cc
     rpc/response_compressor.cc
     rpc/service.cc
     rpc/stream_registry.cc
     rpc/unserved_method.cc
+    services/activity_service.cc
+    services/audit_service.cc
     services/auth_service.cc
     services/backup_stream.cc
     services/cluster_service.cc
@@ -73,6 +82,7 @@ kvorum_library(kvorum_api
     services/maintenance_service.cc
     services/range_calls.cc
     services/slow_read.cc
+    services/usage_service.cc
     services/waiter_queue.cc
     services/watch_queue.cc
     services/watch_service.cc

@@ -13,3 +13,10 @@ kvorum_library(kvorum_cli
     table.cc
     usage.cc
   DEPS kvorum_base absl::strings)
+
+# The output of both `usage` commands. It is separate because only it needs Protobuf.
+kvorum_library(kvorum_cli_space_report
+  SOURCES space_report.cc
+  DEPS
+    kvorum_base kvorum_cli kvorum_proto absl::str_format absl::strings
+    nlohmann_json::nlohmann_json)

@@ -20,4 +20,13 @@ std::string Printable(std::string_view text) {
   return printable;
 }
 
+std::string PrintableCell(std::string_view text) {
+  constexpr size_t kMaxBytes = 80;
+  constexpr size_t kEndBytes = 38;
+  if (text.empty()) return "-";
+  if (text.size() <= kMaxBytes) return Printable(text);
+  return Printable(text.substr(0, kEndBytes)) + "..." +
+         Printable(text.substr(text.size() - kEndBytes));
+}
+
 }  // namespace kvorum::cli

@@ -10,4 +10,8 @@ namespace kvorum::cli {
 // such as \n and \x1b.
 std::string Printable(std::string_view text);
 
+// Like Printable, for a table cell: returns "-" for an empty text, and replaces the middle of a
+// long one with "...".
+std::string PrintableCell(std::string_view text);
+
 }  // namespace kvorum::cli

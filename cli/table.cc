@@ -40,7 +40,8 @@ std::string Centred(const std::string& text, size_t width) {
 
 }  // namespace
 
-std::string TableText(const TableRow& titles, const std::vector<TableRow>& rows) {
+std::string TableText(const TableRow& titles, const std::vector<TableRow>& rows,
+                      size_t left_aligned_columns) {
   std::vector<size_t> widths;
   std::string header;
   for (size_t i = 0; i < titles.size(); ++i) {
@@ -53,7 +54,8 @@ std::string TableText(const TableRow& titles, const std::vector<TableRow>& rows)
       StrCat(Rule(widths, "┌", "┬", "┐"), header, "│\n", Rule(widths, "├", "┼", "┤"));
   for (const TableRow& row : rows) {
     for (size_t i = 0; i < widths.size(); ++i) {
-      StrAppend(&text, "│ ", std::string(widths[i] - Width(row[i]), ' '), row[i], " ");
+      const std::string padding(widths[i] - Width(row[i]), ' ');
+      StrAppend(&text, "│ ", i < left_aligned_columns ? row[i] + padding : padding + row[i], " ");
     }
     text += "│\n";
   }

@@ -8,10 +8,19 @@ kvorum_library(kvorum_ctl
     client/options.cc
     client/password_prompt.cc
     client/session.cc
+    client/stream.cc
     commands/commands.cc
+    commands/history_command.cc
     commands/restore_keys_command.cc
     commands/status_command.cc
+    commands/top_command.cc
+    commands/usage_command.cc
     ctl.cc
+    history/audit_search.cc
+    history/join.cc
+    history/remote_key.cc
+    history/report.cc
+    history/revisions.cc
     restore/apply.cc
     restore/cluster.cc
     restore/plan.cc
@@ -24,12 +33,16 @@ kvorum_library(kvorum_ctl
     status/diagnosis_backup.cc
     status/diagnosis_certificates.cc
     status/diagnosis_space.cc
+    status/member_links.cc
     status/probe.cc
     status/report.cc
     status/survey.cc
+    top/rates.cc
+    top/report.cc
+    top/sampler.cc
   DEPS
     kvorum_base kvorum_build_info kvorum_cli kvorum_mvcc_format kvorum_proto kvorum_server_dial
-    kvorum_server_tls
+    kvorum_server_tls kvorum_cli_space_report kvorum_mvcc_usage_report
     gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
 
 add_executable(kvorumctl main.cc)

@@ -2,6 +2,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/synchronization/mutex.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -27,6 +28,11 @@ bool ConfirmOnTerminal(const std::string& question) {
   return answer == "y" || answer == "yes";
 }
 
+int ScreenLines() {
+  winsize size = {};
+  return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_row : 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -38,7 +44,8 @@ int main(int argc, char** argv) {
     setenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", roots, /*replace=*/0);
   }
   kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
-                         .look_up_srv = kvorum::server::discovery::LookUpSrv};
+                         .look_up_srv = kvorum::server::discovery::LookUpSrv,
+                         .screen_lines = ScreenLines};
   if (isatty(STDIN_FILENO) != 0) host.confirm = ConfirmOnTerminal;
   for (char** entry = environ; *entry != nullptr; ++entry) host.environment.emplace_back(*entry);
   const kvorum::cli::CommandContext context{.env = &kvorum::PosixEnv(),

@@ -9,6 +9,11 @@ kvorum_library(kvorum_mvcc_format
     revision.cc
   DEPS kvorum_base absl::strings)
 
+# Validates and answers usage requests. kvorumctl links it too.
+kvorum_library(kvorum_mvcc_usage_report
+  SOURCES usage/usage_report.cc
+  DEPS kvorum_base kvorum_proto absl::strings)
+
 kvorum_library(kvorum_mvcc
   SOURCES
     backend/closable_env.cc
@@ -57,6 +62,8 @@ kvorum_library(kvorum_mvcc
     store/store_load.cc
     store/store_read.cc
     store/store_txn.cc
+    store/usage_scan.cc
+    usage/prefix_counters.cc
     watch/watch_delivery.cc
     watch/watch_event.cc
     watch/watch_inbox.cc
@@ -66,6 +73,6 @@ kvorum_library(kvorum_mvcc
     watch/watch_stream.cc
     watch/watcher_group.cc
   DEPS
-    kvorum_base kvorum_mvcc_format kvorum_proto
+    kvorum_base kvorum_mvcc_format kvorum_mvcc_usage_report kvorum_proto
     absl::btree absl::flat_hash_map absl::inlined_vector absl::synchronization
     RocksDB::rocksdb)

@@ -51,9 +51,12 @@ kvorum_library(kvorum_server
     calls/check_received_database.cc
     calls/database_snapshot.cc
     calls/lease_calls.cc
+    calls/measure_usage.cc
     calls/member_calls.cc
     calls/member_database.cc
     calls/peer_service.cc
+    calls/prefix_growth.cc
+    calls/prefix_quotas.cc
     calls/proposer.cc
     calls/range_reader.cc
     calls/snapshot_pacer.cc
@@ -138,7 +141,7 @@ kvorum_library(kvorum_server
 kvorum_library(kvorum_server_failpoints
   SOURCES main/failpoint_port.cc
   DEPS kvorum_server_http kvorum_base)
-foreach(part auth backup discovery lease flags http tls peer)
+foreach(part audit auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

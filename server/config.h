@@ -49,6 +49,12 @@ struct StoreBounds {
   std::optional<int64_t> watch_queue_bytes;  // Events that wait for the watch stage.
 };
 
+// One entry of --prefix-quota.
+struct PrefixQuota {
+  std::string prefix;
+  int64_t bytes = 0;
+};
+
 // One entry of --feature-gates.
 struct Feature {
   std::string name;
@@ -63,6 +69,16 @@ struct Tracing {
   std::string service_name = "etcd";
   std::string instance_id;           // Omitted if empty.
   uint32_t sampled_per_million = 0;  // Applies to RPCs whose client made no sampling decision.
+};
+
+// The values of --audit-log and --audit-log-*; see server/audit/audit_log.h.
+struct AuditOptions {
+  std::string path;  // If empty, the member has no audit log.
+  bool strict = false;
+  std::vector<std::string> exclude_prefixes;
+  std::vector<std::string> read_prefixes;
+  uint64_t max_bytes = 100 << 20;
+  uint64_t max_files = 10;  // Number of rotated files kept; 0 keeps all.
 };
 
 struct Config {
@@ -91,6 +107,8 @@ struct Config {
   bool unsafe_no_fsync = false;
 
   int64_t quota_backend_bytes = 0;  // 0: kDefaultQuotaBytes; negative: no quota
+  // In strictly ascending order of their prefixes. See server/calls/prefix_quotas.h.
+  std::vector<PrefixQuota> prefix_quotas;
   uint64_t snapshot_count = 10000;
   uint64_t snapshot_catchup_entries = 5000;
   LogBounds log_bounds;
@@ -177,6 +195,7 @@ struct Config {
   uint32_t max_concurrent_streams = 0;  // 0: no limit
 
   Tracing tracing;
+  AuditOptions audit;
 
   std::string log_level = "info";
   std::vector<std::string> log_outputs = {"default"};

@@ -53,13 +53,23 @@
 #include "server/waiter.h"
 #include "server/write_times.h"
 
+namespace kvorumpb {
+class UsageRequest;
+class UsageResponse;
+}  // namespace kvorumpb
+
 namespace kvorum::server {
 
 class AuthStore;
 class Lessor;
 class Membership;
 class Peers;
+class PrefixQuotas;
 class TxnReceipt;
+struct Caller;
+namespace audit {
+class AuditLog;
+}
 namespace backup {
 struct Target;
 }
@@ -95,6 +105,8 @@ struct ProposalWaiter : Waiter {
   WriteTimes* times = nullptr;
   // Set by a caller that must learn the outcome of its txn even after an error.
   std::weak_ptr<TxnReceipt> receipt;
+  // With an audit log, every client's request must set this. Null means the member's own request.
+  std::shared_ptr<const Caller> caller;
 };
 
 // The result of a Range. The records are canonical serialized KeyValues, shared with the store's
@@ -212,6 +224,9 @@ class Server {
   virtual bool Abandon(ProposalWaiter* waiter) = 0;
   // Completes `waiter` when every compaction applied so far has been physically completed.
   virtual void WaitCompacted(Waiter* waiter) = 0;
+  // Returns null without --prefix-quota. Otherwise the caller must check a client's put or txn
+  // against the quotas before it calls Propose.
+  virtual PrefixQuotas* prefix_quotas() = 0;
 
   // -- reads -------------------------------------------------------------------------------------
   // Returns true if a linearizable read can run immediately, which holds on a single-member cluster
@@ -247,6 +262,12 @@ class Server {
   virtual Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) = 0;
   // Hashes the entire applied state. It reads the whole store, so call it only on the read pool.
   virtual Error Hash(etcdserverpb::HashResponse* response) = 0;
+  // Measures the keys under a prefix; `request` must be normalized (mvcc/usage/usage_report.h). It
+  // scans the index, so call it only on the read pool. It polls `interrupted`, and stops with the
+  // first error that this returns.
+  virtual Error MeasureUsage(const kvorumpb::UsageRequest& request,
+                             const std::function<Error()>& interrupted,
+                             kvorumpb::UsageResponse* response) = 0;
   // Runs `work` on a read pool thread. Returns false without running it if the queue is full.
   [[nodiscard]] virtual bool RunOnReadPool(std::function<void()> work) = 0;
   // The same on threads that are reserved for short work, such as reading one key from disk.
@@ -298,6 +319,8 @@ class Server {
   // their header. The front end must authorize all other requests.
   virtual const AuthStore& auth() const = 0;
   virtual const Lessor& lessor() const = 0;
+  // Returns null without --audit-log.
+  virtual audit::AuditLog* audit_log() { return nullptr; }
 
   // -- status ------------------------------------------------------------------------------------
   virtual ServerStatus status() = 0;

@@ -27,3 +27,15 @@ foreach(file ${test_folders})
   get_filename_component(folder ${file} DIRECTORY)
   add_subdirectory(${folder})
 endforeach()
+
+# The space accounting of the store, the server and kvorumutl, which must agree with each other.
+kvorum_test(usage_test
+  SOURCES
+    mvcc/store/usage_scan_test.cc
+    mvcc/usage/prefix_counters_test.cc
+    mvcc/usage/usage_report_test.cc
+    server/calls/prefix_quotas_test.cc
+    server/flags/prefix_quota_flag_test.cc
+    utl/commands/usage_command_test.cc
+    utl/database/file_usage_test.cc
+  DEPS kvorum_utl kvorum_testing)

@@ -15,6 +15,7 @@ kvorum_library(kvorum_utl
     commands/restore.cc
     commands/restore_command.cc
     commands/status.cc
+    commands/usage_command.cc
     database/backup_archive.cc
     database/database_file.cc
     database/directory_check.cc
@@ -22,7 +23,9 @@ kvorum_library(kvorum_utl
     database/export_source.cc
     database/file_lock.cc
     database/file_owner.cc
+    database/file_usage.cc
     database/history_hash.cc
+    database/key_history.cc
     database/log_version.cc
     database/member_database.cc
     database/output_dirs.cc
@@ -32,8 +35,8 @@ kvorum_library(kvorum_utl
     utl.cc
   DEPS
     kvorum_base kvorum_cli kvorum_proto kvorum_wal kvorum_mvcc kvorum_server kvorum_server_flags
-    kvorum_backup_restore kvorum_backup_store kvorum_build_info
-    absl::flat_hash_map absl::flat_hash_set absl::str_format
+    kvorum_backup_restore kvorum_backup_store kvorum_build_info kvorum_cli_space_report
+    absl::btree absl::flat_hash_map absl::flat_hash_set absl::str_format
     nlohmann_json::nlohmann_json ZLIB::ZLIB)
 
 add_executable(kvorumutl main.cc)

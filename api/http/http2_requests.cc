@@ -34,7 +34,7 @@ Http2Requests::Http2Requests(server::tls::Stream& stream, std::shared_ptr<http::
                              bool serves_grpc)
     : executor_(stream.get_executor()),
       server_(std::move(server)),
-      remote_host_(RemoteAddress(stream.socket().native_handle()).ip),
+      remote_(RemoteAddress(stream.socket().native_handle())),
       client_name_(server::tls::VerifiedName(stream.session())),
       headers_(serves_grpc) {}
 
@@ -52,7 +52,8 @@ bool Http2Requests::OnHeadersEnd(nghttp2_session* session, int32_t stream) {
   }
   http::Request request;
   request.secure = true;
-  request.remote_host = remote_host_;
+  request.remote_host = remote_.ip;
+  request.remote_address = remote_.text;
   request.client_name = client_name_;
   OpenStream& open = streams_[stream];
   Pending pending;

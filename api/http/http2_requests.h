@@ -31,6 +31,7 @@
 #include "api/http/http2_headers.h"
 #include "api/transport/http_streams.h"
 #include "api/wire/message_budget.h"
+#include "base/net/socket_address.h"
 #include "server/http/served_connection.h"
 #include "server/tls/stream.h"
 
@@ -92,7 +93,7 @@ class Http2Requests final : public HttpStreams, public std::enable_shared_from_t
 
   const boost::asio::any_io_executor executor_;
   const std::shared_ptr<http::ServerState> server_;
-  const std::string remote_host_;
+  const SocketAddress remote_;
   const std::string client_name_;
   std::weak_ptr<GrpcConnection> connection_;
   MessageBudget budget_{kHttp2ConnectionBytes};

@@ -5,9 +5,13 @@
 #include <functional>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "api/rpc/activity_recorder.h"
 #include "api/rpc/call_metrics.h"
 #include "api/rpc/response_compressor.h"
+#include "api/services/activity_service.h"
+#include "api/services/audit_service.h"
 #include "api/services/auth_service.h"
 #include "api/services/cluster_service.h"
 #include "api/services/diagnostics_service.h"
@@ -17,6 +21,7 @@
 #include "api/services/lease_service.h"
 #include "api/services/lock_service.h"
 #include "api/services/maintenance_service.h"
+#include "api/services/usage_service.h"
 #include "api/services/watch_service.h"
 #include "api/transport/grpc_connection.h"
 #include "api/wire/message_budget.h"
@@ -66,6 +71,7 @@ class GrpcFrontImpl final : public GrpcFront {
                  .messages = &message_budget_,
                  .memory = options.memory,
                  .compressor = &compressor_,
+                 .recorder = &recorder_,
                  .tracer = tracer,
                  .max_request_bytes = server->config().max_request_bytes + kGrpcOverheadBytes},
         diagnostics_(context_, options.certificates) {
@@ -145,6 +151,7 @@ class GrpcFrontImpl final : public GrpcFront {
   Authenticator authenticator_;
   AdmissionBudgets budgets_;
   ResponseCompressor compressor_;
+  ActivityRecorder recorder_{&authenticator_};
   const ServiceContext context_;
   KvService kv_{context_};
   WatchService watch_{context_};
@@ -153,12 +160,16 @@ class GrpcFrontImpl final : public GrpcFront {
   HealthService health_{context_};
   MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
   AuthService auth_{context_};
+  AuditService audit_{context_};
   WaiterQueueState waiter_queues_{context_};
   LockService lock_{&waiter_queues_};
   ElectionService election_{&waiter_queues_};
+  UsageService usage_{context_};
   DiagnosticsService diagnostics_;
-  Service* const services_[10] = {&kv_,     &watch_, &lease_, &cluster_,  &maintenance_,
-                                  &health_, &auth_,  &lock_,  &election_, &diagnostics_};
+  ActivityService activity_{context_, &rpcs_};
+  const std::vector<Service*> services_ = {
+      &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,  &auth_,
+      &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_};
   Routes routes_;
   std::deque<GrpcLoop> parts_;  // One for each event loop.
   bool drained_ = false;

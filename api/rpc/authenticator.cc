@@ -34,9 +34,9 @@ AuthInfo Authenticator::CertifiedUser(const CallContext& context) const {
 
 AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
   const std::optional<std::string_view> token = TokenOf(context);
-  if (!token) return CertifiedUser(context);
-  AuthInfo user;
-  auth().FindToken(*token, &user);
+  AuthInfo user = token ? AuthInfo() : CertifiedUser(context);
+  if (token) auth().FindToken(*token, &user);
+  if (enabled() && !user.username.empty()) context.user = user.username;
   return user;
 }
 
@@ -46,6 +46,7 @@ Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   const std::optional<std::string_view> token = TokenOf(call.context);
   if (!token) {
     *user = CertifiedUser(call.context);
+    call.context.user = user->username;
     co_return Error::kOk;
   }
   Error error = auth().FindToken(*token, user);
@@ -53,6 +54,7 @@ Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
     error = co_await WaitLinearizable(server_, call.loop, call.deadline);
     if (error == Error::kOk) error = auth().FindToken(*token, user);
   }
+  if (error == Error::kOk) call.context.user = user->username;
   if (error == Error::kInvalidAuthToken) {
     LOG_WARN("invalid auth token", {"token-fingerprint", server::TokenFingerprint(*token)});
   }

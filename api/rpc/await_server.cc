@@ -1,9 +1,13 @@
 #include "api/rpc/await_server.h"
 
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
+#include "api/rpc/activity_recorder.h"
+#include "api/rpc/call_audit.h"
+#include "api/rpc/prefix_quota_check.h"
 #include "api/tracing/operation_spans.h"
 #include "base/check.h"
 
@@ -77,7 +81,15 @@ class PoolSwitch {
 
 Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, UnaryCall& call,
                     RaftRequest request) {
+  if (MayExceedPrefixQuota(server, *request)) {
+    std::string detail;
+    const Error error =
+        co_await CheckPrefixQuotas(server, call.loop(), call.deadline(), *request, &detail);
+    if (error == Error::kPrefixQuota) co_return PrefixQuotaStatus(detail);
+    if (error != Error::kOk) co_return error;
+  }
   WaitFor<server::ProposalWaiter> wait(call.loop());
+  wait.caller = CallerOf(call);
   const TimePoint deadline = call.deadline();
   const std::unique_ptr<WriteSpan> span = WriteSpan::Open(call.trace.get(), *request);
   if (span != nullptr) wait.times = &span->times;
@@ -85,6 +97,7 @@ Task<Reply> Propose(server::Server& server, const Interceptors& interceptors, Un
   if (wait.error != Error::kOk) co_return wait.error;
   // The write is applied, so a full pool must not fail it: the response is then encoded here.
   if (IsLarge(wait.response)) co_await EnterReadPool(server);
+  if (IsSampled(call)) call.recorder->RecordWrite(call, wait.response);
   co_return ToReply(interceptors, wait.response);
 }
 

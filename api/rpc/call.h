@@ -15,6 +15,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/activity/watch_backlog.h"
 #include "api/async/cancellation_observer.h"
 #include "api/async/event_loop.h"
 #include "api/async/task.h"
@@ -29,6 +30,8 @@
 
 namespace kvorum::api {
 
+class ActivityRecorder;
+class CallAudit;
 class ResponseCompressor;
 
 // The result of a unary handler: a serialized response or an error status.
@@ -69,7 +72,9 @@ class UnaryCall {
   ByteBuffer request;
   std::unique_ptr<PutSummary> put;  // Set for a large put, which releases `request` early.
   std::optional<CancellationObserver> client;  // Set for methods that may wait long.
+  CallAudit* audit = nullptr;                  // Null without --audit-log.
   std::unique_ptr<CallTrace> trace;            // null: not sampled
+  ActivityRecorder* recorder = nullptr;        // Null for an internal call.
 
  private:
   EventLoop* const loop_;
@@ -120,6 +125,10 @@ class StreamCall {
 
   // Called by Service to finish the stream with `status`. The status of an earlier Stop wins.
   Task<bool> End(grpc::Status status);
+  // Returns the status that End(status) sends.
+  const grpc::Status& FinalStatus(const grpc::Status& status) const {
+    return stopped_ ? stop_status_ : status;
+  }
   // Returns the final status code after End(status), which is CANCELLED if the client had left.
   grpc::StatusCode Outcome(const grpc::Status& status) const {
     const grpc::Status& final_status = FinalStatus(status);
@@ -131,16 +140,17 @@ class StreamCall {
   // Called when users or roles change, because a waiting RPC may have lost its permission. May be
   // null.
   std::function<void()> on_users_changed;
+  // Set by a watch stream, so that an activity sample can find slow watchers.
+  std::function<activity::WatchBacklog()> watch_backlog;
+  ActivityRecorder* recorder = nullptr;
   bool is_finite = false;  // see StreamMethod::is_finite
   bool requires_leader = false;
   const MethodMetrics* counts = nullptr;     // Counts messages once it is set.
+  CallAudit* audit = nullptr;                // Null without --audit-log.
   std::unique_ptr<CallTrace> trace;          // null: not sampled
   ResponseCompressor* compressor = nullptr;  // null: responses are not compressed
 
  private:
-  const grpc::Status& FinalStatus(const grpc::Status& status) const {
-    return stopped_ ? stop_status_ : status;
-  }
   void OnRead(bool ok, ByteBuffer* bytes);
   Progress StartWrite(ByteBuffer message, bool more_follows, Tag* tag);
   Detached CompressAndWrite(ByteBuffer message, bool more_follows, Tag* tag);

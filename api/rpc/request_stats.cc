@@ -59,7 +59,10 @@ void AddTxn(const CallStats& call, MessageStats* stats) {
 }  // namespace
 
 PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_size) {
-  return {.request_size = request_size, .request_content = RequestText(request)};
+  return {.request_size = request_size,
+          .request_content = RequestText(request),
+          .key = request.key(),
+          .value_size = std::ssize(request.value())};
 }
 
 MessageStats StatsOf(const CallStats& call) {

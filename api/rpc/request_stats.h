@@ -13,10 +13,12 @@
 
 namespace kvorum::api {
 
-// The data needed to log a put that releases its request before it completes.
+// The data needed to log and count a put that releases its request before it completes.
 struct PutSummary {
   size_t request_size = 0;
   std::string request_content;
+  std::string key;
+  int64_t value_size = 0;
 };
 PutSummary Summarize(const etcdserverpb::PutRequest& request, size_t request_size);
 

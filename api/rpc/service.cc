@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/rpc/admission.h"
+#include "api/rpc/call_audit.h"
 #include "api/rpc/request_stats.h"
 #include "api/rpc/response_compressor.h"
 #include "api/tracing/tracer.h"
@@ -58,6 +59,12 @@ void Service::AddTo(Routes* routes) {
   }
 }
 
+std::unique_ptr<CallAudit> Service::NewAudit(const CallContext& context,
+                                             const std::string& method) const {
+  if (server().audit_log() == nullptr) return nullptr;
+  return std::make_unique<CallAudit>(&server(), &context, full_name_, method);
+}
+
 Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<ServerStream> stream,
                              ReceivedMessage request) {
   const RunningCall running(home);
@@ -66,6 +73,9 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
   const grpc::Status received = request.refusal;
   UnaryCall call(loop, &stream->context(), std::move(request));
   call.stream = stream.get();
+  const std::unique_ptr<CallAudit> call_audit = NewAudit(call.context, unary_[method].name);
+  call.audit = call_audit.get();
+  call.recorder = context_.recorder;
   const WholeMessage message(context_.messages, call.request.size());
   if (unary_[method].may_wait_long) {
     stream->Bind(loop);
@@ -78,6 +88,7 @@ Detached Service::ServeUnary(ServiceLoop* home, size_t method, std::shared_ptr<S
     call.trace = context_.tracer->Begin(call.context, path, /*is_stream=*/false);
   }
   Reply reply = co_await Serve(method, call, received);
+  if (call.audit != nullptr) call.audit->OnEnd(reply.status, call.request);
   const TimePoint responded = SystemClock().Now();
   LogIfSlow(method, call, reply, responded - begin);
   if (!reply.charged && reply.bytes.size() > size_t{kUnchargedBytes}) {
@@ -167,7 +178,10 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
   const EventLoop::Hold hold(own);
   if (host != home) co_await own->Switch();
   StreamCall call(own, std::move(stream), context_.max_request_bytes);
+  const std::unique_ptr<CallAudit> call_audit = NewAudit(call.context, served.name);
+  call.audit = call_audit.get();
   if (RespondsWithGzip(call.context)) call.compressor = context_.compressor;
+  call.recorder = context_.recorder;
   call.StopAtDeadline();
   if (context_.tracer != nullptr) {
     const std::string path = PathOf(served.name);
@@ -194,6 +208,7 @@ Detached Service::ServeStream(ServiceLoop* home, size_t method,
     }
     if (served.kind == CallKind::kUnary && !status.ok()) call.counts->OnSent(0);
   }
+  if (call.audit != nullptr) call.audit->OnEnd(call.FinalStatus(status));
   co_await call.End(status);
   if (call.counts != nullptr) call.counts->OnHandled(call.Outcome(status), began);
   if (call.trace != nullptr)

@@ -46,6 +46,12 @@ class StreamRegistry {
 
   Detached StartMonitor(Duration election_timeout);
 
+  // Calls `visit(const StreamCall&)` for each open stream. Runs on the event loop's thread.
+  template <typename Visitor>
+  void ForEach(Visitor visit) {
+    for (Entry& entry : streams_) visit(entry.call());
+  }
+
  private:
   void StopIfRequired(StreamCall& call) const;
   void StopLeaderless();

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "api/rpc/call_audit.h"
 #include "base/log/log.h"
 #include "base/threads/cpu_budget.h"
 #include "server/apply/divergence.h"
@@ -210,6 +211,7 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   }
   if (divergence != server::Divergence::kNone) co_return Rejection(divergence);
   WaitFor<server::ProposalWaiter> wait(call.loop());
+  wait.caller = CallerOf(call);
   const TimePoint deadline = call.deadline();
   co_await wait.Until([&] { server().Propose(std::move(request), deadline, &wait); });
   if (wait.error != Error::kOk) co_return wait.error;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/rpc/await_server.h"
+#include "api/rpc/call_audit.h"
 #include "api/wire/splice.h"
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
@@ -86,6 +87,8 @@ Task<Error> BackupStream::SendFile() {
   began_ = SystemClock().Now();
   LOG_INFO("sending database snapshot to client", {"total-bytes", total_bytes_}, {"size", size},
            {"storage-version", file_->storage_version()});
+  // This precedes the transfer, because a client can take the data and never finish the RPC.
+  if (call_.audit != nullptr) call_.audit->OnBackup(file_->revision());
   WarnWhileSlow();
   Error error = co_await SendBatches();
   if (error == Error::kOk) {

@@ -48,7 +48,7 @@ Task<grpc::Status> Contender::Acquire(int64_t lease, std::optional<std::string> 
   error = co_await Enter(std::move(value), &is_first);
   if (error == Error::kOk && !is_first) error = co_await AwaitTurn();
   timed_out_ = IsTimeout(error);
-  if (error != Error::kKeyNotFound) co_return WaiterQueueStatus(error);
+  if (error != Error::kKeyNotFound) co_return waiters_.StatusOfWrite(error);
   if (IsCurrentGeneration()) shared_->removable = false;
   co_return WaiterQueueStatus(key_lost_text_);
 }

@@ -186,7 +186,7 @@ Task<grpc::Status> ElectionService::Proclaim(StreamCall& call) {
   if (error != Error::kOk || !applied.succeeded()) {
     // The put may still be applied after these errors, and then it needs the lease.
     if (!IsTimeout(error) && error != Error::kNoSpace) co_await waiters.RevokeUnusedLease();
-    co_return error != Error::kOk ? WaiterQueueStatus(error) : WaiterQueueStatus(kNotLeader);
+    co_return error != Error::kOk ? waiters.StatusOfWrite(error) : WaiterQueueStatus(kNotLeader);
   }
   v3electionpb::ProclaimResponse response;
   *response.mutable_header() = applied.header();

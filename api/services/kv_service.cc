@@ -3,6 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "api/activity/accesses.h"
+#include "api/rpc/activity_recorder.h"
+#include "api/rpc/call_audit.h"
 #include "api/rpc/read_size.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/validate.h"
@@ -103,10 +106,13 @@ Task<Error> KvService::AdmitRead(Call& call, const Request& request, SpanId pare
     const Error error = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (error != Error::kOk) co_return error;
   }
-  if (!authenticator().enabled()) co_return Error::kOk;
-  const Error error = co_await authenticator().Identify(call, user);
-  if (error != Error::kOk) co_return error;
-  co_return CheckReadPermission(server(), *user, request);
+  if (authenticator().enabled()) {
+    Error error = co_await authenticator().Identify(call, user);
+    if (error == Error::kOk) error = CheckReadPermission(server(), *user, request);
+    if (error != Error::kOk) co_return error;
+  }
+  if (call.audit != nullptr) call.audit->OnRead(request);
+  co_return Error::kOk;
 }
 
 Task<Reply> KvService::Range(UnaryCall& call) {
@@ -127,6 +133,9 @@ Task<Reply> KvService::Range(UnaryCall& call) {
   }
   if (authenticator().IsStale(user)) reply = Error::kAuthOldRevision;
   if (reply.status.ok()) meter.Succeeded();
+  if (IsSampled(call) && reply.status.ok()) {
+    call.recorder->RecordRead(call.context, request.key(), /*reads=*/1, reply.bytes.size());
+  }
   WarnIfSlowRange(request, reply, interceptors(), TimeOf(meter));
   co_return reply;
 }
@@ -140,6 +149,7 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   if (status.ok()) status = ToStatus(CheckRange(request));
   if (status.ok()) status = CheckRangeStream(request);
   if (!status.ok()) co_return status;
+  if (call.audit != nullptr) call.audit->SetKeys(request.key(), request.range_end());
   const OpenSpan span = OpenRangeStream(call.trace.get(), request);
   server::AuthInfo user;
   const Error error = co_await AdmitRead(call, request, span.id(), &user);
@@ -154,6 +164,7 @@ Task<Reply> KvService::Put(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   if (request->put().value().size() >= kLargeValueBytes) {
     call.put = std::make_unique<PutSummary>(Summarize(request->put(), call.request.size()));
+    if (call.audit != nullptr) call.audit->SetKeys(request->put().key(), {}, /*writes=*/true);
     call.request = ByteBuffer();
   }
   const Error error = CheckPut(request->put());
@@ -247,6 +258,7 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
   if (authenticator().IsStale(user)) error = Error::kAuthOldRevision;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
+  if (IsSampled(call)) call.recorder->Record(call.context, activity::AccessesOf(request, response));
   interceptors().FillHeader(response.mutable_header());
   if (!reserved) co_return response;
   co_return Charged(response, admission);

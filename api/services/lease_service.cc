@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/rpc/call_audit.h"
 #include "api/tracing/operation_spans.h"
 
 namespace kvorum::api {
@@ -105,6 +106,7 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
   if (request.keys()) {
     const Error entered = co_await EnterReadPool(server());
     if (entered != Error::kOk) co_return entered;
+    if (call.audit != nullptr) call.audit->SetLease(request.id());
     const LeaseId lease(request.id());
     const Error denied = co_await AdmitRead(call, std::span(&lease, 1));
     if (denied != Error::kOk) co_return denied;
@@ -162,6 +164,7 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
     }
 
     if (authenticator().enabled()) {
+      if (call.audit != nullptr) call.audit->SetLease(request.id());
       const Error denied = co_await AdmitRenewal(call, LeaseId(request.id()));
       co_await call.loop().Switch();
       if (denied != Error::kOk) co_return ToStatus(denied);

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "api/rpc/call_audit.h"
 #include "api/services/backup_stream.h"
 #include "api/services/downgrade_target.h"
 #include "base/log/log.h"
@@ -208,6 +209,7 @@ Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::str
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
   WaitFor<server::ProposalWaiter> wait(call.loop());
+  wait.caller = CallerOf(call);
   co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
   co_return wait.error;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "api/rpc/activity_recorder.h"
 #include "api/rpc/await_server.h"
 #include "base/serialize.h"
 
@@ -269,6 +270,9 @@ Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest reques
     if (!reader.status().ok()) co_return reader.status();
     ByteBuffer chunk = reader.Take();
     const bool last = reader.done();
+    if (IsSampled(call)) {
+      call.recorder->RecordRead(call.context, request.key(), /*reads=*/last ? 1 : 0, chunk.size());
+    }
     if (!last) reader.Start();
     const bool written = co_await call.Write(&chunk);
     if (written && !last) continue;

@@ -6,6 +6,9 @@
 #include <utility>
 #include <variant>
 
+#include "api/rpc/activity_recorder.h"
+#include "api/rpc/call_audit.h"
+#include "api/rpc/prefix_quota_check.h"
 #include "api/wire/errors.h"
 #include "api/wire/validate.h"
 #include "base/serialize.h"
@@ -73,7 +76,7 @@ bool IsTimeout(Error error) {
 bool IsTransient(Error error) {
   return IsTimeout(error) || error == Error::kTooManyRequests || error == Error::kNoLeader ||
          error == Error::kLeaderChanged || error == Error::kProposalDropped ||
-         error == Error::kRebuilding;
+         error == Error::kRebuilding || error == Error::kAuditUnavailable;
 }
 
 Task<bool> RetryDelay::Wait() {
@@ -86,7 +89,9 @@ WaiterQueue::WaiterQueue(StreamCall* call, WaiterQueueState* state, std::string_
       server_(*state->services.server),
       authenticator_(*state->services.authenticator),
       prefix_(std::string(name) + "/"),
-      prefix_end_(std::string(name) + "0") {}  // '0' follows '/'.
+      prefix_end_(std::string(name) + "0") {  // '0' follows '/'.
+  if (call_.audit != nullptr && !name.empty()) call_.audit->SetKeys(prefix_, prefix_end_);
+}
 
 // Formats the lease ID as signed hexadecimal, as Go does.
 std::string WaiterQueue::KeyOf(int64_t lease) const {
@@ -110,6 +115,10 @@ etcdserverpb::ResponseHeader WaiterQueue::HeaderAt(int64_t revision) const {
   header.set_revision(revision);
   state_.services.interceptors->FillHeader(&header);
   return header;
+}
+
+grpc::Status WaiterQueue::StatusOfWrite(Error error) const {
+  return error == Error::kPrefixQuota ? PrefixQuotaStatus(quota_detail_) : WaiterQueueStatus(error);
 }
 
 // ---- Authentication -----------------------------------------------------------------------------
@@ -161,9 +170,22 @@ Task<Error> WaiterQueue::ProposeAsClient(RaftRequest request, server::ApplyRespo
   if (call_.over()) co_return Error::kContextCanceled;
   request->mutable_header()->set_username(user_.username);
   request->mutable_header()->set_auth_revision(user_.revision);
+  if (MayExceedPrefixQuota(server_, *request)) {
+    const Error error = co_await CheckPrefixQuotas(server_, call_.loop(), call_.deadline(),
+                                                   *request, &quota_detail_);
+    co_await call_.loop().Switch();
+    if (error != Error::kOk) co_return error;
+    if (call_.over()) co_return Error::kContextCanceled;
+  }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
+  wait.caller = CallerOf(call_);
   wait.receipt = receipt;
+  RaftRequest sampled;
+  if (IsSampled(call_)) sampled = std::make_unique<InternalRaftRequest>(*request);
   co_await wait.Until([&] { server_.Propose(std::move(request), call_.deadline(), &wait); });
+  if (sampled != nullptr && wait.error == Error::kOk) {
+    call_.recorder->RecordWrite(call_.context, *sampled, wait.response);
+  }
   *response = std::move(wait.response);
   co_return wait.error;
 }
@@ -175,6 +197,7 @@ Task<Error> WaiterQueue::ProposeAsRoot(RaftRequest request) {
     request->mutable_header()->set_auth_revision(server_.auth().revision());
   }
   WaitFor<server::ProposalWaiter> wait(call_.executor());
+  wait.caller = CallerOf(call_);
   co_await wait.Until([&] { server_.Propose(std::move(request), TimePoint::max(), &wait); });
   co_return wait.error;
 }
@@ -243,7 +266,9 @@ Task<Error> WaiterQueue::BeginLinearizableRead() {
   Error error = co_await WaitLinearizable(server_, call_.loop(), call_.deadline());
   if (error == Error::kOk) error = co_await Identify();
   if (error != Error::kOk || waiting_) co_return error;
-  co_return server_.auth().MayRead(user_, prefix_, prefix_end_);
+  error = server_.auth().MayRead(user_, prefix_, prefix_end_);
+  if (error == Error::kOk && call_.audit != nullptr) call_.audit->OnRead(prefix_, prefix_end_);
+  co_return error;
 }
 
 Task<Error> WaiterQueue::ReadOnce(const RangeRequest& request, server::RangeResult* result) {

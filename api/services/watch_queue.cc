@@ -87,6 +87,19 @@ bool WatchQueue::TakeCapacityWanted() {
   return half_empty && std::exchange(capacity_wanted_, false);
 }
 
+activity::WatchBacklog WatchQueue::Backlog(const mvcc::WatchResponse* writing) {
+  const int64_t writing_bytes = writing != nullptr ? writing->ByteSize() : 0;
+  const mvcc::WatchResponse* next = writing;
+  absl::MutexLock lock(&mutex_);
+  for (auto item = items_.begin(); next == nullptr || next->events.empty(); ++item) {
+    if (item == items_.end()) return {};
+    next = &item->response;
+  }
+  return {.watch_id = next->watch_id,
+          .next_event = next->events.front().kv,
+          .bytes = bytes_ + writing_bytes};
+}
+
 void WatchQueue::Close() {
   absl::MutexLock lock(&mutex_);
   closed_ = true;

@@ -18,6 +18,7 @@
 #include <deque>
 #include <optional>
 
+#include "api/activity/watch_backlog.h"
 #include "api/async/event_loop.h"
 #include "mvcc/watch/watchable_store.h"
 
@@ -48,6 +49,9 @@ class WatchQueue final : public mvcc::WatchSink {
   bool Pop(mvcc::WatchResponse* response, bool* more);
   // Returns true once after a rejected TrySend, when the queue has drained to half.
   bool TakeCapacityWanted();
+  // Describes the unsent responses. `writing` is the one that the writer has dequeued, or null.
+  // Leaves `blocked` unset.
+  activity::WatchBacklog Backlog(const mvcc::WatchResponse* writing);
   // Wakes the reader and the writer. Pop returns false from now on.
   void Close();
 

@@ -4,6 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/activity/accesses.h"
+#include "api/rpc/activity_recorder.h"
+#include "api/rpc/call_audit.h"
 #include "api/services/watch_queue.h"
 #include "api/tracing/operation_spans.h"
 #include "api/wire/splice.h"
@@ -95,11 +98,13 @@ class WatchSession {
   Task<grpc::Status> Run() {
     call_.OnDone([this] { queue_.Close(); });
     call_.on_users_changed = [this] { EndForbidden(); };
+    call_.watch_backlog = [this] { return Backlog(); };
     WriteLoop();
     const grpc::Status read = co_await ReadLoop();
     if (read.ok()) co_await call_.Done();
     call_.OnDone(nullptr);
     call_.on_users_changed = nullptr;
+    call_.watch_backlog = nullptr;
     queue_.Close();
     co_await writer_done_.Wait();
     co_return read.ok() ? ToStatus(Error::kWatchCanceled) : read;
@@ -126,6 +131,7 @@ class WatchSession {
           co_await Admit(&create);
         } else {
           predates_auth_ = true;
+          if (call_.audit != nullptr) call_.audit->OnRead(create.key, create.range_end);
         }
         queue_.ExpectResponse();
         stream_->Create(std::move(create));
@@ -142,6 +148,7 @@ class WatchSession {
     Error error = co_await authenticator_.Identify(call_, &user_);
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
     co_await call_.loop().Switch();
+    if (call_.audit != nullptr) call_.audit->OnWatch(key, create->range_end, error);
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;
   }
@@ -187,9 +194,14 @@ class WatchSession {
       }
       if (FAILPOINT_ANY_ON() && !response.created) co_await PassSendFailpoint(&call_.loop());
       spans_.OnResponse(response);
-      const TimePoint begin = std::chrono::steady_clock::now();
+      writing_ = &response;
+      write_began_ = std::chrono::steady_clock::now();
       alive = co_await Write(response, more);
-      CountSent(response, std::chrono::steady_clock::now() - begin);
+      writing_ = nullptr;
+      CountSent(response, std::chrono::steady_clock::now() - write_began_);
+      if (IsSampled(call_) && alive) {
+        call_.recorder->Record(call_.context, activity::AccessesOf(response));
+      }
       if (queue_.TakeCapacityWanted()) stream_->OnCapacityAvailable();
     }
     queue_.Close();
@@ -210,6 +222,12 @@ class WatchSession {
     co_return true;
   }
 
+  activity::WatchBacklog Backlog() {
+    activity::WatchBacklog backlog = queue_.Backlog(writing_);
+    if (writing_ != nullptr) backlog.blocked = std::chrono::steady_clock::now() - write_began_;
+    return backlog;
+  }
+
   StreamCall& call_;
   const server::AuthStore& auth_;
   const Interceptors& interceptors_;
@@ -222,6 +240,8 @@ class WatchSession {
   const size_t fragment_bytes_;
   WatchSpans spans_;
   WatchQueue queue_;
+  const mvcc::WatchResponse* writing_ = nullptr;  // The response that is being sent, if any.
+  TimePoint write_began_;
   Signal writer_done_;
   std::unique_ptr<mvcc::WatchStream> stream_;  // Destroyed before its sink, queue_.
 };

@@ -55,18 +55,41 @@ class CallContext {
     }
   }
 
+  // Sets the HTTP client of a gateway call, whose `client` is shared with other connections.
+  void SetGatewayClient(const std::string& address, const std::string& certificate_name) {
+    gateway_client_ =
+        std::make_shared<const GatewayClient>(GatewayClient{address, certificate_name});
+  }
+  // Returns the client's "ip:port", or "@" on a Unix socket. No request header can change it.
+  std::string_view client_address() const {
+    return gateway_client_ != nullptr ? gateway_client_->address : client->remote_address;
+  }
+  // Returns the CommonName of the client's certificate, or "" if it has no verified certificate.
+  std::string_view certificate_name() const {
+    if (gateway_client_ != nullptr) return gateway_client_->certificate_name;
+    return client->certificate.verified ? client->certificate.common_name : std::string_view();
+  }
+
   TimePoint deadline = TimePoint::max();
   std::string encoding;  // The grpc-encoding of compressed messages, such as "gzip".
   std::shared_ptr<const ClientIdentity> client;
+  // The user that Authenticator has last identified, or "". It is for reports, not for permission
+  // checks. Only the RPC's handler may access it.
+  mutable std::string user;
 
  private:
   struct Field {
     size_t key_bytes;
     size_t value_bytes;
   };
+  struct GatewayClient {
+    std::string address;
+    std::string certificate_name;
+  };
 
   std::string text_;  // All keys and values, concatenated.
   absl::InlinedVector<Field, 8> fields_;
+  std::shared_ptr<const GatewayClient> gateway_client_;
 };
 
 }  // namespace kvorum::api

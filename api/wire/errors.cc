@@ -175,6 +175,10 @@ ErrorEntry DescribeError(server::Error error) {
     case Error::kRebuilding:
       return {StatusCode::UNAVAILABLE,
               "etcdserver: this member is building its database from a snapshot"};
+    case Error::kPrefixQuota:
+      return {StatusCode::RESOURCE_EXHAUSTED, "etcdserver: prefix quota exceeded"};
+    case Error::kAuditUnavailable:
+      return {StatusCode::UNAVAILABLE, "etcdserver: the audit log cannot be written"};
     case Error::kInternal:
       return {StatusCode::INTERNAL, "etcdserver: internal error, see the server's log"};
   }

@@ -66,9 +66,19 @@ std::optional<server::tls::Validity> PeerCertificate(const grpc::ClientContext& 
   return std::nullopt;
 }
 
+void AddMetadata(const CallOptions& options, grpc::ClientContext* context) {
+  if (!options.token.empty()) context->AddMetadata("token", options.token);
+  if (options.require_leader) context->AddMetadata("hasleader", "true");
+}
+
 }  // namespace
 
 bool IsNoLeader(const Status& status) { return status.message() == "etcdserver: no leader"; }
+
+bool NeedsLogin(const Status& status) {
+  return status.message() == "etcdserver: invalid auth token" ||
+         status.message() == "etcdserver: revision of auth store is old";
+}
 
 Connection::Connection(std::string endpoint, const ClientOptions& options)
     : endpoint_(std::move(endpoint)),
@@ -116,8 +126,7 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
                         MessageLite* response, const CallOptions& options) {
   RETURN_IF_ERROR(error_);
   grpc::ClientContext context;
-  if (!options.token.empty()) context.AddMetadata("token", options.token);
-  if (options.require_leader) context.AddMetadata("hasleader", "true");
+  AddMetadata(options, &context);
   const server::RpcTimeout timeout(channel_.get(), &context,
                                    std::max(options.deadline - SystemClock().Now(), Duration(0)));
   grpc::CompletionQueue queue;
@@ -144,6 +153,14 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   }
   if (code != absl::StatusCode::kUnavailable) return {code, message};
   return absl::UnavailableError(ExplainConnectionError(message, tls_));
+}
+
+StatusOr<std::unique_ptr<Stream>> Connection::OpenStream(const std::string& method,
+                                                         const CallOptions& options) {
+  RETURN_IF_ERROR(error_);
+  auto context = std::make_unique<grpc::ClientContext>();
+  AddMetadata(options, context.get());
+  return Stream::Start(channel_, std::move(context), method);
 }
 
 }  // namespace kvorum::ctl

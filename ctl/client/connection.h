@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/status.h"
 #include "ctl/client/options.h"
+#include "ctl/client/stream.h"
 #include "server/tls/expiry.h"
 
 namespace google::protobuf {
@@ -28,6 +29,8 @@ struct CallOptions {
 
 // Returns true for the error of a member that rejects an RPC because of `require_leader`.
 bool IsNoLeader(const Status& status);
+// Returns true if an RPC was rejected because its token has expired or is outdated.
+bool NeedsLogin(const Status& status);
 
 // One thread at a time may use a connection.
 class Connection {
@@ -51,6 +54,9 @@ class Connection {
   // keeps its code and message.
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite* response, const CallOptions& options);
+  // Starts a bidirectional RPC. It ignores the deadline of `options`, because each read has one.
+  StatusOr<std::unique_ptr<Stream>> OpenStream(const std::string& method,
+                                               const CallOptions& options);
 
   // Returns the certificate that the server presented. Requires TLS and a successful Call.
   const std::optional<server::tls::Validity>& server_certificate() const { return certificate_; }

@@ -16,6 +16,8 @@ struct Host {
   std::function<decltype(server::discovery::LookUpSrv)> look_up_srv;
   // Asks a question and returns true for "yes". Empty if there is no terminal.
   std::function<bool(const std::string& question)> confirm;
+  // Returns the height of the terminal on standard output, or 0 if there is none. May be empty.
+  std::function<int()> screen_lines;
 };
 
 }  // namespace kvorum::ctl

@@ -12,11 +12,6 @@ namespace {
 constexpr Duration kRetryPeriod = std::chrono::seconds(30);
 constexpr Duration kRetryPause = std::chrono::milliseconds(200);
 
-bool NeedsLogin(const Status& status) {
-  return status.message() == "etcdserver: invalid auth token" ||
-         status.message() == "etcdserver: revision of auth store is old";
-}
-
 bool WasTurnedAway(const Status& status) {
   return IsNoLeader(status) || status.message() == "etcdserver: too many requests";
 }
@@ -52,11 +47,18 @@ Status Session::Open() {
 
 Status Session::Call(const std::string& method, const google::protobuf::MessageLite& request,
                      google::protobuf::MessageLite* response, bool* ambiguous) {
+  const auto attempt = [&](Connection& connection, const CallOptions& options) {
+    return connection.Call(method, request, response, options);
+  };
+  return Run(attempt, ambiguous);
+}
+
+Status Session::Run(const Attempt& attempt, bool* ambiguous) {
   const TimePoint end = SystemClock().Now() + kRetryPeriod;
   while (true) {
     CallOptions options = client_.NewCallOptions();
     options.require_leader = true;
-    Status status = connections_[current_]->Call(method, request, response, options);
+    Status status = attempt(*connections_[current_], options);
     if (NeedsLogin(status)) {
       const Status login = client_.LogIn(connections_);
       if (absl::IsInvalidArgument(login)) return WithContext(login, "cannot log in again");

@@ -2,6 +2,7 @@
 // Session runs the RPCs of a long command, and survives leader changes and the loss of members.
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 #include "base/status.h"
@@ -24,6 +25,9 @@ class Session {
   // failed attempt may have taken effect. REQUIRES: Open has succeeded.
   Status Call(const std::string& method, const google::protobuf::MessageLite& request,
               google::protobuf::MessageLite* response, bool* ambiguous = nullptr);
+  // Like Call, for any exchange with one endpoint.
+  using Attempt = std::function<Status(Connection&, const CallOptions&)>;
+  Status Run(const Attempt& attempt, bool* ambiguous = nullptr);
 
  private:
   Client& client_;

@@ -8,9 +8,12 @@
 #include "cli/program.h"
 #include "ctl/client/environment.h"
 #include "ctl/client/options.h"
+#include "ctl/commands/history_command.h"
 #include "ctl/commands/online_command.h"
 #include "ctl/commands/restore_keys_command.h"
 #include "ctl/commands/status_command.h"
+#include "ctl/commands/top_command.h"
+#include "ctl/commands/usage_command.h"
 
 namespace kvorum::ctl {
 namespace {
@@ -63,6 +66,12 @@ cli::Command KvorumctlCommands(const Host& host) {
                                    .help = "output format (json, table)",
                                    .choices = {"json", "table"}});
   root.commands = {
+      {.name = "history",
+       .use = "history <key>",
+       .summary = "Shows the changes of a key, with their times and users from the audit logs",
+       .flags = HistoryFlags(),
+       .exact_args = 1,
+       .run = Online(RunHistory, host)},
       {.name = "restore-keys",
        .use =
            "restore-keys --prefix <prefix> (--from-revision <revision> | --from-snapshot <file>)",
@@ -75,6 +84,16 @@ cli::Command KvorumctlCommands(const Host& host) {
        .summary = "Shows all members of the cluster, and each problem with its remedy",
        .exact_args = 0,
        .run = Online(RunStatus, host)},
+      {.name = "top",
+       .use = "top [prefix]",
+       .summary = "Shows live request rates by prefix and by client, and the slowest watchers",
+       .flags = TopFlags(),
+       .run = Online(RunTop, host)},
+      {.name = "usage",
+       .use = "usage [prefix]",
+       .summary = "Shows which prefixes and keys fill the database",
+       .flags = UsageFlags(),
+       .run = Online(RunUsage, host)},
       {.name = "version",
        .use = "version",
        .summary = "Prints the version of kvorumctl",

@@ -3,6 +3,7 @@
 
 #include "base/strings.h"
 #include "ctl/restore/key_set.h"
+#include "mvcc/prefix_end.h"
 
 namespace kvorum::ctl::restore {
 namespace {
@@ -18,20 +19,12 @@ bool IsCompacted(const Status& status) {
   return status.message() == "etcdserver: mvcc: required revision has been compacted";
 }
 
-// Returns the first key after all keys with `prefix`, or etcd's "\0" for "no end".
-std::string PrefixEnd(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::string(1, '\0');
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
 // Revision 0 stands for the revision of the first page.
 StatusOr<KeySet> ReadPages(Cluster& cluster, const std::string& prefix, int64_t revision) {
   KeySet set{.revision = revision};
   etcdserverpb::RangeRequest request;
   request.set_key(prefix.empty() ? std::string(1, '\0') : prefix);
-  request.set_range_end(PrefixEnd(prefix));
+  request.set_range_end(mvcc::PrefixEnd(prefix));
   request.set_limit(kFirstPageKeys);
   while (true) {
     request.set_revision(set.revision);

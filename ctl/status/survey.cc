@@ -6,12 +6,11 @@
 #include <deque>
 #include <functional>
 #include <set>
-#include <thread>
 #include <tuple>
 #include <utility>
 
 #include "base/strings.h"
-#include "base/threads/start_thread.h"
+#include "ctl/client/concurrently.h"
 #include "ctl/status/probe.h"
 
 namespace kvorum::ctl {
@@ -32,16 +31,7 @@ struct Contact {
 
 void ForEachConcurrently(const std::vector<Contact*>& contacts,
                          const std::function<void(Contact&)>& work) {
-  std::vector<std::thread> threads;
-  for (Contact* const contact : contacts) {
-    StatusOr<std::thread> thread = StartThread("survey", [&work, contact] { work(*contact); });
-    if (thread.ok()) {
-      threads.push_back(*std::move(thread));
-    } else {
-      work(*contact);
-    }
-  }
-  for (std::thread& thread : threads) thread.join();
+  RunConcurrently(contacts.size(), [&](size_t i) { work(*contacts[i]); });
 }
 
 class Survey {

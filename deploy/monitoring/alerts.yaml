@@ -51,7 +51,7 @@ groups:
       - alert: etcdGRPCRequestsSlow # Requires --metrics=extensive
         expr: |
           histogram_quantile(0.99, sum by (job, instance, grpc_method, le) (rate(
-            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!="Defragment"}[5m])))
+            grpc_server_handling_seconds_bucket{job=~".*(etcd|kvorum).*", grpc_type="unary", grpc_method!~"Defragment|Measure|Sample|Search"}[5m])))
             > 0.15
         for: 10m
         labels: {severity: warning}
@@ -98,6 +98,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} will exceed its backend quota within four hours at the current growth rate"
+      - alert: kvorumPrefixQuotaLowSpace
+        expr: max by (job, prefix) (kvorum_prefix_quota_used_bytes / kvorum_prefix_quota_limit_bytes) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.prefix }} in {{ $labels.job }} is using {{ $value | humanizePercentage }} of its quota"
+          description: "Run kvorumctl usage for the prefix. See docs/prefix-quota.md."
       - alert: kvorumQuotaAlarmRecurring
         expr: |
           sum by (job) (increase(kvorum_auto_maintenance_actions_total{action="disarm", result="success"}[1h])) > 3
@@ -155,6 +162,20 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
           description: "kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md."
+      - alert: kvorumAuditRecordsLost
+        expr: increase(kvorum_audit_lost_records_total[15m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost records of its audit log"
+          description: "The disk of the audit log is full, failing or too slow. See docs/audit.md."
+      - alert: kvorumAuditRejectingWrites
+        expr: increase(kvorum_audit_rejected_requests_total[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes because it cannot write its audit log"
+          description: "The disk of the audit log is full, failing or too slow. See docs/audit.md."
       - alert: kvorumDiskLowSpace
         expr: kvorum_disk_free_bytes < 1e9
         for: 5m

@@ -16,11 +16,20 @@ metrics::Histogram& commit_write_seconds = metrics::Default().AddHistogram(
     "The latency distributions of commit.write called by bboltdb backend.",
     metrics::ExponentialBounds(.001, 2, 14));
 
+// Returns the change in the key's live bytes that its newest entry has caused.
+int64_t LastGrowth(const KeyIndex& key) {
+  const auto live_bytes = [&key](size_t i) {
+    return key.entries()[i].tombstone ? 0 : key.RowBytes(key.entries()[i]);
+  };
+  return live_bytes(key.size() - 1) - (key.size() > 1 ? live_bytes(key.size() - 2) : 0);
+}
+
 }  // namespace
 
 Store::Store(std::unique_ptr<Backend> backend, const StoreOptions& options)
     : options_(options),
       backend_(std::move(backend)),
+      live_bytes_(options.counted_prefixes),
       cache_(options.value_cache_bytes),
       dead_(std::make_shared<RevisionSet>()) {}
 
@@ -87,7 +96,9 @@ void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
       batch->events.push_back(std::move(event));
     }
     if (change.tombstone) {
-      cache_.Remove(index_.Tombstone(change.key, change.revision));
+      KeyIndex& key = index_.Tombstone(change.key, change.revision);
+      cache_.Remove(key);
+      if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     } else {
       KeyIndex& key =
           index_.Put(change.key, {.revision = change.revision,
@@ -96,6 +107,7 @@ void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
                                   .lease = change.lease,
                                   .row_bytes = static_cast<uint32_t>(change.row.size())});
       cache_.PutWritten(key, change.row);
+      if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     }
     pending_.Append({change.revision, change.tombstone, change.row});
   }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -27,6 +28,7 @@
 #include "mvcc/store/read_epochs.h"
 #include "mvcc/store/row_reader.h"
 #include "mvcc/store/store_txn.h"
+#include "mvcc/usage/prefix_counters.h"
 
 namespace kvorum::mvcc {
 
@@ -37,6 +39,13 @@ struct StoreOptions {
   // Both may be null; they must outlive the store.
   LeaseAttacher* leases = nullptr;
   EventSink* events = nullptr;
+  // The prefixes of Store::live_bytes, in strictly ascending order.
+  std::vector<std::string> counted_prefixes = {};
+};
+
+struct LiveKey {
+  KeyMeta meta;
+  int64_t bytes = 0;  // The logical size of the key's latest row.
 };
 
 struct HashKvResult {
@@ -91,6 +100,11 @@ class Store {
   // keys_only. It is zero if Range would fail.
   std::optional<RangeSize> MeasureRange(const KeyRange& range, const RangeOptions& options,
                                         int64_t max_keys) const;
+  // Returns the latest revision of `key` in the index, or nullopt if the key does not exist. Like
+  // live_bytes, it may reflect a part of a large transaction that is not visible yet.
+  std::optional<LiveKey> FindLive(std::string_view key) const;
+  // Returns the logical size of the live keys under each of StoreOptions::counted_prefixes.
+  const PrefixCounters& live_bytes() const { return live_bytes_; }
   // Prevents later compactions from removing anything while the guard exists. This is for reads
   // that span several calls; a single call protects itself. Release the guard promptly.
   ReadEpochs::Guard HoldRemovals() const { return epochs_.Enter(); }
@@ -139,6 +153,7 @@ class Store {
  private:
   friend class WriteTxn;
   friend class Compactor;
+  friend class UsageScan;
   struct MissingRow;
   struct Scan;
   struct Loader;
@@ -205,6 +220,7 @@ class Store {
 
   // Internally synchronized.
   mutable ReadEpochs epochs_;
+  PrefixCounters live_bytes_;
 
   // Lock order: no other lock of this module is taken while this one is held.
   mutable ShardedMutex mutex_;

@@ -47,6 +47,7 @@ struct Store::Loader {
   void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status CheckCounters() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void AttachLeases() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void CountLiveBytes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
 
   Store& store;
   Backend& backend = *store.backend_;
@@ -77,6 +78,7 @@ Status Store::Loader::Run() {
   EraseCompactedTombstones();
   RETURN_IF_ERROR(CheckCounters());
   AttachLeases();
+  CountLiveBytes();
 
   store.unsaved_dead_ = found_dead.ChunkNumbers();
   known_dead.Merge(found_dead);
@@ -236,6 +238,13 @@ void Store::Loader::AttachLeases() {
   for (TreeIndex::Cursor it = store.index_.Seek(""); it.valid(); it.Next()) {
     const std::optional<KeyMeta> meta = it->Latest();
     if (meta && meta->lease != LeaseId(0)) store.options_.leases->Attach(meta->lease, it->key());
+  }
+}
+
+void Store::Loader::CountLiveBytes() {
+  if (store.live_bytes_.empty()) return;
+  for (TreeIndex::Cursor it = store.index_.Seek(""); it.valid(); it.Next()) {
+    if (it->live()) store.live_bytes_.Add(it->key(), it->RowBytes(it->entries().back()));
   }
 }
 

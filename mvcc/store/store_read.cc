@@ -224,6 +224,14 @@ std::optional<RangeSize> Store::MeasureRange(const KeyRange& range, const RangeO
   }
 }
 
+std::optional<LiveKey> Store::FindLive(std::string_view key) const {
+  ShardedReaderLock lock(&mutex_);
+  const KeyIndex* const found = index_.Find(key);
+  const std::optional<KeyMeta> meta = found == nullptr ? std::nullopt : found->Latest();
+  if (!meta) return std::nullopt;
+  return LiveKey{.meta = *meta, .bytes = found->RowBytes(found->entries().back())};
+}
+
 // Reads the missing rows from the backend, outside the lock, and offers them to the cache. Reading
 // in revision order means that each block is read and decompressed once, instead of once per row.
 Status Store::FetchMissing(Scan* scan) const {

@@ -11,6 +11,8 @@
 //
 // Appliers run on the apply stage. Follows etcd server/etcdserver/apply.
 
+#include <absl/container/btree_set.h>
+
 #include <string>
 #include <string_view>
 
@@ -58,6 +60,9 @@ struct ApplyResult {
   ApplyResponse response;
   // True if this member exceeds its quota and must raise the NOSPACE alarm.
   bool raise_no_space = false;
+  // These describe effects that the response does not show, for an ApplyObserver.
+  bool alarms_unchanged = false;                   // An alarm request had no effect.
+  absl::btree_set<std::string> revoked_keys = {};  // The keys that were deleted with a lease.
 };
 
 class Applier {

@@ -112,7 +112,7 @@ ApplyResult BackendApplier::LeaseGrant(const etcdserverpb::LeaseGrantRequest& re
 
 // Deletes all keys of the lease in one revision, in key order.
 ApplyResult BackendApplier::LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request) {
-  const LeaseRevokeResult revoked = lessor_.Revoke(LeaseId(request.id()), rows());
+  LeaseRevokeResult revoked = lessor_.Revoke(LeaseId(request.id()), rows());
   if (revoked.error != Error::kOk) return {.error = revoked.error};
   leases_revoked_total.Add();
   mvcc::WriteTxn txn = store().Begin();
@@ -120,7 +120,7 @@ ApplyResult BackendApplier::LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& 
   etcdserverpb::LeaseRevokeResponse response;
   response.mutable_header()->set_revision(txn.End().value());
   for (const auto& settled : revoked.waiting) settled();
-  return {.response = std::move(response)};
+  return {.response = std::move(response), .revoked_keys = std::move(revoked.keys)};
 }
 
 ApplyResult BackendApplier::LeaseCheckpoint(const etcdserverpb::LeaseCheckpointRequest& request) {
@@ -134,6 +134,7 @@ ApplyResult BackendApplier::Alarm(const etcdserverpb::AlarmRequest& request) {
   etcdserverpb::AlarmResponse response;
   response.mutable_header()->set_revision(store().current_revision().value());
   const MemberId member(request.memberid());
+  const size_t active = alarms_.Get(request.alarm()).size();
   const auto fill_response = [&] {
     etcdserverpb::AlarmMember* const alarm = response.add_alarms();
     alarm->set_memberid(request.memberid());
@@ -157,7 +158,8 @@ ApplyResult BackendApplier::Alarm(const etcdserverpb::AlarmRequest& request) {
     default:
       return {.error = Error::kUnimplemented};
   }
-  return {.response = std::move(response)};
+  return {.response = std::move(response),
+          .alarms_unchanged = alarms_.Get(request.alarm()).size() == active};
 }
 
 }  // namespace kvorum::server

@@ -57,6 +57,7 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
   ObserveApply(OperationOf(context.kind),
                result.error == Error::kOk || result.error == Error::kCompacted,
                std::chrono::steady_clock::now() - begin);
+  if (observer_ != nullptr) observer_->OnApplied(request, result);
   if (request.has_compaction() && result.error == Error::kOk) out->compacted = true;
   if (request.has_cluster_version_set()) out->cluster_version_set = true;
   if (result.raise_no_space) out->raise_no_space.push_back(id);
@@ -94,6 +95,7 @@ void EntryApplier::ApplyConfChange(const LogEntry& entry, mvcc::Batch& batch, Ap
     Fatal("failed to apply a membership change",
           {{"index", entry.index.value()}, {"error", error.status()}});
   }
+  if (observer_ != nullptr) observer_->OnApplied(change, *error);
   if (*error != Error::kOk) change.set_node_id(0);
   if (change.id() != 0) out->results.push_back({.id = change.id(), .error = *error});
   out->conf_changes.push_back({.index = entry.index, .change = std::move(change)});

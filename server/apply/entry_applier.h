@@ -17,6 +17,7 @@
 #include "proto/raft.pb.h"
 #include "proto/raft_internal.pb.h"
 #include "server/apply/applier.h"
+#include "server/apply/apply_observer.h"
 #include "server/membership/membership.h"
 #include "server/wait/wait_list.h"
 
@@ -41,9 +42,10 @@ struct AppliedBatch {
 
 class EntryApplier {
  public:
-  // All must outlive this.
-  EntryApplier(Applier& applier, Membership& membership, const WaitList& wait_list)
-      : applier_(applier), membership_(membership), wait_list_(wait_list) {}
+  // All must outlive this. `observer` may be null.
+  EntryApplier(Applier& applier, Membership& membership, const WaitList& wait_list,
+               ApplyObserver* observer = nullptr)
+      : applier_(applier), membership_(membership), wait_list_(wait_list), observer_(observer) {}
 
   // Applies `entry` to `batch` and the store, and adds the follow-up work to `out`.
   void Apply(const LogEntry& entry, mvcc::Batch& batch, AppliedBatch* out);
@@ -57,6 +59,7 @@ class EntryApplier {
   Applier& applier_;
   Membership& membership_;
   const WaitList& wait_list_;
+  ApplyObserver* const observer_;
 };
 
 }  // namespace kvorum::server

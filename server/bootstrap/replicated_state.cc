@@ -23,6 +23,12 @@ bool SupportsRemainingTtl(const std::string& cluster_version) {
   return release && *release >= Release{.major = 3, .minor = 6};
 }
 
+std::vector<std::string> QuotaPrefixesOf(const Config& config) {
+  std::vector<std::string> prefixes;
+  for (const PrefixQuota& quota : config.prefix_quotas) prefixes.push_back(quota.prefix);
+  return prefixes;
+}
+
 }  // namespace
 
 ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
@@ -30,6 +36,7 @@ ReplicatedState::ReplicatedState(const Config& config, const Clock& clock,
                                  std::unique_ptr<TokenProvider> tokens)
     : row_cache_bytes_(config.store_bounds.value_cache_bytes.value_or(
           config.MemoryFor(mvcc::StoreOptions().value_cache_bytes, 16))),
+      quota_prefixes_(QuotaPrefixesOf(config)),
       random_(std::move(random)),
       auth_(std::move(tokens)),
       lessor_(&clock, LeaseOptions(config)) {}
@@ -82,8 +89,10 @@ Status ReplicatedState::OpenStore(std::unique_ptr<mvcc::Backend> backend) {
     absl::MutexLock lock(&relay->mutex);
     if (relay->listener) relay->listener();
   });
-  const mvcc::StoreOptions options{
-      .value_cache_bytes = row_cache_bytes_, .leases = &lessor_, .events = watches_.get()};
+  const mvcc::StoreOptions options{.value_cache_bytes = row_cache_bytes_,
+                                   .leases = &lessor_,
+                                   .events = watches_.get(),
+                                   .counted_prefixes = quota_prefixes_};
   ASSIGN_OR_RETURN(std::shared_ptr<mvcc::Store> store,
                    mvcc::Store::Open(std::move(backend), options));
   store_.Set(store);

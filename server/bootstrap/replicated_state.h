@@ -12,6 +12,8 @@
 
 #include <functional>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "base/random.h"
 #include "base/status.h"
@@ -67,6 +69,7 @@ class ReplicatedState {
   Status OpenStore(std::unique_ptr<mvcc::Backend> backend);
 
   const int64_t row_cache_bytes_;
+  const std::vector<std::string> quota_prefixes_;
   const std::unique_ptr<Random> random_;  // Used by the watch stage.
   const std::shared_ptr<FlushRelay> flush_relay_ = std::make_shared<FlushRelay>();
   std::unique_ptr<Membership> membership_;

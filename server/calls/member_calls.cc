@@ -7,6 +7,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
+#include "server/audit/audit_log.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"
 
@@ -22,7 +23,7 @@ metrics::Counter& promotions_total = metrics::Default().AddCounter(
 
 // Returns a wrapper that counts the promotion's outcome and then resumes `waiter`.
 ProposalWaiter* CountPromotion(ProposalWaiter* waiter) {
-  return NewInternalProposal([waiter](Error error) {
+  ProposalWaiter* const wrapper = NewInternalProposal([waiter](Error error) {
     if (error == Error::kOk) {
       promotions_total.Add();
     } else {
@@ -35,6 +36,8 @@ ProposalWaiter* CountPromotion(ProposalWaiter* waiter) {
     }
     ResumeOne(waiter, error);
   });
+  wrapper->caller = waiter->caller;
+  return wrapper;
 }
 
 bool IsLearner(const MemberChange& change) {
@@ -201,6 +204,9 @@ void MemberCalls::PromoteApplied(const raft::RawNode& node, const MemberChange& 
 void MemberCalls::PassOnPromotion(const MemberChange& change, ProposalWaiter* waiter) {
   const std::optional<MemberInfo> leader = deps_.membership->Find(deps_.raft->leader());
   if (deps_.peers == nullptr || !leader) return ResumeOne(waiter, Error::kNoLeader);
+  if (deps_.audit_log != nullptr) {
+    deps_.audit_log->OnForward(ToConfChange(change), waiter->caller.get());
+  }
   deps_.peers->PromoteMember(leader->peer_urls, change.id, change.token,
                              [waiter](const auto& response) { ResumeOne(waiter, response.error); });
 }
@@ -237,10 +243,20 @@ void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, Propos
     return ResumeOne(waiter, Error::kRequestTooLarge);
   }
   deadline = std::min(deadline, deps_.clock->Now() + deps_.config->request_timeout());
+  const std::shared_ptr<const Caller> caller = waiter->caller;  // The waiter may be gone after Add.
   if (!deps_.wait_list->Add(proposal.id(), deadline, waiter)) {
     return ResumeOne(waiter, Error::kStopped);
   }
-  deps_.raft->ProposeConfChange(std::move(proposal), deadline);
+  if (deps_.audit_log == nullptr)
+    return deps_.raft->ProposeConfChange(std::move(proposal), deadline);
+  deps_.audit_log->OnPropose(proposal, caller, deadline, [this, proposal, deadline](Error error) {
+    if (error == Error::kOk) {
+      deps_.raft->ProposeConfChange(proposal, deadline);
+    } else {
+      deps_.wait_list->Fail(proposal.id(), error);
+    }
+    return error == Error::kOk;
+  });
 }
 
 }  // namespace kvorum::server

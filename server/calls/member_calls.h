@@ -37,7 +37,8 @@ class MemberCalls {
     WaitList* wait_list = nullptr;
     RaftLoop* raft = nullptr;
     std::function<void(TimePoint deadline, Waiter* waiter)> wait_read_index;
-    Peers* peers = nullptr;  // Null if there are no peers.
+    Peers* peers = nullptr;                // Null if there are no peers.
+    audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
   };
   explicit MemberCalls(Deps deps) : deps_(std::move(deps)) {}
 

@@ -10,6 +10,7 @@
 #include "server/apply/divergence.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/forwarded_credential.h"
+#include "server/caller.h"
 #include "server/calls/check_received_database.h"
 #include "server/damage.h"
 #include "server/version.h"
@@ -311,16 +312,17 @@ void PeerService::DowngradeEnabled(peer::Completion<bool> done) {
 // that it has applied everything that the forwarder has.
 void PeerService::PromoteMember(MemberId id, const std::string& token,
                                 peer::Completion<std::vector<MemberInfo>> done) {
-  if (!deps_.server->auth().enabled()) return Promote(id, token, std::move(done));
+  if (!deps_.server->auth().enabled()) return Promote(id, token, "", std::move(done));
   deps_.server->ReadIndex(Deadline(),
                           NewInternalWait([this, id, token, done = std::move(done)](Error error) {
-                            if (error == Error::kOk) error = AuthorizeForwarded(token);
+                            std::string username;
+                            if (error == Error::kOk) error = AuthorizeForwarded(token, &username);
                             if (error != Error::kOk) return done({.error = error, .value = {}});
-                            Promote(id, token, done);
+                            Promote(id, token, username, done);
                           }));
 }
 
-Error PeerService::AuthorizeForwarded(const std::string& credential) const {
+Error PeerService::AuthorizeForwarded(const std::string& credential, std::string* username) const {
   const AuthStore& auth = deps_.server->auth();
   AuthInfo user;
   if (std::optional<std::string> name = ForwardedCertificateUser(credential)) {
@@ -329,19 +331,24 @@ Error PeerService::AuthorizeForwarded(const std::string& credential) const {
   } else if (!credential.empty()) {
     if (const Error error = auth.FindToken(credential, &user); error != Error::kOk) return error;
   }
+  *username = user.username;
   return auth.MayAdminister(user);
 }
 
-void PeerService::Promote(MemberId id, const std::string& token,
+void PeerService::Promote(MemberId id, const std::string& token, const std::string& username,
                           peer::Completion<std::vector<MemberInfo>> done) {
   MemberChange change;
   change.kind = MemberChange::Kind::kPromote;
   change.id = id;
   change.token = token;  // Forwarded again if this member has lost leadership.
-  deps_.server->ChangeMember(change, Deadline(),
-                             NewInternalProposal([this, done = std::move(done)](Error error) {
-                               done({.error = error, .value = Members()});
-                             }));
+  auto caller = std::make_shared<Caller>();
+  caller->user = username;
+  caller->address = "peer";
+  caller->method = "MemberPromote";
+  ProposalWaiter* const waiter = NewInternalProposal(
+      [this, done = std::move(done)](Error error) { done({.error = error, .value = Members()}); });
+  waiter->caller = std::move(caller);
+  deps_.server->ChangeMember(change, Deadline(), waiter);
 }
 
 void PeerService::HashKv(Revision revision, peer::Completion<peer::HashKvResult> done) {

@@ -98,8 +98,8 @@ class PeerService final : public peer::Handler {
   // change, a snapshot or a peer.
   void NoteRemoval();
   // Returns kOk if the credential of a forwarded request identifies a user with the root role.
-  Error AuthorizeForwarded(const std::string& credential) const;
-  void Promote(MemberId id, const std::string& token,
+  Error AuthorizeForwarded(const std::string& credential, std::string* username) const;
+  void Promote(MemberId id, const std::string& token, const std::string& username,
                peer::Completion<std::vector<MemberInfo>> done);
   // Removes unsupported requests from a forwarded proposal. Returns true if no entry remains.
   static bool DropWhatIsRefused(raft::Message& message);

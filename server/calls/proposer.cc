@@ -8,6 +8,7 @@
 #include "base/log/log.h"
 #include "base/serialize.h"
 #include "server/apply/divergence.h"
+#include "server/audit/audit_log.h"
 
 namespace kvorum::server {
 namespace {
@@ -114,14 +115,34 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
     return ResumeOne(waiter, Error::kRequestTooLarge);
   }
   deadline = std::min(deadline, LatestDeadline());
+  // The waiter may be gone once it is in the wait list. An alarm that it waits for is not its own.
+  const std::shared_ptr<const Caller> caller =
+      how.error_override == Error::kOk ? waiter->caller : nullptr;
   if (!deps_.wait_list->Add(id, deadline, waiter, how.error_override, OperationOf(kind))) {
     return ResumeOne(waiter, Error::kStopped);
   }
-  const bool queued = deps_.raft->Propose({.request_id = id,
-                                           .deadline = deadline,
-                                           .data = SharedBytes(*std::move(data)),
-                                           .required_leader_term = how.required_leader_term});
+  const size_t bytes = data->size();
+  Proposal proposal{.request_id = id,
+                    .deadline = deadline,
+                    .data = SharedBytes(*std::move(data)),
+                    .required_leader_term = how.required_leader_term};
+  if (deps_.audit_log == nullptr) {
+    Enqueue(std::move(proposal));
+    return;
+  }
+  deps_.audit_log->OnPropose(request, caller, bytes, deadline,
+                             [this, proposal = std::move(proposal)](Error error) {
+                               if (error == Error::kOk) return Enqueue(proposal);
+                               deps_.wait_list->Fail(proposal.request_id, error);
+                               return false;
+                             });
+}
+
+bool Proposer::Enqueue(Proposal proposal) {
+  const uint64_t id = proposal.request_id;
+  const bool queued = deps_.raft->Propose(std::move(proposal));
   if (!queued) deps_.wait_list->Fail(id, Error::kTooManyRequests);
+  return queued;
 }
 
 }  // namespace kvorum::server

@@ -48,6 +48,7 @@ class Proposer {
     ApplyStage* apply = nullptr;
     DiskSpaceGuard* space_guard = nullptr;
     MemoryLimit* memory = nullptr;
+    audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
   };
   explicit Proposer(const Deps& deps) : deps_(deps) {}
 
@@ -77,6 +78,8 @@ class Proposer {
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
               ProposalWaiter* waiter, const SubmitOptions& how);
+  // Passes the proposal to the raft loop, or fails its waiter and returns false.
+  bool Enqueue(Proposal proposal);
   bool Overloaded(const etcdserverpb::InternalRaftRequest& request) const;
   // Returns the current time plus the server's request timeout.
   TimePoint LatestDeadline() const;

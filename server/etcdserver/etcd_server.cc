@@ -9,6 +9,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/verify_directory.h"
@@ -56,6 +57,21 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   return options;
 }
 
+// Returns null without --audit-log.
+StatusOr<std::unique_ptr<audit::AuditLog>> OpenAuditLog(const Recovered& recovered,
+                                                        const StoreSlot& store,
+                                                        const Config& config,
+                                                        const Dependencies& deps) {
+  if (config.audit.path.empty()) return std::unique_ptr<audit::AuditLog>();
+  return audit::AuditLog::Open(config,
+                               {.env = deps.env,
+                                .clock = deps.clock,
+                                .member = recovered.identity.member,
+                                .cluster = recovered.identity.cluster,
+                                .committed = std::max(recovered.written.commit, recovered.applied),
+                                .revision = [&store] { return store->current_revision(); }});
+}
+
 }  // namespace
 
 // ---- Lifecycle ----------------------------------------------------------------------------------
@@ -92,16 +108,20 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   auto state = ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random());
   RETURN_IF_ERROR(WithNextStep(state.status(), DataPaths::Of(config)));
   ASSIGN_OR_RETURN(RaftLoop::Options raft, MakeRaft(recovered, config, deps));
-  return std::unique_ptr<EtcdServer>(
-      new EtcdServer(config, deps, std::move(recovered), *std::move(state), std::move(raft)));
+  ASSIGN_OR_RETURN(auto audit_log, OpenAuditLog(recovered, (*state)->store(), config, deps));
+  return std::unique_ptr<EtcdServer>(new EtcdServer(config, deps, std::move(recovered),
+                                                    *std::move(state), std::move(raft),
+                                                    std::move(audit_log)));
 }
 
 EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
-                       std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft)
+                       std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft,
+                       std::unique_ptr<audit::AuditLog> audit_log)
     : config_(config),
       deps_(deps),
       identity_(recovered.identity),
       state_(std::move(state)),
+      audit_log_(std::move(audit_log)),
       request_ids_(identity_.member, deps.clock->WallNow()),
       wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
       read_index_(config.request_timeout()),
@@ -135,7 +155,10 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       proposer_(ProposerDeps()),
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
       publisher_(config_, identity_.cluster, state_->membership(), proposer_,
-                 [this] { state_->auth().tokens().InvalidateAll(); }),
+                 [this] {
+                   state_->auth().tokens().InvalidateAll();
+                   if (audit_log_) audit_log_->OnCaughtUp();
+                 }),
       versions_(VersionMonitorDeps()),
       downgrade_files_(DowngradeFilesDeps()),
       delayed_(*deps.clock),
@@ -266,6 +289,7 @@ bool EtcdServer::StepStage(size_t stage) {
 bool EtcdServer::Step() {
   bool any = false;
   for (size_t stage = 0; stage < kStages; ++stage) any |= StepStage(stage);
+  if (audit_log_) any |= audit_log_->writer().Step(Wait::kNo);
   return any;
 }
 
@@ -283,6 +307,7 @@ void EtcdServer::Start() {
   start(apply_, "apply");
   start(watch_, "watch");
   start(log_reads_, "log-reads");
+  if (audit_log_) start(audit_log_->writer(), "audit");
   if (backup_) backup_->Start();
 }
 
@@ -345,6 +370,7 @@ void EtcdServer::Stop() {
   threads_.clear();
   if (backup_) backup_->Stop();
   read_pool_.Stop();
+  if (audit_log_) audit_log_->Close(raft_.committed());
   state_->lessor().Demote();  // Fails renewals that wait for a revocation.
   // The flush only saves the next start a WAL replay; the data is already durable.
   const Status flushed = state_->store()->backend().Flush();

@@ -21,6 +21,7 @@
 #include "server/calls/lease_calls.h"
 #include "server/calls/member_calls.h"
 #include "server/calls/peer_service.h"
+#include "server/calls/prefix_quotas.h"
 #include "server/calls/proposer.h"
 #include "server/corruption/corruption_checks.h"
 #include "server/etcdserver/store_exchange.h"
@@ -65,7 +66,8 @@ class EtcdServer final : public Server {
   // Steps every stage once, as an alternative to Start(). Returns false if no stage had work. Time
   // advances only through `deps.clock`.
   bool Step();
-  // StepStage steps a single stage, identified by a number below kStages.
+  // StepStage steps a single stage, identified by a number below kStages. The audit log's
+  // writer has no number.
   static constexpr size_t kStages = 7;
   static constexpr size_t kWalStage = 2;
   bool StepStage(size_t stage);
@@ -91,6 +93,9 @@ class EtcdServer final : public Server {
               ProposalWaiter* waiter) override;
   bool Abandon(ProposalWaiter* waiter) override { return wait_list_.Abandon(waiter); }
   void WaitCompacted(Waiter* waiter) override { compactions_.Wait(waiter); }
+  PrefixQuotas* prefix_quotas() override {
+    return config_.prefix_quotas.empty() ? nullptr : &prefix_quotas_;
+  }
 
   bool ReadIndexNow() override;
   void ReadIndex(TimePoint deadline, Waiter* waiter) override;
@@ -109,6 +114,9 @@ class EtcdServer final : public Server {
                                            etcdserverpb::TxnResponse* response) override;
   Error HashKv(Revision revision, etcdserverpb::HashKVResponse* response) override;
   Error Hash(etcdserverpb::HashResponse* response) override;
+  Error MeasureUsage(const kvorumpb::UsageRequest& request,
+                     const std::function<Error()>& interrupted,
+                     kvorumpb::UsageResponse* response) override;
   bool RunOnReadPool(std::function<void()> work) override {
     return read_pool_.Run(std::move(work));
   }
@@ -143,6 +151,7 @@ class EtcdServer final : public Server {
   std::vector<etcdserverpb::AlarmMember> Alarms() override;
   const AuthStore& auth() const override { return state_->auth(); }
   const Lessor& lessor() const override { return state_->lessor(); }
+  audit::AuditLog* audit_log() override { return audit_log_.get(); }
 
   ServerStatus status() override;
   MemberId member_id() const override { return identity_.member; }
@@ -173,7 +182,8 @@ class EtcdServer final : public Server {
   static StatusOr<std::unique_ptr<EtcdServer>> Recover(const Config& config,
                                                        const Dependencies& deps, bool* fresh);
   EtcdServer(const Config& config, const Dependencies& deps, Recovered recovered,
-             std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft);
+             std::unique_ptr<ReplicatedState> state, RaftLoop::Options raft,
+             std::unique_ptr<audit::AuditLog> audit_log);
 
   // These return the dependencies of one component each. They run during construction, so they
   // must not use a member that is declared after that component, except to take its address.
@@ -230,6 +240,7 @@ class EtcdServer final : public Server {
 
   // These are thread-safe and shared by the stages.
   const std::unique_ptr<ReplicatedState> state_;
+  const std::unique_ptr<audit::AuditLog> audit_log_;  // May be null.
   RequestIdGenerator request_ids_;
   WaitList wait_list_;
   ReadIndexQueue read_index_;
@@ -248,6 +259,7 @@ class EtcdServer final : public Server {
   // Request handlers and background jobs, which build on the stages.
   DiskSpaceGuard space_guard_;
   Job* flush_job_ = nullptr;  // Runs FlushStore. Owned by maintenance_.
+  PrefixQuotas prefix_quotas_{config_.prefix_quotas, state_->store()};
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;

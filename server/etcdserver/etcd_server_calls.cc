@@ -8,6 +8,7 @@
 #include "server/apply/range.h"
 #include "server/apply/txn.h"
 #include "server/backup/upload/service.h"
+#include "server/calls/measure_usage.h"
 #include "server/calls/member_database.h"
 #include "server/damage.h"
 #include "server/etcdserver/etcd_server.h"
@@ -150,6 +151,14 @@ Error EtcdServer::Hash(etcdserverpb::HashResponse* response) {
   response->mutable_header()->set_revision(hash->current.value());
   response->set_hash(hash->hash);
   return Error::kOk;
+}
+
+Error EtcdServer::MeasureUsage(const kvorumpb::UsageRequest& request,
+                               const std::function<Error()>& interrupted,
+                               kvorumpb::UsageResponse* response) {
+  const std::shared_ptr<mvcc::Store> store = state_->store().GetReadable();
+  if (store == nullptr) return Error::kRebuilding;
+  return MeasureStoreUsage(*store, config_.prefix_quotas, request, interrupted, response);
 }
 
 std::unique_ptr<DatabaseExport> EtcdServer::NewDatabaseExport() {

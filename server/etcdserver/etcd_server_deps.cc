@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/audit/audit_log.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
 
@@ -21,7 +22,8 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .wait_list = &wait_list_,
           .read_index = &read_index_,
           .clock = deps_.clock,
-          .expected_duration = config_.warning_apply_duration};
+          .expected_duration = config_.warning_apply_duration,
+          .observer = audit_log_.get()};
 }
 
 DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
@@ -59,7 +61,8 @@ Proposer::Deps EtcdServer::ProposerDeps() {
           .raft = &raft_,
           .apply = &apply_,
           .space_guard = &space_guard_,
-          .memory = deps_.memory};
+          .memory = deps_.memory,
+          .audit_log = audit_log_.get()};
 }
 
 LeaseCalls::Deps EtcdServer::LeaseCallsDeps() {
@@ -86,7 +89,8 @@ MemberCalls::Deps EtcdServer::MemberCallsDeps() {
           .raft = &raft_,
           .wait_read_index = [this](TimePoint deadline,
                                     Waiter* waiter) { ReadIndex(deadline, waiter); },
-          .peers = deps_.peers};
+          .peers = deps_.peers,
+          .audit_log = audit_log_.get()};
 }
 
 PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {

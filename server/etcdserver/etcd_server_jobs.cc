@@ -9,6 +9,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/threads/notification.h"
+#include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/fatal.h"
@@ -92,6 +93,7 @@ std::shared_ptr<backup::Service> EtcdServer::NewBackup() {
                           .config = &config_,
                           .env = deps_.env,
                           .clock = deps_.clock,
+                          .audit_log = audit_log_.get(),
                           .paths = paths,
                           .id = identity_.member,
                           .start = apply_.applied(),
@@ -167,6 +169,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
     Fatal("failed to build the RocksDB backend from a received snapshot", {{"error", installed}});
   }
   peers_.OnMembersReplaced();
+  if (audit_log_) audit_log_->OnSnapshot();
   if (backup_) backup_->history().OnSnapshot(index, snapshot.metadata.term);
   compactions_.RunSoon();
   exchange_.RunSoon();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
 #include "server/version.h"
@@ -63,7 +64,9 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
 }  // namespace
 
 void EtcdServer::CollectMetrics(metrics::Samples* samples) {
+  prefix_quotas_.CollectMetrics(samples);
   if (backup_) backup_->progress().CollectMetrics(samples);
+  if (audit_log_) audit_log_->writer().CollectMetrics(samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",
                     Flag(has_leader()));

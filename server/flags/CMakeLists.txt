@@ -1,5 +1,6 @@
 kvorum_library(kvorum_server_flags
   SOURCES
+    audit_options.cc
     backup_options.cc
     config_file.cc
     config_keys.cc
@@ -19,6 +20,7 @@ kvorum_library(kvorum_server_flags
     make_config.cc
     old_flags.cc
     passwords.cc
+    prefix_quota_flag.cc
     removed_flags.cc
     tls_config.cc
     url_checks.cc

@@ -19,18 +19,6 @@ Duration BackupDuration(const FlagValues& values, std::string_view flag) {
   return *ParseGoDuration(values.Text(flag));
 }
 
-// Returns an error if a flag with this prefix differs from its default. The default itself is
-// accepted, because templates often spell it out.
-Status RequireDefaults(const FlagValues& values, std::string_view prefix, std::string_view needed) {
-  const FlagValues defaults;
-  for (const FlagDefinition& flag : AllFlags()) {
-    if (flag.name.starts_with(prefix) && values.Text(flag.name) != defaults.Text(flag.name)) {
-      return Invalid(StrCat("--", flag.name, " requires ", needed));
-    }
-  }
-  return absl::OkStatus();
-}
-
 Status ValidateBackupDuration(const FlagValues& values, std::string_view flag, bool may_be_zero) {
   const Duration value = BackupDuration(values, flag);
   if (may_be_zero && value == Duration::zero()) return absl::OkStatus();

@@ -16,6 +16,7 @@ constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kAuth = "Auth";
 constexpr std::string_view kMonitoring = "Profiling and monitoring";
 constexpr std::string_view kLogging = "Logging";
+constexpr std::string_view kAudit = "Audit log";
 constexpr std::string_view kTracing = "Distributed tracing";
 constexpr std::string_view kFeatures = "Features";
 constexpr std::string_view kUnsafe = "Unsafe";
@@ -61,6 +62,8 @@ constexpr FlagDefinition kFlags[] = {
      "kvorum only: write member/snap/db at shutdown, so that etcd can use the data directory."},
     {kMember, "quota-backend-bytes", kInt, "0", kUsed,
      "Database size in bytes that raises the NOSPACE alarm; 0 means 2 GiB, negative is unlimited."},
+    {kMember, "prefix-quota", kString, "", kUsed,
+     "kvorum only: limits on the live data under key prefixes, such as /a/=500MB,/b/=1GiB."},
     {kMember, "auto-maintenance", kBool, "false", kUsed,
      "kvorum only: defragment automatically, and clear the NOSPACE alarm once there is space."},
     {kMember, "backend-bbolt-freelist-type", kString, "map", kInert,
@@ -263,6 +266,21 @@ constexpr FlagDefinition kFlags[] = {
      R"({"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false})",
      kUsed,
      "Log rotation settings: maxsize in megabytes, maxage in days, and maxbackups in files."},
+
+    {kAudit, "audit-log", kString, "", kUsed,
+     "kvorum only: file that records changes, backups and denied requests as JSON lines. Set it on "
+     "all members."},
+    {kAudit, "audit-log-strict", kBool, "false", kUsed,
+     "kvorum only: sync a record of each change before proposing it, and reject the request if "
+     "that fails."},
+    {kAudit, "audit-log-exclude-prefixes", kString, "", kUsed,
+     "kvorum only: comma-separated key prefixes whose changes and reads are not recorded."},
+    {kAudit, "audit-log-read-prefixes", kString, "", kUsed,
+     "kvorum only: comma-separated key prefixes whose reads and watches are recorded too."},
+    {kAudit, "audit-log-max-bytes", kUint, "104857600", kUsed,
+     "kvorum only: size at which the audit log is rotated."},
+    {kAudit, "audit-log-max-files", kUint, "10", kUsed,
+     "kvorum only: number of rotated audit log files to keep; 0 keeps all."},
 
     {kTracing, "enable-distributed-tracing", kBool, "false", kUsed,
      "Export request traces to an OpenTelemetry collector."},

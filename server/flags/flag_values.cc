@@ -126,6 +126,16 @@ std::vector<std::string> FlagValues::List(std::string_view flag) const {
   return absl::StrSplit(Text(flag), ',');
 }
 
+Status RequireDefaults(const FlagValues& values, std::string_view prefix, std::string_view needed) {
+  const FlagValues defaults;
+  for (const FlagDefinition& flag : AllFlags()) {
+    if (flag.name.starts_with(prefix) && values.Text(flag.name) != defaults.Text(flag.name)) {
+      return Invalid(StrCat("--", flag.name, " requires ", needed));
+    }
+  }
+  return absl::OkStatus();
+}
+
 EnvironmentResult ReadEnvironment(const std::vector<std::string>& all, FlagValues* values) {
   EnvironmentResult result;
   std::vector<std::string> environment;

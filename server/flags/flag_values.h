@@ -51,6 +51,10 @@ class FlagValues {
   std::set<std::string_view> set_;
 };
 
+// Returns an error if a flag with this prefix differs from its default. The default itself is
+// accepted, because templates often spell it out.
+Status RequireDefaults(const FlagValues& values, std::string_view prefix, std::string_view needed);
+
 // The result of ReadEnvironment.
 struct EnvironmentResult {
   Status status;  // Not OK if a variable has an invalid value.

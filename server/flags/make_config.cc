@@ -6,11 +6,13 @@
 #include "base/go/go_duration.h"
 #include "base/go/urls.h"
 #include "server/auth/password.h"
+#include "server/flags/audit_options.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_warnings.h"
 #include "server/flags/log_flags.h"
+#include "server/flags/prefix_quota_flag.h"
 #include "server/flags/tls_config.h"
 
 namespace kvorum::server::flags {
@@ -195,6 +197,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
          {}});
   }
   config.quota_backend_bytes = values.Int("quota-backend-bytes");
+  config.prefix_quotas = *ParsePrefixQuotas(values.Text("prefix-quota"));
   config.snapshot_count = OrDefault(values.Uint("snapshot-count"), Defaults().snapshot_count);
   config.snapshot_catchup_entries =
       OrDefault(values.Uint("snapshot-catchup-entries"), Defaults().snapshot_catchup_entries);
@@ -240,6 +243,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   config.listen_metrics_urls = values.List("listen-metrics-urls");
   SetTls(values, &config);
   config.cors = values.List("cors");
+  config.audit = MakeAuditOptions(values);
   config.host_whitelist = values.List("host-whitelist");
   config.extensive_metrics = values.Text("metrics") == kExtensiveMetrics;
   KeepaliveTimes(values, &config);

@@ -7,10 +7,12 @@
 #include "base/go/go_value.h"
 #include "base/strings.h"
 #include "base/utf8.h"
+#include "server/flags/audit_options.h"
 #include "server/flags/backup_options.h"
 #include "server/flags/discovery_options.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_values.h"
+#include "server/flags/prefix_quota_flag.h"
 #include "server/flags/tls_config.h"
 #include "server/flags/url_checks.h"
 
@@ -163,9 +165,11 @@ Status Validate(const FlagValues& values) {
   }
   RETURN_IF_ERROR(ValidateCompaction(values));
   RETURN_IF_ERROR(ValidateMemory(values));
+  RETURN_IF_ERROR(ParsePrefixQuotas(values.Text("prefix-quota")).status());
   RETURN_IF_ERROR(ValidateFeatures(values));
   RETURN_IF_ERROR(ValidateTls(values));
   RETURN_IF_ERROR(ValidateBackup(values));
+  RETURN_IF_ERROR(ValidateAudit(values));
   return ValidateTexts(values);
 }
 

@@ -25,13 +25,14 @@ inline constexpr int kPreconditionFailed = 412;
 inline constexpr size_t kChunkBytes = 64 << 10;
 
 struct Request {
-  std::string method;       // "GET"
-  std::string path;         // without the query, percent-decoded
-  std::string query;        // after '?', as sent, may be empty
-  Headers headers;          // in the order sent
-  bool secure = false;      // True if received over TLS.
-  std::string remote_host;  // The client's address without the port. Empty on a Unix socket.
-  std::string client_name;  // the CommonName of the client's certificate, if it was verified
+  std::string method;          // "GET"
+  std::string path;            // without the query, percent-decoded
+  std::string query;           // after '?', as sent, may be empty
+  Headers headers;             // in the order sent
+  bool secure = false;         // True if received over TLS.
+  std::string remote_host;     // The client's address without the port. Empty on a Unix socket.
+  std::string client_name;     // the CommonName of the client's certificate, if it was verified
+  std::string remote_address;  // The client's "ip:port", or "@" on a Unix socket.
 
   // See FindHeader.
   const std::string* Header(std::string_view name) const { return FindHeader(headers, name); }

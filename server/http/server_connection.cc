@@ -48,7 +48,7 @@ ServerConnection::ServerConnection(tls::Stream stream, std::shared_ptr<ServerSta
     : stream_(std::move(stream), server->options.head_bytes),
       io_(ContextOf(stream_.stream())),
       server_(std::move(server)),
-      remote_host_(RemoteAddress(stream_.socket().native_handle()).ip) {
+      remote_(RemoteAddress(stream_.socket().native_handle())) {
   ++server_->connections;
   ++server_->open_sockets;
 }
@@ -128,7 +128,8 @@ void ServerConnection::OnHead(error_code error) {
 
 void ServerConnection::Handle(Request request) {
   request.secure = stream_.session() != nullptr;
-  request.remote_host = remote_host_;
+  request.remote_host = remote_.ip;
+  request.remote_address = remote_.text;
   request.client_name = VerifiedName(stream_.session());
   const std::string* const expected = request.Header("expect");
   if (expected != nullptr && !expected->empty() && !ExpectsContinue(request)) {

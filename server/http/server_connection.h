@@ -18,6 +18,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/clock.h"
+#include "base/net/socket_address.h"
 #include "server/http/linger.h"
 #include "server/http/message_stream.h"
 #include "server/http/served_connection.h"
@@ -67,7 +68,7 @@ class ServerConnection final : public ServedConnection,
   MessageStream</*is_request=*/true> stream_;
   boost::asio::io_context& io_;
   const std::shared_ptr<ServerState> server_;
-  const std::string remote_host_;
+  const SocketAddress remote_;
   bool idle_ = true;  // between two requests
   bool closing_ = false;
   bool closed_ = false;

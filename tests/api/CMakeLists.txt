@@ -17,6 +17,11 @@ kvorum_test(budget_concurrency_test
   DEPS kvorum_api
   LABELS unit threads)
 
+kvorum_test(api_activity_test
+  SOURCES activity/sample_test.cc
+  DEPS kvorum_api
+  LABELS unit threads)
+
 kvorum_test_program(api_tests)
 kvorum_test(api_grpc_test PROGRAM api_tests
   SOURCES

@@ -127,6 +127,30 @@ tests:
             exp_annotations:
               summary: b has replaced itself because its files were damaged
               description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md.
+  - name: an audit log that fails for a few minutes, and a healthy one
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_audit_lost_records_total{job="a", instance="a"}', values: 0x5 1+1x4 5x30}
+      - {series: 'kvorum_audit_lost_records_total{job="a", instance="b"}', values: 0x40}
+      - {series: 'kvorum_audit_rejected_requests_total{job="a", instance="a"}', values: 0x5 1+1x4 5x30}
+      - {series: 'kvorum_audit_rejected_requests_total{job="a", instance="b"}', values: 0x40}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: kvorumAuditRecordsLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: a}
+            exp_annotations:
+              summary: a has lost records of its audit log
+              description: The disk of the audit log is full, failing or too slow. See docs/audit.md.
+      - {eval_time: 30m, alertname: kvorumAuditRecordsLost}
+      - eval_time: 10m
+        alertname: kvorumAuditRejectingWrites
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a, instance: a}
+            exp_annotations:
+              summary: a rejects writes because it cannot write its audit log
+              description: The disk of the audit log is full, failing or too slow. See docs/audit.md.
+      - {eval_time: 30m, alertname: kvorumAuditRejectingWrites}
   - name: a backup that falls behind, and one that recovers from a short outage
     interval: 1m
     input_series:
@@ -168,3 +192,18 @@ tests:
               summary: The backup of a has a gap, whose revisions cannot be restored
               description: kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md.
       - {eval_time: 70m, alertname: kvorumBackupGap}
+  - name: a prefix is close to its quota
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_prefix_quota_used_bytes{job="a", instance="a", prefix="/full/"}', values: 95x10}
+      - {series: 'kvorum_prefix_quota_limit_bytes{job="a", instance="a", prefix="/full/"}', values: 100x10}
+      - {series: 'kvorum_prefix_quota_used_bytes{job="a", instance="a", prefix="/half/"}', values: 100x10}
+      - {series: 'kvorum_prefix_quota_limit_bytes{job="a", instance="a", prefix="/half/"}', values: 200x10}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: kvorumPrefixQuotaLowSpace
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, prefix: /full/}
+            exp_annotations:
+              summary: /full/ in a is using 95% of its quota
+              description: Run kvorumctl usage for the prefix. See docs/prefix-quota.md.

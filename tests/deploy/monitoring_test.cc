@@ -73,7 +73,7 @@ TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   std::filesystem::create_directory(backup);
   Cluster cluster({.dir = dir.path(),
                    .extra_args = {"--metrics=extensive", "--peer-auto-tls", "--auto-join",
-                                  "--backup-url=file://" + backup},
+                                  "--prefix-quota=/a/=1MB", "--backup-url=file://" + backup},
                    .peer_scheme = "https"});
   cluster.Start();
   EXPECT_EQ(cluster.Etcdctl(0, {"put", "a", "1"}).exit_code, 0);

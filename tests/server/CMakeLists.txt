@@ -126,7 +126,7 @@ kvorum_test(server_power_cut_test
   TIMEOUT 900
   LABELS unit crash)
 kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
-foreach(part auth backup discovery lease flags http tls peer)
+foreach(part audit auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -11,6 +11,7 @@
 #include "utl/commands/migrate.h"
 #include "utl/commands/restore_command.h"
 #include "utl/commands/status.h"
+#include "utl/commands/usage_command.h"
 
 namespace kvorum::utl {
 namespace {
@@ -69,6 +70,7 @@ cli::Command EtcdutlCommands(const std::string& name) {
     root.commands.push_back(BackupCommand());
     root.commands.push_back(CheckCommand());
     root.commands.push_back(ExportCommand());
+    root.commands.push_back(UsageCommand());
   }
   cli::AddStandardCommands(&root);
   return root;

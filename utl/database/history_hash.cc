@@ -3,17 +3,15 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <algorithm>
-#include <functional>
-#include <optional>
 #include <string>
 
 #include "base/strings.h"
-#include "mvcc/backend/schema.h"
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/key_value_view.h"
 #include "mvcc/mvcc.h"
 #include "mvcc/revision.h"
 #include "mvcc/store/hash.h"
+#include "utl/database/key_history.h"
 
 namespace kvorum::utl {
 namespace {
@@ -33,12 +31,6 @@ class Hasher {
   StatusOr<HistoryHash> Run(Revision revision);
 
  private:
-  using RowVisitor = std::function<void(const mvcc::RowKey&, std::string_view row_key,
-                                        std::string_view value, const mvcc::KeyValueView&)>;
-
-  Status ReadMeta();
-  Status NoteCompaction(std::string_view value);
-  Status ForEachRow(const RowVisitor& visit) const;
   // Records the last change of every key up to `at`, and finds the current revision.
   Status Note(Revision at);
   // Determines which key revisions at or below the compacted revision are hashed.
@@ -53,42 +45,9 @@ class Hasher {
   absl::flat_hash_map<std::string, LastChange> last_compacted_;
 };
 
-Status Hasher::ReadMeta() {
-  const bolt::BucketInfo* const bucket = reader_.FindBucket(BucketName(mvcc::Bucket::kMeta));
-  if (bucket == nullptr) return absl::OkStatus();
-  bolt::Cursor row = reader_.NewCursor(*bucket);
-  for (row.SeekToFirst(); row.Valid(); row.Next()) {
-    if (row.key() == mvcc::kScheduledCompactKey || row.key() == mvcc::kFinishedCompactKey) {
-      RETURN_IF_ERROR(NoteCompaction(row.value()), row.key());
-    }
-  }
-  return row.status();
-}
-
-Status Hasher::NoteCompaction(std::string_view value) {
-  const std::optional<mvcc::RowKey> row = mvcc::ParseRowKey(value);
-  if (!row) return absl::DataLossError("not a valid revision");
-  compacted_ = std::max(compacted_, row->revision.main);
-  current_ = std::max(current_, compacted_);
-  return absl::OkStatus();
-}
-
-Status Hasher::ForEachRow(const RowVisitor& visit) const {
-  const bolt::BucketInfo* const bucket = reader_.FindBucket(BucketName(mvcc::Bucket::kKey));
-  if (bucket == nullptr) return absl::OkStatus();
-  bolt::Cursor row = reader_.NewCursor(*bucket);
-  for (row.SeekToFirst(); row.Valid(); row.Next()) {
-    const std::optional<mvcc::RowKey> key = mvcc::ParseRowKey(row.key());
-    const std::optional<mvcc::KeyValueView> kv = mvcc::KeyValueView::Parse(row.value());
-    if (!key || !kv) return absl::DataLossError("damaged record in bucket key");
-    visit(*key, row.key(), row.value(), *kv);
-  }
-  return row.status();
-}
-
 Status Hasher::Note(Revision at) {
-  return ForEachRow([&](const mvcc::RowKey& row, std::string_view, std::string_view,
-                        const mvcc::KeyValueView& kv) {
+  return ForEachKeyRow(reader_, [&](const mvcc::RowKey& row, std::string_view, std::string_view,
+                                    const mvcc::KeyValueView& kv) {
     const LastChange change{.revision = row.revision, .tombstone = row.tombstone};
     current_ = std::max(current_, row.revision.main);
     if (row.revision.main <= compacted_) {
@@ -119,7 +78,8 @@ bool Hasher::IsDead(const mvcc::RowKey& row, std::string_view key) const {
 }
 
 StatusOr<HistoryHash> Hasher::Run(Revision revision) {
-  RETURN_IF_ERROR(ReadMeta());
+  ASSIGN_OR_RETURN(compacted_, ReadCompactedRevision(reader_));
+  current_ = std::max(current_, compacted_);
   RETURN_IF_ERROR(Note(revision));
   if (revision > Revision(0) && revision < compacted_) {
     return absl::OutOfRangeError("mvcc: required revision has been compacted");
@@ -129,8 +89,8 @@ StatusOr<HistoryHash> Hasher::Run(Revision revision) {
   }
   const Revision at = revision == Revision(0) ? current_ : revision;
   mvcc::KeyHasher hasher(Plan(at));
-  RETURN_IF_ERROR(ForEachRow([&](const mvcc::RowKey& row, std::string_view row_key,
-                                 std::string_view value, const mvcc::KeyValueView& kv) {
+  RETURN_IF_ERROR(ForEachKeyRow(reader_, [&](const mvcc::RowKey& row, std::string_view row_key,
+                                             std::string_view value, const mvcc::KeyValueView& kv) {
     if (row.revision.main <= at && !IsDead(row, kv.key)) hasher.Add(row, row_key, value);
   }));
   return HistoryHash{.hash = hasher.hash(), .hashed = at, .compacted = compacted_};

@@ -92,6 +92,7 @@ grpc::Status AddMetadata(const http::Request& request, CallContext* context) {
   if (timeout != nullptr && !timeout->empty()) {
     if (grpc::Status set = SetTimeout(*timeout, context); !set.ok()) return set;
   }
+  context->SetGatewayClient(request.remote_address, request.client_name);
   if (!request.remote_host.empty()) context->Add(kForwardedFor, request.remote_host);
   for (const auto& [name, value] : request.headers) {
     if (absl::EqualsIgnoreCase(name, "authorization") && IsSendableText(value)) {

@@ -1,11 +1,14 @@
 #include "api/http/gateway/routes.h"
 
 #include "base/check.h"
+#include "proto/activity.pb.h"
+#include "proto/audit.pb.h"
 #include "proto/election.pb.h"
 #include "proto/http.pb.h"
 #include "proto/kvorum.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/usage.pb.h"
 
 namespace kvorum::api {
 namespace {
@@ -41,6 +44,9 @@ GatewayRoutes MakeGatewayRoutes() {
   AddAll(v3lockpb::LockRequest::descriptor()->file(), &routes);
   AddAll(v3electionpb::LeaderRequest::descriptor()->file(), &routes);
   AddAll(kvorumpb::DescribeRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::UsageRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::ActivityRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::AuditSearchRequest::descriptor()->file(), &routes);
   return routes;
 }
 

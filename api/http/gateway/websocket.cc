@@ -82,7 +82,9 @@ http::Request RequestOfWebSocket(const http::Request& handshake) {
                            .query = handshake.query,
                            .headers = {},
                            .secure = handshake.secure,
-                           .remote_host = handshake.remote_host};
+                           .remote_host = handshake.remote_host,
+                           .client_name = handshake.client_name,
+                           .remote_address = handshake.remote_address};
   std::optional<std::string> token = CookieToken(handshake);
   if (!token) token = SubprotocolToken(handshake);
   if (token) request.headers.emplace_back("Authorization", "Bearer " + *token);

@@ -7,6 +7,7 @@
 #include "base/serialize.h"
 #include "base/strings.h"
 #include "proto/backup.pb.h"
+#include "server/audit/audit_log.h"
 #include "server/backup/catalog/catalog.h"
 #include "server/backup/catalog/retention.h"
 #include "server/error_text.h"
@@ -149,6 +150,7 @@ Status BaseUploader::ContinueTransfer(TimePoint now) {
   ASSIGN_OR_RETURN(const uint64_t bytes, writer->Commit());
   LOG_INFO("uploaded a base snapshot", {"timeline", timeline}, {"index", name.index.value()},
            {"revision", name.revision.value()}, {"size-bytes", bytes});
+  if (member_.audit_log != nullptr) member_.audit_log->RecordBackup(nullptr, name.revision);
   progress_.CountUpload(bytes);
   progress_.Learn({.name = timeline, .base = name});
   transfer_.reset();

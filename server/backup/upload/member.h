@@ -17,6 +17,7 @@ struct LocalMember {
   const Config* config = nullptr;
   Env* env = nullptr;
   const Clock* clock = nullptr;
+  audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
   DataPaths paths;
   MemberId id;
   // The position of the store at startup.

@@ -1,11 +1,6 @@
 package helm
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
-	"encoding/pem"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,32 +53,8 @@ func (p *process) output() string {
 // startAPIServer runs kube-apiserver without controllers, and returns the path of a kubeconfig.
 func startAPIServer(t testing.TB) string {
 	t.Helper()
-	dir, address := t.TempDir(), peers.FreeAddr(t)
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	check(t, err)
-	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
-	token := rand.Text()
-	for name, content := range map[string]string{
-		"key.pem": string(keyPEM),
-		"tokens":  token + ",test,1,system:masters",
-		"kubeconfig": fmt.Sprintf(`
-clusters: [{name: a, cluster: {server: "https://%s", certificate-authority: apiserver.crt}}]
-users: [{name: a, user: {token: %q}}]
-contexts: [{name: a, context: {cluster: a, user: a}}]
-current-context: a`, address, token),
-	} {
-		check(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
-	}
-	host, port, _ := strings.Cut(address, ":")
-	cmd := exec.Command(tool(t, "kube-apiserver"), "--etcd-servers="+peers.StartKvorum(t).URL(),
-		"--bind-address="+host, "--advertise-address="+host, "--secure-port="+port, "--cert-dir=.",
-		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
-		"--service-account-issuer=https://kubernetes.test", "--service-account-key-file=key.pem",
-		"--service-account-signing-key-file=key.pem", "--token-auth-file=tokens",
-		"--authorization-mode=RBAC", "--disable-admission-plugins=StorageObjectInUseProtection")
-	cmd.Dir = dir
+	cmd, kubeconfig := peers.KubeAPIServerCommand(t, peers.StartKvorum(t))
 	server := start(t, cmd)
-	kubeconfig := filepath.Join(dir, "kubeconfig")
 	peers.Eventually(t, func() string {
 		if !strings.Contains(server.output(), "Serving securely") {
 			return "kube-apiserver does not listen"

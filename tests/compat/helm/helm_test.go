@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,32 +21,13 @@ import (
 	"kvorum/tests/compat/peers"
 )
 
-var (
-	chart    = filepath.Join(peers.SourceRoot(), "deploy", "helm", "kvorum")
-	toolsDir = filepath.Join(peers.SourceRoot(), "build", "helm")
-
-	getTools = sync.OnceValue(func() error {
-		if out, err := exec.Command("./get-tools", toolsDir).CombinedOutput(); err != nil {
-			return fmt.Errorf("get-tools: %w\n%s", err, out)
-		}
-		return nil
-	})
-)
-
-// tool returns the path of helm or of a Kubernetes program, which it downloads on first use.
-func tool(t testing.TB, name string) string {
-	t.Helper()
-	if err := getTools(); err != nil {
-		peers.Missing(t, fmt.Sprintf("%s, which micromamba installs: %v", name, err))
-	}
-	return filepath.Join(toolsDir, "api", "bin", name)
-}
+var chart = filepath.Join(peers.SourceRoot(), "deploy", "helm", "kvorum")
 
 // run returns the standard output of a tool. The error includes all of its output.
 func run(t testing.TB, kubeconfig, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	cmd := exec.Command(tool(t, name), args...)
+	cmd := exec.Command(peers.KubernetesTool(t, name), args...)
 	cmd.Env = []string{"KUBECONFIG=" + kubeconfig, "HOME=" + t.TempDir()}
 	if kubeconfig != os.DevNull {
 		cmd.Env = append(cmd.Env, "KUBECACHEDIR="+kubeconfig+".cache")

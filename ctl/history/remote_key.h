@@ -1,0 +1,26 @@
+#pragma once
+// RemoteKey implements KeySource with the Range and Watch RPCs.
+
+#include <string>
+#include <utility>
+
+#include "ctl/client/session.h"
+#include "ctl/history/revisions.h"
+
+namespace kvorum::ctl::history {
+
+class RemoteKey final : public KeySource {
+ public:
+  // `session` must be open, and must outlive this object.
+  RemoteKey(Session& session, std::string key) : session_(session), key_(std::move(key)) {}
+
+  StatusOr<State> Get(int64_t revision) override;
+  // Fails if the replay takes longer than the command timeout.
+  StatusOr<Events> Replay(int64_t first, int64_t last, size_t limit) override;
+
+ private:
+  Session& session_;
+  const std::string key_;
+};
+
+}  // namespace kvorum::ctl::history

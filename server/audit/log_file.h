@@ -1,0 +1,50 @@
+#pragma once
+// LogFile appends to the audit log's file and rotates it. A full FILE is renamed to FILE.000001,
+// the next one to FILE.000002, and so on. The numbers do not depend on the wall clock, and a
+// rotated file keeps its name, so a position in the log stays valid. Not thread-safe.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/files/env.h"
+#include "server/config.h"
+
+namespace kvorum::server::audit {
+
+// A power loss can damage only this many bytes at the end of the log.
+inline constexpr size_t kMaxUnsyncedBytes = 4 << 20;
+
+std::string RotatedPath(const std::string& path, uint64_t number);
+// Returns the numbers of the rotated files in ascending order, followed by the number that the
+// current file will get.
+StatusOr<std::vector<uint64_t>> ListFileNumbers(Env& env, const std::string& path);
+
+class LogFile {
+ public:
+  // Both arguments must outlive this object.
+  LogFile(Env& env, const AuditOptions& options) : env_(env), options_(options) {}
+
+  // Appends whole lines. After a failure it removes what it has written of them, if it can. It
+  // reopens the file if another process has moved, removed or truncated it.
+  Status Append(std::string_view lines);
+  // After a failure, all lines since the last successful sync may be lost.
+  Status Sync();
+
+ private:
+  // Opens and locks the file, and terminates a last line that a crash has torn.
+  Status Open();
+  Status Close();
+  Status Rotate();
+  Status Write(std::string_view bytes);
+
+  Env& env_;
+  const AuditOptions& options_;
+  std::unique_ptr<File> file_;
+  uint64_t size_ = 0;
+  size_t unsynced_bytes_ = 0;
+};
+
+}  // namespace kvorum::server::audit

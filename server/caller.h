@@ -1,0 +1,18 @@
+#pragma once
+// Caller identifies the client of a request for the audit log. It is never replicated.
+
+#include <atomic>
+#include <string>
+
+namespace kvorum::server {
+
+struct Caller {
+  std::string user;
+  std::string certificate_name;
+  std::string address;
+  std::string method;  // The RPC, without its service.
+  // Set when the apply stage has recorded a denial, so that the front end does not repeat it.
+  mutable std::atomic<bool> denial_recorded = false;
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,20 @@
+#pragma once
+// Implements Server::MeasureUsage on a store.
+
+#include <functional>
+#include <vector>
+
+#include "mvcc/store/store.h"
+#include "proto/usage.pb.h"
+#include "server/config.h"
+#include "server/errors.h"
+
+namespace kvorum::server {
+
+// REQUIRES: `store` counts the prefixes of `quotas`.
+Error MeasureStoreUsage(const mvcc::Store& store, const std::vector<PrefixQuota>& quotas,
+                        const kvorumpb::UsageRequest& request,
+                        const std::function<Error()>& interrupted,
+                        kvorumpb::UsageResponse* response);
+
+}  // namespace kvorum::server

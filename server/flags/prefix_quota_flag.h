@@ -1,0 +1,16 @@
+#pragma once
+// Parses --prefix-quota.
+
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "server/config.h"
+
+namespace kvorum::server::flags {
+
+// Parses "PREFIX=BYTES,..." and returns the quotas sorted by prefix. Returns InvalidArgument with a
+// message that names the flag and the invalid entry.
+StatusOr<std::vector<PrefixQuota>> ParsePrefixQuotas(std::string_view text);
+
+}  // namespace kvorum::server::flags

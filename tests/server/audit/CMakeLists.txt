@@ -1,0 +1,9 @@
+kvorum_test(server_audit_test
+  SOURCES
+    ../flags/audit_options_test.cc
+    audit_log_test.cc
+    pending_proposals_test.cc
+    record_test.cc
+    search_test.cc
+    writer_test.cc
+  DEPS kvorum_server kvorum_testing)

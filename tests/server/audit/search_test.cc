@@ -1,0 +1,106 @@
+#include "server/audit/search.h"
+
+#include "tests/server/audit/log_fixture.h"
+
+namespace kvorum::server::audit {
+namespace {
+
+using kvorumpb::AuditChange;
+using ::testing::ElementsAre;
+
+class AuditSearchTest : public LogFixture {
+ protected:
+  // Returns the revisions in the next response, and advances the cursor.
+  std::vector<int64_t> Next(bool expired = false) {
+    response_.Clear();
+    EXPECT_OK(SearchFiles(
+        env_, kLogPath, request_, [expired] { return expired; }, &response_));
+    request_.set_cursor(response_.next_cursor());
+    std::vector<int64_t> revisions;
+    for (const AuditChange& change : response_.changes()) revisions.push_back(change.revision());
+    return revisions;
+  }
+
+  kvorumpb::AuditSearchRequest request_;
+  kvorumpb::AuditSearchResponse response_;
+};
+
+TEST_F(AuditSearchTest, FindsEachKindOfChangeOfABinaryKey) {
+  const std::string key("k\0\xff", 3);
+  const Caller caller{.user = "a\nb", .certificate_name = "cn", .address = "h:1", .method = "Txn"};
+  Record record = PutRecord(key, 2);
+  record.caller = &caller;
+  ASSERT_OK(Write(record));
+  const auto remove = [&](std::string_view begin, std::string_view end) {
+    record.revision = Revision(record.revision.value() + 1);
+    record.subject.ops = {
+        {.kind = KeyOp::Kind::kDelete, .key = begin, .range_end = end, .deleted = !end.empty()}};
+    ASSERT_OK(Write(record));
+  };
+  remove(key, "");
+  remove("a", "z");
+  remove("a", key);  // The end is exclusive.
+  AppendLeaseField(&record.subject.fields, -5);
+  remove(key, "");
+  record.caller = nullptr;
+  record.subject.method = "LeaseExpire";
+  remove(key, "");
+  record.type = "denied";
+  remove(key, "");
+
+  request_.set_key(key);
+  ASSERT_THAT(Next(), ElementsAre(7, 6, 4, 3, 2));
+  EXPECT_EQ(response_.changes(0).kind(), AuditChange::LEASE_EXPIRE);
+  EXPECT_EQ(response_.changes(0).lease(), -5);
+  EXPECT_EQ(response_.changes(1).kind(), AuditChange::LEASE_REVOKE);
+  EXPECT_EQ(response_.changes(2).kind(), AuditChange::DELETE_RANGE);
+  EXPECT_EQ(response_.changes(2).range_end(), "z");
+  EXPECT_EQ(response_.changes(3).kind(), AuditChange::DELETE);
+  EXPECT_EQ(response_.changes(4).user(), "a\nb");
+  EXPECT_EQ(response_.changes(4).time_unix_micros(), 1704067200'000'000);
+  request_.set_min_revision(3);
+  request_.set_max_revision(6);
+  EXPECT_THAT(Next(), ElementsAre(6, 4, 3));
+}
+
+TEST_F(AuditSearchTest, ACursorSurvivesRotation) {
+  options_.max_bytes = 400;
+  for (int revision = 1; revision <= 8; ++revision) ASSERT_OK(Write(PutRecord("k", revision)));
+  request_.set_key("k");
+  EXPECT_THAT(Next(/*expired=*/true), ElementsAre(8));
+  for (int revision = 9; revision <= 16; ++revision) ASSERT_OK(Write(PutRecord("k", revision)));
+  request_.set_limit(4);
+  EXPECT_THAT(Next(), ElementsAre(7, 6, 5, 4));
+  EXPECT_THAT(Next(), ElementsAre(3, 2, 1));
+  EXPECT_EQ(request_.cursor(), "");
+}
+
+TEST_F(AuditSearchTest, SkipsDamagedLinesAndReadsLongOnes) {
+  const std::string key(600'000, 'k');
+  ASSERT_OK(Write(PutRecord(key, 2)));
+  const std::string damaged = "\n\n" + std::string(300'000, '\0') + R"(
+{"time":"x","type":"change","deleted":1,"keys":[1,{"key":2},[]]}
+{"time":"x","type":"change","deleted":}
+{"time":"2024)";
+  ASSERT_OK(env_.WriteFile(kLogPath, "\n" + *env_.ReadFile(kLogPath) + damaged));
+  ASSERT_OK(Write(PutRecord(key, 3)));
+  request_.set_key(key);
+  EXPECT_THAT(Next(), ElementsAre(3, 2));
+  request_.set_cursor("../x");
+  EXPECT_TRUE(absl::IsInvalidArgument(SearchFiles(env_, kLogPath, request_, {}, &response_)));
+}
+
+TEST_F(AuditSearchTest, ReportsAStartupGapOnce) {
+  Gap gap{.from = WallTime(), .to = clock_.WallNow(), .first_revision = Revision(3)};
+  for (const int64_t last : {0, 9}) {
+    gap.last_revision = Revision(last);
+    writer_->AddGap("crash", gap);
+    ASSERT_OK(writer_->WriteQueued(/*sync=*/true));
+    Next();
+    ASSERT_EQ(response_.gaps_size(), 1);
+    EXPECT_EQ(response_.gaps(0).last_revision(), last);
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::server::audit
