@@ -81,11 +81,8 @@ Status SnapDbReceiver::Commit() {
   RETURN_IF_ERROR(file_->Sync());
   db_fsync_seconds.Observe(std::chrono::steady_clock::now() - begin);
   const std::string path = JoinPath(dir_, SnapDbName(index_));
-  // If the snapshot was received twice, the first file is kept because it may be in use. The
-  // directory still needs a sync, because the other transfer may have renamed but not yet synced
-  // it.
-  ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
-  if (exists) return SyncNames(env_, dir_);
+  // An earlier transfer's file is replaced. If the sync of its name has failed, another sync could
+  // succeed without making that name durable.
   RETURN_IF_ERROR(env_.Rename(tmp_path_, path));
   file_.reset();
   FAILPOINT(snapDBRenameBeforeDirSync);

@@ -7,8 +7,8 @@
 //
 // A transfer is written to a file named `tmp...`, which is renamed once it is complete and synced.
 // RemovePartialFiles() deletes the leftovers of a crash at startup. If two transfers of the same
-// index complete, the first file is kept. The file and its name are durable when Commit() returns
-// OK.
+// index complete, the second file replaces the first, which stays readable while it is open. The
+// file and its name are durable when Commit() returns OK.
 //
 // A SnapDbReceiver is not thread-safe, but several may run concurrently. Follows etcd
 // server/etcdserver/api/snap/db.go.

@@ -39,7 +39,7 @@ TEST_F(SnapDbTest, AbandonedTransferLeavesNothing) {
   EXPECT_THAT(FileNames(), IsEmpty());
 }
 
-TEST_F(SnapDbTest, FirstOfTwoTransfersStays) {
+TEST_F(SnapDbTest, SecondOfTwoTransfersReplacesTheFirst) {
   auto first = Receive(1), second = Receive(1);
   ASSERT_OK(first->Append("first"));
   ASSERT_OK(second->Append("second"));
@@ -47,7 +47,15 @@ TEST_F(SnapDbTest, FirstOfTwoTransfersStays) {
   ASSERT_OK(second->Commit());
   second.reset();
   EXPECT_THAT(FileNames(), ElementsAre("0000000000000001.snap.db"));
-  EXPECT_EQ(Bytes("0000000000000001.snap.db"), "first");
+  EXPECT_EQ(Bytes("0000000000000001.snap.db"), "second");
+}
+
+TEST_F(SnapDbTest, TransferAfterAFailedDirectorySyncIsDurable) {
+  env_.FailNthCall(FaultEnv::Op::kSyncDir, 1, absl::InternalError("bad disk"));
+  EXPECT_FALSE(Receive(1)->Commit().ok());
+  ASSERT_OK(Receive(1)->Commit());
+  env_.Crash();
+  EXPECT_OK(FindSnapDb(env_, dir_, Index(1)).status());
 }
 
 // The WAL records the snapshot next, and the member could not restart without the database.
