@@ -56,11 +56,13 @@ void NoteLeaseUse(const Operation& operation, std::map<int64_t, LeaseUse>& uses)
   }
 }
 
-// Verifies that no promise extends beyond `end`, at which the lease was gone according to `how`.
-void CheckLeaseEnd(const LeaseUse& use, Moment end, const std::string& how, double max_clock_rate,
-                   const char* property, Violations* found) {
+// Verifies that no promise that was acknowledged by `promised_by` extends beyond `end`, at which
+// the lease was gone according to `how`.
+void CheckLeaseEnd(const LeaseUse& use, Moment promised_by, Moment end, const std::string& how,
+                   double max_clock_rate, const char* property, Violations* found) {
   if (use.first_revoke < end) return;
   for (const auto& [operation, ttl_seconds] : use.promises) {
+    if (promised_by < operation->end) continue;
     const std::chrono::duration<double> elapsed = end.time - operation->begin.time;
     if (elapsed.count() * max_clock_rate >= static_cast<double>(ttl_seconds)) continue;
     found->push_back({property, StrCat(Describe(*operation), "\n", elapsed.count(),
@@ -82,8 +84,9 @@ void CheckLeaseUse(int64_t id, const LeaseUse& use, const Ledger& ledger, double
         {"durability", StrCat(Describe(*use.revocation), "\nno member had applied it")});
   }
   if (lease.revoked != kNever) {
-    CheckLeaseEnd(use, lease.revoked, StrCat("the lease expired at ", Describe(lease.revoked)),
-                  max_clock_rate, "lease expiry", found);
+    CheckLeaseEnd(use, kNever, lease.revoked,
+                  StrCat("the lease expired at ", Describe(lease.revoked)), max_clock_rate,
+                  "lease expiry", found);
   }
   for (const Operation* const operation : use.missing) {
     if (use.grant == nullptr || operation->begin < use.grant->end) continue;
@@ -92,8 +95,10 @@ void CheckLeaseUse(int64_t id, const LeaseUse& use, const Ledger& ledger, double
         {"lease lookup", StrCat(Describe(*operation), "\nthe lease was missing, but not revoked")});
   }
   for (const Operation* const operation : use.lapsed) {
-    CheckLeaseEnd(use, operation->end, StrCat("the lease had expired for ", Describe(*operation)),
-                  max_clock_rate, "lease lookup", found);
+    // As in etcd, a new leader restarts the TTL of a lease that has not been revoked yet.
+    CheckLeaseEnd(use, operation->begin, operation->end,
+                  StrCat("the lease had expired for ", Describe(*operation)), max_clock_rate,
+                  "lease lookup", found);
   }
   for (const Operation* const operation : use.found) {
     if (operation->begin < lease.revoked) continue;

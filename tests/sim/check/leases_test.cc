@@ -85,6 +85,14 @@ TEST_F(LeaseCheckTest, RejectsStaleLookups) {
   EXPECT_THAT(Check(), Violates("lease lookup", "was revoked at"));
 }
 
+TEST_F(LeaseCheckTest, AcceptsARenewalOfALapsedLeaseThatWasNotRevoked) {
+  Wait(12);
+  Succeed<etcdserverpb::LeaseTimeToLiveResponse>(
+      Begin<etcdserverpb::LeaseTimeToLiveRequest>("ID: 7"), 1, "ID: 7 TTL: -1 grantedTTL: 10");
+  EndRenewal(BeginRenewal(), 10);
+  EXPECT_THAT(Check(), IsEmpty());
+}
+
 TEST_F(LeaseCheckTest, RejectsAcknowledgementsWithoutEffect) {
   Succeed<etcdserverpb::LeaseGrantResponse>(Begin<etcdserverpb::LeaseGrantRequest>("ID: 8"), 1,
                                             "ID: 8");
