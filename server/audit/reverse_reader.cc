@@ -40,7 +40,11 @@ Status ReverseReader::OpenOlderFile() {
   older_.pop_back();
   // In this order, a concurrent rotation cannot substitute the next file for the wanted one.
   StatusOr<std::unique_ptr<File>> current = absl::NotFoundError("");
-  if (number_ == current_number_) current = env_->Open(path_, OpenMode::kRead);
+  if (number_ == current_number_) {
+    // A FIFO has the size 0, and opening it would block.
+    const StatusOr<FileInfo> info = env_->Stat(path_);
+    if (!info.ok() || info->size > 0) current = env_->Open(path_, OpenMode::kRead);
+  }
   StatusOr<std::unique_ptr<File>> file = env_->Open(RotatedPath(path_, number_), OpenMode::kRead);
   if (absl::IsNotFound(file.status())) file = std::move(current);
   if (absl::IsNotFound(file.status())) return absl::OkStatus();

@@ -101,8 +101,10 @@ class KeySearch {
     if (!IsIntact(line)) return true;
     const std::string_view type = PeekText(line, "type");
     if (type == "gap") AddGap(line);
-    if (type != "change") return true;
+    if (type == "gap" || type == "backup") return true;  // These lack the current revision.
     const int64_t revision = PeekNumber(line, "revision");
+    oldest_revision_ = revision;
+    if (type != "change") return true;
     if (revision < request_.min_revision()) return false;
     // Parsing is much slower than these searches.
     if (revision <= max_revision_ && (line.find(key_field_) != std::string_view::npos ||
@@ -110,6 +112,19 @@ class KeySearch {
       AddChange(line, revision);
     }
     return true;
+  }
+
+  // Reports the revisions before the oldest record as a gap. Each member's log begins at a
+  // different revision, so a client would otherwise take the union of the logs as complete.
+  void VisitBeginning() {
+    // Without a record, the end is unknown: the files were removed, or could never be written.
+    if (oldest_revision_ != 0 && oldest_revision_ < std::max<int64_t>(request_.min_revision(), 2)) {
+      return;
+    }
+    kvorumpb::AuditGap* const gap = response_.add_gaps();
+    gap->set_reason("before the log");
+    gap->set_first_revision(1);
+    gap->set_last_revision(oldest_revision_);
   }
 
   bool full() const {
@@ -162,6 +177,7 @@ class KeySearch {
   kvorumpb::AuditSearchResponse& response_;
   std::string key_field_;
   size_t bytes_ = 0;
+  int64_t oldest_revision_ = 0;
   int64_t startup_micros_ = -1;  // The end of the last startup gap seen.
 };
 
@@ -172,11 +188,17 @@ Status SearchFiles(Env& env, const std::string& path, const kvorumpb::AuditSearc
   ASSIGN_OR_RETURN(const LogPosition end, ParseCursor(request.cursor()));
   ASSIGN_OR_RETURN(ReverseReader reader, ReverseReader::Open(env, path, end));
   KeySearch search(request, response);
-  do {
+  for (bool first = true;; first = false) {
+    const LogPosition position = reader.position();
     ASSIGN_OR_RETURN(const std::string_view line, reader.Next());
-    if (line.empty() || !search.Visit(line)) return absl::OkStatus();
-  } while (!search.full() && !expired());
-  response->set_next_cursor(StrCat(reader.position().file, ":", reader.position().offset));
+    if (line.empty()) break;
+    if (!first && (search.full() || expired())) {
+      response->set_next_cursor(StrCat(position.file, ":", position.offset));
+      return absl::OkStatus();
+    }
+    if (!search.Visit(line)) return absl::OkStatus();
+  }
+  search.VisitBeginning();
   return absl::OkStatus();
 }
 

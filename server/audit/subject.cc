@@ -141,6 +141,17 @@ std::optional<Subject> AlarmSubject(const etcdserverpb::AlarmRequest& alarm) {
                      {"member", HexId(alarm.memberid())}});
 }
 
+// Appends a URL without its user information, which can be a password or a token.
+void AppendPeerUrl(std::string* out, std::string_view url) {
+  if (const size_t slashes = url.find("://"); slashes != std::string_view::npos) {
+    out->append(url.substr(0, slashes + 3));
+    url.remove_prefix(slashes + 3);
+    const size_t at = url.substr(0, url.find_first_of("/?#")).rfind('@');
+    if (at != std::string_view::npos) url.remove_prefix(at + 1);
+  }
+  out->append(url);
+}
+
 }  // namespace
 
 std::optional<Subject> SubjectOf(const InternalRaftRequest& request, const ApplyResult* applied) {
@@ -199,7 +210,8 @@ Subject SubjectOf(const raftpb::ConfChange& change) {
   if (context->is_promote) {
     subject.method = "MemberPromote";
   } else {
-    AppendNameField(&subject.fields, "peer_urls", absl::StrJoin(context->member.peer_urls, ","));
+    AppendNameField(&subject.fields, "peer_urls",
+                    absl::StrJoin(context->member.peer_urls, ",", AppendPeerUrl));
   }
   return subject;
 }

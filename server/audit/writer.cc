@@ -10,6 +10,11 @@ namespace kvorum::server::audit {
 namespace {
 
 constexpr std::string_view kLineStart = R"({"time":")";
+constexpr std::string_view kOverflow = "overflow";
+
+std::string GapLine(WallTime now, std::string_view reason, const Gap& gap) {
+  return StrCat(kLineStart, FormatRecordTime(now), "\"", EncodeGap(reason, gap));
+}
 
 }  // namespace
 
@@ -23,7 +28,7 @@ void Writer::Append(const Record& record, Priority priority) {
                  .last_revision = record.revision,
                  .records = 1};
   if (queued_.cost >= (priority == Priority::kHigh ? queue_bytes_ : queue_bytes_ / 4)) {
-    queued_.gaps["overflow"].Merge(span);
+    (priority == Priority::kHigh ? queued_.overflow : queued_.gaps[kOverflow]).Merge(span);
     ++lost_total_;
     return;
   }
@@ -108,7 +113,10 @@ Status Writer::WriteQueued(bool sync) {
     ++batches_begun_;
   }
   Gap lost;
-  const Status status = Write(batch, sync || !batch.waiters.empty() || !batch.gaps.empty(), &lost);
+  const bool overflowed = batch.overflow.records > 0;
+  if (overflowed) batch.lines += GapLine(clock_.WallNow(), kOverflow, batch.overflow);
+  const bool has_gap = overflowed || !batch.gaps.empty();
+  const Status status = Write(batch, sync || has_gap || !batch.waiters.empty(), &lost);
   Account(batch, status, lost);
   for (const OnDurable& done : batch.waiters) done(status.ok());
   return status;
@@ -116,10 +124,7 @@ Status Writer::WriteQueued(bool sync) {
 
 Status Writer::Write(const Batch& batch, bool sync, Gap* lost) {
   std::string with_gaps;
-  for (const auto& [reason, gap] : batch.gaps) {
-    StrAppend(&with_gaps, kLineStart, FormatRecordTime(clock_.WallNow()), "\"",
-              EncodeGap(reason, gap));
-  }
+  for (const auto& [reason, gap] : batch.gaps) with_gaps += GapLine(clock_.WallNow(), reason, gap);
   const std::string& lines = with_gaps.empty() ? batch.lines : with_gaps.append(batch.lines);
   const Status appended = lines.empty() ? absl::OkStatus() : file_.Append(lines);
   unsynced_.Merge(batch.span);
@@ -148,11 +153,13 @@ void Writer::Account(const Batch& batch, const Status& status, const Gap& lost) 
     records_total_ += batch.span.records + batch.waiters.size();
     // A gap without an end is counted when it is repeated with its end.
     for (const auto& [reason, gap] : batch.gaps) gaps_total_ += gap.last_revision != Revision(0);
+    if (batch.overflow.records > 0) ++gaps_total_;
     return;
   }
   lost_total_ += lost.records;
   rejected_total_ += batch.waiters.size();
   for (const auto& [reason, gap] : batch.gaps) queued_.gaps[reason].Merge(gap);
+  if (batch.overflow.records > 0) queued_.gaps[kOverflow].Merge(batch.overflow);
   if (lost.from <= lost.to) queued_.gaps["write error"].Merge(lost);
   WriteBy(clock_.Now() + kSyncInterval);
 }

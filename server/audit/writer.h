@@ -61,7 +61,10 @@ class Writer final : public Stage {
     size_t cost = 0;
     Gap span;  // The gap that the loss of `lines` would leave.
     std::vector<OnDurable> waiters;
-    std::map<std::string_view, Gap> gaps;  // By reason.
+    std::map<std::string_view, Gap> gaps;  // By reason. They are written before `lines`.
+    // The records that found the queue full. Their gap follows `lines`, which are all older,
+    // because a search ends at the first change that precedes its revisions.
+    Gap overflow;
   };
 
   void Enqueue(const std::vector<std::string>& lines, WallTime now, size_t held_bytes)

@@ -1,5 +1,7 @@
 #include "server/flags/audit_options.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <string>
 
@@ -30,6 +32,12 @@ Status ValidateAudit(const FlagValues& values) {
   for (const char* flag : {"audit-log-exclude-prefixes", "audit-log-read-prefixes"}) {
     if (std::ranges::count(values.List(flag), std::string()) > 0) {
       return Invalid(StrCat("--", flag, " must not contain an empty prefix"));
+    }
+    // "/a/, /b/" would otherwise not select /b/.
+    for (const std::string& prefix : values.List(flag)) {
+      if (absl::ascii_isspace(prefix.front()) || absl::ascii_isspace(prefix.back())) {
+        return Invalid(StrCat("a prefix of --", flag, " must not begin or end with whitespace"));
+      }
     }
   }
   return absl::OkStatus();

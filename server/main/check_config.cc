@@ -1,9 +1,12 @@
 #include "server/main/check_config.h"
 
+#include <sys/stat.h>
+
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "base/go/urls.h"
 #include "base/log/log.h"
+#include "base/log/log_descriptor.h"
 #include "base/net/ip_address.h"
 #include "base/net/socket_address.h"
 #include "base/strings.h"
@@ -60,6 +63,15 @@ Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files) {
     status.Update(tls::CheckValidity(file, SystemClock().WallNow()));
   }
   return status;
+}
+
+Status CheckAuditLogPath(const std::string& path) {
+  if (path.empty()) return absl::OkStatus();
+  struct stat file = {};
+  const Status status = lstat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode)
+                            ? absl::InvalidArgumentError(StrCat(path, " is not a regular file"))
+                            : log::CheckLogFile(path);
+  return WithContext(status, "cannot open --audit-log");
 }
 
 Status CheckBootstrapSettings(const Config& config, const discovery::Options& options) {

@@ -20,6 +20,9 @@ Status CheckAddressConflicts(const std::vector<std::string>& listen_urls);
 // Checks the validity periods in all files (tls::CheckValidity), and returns the first error.
 Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files);
 
+// Predicts from file types and permissions whether --audit-log can be written.
+Status CheckAuditLogPath(const std::string& path);
+
 // Checks --initial-cluster or the discovery flags. A member that has a WAL ignores these settings,
 // so if the WAL directory has a segment, an error is logged instead of returned.
 Status CheckBootstrapSettings(const Config& config, const discovery::Options& options);

@@ -175,6 +175,7 @@ Status CheckConfig(server::Config config, const server::discovery::Options& disc
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
   RETURN_IF_ERROR(server::OpenBackupTarget(backup).status());
+  RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
   RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
   return server::CheckBootstrapSettings(config, discovery);
 }

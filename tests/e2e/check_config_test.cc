@@ -86,6 +86,13 @@ TEST_F(CheckConfigTest, CreatesNoFile) {
   EXPECT_TRUE(std::filesystem::is_empty(output_.path()));
 }
 
+TEST_F(CheckConfigTest, ChecksTheAuditLogWithoutCreatingIt) {
+  ExpectInvalid({"--audit-log=" + good_ + "/log"}, "not a directory");
+  ExpectInvalid({"--audit-log=" + files_.path()}, "is not a regular file");
+  ExpectValid({"--audit-log=" + output_.path() + "/audit/log"});
+  EXPECT_TRUE(std::filesystem::is_empty(output_.path()));
+}
+
 TEST_F(CheckConfigTest, PassesWhileAMemberHoldsThePortsAndTheData) {
   const Member member({.data_dir = data_});
   ExpectValid({"--listen-client-urls=http://" + member.endpoint()});

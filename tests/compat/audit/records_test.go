@@ -96,7 +96,7 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 	check(root.Compact(ctx, 2))(t)
 	call("maintenance/alarm", rootToken, object{"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": 1})
 	check(root.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))(t)
-	added := check(root.MemberAddAsLearner(ctx, []string{"http://" + peers.FreeAddr(t)}))(t)
+	added := check(root.MemberAddAsLearner(ctx, []string{"http://user:" + secret + "@" + peers.FreeAddr(t)}))(t)
 	check(root.MemberRemove(ctx, added.Member.ID))(t)
 	check(root.UserChangePassword(ctx, "alice", secret))(t)
 	m.Stop()

@@ -2,8 +2,11 @@
 
 #include "server/audit/audit_log.h"
 
+#include <sys/stat.h>
+
 #include "tests/server/audit/log_fixture.h"
 #include "tests/server/cluster_harness.h"
+#include "tests/testing/temp_dir.h"
 
 namespace kvorum::server::audit {
 namespace {
@@ -107,6 +110,16 @@ TEST_F(AuditLogTest, AFileThatAnotherMemberUsesFailsTheStart) {
   LogFile other(member_.env, member_.config.audit);
   ASSERT_OK(other.Append("\n"));
   EXPECT_THAT(member_.Open().ToString(), ::testing::HasSubstr("cannot open --audit-log"));
+}
+
+TEST_F(AuditLogTest, AFifoFailsTheStartWithoutBlocking) {
+  const TempDir dir;
+  member_.config.audit.path = dir / "fifo";
+  ASSERT_EQ(mkfifo(member_.config.audit.path.c_str(), 0600), 0);
+  const auto opened = AuditLog::Open(
+      member_.config,
+      {.env = &PosixEnv(), .clock = &member_.clock, .revision = [] { return Revision(1); }});
+  EXPECT_THAT(opened.status().ToString(), ::testing::HasSubstr("cannot open --audit-log"));
 }
 
 TEST_F(AuditLogTest, TheAlarmOfAFullQuotaIsRecordedOnceAndWithoutAUser) {

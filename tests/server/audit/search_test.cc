@@ -90,7 +90,36 @@ TEST_F(AuditSearchTest, SkipsDamagedLinesAndReadsLongOnes) {
   EXPECT_TRUE(absl::IsInvalidArgument(SearchFiles(env_, kLogPath, request_, {}, &response_)));
 }
 
+TEST_F(AuditSearchTest, ReportsTheOverflowThatLostTheRequestedRevision) {
+  for (int revision = 2; revision <= 2000; ++revision) writer_->Append(PutRecord("k", revision));
+  ASSERT_OK(writer_->WriteQueued(/*sync=*/false));
+  request_.set_key("k");
+  request_.set_min_revision(2000);
+  EXPECT_THAT(Next(), ElementsAre());
+  ASSERT_EQ(response_.gaps_size(), 1);
+  EXPECT_EQ(response_.gaps(0).reason(), "overflow");
+}
+
+TEST_F(AuditSearchTest, ReportsWhatRotationHasRemovedAsAGap) {
+  options_.max_bytes = 1;
+  options_.max_files = 1;
+  request_.set_key("k");
+  request_.set_limit(2);
+  ASSERT_OK(Write({.type = "start", .revision = Revision(1)}));
+  Next();
+  EXPECT_EQ(response_.gaps_size(), 0);
+  for (int revision = 2; revision <= 6; ++revision) ASSERT_OK(Write(PutRecord("k", revision)));
+  EXPECT_THAT(Next(), ElementsAre(6, 5));
+  ASSERT_EQ(response_.gaps_size(), 1);
+  EXPECT_EQ(response_.gaps(0).first_revision(), 1);
+  EXPECT_EQ(response_.gaps(0).last_revision(), 5);
+  request_.set_min_revision(6);
+  Next();
+  EXPECT_EQ(response_.gaps_size(), 0);
+}
+
 TEST_F(AuditSearchTest, ReportsAStartupGapOnce) {
+  ASSERT_OK(Write({.type = "start", .revision = Revision(1)}));
   Gap gap{.from = WallTime(), .to = clock_.WallNow(), .first_revision = Revision(3)};
   for (const int64_t last : {0, 9}) {
     gap.last_revision = Revision(last);

@@ -72,6 +72,16 @@ TEST_F(AuditWriterTest, DenialsOverflowBeforeChanges) {
   ExpectOneGap("overflow", 5, 5, 2000 - static_cast<int>(RecordsOf(env_, "denied").size()));
 }
 
+TEST_F(AuditWriterTest, AnOverflowGapSurvivesAFailedBatch) {
+  for (int revision = 1; revision < 2000; ++revision) writer_->Append(PutRecord("k", revision));
+  env_.Inject({.op = FaultEnv::Op::kWrite});
+  EXPECT_FALSE(Write(PutRecord("k", 2000)).ok());
+  StepAfterSyncInterval();
+  int lost = 0;
+  for (auto& gap : RecordsOf(env_, "gap")) lost += gap["lost"].get<int>();
+  EXPECT_EQ(lost, 2000);
+}
+
 TEST_F(AuditWriterTest, DenialsDoNotCauseIntentsToBeRejected) {
   for (int i = 0; i < 2000; ++i) writer_->Append({.type = "denied"}, Writer::Priority::kLow);
   int accepted = 0;
