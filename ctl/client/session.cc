@@ -8,8 +8,6 @@
 namespace kvorum::ctl {
 namespace {
 
-// Long enough for several elections, or for a member to restart.
-constexpr Duration kRetryPeriod = std::chrono::seconds(30);
 constexpr Duration kRetryPause = std::chrono::milliseconds(200);
 
 bool WasTurnedAway(const Status& status) {
@@ -54,7 +52,7 @@ Status Session::Call(const std::string& method, const google::protobuf::MessageL
 }
 
 Status Session::Run(const Attempt& attempt, bool* ambiguous) {
-  const TimePoint end = SystemClock().Now() + kRetryPeriod;
+  const TimePoint end = SystemClock().Now() + retry_period_;
   while (true) {
     CallOptions options = client_.NewCallOptions();
     options.require_leader = true;

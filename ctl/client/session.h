@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "base/clock.h"
 #include "base/status.h"
 #include "ctl/client/client.h"
 #include "ctl/client/connection.h"
@@ -14,8 +15,12 @@ namespace kvorum::ctl {
 // One thread at a time may use a session.
 class Session {
  public:
+  // Long enough for several elections, or for a member to restart.
+  static constexpr Duration kRetryPeriod = std::chrono::seconds(30);
+
   // `client` must outlive the session.
-  explicit Session(Client& client) : client_(client) {}
+  explicit Session(Client& client, Duration retry_period = kRetryPeriod)
+      : client_(client), retry_period_(retry_period) {}
 
   // Connects and logs in. Fails if no endpoint can be reached.
   Status Open();
@@ -31,6 +36,7 @@ class Session {
 
  private:
   Client& client_;
+  Duration retry_period_;
   Connections connections_;
   size_t current_ = 0;
 };

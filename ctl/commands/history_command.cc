@@ -74,7 +74,9 @@ cli::Ending RunHistory(const OnlineInvocation& online) {
   if (const Status status = CheckHistoryArguments(online.invocation); !status.ok()) {
     return cli::ErrorEnding(status, cli::kExitBadArgs);
   }
-  Session session(online.client);
+  // Two timeouts allow another attempt after an endpoint that does not respond.
+  const Duration timeout = online.client.NewCallOptions().deadline - SystemClock().Now();
+  Session session(online.client, 2 * timeout);
   if (const Status status = session.Open(); !status.ok()) {
     return cli::ErrorEnding(status, kExitBadConnection);
   }

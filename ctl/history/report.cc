@@ -127,17 +127,19 @@ std::vector<std::string> Notices(const History& history) {
                              history.changes.back().revision - 1, "."));
   }
   if (history.revisions.compacted) {
-    notices.push_back(StrCat("Revisions before ", history.revisions.first,
-                             " are compacted, so only audit logs can show older changes."));
+    notices.push_back(StrCat("This key's changes before revision ", history.revisions.first,
+                             " are compacted, so only audit logs can show them."));
   }
   const auto add = [&](AuditState state, std::string_view sentence) {
     std::vector<std::string> names;
     for (const MemberAudit& member : history.members) {
       if (member.state == state) names.push_back(member.name);
     }
-    if (!names.empty()) notices.push_back(StrCat(sentence, absl::StrJoin(names, ", "), "."));
+    if (names.empty()) return;
+    notices.push_back(StrCat(sentence, names.size() == 1 ? "member " : "members ",
+                             absl::StrJoin(names, ", "), "."));
   };
-  add(AuditState::kDisabled, "Times and users need --audit-log, which is not set on ");
+  add(AuditState::kDisabled, "Times and users need kvorum's --audit-log, which is not set on ");
   add(AuditState::kExcluded, "This key is excluded from the audit log on ");
   add(AuditState::kDenied, "Only the root role may read times and users from ");
   for (const MemberAudit& member : history.members) {

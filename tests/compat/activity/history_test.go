@@ -68,7 +68,7 @@ func TestHistoryFromMVCC(t *testing.T) {
 			check(client.Compact(ctx, 4, clientv3.WithCompactPhysical()))(t)
 			expectHistory(t, m, "6 put, 5 delete, 3 put", key)
 			expectHistory(t, m, "", key, "--rev=2")
-			expectParts(t, run(t, m, 0, "history", key), "before 3 are compacted", "need --audit-log")
+			expectParts(t, run(t, m, 0, "history", key), "before revision 3 are compacted", "--audit-log, which is not set on member")
 			expectParts(t, run(t, m, 1, "history", key, "--rev=99"), "future revision")
 			check(client.Delete(ctx, key))(t)
 			check(client.Compact(ctx, 7, clientv3.WithCompactPhysical()))(t)
@@ -129,4 +129,16 @@ func TestHistoryJoinsTheAuditLogsOfAllMembers(t *testing.T) {
 	})
 	expectParts(t, run(t, m[0], 10, "history", key, asRoot),
 		"could not be searched", "[/app/, /app0), if the key existed")
+}
+
+func TestHistoryWithoutAQuorumObeysItsTimeout(t *testing.T) {
+	t.Parallel()
+	site := func(int) peers.Site { return peers.Site{} }
+	m := peers.StartClusterAt(t, site, []peers.Program{peers.KvorumProgram, peers.KvorumProgram}).Members
+	m[1].Stop()
+	begin := time.Now()
+	run(t, m[0], 1, "history", "k", "--command-timeout=500ms")
+	if spent := time.Since(begin); spent > 25*time.Second {
+		t.Errorf("the command took %v", spent)
+	}
 }
