@@ -22,28 +22,27 @@ StatusOr<std::optional<StartupGap>> FindStartupGap(Env& env, const std::string& 
   }
   // Changes are written in the order of their revisions, so the log is complete up to its last
   // change. A power loss can also lose a block before others that it keeps.
-  std::optional<WallTime> from;
+  WallTime from;  // The epoch if unknown.
   std::optional<Revision> revision;
   for (size_t scanned = 0; !line.empty() && scanned < kMaxStartupScanBytes;) {
     if (IsIntact(line)) {
       const std::string_view type = PeekText(line, "type");
       const bool synced = type == "start" || type == "stop";
-      if (!from && type != "gap") from = PeekTime(line, "time");
+      if (from == WallTime() && type != "gap") from = PeekTime(line, "time").value_or(WallTime());
       if (!revision && (synced || type == "change")) {
         revision = Revision(PeekNumber(line, "revision"));
       }
       if (synced || (revision && scanned > kMaxUnsyncedBytes)) break;
     } else {
-      from.reset();
+      from = WallTime();
       revision.reset();
     }
     scanned += line.size();
     ASSIGN_OR_RETURN(line, reader.Next());
   }
-  return std::optional(StartupGap{.reason = stopped ? "restart" : "crash",
-                                  .gap = {.from = from.value_or(WallTime()),
-                                          .to = now,
-                                          .first_revision = revision.value_or(Revision(0))}});
+  return std::optional(StartupGap{
+      .reason = stopped ? "restart" : "crash",
+      .gap = {.from = from, .to = now, .first_revision = revision.value_or(Revision(0))}});
 }
 
 }  // namespace kvorum::server::audit
