@@ -25,12 +25,26 @@ StatusOr<kvorumpb::UsageRequest> UsageRequestOf(const cli::Invocation& invocatio
   return request;
 }
 
+StatusOr<DatabaseFile> OpenForUsage(const std::string& path, const cli::Invocation& invocation,
+                                    const cli::CommandContext& context) {
+  const auto needs_snapshot = [&path](const char* reason) {
+    return absl::FailedPreconditionError(path + reason +
+                                         "; use a file from `etcdctl snapshot save`");
+  };
+  ASSIGN_OR_RETURN(const FileInfo info, context.env->Stat(path));
+  if (info.is_directory) return needs_snapshot(" is a directory");
+  StatusOr<DatabaseFile> database = OpenSnapshotFile(path, invocation, context);
+  if (absl::IsDeadlineExceeded(database.status())) {
+    return needs_snapshot(" is locked by another process, such as a running etcd");
+  }
+  return database;
+}
+
 StatusOr<kvorumpb::UsageResponse> MeasureSnapshot(const kvorumpb::UsageRequest& request,
                                                   const cli::Invocation& invocation,
                                                   const cli::CommandContext& context) {
   const std::string& path = invocation.args[0];
-  RETURN_IF_ERROR(CheckExists(path, context));
-  ASSIGN_OR_RETURN(const DatabaseFile database, OpenSnapshotFile(path, invocation, context));
+  ASSIGN_OR_RETURN(const DatabaseFile database, OpenForUsage(path, invocation, context));
   ASSIGN_OR_RETURN(const uint64_t bytes, database.file->Size());
   const bool has_hash = mvcc::boltfile::IsLengthWithHash(bytes);
   cli::Progress progress(context, "reading " + path, has_hash ? 2 * bytes : bytes);

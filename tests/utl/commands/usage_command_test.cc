@@ -3,6 +3,7 @@
 
 #include "tests/testing/temp_dir.h"
 #include "tests/utl/tool_fixture.h"
+#include "utl/database/file_lock.h"
 
 namespace kvorum::utl {
 namespace {
@@ -55,6 +56,16 @@ TEST_F(UsageCommandTest, RejectsBadArguments) {
   EXPECT_EQ(RunOurs({"usage"}), cli::kExitBadArgs);
   EXPECT_EQ(RunOurs({"usage", path_, "-w", "fields"}), cli::kExitBadFeature);
   EXPECT_EQ(RunOurs({"usage", path_ + ".missing"}), cli::kExitError);
+}
+
+TEST_F(UsageCommandTest, SuggestsASnapshotForADirectoryOrALockedFile) {
+  EXPECT_EQ(RunOurs({"usage", dir_.path()}), cli::kExitError);
+  EXPECT_THAT(err(), HasSubstr("is a directory; use a file from `etcdctl snapshot save`"));
+  Save({});
+  const auto lock = FileLock::Take(path_, FileLock::Kind::kExclusive, Duration(1));
+  ASSERT_OK(lock.status());
+  EXPECT_EQ(RunOurs({"usage", path_, "--timeout=1ms"}), cli::kExitError);
+  EXPECT_THAT(err(), HasSubstr(path_ + " is locked by another process"));
 }
 
 TEST_F(UsageCommandTest, RejectsDamagedFiles) {
