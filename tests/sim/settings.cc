@@ -108,6 +108,12 @@ Settings Settings::From(Draw& draw) {
   return settings;
 }
 
+bool Settings::LimitsReplication() const {
+  const server::LogBounds defaults;
+  return config.log_bounds.message_bytes < defaults.message_bytes ||
+         config.log_bounds.catchup_bytes < defaults.catchup_bytes;
+}
+
 std::string Settings::ToString() const {
   const server::LogBounds& log = config.log_bounds;
   return StrCat("members=", founders, " election-ms=", config.election_timeout_ms,

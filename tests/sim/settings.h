@@ -20,6 +20,8 @@ struct Settings {
   static Settings From(Draw& draw);
   // Returns the settings as one line for the trace.
   std::string ToString() const;
+  // Returns true if the limits are so small that clients can write faster than a member catches up.
+  bool LimitsReplication() const;
 
   size_t founders = 0;  // The members of the initial cluster.
   size_t spares = 0;    // Nodes that can be added later.

@@ -152,6 +152,9 @@ class Simulation {
     const Duration deadline = scheduler_.Now() + kLivenessTimeout;
     while (!condition()) {
       if (scheduler_.Now() > deadline) return false;
+      if (scheduler_.Now() > deadline - kLivenessTimeout * 3 / 4 && settings_.LimitsReplication()) {
+        workload_.Throttle();
+      }
       scheduler_.Sleep(kAwaitPollInterval);
     }
     return true;

@@ -104,6 +104,8 @@ void Workload::Start() {
   }
 }
 
+void Workload::Throttle() { state_->group.think_time = 3s; }
+
 void Workload::Stop() {
   state_->group.stopping = true;
   Runtime::Get()->UnparkAll(&state_->group.stopping);

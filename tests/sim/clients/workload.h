@@ -37,6 +37,8 @@ class Workload {
   ~Workload();
 
   void Start();
+  // Lengthens the clients' pauses for the rest of the run.
+  void Throttle();
   // Lets the clients finish. They wait for their RPCs, release their locks, and read their watches
   // up to the latest revision.
   void Stop();
