@@ -395,6 +395,11 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
     // A leader can serve ReadIndex requests only after committing the first entry of its term.
     if (entry.data.empty() && entry.term == node_.term()) retry_reads_ = true;
   }
+  // After a power loss, an older commit index would bring back the former members and their quorum.
+  if (conf_change_under_way_ >= entries.front().index) {
+    FlushDeferred();
+    output_.append({.force_sync = true});
+  }
   retention_.Add(entries);
   if (retry_reads_) RequestReadIndex(options_.clock->Now());
   handed_out_ = entries.back().index;

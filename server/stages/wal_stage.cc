@@ -206,6 +206,7 @@ void WalStage::Write(Append append, Durable* done) {
   CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
              "failed to write the WAL");
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
+  if (append.force_sync && !CheckWrite(wal_->Sync(), "failed to sync the WAL")) return;
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;
     // Once the snapshot record is synced, the earlier segments can be released.

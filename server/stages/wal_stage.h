@@ -57,6 +57,7 @@ class WalStage : public Stage {
     std::optional<HardState> hard_state;
     std::vector<raft::Message> messages;  // To be sent once the write is durable.
     std::vector<raft::AppendAck> acks;
+    bool force_sync = false;  // Requests a sync even if only the commit index has changed.
   };
   // A snapshot of this member's state, which is already durable in the store. Neither the snapshot
   // nor the store needs the WAL before `release_to`. It is dropped if a later snapshot, possibly

@@ -51,6 +51,20 @@ TEST(MemberChangeTest, ChangeTimesOutWithoutALeader) {
   EXPECT_EQ(cluster.Change(0, change), Error::kDeadlineExceeded);
 }
 
+// Two members are a quorum of the remaining three, but not of the former four.
+TEST(MemberChangeTest, AnAppliedChangeSurvivesAPowerLoss) {
+  ClusterHarness cluster(4);
+  cluster.OpenAndWaitReady();
+  cluster.StepFor(std::chrono::seconds(10));
+  const size_t leader = cluster.leader();
+  const MemberChange removal{.kind = Kind::kRemove, .id = cluster.IdOf((leader + 1) % 4)};
+  ASSERT_EQ(cluster.Change(leader, removal), Error::kOk);
+  for (size_t i = 0; i < 4; ++i) cluster.Crash(i);
+  ASSERT_OK(cluster.Open((leader + 2) % 4));
+  ASSERT_OK(cluster.Open((leader + 3) % 4));
+  EXPECT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
+}
+
 // Raft accepts one configuration change at a time, and silently drops any others.
 TEST(MemberChangeTest, ChangesAtTheLeaderWaitForEachOther) {
   ClusterHarness cluster(3);
