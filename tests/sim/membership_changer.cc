@@ -89,7 +89,8 @@ void MembershipChanger::Remove(size_t via) {
   const server::MemberInfo victim = draw_.OneOf(members);
   const Node& node = cluster_.NodeOf(victim);
   const auto remaining_voters = std::count_if(members.begin(), members.end(), [&](const auto& m) {
-    return !m.is_learner && m.id != victim.id && !removals_.contains(m.id);
+    return !m.is_learner && m.id != victim.id && !removals_.contains(m.id) &&
+           cluster_.NodeOf(m).has_started_raft();
   });
   // A delayed second request could add the retired node again.
   if (remaining_voters < 2 || additions_[node.number()] > 1) return;
