@@ -31,6 +31,7 @@ type Server struct {
 	initialCluster string // names and URLs of all members
 	quotaBytes     int64
 	ownFlags       []string // of kvorum, where it runs alone
+	env            []string // the environment, besides GOMAXPROCS
 	maxProcs       int      // GOMAXPROCS; if it is not 0, samples include the shares of the threads
 	metricsURL     string   // of a separate listener for metrics and probes, if it is not empty
 	secure         *secure
@@ -78,7 +79,7 @@ func (s *Server) launch() error {
 	}
 	defer log.Close()
 	cmd := exec.Command(s.binary, s.flags()...)
-	cmd.Env = []string{} // no ETCD_* of the user's
+	cmd.Env = append([]string{}, s.env...) // no ETCD_* of the user's
 	if s.maxProcs > 0 {
 		cmd.Env = append(cmd.Env, fmt.Sprintf("GOMAXPROCS=%d", s.maxProcs))
 	}
