@@ -15,6 +15,16 @@ inline const std::vector<std::string> kFolders = {"api",    "base",  "cli",  "cm
                                                   "deploy", "docs",  "mvcc", "proto", "raft",
                                                   "server", "tests", "utl",  "wal"};
 
+// Returns the regular files under `folder`, without installed npm packages.
+inline std::vector<std::filesystem::path> FilesUnder(const std::filesystem::path& folder) {
+  std::vector<std::filesystem::path> files;
+  for (std::filesystem::recursive_directory_iterator it(folder), end; it != end; ++it) {
+    if (it->path().filename() == "node_modules") it.disable_recursion_pending();
+    if (it->is_regular_file()) files.push_back(it->path());
+  }
+  return files;
+}
+
 // Returns the pages of the root and of kFolders. Build trees hold other projects' pages.
 inline std::vector<SourceFile> ReadPages() {
   namespace fs = std::filesystem;
@@ -28,7 +38,7 @@ inline std::vector<SourceFile> ReadPages() {
   };
   for (const auto& entry : fs::directory_iterator(root)) add(entry.path());
   for (const std::string& folder : kFolders) {
-    for (const auto& entry : fs::recursive_directory_iterator(root / folder)) add(entry.path());
+    for (const fs::path& path : FilesUnder(root / folder)) add(path);
   }
   return pages;
 }

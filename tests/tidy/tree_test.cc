@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/tidy/pages.h"
 #include "tests/tidy/rules.h"
 
 namespace kvorum::tidy {
@@ -36,8 +37,8 @@ std::vector<SourceFile> ReadTree() {
   for (const char* folder :
        {"api", "base", "cli", "ctl", "mvcc", "proto", "raft", "server", "tests", "utl", "wal"}) {
     if (!fs::exists(root / folder)) continue;
-    for (const auto& entry : fs::recursive_directory_iterator(root / folder)) {
-      if (entry.is_regular_file() && IsSource(entry.path())) add(entry.path());
+    for (const fs::path& path : FilesUnder(root / folder)) {
+      if (IsSource(path)) add(path);
     }
   }
   std::sort(files.begin(), files.end(),
