@@ -76,19 +76,38 @@ go_tests() {
   add_counts "$(grep -acE '^ *--- PASS' "$log")" "$(grep -acE '^ *--- FAIL' "$log")" "$status"
 }
 
-# Prints a pattern of the tests that share I/N omits. Only the slow packages are divided, except for
-# their core tests. The part of a test depends only on its name, so a share is the same on every host.
+# Prints a pattern of the tests that share I/N omits. Only the slow packages and files are divided,
+# except for their core tests. The part of a test depends only on its name, so a share is the same on
+# every host. The comparisons of the API, of authorization and of damaged files are never divided.
 tests_outside_share() {
-  local index=${1%/*} count=${1#*/} name sum omitted=()
-  local slow_packages=(bench cluster healing kubernetes runbooks tls utl)
-  local core='^Test(Storm|LeaderKilled|LeaderCutFromTheRest|FollowerCatchesUpBySnapshot'
-  core+='|ClusterHealsAndGrowsUnderLoad|TwoWipedMembersWaitForTheSurvivor'
-  core+='|OverwritingTenTimesTheQuotaNeedsNoOperator'
-  core+='|RollingMigration|TakeOverEtcd|WalkThrough|AnswersAreAlike|WhatKvorumSavedTheOriginalServes)$'
+  local index=${1%/*} count=${1#*/} name sum omitted=() core
+  local slow=(abuse activity audit bench clients cluster healing helm isolation kubernetes kvorumctl
+    locks runbooks tls usage utl connection_*_test.go)
+  local core_tests=(
+    SampleCountsEachKindOfRequestExactly HistoryJoinsTheAuditLogsOfAllMembers      # activity
+    RecordsOfEachKindOfRequest EveryChangeIsInExactlyOneLog                        # audit
+    StockClientsInGo                                                               # clients
+    Storm LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot            # cluster
+    RollingMigration                                                               # cluster
+    ClusterHealsAndGrowsUnderLoad TwoWipedMembersWaitForTheSurvivor                # healing
+    OverwritingTenTimesTheQuotaNeedsNoOperator                                     # healing
+    BackupRestoresRevisionsAcrossKillsAndOutages                                   # healing
+    Lint ChartHasTheVersionOfTheProject AlertsAreTheProjectsForOneRelease          # helm
+    IsolationFromAStuckClient                                                      # isolation
+    AnswersAreAlike                                                                # kubernetes
+    MixedClusterFromHealthyToQuorumLoss RestoreKeysModes 'Console\w+'              # kvorumctl
+    AbandonedAttemptsNeverReleaseAHeldLock WaiterFailsAsSoonAsItsKeyIsGone         # locks
+    TakeOverEtcd                                                                   # runbooks
+    WalkThrough                                                                    # tls
+    QuotaOnEveryMember UsageAfterWritesCompactionsRestartsAndSnapshots             # usage
+    WhatKvorumSavedTheOriginalServes                                               # utl
+    ConnectionRejectsInvalidRequestsAlike ConnectionShutdownServesARequestInFlight # connections
+  )
+  core=$(IFS='|' && echo "^Test(${core_tests[*]})\$")
   while read -r name; do
     read -r sum _ < <(cksum <<<"$name")
     if [[ ! $name =~ $core ]] && ((sum % count + 1 != index)); then omitted+=("$name"); fi
-  done < <(grep -rhoP --include='*_test.go' '^func \KTest\w+' "${slow_packages[@]}")
+  done < <(grep -rhoP --include='*_test.go' '^func \KTest\w+' "${slow[@]}")
   (IFS='|' && echo "^(${omitted[*]})\$")
 }
 
