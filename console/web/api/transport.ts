@@ -1,0 +1,126 @@
+// Sends one HTTP request to one endpoint. Every failure becomes an ApiError, except that a request
+// whose signal is aborted rejects with the browser's AbortError.
+
+import { childController } from "../lib/async";
+import { ApiError, Code } from "./errors";
+import type { Host } from "./host";
+
+export interface RequestOptions {
+  readonly signal?: AbortSignal;
+  /** Infinity disables the timeout. */
+  readonly timeoutMs?: number;
+  readonly token?: string;
+  /** Makes a member without a leader fail at once, instead of waiting for an election. */
+  readonly requireLeader?: boolean;
+}
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+
+function errorOf(status: number, body: string): ApiError {
+  try {
+    interface Failure {
+      code?: number;
+      grpc_code?: number;
+      message?: string;
+      error?: Failure | string;
+    }
+    const outer = JSON.parse(body) as Failure;
+    const { code, grpc_code, message } = typeof outer.error === "object" ? outer.error : outer;
+    if (message !== undefined) return new ApiError(code ?? grpc_code ?? Code.unknown, message);
+  } catch {
+    // The body is not the gateway's. The status decides below.
+  }
+  const message = `HTTP status ${String(status)}: ${body.trim().slice(0, 300)}`;
+  if (status === 404) return new ApiError(Code.unimplemented, message);
+  return new ApiError(status >= 502 ? Code.unavailable : Code.unknown, message);
+}
+
+/** Returns the JSON body of a successful response, and throws the error of any other. */
+export async function readJson<T>(response: Response): Promise<T> {
+  const body = await response.text();
+  // A member without the route responds with status 404, and an error that names no object.
+  if (response.status === 404 && !body.includes("etcdserver: ")) {
+    throw new ApiError(Code.unimplemented, "this member does not have the RPC");
+  }
+  if (!response.ok) throw errorOf(response.status, body);
+  return JSON.parse(body) as T;
+}
+
+/** Passes each message of a streaming RPC to `receive`, until that returns false. */
+export async function readStream(
+  response: Response,
+  receive: (message: unknown) => boolean,
+): Promise<void> {
+  if (!response.ok || !response.body) throw errorOf(response.status, await response.text());
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let partial = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = chunk.value.split("\n");
+    lines[0] = partial + (lines[0] ?? "");
+    partial = lines.pop() ?? "";
+    for (const line of lines) {
+      const { result } = JSON.parse(line) as { result?: unknown };
+      if (result === undefined) throw errorOf(response.status, line);
+      if (!receive(result)) return;
+    }
+  }
+  throw new ApiError(Code.unavailable, "the member closed the stream");
+}
+
+export interface HttpRequest extends RequestOptions {
+  readonly url: string;
+  readonly headers?: Record<string, string>;
+  /** Sent as JSON in a POST request. Without it, the method is GET. */
+  readonly body?: object;
+}
+
+/** The timeout covers `read`, and the connection is released when `read` returns. */
+export async function send<T>(
+  request: HttpRequest,
+  read: (response: Response) => Promise<T>,
+): Promise<T> {
+  const { url, body, signal, token, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
+  const headers = new Headers(request.headers);
+  if (token) headers.set("Authorization", token);
+  // The members' CORS policy allows only etcd's short list of headers.
+  if (request.requireLeader && new URL(url, location.href).origin === location.origin) {
+    headers.set("Grpc-Metadata-Hasleader", "true");
+  }
+  const controller = childController(signal);
+  const abort = () => {
+    controller.abort();
+  };
+  const timer = Number.isFinite(timeoutMs) ? setTimeout(abort, timeoutMs) : undefined;
+  try {
+    const response = await fetch(url, {
+      method: body ? "POST" : "GET",
+      body: body && JSON.stringify(body),
+      headers,
+      signal: controller.signal,
+      credentials: "same-origin",
+      redirect: "error",
+      cache: "no-store",
+    });
+    return await read(response);
+  } catch (error) {
+    if (error instanceof ApiError || signal?.aborted) throw error;
+    if (error instanceof SyntaxError) throw new ApiError(Code.unknown, "the response is not JSON");
+    throw controller.signal.aborted
+      ? new ApiError(Code.deadlineExceeded, "no response in time")
+      : new ApiError(Code.unavailable, "this browser cannot connect");
+  } finally {
+    clearTimeout(timer);
+    abort();
+  }
+}
+
+/** Sends a request to a path of a member, such as "/metrics". */
+export function sendTo<T>(
+  host: Host,
+  endpoint: string,
+  path: string,
+  options: RequestOptions & { body?: object },
+  read: (response: Response) => Promise<T>,
+): Promise<T> {
+  return send({ ...options, ...host.route(endpoint, path) }, read);
+}

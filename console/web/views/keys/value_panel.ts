@@ -1,0 +1,67 @@
+// Shows a value in the format of the user's choice. A secret stays masked until the user reveals it.
+
+import { size } from "../../lib/format";
+import type { Entry } from "../../model/keys";
+import { CodeBox } from "../../ui/code";
+import { h, render } from "../../ui/dom";
+import { badge, button, muted, notice, segmented, toast } from "../../ui/widgets";
+import type { Format, Value } from "../../values/value";
+import { FORMAT_NAMES } from "./inspect";
+
+export function revealButton(isRevealed: boolean, toggle: () => void): HTMLElement {
+  return button(isRevealed ? "Mask secret" : "Reveal secret", toggle, { glyph: "eye" });
+}
+
+function copyButton(text: string): HTMLElement | false {
+  const copy = () =>
+    void navigator.clipboard.writeText(text).then(
+      () => {
+        toast("Copied to the clipboard.");
+      },
+      () => {
+        toast("The browser denied access to the clipboard.");
+      },
+    );
+  // Browsers offer the clipboard only over HTTPS and on localhost.
+  return isSecureContext && button("Copy", copy, { glyph: "copy" });
+}
+
+export class ValuePanel {
+  private readonly toolbar = h("div");
+  private readonly code = new CodeBox("Value", { editable: false });
+  readonly element = h("div.value-panel", {}, this.toolbar, this.code.element);
+  private chosenFormat: Format | undefined;
+  private isRevealed = false;
+
+  show(entry: Entry, value: Value): void {
+    const format = value.formats.find((f) => f === this.chosenFormat) ?? value.formats[0] ?? "hex";
+    const text = value.render(format, this.isRevealed);
+    const choices = value.formats.map((choice) => [choice, FORMAT_NAMES[choice]] as const);
+    const choose = (choice: Format) => {
+      this.chosenFormat = choice;
+      this.show(entry, value);
+    };
+    const toggleSecret = () => {
+      this.isRevealed = !this.isRevealed;
+      this.show(entry, value);
+    };
+    render(
+      this.toolbar,
+      h(
+        "div.toolbar",
+        {},
+        segmented("Format", choices, format, choose),
+        badge(value.label, value.secret ? "warning" : undefined),
+        muted(size(entry.value.length)),
+        h(
+          "div.actions",
+          {},
+          value.secret && revealButton(this.isRevealed, toggleSecret),
+          copyButton(text),
+        ),
+      ),
+      value.note && notice("info", value.note),
+    );
+    this.code.show(text, format);
+  }
+}
