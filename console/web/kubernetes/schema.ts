@@ -1,4 +1,4 @@
-// The descriptions of Kubernetes' protobuf messages in schema.json, which generate_schema.go writes.
+// The descriptions of protobuf messages in schema.json, which generate_schema.go writes.
 //
 // A message is named APIVERSION.TYPE, such as "apps/v1.Deployment". Its fields are in JSON order.
 
@@ -25,7 +25,9 @@ export class Schema {
 
   /** Throws a DecodeError if `fetch` fails or returns something other than schema.json. */
   static async load(fetch: () => Promise<unknown>): Promise<Schema> {
-    const file = await fetch().catch(() => undefined);
+    const file = await Promise.resolve()
+      .then(fetch)
+      .catch(() => undefined);
     const messages = (file as { messages?: unknown } | null | undefined)?.messages;
     if (typeof messages !== "object" || messages === null) {
       throw new DecodeError("the Kubernetes schema could not be loaded");
@@ -36,7 +38,8 @@ export class Schema {
   /** Throws a DecodeError for an unknown message. No name is inherited, as each has a dot. */
   fields(message: string): readonly Field[] {
     const fields = this.messages[message];
-    if (fields === undefined) throw new DecodeError("this version of kvorum does not know its kind");
+    if (fields === undefined)
+      throw new DecodeError("this version of kvorum does not know its kind");
     return fields;
   }
 }

@@ -58,6 +58,12 @@ function maskField([key, value]: Entry): Tree {
   return PUBLIC_FIELDS.includes(key) ? value : MASK;
 }
 
+/** The annotations of an object that embeds a Secret can repeat the data too. */
+function maskOwnerAnnotations([key, value]: Entry): Tree {
+  if (key !== "metadata" || !(value instanceof Mapping)) return value;
+  return mapValues(value, ([name, field]) => (name === "annotations" ? maskValues(field) : field));
+}
+
 /** Checks every entry, since the API server lets the last of several duplicate keys win. */
 function hasKind(object: Mapping, kind: string): boolean {
   return object.entries.some(([key, value]) => key === "kind" && value === kind);
@@ -82,7 +88,7 @@ function mask(tree: Tree): Tree {
     return [key, isItems ? value.map((item) => mapValues(item, maskField)) : mask(value)];
   });
   const changed = entries.some(([, value], index) => value !== tree.entries[index]?.[1]);
-  return changed ? new Mapping(entries) : tree;
+  return changed ? mapValues(new Mapping(entries), maskOwnerAnnotations) : tree;
 }
 
 /** Masks the Secrets at any depth of the documents. Returns undefined if there are none. */

@@ -138,7 +138,8 @@ function maskedRenderer(
     return (format) => (format === "hex" ? HIDDEN : renderDocuments(masked, asJson(format)));
   }
   if (bytes.length === 0 || objectType(documents[0]) !== undefined) return undefined;
-  return isSecretKey(key) || resemblesSecret(bytes) ? () => HIDDEN : undefined;
+  const mayBeSecret = isSecretKey(key) || (documents.length === 0 && resemblesSecret(bytes));
+  return mayBeSecret ? () => HIDDEN : undefined;
 }
 
 async function read(bytes: Uint8Array, loadSchema: () => Promise<unknown>): Promise<Content> {

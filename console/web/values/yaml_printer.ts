@@ -5,7 +5,8 @@ import { printLeaf } from "./json";
 import { Mapping, type Tree } from "./tree";
 
 // Characters that only a double-quoted string can hold, apart from tabs and line feeds.
-const UNPRINTABLE = /[^\t\n\x20-\x7e\xa0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\ufffd\u{10000}-\u{10ffff}]/u;
+const UNPRINTABLE =
+  /[^\t\n\x20-\x7e\xa0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\ufffd\u{10000}-\u{10ffff}]/u;
 const EVERY_UNPRINTABLE = new RegExp(UNPRINTABLE, "gu");
 
 // A plain string must be neither YAML syntax nor another type in YAML 1.1 or 1.2.
@@ -20,9 +21,15 @@ const MAX_IMPLICIT_KEY_LENGTH = 1024;
 // The most that indentation may add to a block scalar, as a multiple of the string's length.
 const MAX_BLOCK_GROWTH = 8;
 
+// Kubernetes' record of who manages each field would otherwise fill the first screens of an object.
+const ONE_LINE_KEY = "fieldsV1";
+
 function inlineString(text: string): string {
   const needsQuotes = [SYNTAX, KEYWORD, NUMBER, DATE, UNPRINTABLE].some((rule) => rule.test(text));
-  if (!needsQuotes) return text;
+  return needsQuotes ? quoted(text) : text;
+}
+
+function quoted(text: string): string {
   return JSON.stringify(text).replace(
     EVERY_UNPRINTABLE,
     (character) => "\\u" + character.charCodeAt(0).toString(16).padStart(4, "0"),
@@ -42,6 +49,12 @@ function blockString(text: string, indent: string): string | undefined {
 function scalar(leaf: Tree, indent: string): string {
   if (typeof leaf !== "string") return printLeaf(leaf);
   return blockString(leaf, indent || "  ") ?? inlineString(leaf);
+}
+
+function flow(tree: Tree): string {
+  if (Array.isArray(tree)) return `[${tree.map(flow).join(", ")}]`;
+  if (!(tree instanceof Mapping)) return typeof tree === "string" ? quoted(tree) : printLeaf(tree);
+  return `{${tree.entries.map(([key, value]) => `${quoted(key)}: ${flow(value)}`).join(", ")}}`;
 }
 
 class Printer {
@@ -65,7 +78,9 @@ class Printer {
   private entry(key: string, value: Tree, start: string, indent: string): void {
     const head = key.length < MAX_IMPLICIT_KEY_LENGTH ? key : `? ${key}\n${indent}`;
     const inner = indent + "  ";
-    if (value instanceof Mapping && value.entries.length > 0) {
+    if (key === ONE_LINE_KEY) {
+      this.lines.push(`${start}${head}: ${flow(value)}`);
+    } else if (value instanceof Mapping && value.entries.length > 0) {
       this.lines.push(`${start}${head}:`);
       this.node(value, inner, inner);
     } else if (Array.isArray(value) && value.length > 0) {
