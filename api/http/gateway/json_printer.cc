@@ -2,8 +2,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include "base/json_string.h"
-#include "base/strings.h"
+#include "server/http/rpc_mapping.h"
 
 namespace kvorum::api {
 
@@ -17,13 +16,7 @@ StatusOr<std::string> PrintJson(const google::protobuf::Message& message) {
 }
 
 std::string ErrorJson(int code, std::string_view message) {
-  std::string json = "{";
-  if (code != 0) StrAppend(&json, "\"code\":", code);
-  if (!message.empty()) {
-    StrAppend(&json, code != 0 ? "," : "", "\"message\":");
-    AppendJsonString(&json, message, JsonDialect::kProtobuf);
-  }
-  return json + "}";
+  return server::http::RpcErrorJson(code, message);
 }
 
 }  // namespace kvorum::api

@@ -1,6 +1,7 @@
 #include "api/http/gateway/replies.h"
 
 #include "api/http/gateway/json_printer.h"
+#include "server/http/rpc_mapping.h"
 
 namespace kvorum::api {
 
@@ -23,35 +24,7 @@ grpc::Status InGatewayWords(grpc::Status status) {
 }
 
 int HttpStatusOf(grpc::StatusCode code) {
-  switch (code) {
-    case StatusCode::OK:
-      return 200;
-    case StatusCode::CANCELLED:
-      return 499;
-    case StatusCode::INVALID_ARGUMENT:
-    case StatusCode::FAILED_PRECONDITION:
-    case StatusCode::OUT_OF_RANGE:
-      return 400;
-    case StatusCode::DEADLINE_EXCEEDED:
-      return 504;
-    case StatusCode::NOT_FOUND:
-      return 404;
-    case StatusCode::ALREADY_EXISTS:
-    case StatusCode::ABORTED:
-      return 409;
-    case StatusCode::PERMISSION_DENIED:
-      return 403;
-    case StatusCode::UNAUTHENTICATED:
-      return 401;
-    case StatusCode::RESOURCE_EXHAUSTED:
-      return 429;
-    case StatusCode::UNIMPLEMENTED:
-      return 501;
-    case StatusCode::UNAVAILABLE:
-      return 503;
-    default:
-      return 500;
-  }
+  return server::http::HttpStatusOfRpc(static_cast<absl::StatusCode>(code));
 }
 
 http::Reply ErrorReply(const grpc::Status& status) {

@@ -1,0 +1,82 @@
+#pragma once
+// The HTTP forms of an RPC's status and timeout, which the JSON gateway and `kvorumctl console`
+// share. Follows grpc-gateway's runtime/errors.go and runtime/context.go.
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/json_string.h"
+#include "base/status.h"
+#include "base/strings.h"
+
+namespace kvorum::server::http {
+
+// Returns the HTTP status for a gRPC status code. Abseil's codes have the same values as gRPC's.
+inline int HttpStatusOfRpc(absl::StatusCode code) {
+  using absl::StatusCode;
+  switch (code) {
+    case StatusCode::kOk:
+      return 200;
+    case StatusCode::kCancelled:
+      return 499;
+    case StatusCode::kInvalidArgument:
+    case StatusCode::kFailedPrecondition:
+    case StatusCode::kOutOfRange:
+      return 400;
+    case StatusCode::kDeadlineExceeded:
+      return 504;
+    case StatusCode::kNotFound:
+      return 404;
+    case StatusCode::kAlreadyExists:
+    case StatusCode::kAborted:
+      return 409;
+    case StatusCode::kPermissionDenied:
+      return 403;
+    case StatusCode::kUnauthenticated:
+      return 401;
+    case StatusCode::kResourceExhausted:
+      return 429;
+    case StatusCode::kUnimplemented:
+      return 501;
+    case StatusCode::kUnavailable:
+      return 503;
+    default:
+      return 500;
+  }
+}
+
+// Returns the JSON form of an error, such as {"code":5,"message":"..."}.
+inline std::string RpcErrorJson(int code, std::string_view message) {
+  std::string json = "{";
+  if (code != 0) StrAppend(&json, "\"code\":", code);
+  if (!message.empty()) {
+    StrAppend(&json, code != 0 ? "," : "", "\"message\":");
+    AppendJsonString(&json, message, JsonDialect::kProtobuf);
+  }
+  return json + "}";
+}
+
+// Returns the duration of a timeout unit (H, M, S, m, u or n), or nullopt for any other character.
+inline std::optional<Duration> GrpcTimeoutUnit(char unit) {
+  switch (unit) {
+    case 'H':
+      return std::chrono::hours(1);
+    case 'M':
+      return std::chrono::minutes(1);
+    case 'S':
+      return std::chrono::seconds(1);
+    case 'm':
+      return std::chrono::milliseconds(1);
+    case 'u':
+      return std::chrono::microseconds(1);
+    case 'n':
+      return std::chrono::nanoseconds(1);
+    default:
+      return std::nullopt;
+  }
+}
+
+}  // namespace kvorum::server::http
