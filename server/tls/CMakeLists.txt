@@ -5,6 +5,7 @@ kvorum_library(kvorum_server_tls
     chain.cc
     ciphers.cc
     client_hello.cc
+    common_name.cc
     context.cc
     expiry.cc
     expiry_monitor.cc

@@ -1,0 +1,15 @@
+#include "server/tls/common_name.h"
+
+#include <vector>
+
+#include "server/tls/names.h"
+#include "server/tls/pem.h"
+
+namespace kvorum::server::tls {
+
+StatusOr<std::string> ReadCommonName(const std::string& path) {
+  ASSIGN_OR_RETURN(const std::vector<X509Ptr> certificates, LoadCertificates(path));
+  return CommonName(certificates.front().get());
+}
+
+}  // namespace kvorum::server::tls
