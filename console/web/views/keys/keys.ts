@@ -53,7 +53,7 @@ class KeysView implements View {
         h(
           "section.card.tree-pane",
           { "aria-label": "Key tree" },
-          searchForm(this.search, this.applySearch),
+          searchForm(this.search, this.openSearchedKey),
           this.treeSlot,
         ),
         this.keySlot,
@@ -74,6 +74,14 @@ class KeysView implements View {
     clearTimeout(this.typingTimer);
     if (this.context.signal.aborted) return;
     location.replace(href("keys", { ...this.params, prefix: parseKey(this.search.value) }));
+  };
+
+  /** Selects the typed key even if it does not exist, because a deleted key has a history. */
+  private readonly openSearchedKey = () => {
+    clearTimeout(this.typingTimer);
+    const prefix = parseKey(this.search.value);
+    const isFolder = prefix === "" || prefix.endsWith("/");
+    navigate("keys", isFolder ? { ...this.params, prefix } : { prefix, key: prefix });
   };
 
   private readonly refreshTree = () => {
