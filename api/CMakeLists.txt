@@ -16,17 +16,14 @@ kvorum_library(kvorum_api
     http/gateway/gateway.cc
     http/gateway/gateway_stream.cc
     http/gateway/json_framer.cc
-    http/gateway/json_parser.cc
     http/gateway/json_printer.cc
-    http/gateway/json_reader.cc
-    http/gateway/json_scanner.cc
-    http/gateway/json_values.cc
     http/gateway/large_responses.cc
     http/gateway/messages.cc
     http/gateway/metadata.cc
     http/gateway/replies.cc
     http/gateway/routes.cc
     http/gateway/websocket.cc
+    http/console_endpoint.cc
     http/gzip.cc
     http/health.cc
     http/http2_exchange.cc
@@ -108,6 +105,7 @@ kvorum_library(kvorum_api
     wire/wire.cc
   DEPS
     kvorum_server kvorum_server_flags kvorum_server_http kvorum_server_tls kvorum_proto kvorum_base
+    kvorum_console kvorum_server_protojson
     kvorum_build_info gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
     PkgConfig::NGHTTP2

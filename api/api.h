@@ -88,6 +88,8 @@ struct FrontEndOptions {
   uint32_t max_concurrent_streams = 0;
   // Serve the JSON gateway (etcd --enable-grpc-gateway).
   bool json_gateway = true;
+  // Serve the web console (--enable-console), which needs the JSON gateway.
+  bool console = false;
   // Serve CPU profiles (etcd --enable-pprof).
   bool profiles = false;
   // Memory for the gateway's request bodies while they arrive, and its responses until they are

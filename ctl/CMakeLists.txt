@@ -27,12 +27,6 @@ kvorum_library(kvorum_ctl
     restore/read_cluster.cc
     restore/read_snapshot.cc
     restore/report.cc
-    status/cluster_view.cc
-    status/diagnosis.cc
-    status/diagnosis_availability.cc
-    status/diagnosis_backup.cc
-    status/diagnosis_certificates.cc
-    status/diagnosis_space.cc
     status/member_links.cc
     status/probe.cc
     status/report.cc
@@ -42,7 +36,7 @@ kvorum_library(kvorum_ctl
     top/sampler.cc
   DEPS
     kvorum_base kvorum_build_info kvorum_cli kvorum_mvcc_format kvorum_proto kvorum_server_dial
-    kvorum_server_tls kvorum_cli_space_report kvorum_mvcc_usage_report
+    kvorum_server_tls kvorum_cli_space_report kvorum_mvcc_usage_report kvorum_diagnosis
     gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
 
 add_executable(kvorumctl main.cc)

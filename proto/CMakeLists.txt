@@ -3,8 +3,8 @@
 #   kvorum_proto       messages, on protobuf alone
 #   kvorum_proto_grpc  service stubs and skeletons, on gRPC
 set(message_protos
-    activity audit auth backup election etcdserver health http kv kvorum lease lock membership otlp
-    raft raft_internal record rpc snap usage version)
+    activity audit auth backup console election etcdserver health http kv kvorum lease
+    lock membership otlp raft raft_internal record rpc snap usage version)
 set(service_protos election health lock otlp rpc)
 
 set(generated_dir ${CMAKE_BINARY_DIR}/generated)

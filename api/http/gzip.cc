@@ -1,12 +1,6 @@
 #include "api/http/gzip.h"
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
-#include <absl/strings/numbers.h>
-#include <absl/strings/str_split.h>
 #include <zlib.h>
-
-#include <algorithm>
 
 #include "base/check.h"
 
@@ -15,30 +9,8 @@ namespace {
 
 constexpr int kGzipWindowBits = 15 + 16;  // 16: gzip's header instead of zlib's
 constexpr int kMemoryLevel = 8;           // zlib's default
-constexpr double kNotListed = -1;
-
-// Returns the q-value that the header gives to `coding`, by name or through "*".
-double WeightOf(absl::string_view coding, absl::string_view accept_encoding) {
-  double weight = kNotListed;
-  for (const absl::string_view element : absl::StrSplit(accept_encoding, ',')) {
-    const std::pair<absl::string_view, absl::string_view> parts =
-        absl::StrSplit(element, absl::MaxSplits(';', 1));
-    const absl::string_view name = absl::StripAsciiWhitespace(parts.first);
-    if (name != "*" && !absl::EqualsIgnoreCase(name, coding)) continue;
-    absl::string_view parameter = absl::StripAsciiWhitespace(parts.second);
-    double given = 1;
-    if (absl::ConsumePrefix(&parameter, "q=") && !absl::SimpleAtod(parameter, &given)) given = 0;
-    weight = std::max(weight, given);
-  }
-  return weight;
-}
 
 }  // namespace
-
-bool PrefersGzip(const std::string& accept_encoding) {
-  const double gzip = WeightOf("gzip", accept_encoding);
-  return gzip > 0 && gzip > WeightOf("identity", accept_encoding);
-}
 
 std::string Gzip(std::string_view text) {
   z_stream stream = {};

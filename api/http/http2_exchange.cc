@@ -191,7 +191,8 @@ void Http2Exchange::Respond(http::Reply reply) {
     }
     status_ = reply.status;
     headers_ = std::move(reply.headers);
-    headers_.emplace_back("Content-Length", std::to_string(reply.body.size()));
+    // The length in a 304 response would have to be that of the cached body.
+    if (status_ != 304) headers_.emplace_back("Content-Length", std::to_string(reply.body.size()));
     charge_ = std::move(reply.charge);
     Send(std::move(reply.body), /*last=*/true);
   });

@@ -7,6 +7,7 @@
 #include "base/build_info.h"
 #include "base/metrics/metrics.h"
 #include "base/metrics/process_metrics.h"
+#include "server/http/accept_encoding.h"
 #include "server/version.h"
 
 namespace kvorum::api {
@@ -56,7 +57,7 @@ MetricsEndpoint::MetricsEndpoint(server::Server* server, std::vector<metrics::Co
 void MetricsEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
   router->Any("/metrics", [this, loop](const http::Request& request, HttpRouter::Respond respond) {
     const std::string* const encodings = request.Header("Accept-Encoding");
-    Serve(loop, request.remote_host, encodings != nullptr && PrefersGzip(*encodings),
+    Serve(loop, request.remote_host, encodings != nullptr && http::PrefersGzip(*encodings),
           std::move(respond));
   });
 }

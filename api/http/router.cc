@@ -127,6 +127,17 @@ const HttpRouter::ExchangeHandler* HttpRouter::FindMount(std::string_view path) 
   return nullptr;
 }
 
+void HttpRouter::MountSameOrigin(std::string prefix, ExchangeHandler handler) {
+  same_origin_mounts_.emplace(std::move(prefix), std::move(handler));
+}
+
+const HttpRouter::ExchangeHandler* HttpRouter::FindSameOriginMount(const std::string& path) const {
+  for (const auto& [prefix, handler] : same_origin_mounts_) {
+    if (path.starts_with(prefix) || path + "/" == prefix) return &handler;
+  }
+  return nullptr;
+}
+
 void HttpRouter::Rename(std::string old_prefix, std::string prefix) {
   renamed_.emplace(std::move(old_prefix), std::move(prefix));
 }
@@ -145,11 +156,15 @@ std::string HttpRouter::Canonical(std::string_view path) const {
 
 void HttpRouter::Handle(std::shared_ptr<http::Exchange> exchange) const {
   const http::Request& request = exchange->request();
+  if (const std::string refusal = policy_ ? policy_->RefusalOf(request) : ""; !refusal.empty()) {
+    exchange->Respond(http::TextReply(421, refusal));
+    return;
+  }
+  if (const ExchangeHandler* mounted = FindSameOriginMount(request.path)) {
+    (*mounted)(std::move(exchange));
+    return;
+  }
   if (policy_) {
-    if (const std::string refusal = policy_->RefusalOf(request); !refusal.empty()) {
-      exchange->Respond(http::TextReply(421, refusal));
-      return;
-    }
     exchange->AddHeaders(policy_->CorsHeaders(request));
     if (request.method == "OPTIONS") {
       exchange->Respond(http::Reply());

@@ -49,6 +49,9 @@ class HttpRouter {
   void Any(std::string path, Handler handler);
   // Registers a handler for all methods and all paths under `prefix`, which must end in '/'.
   void Mount(std::string prefix, ExchangeHandler handler);
+  // Like Mount, for pages that other sites may not read. The responses have no CORS headers, and
+  // the handler also receives OPTIONS, uncleaned paths, and `prefix` without its final slash.
+  void MountSameOrigin(std::string prefix, ExchangeHandler handler);
   // Makes `old_prefix` an alias of `prefix`. Handlers see the path as it was sent.
   void Rename(std::string old_prefix, std::string prefix);
   // Thread-safe once set up.
@@ -56,6 +59,7 @@ class HttpRouter {
 
  private:
   const ExchangeHandler* FindMount(std::string_view path) const;
+  const ExchangeHandler* FindSameOriginMount(const std::string& path) const;
   std::string Renamed(const std::string& path) const;
   // Returns the path to redirect to, or `path` itself. Like Go, the router redirects to the cleaned
   // path, and adds the missing trailing slash to a mounted prefix.
@@ -63,6 +67,7 @@ class HttpRouter {
 
   const std::optional<AccessPolicy> policy_;
   std::map<std::string, ExchangeHandler, std::less<>> mounts_;
+  std::map<std::string, ExchangeHandler> same_origin_mounts_;
   std::map<std::string, std::string> renamed_;
   std::map<std::string, Handler, std::less<>> handlers_;
 };

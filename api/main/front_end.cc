@@ -7,6 +7,7 @@
 
 #include "api/api.h"
 #include "api/async/event_loops.h"
+#include "api/http/console_endpoint.h"
 #include "api/http/gateway/gateway.h"
 #include "api/http/health.h"
 #include "api/http/http2_requests.h"
@@ -24,6 +25,7 @@
 #include "base/check.h"
 #include "base/log/log.h"
 #include "base/threads/notification.h"
+#include "console/site.h"
 #include "server/auth/auth_store.h"
 #include "server/http/listen.h"
 #include "server/http/server.h"
@@ -72,6 +74,7 @@ class FrontEndImpl final : public FrontEnd {
 
   // Validates the options, loads the TLS files and calls `open` for each listener.
   Status OpenAll(const Opener& open) {
+    if (options_.console) RETURN_IF_ERROR(console::CheckAvailable());
     RETURN_IF_ERROR(CheckCipherSuites(options_.tls));
     ASSIGN_OR_RETURN(endpoints_, ClientEndpoints(options_));
     for (const std::string& url : options_.metrics_urls) RETURN_IF_ERROR(OpenMetrics(url, open));
@@ -106,6 +109,7 @@ class FrontEndImpl final : public FrontEnd {
       ASSIGN_OR_RETURN(profiles_, Profiles::New());
     }
     if (options_.json_gateway) StartGateways(server);
+    if (options_.console) console_ = std::make_unique<ConsoleEndpoint>(server);
     std::vector<PortMux::Sinks> sinks;
     for (size_t i = 0; i < loops_.size(); ++i) {
       HttpRouter* const router = &client_http_[i].router;
@@ -114,10 +118,12 @@ class FrontEndImpl final : public FrontEnd {
       AddVars(router, server);
       if (profiles_ != nullptr) profiles_->Mount(router);
       if (options_.json_gateway) gateways_[i].Mount(router);
+      if (console_ != nullptr) console_->Mount(router, &loops_[i]);
       sinks.push_back(SinksOf(i, &client_http_[i].server));
     }
     mux_.Start(std::move(sinks));
     LogServing(endpoints_, addresses());
+    if (console_ != nullptr) LogConsoleUrls(endpoints_, addresses());
     return absl::OkStatus();
   }
 
@@ -268,7 +274,8 @@ class FrontEndImpl final : public FrontEnd {
   std::unique_ptr<GrpcFront> grpc_;
   std::unique_ptr<Gateway::Shared> gateway_state_;  // Null if the gateway is disabled.
   std::deque<Gateway> gateways_;
-  std::unique_ptr<Profiles> profiles_;  // null without the option
+  std::unique_ptr<ConsoleEndpoint> console_;  // Null if the console is disabled.
+  std::unique_ptr<Profiles> profiles_;        // null without the option
   bool running_ = false;
   bool shut_down_ = false;
   TimePoint grace_end_;  // set by Shutdown

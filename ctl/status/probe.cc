@@ -1,73 +1,19 @@
 #include "ctl/status/probe.h"
 
-#include <absl/strings/numbers.h>
-#include <absl/strings/str_split.h>
-#include <absl/strings/strip.h>
-
-#include <algorithm>
-#include <utility>
-
+#include "diagnosis/responses.h"
 #include "proto/kvorum.pb.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl {
 namespace {
 
+using diagnosis::Member;
+using diagnosis::MemberState;
+using diagnosis::Program;
+
 constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
 constexpr char kMemberListMethod[] = "/etcdserverpb.Cluster/MemberList";
 constexpr char kDescribeMethod[] = "/kvorumpb.Diagnostics/Describe";
-// The range of X.509 times, the years 0 to 9999. Clamping to it rules out overflows.
-constexpr int64_t kFirstCertificateTime = -62167219200;
-constexpr int64_t kLastCertificateTime = 253402300799;
-
-int64_t CertificateTime(int64_t seconds) {
-  return std::clamp(seconds, kFirstCertificateTime, kLastCertificateTime);
-}
-
-MemberState StateOf(const etcdserverpb::StatusResponse& response) {
-  MemberState state = {.cluster = ClusterId(response.header().cluster_id()),
-                       .id = MemberId(response.header().member_id()),
-                       .etcd_version = response.version(),
-                       .is_learner = response.islearner(),
-                       .leader = MemberId(response.leader()),
-                       .term = Term(response.raftterm()),
-                       .committed = Index(response.raftindex()),
-                       .applied = Index(response.raftappliedindex()),
-                       .db_size_bytes = std::max<int64_t>(response.dbsize(), 0),
-                       .db_in_use_bytes = std::max<int64_t>(response.dbsizeinuse(), 0),
-                       .quota_bytes = response.dbsizequota()};
-  if (response.downgradeinfo().enabled()) {
-    state.downgrade_target = response.downgradeinfo().targetversion();
-  }
-  for (const std::string& error : response.errors()) AddStatusError(error, &state);
-  return state;
-}
-
-void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* state) {
-  state->program = Program::kKvorum;
-  state->kvorum_version = response.version();
-  state->auto_join = response.auto_join();
-  state->auto_maintenance = response.auto_maintenance();
-  state->auto_compaction = response.auto_compaction();
-  if (response.has_backup()) {
-    const kvorumpb::Backup& backup = response.backup();
-    state->backup = {.uploading = backup.uploading(),
-                     .timeline = backup.timeline(),
-                     .revision = Revision(backup.revision()),
-                     .age_milliseconds = std::max<int64_t>(backup.age_milliseconds(), 0),
-                     .error = backup.error()};
-  }
-  for (const kvorumpb::Disk& disk : response.disks()) {
-    state->disk_free_bytes[disk.part()] = disk.free_bytes();
-  }
-  for (const kvorumpb::Certificate& certificate : response.certificates()) {
-    state->certificates.push_back({.flag = certificate.flag(),
-                                   .subject = certificate.subject(),
-                                   .not_before = CertificateTime(certificate.not_before()),
-                                   .not_after = CertificateTime(certificate.not_after()),
-                                   .is_ca = certificate.is_ca()});
-  }
-}
 
 // Tells etcd from the releases of kvorum that predate Describe, which identify themselves only over
 // HTTP. They link the descriptor of OpenTelemetry's trace service, so they reject an RPC of that
@@ -103,9 +49,9 @@ StatusOr<MemberState> ReadMemberState(Connection& connection, const CallOptions&
   CallOptions with_leader = call;
   with_leader.require_leader = true;
   const Status status = connection.Call(kStatusMethod, request, &response, with_leader);
-  if (status.ok()) return StateOf(response);
+  if (status.ok()) return diagnosis::StateOf(response);
   if (IsNoLeader(status) && connection.Call(kStatusMethod, request, &response, call).ok()) {
-    return StateOf(response);
+    return diagnosis::StateOf(response);
   }
   return status;
 }
@@ -122,10 +68,7 @@ void CompleteMemberState(Connection& connection, const CallOptions& call, Member
     state->describe_error = std::string(status.message());
   }
   if (const auto& served = connection.server_certificate(); served && !status.ok()) {
-    state->certificates.push_back({.flag = "cert-file",
-                                   .subject = served->subject,
-                                   .not_before = served->not_before,
-                                   .not_after = served->not_after});
+    AddServedCertificate(served->subject, served->not_before, served->not_after, state);
   }
   if (!state->is_learner && state->leader != MemberId()) {
     state->read_error = std::string(TestLinearizableRead(connection, call).message());
@@ -138,31 +81,9 @@ StatusOr<std::vector<Member>> ReadMemberList(Connection& connection, const CallO
       connection.Call(kMemberListMethod, etcdserverpb::MemberListRequest(), &response, call));
   std::vector<Member> members;
   for (const etcdserverpb::Member& member : response.members()) {
-    members.push_back({.id = MemberId(member.id()),
-                       .name = member.name(),
-                       .peer_urls = {member.peerurls().begin(), member.peerurls().end()},
-                       .client_urls = {member.clienturls().begin(), member.clienturls().end()},
-                       .is_learner = member.islearner()});
+    members.push_back(diagnosis::MemberOf(member));
   }
   return members;
-}
-
-// An alarm is in Protobuf's text format, "memberID:7 alarm:NOSPACE", with varying white space.
-// Maintenance.Alarm would return it as a message, but needs a quorum and writes to the Raft log.
-void AddStatusError(const std::string& error, MemberState* state) {
-  if (IsNoLeader(absl::UnavailableError(error))) return;
-  Alarm alarm;
-  for (absl::string_view field : absl::StrSplit(error, ' ', absl::SkipEmpty())) {
-    uint64_t id = 0;
-    if (absl::ConsumePrefix(&field, "memberID:") && absl::SimpleAtoi(field, &id)) {
-      alarm.member = MemberId(id);
-    } else if (absl::ConsumePrefix(&field, "alarm:")) {
-      alarm.type = std::string(field);
-    } else {
-      return state->errors.push_back(error);
-    }
-  }
-  if (!alarm.type.empty()) state->alarms.push_back(std::move(alarm));
 }
 
 }  // namespace kvorum::ctl

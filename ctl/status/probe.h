@@ -1,26 +1,24 @@
 #pragma once
 // The RPCs that `status` sends to one endpoint.
 
-#include <string>
 #include <vector>
 
 #include "base/status.h"
 #include "ctl/client/connection.h"
-#include "ctl/status/cluster_view.h"
+#include "diagnosis/cluster_view.h"
 
 namespace kvorum::ctl {
 
 // Returns the fields of MemberState that Maintenance.Status has. IsNoLeader holds for the error if
 // the member has no leader and does not report its status, as when it cannot verify the token.
-StatusOr<MemberState> ReadMemberState(Connection& connection, const CallOptions& call);
+StatusOr<diagnosis::MemberState> ReadMemberState(Connection& connection, const CallOptions& call);
 
 // Adds the remaining fields to `state`, and tests a linearizable read. Errors become part of it.
-void CompleteMemberState(Connection& connection, const CallOptions& call, MemberState* state);
+void CompleteMemberState(Connection& connection, const CallOptions& call,
+                         diagnosis::MemberState* state);
 
 // Returns the member list as this member knows it, which needs no quorum. Learners reject the RPC.
-StatusOr<std::vector<Member>> ReadMemberList(Connection& connection, const CallOptions& call);
-
-// Sorts one entry of StatusResponse.errors into `state`. Exposed for tests.
-void AddStatusError(const std::string& error, MemberState* state);
+StatusOr<std::vector<diagnosis::Member>> ReadMemberList(Connection& connection,
+                                                        const CallOptions& call);
 
 }  // namespace kvorum::ctl

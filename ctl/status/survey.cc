@@ -6,15 +6,20 @@
 #include <deque>
 #include <functional>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include "base/strings.h"
 #include "ctl/client/concurrently.h"
 #include "ctl/status/probe.h"
+#include "diagnosis/responses.h"
 
 namespace kvorum::ctl {
 namespace {
+
+using diagnosis::ClusterView;
+using diagnosis::Failure;
+using diagnosis::Member;
+using diagnosis::MemberState;
 
 constexpr int kAdvertisedRounds = 2;
 // Bounds the threads and sockets that a member list can cause in one round.
@@ -92,16 +97,8 @@ StatusOr<ClusterView> Survey::Run() {
     if (InCluster(contact)) view.committed = std::max(view.committed, contact.state->committed);
   }
   Measure(view.members);
-  Index most_applied;
-  for (Member& member : view.members) {
-    AddResponses(&member);
-    if (!member.state || member.state->applied < most_applied) continue;
-    most_applied = member.state->applied;
-    view.alarms = member.state->alarms;
-  }
-  std::ranges::sort(view.members, [](const Member& a, const Member& b) {
-    return std::tuple(a.name.empty(), a.name, a.id) < std::tuple(b.name.empty(), b.name, b.id);
-  });
+  for (Member& member : view.members) AddResponses(&member);
+  CompleteView(&view);
   AddGivenEndpoints(&view);
   return view;
 }
@@ -232,15 +229,11 @@ void Survey::AddGivenEndpoints(ClusterView* view) const {
 }
 
 Failure Survey::FailureOf(const Contact& contact) const {
-  Failure failure = {.endpoint = contact.connection->endpoint(),
-                     .cause = std::string(contact.state.status().message()),
-                     .leaderless = IsNoLeader(contact.state.status())};
-  if (InCluster(contact)) {
-    failure.cause = StrCat("this URL leads to member ", HexId(contact.state->id));
-  } else if (contact.state.ok()) {
-    failure.cause = StrCat("this URL leads to another cluster, ", HexId(contact.state->cluster));
-  }
-  return failure;
+  const std::string& endpoint = contact.connection->endpoint();
+  if (contact.state.ok()) return Misdirected(endpoint, *contact.state, cluster_);
+  return {.endpoint = endpoint,
+          .cause = std::string(contact.state.status().message()),
+          .leaderless = IsNoLeader(contact.state.status())};
 }
 
 }  // namespace

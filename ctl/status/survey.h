@@ -14,12 +14,12 @@
 
 #include "base/status.h"
 #include "ctl/client/client.h"
-#include "ctl/status/cluster_view.h"
+#include "diagnosis/cluster_view.h"
 
 namespace kvorum::ctl {
 
 // Returns an error if the login is rejected, or if no endpoint reveals anything about a cluster.
 // Leaves ClusterView::now unset.
-StatusOr<ClusterView> SurveyCluster(Client& client);
+StatusOr<diagnosis::ClusterView> SurveyCluster(Client& client);
 
 }  // namespace kvorum::ctl

@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "cli/printable.h"
 #include "cli/table.h"
-#include "ctl/status/time_text.h"
+#include "diagnosis/time_text.h"
 
 namespace kvorum::ctl::top {
 namespace {
@@ -21,7 +21,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::string TimeText(WallTime time) {
-  return UtcTimeText(time.time_since_epoch() / std::chrono::seconds(1));
+  return diagnosis::UtcTimeText(time.time_since_epoch() / std::chrono::seconds(1));
 }
 
 std::string RateText(double rate) {

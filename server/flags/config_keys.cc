@@ -63,6 +63,7 @@ constexpr ConfigKey kKeys[] = {
     {kTop, "warning-unary-request-duration", KeyType::kNanoseconds},
     {kTop, "max-learners", KeyType::kInt64},
     {kTop, "force-new-cluster", KeyType::kBoolean},
+    {kTop, "enable-console", KeyType::kBoolean},
     {kTop, "enable-pprof", KeyType::kBoolean},
     {kTop, "metrics", KeyType::kText},
     {kTop, "listen-metrics-urls", KeyType::kCommaText},

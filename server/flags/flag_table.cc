@@ -241,6 +241,8 @@ constexpr FlagDefinition kFlags[] = {
     {kAuth, "auth-token-ttl", kUint, "300", kUsed,
      "Lifetime of a simple token after its last use, in seconds."},
 
+    {kMonitoring, "enable-console", kBool, "false", kUsed,
+     "kvorum only: serve the web console on the client port, at /ui/. Requires the JSON gateway."},
     {kMonitoring, "enable-pprof", kBool, "false", kUsed,
      "Serve CPU profiles on the client port, at /debug/pprof/profile."},
     {kMonitoring, "metrics", kString, "basic", kUsed,

@@ -92,6 +92,7 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   outcome.discovery = DiscoveryOptions(values, &outcome.lines);
   outcome.backup = BackupOptions(values);
   outcome.profiles = values.Bool("enable-pprof");
+  outcome.console = values.Bool("enable-console");
   outcome.lines.push_back(RunningLine(args));
   DeriveDefaults(default_host, &*outcome.config, &outcome.lines);
   return outcome;

@@ -129,6 +129,12 @@ Status ValidateFeatures(const FlagValues& values) {
   return absl::OkStatus();
 }
 
+Status ValidateConsole(const FlagValues& values) {
+  if (!values.Bool("enable-console") || values.Bool("enable-grpc-gateway")) return absl::OkStatus();
+  return Invalid(
+      "--enable-console requires --enable-grpc-gateway, because the console calls the JSON API");
+}
+
 Status ValidateTls(const FlagValues& values) {
   const std::string& min = values.Text("tls-min-version");
   const std::string& max = values.Text("tls-max-version");
@@ -170,6 +176,7 @@ Status Validate(const FlagValues& values) {
   RETURN_IF_ERROR(ValidateTls(values));
   RETURN_IF_ERROR(ValidateBackup(values));
   RETURN_IF_ERROR(ValidateAudit(values));
+  RETURN_IF_ERROR(ValidateConsole(values));
   return ValidateTexts(values);
 }
 

@@ -2,6 +2,7 @@
 # ports, and the client for peer requests.
 kvorum_library(kvorum_server_http
   SOURCES
+    accept_encoding.cc
     acceptor.cc
     body_reader.cc
     client.cc

@@ -171,9 +171,9 @@ void ConnectionExchange::DrainThenRespond() {
   }
   keep_alive_ = keep_alive_ && parser().is_done() && !connection_->closing_;
   Output output;
-  output.head = Head(
-      reply_.status, reply_.headers,
-      reply_.status == kNoContent ? "" : StrCat("Content-Length: ", reply_.body.size(), "\r\n"));
+  const bool has_no_body = reply_.status == kNoContent || reply_.status == 304;
+  output.head = Head(reply_.status, reply_.headers,
+                     has_no_body ? "" : StrCat("Content-Length: ", reply_.body.size(), "\r\n"));
   if (!is_head_) output.body = std::move(reply_.body);
   Send(std::move(output), [this](const Status&) { Finish(); });
 }

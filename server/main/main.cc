@@ -116,8 +116,11 @@ StatusOr<T> NamingFlags(StatusOr<T> port, const server::tls::Options& tls,
   return server::tls::WithFlags(port.status(), tls, prefix);
 }
 
-api::FrontEndOptions FrontEndOptionsOf(const server::Config& config) {
+api::FrontEndOptions FrontEndOptionsOf(const server::Config& config,
+                                       const server::flags::Outcome& flags) {
   api::FrontEndOptions options;
+  options.profiles = flags.profiles;
+  options.console = flags.console;
   options.client_urls = config.listen_client_urls;
   options.metrics_urls = config.listen_metrics_urls;
   options.cors_origins = config.cors;
@@ -155,8 +158,8 @@ std::vector<server::tls::CertificateFile> AllCertificateFiles(
 }
 
 // Runs the checks of Serve in the same order, without writing files or using the network.
-Status CheckConfig(server::Config config, const server::discovery::Options& discovery,
-                   const server::backup::Options& backup) {
+Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
+  const server::discovery::Options& discovery = flags.discovery;
   if (!EnoughDescriptors()) return absl::FailedPreconditionError(kTooFewDescriptors);
   if (const Status locked = config.memory_mlock ? server::LockMemory() : Status(); !locked.ok()) {
     // This is not an error, because a service usually has other limits than a shell.
@@ -169,12 +172,12 @@ Status CheckConfig(server::Config config, const server::discovery::Options& disc
   }
   ASSIGN_OR_RETURN(
       std::vector<std::string> urls,
-      NamingFlags(api::FrontEnd::Check(FrontEndOptionsOf(config)), config.client_tls, ""));
+      NamingFlags(api::FrontEnd::Check(FrontEndOptionsOf(config, flags)), config.client_tls, ""));
   urls.insert(urls.begin(), config.listen_peer_urls.begin(), config.listen_peer_urls.end());
   if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
-  RETURN_IF_ERROR(server::OpenBackupTarget(backup).status());
+  RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup).status());
   RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
   RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
   return server::CheckBootstrapSettings(config, discovery);
@@ -187,7 +190,7 @@ int ReportCheck(const server::flags::Outcome& outcome) {
     if (outcome.exit_code != 0) std::fputs("The configuration is invalid.\n", stderr);
     return outcome.exit_code;
   }
-  const Status status = CheckConfig(*outcome.config, outcome.discovery, outcome.backup);
+  const Status status = CheckConfig(*outcome.config, outcome);
   log::Flush();  // Warnings must precede the result.
   if (status.ok()) {
     std::puts("The configuration is valid.");
@@ -242,12 +245,13 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 }
 
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
-StatusOr<int> Serve(server::Config config, const server::discovery::Options& discovery,
-                    const server::backup::Options& backup, bool profiles, StopSignals& signals) {
+StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
+                    StopSignals& signals) {
+  const server::discovery::Options& discovery = flags.discovery;
+  const server::backup::Options& backup = flags.backup;
   RETURN_IF_ERROR(server::PreparePeerTls(&config));
   RETURN_IF_ERROR(server::PrepareClientTls(&config));
-  api::FrontEndOptions front_options = FrontEndOptionsOf(config);
-  front_options.profiles = profiles;
+  api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);
   server::MemoryLimit memory(config.memory_limit_bytes, &SystemClock());
   front_options.memory = &memory;
   server::tls::ExpiryMonitor expiry(AllCertificateFiles(config, discovery), &SystemClock());
@@ -343,7 +347,7 @@ int Main(int argc, char** argv) {
   StatusOr<int> ended = EXIT_FAILURE;
   {
     StopSignals signals;
-    ended = Serve(config, outcome.discovery, outcome.backup, outcome.profiles, signals);
+    ended = Serve(config, outcome, signals);
   }
   if (!ended.ok()) return FailStart(ended.status());
   if (*ended != 0) StopSignals::EndBy(*ended);

@@ -99,6 +99,7 @@ kvorum_test(api_tls_test PROGRAM api_tests
 kvorum_test(api_http_test PROGRAM api_tests
   SOURCES
     http/access_policy_test.cc
+    http/console_endpoint_test.cc
     http/gateway/json_framer_test.cc
     http/gateway/json_parser_test.cc
     http/gateway/json_workers_test.cc

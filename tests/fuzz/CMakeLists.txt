@@ -33,16 +33,11 @@ endfunction()
 kvorum_fuzz(backup_fuzz.cc DEPS kvorum_backup_format)
 kvorum_fuzz(boltfile_fuzz.cc DEPS kvorum_mvcc)
 kvorum_fuzz(config_file_fuzz.cc DEPS kvorum_server_flags)
+kvorum_fuzz(diagnose_fuzz.cc DEPS kvorum_console)
 kvorum_fuzz(flags_fuzz.cc DEPS kvorum_server_flags)
 kvorum_fuzz(gateway_fuzz.cc
-  DEPS kvorum_proto
-  API
-    http/gateway/json_framer.cc
-    http/gateway/json_parser.cc
-    http/gateway/json_printer.cc
-    http/gateway/json_reader.cc
-    http/gateway/json_scanner.cc
-    http/gateway/json_values.cc)
+  DEPS kvorum_proto kvorum_server_protojson
+  API http/gateway/json_framer.cc http/gateway/json_printer.cc)
 kvorum_fuzz(http2_fuzz.cc
   DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::NGHTTP2
   API

@@ -2,10 +2,10 @@
 #include <string>
 
 #include "api/http/gateway/json_framer.h"
-#include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/json_printer.h"
 #include "base/check.h"
 #include "proto/rpc.pb.h"
+#include "server/protojson/json_parser.h"
 #include "tests/fuzz/target.h"
 
 namespace kvorum::api {
@@ -17,11 +17,11 @@ constexpr size_t kMaxValueBytes = 1 << 20;
 template <typename Message>
 void Read(const std::string& value) {
   Message message;
-  if (!ParseJson(value, &message).ok()) return;
+  if (!server::protojson::ParseJson(value, &message).ok()) return;
   const StatusOr<std::string> json = PrintJson(message);
   CHECK_OK(json.status());
   Message again;
-  CHECK_OK(ParseJson(*json, &again));
+  CHECK_OK(server::protojson::ParseJson(*json, &again));
   CHECK_EQ(again.SerializeAsString(), message.SerializeAsString());
 }
 

@@ -76,9 +76,11 @@ const std::map<std::string_view, std::vector<std::string_view>>& AllowedFolders(
       {"wal", {"base", "proto", "wal"}},
       {"mvcc", {"base", "proto", "mvcc"}},
       {"server", {"base", "proto", "raft", "wal", "mvcc", "server"}},
-      {"api", {"base", "proto", "raft", "wal", "mvcc", "server", "api"}},
+      {"diagnosis", {"base", "proto", "server", "diagnosis"}},
+      {"console", {"base", "proto", "server", "diagnosis", "console"}},
+      {"api", {"base", "proto", "raft", "wal", "mvcc", "server", "console", "api"}},
       {"cli", {"base", "proto", "cli"}},
-      {"ctl", {"base", "cli", "proto", "mvcc", "server", "ctl"}},
+      {"ctl", {"base", "cli", "proto", "mvcc", "server", "diagnosis", "console", "ctl"}},
       {"utl", {"base", "cli", "proto", "wal", "mvcc", "server", "utl"}},
   };
   return allowed;
@@ -97,6 +99,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
         "mvcc/watch"}},
       {"server",
        {"server/tls",
+        "server/protojson",
         "server",
         "server/wait",
         "server/membership",
@@ -127,8 +130,8 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
        {"api", "api/async", "api/wire", "api/listener", "api/transport", "api/tracing",
         "api/activity", "api/rpc", "api/services", "api/http", "api/http/gateway", "api/main"}},
       {"ctl",
-       {"ctl/client", "ctl/restore", "ctl/status", "ctl/history", "ctl/top", "ctl/commands",
-        "ctl"}},
+       {"ctl/client", "ctl/restore", "ctl/status", "ctl/history", "ctl/top", "ctl/console",
+        "ctl/commands", "ctl"}},
       {"utl", {"utl/database", "utl/commands", "utl"}},
   };
   return orders;
@@ -353,8 +356,8 @@ Findings CheckRaftIsPure(const SourceFile& file) {
 
 Findings CheckContract(const SourceFile& file) {
   static const std::vector<std::string_view> main_headers = {
-      "raft/raft.h",      "wal/wal.h", "mvcc/mvcc.h", "server/server.h",
-      "server/tls/tls.h", "api/api.h", "utl/utl.h",   "ctl/ctl.h"};
+      "raft/raft.h", "wal/wal.h", "mvcc/mvcc.h", "server/server.h", "server/tls/tls.h",
+      "api/api.h",   "utl/utl.h", "ctl/ctl.h",   "console/site.h"};
   if (!IsAnyOf(file.path, main_headers)) return {};
   size_t comment_lines = 0;
   for (std::string_view line : Lines(file.text)) {

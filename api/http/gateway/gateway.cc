@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/http/gateway/exchange_waits.h"
+#include "api/http/exchange_waits.h"
 #include "api/http/gateway/gateway_stream.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/http/gateway/exchange_waits.h"
+#include "api/http/exchange_waits.h"
 #include "api/http/gateway/messages.h"
 #include "api/http/gateway/metadata.h"
 #include "api/http/gateway/replies.h"

@@ -4,6 +4,8 @@
 
 namespace kvorum::api {
 
+using server::protojson::JsonScanner;
+
 JsonFramer::State JsonFramer::ToState(JsonScanner::State state) {
   switch (state) {
     case JsonScanner::State::kMore:

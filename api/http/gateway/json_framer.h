@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "api/http/gateway/json_scanner.h"
+#include "server/protojson/json_scanner.h"
 
 namespace kvorum::api {
 
@@ -30,10 +30,10 @@ class JsonFramer {
   const std::string& error() const { return scanner_.error(); }
 
  private:
-  static State ToState(JsonScanner::State state);
+  static State ToState(server::protojson::JsonScanner::State state);
 
   const size_t max_value_bytes_;
-  JsonScanner scanner_;
+  server::protojson::JsonScanner scanner_;
   std::string value_;
   bool too_large_ = false;
 };

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/http/gateway/exchange_waits.h"
+#include "api/http/exchange_waits.h"
 #include "api/rpc/eviction.h"
 
 namespace kvorum::api {

@@ -1,10 +1,10 @@
 #include "api/http/gateway/messages.h"
 
-#include "api/http/gateway/json_parser.h"
 #include "api/http/gateway/json_printer.h"
 #include "api/wire/wire.h"
 #include "base/check.h"
 #include "base/strings.h"
+#include "server/protojson/json_parser.h"
 
 namespace kvorum::api {
 
@@ -20,7 +20,7 @@ std::unique_ptr<Message> NewMessage(const Descriptor* type) {
 
 StatusOr<ByteBuffer> EncodeJsonRequest(std::string_view json, const Descriptor* type) {
   const std::unique_ptr<Message> request = NewMessage(type);
-  RETURN_IF_ERROR(ParseJson(json, request.get()));
+  RETURN_IF_ERROR(server::protojson::ParseJson(json, request.get()));
   return Encode(*request);
 }
 

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "api/http/gateway/json_values.h"
 #include "api/rpc/authenticator.h"
-#include "api/transport/grpc_headers.h"
 #include "base/clock.h"
+#include "server/http/rpc_mapping.h"
+#include "server/protojson/json_values.h"
 
 namespace kvorum::api {
 namespace {
@@ -57,7 +57,8 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
   if (!IsSendableKey(key)) return grpc::Status::OK;
   if (absl::EndsWith(key, kBinary)) {
     size_t bad = 0;
-    const auto decoded = DecodeBase64(value, /*url=*/false, value.size() % 4 == 0, &bad);
+    const auto decoded =
+        server::protojson::DecodeBase64(value, /*url=*/false, value.size() % 4 == 0, &bad);
     if (!decoded) {
       return Invalid("invalid binary header " + Canonical(name) +
                      ": illegal base64 data at input byte " + std::to_string(bad));
@@ -73,7 +74,7 @@ grpc::Status AddPair(const std::string& name, const std::string& value, CallCont
 grpc::Status SetTimeout(const std::string& text, CallContext* context) {
   constexpr Duration kLongest = std::chrono::hours(24 * 365);
   const std::optional<Duration> unit =
-      text.size() < 2 ? std::nullopt : GrpcTimeoutUnit(text.back());
+      text.size() < 2 ? std::nullopt : server::http::GrpcTimeoutUnit(text.back());
   int64_t count = 0;
   if (!unit || !absl::SimpleAtoi(text.substr(0, text.size() - 1), &count)) {
     return Invalid("invalid grpc-timeout: " + text);

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "api/http/gateway/json_values.h"
 #include "api/http/router.h"
+#include "server/protojson/json_values.h"
 
 namespace kvorum::api {
 namespace {
@@ -35,7 +35,8 @@ bool HasKey(const http::Request& request) {
   const std::string* const key = request.Header("sec-websocket-key");
   size_t bad = 0;
   const auto decoded =
-      key == nullptr ? std::nullopt : DecodeBase64(*key, /*url=*/false, /*padded=*/true, &bad);
+      key == nullptr ? std::nullopt
+                     : server::protojson::DecodeBase64(*key, /*url=*/false, /*padded=*/true, &bad);
   return decoded && decoded->size() == kKeyBytes;
 }
 

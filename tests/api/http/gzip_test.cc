@@ -5,8 +5,12 @@
 
 #include <string>
 
+#include "server/http/accept_encoding.h"
+
 namespace kvorum::api {
 namespace {
+
+using server::http::PrefersGzip;
 
 TEST(GzipTest, NegotiationMatchesGo) {
   EXPECT_TRUE(PrefersGzip("gzip"));

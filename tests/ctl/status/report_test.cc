@@ -6,12 +6,20 @@
 #include <algorithm>
 #include <string>
 
-#include "ctl/status/time_text.h"
-#include "tests/ctl/status/views.h"
+#include "diagnosis/json_report.h"
+#include "diagnosis/time_text.h"
+#include "tests/diagnosis/views.h"
 
 namespace kvorum::ctl {
 namespace {
 
+using diagnosis::ClusterView;
+using diagnosis::HealthyView;
+using diagnosis::kNow;
+using diagnosis::kSecondsPerDay;
+using diagnosis::Member;
+using diagnosis::MemberState;
+using diagnosis::NameOf;
 using ::testing::HasSubstr;
 
 TEST(ReportTest, RowsShowWhatIsKnown) {
@@ -27,20 +35,6 @@ TEST(ReportTest, RowsShowWhatIsKnown) {
   EXPECT_THAT(text, HasSubstr("│m1│a1│kvorum1.2.3│leader│0│20MB/2.0GB(1%)│50GB│none│90days│\n"
                               "│m2│a2│kvorum1.2.3│follower│7│20MB│50GB│none│-│\n"
                               "│m3│a3│-│unreachable│-│-│-│NOSPACE│-│\n"));
-}
-
-TEST(ReportTest, JsonOfAHealthyCluster) {
-  const ClusterView view = HealthyView(1);
-  EXPECT_EQ(StatusJson(view, {}),
-            R"({"clusterID":"c1","health":"healthy","backup":null,)"
-            R"("members":[{"id":"a1","name":"m1",)"
-            R"("role":"leader","isLearner":false,"peerURLs":["http://m1:2380"],)"
-            R"("clientURLs":["http://m1:2379"],"alarms":[],"status":{"endpoint":"http://m1:2379",)"
-            R"("program":"kvorum","etcdVersion":"3.7.4","kvorumVersion":"1.2.3","leader":"a1",)"
-            R"("raftTerm":2,"raftIndex":10000,"raftAppliedIndex":10000,"lag":0,"dbSize":20000000,)"
-            R"("dbSizeInUse":10000000,"dbSizeQuota":2000000000,"diskFree":50000000000,)"
-            R"("certificates":[],"backup":null}}],"findings":[]})"
-            "\n");
 }
 
 TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {

@@ -6,6 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
+
 #include "base/build_info.h"
 #include "base/strings.h"
 #include "server/flags/default_host.h"
@@ -426,6 +428,17 @@ TEST(FlagsTest, MemoryLimitLowersTheRaftLogBounds) {
 TEST(FlagsTest, ProfilingIsOptIn) {
   EXPECT_TRUE(Start({"--enable-pprof"}).profiles);
   EXPECT_FALSE(Start({}).profiles);
+}
+
+TEST(FlagsTest, TheConsoleIsOptInAndNeedsTheGateway) {
+  EXPECT_FALSE(Start({}).console);
+  EXPECT_TRUE(Start({"--enable-console"}).console);
+  EXPECT_TRUE(Start({}, {"ETCD_ENABLE_CONSOLE=true"}).console);
+  const std::string path = testing::TempDir() + "/console_flag.yml";
+  std::ofstream(path) << "enable-console: true\n";
+  EXPECT_TRUE(Start({"--config-file", path}).console);
+  EXPECT_THAT(Refusal({"--enable-console", "--enable-grpc-gateway=false"}),
+              StartsWith("--enable-console requires --enable-grpc-gateway"));
 }
 
 TEST(FlagsTest, AutoCompactionReachesTheConfigAsItIs) {

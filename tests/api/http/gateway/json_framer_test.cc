@@ -8,6 +8,8 @@
 namespace kvorum::api {
 namespace {
 
+using server::protojson::kJsonMaxNesting;
+
 constexpr size_t kMax = 1 << 20;
 
 // Splits `body`, fed in chunks of `chunk` bytes, into JSON values. An error is appended as the last

@@ -1,4 +1,4 @@
-#include "api/http/gateway/json_parser.h"
+#include "server/protojson/json_parser.h"
 
 #include <google/protobuf/util/message_differencer.h>
 #include <gtest/gtest.h>
@@ -17,6 +17,7 @@ namespace {
 using etcdserverpb::PutRequest;
 using etcdserverpb::RangeRequest;
 using etcdserverpb::TxnRequest;
+using server::protojson::ParseJson;
 
 template <typename M>
 M Parse(const std::string& json) {
@@ -31,6 +32,16 @@ std::string Error(const std::string& json) {
   M message;
   const Status status = ParseJson(json, &message);
   return status.ok() ? "ok" : std::string(ToStd(status.message()));
+}
+
+TEST(JsonParserTest, ATextHasExactlyOneValue) {
+  using server::protojson::ParseJsonText;
+  RangeRequest request;
+  EXPECT_TRUE(ParseJsonText(" {\"limit\": 3}\r\n", &request).ok());
+  EXPECT_EQ(request.limit(), 3);
+  for (const char* const text : {"", " \n", "{", "{}{}", "{} x", "1", "1 2", "[]", "{,}"}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(ParseJsonText(text, &request))) << text;
+  }
 }
 
 TEST(JsonParserTest, AcceptsProtoAndLowerCamelFieldNames) {

@@ -1,0 +1,137 @@
+#pragma once
+// ClusterView is the observed state of a cluster, as plain data. responses.h builds it,
+// diagnosis.h judges it, and json_report.h prints it. Its strings are untrusted.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/types.h"
+
+namespace kvorum::diagnosis {
+
+enum class Program { kUnknown, kEtcd, kKvorum };
+
+struct Alarm {
+  MemberId member;
+  std::string type;  // "NOSPACE" or "CORRUPT".
+};
+
+struct Certificate {
+  std::string flag;  // The flag that names its file, without dashes.
+  std::string subject;
+  int64_t not_before = 0;  // In seconds since the Unix epoch.
+  int64_t not_after = 0;
+  bool is_ca = false;
+};
+
+// The continuous backup, as far as one member knows it.
+struct BackupState {
+  bool uploading = false;
+  std::string timeline;  // Empty until the member has found or started its timeline.
+  Revision revision;
+  int64_t age_milliseconds = 0;  // The age of the oldest write that may not be restorable.
+  std::string error;
+};
+
+// The state that a member reports about itself.
+struct MemberState {
+  ClusterId cluster;
+  MemberId id;
+  Program program = Program::kUnknown;
+  std::string etcd_version;
+  std::string kvorum_version;  // Empty for etcd, and for releases without kvorumpb.Diagnostics.
+  bool is_learner = false;
+  MemberId leader;  // 0 if the member has no leader.
+  Term term;
+  Index committed;
+  Index applied;
+  int64_t db_size_bytes = 0;
+  int64_t db_in_use_bytes = 0;
+  int64_t quota_bytes = 0;  // 0 if unknown, as before etcd 3.6; negative if unlimited.
+  std::map<std::string, uint64_t> disk_free_bytes;  // By part, such as "wal". May be empty.
+  // Without kvorumpb.Diagnostics, only the certificate of the TLS handshake is known.
+  std::vector<Certificate> certificates;
+  std::vector<Alarm> alarms;        // The alarms of all members, as this member knows them.
+  std::vector<std::string> errors;  // Other errors, except for a missing leader.
+  std::string downgrade_target;
+  bool auto_join = false;
+  bool auto_maintenance = false;
+  std::optional<bool> auto_compaction;
+  std::optional<BackupState> backup;  // Set if the member runs with --backup-url.
+  // Why a linearizable read failed. Only voters that have a leader are tested.
+  std::string read_error;
+  // Why `program` is unknown.
+  std::string describe_error;
+};
+
+// An endpoint that did not yield the state of the expected member.
+struct Failure {
+  std::string endpoint;
+  std::string cause;
+  // The endpoint responded that it has no leader, and could therefore not authenticate the user.
+  bool leaderless = false;
+};
+
+struct Member {
+  MemberId id;
+  std::string name;
+  std::vector<std::string> peer_urls;
+  std::vector<std::string> client_urls;
+  bool is_learner = false;
+  // Either the member's state and the endpoint that reported it, or the failure of each URL.
+  std::optional<MemberState> state;
+  std::string endpoint;
+  std::vector<Failure> failures;
+};
+
+// An endpoint of the user's that is served by something other than a member of the cluster.
+struct Outsider {
+  std::string endpoint;
+  ClusterId cluster;
+  MemberId id;
+};
+
+struct ClusterView {
+  ClusterId id;  // 0 if no member reported its state.
+  // Sorted by name. If `list_error` is set, it has only the members that responded.
+  std::vector<Member> members;
+  std::string list_error;
+  // The highest commit index that was seen before the members' states were read. A lag measured
+  // against it is never overstated, even while clients write.
+  Index committed;
+  std::vector<Alarm> alarms;  // According to the member that has applied the most entries.
+  std::vector<Failure> failed_endpoints;  // The user's endpoints, unless a member lists them.
+  std::vector<Outsider> outsiders;
+  int64_t now = 0;  // In seconds since the Unix epoch.
+};
+
+// A member whose LagOf exceeds this counts as lagging.
+inline constexpr uint64_t kLagEntriesMax = 5000;
+
+enum class Role { kLeader, kFollower, kLearner, kLeaderless, kUnreachable, kUnstarted };
+
+Role RoleOf(const Member& member);
+// Returns, for example, "leader".
+const char* RoleName(Role role);
+// Returns the types of the member's active alarms.
+std::vector<std::string> AlarmsOf(const Member& member, const ClusterView& view);
+// Returns the member's name, shortened if it is very long, or its ID if it has no name.
+std::string NameOf(const Member& member);
+// Returns, for example, "kvorum 0.3.0" or "etcd 3.7.4".
+std::string ProgramOf(const MemberState& state);
+// Returns the number of committed entries that the member has not applied.
+uint64_t LagOf(const MemberState& state, const ClusterView& view);
+// Returns the free space of the member's fullest disk, if it is known.
+std::optional<uint64_t> FreeDiskOf(const MemberState& state);
+// Returns true if `certificate` is an expired CA whose bundle also has a valid one, as it does
+// after a rotation.
+bool IsRetiredCa(const Certificate& certificate, const MemberState& state, int64_t now);
+// Returns the time at which the first of the member's certificates expires, except for retired CAs.
+std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now);
+// Returns the member whose figures describe the backup best, or null if no member has a backup.
+const Member* BackupReporterOf(const ClusterView& view);
+
+}  // namespace kvorum::diagnosis

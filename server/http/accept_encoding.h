@@ -1,0 +1,11 @@
+#pragma once
+// Negotiates the compression of an HTTP response.
+
+#include <string>
+
+namespace kvorum::server::http {
+
+// Returns true if an Accept-Encoding header prefers gzip to no compression.
+bool PrefersGzip(const std::string& accept_encoding);
+
+}  // namespace kvorum::server::http

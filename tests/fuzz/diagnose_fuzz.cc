@@ -1,0 +1,10 @@
+// Fuzzes the web console's POST /ui/diagnose, from the JSON to the report.
+#include "base/check.h"
+#include "console/site.h"
+#include "tests/fuzz/target.h"
+
+KVORUM_FUZZ(bytes) {
+  const kvorum::console::Site site(kvorum::console::Host::kMember);
+  const int status = site.Handle({.method = "POST", .path = "/ui/diagnose"}, bytes).status;
+  CHECK(status == 200 || status == 400 || status == 413) << status;
+}
