@@ -43,6 +43,14 @@ export function duration(seconds: number): string {
   return plural(Math.floor(seconds / 86400), "day");
 }
 
+/** Returns, for example, "0:09", "1:40" or "12:00:00". From two days on, it equals `duration`. */
+export function countdown(seconds: number): string {
+  if (seconds >= 2 * 86400) return duration(seconds);
+  const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60];
+  const units = hours > 0 ? [hours, minutes, seconds % 60] : [minutes, seconds % 60];
+  return units.map((unit, i) => String(unit).padStart(i === 0 ? 1 : 2, "0")).join(":");
+}
+
 export function dateTime(unixMilliseconds: number): string {
   const date = new Date(unixMilliseconds);
   return Number.isNaN(date.getTime()) ? "an unknown time" : times.format(date);
@@ -64,5 +72,7 @@ export function parseLeaseId(text: string): string | undefined {
 /** Shortens a long text in the middle, because keys differ most at their ends. */
 export function abbreviate(text: string, maxLength = 300): string {
   if (text.length <= maxLength) return text;
-  return `${text.slice(0, maxLength / 2)}…${text.slice(-maxLength / 2)}`;
+  const shortened = `${text.slice(0, maxLength / 2)}…${text.slice(-maxLength / 2)}`;
+  // Removes the halves of surrogate pairs that were cut.
+  return shortened.replace(/\p{Cs}/gu, "");
 }

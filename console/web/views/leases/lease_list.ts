@@ -56,12 +56,12 @@ function show(data: LeasePage): Content {
     return h("div.card", {}, empty("lease", "No leases", hint));
   }
   return [
+    h("div.columns", {}, data.queues.map(queueCard)),
     card(
       "Leases",
       table("Leases", COLUMNS, data.leases, ({ id }) => id),
       pager(data),
     ),
-    data.queues.map(queueCard),
   ];
 }
 

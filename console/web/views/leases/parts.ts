@@ -1,7 +1,7 @@
 // The components that the list of leases and the page of one lease share.
 
 import { keyHref, leaseHref } from "../../app/routes";
-import { count, duration, hexId, plural } from "../../lib/format";
+import { count, countdown, hexId, plural } from "../../lib/format";
 import type { Entry } from "../../model/keys";
 import type { Lease, Queue } from "../../model/leases";
 import { type Content, h } from "../../ui/dom";
@@ -19,7 +19,7 @@ export function timeLeft({ expiresAt, grantedSeconds }: Lease): HTMLElement {
     "div.share.time-left",
     {},
     meter("Time left", seconds / grantedSeconds),
-    h("span", {}, duration(seconds), muted(` of ${duration(grantedSeconds)}`)),
+    h("span", {}, countdown(seconds), muted(` of ${countdown(grantedSeconds)}`)),
   );
 }
 
