@@ -12,6 +12,8 @@ namespace {
 constexpr size_t kStaleEntriesMax = 100;
 // Maximum number of queue entries processed per lock acquisition.
 constexpr int kEntriesPerHold = 1000;
+// NextKeys ends its step once it has copied this much, because a key can be as large as a request.
+constexpr size_t kKeyBytesPerHold = 256 << 10;
 
 int64_t SecondsIn(Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
@@ -166,7 +168,12 @@ void LeaseShard::NextKeys(LeaseId id, KeyCursor* cursor, std::vector<std::string
   if (entry == nullptr) return;
   const auto& all = entry->lease.keys;
   auto it = all.lower_bound(cursor->next);
-  for (size_t i = 0; i < kLeaseKeysPerStep && it != all.end(); ++i, ++it) keys->push_back(*it);
+  size_t bytes = 0;
+  for (size_t i = 0; i < kLeaseKeysPerStep && bytes < kKeyBytesPerHold && it != all.end();
+       ++i, ++it) {
+    keys->push_back(*it);
+    bytes += it->size();
+  }
   if (it != all.end()) *cursor = {.next = *it, .done = false};
 }
 

@@ -109,6 +109,21 @@ TEST_F(LessorTest, DetachedKeysStay) {
   EXPECT_THAT(lessor_.Keys(LeaseId(1)), ElementsAre("b"));
 }
 
+TEST_F(LessorTest, LargeKeysAreCopiedInSeparateSteps) {
+  Grant(1, 10);
+  for (const char letter : {'a', 'b', 'c'})
+    lessor_.Attach(LeaseId(1), std::string(1 << 20, letter));
+  KeyCursor cursor;
+  for (const char letter : {'a', 'b', 'c'}) {
+    ASSERT_FALSE(cursor.done);
+    std::vector<std::string> keys;
+    lessor_.NextKeys(LeaseId(1), &cursor, &keys);
+    ASSERT_EQ(keys.size(), 1u);
+    EXPECT_EQ(keys[0].front(), letter);
+  }
+  EXPECT_TRUE(cursor.done);
+}
+
 TEST_F(LessorTest, UnknownLeasesAreIgnored) {
   lessor_.Attach(LeaseId(9), "a");
   lessor_.Detach(LeaseId(9), "a");
