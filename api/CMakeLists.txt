@@ -74,6 +74,8 @@ kvorum_library(kvorum_api
     services/health_service.cc
     services/key_watch.cc
     services/kv_service.cc
+    services/lease_access.cc
+    services/lease_keys_service.cc
     services/lease_service.cc
     services/lock_service.cc
     services/maintenance_service.cc

@@ -3,7 +3,7 @@
 #   kvorum_proto       messages, on protobuf alone
 #   kvorum_proto_grpc  service stubs and skeletons, on gRPC
 set(message_protos
-    activity audit auth backup console election etcdserver health http kv kvorum lease
+    activity audit auth backup console election etcdserver health http kv kvorum lease lease_keys
     lock membership otlp raft raft_internal record rpc snap usage version)
 set(service_protos election health lock otlp rpc)
 

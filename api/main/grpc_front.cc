@@ -18,6 +18,7 @@
 #include "api/services/election_service.h"
 #include "api/services/health_service.h"
 #include "api/services/kv_service.h"
+#include "api/services/lease_keys_service.h"
 #include "api/services/lease_service.h"
 #include "api/services/lock_service.h"
 #include "api/services/maintenance_service.h"
@@ -156,6 +157,7 @@ class GrpcFrontImpl final : public GrpcFront {
   KvService kv_{context_};
   WatchService watch_{context_};
   LeaseService lease_{context_};
+  LeaseKeysService lease_keys_{context_};
   ClusterService cluster_{context_};
   HealthService health_{context_};
   MaintenanceService maintenance_{context_, [this](bool serving) { health_.SetServing(serving); }};
@@ -168,8 +170,8 @@ class GrpcFrontImpl final : public GrpcFront {
   DiagnosticsService diagnostics_;
   ActivityService activity_{context_, &rpcs_};
   const std::vector<Service*> services_ = {
-      &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,  &auth_,
-      &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_};
+      &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,   &auth_,
+      &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_, &lease_keys_};
   Routes routes_;
   std::deque<GrpcLoop> parts_;  // One for each event loop.
   bool drained_ = false;

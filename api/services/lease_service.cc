@@ -1,38 +1,18 @@
 #include "api/services/lease_service.h"
 
+#include <span>
 #include <utility>
 
 #include "api/rpc/call_audit.h"
 #include "api/tracing/operation_spans.h"
+#include "server/lease/lessor_types.h"
 
 namespace kvorum::api {
 
 using server::Error;
 
-namespace {
-
-Task<Error> CheckReadableKeys(const server::Permissions& permissions,
-                              std::span<const LeaseId> leases) {
-  for (const LeaseId lease : leases) {
-    if (const Error error = permissions.MayReadKeysOf(lease); error != Error::kOk) co_return error;
-  }
-  co_return Error::kOk;
-}
-
-// Yields between steps, so that a lease with many keys does not delay other clients. The read pool
-// is not used, because the renewal would wait there behind range reads.
-Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId lease,
-                              EventLoop& loop) {
-  for (server::KeyCursor cursor;;) {
-    const Error error = permissions.MayWriteNextKeysOf(lease, &cursor);
-    if (error != Error::kOk || cursor.done) co_return error;
-    co_await loop.Switch();
-  }
-}
-
-}  // namespace
-
-LeaseService::LeaseService(const ServiceContext& context) : Service(context, "etcdserverpb.Lease") {
+LeaseService::LeaseService(const ServiceContext& context)
+    : Service(context, "etcdserverpb.Lease"), access_(context) {
   Add(UnaryMethod{.name = "LeaseGrant",
                   .handle = Handler(&LeaseService::Grant),
                   .required_role = RequiredRole::kUsers});
@@ -49,35 +29,6 @@ LeaseService::LeaseService(const ServiceContext& context) : Service(context, "et
   Add(StreamMethod{.name = "LeaseKeepAlive",
                    .handle = Handler(&LeaseService::KeepAlive),
                    .required_role = RequiredRole::kNone});
-}
-
-// A check of many keys is valid only if the auth revision did not change during it.
-template <typename Call, typename Check>
-Task<Error> LeaseService::Admit(Call& call, const Check& check) {
-  const server::AuthStore& auth = server().auth();
-  const uint64_t revision = auth.revision();
-  server::AuthInfo user;
-  const Error identified = co_await authenticator().Identify(call, &user);
-  if (identified != Error::kOk || !auth.enabled()) co_return identified;
-  if (user.revision == 0) co_return Error::kUserEmpty;
-  const server::Permissions permissions(auth, server().lessor(), user);
-  const Error denied = co_await check(permissions);
-  if (denied != Error::kOk) co_return denied;
-  co_return auth.revision() == revision ? Error::kOk : Error::kAuthOldRevision;
-}
-
-Task<Error> LeaseService::AdmitRead(UnaryCall& call, std::span<const LeaseId> leases) {
-  const auto check = [&](const server::Permissions& permissions) {
-    return CheckReadableKeys(permissions, leases);
-  };
-  co_return co_await Admit(call, check);
-}
-
-Task<Error> LeaseService::AdmitRenewal(StreamCall& call, LeaseId lease) {
-  const auto check = [&](const server::Permissions& permissions) {
-    return CheckWritableKeys(permissions, lease, call.loop());
-  };
-  co_return co_await Admit(call, check);
 }
 
 Task<Reply> LeaseService::Grant(UnaryCall& call) {
@@ -108,7 +59,7 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
     if (entered != Error::kOk) co_return entered;
     if (call.audit != nullptr) call.audit->SetLease(request.id());
     const LeaseId lease(request.id());
-    const Error denied = co_await AdmitRead(call, std::span(&lease, 1));
+    const Error denied = co_await access_.AdmitRead(call, std::span(&lease, 1));
     if (denied != Error::kOk) co_return denied;
   }
   WaitFor<server::LeaseTimeToLiveWaiter> wait(call.loop());
@@ -140,7 +91,7 @@ Task<Reply> LeaseService::Leases(UnaryCall& call) {
   if (entered != Error::kOk) co_return entered;
   const std::vector<LeaseId> leases = server().Leases();
   if (authenticator().enabled()) {
-    const Error denied = co_await AdmitRead(call, leases);
+    const Error denied = co_await access_.AdmitRead(call, leases);
     if (denied != Error::kOk) co_return denied;
   }
   etcdserverpb::LeaseLeasesResponse response;
@@ -165,7 +116,7 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
 
     if (authenticator().enabled()) {
       if (call.audit != nullptr) call.audit->SetLease(request.id());
-      const Error denied = co_await AdmitRenewal(call, LeaseId(request.id()));
+      const Error denied = co_await access_.AdmitRenewal(call, LeaseId(request.id()));
       co_await call.loop().Switch();
       if (denied != Error::kOk) co_return ToStatus(denied);
     }

@@ -38,6 +38,7 @@ kvorum_test(api_grpc_test PROGRAM api_tests
     services/backup_stream_test.cc
     services/cluster_service_test.cc
     services/kv_service_test.cc
+    services/lease_keys_service_test.cc
     services/lease_service_test.cc
     services/maintenance_service_test.cc
     services/memory_limit_test.cc

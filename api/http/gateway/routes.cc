@@ -6,6 +6,7 @@
 #include "proto/election.pb.h"
 #include "proto/http.pb.h"
 #include "proto/kvorum.pb.h"
+#include "proto/lease_keys.pb.h"
 #include "proto/lock.pb.h"
 #include "proto/rpc.pb.h"
 #include "proto/usage.pb.h"
@@ -47,6 +48,7 @@ GatewayRoutes MakeGatewayRoutes() {
   AddAll(kvorumpb::UsageRequest::descriptor()->file(), &routes);
   AddAll(kvorumpb::ActivityRequest::descriptor()->file(), &routes);
   AddAll(kvorumpb::AuditSearchRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::LeaseKeysRequest::descriptor()->file(), &routes);
   return routes;
 }
 

@@ -84,6 +84,16 @@ func TestRecordsOfEachKindOfRequest(t *testing.T) {
 		"denied alice Snapshot permission denied", "denied LeaseKeepAlive no user 000000000000000b",
 		"denied alice Watch permission denied [read k]", "denied alice Search permission denied")
 
+	t.Log("the keys of a lease")
+	call("lease/grant", rootToken, object{"ID": 12, "TTL": 600})
+	call("kv/put", rootToken, object{"key": []byte("hidden"), "lease": 12})
+	expectPart(t, call("kvorum/lease/keys", rootToken, object{"ID": 12}), `"count":"1","keys":["aGlkZGVu"]`)
+	call("lease/timetolive", token, object{"ID": 12, "keys": true})
+	call("kvorum/lease/keys", token, object{"ID": 12})
+	expect("change root LeaseGrant ok 000000000000000c",
+		"denied alice LeaseTimeToLive permission denied 000000000000000c",
+		"denied alice Keys permission denied 000000000000000c")
+
 	t.Log("the search")
 	found := call("kvorum/audit/search", rootToken, object{"key": []byte("/s/k")})
 	expectPart(t, found, `"kind":"DELETE_RANGE"`)

@@ -384,10 +384,11 @@ TEST_F(NoGatewayTest, GatewayPathsAreNotFound) {
 
 TEST(GatewayRoutesTest, RouteTableMatchesTheProtoFiles) {
   const GatewayRoutes routes = MakeGatewayRoutes();
-  EXPECT_EQ(routes.size(), 55u);
+  EXPECT_EQ(routes.size(), 56u);
   EXPECT_EQ(routes.at("/v3/kvorum/audit/search").method, "/kvorumpb.Audit/Search");
   EXPECT_EQ(routes.at("/v3/kvorum/activity").method, "/kvorumpb.Activity/Sample");
   EXPECT_EQ(routes.at("/v3/kvorum/describe").method, "/kvorumpb.Diagnostics/Describe");
+  EXPECT_EQ(routes.at("/v3/kvorum/lease/keys").method, "/kvorumpb.Leases/Keys");
   EXPECT_EQ(routes.at("/v3/kv/lease/revoke").method, "/etcdserverpb.Lease/LeaseRevoke");
   EXPECT_EQ(routes.at("/v3/lease/revoke").method, "/etcdserverpb.Lease/LeaseRevoke");
   EXPECT_EQ(routes.at("/v3/election/observe").method, "/v3electionpb.Election/Observe");

@@ -1,0 +1,61 @@
+#include "api/services/lease_access.h"
+
+#include "server/auth/permissions.h"
+
+namespace kvorum::api {
+
+using server::Error;
+
+namespace {
+
+Task<Error> CheckReadableKeys(const server::Permissions& permissions,
+                              std::span<const LeaseId> leases) {
+  for (const LeaseId lease : leases) {
+    if (const Error error = permissions.MayReadKeysOf(lease); error != Error::kOk) co_return error;
+  }
+  co_return Error::kOk;
+}
+
+// Yields between steps, so that a lease with many keys does not delay other clients. The read pool
+// is not used, because the renewal would wait there behind range reads.
+Task<Error> CheckWritableKeys(const server::Permissions& permissions, LeaseId lease,
+                              EventLoop& loop) {
+  for (server::KeyCursor cursor;;) {
+    const Error error = permissions.MayWriteNextKeysOf(lease, &cursor);
+    if (error != Error::kOk || cursor.done) co_return error;
+    co_await loop.Switch();
+  }
+}
+
+}  // namespace
+
+// A check of many keys is valid only if the auth revision did not change during it.
+template <typename Call, typename Check>
+Task<Error> LeaseAccess::Admit(Call& call, const Check& check) {
+  const server::AuthStore& auth = server_.auth();
+  const uint64_t revision = auth.revision();
+  server::AuthInfo user;
+  const Error identified = co_await authenticator_.Identify(call, &user);
+  if (identified != Error::kOk || !auth.enabled()) co_return identified;
+  if (user.revision == 0) co_return Error::kUserEmpty;
+  const server::Permissions permissions(auth, server_.lessor(), user);
+  const Error denied = co_await check(permissions);
+  if (denied != Error::kOk) co_return denied;
+  co_return auth.revision() == revision ? Error::kOk : Error::kAuthOldRevision;
+}
+
+Task<Error> LeaseAccess::AdmitRead(UnaryCall& call, std::span<const LeaseId> leases) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckReadableKeys(permissions, leases);
+  };
+  co_return co_await Admit(call, check);
+}
+
+Task<Error> LeaseAccess::AdmitRenewal(StreamCall& call, LeaseId lease) {
+  const auto check = [&](const server::Permissions& permissions) {
+    return CheckWritableKeys(permissions, lease, call.loop());
+  };
+  co_return co_await Admit(call, check);
+}
+
+}  // namespace kvorum::api
