@@ -11,6 +11,7 @@
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
+#include "server/http/rpc_mapping.h"
 
 namespace kvorum::api {
 namespace {
@@ -51,32 +52,13 @@ bool IsGrpcContentType(std::string_view type) {
   return rest.empty() || rest.front() == '+' || rest.front() == ';';
 }
 
-std::optional<Duration> GrpcTimeoutUnit(char unit) {
-  switch (unit) {
-    case 'H':
-      return std::chrono::hours(1);
-    case 'M':
-      return std::chrono::minutes(1);
-    case 'S':
-      return std::chrono::seconds(1);
-    case 'm':
-      return std::chrono::milliseconds(1);
-    case 'u':
-      return std::chrono::microseconds(1);
-    case 'n':
-      return std::chrono::nanoseconds(1);
-    default:
-      return std::nullopt;
-  }
-}
-
 std::optional<Duration> ParseGrpcTimeout(std::string_view text, std::string* error) {
   if (text.size() < 2 || text.size() > kLongestTimeout) {
     const char* const how = text.size() < 2 ? "short" : "long";
     *error = StrCat("transport: timeout string is too ", how, ": ", GoQuote(text));
     return std::nullopt;
   }
-  const std::optional<Duration> unit = GrpcTimeoutUnit(text.back());
+  const std::optional<Duration> unit = server::http::GrpcTimeoutUnit(text.back());
   if (!unit) {
     *error = StrCat("transport: timeout unit is not recognized: ", GoQuote(text));
     return std::nullopt;

@@ -14,9 +14,6 @@ namespace kvorum::api {
 // Returns true for "application/grpc", optionally with a suffix such as "+proto".
 bool IsGrpcContentType(std::string_view type);
 
-// Returns the duration of a timeout unit (H, M, S, m, u or n), or nullopt for any other character.
-std::optional<Duration> GrpcTimeoutUnit(char unit);
-
 // Parses a timeout such as "100m": up to eight digits and a unit. For invalid input, returns
 // nullopt and sets `*error` to grpc-go's text.
 std::optional<Duration> ParseGrpcTimeout(std::string_view text, std::string* error);
