@@ -40,19 +40,22 @@ Connections Client::Connect() const {
 }
 
 Connections Client::ConnectAdvertised(const std::vector<std::string>& urls) const {
-  const bool tls_only =
-      !token_.empty() && std::ranges::all_of(options_.service.endpoints,
-                                             [this](const auto& given) { return UsesTls(given); });
   Connections connections;
   for (const std::string& url : urls) {
     connections.push_back(std::make_unique<Connection>(url, options_));
-    if (tls_only && !UsesTls(url)) {
-      connections.back()->Close(absl::FailedPreconditionError(
-          "not contacted, because the login token would be sent without TLS"));
-    }
+    const Status allowed = token_.empty() ? absl::OkStatus() : CheckMaySendToken(url);
+    if (!allowed.ok()) connections.back()->Close(allowed);
   }
   Dial(connections, /*retry=*/false);
   return connections;
+}
+
+Status Client::CheckMaySendToken(const std::string& url) const {
+  const bool tls_only = std::ranges::all_of(options_.service.endpoints,
+                                            [this](const auto& given) { return UsesTls(given); });
+  if (!tls_only || UsesTls(url)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "not contacted, because the login token would be sent without TLS");
 }
 
 void Client::Dial(const Connections& connections, bool retry) const {
@@ -71,29 +74,41 @@ void Client::Dial(const Connections& connections, bool retry) const {
 }
 
 Status Client::LogIn(const Connections& connections) {
-  const server::discovery::ServiceOptions& service = options_.service;
-  if (service.user.empty() || service.password.empty()) return absl::OkStatus();
-  etcdserverpb::AuthenticateRequest request;
-  request.set_name(service.user);
-  request.set_password(service.password);
+  if (!HasPassword()) return absl::OkStatus();
   Status result = absl::UnavailableError("no endpoint is connected");
   int timeouts = 0;
   for (const auto& connection : connections) {
     if (!connection->error().ok()) continue;
-    const CallOptions call = {.deadline = NewCallOptions().deadline, .require_leader = true};
-    etcdserverpb::AuthenticateResponse response;
-    Status status = connection->Call("/etcdserverpb.Auth/Authenticate", request, &response, call);
-    if (status.ok()) {
-      if (!IsValidToken(response.token())) return absl::InternalError("the token is malformed");
-      token_ = response.token();
+    const TimePoint deadline = NewCallOptions().deadline;
+    StatusOr<std::string> token = RequestToken(*connection, /*cancellation=*/nullptr);
+    if (token.ok()) {
+      token_ = *std::move(token);
       return absl::OkStatus();
     }
-    if (status.message() == "etcdserver: authentication is not enabled") return absl::OkStatus();
-    if (absl::IsInvalidArgument(status)) return status;  // The name or the password is wrong.
-    if (!IsNoLeader(result)) result = std::move(status);
-    if (SystemClock().Now() >= call.deadline && ++timeouts == kLoginTimeoutsMax) break;
+    if (absl::IsInvalidArgument(token.status())) return token.status();
+    if (!IsNoLeader(result)) result = token.status();
+    if (SystemClock().Now() >= deadline && ++timeouts == kLoginTimeoutsMax) break;
   }
   return result;
+}
+
+bool Client::HasPassword() const {
+  return !options_.service.user.empty() && !options_.service.password.empty();
+}
+
+StatusOr<std::string> Client::RequestToken(Connection& connection,
+                                           Cancellation* cancellation) const {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(options_.service.user);
+  request.set_password(options_.service.password);
+  const CallOptions call = {
+      .deadline = NewCallOptions().deadline, .require_leader = true, .cancellation = cancellation};
+  etcdserverpb::AuthenticateResponse response;
+  Status status = connection.Call("/etcdserverpb.Auth/Authenticate", request, &response, call);
+  if (status.message() == "etcdserver: authentication is not enabled") return std::string();
+  if (!status.ok()) return status;
+  if (!IsValidToken(response.token())) return absl::InternalError("the token is malformed");
+  return response.token();
 }
 
 CallOptions Client::NewCallOptions() const {
@@ -103,6 +118,17 @@ CallOptions Client::NewCallOptions() const {
 std::string Client::Canonical(const std::string& endpoint) const {
   const server::discovery::Target target = server::discovery::TargetOf(endpoint, options_.service);
   return StrCat(target.tls ? "tls " : "plain ", target.address);
+}
+
+std::string Client::UrlOf(const std::string& endpoint) const {
+  const server::discovery::Target target = server::discovery::TargetOf(endpoint, options_.service);
+  // The address is "unix:PATH" or "dns:///HOST:PORT".
+  const std::string& address = target.address;
+  const char* const separator = target.tls ? "s://" : "://";
+  if (address.starts_with("unix:")) {
+    return StrCat("unix", separator, address.substr(address.find(':') + 1));
+  }
+  return StrCat("http", separator, address.substr(address.find("///") + 3));
 }
 
 bool Client::UsesTls(const std::string& endpoint) const {

@@ -18,23 +18,35 @@ class Client {
  public:
   explicit Client(ClientOptions options);
 
+  const ClientOptions& options() const { return options_; }
+
   // Connects to the user's endpoints concurrently, for at most the dial timeout, and returns one
   // connection for each; see Connection::error. It retries refused connections until one succeeds.
   Connections Connect() const;
-  // The same for URLs that members advertise, without retries. If the user's endpoints all have
-  // TLS, a URL without TLS is not dialed while there is a token, because it would expose the token.
+  // The same for URLs that members advertise, without retries. While there is a token, a URL that
+  // fails CheckMaySendToken is not dialed.
   Connections ConnectAdvertised(const std::vector<std::string>& urls) const;
+  // Returns FailedPrecondition if the user's endpoints all have TLS and `url` does not, because a
+  // token or password would then be exposed.
+  Status CheckMaySendToken(const std::string& url) const;
 
   // Logs in through the first of `connections` that can, if a user is configured and the cluster
   // has authentication enabled. Waits for at most two command timeouts. A login needs a quorum:
   // IsNoLeader holds for the error if the members have no leader.
   Status LogIn(const Connections& connections);
+  // Returns true if a user and a password are configured.
+  bool HasPassword() const;
+  // Logs in through `connection` without keeping the token. Returns "" if the cluster has
+  // authentication disabled, and InvalidArgument if the name or the password is wrong.
+  StatusOr<std::string> RequestToken(Connection& connection, Cancellation* cancellation) const;
 
   // Returns the options for RPCs that must finish within one command timeout from now.
   CallOptions NewCallOptions() const;
   // Returns a string that is equal for two spellings of an endpoint, such as with and without
   // "http://".
   std::string Canonical(const std::string& endpoint) const;
+  // Returns `endpoint` as a URL whose scheme shows whether it is dialed with TLS.
+  std::string UrlOf(const std::string& endpoint) const;
 
  private:
   void Dial(const Connections& connections, bool retry) const;

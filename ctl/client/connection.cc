@@ -25,6 +25,8 @@ using google::protobuf::MessageLite;
 constexpr int kPortMax = 65535;
 // An RPC on a failed channel returns at once, unless the channel has just started to reconnect.
 constexpr Duration kFailedCallTimeout = std::chrono::seconds(1);
+// A restarted member may have a new address. By default, gRPC resolves a name only every 30 s.
+constexpr int kResolveIntervalMs = 2000;
 
 // gRPC would use port 443 if there is none, whereas etcdctl fails.
 Status CheckTcpAddress(const std::string& address) {
@@ -53,17 +55,15 @@ StatusOr<std::shared_ptr<grpc::Channel>> OpenEndpoint(const std::string& endpoin
   grpc::ChannelArguments arguments;
   arguments.SetMaxSendMessageSize(options.max_request_bytes);
   arguments.SetMaxReceiveMessageSize(options.max_response_bytes);
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kResolveIntervalMs);
   return server::discovery::OpenChannel(endpoint, service, arguments);
 }
 
-std::optional<server::tls::Validity> PeerCertificate(const grpc::ClientContext& context) {
+std::string PeerCertificatePem(const grpc::ClientContext& context) {
   const std::shared_ptr<const grpc::AuthContext> peer = context.auth_context();
-  if (peer == nullptr) return std::nullopt;
-  for (const grpc::string_ref& pem : peer->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME)) {
-    const auto certificates = server::tls::ParseValidities({pem.data(), pem.size()});
-    if (certificates.ok()) return certificates->front();
-  }
-  return std::nullopt;
+  if (peer == nullptr) return "";
+  const auto pems = peer->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  return pems.empty() ? "" : std::string(pems.front().data(), pems.front().size());
 }
 
 void AddMetadata(const CallOptions& options, grpc::ClientContext* context) {
@@ -129,6 +129,7 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   AddMetadata(options, &context);
   const server::RpcTimeout timeout(channel_.get(), &context,
                                    std::max(options.deadline - SystemClock().Now(), Duration(0)));
+  const Cancellation::Hook hook(options.cancellation, [&context] { context.TryCancel(); });
   grpc::CompletionQueue queue;
   grpc::TemplatedGenericStub<MessageLite, MessageLite> stub(channel_);
   const auto call = stub.PrepareUnaryCall(&context, method, request, &queue);
@@ -142,7 +143,8 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   }
 
   if (status.ok()) {
-    if (tls_ && !certificate_) certificate_ = PeerCertificate(context);
+    absl::MutexLock lock(&mutex_);
+    if (tls_) certificate_pem_ = PeerCertificatePem(context);
     return absl::OkStatus();
   }
   const auto code = static_cast<absl::StatusCode>(status.error_code());
@@ -161,6 +163,18 @@ StatusOr<std::unique_ptr<Stream>> Connection::OpenStream(const std::string& meth
   auto context = std::make_unique<grpc::ClientContext>();
   AddMetadata(options, context.get());
   return Stream::Start(channel_, std::move(context), method);
+}
+
+std::optional<server::tls::Validity> Connection::server_certificate() const {
+  std::string pem;
+  {
+    absl::MutexLock lock(&mutex_);
+    pem = certificate_pem_;
+  }
+  if (pem.empty()) return std::nullopt;
+  const auto certificates = server::tls::ParseValidities(pem);
+  if (!certificates.ok()) return std::nullopt;
+  return certificates->front();
 }
 
 }  // namespace kvorum::ctl

@@ -1,12 +1,16 @@
 #pragma once
 // Connection is a gRPC channel to one endpoint. Client creates and connects it.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "ctl/client/cancellation.h"
 #include "ctl/client/options.h"
 #include "ctl/client/stream.h"
 #include "server/tls/expiry.h"
@@ -25,6 +29,8 @@ struct CallOptions {
   std::string token;  // Empty if the RPC has no user.
   // A member without a leader then rejects the RPC at once, even before it authenticates the user.
   bool require_leader = false;
+  // If set, another thread can abort a unary RPC, which then fails as if it had timed out.
+  Cancellation* cancellation = nullptr;
 };
 
 // Returns true for the error of a member that rejects an RPC because of `require_leader`.
@@ -32,7 +38,7 @@ bool IsNoLeader(const Status& status);
 // Returns true if an RPC was rejected because its token has expired or is outdated.
 bool NeedsLogin(const Status& status);
 
-// One thread at a time may use a connection.
+// Thread-safe, except for FinishDialing and Close.
 class Connection {
  public:
   enum class State { kConnecting, kReady, kFailed };
@@ -40,6 +46,7 @@ class Connection {
   Connection(std::string endpoint, const ClientOptions& options);
 
   const std::string& endpoint() const { return endpoint_; }
+  bool uses_tls() const { return tls_; }
 
   // Returns the current state, and starts connecting if necessary. gRPC retries after a failure.
   State Poll();
@@ -58,15 +65,16 @@ class Connection {
   StatusOr<std::unique_ptr<Stream>> OpenStream(const std::string& method,
                                                const CallOptions& options);
 
-  // Returns the certificate that the server presented. Requires TLS and a successful Call.
-  const std::optional<server::tls::Validity>& server_certificate() const { return certificate_; }
+  // Returns the certificate that the server presented for the latest successful Call over TLS.
+  std::optional<server::tls::Validity> server_certificate() const;
 
  private:
   const std::string endpoint_;
   bool tls_ = false;
   Status error_;
   std::shared_ptr<grpc::Channel> channel_;  // Null if `error_` is set.
-  std::optional<server::tls::Validity> certificate_;
+  mutable absl::Mutex mutex_;
+  std::string certificate_pem_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::ctl

@@ -53,6 +53,8 @@ class GrpcStream final : public Stream {
     return Status(static_cast<absl::StatusCode>(status_.error_code()), status_.error_message());
   }
 
+  void Cancel() override { context_->TryCancel(); }
+
  private:
   // The latest operation of one kind. Its address is the operation's tag.
   struct Operation {

@@ -17,7 +17,7 @@ class ClientContext;
 
 namespace kvorum::ctl {
 
-// One thread at a time may use a stream.
+// One thread at a time may use a stream, but any thread may call Cancel.
 class Stream {
  public:
   static std::unique_ptr<Stream> Start(const std::shared_ptr<grpc::Channel>& channel,
@@ -30,6 +30,8 @@ class Stream {
   // Returns false if no response arrives before `deadline`; the stream then remains usable. The end
   // of the RPC is always an error.
   virtual StatusOr<bool> Read(google::protobuf::MessageLite* response, TimePoint deadline) = 0;
+  // Ends the RPC, so that a pending Read fails.
+  virtual void Cancel() = 0;
 };
 
 }  // namespace kvorum::ctl
