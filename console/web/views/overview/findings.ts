@@ -12,6 +12,14 @@ function withCommands(text: string): Content {
     .map((part, i) => (i % 2 === 1 ? h("code", {}, part) : part));
 }
 
+/** The remedies are written for kvorumctl, and the page has no --endpoints. */
+function forBrowser(remedy: string): string {
+  return remedy.replace(
+    "add an address that works from here to --endpoints",
+    "give `kvorumctl console` an address that works from here",
+  );
+}
+
 function findingItem({ severity, summary, remedy, docs }: Finding): HTMLElement {
   return h(
     "li",
@@ -21,7 +29,7 @@ function findingItem({ severity, summary, remedy, docs }: Finding): HTMLElement 
       "div",
       {},
       h("p", {}, printable(summary)),
-      h("p.muted", {}, withCommands(remedy), " See ", h("span.mono", {}, docs), "."),
+      h("p.muted", {}, withCommands(forBrowser(remedy)), " See ", h("span.mono", {}, docs), "."),
     ),
   );
 }
