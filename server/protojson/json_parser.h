@@ -20,8 +20,9 @@ namespace kvorum::server::protojson {
 // Responses nest as deeply as requests, and protobuf prints at most 64 levels.
 inline constexpr int kMaxMessageDepth = 60;
 
-// `value` must be one value that JsonScanner has accepted, without surrounding white space. Returns InvalidArgument ("proto: ...") if it does not
-// match the message type, and leaves `*message` partially filled.
+// `value` must be one value that JsonScanner has accepted, without surrounding white space. Returns
+// InvalidArgument ("proto: ...") if it does not match the message type, and leaves `*message`
+// partially filled.
 Status ParseJson(std::string_view value, google::protobuf::Message* message);
 
 // Like ParseJson, for any text. The text must have exactly one value.
