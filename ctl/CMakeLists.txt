@@ -10,6 +10,7 @@ kvorum_library(kvorum_ctl
     client/session.cc
     client/stream.cc
     commands/commands.cc
+    commands/console_command.cc
     commands/history_command.cc
     commands/restore_keys_command.cc
     commands/status_command.cc
@@ -38,6 +39,22 @@ kvorum_library(kvorum_ctl
     kvorum_base kvorum_build_info kvorum_cli kvorum_mvcc_format kvorum_proto kvorum_server_dial
     kvorum_server_tls kvorum_cli_space_report kvorum_mvcc_usage_report kvorum_diagnosis
     gRPC::grpc++ absl::strings absl::synchronization absl::time nlohmann_json::nlohmann_json)
+
+# console/ is a batch of its own, because only it needs Asio's headers.
+kvorum_sources(kvorum_ctl
+  console/endpoints.cc
+  console/http_relay.cc
+  console/login.cc
+  console/loopback.cc
+  console/proxy.cc
+  console/request_table.cc
+  console/router.cc
+  console/routes.cc
+  console/rpc_relay.cc
+  console/sessions.cc
+  console/stop_signals.cc
+  console/translation.cc)
+target_link_libraries(kvorum_ctl PUBLIC kvorum_console kvorum_server_http kvorum_server_protojson)
 
 add_executable(kvorumctl main.cc)
 target_link_libraries(kvorumctl PRIVATE kvorum_ctl)

@@ -1,6 +1,7 @@
 #pragma once
 // kvorumctl is an online companion to etcdctl, with commands that etcdctl does not have.
 //
+//   console       Serves the web console on loopback, and relays its API calls.
 //   history       Shows the changes of a key, with their authors from the audit logs.
 //   restore-keys  Puts the keys of a prefix back, from an earlier revision or a snapshot.
 //   status        Shows all members in one table, and then each problem with its remedy.

@@ -8,6 +8,7 @@
 #include "cli/program.h"
 #include "ctl/client/environment.h"
 #include "ctl/client/options.h"
+#include "ctl/commands/console_command.h"
 #include "ctl/commands/history_command.h"
 #include "ctl/commands/online_command.h"
 #include "ctl/commands/restore_keys_command.h"
@@ -66,6 +67,12 @@ cli::Command KvorumctlCommands(const Host& host) {
                                    .help = "output format (json, table)",
                                    .choices = {"json", "table"}});
   root.commands = {
+      {.name = "console",
+       .use = "console",
+       .summary = "Serves the web console on a loopback port, and prints a one-time link to it",
+       .flags = ConsoleFlags(),
+       .exact_args = 0,
+       .run = Online(RunConsole, host)},
       {.name = "history",
        .use = "history <key>",
        .summary = "Shows the changes of a key, with their times and users from the audit logs",

@@ -11,3 +11,14 @@ kvorum_test(ctl_test
 kvorum_test(ctl_activity_test
   SOURCES history/history_test.cc top/top_test.cc
   DEPS kvorum_ctl)
+
+# tests/compat/kvorumctl runs the command against real clusters.
+kvorum_test(ctl_console_test
+  SOURCES
+    console/endpoints_test.cc
+    console/login_test.cc
+    console/loopback_test.cc
+    console/request_table_test.cc
+    console/sessions_test.cc
+    console/translation_test.cc
+  DEPS kvorum_ctl)

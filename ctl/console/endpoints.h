@@ -1,0 +1,58 @@
+#pragma once
+// Endpoints holds the only addresses that the proxy dials: the user's endpoints, and the client
+// URLs in the member lists that the cluster has returned. It keeps one connection to each.
+//
+// Thread-safe.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/status.h"
+#include "ctl/client/client.h"
+#include "proto/rpc.pb.h"
+
+namespace kvorum::ctl::console {
+
+class Endpoints {
+ public:
+  static constexpr size_t kMaxAdvertisedUrls = 128;
+  // A URL that a member list lacks is dropped only if no list has had it for this long, because a
+  // lagging member returns an outdated list.
+  static constexpr Duration kUnlistedGrace = std::chrono::minutes(1);
+
+  // The arguments must outlive this object.
+  explicit Endpoints(const Client& client, const Clock* clock = &SystemClock());
+
+  // Returns the user's endpoints as URLs, in their order and without duplicates.
+  const std::vector<std::string>& given() const { return given_; }
+
+  // Records the client URLs of a member list.
+  void Learn(const etcdserverpb::MemberListResponse& list);
+
+  // Returns the connection for any spelling of a known URL, and PermissionDenied for other URLs.
+  // It is dialed when it is first used, and its endpoint() is the result of Client::UrlOf.
+  StatusOr<std::shared_ptr<Connection>> Find(const std::string& url);
+
+ private:
+  struct Entry {
+    TimePoint listed_at;  // TimePoint::max() for the user's endpoints.
+    std::shared_ptr<Connection> connection;
+  };
+
+  const Client& client_;
+  const Clock* const clock_;
+  ClientOptions options_;
+  std::vector<std::string> given_;
+  absl::Mutex mutex_;
+  std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mutex_);  // By URL.
+};
+
+}  // namespace kvorum::ctl::console
