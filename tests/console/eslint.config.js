@@ -68,7 +68,7 @@ export default [
   }),
   {
     // The functions that tests pass to page.evaluate() run in the browser.
-    files: ["**/*.js"],
+    files: ["**/*.js", "tests/console/**/*.ts"],
     languageOptions: { globals: { ...globals.node, ...globals.browser } },
   },
 ];

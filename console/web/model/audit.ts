@@ -19,15 +19,25 @@ export interface Authors {
   readonly failures: readonly { name: string; cause: string }[];
 }
 
+export interface AuthorQuery {
+  readonly key: Bytes;
+  /** All changes from this revision on are wanted. */
+  readonly minRevision: number;
+  /** The number of the newest changes before `minRevision` that are wanted too. */
+  readonly olderChanges: number;
+  readonly signal: AbortSignal;
+}
+
 /** Returns false if the member does not log the key. */
 async function searchMember(
   client: Client,
   endpoint: string,
-  query: { key: Bytes; minRevision: number; signal: AbortSignal },
+  { key, minRevision, olderChanges, signal }: AuthorQuery,
   add: (change: AuditChange) => void,
 ): Promise<boolean> {
-  const { key, minRevision, signal } = query;
-  const request = { key: btoa(key), min_revision: minRevision, limit: RECORDS_PER_REQUEST };
+  const from = olderChanges > 0 ? 0 : minRevision;
+  const request = { key: btoa(key), min_revision: from, limit: RECORDS_PER_REQUEST };
+  let older = 0;
   let cursor: string | undefined;
   for (let i = 0; i < MAX_REQUESTS; i++) {
     const body = { ...request, cursor };
@@ -35,16 +45,17 @@ async function searchMember(
     if (!page.enabled || page.excluded) return false;
     page.changes?.forEach(add);
     cursor = page.next_cursor;
-    if (cursor === undefined) return true;
+    older += page.changes?.filter(({ revision }) => int(revision) < minRevision).length ?? 0;
+    if (cursor === undefined || (olderChanges > 0 && older >= olderChanges)) return true;
   }
   throw new Error("the log is too long; use kvorumctl history");
 }
 
-/** Requires the root role. Finds the changes from `minRevision` on. */
+/** Requires the root role. */
 export async function findAuthors(
   client: Client,
   peers: readonly Peer[],
-  query: { key: Bytes; minRevision: number; signal: AbortSignal },
+  query: AuthorQuery,
 ): Promise<Authors> {
   const byRevision = new Map<number, AuditChange>();
   const unlogged: string[] = [];

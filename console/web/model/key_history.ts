@@ -13,15 +13,22 @@ import { type Entry, entryOf, readKey } from "./keys";
 const PAGE_REVISIONS = 20;
 /**
  * The replay of a key that exists ends at the key's creation. That of a deleted key has no such
- * mark, so it counts as finished after this time. It still adds what it finds later.
+ * mark, so it counts as finished when the watch has been silent for this time. The watch stays open
+ * for longer, and a later event corrects the result.
  */
-const REPLAY_WAIT_MS = 1500;
-const REPLAY_LIMIT_MS = 30_000;
+const REPLAY_SILENCE_MS = 1500;
+const REPLAY_LINGER_MS = 30_000;
 
 export interface Revision {
   readonly revision: number;
   /** Undefined for a deletion. */
   readonly entry: Entry | undefined;
+}
+
+/** The newest changes that a replay has found so far, newest first. */
+interface Page {
+  readonly revisions: Revision[];
+  readonly older: KeyHistory["older"];
 }
 
 export class KeyHistory {
@@ -42,11 +49,15 @@ export class KeyHistory {
   async loadMore(): Promise<void> {
     const wanted = this.revisions.length + PAGE_REVISIONS;
     while (this.older === "more" && this.revisions.length < wanted) {
-      const oldest = this.revisions[this.revisions.length - 1];
+      const known = this.revisions;
+      const oldest = known[known.length - 1];
       const entry = await this.readAt(oldest ? oldest.revision - 1 : undefined);
+      // A late event of a deleted key replaces the revisions.
+      if (this.revisions !== known) continue;
       if (entry === "compacted") this.older = "compacted";
       else if (entry) this.revisions.push({ revision: entry.modRevision, entry });
-      else await this.replay(oldest ? oldest.revision - 1 : this.storeRevision);
+      else if (oldest) await this.replayBefore(oldest.revision);
+      else await this.replayDeletedKey();
     }
     this.onChange();
   }
@@ -62,46 +73,81 @@ export class KeyHistory {
     }
   }
 
-  /** Appends the newest page of the changes up to `last`. */
-  private async replay(last: number): Promise<void> {
-    const newer = this.revisions;
-    const scope = childController(this.signal);
-    const scan = async () => {
-      for (let start = 1; ;) {
-        const found = await this.replayFrom(start, last, scope.signal, (page, isFull) => {
-          this.revisions = [...newer, ...page];
-          this.older = isFull ? "more" : start > 1 ? "compacted" : "nothing";
-          this.onChange();
-        });
-        if (found.compactRevision <= start) return;
-        start = found.compactRevision;
-      }
-    };
-    if (newer.length > 0) {
-      await scan();
-      return;
-    }
-    void sleep(REPLAY_LIMIT_MS, scope.signal).then(() => {
-      scope.abort();
-    });
-    await Promise.race([scan(), sleep(REPLAY_WAIT_MS, scope.signal)]);
-    // The caller may read on from here, so a full page must stay as it is.
-    if (this.older === "more") scope.abort();
+  /** Appends a page of the changes that precede the loaded creation at `revision`. */
+  private async replayBefore(revision: number): Promise<void> {
+    const known = this.revisions;
+    const { revisions, older } = await this.replay(revision - 1, this.signal, () => undefined);
+    if (this.revisions === known) [this.revisions, this.older] = [[...known, ...revisions], older];
   }
 
-  /** Calls `show` with the newest page whenever that changes. */
+  /** Loads the first page of a key that does not exist. */
+  private replayDeletedKey(): Promise<void> {
+    const scope = childController(this.signal);
+    let silence = childController(scope.signal);
+    let shown = "";
+    return new Promise((resolve, reject) => {
+      const finish = (page: Page) => {
+        // An unchanged result must not discard the pages that were loaded after it.
+        const summary = `${page.revisions[0]?.revision ?? 0} ${page.older}`;
+        if (summary === shown) return;
+        [this.revisions, this.older] = [page.revisions, page.older];
+        if (shown !== "") this.onChange();
+        shown = summary;
+        resolve();
+      };
+      const finishUnlessInterrupted = async (page: Page, signal: AbortSignal) => {
+        await sleep(REPLAY_SILENCE_MS, signal);
+        if (signal.aborted) return;
+        finish(page);
+        await sleep(REPLAY_LINGER_MS, signal);
+        if (signal === silence.signal) scope.abort();
+      };
+      const onProgress = (page: Page) => {
+        silence.abort();
+        silence = childController(scope.signal);
+        // The newest change of the key is a deletion, so more events must follow a put.
+        if (!page.revisions[0]?.entry) void finishUnlessInterrupted(page, silence.signal);
+      };
+      this.replay(this.storeRevision, scope.signal, onProgress)
+        .then(finish, reject)
+        .finally(() => {
+          scope.abort();
+        });
+    });
+  }
+
+  /** Returns the newest page of the changes up to `last`, once a later change has arrived. */
+  private async replay(
+    last: number,
+    signal: AbortSignal,
+    onProgress: (page: Page) => void,
+  ): Promise<Page> {
+    for (let start = 1; start <= last;) {
+      const { page, compactRevision } = await this.replayFrom(start, last, signal, onProgress);
+      if (compactRevision <= start) return page;
+      start = compactRevision;
+    }
+    return { revisions: [], older: "compacted" };
+  }
+
   private async replayFrom(
     start: number,
     last: number,
     signal: AbortSignal,
-    show: (page: Revision[], isFull: boolean) => void,
-  ): Promise<{ compactRevision: number }> {
+    onProgress: (page: Page) => void,
+  ): Promise<{ page: Page; compactRevision: number }> {
     const found = new Map<number, Revision>();
     // A compaction keeps the version that was current at its revision, but has no event for it.
-    const kept = start > 1 && start <= last ? await this.readAt(start) : undefined;
+    const kept = start > 1 ? await this.readAt(start) : undefined;
     if (typeof kept === "object") {
       found.set(kept.modRevision, { revision: kept.modRevision, entry: kept });
     }
+    const takePage = (): Page => {
+      const revisions = [...found.values()].sort((a, b) => b.revision - a.revision);
+      for (const { revision } of revisions.splice(PAGE_REVISIONS)) found.delete(revision);
+      if (revisions.length === PAGE_REVISIONS) return { revisions, older: "more" };
+      return { revisions, older: start > 1 ? "compacted" : "nothing" };
+    };
     let compactRevision = 0;
     const receive = (response: WatchResponse) => {
       compactRevision = int(response.compact_revision);
@@ -111,13 +157,10 @@ export class KeyHistory {
         if (revision > last) isDone = true;
         else found.set(revision, { revision, entry: type === "DELETE" ? undefined : entryOf(kv) });
       }
-      const newestFirst = [...found.values()].sort((a, b) => b.revision - a.revision);
-      for (const { revision } of newestFirst.splice(PAGE_REVISIONS)) found.delete(revision);
-      show(newestFirst, newestFirst.length === PAGE_REVISIONS);
+      onProgress(takePage());
       return !isDone;
     };
-    if (start > last) show([], false);
-    else await this.client.watch({ key: btoa(this.key), start_revision: start }, signal, receive);
-    return { compactRevision };
+    await this.client.watch({ key: btoa(this.key), start_revision: start }, signal, receive);
+    return { page: takePage(), compactRevision };
   }
 }

@@ -21,6 +21,7 @@ export class KeyTree {
   readonly root: Folder;
   /** The open folders, without the root. A closed folder is forgotten. */
   private readonly folders = new Map<Bytes, Folder>();
+  private readonly firstPages = new WeakMap<Folder, Promise<void>>();
 
   constructor(
     prefix: Bytes,
@@ -42,17 +43,21 @@ export class KeyTree {
     // Most keys start with "/", so that folder opens even if it has siblings.
     let next = onlyFolder(this.root) ?? this.root.children.find(({ path }) => path === "/");
     for (let level = 0; next?.isFolder && level < MAX_AUTOMATIC_LEVELS; level++) {
-      next = onlyFolder(await this.open(next.path));
+      const folder = await this.open(next.path);
+      // The user may have closed the folder while it was loading.
+      next = this.folder(folder.prefix) && onlyFolder(folder);
     }
   }
 
+  /** Resolves when the folder's first page has been loaded, also if it was open already. */
   async open(prefix: Bytes): Promise<Folder> {
     let folder = this.folders.get(prefix);
     if (folder === undefined) {
       folder = { prefix, children: [], more: false, isLoading: false };
       this.folders.set(prefix, folder);
-      await this.loadMore(folder);
+      this.firstPages.set(folder, this.loadMore(folder));
     }
+    await this.firstPages.get(folder);
     return folder;
   }
 
@@ -110,8 +115,7 @@ export class KeyTree {
   private async refreshFolder(folder: Folder): Promise<boolean> {
     const { prefix, children: before, isLoading } = folder;
     if (isLoading) return false;
-    const limit =
-      (Math.floor(before.length / PAGE_CHILDREN) + Number(!folder.more)) * PAGE_CHILDREN;
+    const limit = Math.max(1, Math.ceil(before.length / PAGE_CHILDREN)) * PAGE_CHILDREN;
     const { children, more } = await this.lister.list({ prefix, limit, signal: this.signal });
     // The user may have requested another page meanwhile.
     if (folder.isLoading || folder.children !== before) return false;

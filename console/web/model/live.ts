@@ -5,6 +5,7 @@
 // screen. Polling costs the same under any load.
 
 import type { Client } from "../api/client";
+import { Code, onCode } from "../api/errors";
 import { poll } from "../lib/async";
 
 /** `refresh` returns false if it must run again even without a further change. */
@@ -16,9 +17,13 @@ export function onStoreChange(
 ): void {
   let seen: string | undefined;
   const step = async () => {
-    const { header } = await client.call("maintenance/status", {}, { signal, timeoutMs: 3000 });
-    if (header.revision === seen) return;
-    seen = (await refresh()) ? header.revision : undefined;
+    // Some releases of etcd report the status only to root. Every step then reads again.
+    const status = await client
+      .call("maintenance/status", {}, { signal, timeoutMs: 3000 })
+      .catch(onCode(Code.permissionDenied, undefined));
+    const revision = status?.header.revision;
+    if (revision !== undefined && revision === seen) return;
+    seen = (await refresh()) ? revision : undefined;
   };
   const fail = (error: unknown) => {
     seen = undefined;

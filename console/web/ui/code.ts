@@ -34,6 +34,8 @@ export class CodeBox {
       // The Tab key moves the focus, as it does elsewhere.
       extraKeys: { Tab: false, "Shift-Tab": false },
     });
+    // The arrow keys scroll a long text without moving the cursor through it.
+    this.editor.getScrollerElement().tabIndex = 0;
     // CodeMirror cannot measure its text while it is hidden.
     new ResizeObserver(() => {
       this.editor.refresh();

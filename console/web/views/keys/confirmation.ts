@@ -10,6 +10,7 @@ import { type Content, h, render } from "../../ui/dom";
 import { explain } from "../../ui/states";
 import { keyText, notice } from "../../ui/widgets";
 import { inspect, valueDiff } from "./inspect";
+import { revealButton } from "./value_panel";
 
 export interface ConfirmationOptions {
   /** The label of the confirming button, such as "Save". */
@@ -38,6 +39,8 @@ export class Confirmation {
   private message: () => Content = () => undefined;
   private hasConflict = false;
   private isBusy = true;
+  private isSecret = false;
+  private isRevealed = false;
 
   constructor(
     private readonly client: Client,
@@ -51,7 +54,8 @@ export class Confirmation {
     const { key, base, value } = this.change;
     const before = base && (await inspect(key, base.value));
     const after = value === undefined ? undefined : await inspect(key, value);
-    this.diff = () => (before ?? after) && valueDiff(before, after, false);
+    this.diff = () => (before ?? after) && valueDiff(before, after, this.isRevealed);
+    this.isSecret = before?.secret === true || after?.secret === true;
     this.isBusy = false;
     this.draw();
     // A key that is still pressed must not confirm the change.
@@ -76,13 +80,23 @@ export class Confirmation {
       },
       label,
     );
+    const toggleSecret = () => {
+      this.isRevealed = !this.isRevealed;
+      this.draw();
+    };
     render(
       this.element,
       h("p.dialog-key", {}, keyText(key)),
       h("div", {}, this.message()),
       this.diff(),
       isPossible && h("p.muted.small", {}, guardText(this.change)),
-      h("div.actions", {}, this.options.otherActions(), isPossible && confirm),
+      h(
+        "div.actions",
+        {},
+        this.isSecret && revealButton(this.isRevealed, toggleSecret),
+        this.options.otherActions(),
+        isPossible && confirm,
+      ),
     );
   }
 

@@ -7,7 +7,7 @@ import { type Change, type Entry, whyReadOnly } from "../../model/keys";
 import { CodeBox } from "../../ui/code";
 import { openDialog } from "../../ui/dialog";
 import { h, render } from "../../ui/dom";
-import { button, keyText, notice, segmented, toast } from "../../ui/widgets";
+import { button, keyText, muted, notice, segmented, toast } from "../../ui/widgets";
 import type { Format } from "../../values/value";
 import { Confirmation } from "./confirmation";
 
@@ -49,25 +49,30 @@ export function openRevertDialog(
   confirmChange(context, { key: old.key, base, value: old.value }, texts, onApplied);
 }
 
-/** Edits a value as text or, if it is not valid UTF-8, as hexadecimal bytes. */
+/** Edits a value as text or, if it is binary, as hexadecimal bytes. */
 class ValueEditor {
   private readonly toolbar = h("div.toolbar");
   private readonly code = new CodeBox("New value", { editable: true });
   readonly element = h("div.editor", {}, this.toolbar, this.code.element);
   private encoding: "text" | "hex" = "text";
+  /** If all lines of the text end in CRLF, the editor hides that, and new lines get it too. */
+  private lineEnd: "\n" | "\r\n" = "\n";
+  /** The editor hides a byte order mark too, because it would count as indentation. */
+  private byteOrderMark = "";
 
-  /** `syntax` selects the highlighting of the text. */
+  /** `syntax` is the value's best format, and selects the highlighting of the text. */
   constructor(
     value: Bytes,
     private readonly syntax: Format,
     private readonly onError: (text: string) => void,
   ) {
-    if (!this.show(value, "text")) this.show(value, "hex");
+    if (syntax === "hex" || !this.show(value, "text")) this.show(value, "hex");
   }
 
   /** Reports an error and returns undefined if the input is invalid. */
   read(): Bytes | undefined {
-    const value = this.encoding === "hex" ? parseHex(this.code.text) : fromText(this.code.text);
+    const text = this.byteOrderMark + this.code.text.replaceAll("\n", this.lineEnd);
+    const value = this.encoding === "hex" ? parseHex(text) : fromText(text);
     this.onError(value === undefined ? "Enter the bytes as pairs of hexadecimal digits." : "");
     return value;
   }
@@ -80,7 +85,11 @@ class ValueEditor {
     const text = encoding === "hex" ? toHex(value) : toText(value);
     if (text === undefined) return false;
     this.encoding = encoding;
-    this.code.show(text, encoding === "hex" ? "hex" : this.syntax);
+    this.lineEnd = text.includes("\n") && !/(^|[^\r])\n/.test(text) ? "\r\n" : "\n";
+    const textSyntax = this.syntax === "hex" ? "text" : this.syntax;
+    this.byteOrderMark = text.startsWith("\ufeff") ? "\ufeff" : "";
+    const plain = text.slice(this.byteOrderMark.length).replaceAll(this.lineEnd, "\n");
+    this.code.show(plain, encoding === "hex" ? "hex" : textSyntax);
     const convert = (choice: "text" | "hex") => {
       const current = this.read();
       if (current !== undefined && !this.show(current, choice)) {
@@ -91,7 +100,8 @@ class ValueEditor {
       ["text", "Text"],
       ["hex", "Hex"],
     ] as const;
-    render(this.toolbar, segmented("Encoding", choices, encoding, convert));
+    const hint = this.lineEnd === "\r\n" && muted("Lines end in CRLF.");
+    render(this.toolbar, segmented("Encoding", choices, encoding, convert), hint);
     return true;
   }
 }
@@ -107,7 +117,7 @@ export function openEditDialog(
     render(message, text && notice("critical", text));
   };
   const keyInput = h("input.input.mono", { value: showKey(keyPrefix), spellcheck: "false" });
-  const editor = new ValueEditor(base?.value ?? "", syntax === "hex" ? "text" : syntax, showError);
+  const editor = new ValueEditor(base?.value ?? "", syntax, showError);
   const confirmationStep = h("div");
   const close = () => {
     dialog.close();

@@ -20,6 +20,8 @@ import { revealButton } from "./value_panel";
 /** A member writes an audit record shortly after it has responded. */
 const AUDIT_DELAY_MS = 1000;
 const MAX_COMPACTED_CHANGES = 20;
+/** A link to an old change loads at most this many changes to find it. */
+const MAX_LINKED_CHANGES = 200;
 
 export interface HistoryActions {
   /** Undefined if the user may not change the key. */
@@ -39,11 +41,13 @@ export class HistoryPanel {
   private readonly history: KeyHistory;
   private readonly values = new Map<number, Value>();
   private authors: Authors | undefined;
+  private authorSearches = 0;
   /** Undefined opens the newest revision, and 0 none. */
   private openRevision: number | undefined;
   private isRevealed = false;
   private isLoading = false;
-  private isOutdated = false;
+  /** The key's state, if it has changed since the panel was opened. */
+  private latest: { modRevision: number | undefined } | undefined;
   private error: unknown;
 
   constructor(
@@ -53,6 +57,7 @@ export class HistoryPanel {
   ) {
     this.history = new KeyHistory(context.client, key, context.signal, () => {
       this.draw();
+      if (!this.lacksOpenRevision()) void this.loadAuthors();
     });
     void this.loadMore();
   }
@@ -63,9 +68,16 @@ export class HistoryPanel {
   }
 
   /** Offers to load the newer changes, so that a busy key's history stays still while it is read. */
-  markOutdated(): void {
-    this.isOutdated = true;
+  keyChanged(current: Entry | undefined): void {
+    this.latest = { modRevision: current?.modRevision };
     this.draw();
+  }
+
+  /** The history may have been read after the change, and then contains it. */
+  private get isOutdated(): boolean {
+    const newest = this.history.revisions[0];
+    if (this.latest === undefined || (newest === undefined && this.isLoading)) return false;
+    return this.latest.modRevision !== newest?.entry?.modRevision;
   }
 
   private async loadMore(): Promise<void> {
@@ -73,8 +85,8 @@ export class HistoryPanel {
     [this.isLoading, this.error] = [true, undefined];
     this.draw();
     try {
-      await this.history.loadMore();
-      void this.loadAuthors();
+      do await this.history.loadMore();
+      while (this.lacksOpenRevision());
     } catch (error) {
       this.error = error;
     }
@@ -86,17 +98,37 @@ export class HistoryPanel {
     const { client, access, cluster, signal } = this.context;
     if (!access.isAdmin) return;
     const { revisions, older } = this.history;
-    const minRevision = older === "more" ? (revisions[revisions.length - 1]?.revision ?? 0) : 0;
+    const query = {
+      key: this.key,
+      minRevision: this.oldestRevision(),
+      olderChanges: older === "compacted" ? MAX_COMPACTED_CHANGES : 0,
+      signal,
+    };
+    const id = ++this.authorSearches;
     const search = async () => {
       const peers = await cluster.peers().catch(() => []);
-      this.authors = await findAuthors(client, peers, { key: this.key, minRevision, signal });
+      const authors = await findAuthors(client, peers, query);
+      // A later search covers more revisions, and may finish first.
+      if (id === this.authorSearches) this.authors = authors;
       this.draw();
-      return this.authors;
+      return authors;
     };
     const { byRevision, unlogged } = await search();
     if (unlogged.length > 0 || !revisions[0] || byRevision.has(revisions[0].revision)) return;
     await sleep(AUDIT_DELAY_MS, signal);
     await search();
+  }
+
+  private oldestRevision(): number {
+    const { revisions, storeRevision } = this.history;
+    return revisions[revisions.length - 1]?.revision ?? storeRevision + 1;
+  }
+
+  /** Returns true if the URL names a change that is older than the loaded ones. */
+  private lacksOpenRevision(): boolean {
+    const { revisions, older } = this.history;
+    if (!this.openRevision || older !== "more") return false;
+    return this.openRevision <= this.oldestRevision() && revisions.length < MAX_LINKED_CHANGES;
   }
 
   private draw(): void {
@@ -124,7 +156,7 @@ export class HistoryPanel {
     if (this.isLoading) return loading("Reading the history…");
     if (this.error !== undefined) return failure(this.error, loadMore);
     const { older } = this.history;
-    const compacted = older === "compacted" && "Older values have been removed by a compaction. ";
+    const compacted = older === "compacted" && "A compaction has removed any older values. ";
     if (isEmpty) return empty("lease", "No changes were found", compacted);
     const isSearching = this.context.access.isAdmin && this.authors === undefined;
     return h(
@@ -215,9 +247,8 @@ export class HistoryPanel {
 
   /** Lists the changes of which only the audit logs have a record. */
   private compactedItems(): HTMLElement[] {
-    const { revisions, older } = this.history;
-    if (older !== "compacted") return [];
-    const oldest = revisions[revisions.length - 1]?.revision ?? this.history.storeRevision + 1;
+    if (this.history.older !== "compacted") return [];
+    const oldest = this.oldestRevision();
     const records = [...(this.authors?.byRevision ?? [])]
       .filter(([revision]) => revision < oldest)
       .sort(([a], [b]) => b - a);

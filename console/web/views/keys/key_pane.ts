@@ -22,7 +22,9 @@ import { ValuePanel } from "./value_panel";
 export class KeyPane {
   private readonly header = h("div.key-header");
   private readonly placeholder = h("div");
-  private readonly valuePanel = new ValuePanel();
+  private readonly valuePanel = new ValuePanel(() => {
+    this.draw();
+  });
   private readonly historySlot = h("div.key-scroll");
   readonly element = h(
     "div.key-pane",
@@ -79,7 +81,7 @@ export class KeyPane {
       const value = entry && (await inspect(entry.key, entry.value));
       // A refresh after a write runs beside the periodic one, and either may finish first.
       if (!isKnown(entry) && storeRevision >= (this.state?.storeRevision ?? 0)) {
-        if (this.state) this.history?.panel.markOutdated();
+        if (this.state) this.history?.panel.keyChanged(entry);
         this.state = { storeRevision, entry, value };
         if (entry && value) this.valuePanel.show(entry, value);
       }
@@ -139,7 +141,7 @@ export class KeyPane {
     };
     // The editor cannot mask a secret.
     return [
-      !value?.secret && button("Edit", edit, { glyph: "edit" }),
+      (!value?.secret || this.valuePanel.isRevealed) && button("Edit", edit, { glyph: "edit" }),
       button("Delete", remove, { glyph: "trash" }),
     ];
   }

@@ -25,6 +25,8 @@ class KeysView implements View {
   private tree: { prefix: Bytes; pane: TreePane; scope: AbortController } | undefined;
   private selection: { pane: KeyPane; scope: AbortController } | undefined;
   private typingTimer: number | undefined;
+  /** The prefix that the search box has put into the URL. The user may have typed on since. */
+  private typedPrefix: Bytes | undefined;
 
   constructor(private readonly context: Context) {
     this.search.oninput = () => {
@@ -73,7 +75,8 @@ class KeysView implements View {
   private readonly applySearch = () => {
     clearTimeout(this.typingTimer);
     if (this.context.signal.aborted) return;
-    location.replace(href("keys", { ...this.params, prefix: parseKey(this.search.value) }));
+    this.typedPrefix = parseKey(this.search.value);
+    location.replace(href("keys", { ...this.params, prefix: this.typedPrefix }));
   };
 
   /** Selects the typed key even if it does not exist, because a deleted key has a history. */
@@ -106,7 +109,9 @@ class KeysView implements View {
     });
     this.tree = { prefix, pane, scope };
     this.treeSlot.replaceChildren(pane.element);
-    if (parseKey(this.search.value) !== prefix) this.search.value = showKey(prefix);
+    const isTyped = prefix === this.typedPrefix || prefix === parseKey(this.search.value);
+    if (!isTyped) this.search.value = showKey(prefix);
+    this.typedPrefix = undefined;
   }
 
   private openKey(key: Bytes | undefined): void {

@@ -91,14 +91,22 @@ export class TreePane {
       return;
     }
     const rows = this.rowsOf(root, 1, undefined);
+    // If the focused row disappears, the row that takes its place gets the focus.
+    const focused = [...this.element.querySelectorAll(".tree-row")].findIndex(
+      (element) => element === document.activeElement,
+    );
     const active =
-      rows.find(({ id }) => id === this.active) ?? rows.find((row) => row.isSelected) ?? rows[0];
+      rows.find(({ id }) => id === this.active) ??
+      rows[Math.min(focused, rows.length - 1)] ??
+      rows.find((row) => row.isSelected) ??
+      rows[0];
     const items = rows.map((row, i) => this.item(rows, i, row === active));
     render(
       this.element,
       staleNotice(this.refreshError),
       h("div.tree", { role: "tree", "aria-label": "Keys", "data-key": "tree" }, items),
     );
+    if (focused >= 0 && !this.element.contains(document.activeElement)) this.focus();
     const selection = this.element.querySelector('[aria-selected="true"]');
     if (this.scrollsToSelection && selection) {
       this.scrollsToSelection = false;

@@ -31,7 +31,10 @@ export class ValuePanel {
   private readonly code = new CodeBox("Value", { editable: false });
   readonly element = h("div.value-panel", {}, this.toolbar, this.code.element);
   private chosenFormat: Format | undefined;
-  private isRevealed = false;
+  isRevealed = false;
+
+  /** `onToggle` is called when the user reveals or masks a secret. */
+  constructor(private readonly onToggle: () => void) {}
 
   show(entry: Entry, value: Value): void {
     const format = value.formats.find((f) => f === this.chosenFormat) ?? value.formats[0] ?? "hex";
@@ -44,6 +47,7 @@ export class ValuePanel {
     const toggleSecret = () => {
       this.isRevealed = !this.isRevealed;
       this.show(entry, value);
+      this.onToggle();
     };
     render(
       this.toolbar,
