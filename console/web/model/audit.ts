@@ -2,7 +2,7 @@
 // searches the audit logs of all members.
 
 import type { Client } from "../api/client";
-import { Code, hasCode, messageOf } from "../api/errors";
+import { Code, hasCode, isTemporary, messageOf } from "../api/errors";
 import { type AuditChange, int } from "../api/messages";
 import type { Bytes } from "../lib/bytes";
 import type { Peer } from "./cluster";
@@ -11,12 +11,18 @@ import type { Peer } from "./cluster";
 const MAX_REQUESTS = 5;
 const RECORDS_PER_REQUEST = 200;
 
+interface Failure {
+  readonly name: string;
+  readonly cause: string;
+  readonly isTemporary: boolean;
+}
+
 export interface Authors {
   readonly byRevision: ReadonlyMap<number, AuditChange>;
   /** The names of the members that have no audit log, or exclude the key from it. */
   readonly unlogged: readonly string[];
   /** The members whose log could not be searched completely. */
-  readonly failures: readonly { name: string; cause: string }[];
+  readonly failures: readonly Failure[];
 }
 
 export interface AuthorQuery {
@@ -59,7 +65,7 @@ export async function findAuthors(
 ): Promise<Authors> {
   const byRevision = new Map<number, AuditChange>();
   const unlogged: string[] = [];
-  const failures: { name: string; cause: string }[] = [];
+  const failures: Failure[] = [];
   // A restored cluster reuses revisions, so the latest record of a revision is the valid one.
   const add = (change: AuditChange) => {
     const other = byRevision.get(int(change.revision));
@@ -70,11 +76,12 @@ export async function findAuthors(
   await Promise.all(
     peers.map(async ({ name, endpoint }) => {
       try {
-        if (endpoint === undefined) failures.push({ name, cause: "it is unreachable" });
+        if (endpoint === undefined)
+          failures.push({ name, cause: "it is unreachable", isTemporary: true });
         else if (!(await searchMember(client, endpoint, query, add))) unlogged.push(name);
       } catch (error) {
         if (hasCode(error, Code.unimplemented)) unlogged.push(name);
-        else failures.push({ name, cause: messageOf(error) });
+        else failures.push({ name, cause: messageOf(error), isTemporary: isTemporary(error) });
       }
     }),
   );

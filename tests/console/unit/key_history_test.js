@@ -147,7 +147,7 @@ test("authors come from all members, and missing logs are named", async () => {
   });
   assert.deepEqual([byRevision.get(5).user, byRevision.get(6).user], ["new", "other"]);
   assert.deepEqual(unlogged, ["disabled", "etcd", "excluded"]);
-  assert.deepEqual(failures, [{ name: "stopped", cause: "it is unreachable" }]);
+  assert.deepEqual(failures, [{ name: "stopped", cause: "it is unreachable", isTemporary: true }]);
 });
 
 test("the search of an endless log stops when it has enough older changes", async () => {

@@ -70,14 +70,23 @@ test("pages of a listing equal the grouped readable keys, and request nothing el
   }
 });
 
-test("a listing skips the keys of large folders", async () => {
-  const store = new FakeStore(numbered(10, (a) => numbered(1000, (b) => `/${a}/${b}`)).flat());
-  const { children } = await new Lister(store, ALL_KEYS).list({ prefix: "/", limit: 50, signal });
-  assert.deepEqual(
-    summary(children),
-    numbered(10, (a) => [`/${a}/`, true, 1000]),
-  );
-  assert.ok(rangeRequests(store).reduce((sum, { limit = 0 }) => sum + limit, 0) < 200);
+test("a page of large folders takes few requests, whatever their names", async () => {
+  const [random] = seeds(1);
+  const anyName = (alphabet) => () => numbered(12, () => random.pick(alphabet)).join("");
+  for (const [nameOf, maxRequests] of [
+    [(number) => `shard-${number}`, 6],
+    [anyName("0123456789abcdef"), 20],
+    [anyName("abcdefghijklmnopqrstuvwxyz"), 20],
+  ]) {
+    const keys = numbered(120, nameOf).flatMap((name) => numbered(60, (n) => `/${name}/${n}`));
+    const store = new FakeStore(keys);
+    const { children } = await new Lister(store, ALL_KEYS).list({ prefix: "/", limit: 50, signal });
+    assert.deepEqual(summary(children), expectedChildren(keys, "/").slice(0, 50));
+    assert.ok(store.requests.length <= maxRequests, `${store.requests.length} requests`);
+    for (const [, { success = [] }] of store.requests) {
+      assert.ok(success.reduce((sum, op) => sum + (op.request_range.limit ?? 0), 0) <= 500);
+    }
+  }
 });
 
 test("a large page stays within the limits of a request and a transaction", async () => {
@@ -90,13 +99,16 @@ test("a large page stays within the limits of a request and a transaction", asyn
   assert.ok(rangeRequests(store).every(({ limit = 0 }) => limit <= 500));
 });
 
-test("folders have no counts if the member rejects the transaction", async () => {
-  const store = new FakeStore(["a/1"]);
+test("a listing is complete, but has no counts, if the member rejects transactions", async () => {
+  const store = new FakeStore(numbered(5, (a) => numbered(60, (b) => `${a}/${b}`)).flat());
   store.intercept = (rpc) => {
     if (rpc === "kv/txn") throw new ApiError(3, "etcdserver: too many operations in txn request");
   };
   const { children } = await new Lister(store, ALL_KEYS).list({ prefix: "", limit: 50, signal });
-  assert.deepEqual(summary(children), [["a/", true, undefined]]);
+  assert.deepEqual(
+    summary(children),
+    numbered(5, (a) => [`${a}/`, true, undefined]),
+  );
 });
 
 test("a tree opens folders without siblings, but not thousands of them", async () => {
@@ -115,12 +127,11 @@ test("a tree opens folders without siblings, but not thousands of them", async (
 });
 
 test("a folder that is still loading does not count as having one child", async () => {
-  const store = new FakeStore(["/a/1", "/b/1"]);
-  const readable = new RangeSet([prefixRange("/a/"), prefixRange("/b/")]);
-  const tree = new KeyTree("", new Lister(store, readable), signal, () => {});
+  const store = new FakeStore([...numbered(60, (name) => `/a/${name}`), "/b/1"]);
+  const tree = newTree(store, "");
   let release;
-  store.intercept = (_, { key }) => {
-    if (key === btoa("/b/")) return new Promise((resolve) => (release = resolve));
+  store.intercept = () => {
+    if (store.requests.length === 2) return new Promise((resolve) => (release = resolve));
   };
   const revealing = tree.reveal("/x");
   await waitFor("the second request", () => release);
@@ -180,10 +191,10 @@ test("a refresh does not discard a page that was loaded meanwhile", async () => 
 });
 
 test("a page that fails halfway continues without gaps or duplicates", async () => {
-  const store = new FakeStore(numbered(30, (a) => numbered(300, (b) => `${a}/${b}`)).flat());
+  const store = new FakeStore(numbered(30, (a) => numbered(60, (b) => `${a}/${b}`)).flat());
   const tree = newTree(store, "");
   store.intercept = () => {
-    if (store.requests.length === 10) throw new ApiError(Code.unavailable, "no leader");
+    if (store.requests.length === 3) throw new ApiError(Code.unavailable, "no leader");
   };
   await tree.load();
   assert.equal(tree.root.error.message, "no leader");

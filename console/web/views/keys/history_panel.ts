@@ -6,6 +6,7 @@ import { sleep } from "../../lib/async";
 import type { Bytes } from "../../lib/bytes";
 import { count, size } from "../../lib/format";
 import { type Authors, findAuthors } from "../../model/audit";
+import type { Peer } from "../../model/cluster";
 import { KeyHistory, type Revision } from "../../model/key_history";
 import type { Entry } from "../../model/keys";
 import { type Content, h, render } from "../../ui/dom";
@@ -19,6 +20,8 @@ import { revealButton } from "./value_panel";
 
 /** A member writes an audit record shortly after it has responded. */
 const AUDIT_DELAY_MS = 1000;
+/** The search is repeated when a member that it has missed responds again. */
+const MAX_AUDIT_ATTEMPTS = 5;
 const MAX_COMPACTED_CHANGES = 20;
 /** A link to an old change loads at most this many changes to find it. */
 const MAX_LINKED_CHANGES = 200;
@@ -105,18 +108,29 @@ export class HistoryPanel {
       signal,
     };
     const id = ++this.authorSearches;
-    const search = async () => {
+    for (let attempt = 1; attempt <= MAX_AUDIT_ATTEMPTS; attempt++) {
       const peers = await cluster.peers().catch(() => []);
       const authors = await findAuthors(client, peers, query);
       // A later search covers more revisions, and may finish first.
-      if (id === this.authorSearches) this.authors = authors;
+      if (signal.aborted || id !== this.authorSearches) return;
+      this.authors = authors;
       this.draw();
-      return authors;
-    };
-    const { byRevision, unlogged } = await search();
-    if (unlogged.length > 0 || !revisions[0] || byRevision.has(revisions[0].revision)) return;
-    await sleep(AUDIT_DELAY_MS, signal);
-    await search();
+      const { byRevision, unlogged, failures } = authors;
+      const lacksNewest = revisions[0] !== undefined && !byRevision.has(revisions[0].revision);
+      const mayBeUnwritten = attempt === 1 && unlogged.length === 0 && lacksNewest;
+      const missed = failures.filter(({ isTemporary }) => isTemporary).map(({ name }) => name);
+      if (!mayBeUnwritten && peers.length > 0 && missed.length === 0) return;
+      await this.waitForMember(missed);
+    }
+  }
+
+  /** Pauses, and then waits until one of the members responds, or any member if none is named. */
+  private async waitForMember(names: readonly string[]): Promise<void> {
+    const { cluster, signal } = this.context;
+    const responds = ({ name, endpoint }: Peer) =>
+      endpoint !== undefined && (names.length === 0 || names.includes(name));
+    do await sleep(AUDIT_DELAY_MS, signal);
+    while (!signal.aborted && !(await cluster.peers().catch(() => [])).some(responds));
   }
 
   private oldestRevision(): number {
