@@ -1,0 +1,100 @@
+// Operates the console's page as a user does, and reads what it shows.
+
+import assert from "node:assert/strict";
+import { passwordOf } from "./auth.js";
+import { assertAccessible, openPage } from "./browser.js";
+import { waitFor } from "./wait.js";
+
+// Markup, control characters and a right-to-left override, and the text that must appear for them.
+// It has no "=", "," or "/", so it is valid in a member's name and in one segment of a key.
+export const HOSTILE = {
+  text: "<img src><script>\x1b[2J\x07\u202e&lt;",
+  shown: "<img src><script>\\x1b[2J\\x07\\xe2\\x80\\xae&lt;",
+};
+
+// Returns the bytes of `prefix`, HOSTILE, invalid UTF-8 and `suffix`, and the text for them.
+export function hostileKey(prefix, suffix = "") {
+  const parts = [prefix + HOSTILE.text, [0xff, 0xc0], suffix].map((part) => Buffer.from(part));
+  return { bytes: Buffer.concat(parts), shown: `${prefix}${HOSTILE.shown}\\xff\\xc0${suffix}` };
+}
+
+export const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+export const link = (scope, name) => scope.getByRole("link", { name, exact: true });
+
+export async function submitLogin(page, user, password = passwordOf(user)) {
+  await page.getByLabel("User", { exact: true }).fill(user);
+  await page.getByLabel("Password").fill(password);
+  await button(page, "Log in").click();
+}
+
+// Returns a Page that shows the route, such as "usage?prefix=/a/". It logs in if there is a `user`.
+export async function openConsole(t, browser, cluster, { route = "", user, member } = {}) {
+  const { url } = member ?? cluster.members[0];
+  const page = await openPage(t, browser, `${url}/ui/#/${route}`, { origins: cluster.origins });
+  if (user !== undefined) await submitLogin(page, user);
+  await page.getByRole("navigation", { name: "Views" }).waitFor();
+  return page;
+}
+
+// Opens a route without loading the page again.
+export async function goTo(page, route) {
+  await page.evaluate((fragment) => (location.hash = fragment), `#/${route}`);
+}
+
+// Waits until the page shows the text, which is a string or a RegExp.
+export function seeText(page, text) {
+  return page.getByText(text).first().waitFor();
+}
+
+// Waits until `read` returns a value that deep-equals `expected`.
+export function eventually(read, expected) {
+  return waitFor("the expected content", async () => {
+    assert.deepEqual(await read(), expected);
+    return true;
+  });
+}
+
+// Returns the texts of the given columns for each row of the tables with this label.
+export function tableRows(page, label, ...columns) {
+  return page.locator(`table[aria-label="${label}"]`).evaluateAll(
+    (tables, titles) =>
+      tables.flatMap((table) => {
+        const text = (cell) => cell.innerText.replace(/\s+/g, " ").trim();
+        const head = [...table.tHead.rows[0].cells].map((cell) => cell.textContent);
+        const cellsOf = (row) => titles.map((title) => text(row.cells[head.indexOf(title)]));
+        return [...table.tBodies[0].rows].map(cellsOf);
+      }),
+    columns,
+  );
+}
+
+// Waits until the figure with this label matches the pattern.
+export function seeStat(page, label, pattern) {
+  return waitFor(`the figure ${label}`, async () => {
+    const parts = page.locator(`.stat[aria-label="${label}"] :is(.stat-value, .stat-detail)`);
+    assert.match((await parts.allTextContents()).join(" | "), pattern);
+    return true;
+  });
+}
+
+// Returns the elements that scroll horizontally. Only code may, because its lines are not wrapped.
+function overflowingElements() {
+  const scrolls = (element) =>
+    element === document.documentElement || /auto|scroll/.test(getComputedStyle(element).overflowX);
+  return [...document.querySelectorAll(":not(.CodeMirror *, .diff)")]
+    .filter((element) => element.scrollWidth > element.clientWidth && scrolls(element))
+    .map((element) => `${element.tagName}.${element.className}`);
+}
+
+// Throws unless the current view fits a width of 800 px, and is accessible in both themes.
+export async function assertUsable(page) {
+  const viewport = page.viewportSize();
+  await page.setViewportSize({ ...viewport, width: 800 });
+  await eventually(() => page.evaluate(overflowingElements), []);
+  for (const theme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme: theme });
+    await page.locator(`html[data-theme=${theme}]`).waitFor();
+    await assertAccessible(page);
+  }
+  await page.setViewportSize(viewport);
+}
