@@ -27,7 +27,6 @@ using server::http::TextReply;
 
 constexpr std::string_view kPageFile = "index.html";
 constexpr std::string_view kConfigPath = "/ui/config";
-constexpr std::string_view kDiagnosePath = "/ui/diagnose";
 
 std::string PolicyFor(const std::vector<std::string>& origins) {
   return StrCat(

@@ -8,8 +8,8 @@
 //                            the request (diagnose_request.h). It reads no state of the host.
 //
 // No route requires a login or has privileges: the page calls the public API as its user. Every
-// response has the headers of SecurityHeaders. The host must not add a cookie or a CORS header, and
-// checks the Host header itself.
+// response has the headers of SecurityHeaders. The host must not add a cookie, adds CORS headers
+// only on kDiagnosePath, and checks the Host header itself.
 //
 // Threads: all functions are thread-safe.
 
@@ -25,6 +25,7 @@
 namespace kvorum::console {
 
 inline constexpr std::string_view kPathPrefix = "/ui/";
+inline constexpr std::string_view kDiagnosePath = "/ui/diagnose";
 // The limit of a request body. A host stops reading beyond it, and Handle responds with 413.
 inline constexpr size_t kMaxBodyBytes = 256 << 10;
 

@@ -38,7 +38,9 @@ void ConsoleEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
       Respond(*exchange, site_.Handle(exchange->request(), {}, MemberUrls()));
     }
   };
-  router->MountSameOrigin(std::string(console::kPathPrefix), handle);
+  // A page whose own member has failed uses the diagnosis of another member.
+  router->MountSameOrigin(std::string(console::kPathPrefix), handle,
+                          /*cors_path=*/std::string(console::kDiagnosePath));
 }
 
 Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange, EventLoop* loop) {

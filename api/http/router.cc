@@ -127,13 +127,15 @@ const HttpRouter::ExchangeHandler* HttpRouter::FindMount(std::string_view path) 
   return nullptr;
 }
 
-void HttpRouter::MountSameOrigin(std::string prefix, ExchangeHandler handler) {
-  same_origin_mounts_.emplace(std::move(prefix), std::move(handler));
+void HttpRouter::MountSameOrigin(std::string prefix, ExchangeHandler handler,
+                                 std::string cors_path) {
+  same_origin_mounts_.emplace(std::move(prefix),
+                              SameOriginMount{std::move(handler), std::move(cors_path)});
 }
 
-const HttpRouter::ExchangeHandler* HttpRouter::FindSameOriginMount(const std::string& path) const {
-  for (const auto& [prefix, handler] : same_origin_mounts_) {
-    if (path.starts_with(prefix) || path + "/" == prefix) return &handler;
+const HttpRouter::SameOriginMount* HttpRouter::FindSameOriginMount(const std::string& path) const {
+  for (const auto& [prefix, mount] : same_origin_mounts_) {
+    if (path.starts_with(prefix) || path + "/" == prefix) return &mount;
   }
   return nullptr;
 }
@@ -160,16 +162,17 @@ void HttpRouter::Handle(std::shared_ptr<http::Exchange> exchange) const {
     exchange->Respond(http::TextReply(421, refusal));
     return;
   }
-  if (const ExchangeHandler* mounted = FindSameOriginMount(request.path)) {
-    (*mounted)(std::move(exchange));
-    return;
-  }
-  if (policy_) {
+  const SameOriginMount* const same_origin = FindSameOriginMount(request.path);
+  if (policy_ && (same_origin == nullptr || request.path == same_origin->cors_path)) {
     exchange->AddHeaders(policy_->CorsHeaders(request));
     if (request.method == "OPTIONS") {
       exchange->Respond(http::Reply());
       return;
     }
+  }
+  if (same_origin != nullptr) {
+    same_origin->handler(std::move(exchange));
+    return;
   }
   const std::string path = Renamed(request.path);
   if (const std::string canonical = Canonical(path); canonical != path) {

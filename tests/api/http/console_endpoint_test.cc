@@ -54,14 +54,24 @@ TEST_F(ConsoleEndpointTest, IsAbsentByDefault) {
 
 TEST_F(ConsoleEndpointTest, OtherSitesCannotReadItsResponses) {
   StartFrontEnd();
-  for (const char* const line : {"GET /ui", "GET /ui/", "GET /ui/config", "OPTIONS /ui/diagnose",
-                                 "POST /ui/diagnose", "GET /ui/../version"}) {
+  for (const char* const line : {"GET /ui", "GET /ui/", "GET /ui/config", "OPTIONS /ui/config",
+                                 "POST /ui/diagnose/../config", "GET /ui/../version"}) {
     const std::string response = Fetch(line, "Origin: http://other.example\r\n");
     EXPECT_THAT(response, Not(HasSubstr("Access-Control-"))) << line;
     EXPECT_THAT(response, HasSubstr("frame-ancestors 'none'")) << line;
   }
   EXPECT_THAT(Fetch("GET /version"), HasSubstr("Access-Control-Allow-Origin: *"));
   EXPECT_THAT(Fetch("GET /uix"), Not(HasSubstr("frame-ancestors")));
+}
+
+TEST_F(ConsoleEndpointTest, TheDiagnosisFollowsTheCorsPolicy) {
+  options_.cors_origins = {"http://member:2379"};
+  StartFrontEnd();
+  for (const char* const line : {"OPTIONS /ui/diagnose", "POST /ui/diagnose"}) {
+    EXPECT_THAT(Fetch(line, "Origin: http://member:2379\r\n"),
+                HasSubstr("Access-Control-Allow-Origin: http://member:2379\r\n"));
+    EXPECT_THAT(Fetch(line, "Origin: http://other.example\r\n"), Not(HasSubstr("Access-Control-")));
+  }
 }
 
 TEST_F(ConsoleEndpointTest, ThePageMayCallTheMembers) {
