@@ -254,6 +254,7 @@ void RaftLoop::Handle(Received& received) {
 void RaftLoop::Handle(WalStage::Durable& durable) {
   FAILPOINT(raftAfterSave);
   disk_stall_.Finished(durable.acks.size());
+  if (!durable.committed.empty()) output_.apply(std::move(durable.committed));
   for (raft::SnapshotPtr& snapshot : durable.snapshots) output_.install(std::move(snapshot));
   if (!durable.snapshots.empty()) FAILPOINT(raftBeforeApplySnap);
   for (raft::AppendAck& ack : durable.acks) node_.OnAppended(std::move(ack));
@@ -395,11 +396,6 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
     // A leader can serve ReadIndex requests only after committing the first entry of its term.
     if (entry.data.empty() && entry.term == node_.term()) retry_reads_ = true;
   }
-  // After a power loss, an older commit index would bring back the former members and their quorum.
-  if (conf_change_under_way_ >= entries.front().index) {
-    FlushDeferred();
-    output_.append({.force_sync = true});
-  }
   retention_.Add(entries);
   if (retry_reads_) RequestReadIndex(options_.clock->Now());
   handed_out_ = entries.back().index;
@@ -408,7 +404,11 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
   }
   // Set the flag before the apply stage can report the change.
   if (conf_change_under_way_ != Index(0)) waits_for_applied_.store(true);
-  output_.apply(std::move(entries));
+  if (conf_change_under_way_ < entries.front().index) return output_.apply(std::move(entries));
+  // A membership change waits until its commit index is durable, or a power loss would bring back
+  // the former members and their quorum. Raft delivers no later entries meanwhile (rules 6 and 7).
+  FlushDeferred();
+  output_.append({.committed = std::move(entries)});
 }
 
 // Compacts and evicts applied entries. A follower receives a snapshot if it needs compacted

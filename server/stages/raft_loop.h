@@ -216,9 +216,9 @@ class RaftLoop : public Stage {
   LogRetention retention_;
   // The commit index when this member became the leader of a single-member cluster, otherwise 0.
   Index alone_since_;
-  Index handed_out_;  // The last entry passed to the apply stage.
+  Index handed_out_;  // The last entry that is on its way to the apply stage, or has reached it.
   Index noted_applied_;
-  Index conf_change_under_way_;  // Passed to the apply stage but not yet applied; 0 if none.
+  Index conf_change_under_way_;                    // Handed out but not yet applied; 0 if none.
   std::vector<raft::Message> messages_held_back_;  // Held until that change is applied.
 
   // Written by the loop, read by any.

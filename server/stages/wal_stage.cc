@@ -206,7 +206,6 @@ void WalStage::Write(Append append, Durable* done) {
   CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
              "failed to write the WAL");
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
-  if (append.force_sync && !CheckWrite(wal_->Sync(), "failed to sync the WAL")) return;
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;
     // Once the snapshot record is synced, the earlier segments can be released.
@@ -218,15 +217,17 @@ void WalStage::Write(Append append, Durable* done) {
   }
   for (raft::AppendAck& ack : append.acks) done->acks.push_back(std::move(ack));
   for (raft::Message& message : append.messages) done->messages.push_back(std::move(message));
+  for (LogEntry& entry : append.committed) done->committed.push_back(std::move(entry));
 }
 
 void WalStage::Finish(Durable* done) {
-  const Status written = wal_->must_sync() ? wal_->Sync() : wal_->Write();
+  const bool has_committed = !done->committed.empty();
+  const Status written = wal_->must_sync() || has_committed ? wal_->Sync() : wal_->Write();
   if (!CheckWrite(written, "failed to sync the WAL")) return;
   if (unsynced_ != Index(0)) {
     timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
   }
-  if (!done->acks.empty()) output_.on_durable(std::move(*done));
+  if (!done->acks.empty() || has_committed) output_.on_durable(std::move(*done));
   *done = {};
 }
 

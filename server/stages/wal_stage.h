@@ -57,7 +57,8 @@ class WalStage : public Stage {
     std::optional<HardState> hard_state;
     std::vector<raft::Message> messages;  // To be sent once the write is durable.
     std::vector<raft::AppendAck> acks;
-    bool force_sync = false;  // Requests a sync even if only the commit index has changed.
+    // Entries that may be applied only once the commit index is durable. They cause a sync.
+    std::vector<LogEntry> committed;
   };
   // A snapshot of this member's state, which is already durable in the store. Neither the snapshot
   // nor the store needs the WAL before `release_to`. It is dropped if a later snapshot, possibly
@@ -74,6 +75,7 @@ class WalStage : public Stage {
     std::vector<raft::SnapshotPtr> snapshots;
     std::vector<raft::AppendAck> acks;
     std::vector<raft::Message> messages;
+    std::vector<LogEntry> committed;  // These precede `snapshots` in the log.
   };
   struct Output {
     std::function<void(Durable)> on_durable;

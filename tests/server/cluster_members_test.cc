@@ -65,6 +65,32 @@ TEST(MemberChangeTest, AnAppliedChangeSurvivesAPowerLoss) {
   EXPECT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
 }
 
+// An operator may destroy the removed member as soon as the request has succeeded.
+TEST(MemberChangeTest, AnAcknowledgedRemovalSurvivesAnImmediatePowerLoss) {
+  ClusterHarness cluster(2);
+  cluster.OpenAndWaitReady();
+  cluster.StepFor(std::chrono::seconds(10));
+  const size_t leader = cluster.leader();
+  const size_t follower = 1 - leader;
+  TestCall removal;
+  cluster.StallDisk(follower);
+  cluster.at(leader).ChangeMember({.kind = Kind::kRemove, .id = cluster.IdOf(follower)},
+                                  TimePoint::max(), &removal);
+  cluster.StepFor(std::chrono::milliseconds(50));
+  // The leader has the entry on its disk, which stalls before the entry is committed.
+  cluster.StallDisk(leader);
+  cluster.RepairDisk(follower);
+  cluster.StepFor(std::chrono::milliseconds(50));
+  EXPECT_FALSE(removal.done());
+  cluster.RepairDisk(leader);
+  ASSERT_TRUE(cluster.StepUntil([&] { return removal.done(); }));
+  ASSERT_EQ(removal.error, Error::kOk);
+  cluster.Crash(follower);
+  cluster.Crash(leader);
+  ASSERT_OK(cluster.Open(leader));
+  EXPECT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
+}
+
 // Raft accepts one configuration change at a time, and silently drops any others.
 TEST(MemberChangeTest, ChangesAtTheLeaderWaitForEachOther) {
   ClusterHarness cluster(3);

@@ -60,10 +60,14 @@ class RaftLoopTest : public testing::Test {
     StepAll();
   }
   void FinishWrites() {
+    while (!writes_.empty()) FinishQueuedWrites();  // A completion can cause another write.
+  }
+  void FinishQueuedWrites() {
     WalStage::Durable durable;
     for (WalStage::Append& write : std::exchange(writes_, {})) {
       for (raft::AppendAck& ack : write.acks) durable.acks.push_back(std::move(ack));
       for (raft::Message& message : write.messages) durable.messages.push_back(std::move(message));
+      for (LogEntry& entry : write.committed) durable.committed.push_back(std::move(entry));
     }
     loop_.OnDurable(std::move(durable));
     StepAll();
@@ -207,6 +211,22 @@ TEST_F(RaftLoopTest, MembershipChangeTakesEffectBeforeItsIndexIsApplied) {
   loop_.Run([&voters](raft::RawNode& node) { voters = node.conf_state().voters_size(); });
   StepAll();
   EXPECT_EQ(voters, 2u);
+}
+
+TEST_F(RaftLoopTest, MembershipChangeIsAppliedOnlyAfterItsCommitIndexIsDurable) {
+  raftpb::ConfChange change;
+  change.set_type(raftpb::ConfChangeRemoveNode);
+  change.set_node_id(kThird.value());
+  Append(0, {{.type = EntryType::kConfChange, .data = SharedBytes(change.SerializeAsString())}, {}},
+         0);
+  FinishWrites();
+  Append(2, {}, 2);
+  EXPECT_EQ(handed_out_, 0u);
+  ASSERT_FALSE(writes_.empty());
+  ASSERT_TRUE(writes_[0].hard_state.has_value());
+  EXPECT_EQ(writes_[0].hard_state->commit, Index(2));
+  FinishWrites();
+  EXPECT_EQ(handed_out_, 1u);
 }
 
 TEST_F(RaftLoopTest, SendsOnlyTheLastOfTheDeferredResponses) {
