@@ -53,6 +53,7 @@ kvorum_library(kvorum_base
     threads/wakeup_batch.cc
     threads/worker_pool.cc
     types.cc
+    url_credentials.cc
     utf8.cc
   DEPS
     absl::status absl::statusor absl::synchronization absl::strings

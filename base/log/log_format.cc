@@ -10,6 +10,7 @@
 #include "base/go/go_duration.h"
 #include "base/json_string.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 
 namespace kvorum::log {
 namespace {
@@ -23,6 +24,10 @@ std::string_view LevelName(Level level) { return kLevelNames[static_cast<int>(le
 
 void AppendString(std::string* out, std::string_view text) {
   AppendJsonString(out, text, JsonDialect::kZap);
+}
+
+void AppendMaskedString(std::string* out, std::string_view text) {
+  AppendString(out, MaskUrlCredentials(text));
 }
 
 void AppendDouble(std::string* out, double v) {
@@ -85,7 +90,7 @@ struct AppendValue {
   void operator()(int64_t v) const { StrAppend(out, v); }
   void operator()(uint64_t v) const { StrAppend(out, v); }
   void operator()(double v) const { AppendDouble(out, v); }
-  void operator()(std::string_view v) const { AppendString(out, v); }
+  void operator()(std::string_view v) const { AppendMaskedString(out, v); }
   void operator()(Duration v) const { AppendString(out, FormatGoDuration(v)); }
   void operator()(WallTime v) const {
     out->push_back('"');
@@ -96,7 +101,7 @@ struct AppendValue {
     out->push_back('[');
     for (size_t i = 0; i < v.size(); ++i) {
       if (i > 0) out->append(punctuation.comma);
-      AppendString(out, v[i]);
+      AppendMaskedString(out, v[i]);
     }
     out->push_back(']');
   }
@@ -153,11 +158,11 @@ std::string FormatPayload(LineFormat format, std::string_view msg, Fields fields
   std::string payload;
   if (format == LineFormat::kJson) {
     payload = "\"msg\":";
-    AppendString(&payload, msg);
+    AppendMaskedString(&payload, msg);
     for (const Field& field : fields) AppendField(&payload, field.key, field.value);
     if (!stack.empty()) AppendField(&payload, "stacktrace", stack);
   } else {
-    payload = msg;
+    payload = MaskUrlCredentials(msg);
     if (fields.size() > 0) StrAppend(&payload, "\t", FormatFields(fields));
     if (!stack.empty()) StrAppend(&payload, "\n", stack);
   }

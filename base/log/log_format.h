@@ -6,6 +6,9 @@
 //
 // spdlog messages have no fields, so a line is built in two steps. The caller renders the message,
 // the fields and the stack trace into a payload, and the sink's formatter adds the header.
+//
+// Peer and client URLs may contain passwords, and appear in many messages, fields and errors. The
+// credentials of every URL in a payload are therefore masked here (base/url_credentials.h).
 
 #include <string>
 #include <string_view>

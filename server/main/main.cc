@@ -23,6 +23,7 @@
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
 #include "base/random.h"
+#include "base/url_credentials.h"
 #include "mvcc/backend/corruption.h"
 #include "server/apply/quota.h"
 #include "server/auth/token_provider.h"
@@ -196,7 +197,8 @@ int ReportCheck(const server::flags::Outcome& outcome) {
     std::puts("The configuration is valid.");
     return EXIT_SUCCESS;
   }
-  std::fprintf(stderr, "The configuration is invalid: %s\n", std::string(status.message()).c_str());
+  std::fprintf(stderr, "The configuration is invalid: %s\n",
+               MaskUrlCredentials(ToStd(status.message())).c_str());
   return EXIT_FAILURE;
 }
 
@@ -328,7 +330,7 @@ int Main(int argc, char** argv) {
   const server::flags::Outcome outcome =
       server::flags::Parse(std::vector<std::string>(argv, argv + argc));
   std::fputs(outcome.out.c_str(), stdout);
-  std::fputs(outcome.err.c_str(), stderr);
+  std::fputs(MaskUrlCredentials(outcome.err).c_str(), stderr);
   if (outcome.check_config) return ReportCheck(outcome);
   if (!outcome.config) return outcome.exit_code;
   const server::Config& config = *outcome.config;

@@ -38,6 +38,7 @@ kvorum_test(base_test
     threads/start_thread_test.cc
     threads/wakeup_batch_test.cc
     threads/worker_pool_test.cc
+    url_credentials_test.cc
     utf8_test.cc
     varint_test.cc
   DEPS kvorum_base kvorum_testing nlohmann_json::nlohmann_json

@@ -93,6 +93,16 @@ TEST_F(CheckConfigTest, ChecksTheAuditLogWithoutCreatingIt) {
   EXPECT_TRUE(std::filesystem::is_empty(output_.path()));
 }
 
+TEST_F(CheckConfigTest, PrintsNoPasswordOfAUrl) {
+  const std::string url = "http://anna:secret@127.0.0.1:2380";
+  for (const Args& args : {Args{"--listen-peer-urls=" + url + "/path"},
+                           Args{"--listen-peer-urls=" + url, "--listen-client-urls=" + url}}) {
+    const CommandResult result = Check(args);
+    EXPECT_EQ(result.exit_code, 1);
+    EXPECT_THAT(result.err, AllOf(HasSubstr("http://***@127.0.0.1"), Not(HasSubstr("secret"))));
+  }
+}
+
 TEST_F(CheckConfigTest, PassesWhileAMemberHoldsThePortsAndTheData) {
   const Member member({.data_dir = data_});
   ExpectValid({"--listen-client-urls=http://" + member.endpoint()});

@@ -44,6 +44,20 @@ TEST(ConsoleFormatTest, FieldsAreSpacedJson) {
             "\n");
 }
 
+TEST(LogPayloadTest, MasksUrlCredentialsInMessagesFieldsListsAndErrors) {
+  const std::string url = "http://anna:secret@a:2380";
+  const std::vector<std::string> urls = {url};
+  const Status error = absl::UnavailableError(url + "/version: refused");
+  const Fields fields = {{"address", url}, {"urls", urls}, {"error", error}};
+  EXPECT_EQ(FormatPayload(LineFormat::kJson, url, fields),
+            R"("msg":"http://***@a:2380","address":"http://***@a:2380",)"
+            R"("urls":["http://***@a:2380"],"error":"http://***@a:2380/version: refused")");
+  EXPECT_EQ(FormatPayload(LineFormat::kConsole, url, fields),
+            "http://***@a:2380\t"
+            R"({"address": "http://***@a:2380", "urls": ["http://***@a:2380"], )"
+            R"("error": "http://***@a:2380/version: refused"})");
+}
+
 TEST(ConsoleFormatTest, PrintsTheStackOnSeparateLines) {
   EXPECT_EQ(Console({.msg = "m", .stack = "f\ng"}), "main/main.cc:12\tm\nf\ng\n");
 }
