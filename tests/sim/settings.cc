@@ -85,7 +85,8 @@ Settings Settings::From(Draw& draw) {
   settings.fault_interval = draw.OneOf<Duration>({400ms, 1s, 2s});
   if (draw.OneIn(4)) {
     settings.config.auto_join = true;
-    // With tiny limits the clients can outrun a learner, which is then rightly not promoted.
+    // Learners join one after another, and each may need the whole Raft log. With tiny limits that
+    // takes one round trip per entry, which exceeds the liveness timeout even without clients.
     const server::LogBounds defaults;
     settings.config.log_bounds.inflight_bytes = defaults.inflight_bytes;
     settings.config.log_bounds.message_bytes = defaults.message_bytes;
