@@ -22,6 +22,7 @@ namespace {
 constexpr Duration kAwaitPollInterval = std::chrono::milliseconds(50);
 // The limit for each of the steps after the faults have stopped.
 constexpr Duration kLivenessTimeout = std::chrono::seconds(120);
+constexpr Duration kLivenessPeriod = kLivenessTimeout / 4;
 
 class Simulation {
  public:
@@ -148,16 +149,34 @@ class Simulation {
     return converged;
   }
 
-  bool WaitUntil(const std::function<bool()>& condition) {
-    const Duration deadline = scheduler_.Now() + kLivenessTimeout;
+  // Returns the number of entries between the members that have applied the most and the fewest.
+  uint64_t Lag() {
+    const std::vector<Node*> nodes = cluster_.ActiveNodes();
+    const auto [last, first] = std::ranges::minmax(nodes, {}, &Node::applied);
+    return first->applied().value() - last->applied().value();
+  }
+
+  bool WaitFor(Duration timeout, const std::function<bool()>& condition) {
+    const Duration deadline = scheduler_.Now() + timeout;
     while (!condition()) {
       if (scheduler_.Now() > deadline) return false;
-      if (scheduler_.Now() > deadline - kLivenessTimeout * 3 / 4 && settings_.LimitsReplication()) {
-        workload_.Throttle();
-      }
       scheduler_.Sleep(kAwaitPollInterval);
     }
     return true;
+  }
+
+  // Returns false after the liveness timeout. With tiny replication limits, a member may receive
+  // only one entry per round trip. The clients then slow down after the first period, and the wait
+  // continues for as long as each period reduces the lag.
+  bool WaitUntil(const std::function<bool()>& condition) {
+    const bool limited = settings_.LimitsReplication();
+    for (Duration waited = kLivenessPeriod;; waited += kLivenessPeriod) {
+      const uint64_t former_lag = Lag();
+      if (WaitFor(kLivenessPeriod, condition)) return true;
+      if (limited) workload_.Throttle();
+      const bool catching_up = limited && Lag() < former_lag;
+      if (waited >= kLivenessTimeout && !catching_up) return false;
+    }
   }
 
   void Await(std::string_view problem, const std::function<bool()>& condition) {
