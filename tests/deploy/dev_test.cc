@@ -57,6 +57,21 @@ TEST_F(DevTest, ListsRequirementsAndBuildsWithoutAptOnUnknownSystem) {
                     Not(HasSubstr("apt-get"))));
 }
 
+TEST_F(DevTest, UpAddsTheConsoleAndAnAuditLogUnlessTheUserDecides) {
+  std::filesystem::create_directories(dir_.path() + "/build/release/console/bundle");
+  Fake("build/release/kvorum", R"(echo "<$*>")");
+  Fake("curl", "exit 1");
+  const auto up = [this](const std::string& flags) { return Dev("debian", "12", "up " + flags); };
+  EXPECT_THAT(up(""), HasSubstr("<--data-dir ./data --audit-log ./data/audit/audit.log>"));
+
+  Fake("build/release/console/bundle/console.js", "");
+  EXPECT_THAT(up(""), HasSubstr("audit.log --enable-console>"));
+  EXPECT_THAT(up("--data-dir=d"), HasSubstr("<--enable-console --data-dir=d>"));
+  EXPECT_THAT(up("--audit-log=a -enable-grpc-gateway=false"),
+              HasSubstr("<--data-dir ./data --audit-log=a -enable-grpc-gateway=false>"));
+  EXPECT_THAT(up("--config-file c"), HasSubstr("<--config-file c>"));
+}
+
 TEST_F(DevTest, NamesPackageThatTheReleaseLacks) {
   EXPECT_THAT(Dev("debian", "13", "fmt"), AllOf(HasSubstr("needs the package clang-format-14"),
                                                 Not(HasSubstr("apt-get install"))));

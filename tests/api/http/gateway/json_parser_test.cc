@@ -195,7 +195,7 @@ TEST(JsonParserTest, ErrorsIncludeTheLocation) {
 
 std::string Nested(int txns) {
   std::string json = R"({"success":[{"request_range":{"key":"YQ=="}}]})";
-  for (int i = 1; i < txns; ++i) json = R"({"success":[{"request_txn":)" + json + "}]}";
+  for (int i = 1; i < txns; ++i) json = StrCat(R"({"success":[{"request_txn":)", json, "}]}");
   return json;
 }
 
