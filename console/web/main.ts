@@ -22,12 +22,12 @@ function missingSession(): HTMLElement {
 }
 
 async function main(root: HTMLElement): Promise<void> {
-  startTheme();
   // A new link of the proxy differs from this page's URL only in its fragment.
   addEventListener("hashchange", () => {
     if (location.hash.startsWith("#token=")) reload();
   });
   try {
+    startTheme();
     await new Application(root, new Client(await connectToHost())).start();
   } catch (error) {
     const state = error instanceof NoProxySession ? missingSession() : failure(error, reload);

@@ -1,6 +1,7 @@
 // Client calls the cluster's public API as the user. It renews an expired token, and fails over to
 // another member when the current one cannot serve.
 
+import { sleep } from "../lib/async";
 import { Credentials } from "./credentials";
 import { ApiError, Code, hasCode, isEtcdError, isTemporary, needsLogin } from "./errors";
 import type { Host } from "./host";
@@ -19,11 +20,14 @@ export class Client {
 
   /** The endpoints to try, the best first. */
   private endpoints: readonly string[];
+  /** The endpoints that the user has chosen, or at which a member of this cluster has responded. */
+  private readonly verified: Set<string>;
   private renewal: Promise<void> | undefined;
   private renewedAt = -Infinity;
 
   constructor(readonly host: Host) {
     this.endpoints = [...new Set([...host.endpoints, ...host.peers])];
+    this.verified = new Set(host.endpoints);
   }
 
   /** The endpoint that serves the next request. */
@@ -31,19 +35,18 @@ export class Client {
     return this.endpoints[0] ?? "";
   }
 
-  /** Moves the endpoints to the front of the failover order. */
-  prefer(endpoints: readonly string[]): void {
-    this.endpoints = [...new Set([...endpoints, ...this.endpoints])];
+  /**
+   * Moves endpoints of this cluster to the front of the failover order, and drops the unverified
+   * ones. From the browser's host, an advertised URL such as localhost can lead to another cluster.
+   */
+  useVerified(endpoints: readonly string[]): void {
+    for (const endpoint of endpoints) this.verified.add(endpoint);
+    this.prefer(endpoints);
+    this.endpoints = this.endpoints.filter((endpoint) => this.verified.has(endpoint));
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    const options = { body: { name, password }, requireLeader: true };
-    const { token } = await this.withFailover((endpoint) =>
-      sendTo(this.host, endpoint, "/v3/auth/authenticate", options, (response) =>
-        readJson<Responses["auth/authenticate"]>(response),
-      ),
-    );
-    this.credentials.set(name, password, token);
+    this.credentials.set(name, password, await this.authenticate(name, password));
   }
 
   /** Runs an RPC on any member. The request must be safe to repeat. */
@@ -107,6 +110,7 @@ export class Client {
   /** Tries each endpoint in turn, while its failure is one that another member may not have. */
   async withFailover<T>(attempt: (endpoint: string) => Promise<T>, rpc = ""): Promise<T> {
     const errors: unknown[] = [];
+    let rejectedToken: string | undefined;
     for (const endpoint of this.endpoints) {
       try {
         const result = await attempt(endpoint);
@@ -118,12 +122,30 @@ export class Client {
         const isLearner = isEtcdError(error, "rpc not supported for learner");
         if (!isTemporary(error) && !lacksRpc && !isLearner && !needsLogin(error)) throw error;
         errors.push(error);
+        if (needsLogin(error)) rejectedToken = this.credentials.token;
+        // Another member may accept a token, but all of them require one.
+        if (rejectedToken === "") break;
       }
     }
-    const loginError = errors.find(needsLogin);
-    if (loginError !== undefined) this.onLoginNeeded?.();
+    // The user may have logged in while the later attempts ran.
+    if (rejectedToken === this.credentials.token) this.onLoginNeeded?.();
     // An error of a member says more than a failure to connect.
-    throw loginError ?? errors.find((error) => !isTemporary(error)) ?? errors[0];
+    throw errors.find(needsLogin) ?? errors.find((error) => !isTemporary(error)) ?? errors[0];
+  }
+
+  private prefer(endpoints: readonly string[]): void {
+    this.endpoints = [...new Set([...endpoints, ...this.endpoints])];
+  }
+
+  /** Returns a new token. */
+  private async authenticate(name: string, password: string): Promise<string> {
+    const options = { body: { name, password }, requireLeader: true };
+    const { token } = await this.withFailover((endpoint) =>
+      sendTo(this.host, endpoint, "/v3/auth/authenticate", options, (response) =>
+        readJson<Responses["auth/authenticate"]>(response),
+      ),
+    );
+    return token;
   }
 
   private async withToken<T>(attempt: (token: string) => Promise<T>): Promise<T> {
@@ -133,26 +155,35 @@ export class Client {
     } catch (error) {
       if (!needsLogin(error)) throw error;
       if (token === this.credentials.token) await this.renewToken();
-      if (token === this.credentials.token) throw error;
+      if ([token, ""].includes(this.credentials.token)) throw error;
       return attempt(this.credentials.token);
     }
   }
 
   /** Concurrent requests share one login. The token stays as it is if none is possible. */
   private renewToken(): Promise<void> {
-    const { user, password } = this.credentials;
-    const isDue = performance.now() - this.renewedAt >= MIN_RENEWAL_INTERVAL_MS;
-    if (this.renewal === undefined && password !== undefined && isDue) {
-      this.renewal = this.logIn(user, password)
-        .catch((error: unknown) => {
-          if (isTemporary(error)) throw error;
-          this.credentials.password = undefined;
-        })
-        .finally(() => {
-          this.renewal = undefined;
-          this.renewedAt = performance.now();
-        });
+    this.renewal ??= this.logInAgain().finally(() => {
+      this.renewal = undefined;
+    });
+    return this.renewal;
+  }
+
+  private async logInAgain(): Promise<void> {
+    const { credentials } = this;
+    const { user, password, token } = credentials;
+    if (password === undefined) return;
+    // The user may log out, or log in again, before the response arrives.
+    const isCurrent = () => credentials.token === token;
+    const pauseMs = this.renewedAt + MIN_RENEWAL_INTERVAL_MS - performance.now();
+    if (pauseMs > 0) await sleep(pauseMs);
+    try {
+      const renewed = await this.authenticate(user, password);
+      if (isCurrent()) credentials.set(user, password, renewed);
+    } catch (error) {
+      if (isTemporary(error)) throw error;
+      if (isCurrent()) credentials.password = undefined;
+    } finally {
+      this.renewedAt = performance.now();
     }
-    return this.renewal ?? Promise.resolve();
   }
 }

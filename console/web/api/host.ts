@@ -43,7 +43,7 @@ function originOf(url: string): string {
 function memberHost({ version, origins }: Config): Host {
   // A reverse proxy may serve the member under a path.
   const self = new URL("..", location.href).href.slice(0, -1);
-  const peers = origins.map(originOf);
+  const peers = origins.map(originOf).filter((origin) => origin !== "");
   return {
     kind: "member",
     version,

@@ -51,7 +51,8 @@ export class Shell {
   private readonly health = h("div");
   private readonly banner = h("div.banner");
   private readonly outlet = h("div.outlet");
-  private readonly main = h("main", { tabindex: -1 }, this.banner, this.outlet);
+  /** It scrolls, so a keyboard must reach it even if the view has no control. */
+  private readonly main = h("main", { tabindex: 0 }, this.banner, this.outlet);
   private current: { name: string; view: View; scope: AbortController } | undefined;
 
   /** `logOut` is undefined if the user has not logged in through this page. */

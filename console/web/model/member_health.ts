@@ -1,7 +1,7 @@
 // The state that a member exposes without a login and without a quorum.
 
 import type { Client } from "../api/client";
-import { messageOf } from "../api/errors";
+import { ApiError, Code, messageOf } from "../api/errors";
 import { Metrics } from "../lib/prometheus";
 
 export interface MemberHealth {
@@ -24,13 +24,18 @@ async function readProblem(client: Client, endpoint: string, signal: AbortSignal
   }
 }
 
-/** Reads the member that serves the client's requests. */
+/** Reads a member that has a leader, since a login would fail over to it, or else any member. */
 export async function readMemberHealth(client: Client, signal: AbortSignal): Promise<MemberHealth> {
-  const { endpoint, text } = await client.withFailover(async (candidate) => ({
-    endpoint: candidate,
-    text: await client.fetchText(candidate, "/metrics", { signal, timeoutMs: TIMEOUT_MS }),
-  }));
-  const metrics = new Metrics(text);
-  const problem = await readProblem(client, endpoint, signal);
-  return { endpoint, problem, metrics, hasLeader: metrics.sum("etcd_server_has_leader") === 1 };
+  const scrape = async (endpoint: string) => {
+    const text = await client.fetchText(endpoint, "/metrics", { signal, timeoutMs: TIMEOUT_MS });
+    const metrics = new Metrics(text);
+    return { endpoint, metrics, hasLeader: metrics.sum("etcd_server_has_leader") === 1 };
+  };
+  const scrapeIfLed = async (endpoint: string) => {
+    const member = await scrape(endpoint);
+    if (!member.hasLeader) throw new ApiError(Code.unavailable, "no leader");
+    return member;
+  };
+  const member = await client.withFailover(scrapeIfLed).catch(() => client.withFailover(scrape));
+  return { ...member, problem: await readProblem(client, member.endpoint, signal) };
 }

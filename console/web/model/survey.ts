@@ -61,7 +61,7 @@ export class Survey {
     const serving = responded.filter(({ status, read_error }) => isVoting(status) && !read_error);
     const isChosen = ({ endpoint }: Observation) => this.client.host.endpoints.includes(endpoint);
     const order = [...serving.filter(isChosen), ...serving, ...responded];
-    this.client.prefer(order.map(({ endpoint }) => endpoint));
+    this.client.useVerified(order.map(({ endpoint }) => endpoint));
     const body = { members, list_error: listError, committed: first.raftIndex };
     return { report: await this.diagnose(body, signal), revision: int(first.header.revision) };
   }

@@ -2,6 +2,7 @@
 //
 // URL parameter: `page`, for both lists.
 
+import { isEtcdError } from "../api/errors";
 import type { Permission } from "../api/messages";
 import { type Params, href, keyHref } from "../app/routes";
 import type { Context, View } from "../app/view";
@@ -29,12 +30,12 @@ const PERMISSION_NAMES = { READ: "read", WRITE: "write", READWRITE: "read and wr
 
 interface User {
   readonly name: string;
-  readonly roles: readonly string[];
+  readonly roles: readonly string[] | undefined;
 }
 
 interface Role {
   readonly name: string;
-  readonly permissions: readonly Permission[];
+  readonly permissions: readonly Permission[] | undefined;
 }
 
 function keysOf(permission: Permission): Content {
@@ -53,7 +54,7 @@ function keysOf(permission: Permission): Content {
 function permissionsOf({ name, permissions }: Role): Content {
   if (name === "root")
     return h("div.permission", {}, badge("full access", "warning"), "all keys, and administration");
-  if (permissions.length === 0) return muted("none");
+  if (!permissions?.length) return muted(permissions ? "none" : "unknown");
   return permissions.map((permission) => {
     const { permType = "READ" } = permission;
     const type = badge(PERMISSION_NAMES[permType], permType === "READ" ? undefined : "info");
@@ -67,8 +68,8 @@ const USER_COLUMNS: readonly Column<User>[] = [
     title: "Roles",
     kind: "main",
     cell: ({ roles }) =>
-      roles.length === 0
-        ? muted("none")
+      !roles?.length
+        ? muted(roles ? "none" : "unknown")
         : h(
             "div.badges",
             {},
@@ -81,6 +82,13 @@ const ROLE_COLUMNS: readonly Column<Role>[] = [
   { title: "Role", cell: ({ name }) => h("strong.name", {}, nameText(name)) },
   { title: "Permissions", kind: "main", cell: permissionsOf },
 ];
+
+/** A listed name may have been deleted since, or be invalid UTF-8, which JSON cannot express. */
+function unlessMissing(error: unknown): undefined {
+  if (isEtcdError(error, "user name not found") || isEtcdError(error, "role name not found"))
+    return;
+  throw error;
+}
 
 async function loadPage({ client, access, signal }: Context, page: number): Promise<Content> {
   const options = { signal, requireLeader: true };
@@ -104,12 +112,12 @@ async function loadPage({ client, access, signal }: Context, page: number): Prom
   const pageOf = (names: readonly string[]) =>
     names.slice((page - 1) * PAGE_NAMES, page * PAGE_NAMES);
   const users = await mapConcurrently(pageOf(userNames), async (name) => {
-    const { roles = [] } = await client.call("auth/user/get", { name }, options);
-    return { name, roles };
+    const user = await client.call("auth/user/get", { name }, options).catch(unlessMissing);
+    return { name, roles: user && (user.roles ?? []) };
   });
   const roles = await mapConcurrently(pageOf(roleNames), async (name) => {
-    const { perm = [] } = await client.call("auth/role/get", { role: name }, options);
-    return { name, permissions: perm };
+    const role = await client.call("auth/role/get", { role: name }, options).catch(unlessMissing);
+    return { name, permissions: role && (role.perm ?? []) };
   });
   const pageLink = (label: string, target: number) =>
     h("a.button", { href: href("access", { page: String(target) }) }, label);

@@ -79,8 +79,14 @@ function rateColumns(total: Rates, order: Order): Column<{ rates: Rates }>[] {
 }
 
 const WATCHER_COLUMNS: readonly Column<Activity["slowWatchers"][number]>[] = [
-  { title: "Client", cell: ({ client }) => clientText(client) },
-  { title: "Member", cell: ({ member }) => nameText(member) },
+  {
+    title: "Client",
+    kind: "main",
+    cell: ({ client, member }) => [
+      clientText(client),
+      h("div.muted.small", {}, "on member ", nameText(member)),
+    ],
+  },
   { title: "Next key", kind: "main", cell: ({ key }) => keyText(fromBase64(key)) },
   { title: "Revisions behind", kind: "number", cell: (w) => count(int(w.revisions_behind)) },
   { title: "Queued", kind: "number", cell: (w) => size(int(w.queued_bytes)) },

@@ -71,7 +71,6 @@ export function loginPage(client: Client, signal: AbortSignal, done: () => void)
   const form = loginForm(client, "", done);
   const step = async () => {
     const health = await readMemberHealth(client, signal);
-    // Another member may have a quorum, and the login would fail over to it.
     render(
       outage,
       !health.hasLeader && [

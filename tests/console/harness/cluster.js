@@ -63,9 +63,10 @@ class Cluster {
   }
 
   async start() {
-    const { size = 3, etcd, tls, auth, backup } = this.#options;
+    const { size = 3, names = [], etcd, tls, auth, backup } = this.#options;
     for (let i = 1; i <= size; i++) {
-      this.members.push(await Member.create(`m${i}`, path.join(this.directory, `m${i}`), tls));
+      const directory = path.join(this.directory, `m${i}`);
+      this.members.push(await Member.create(names[i - 1] ?? `m${i}`, directory, tls));
     }
     if (tls) this.#certs("init", ...this.members.map(({ name }) => `${name}=127.0.0.1`));
     if (backup) fs.mkdirSync(path.join(this.directory, "backup"));
@@ -159,6 +160,7 @@ class Cluster {
 
 // Returns a healthy cluster, which the caller stops. All options are optional:
 //   size             The number of members (default 3).
+//   names            The members' names (default m1, m2 and so on).
 //   etcd             Runs Debian's etcd instead of kvorum.
 //   console          false omits --enable-console.
 //   auth             Enables authentication with {roles, users}; see enableAuth.

@@ -80,7 +80,7 @@ export function treemap(whole: Part, signal: AbortSignal): HTMLElement {
   const tiles = h("div", { "aria-hidden": "true" });
   const element = h(
     "div.treemap",
-    { role: "img", "aria-label": "Treemap of space by prefix" },
+    { role: "group", "aria-label": "Treemap of space by prefix" },
     tiles,
   );
   const observer = new ResizeObserver(() => {

@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { launchBrowser } from "../harness/browser.js";
+import { base64 } from "../harness/client.js";
+import { startCluster } from "../harness/cluster.js";
+import {
+  assertUsable,
+  eventually,
+  goTo,
+  hostileKey,
+  link,
+  openConsole,
+  seeText,
+  tableRows,
+} from "../harness/console_page.js";
+
+const LOCK = hostileKey("/locks/");
+const VALUE = hostileKey("");
+// The IDs are hexadecimal. The queue's order is neither that of the IDs nor that of the keys.
+const CONTENDERS = ["b", "c", "a"];
+const LARGE = "1";
+// A number of JavaScript cannot hold this ID.
+const HIGHEST = "7fffffffffffffff";
+const EMPTY_LEASES = 25;
+const SERVICE_KEYS = Array.from({ length: 120 }, (_, i) => `/services/${100 + i}`);
+
+const decimal = (id) => BigInt(`0x${id}`).toString();
+const queue = (page) => tableRows(page, "Contenders", "Position", "Lease");
+const keys = async (page) => (await tableRows(page, "Keys of the lease", "Key")).flat();
+
+describe("the leases view", () => {
+  let cluster, browser;
+  before(async () => {
+    const roles = { locks: [{ type: "READ", prefix: "/locks/" }] };
+    cluster = await startCluster({ auth: { roles, users: { bob: ["locks"] } } });
+    const client = cluster.client();
+    const empty = Array.from({ length: EMPTY_LEASES }, (_, i) => (0x100 + i).toString(16));
+    for (const id of [LARGE, ...CONTENDERS, ...empty, HIGHEST]) {
+      await client.call("lease/grant", { ID: decimal(id), TTL: 36_000 });
+    }
+    for (const id of CONTENDERS) {
+      await client.put(hostileKey("/locks/", `/${id}`).bytes, VALUE.bytes, decimal(id));
+    }
+    const put = (key) => ({ request_put: { key: base64(key), lease: decimal(LARGE) } });
+    await client.call("kv/txn", { success: SERVICE_KEYS.map(put) });
+    await client.put("/last", "", decimal(HIGHEST));
+    browser = await launchBrowser();
+  });
+  after(async () => {
+    await browser?.close();
+    await cluster?.stop();
+  });
+
+  test("lists the leases and their keys page by page", async (t) => {
+    const page = await openConsole(t, browser, cluster, { user: "root", route: "leases" });
+    await seeText(page, "30 leases, page 1 of 2");
+    const leases = () => tableRows(page, "Leases", "Lease", "Keys");
+    const rows = await leases();
+    assert.equal(rows.length, 25);
+    assert.deepEqual(rows.slice(0, 2), [
+      [LARGE, "/services/100 /services/101 and 118 more"],
+      ["a", `${LOCK.shown}/a`],
+    ]);
+    assert.match(
+      (await tableRows(page, "Leases", "Time left"))[0][0],
+      /^(9|10):\d\d:\d\d of 10:00:00$/,
+    );
+    await assertUsable(page);
+    await link(page, "Next").click();
+    await eventually(async () => (await leases()).at(-1), [HIGHEST, "/last"]);
+    await link(page, HIGHEST).click();
+    await eventually(() => keys(page), ["/last"]);
+
+    await page.getByLabel("Open a lease by ID").fill(LARGE);
+    await page.keyboard.press("Enter");
+    await eventually(() => keys(page), SERVICE_KEYS.slice(0, 100));
+    await link(page, "Next").click();
+    await eventually(() => keys(page), SERVICE_KEYS.slice(100));
+    await goTo(page, "leases?id=<b>");
+    await seeText(page, "This is not a lease ID");
+  });
+
+  test("shows a user only the keys that it may read", async (t) => {
+    const page = await openConsole(t, browser, cluster, { user: "bob", route: "leases" });
+    await seeText(page, "The list needs read permission on the keys of all leases.");
+    await goTo(page, `leases?id=${LARGE}`);
+    await seeText(page, "Your roles do not allow reading all keys of this lease.");
+    await goTo(page, "leases?id=a");
+    await eventually(() => keys(page), [`${LOCK.shown}/a`]);
+    assert.equal((await queue(page)).length, 3);
+  });
+
+  test("shows a lock's queue in order, and follows it", async (t) => {
+    const page = await openConsole(t, browser, cluster, { user: "root", route: "leases?id=c" });
+    await page.getByRole("heading", { name: `Lock or election ${LOCK.shown}` }).waitFor();
+    assert.deepEqual(await tableRows(page, "Contenders", "Position", "Lease", "Value"), [
+      ["holder", "b", VALUE.shown],
+      ["waiter 1", "c", VALUE.shown],
+      ["waiter 2", "a", VALUE.shown],
+    ]);
+    await assertUsable(page);
+    await cluster.client().call("lease/revoke", { ID: decimal("b") });
+    await eventually(
+      () => queue(page),
+      [
+        ["holder", "c"],
+        ["waiter 1", "a"],
+      ],
+    );
+    await goTo(page, "leases?id=b");
+    await seeText(page, "This lease does not exist");
+  });
+});
