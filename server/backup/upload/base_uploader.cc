@@ -61,7 +61,9 @@ TimePoint BaseUploader::Step(TimePoint now) {
   }
   if (*more) return AfterPause(*member_.clock, now);
   backoff_ = Duration::zero();
-  return now + schedule.segment_interval;
+  // Nothing is restorable without a base snapshot, so one must follow a new timeline promptly.
+  const bool urgent = progress_.timeline().NeedsBase();
+  return now + schedule.segment_interval / (urgent ? kPollsPerSegment : 1);
 }
 
 StatusOr<bool> BaseUploader::Work(TimePoint now) {

@@ -17,6 +17,25 @@ class BaseUploaderTest : public UploadFixture {
   }
 };
 
+using FirstBaseTest = UploadFixture;
+
+// A member that keeps crashing within a second would otherwise never have a restorable backup.
+TEST_F(FirstBaseTest, FollowsANewTimelinePromptly) {
+  const auto step_all = [this] {
+    while (a_.jobs->stage.Step(Wait::kNo)) {
+    }
+  };
+  a_.leader = MemberId(0);
+  Write(all_, 10);
+  step_all();
+  a_.leader = a_.id;
+  a_.jobs->segments.RunSoon();
+  step_all();
+  clock_.Advance(std::chrono::milliseconds(100));
+  step_all();
+  EXPECT_EQ(Chains(), "10-10");
+}
+
 TEST_F(BaseUploaderTest, TheSegmentsReachABaseThatFollowsAnElection) {
   RunSeconds(5, all_);
   Elect(all_, a_);
