@@ -14,6 +14,8 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 namespace backup = server::backup;
 
 constexpr Duration kLossPollInterval = 100ms;
+// A leader that cannot recognize its timeline waits this long before it starts one.
+constexpr Duration kMaxTimelineSearch = 2s;
 constexpr int kRandomRestores = 5;
 
 CoveragePoint timeline_matched("backup: timeline matched");
@@ -61,7 +63,9 @@ void SimulatedBackup::StartFaults() {
 }
 
 const backup::Target* SimulatedBackup::OnStart(Node& node) {
-  uploaders_[node.number()].failing_jobs = 0;
+  Uploader& uploader = uploaders_[node.number()];
+  uploader.failing_jobs = 0;
+  uploader.search_time_left = kMaxTimelineSearch;
   targets_.push_back(
       {.store = target_.Connect(node.number()), .keys = keys_, .schedule = schedule_});
   return &targets_.back();
@@ -73,6 +77,9 @@ void SimulatedBackup::OnLogLine(Node& node, std::string_view msg) {
   if (msg.starts_with("the backup has recovered")) --uploader.failing_jobs;
   if (msg.starts_with("saved database snapshot")) uploader.received_snapshot = true;
   if (msg.starts_with("found the timeline")) timeline_matched.Hit();
+  if (msg.starts_with("found the timeline") || msg.starts_with("started a timeline")) {
+    uploader.search_time_left = 0s;
+  }
   if (msg.starts_with("started to upload") && !node.leads()) follower_took_over.Hit();
   if (msg.starts_with("another member uploads")) uploader_yielded.Hit();
   if (!msg.starts_with("the backup has a gap")) return;
@@ -91,9 +98,14 @@ void SimulatedBackup::WatchLoss() {
       last_seen_ = node->revision();
       unchecked_.push_back({node->applied(), last_seen_, healthy_time_});
     }
-    const bool backs_off = target_.had_faults() && uploaders_[node->number()].failing_jobs > 0;
-    healthy |= !unchecked_.empty() && node->applied() >= unchecked_.front().index &&
-               target_.IsHealthyFor(node->number()) && !backs_off;
+    Uploader& uploader = uploaders_[node->number()];
+    const bool backs_off = target_.had_faults() && uploader.failing_jobs > 0;
+    if (!target_.IsHealthyFor(node->number()) || backs_off) continue;
+    if (uploader.search_time_left > 0s) {
+      uploader.search_time_left -= kLossPollInterval;
+      continue;
+    }
+    healthy |= !unchecked_.empty() && node->applied() >= unchecked_.front().index;
   }
   if (healthy) healthy_time_ += kLossPollInterval;
   while (!unchecked_.empty() && healthy_time_ - unchecked_.front().seen_at >= kMaxLoss) {

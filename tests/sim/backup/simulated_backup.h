@@ -3,7 +3,7 @@
 //
 //   1. A write becomes restorable within kMaxLoss. Time counts while a running leader has applied
 //      the write and its target is healthy. After a fault of the target, the leader's backoff does
-//      not count either.
+//      not count either, nor does the leader's wait to recognize its timeline.
 //   2. A member records no gap while it has its whole Raft log.
 //   3. Restores equal the state that the cluster had, both from the objects at a random moment, as
 //      if all hosts had been lost then, and from those at the end.
@@ -47,6 +47,8 @@ class SimulatedBackup final : public Node::Backup {
   struct Uploader {
     int failing_jobs = 0;
     bool received_snapshot = false;
+    // The time as leader that does not count yet, because the process has no timeline.
+    Duration search_time_left{0};
   };
 
   // Checks the first property, and schedules its next run.
