@@ -94,6 +94,7 @@ std::optional<FileDamage> CorruptFile(Env& env, const std::string& member_dir, D
   } else {
     damage.damaged.assign(1, static_cast<char>(bytes[damage.offset] ^ (1 << draw.Below(8))));
   }
+  damage.preceding = bytes.substr(0, damage.offset);
   damage.original = bytes.substr(damage.offset, damage.damaged.size());
   OverwriteDurably(env, damage.path, damage.offset, damage.damaged);
   return damage;
@@ -101,8 +102,7 @@ std::optional<FileDamage> CorruptFile(Env& env, const std::string& member_dir, D
 
 void RestoreFile(Env& env, const FileDamage& damage) {
   const StatusOr<std::string> bytes = env.ReadFile(damage.path);
-  if (!bytes.ok() || bytes->size() < damage.offset) return;
-  if (bytes->compare(damage.offset, damage.damaged.size(), damage.damaged) != 0) return;
+  if (!bytes.ok() || !bytes->starts_with(damage.preceding + damage.damaged)) return;
   OverwriteDurably(env, damage.path, damage.offset, damage.original);
 }
 

@@ -16,6 +16,7 @@ namespace kvorum::sim {
 struct FileDamage {
   std::string path;
   uint64_t offset = 0;
+  std::string preceding;  // The bytes before `offset`, which tell a new file of that name apart.
   std::string original;
   std::string damaged;
 };
