@@ -54,6 +54,11 @@ server::Config DrawConfig(Draw& draw) {
   if (draw.OneIn(5)) {
     config.quota_backend_bytes = mvcc::kEmptyStoreBytes + draw.OneOf<int64_t>({8'000, 30'000});
   }
+  // A member that has lagged runs every missed compaction in turn, as in etcd. At 50 records per
+  // second that takes minutes, during which it stays over its quota.
+  if (config.quota_backend_bytes > 0 && config.compaction_batch_limit == 1) {
+    config.compaction_sleep_interval = std::min<Duration>(config.compaction_sleep_interval, 1ms);
+  }
   // The revision mode checks only every five minutes, which is longer than a run.
   if (draw.OneIn(5)) config.auto_compaction_retention = draw.OneOf<const char*>({"500ms", "4s"});
   config.auto_maintenance = draw.OneIn(config.quota_backend_bytes > 0 ? 2 : 5);
