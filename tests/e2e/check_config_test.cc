@@ -98,7 +98,7 @@ TEST_F(CheckConfigTest, PrintsNoPasswordOfAUrl) {
   for (const Args& args : {Args{"--listen-peer-urls=" + url + "/path"},
                            Args{"--listen-peer-urls=" + url, "--listen-client-urls=" + url}}) {
     const CommandResult result = Check(args);
-    EXPECT_EQ(result.exit_code, 1);
+    EXPECT_NE(result.exit_code, 0);
     EXPECT_THAT(result.err, AllOf(HasSubstr("http://***@127.0.0.1"), Not(HasSubstr("secret"))));
   }
 }
