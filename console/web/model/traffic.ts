@@ -13,6 +13,8 @@ import type { Peer } from "./cluster";
 export const WINDOW_MS = 5 * 60_000;
 /** Two scrapes that are further apart, as after a visit to another view, yield no point. */
 const MAX_GAP_MS = 15_000;
+/** A shorter interval, as after reopening the overview, has too few requests for a rate. */
+const MIN_GAP_MS = 1000;
 const WRITE_METHODS = ["Put", "DeleteRange", "Txn"];
 const KV_METHODS = ["Range", ...WRITE_METHODS];
 
@@ -73,6 +75,8 @@ export class Traffic {
 
   /** `scrapes` is by member ID. */
   add(scrapes: Map<string, Scrape>, timeMs: number): void {
+    const sinceLastMs = timeMs - (this.points[this.points.length - 1]?.timeMs ?? -Infinity);
+    if (sinceLastMs >= 0 && sinceLastMs < MIN_GAP_MS) return;
     const intervals = [...scrapes].flatMap(([id, after]) => {
       const before = this.previous.get(id);
       if (before === undefined) return [];

@@ -75,6 +75,16 @@ for (const [what, ...rounds] of [
   });
 }
 
+test("a scrape just after the last one is ignored", () => {
+  const rounds = [
+    [0, { a: {} }],
+    [2000, { a: { reads: 20 } }],
+    [2050, { a: { reads: 20 } }],
+  ];
+  assert.equal(lastPoint(...rounds).timeMs, 2000);
+  assert.equal(lastPoint(...rounds, [4000, { a: { reads: 40 } }]).reads, 10);
+});
+
 test("points expire after the window", () => {
   const traffic = new Traffic();
   for (const timeMs of [0, 2000, WINDOW_MS + 1000]) traffic.add(new Map(), timeMs);
