@@ -1,7 +1,8 @@
 // Decodes the CBOR (RFC 8949) in which the API server can store custom resources. Kubernetes
 // encodes strings as byte strings, and marks real bytes with the tag for base64.
 
-import { base64, exactText, startsWith } from "../values/bytes";
+import { exactText } from "../lib/bytes";
+import { base64, startsWith } from "../values/bytes";
 import {
   Budget,
   DecodeError,

@@ -1,7 +1,8 @@
 // Displays protobuf fields that the schema lacks, typically those of a newer Kubernetes. Their
 // names and types are not stored, so the type is inferred from the bytes.
 
-import { base64, exactText } from "../values/bytes";
+import { exactText } from "../lib/bytes";
+import { base64 } from "../values/bytes";
 import {
   type Budget,
   DecodeError,

@@ -33,13 +33,18 @@ export function fromText(text: string): Bytes {
   return bytes;
 }
 
-/** Returns undefined if the bytes are not valid UTF-8. */
-export function toText(bytes: Bytes): string | undefined {
+/** Returns the exact text, including a byte order mark, or undefined for invalid UTF-8. */
+export function exactText(bytes: Uint8Array): string | undefined {
   try {
-    return decoder.decode(toArray(bytes));
+    return decoder.decode(bytes);
   } catch {
     return undefined;
   }
+}
+
+/** Returns undefined if the bytes are not valid UTF-8. */
+export function toText(bytes: Bytes): string | undefined {
+  return exactText(toArray(bytes));
 }
 
 export function hexOfByte(byte: string): string {

@@ -1,5 +1,5 @@
-// What the user may do. The members enforce the permissions. The console needs them in order to
-// list only readable ranges, because a range read that includes any other key is denied as a whole.
+// Reads the user's permissions. The members enforce them. The console needs them in order to list
+// only readable ranges, because a range read that includes any other key is denied as a whole.
 
 import type { Client } from "../api/client";
 import { Code, hasCode, isEtcdError, isTemporary } from "../api/errors";

@@ -1,16 +1,6 @@
 // Conversions from bytes to text.
 
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lenientDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
-/** Returns the exact text, including a byte order mark, or undefined for invalid UTF-8. */
-export function exactText(bytes: Uint8Array): string | undefined {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
 
 /** Returns the text, with U+FFFD in place of invalid UTF-8. */
 export function lenientText(bytes: Uint8Array): string {

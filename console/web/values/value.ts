@@ -7,7 +7,7 @@ import { encryptionProvider, isProtobuf, openEnvelope } from "../kubernetes/enve
 import { decodeObject, objectType } from "../kubernetes/object";
 import { Schema } from "../kubernetes/schema";
 import { isSecretKey, maskSecrets, resemblesSecret } from "../kubernetes/secret";
-import { exactText } from "./bytes";
+import { exactText } from "../lib/bytes";
 import { hexDump } from "./hex";
 import { parseJson, printJson } from "./json";
 import { DecodeError, isCollection, type Tree } from "./tree";

@@ -55,7 +55,8 @@ export class ValuePanel {
         "div.toolbar",
         {},
         segmented("Format", choices, format, choose),
-        badge(value.label, value.secret ? "warning" : undefined),
+        (value.secret || !choices.some(([, name]) => name === value.label)) &&
+          badge(value.label, value.secret ? "warning" : undefined),
         muted(size(entry.value.length)),
         h(
           "div.actions",

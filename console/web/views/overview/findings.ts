@@ -12,12 +12,11 @@ function withCommands(text: string): Content {
     .map((part, i) => (i % 2 === 1 ? h("code", {}, part) : part));
 }
 
-/** The remedies are written for kvorumctl, and the page has no --endpoints. */
+/** The remedies are written for kvorumctl, so the page has to explain its flag. */
 function forBrowser(remedy: string): string {
-  return remedy.replace(
-    "add an address that works from here to --endpoints",
-    "give `kvorumctl console` an address that works from here",
-  );
+  return remedy.includes("--endpoints")
+    ? `${remedy} To choose addresses, open the console with \`kvorumctl console --endpoints\`.`
+    : remedy;
 }
 
 function findingItem({ severity, summary, remedy, docs }: Finding): HTMLElement {
