@@ -63,7 +63,8 @@
 // Durability order. A term and a vote are durable before any message that depends on them is sent.
 // An entry is durable before it is acknowledged, counted or applied. A snapshot is durable before
 // later entries are applied. The commit index is written with the rest but never causes a sync, so
-// it may be lower after a crash.
+// it may be lower after a crash. However, a crash must not keep a configuration change and lose the
+// commit of the previous one, or the member could campaign with a quorum that is two changes old.
 //
 // Restart. Create() loads the log, HardState and snapshot from Config::storage, and the applied
 // index from Config::applied. Suppose that the backend is durable up to index F and records F's

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "base/failpoint/failpoint.h"
@@ -32,6 +33,16 @@ raftpb::Snapshot ToProto(const raft::Snapshot& snapshot) {
   *metadata->mutable_conf_state() = snapshot.metadata.conf_state;
   result.set_data(std::string(snapshot.data.view()));
   return result;
+}
+
+// Returns true if a torn write must not keep `entry` without the commit index that came with it.
+bool DependsOnCommit(const LogEntry& entry, const raft::SnapshotPtr& snapshot) {
+  // Replay ignores a snapshot above the commit index, so the entry would not continue the log.
+  if (snapshot && entry.index == snapshot->metadata.index + 1) return true;
+  // A member must not campaign with a configuration that is two changes behind its log, because
+  // that quorum need not overlap the current one. The initial members, whose entries have term 1,
+  // are exempt: they are a valid configuration only together.
+  return raft::IsConfChange(entry) && entry.term > Term(1);
 }
 
 void ReportSaved(const WalStage::LocalSnapshot& own) {
@@ -196,15 +207,33 @@ void WalStage::SaveReceived(const raft::Snapshot& snapshot) {
   FAILPOINT(raftAfterSaveSnap);
 }
 
+// The hard state follows the entries, because its commit index may refer to them. A torn write
+// keeps a prefix of the records, so an entry that depends on the commit index is preceded by
+// another hard state, which commits at most the entries before it.
+void WalStage::WriteEntriesAndState(const Append& append) {
+  std::span<const LogEntry> unwritten = append.entries;
+  for (const LogEntry& entry : append.entries) {
+    if (!append.hard_state || !DependsOnCommit(entry, append.snapshot)) continue;
+    HardState earlier = *append.hard_state;
+    earlier.commit = std::min(earlier.commit, entry.index - 1);
+    if (earlier.commit <= hard_state_.commit) continue;
+    const size_t before = entry.index - unwritten.front().index;
+    CheckWrite(wal_->Append(earlier, unwritten.first(before)), "failed to write the WAL");
+    unwritten = unwritten.subspan(before);
+    hard_state_ = earlier;
+  }
+  if (append.hard_state) hard_state_ = *append.hard_state;
+  CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), unwritten),
+             "failed to write the WAL");
+}
+
 void WalStage::Write(Append append, Durable* done) {
   if (append.snapshot) SaveReceived(*append.snapshot);
-  if (append.hard_state) hard_state_ = *append.hard_state;
   if (timeline_ != nullptr && !append.entries.empty()) {
     if (unsynced_ == Index(0)) unsynced_since_ = clock_.Now();
     unsynced_ = append.entries.back().index;
   }
-  CheckWrite(wal_->Append(append.hard_state.value_or(HardState()), append.entries),
-             "failed to write the WAL");
+  WriteEntriesAndState(append);
   if (!append.entries.empty()) wal_queue_length.Add(-std::ssize(append.entries));
   if (append.snapshot) {
     recorded_ = append.snapshot->metadata.index;

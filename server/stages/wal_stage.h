@@ -116,6 +116,7 @@ class WalStage : public Stage {
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.
   bool EnsureSpaceFor(const Task& task);
   void Write(Append append, Durable* done);
+  void WriteEntriesAndState(const Append& append);
   void Finish(Durable* done);
   void Save(const LocalSnapshot& own);
   void SaveReceived(const raft::Snapshot& snapshot);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/server/cluster_harness.h"
+#include "tests/server/torn_wal.h"
 
 namespace kvorum::server {
 namespace {
@@ -89,6 +90,56 @@ TEST(MemberChangeTest, AnAcknowledgedRemovalSurvivesAnImmediatePowerLoss) {
   cluster.Crash(leader);
   ASSERT_OK(cluster.Open(leader));
   EXPECT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
+}
+
+// Two of the first three members are a quorum of those three, and the other three members are a
+// quorum of all five.
+TEST(MemberChangeTest, ATornWriteOfTwoChangesElectsNoSecondLeader) {
+  ClusterHarness cluster(3);
+  cluster.Configure([](Config* config) { config->strict_reconfig_check = false; });
+  cluster.OpenAndWaitReady();
+  cluster.StepFor(std::chrono::seconds(1));
+  const size_t leader = cluster.leader();
+  const size_t torn = (leader + 1) % 3;
+  const size_t other = (leader + 2) % 3;
+  const MemberId torn_id = cluster.IdOf(torn);
+  cluster.Stop(torn);
+  std::string members = cluster.nodes[0]->config.initial_cluster;
+  for (size_t i = 3; i < 5; ++i) {
+    const MemberChange addition{
+        .kind = Kind::kAdd, .id = MemberId(0x1000 + i), .peer_urls = {ClusterHarness::UrlOf(i)}};
+    ASSERT_EQ(cluster.Change(leader, addition), Error::kOk);
+    members += "," + ClusterHarness::NameOf(i) + "=" + ClusterHarness::UrlOf(i);
+    ASSERT_OK(cluster.Open(cluster.AddNode(members, "existing")));
+    ASSERT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
+  }
+  cluster.network.Split({cluster.IdOf(other)});
+  ASSERT_EQ(cluster.Put(leader, "a", ValueToTear()), Error::kOk);
+
+  // The member receives both changes and the put in one append, and never acknowledges it.
+  const Index last = cluster.at(leader).status().raft_index;
+  bool written = false;
+  cluster.network.lose = [&](const raft::Message& message) {
+    if (message.from != torn_id) return false;
+    written |=
+        message.type == raft::MessageType::kAppResp && !message.reject && message.index >= last;
+    return written || message.type == raft::MessageType::kProp;
+  };
+  ASSERT_OK(cluster.Open(torn));
+  ASSERT_TRUE(cluster.StepUntil([&] { return written; }));
+  cluster.Crash(torn);
+  ASSERT_NO_FATAL_FAILURE(TearWal(cluster.nodes[torn]->env, "/data/member/wal"));
+  cluster.network.lose = [](const raft::Message&) { return false; };
+
+  cluster.network.Split({torn_id, cluster.IdOf(other)});
+  ASSERT_OK(cluster.Open(torn));
+  for (int i = 0; i < 100; ++i) {
+    cluster.StepFor(std::chrono::milliseconds(100));
+    ASSERT_EQ(cluster.LeaderBut(leader), kNobody);
+  }
+  cluster.network.Split({});
+  ASSERT_TRUE(cluster.StepUntil([&] { return cluster.AllReady(); }));
+  EXPECT_EQ(cluster.Get(torn, "a"), ValueToTear());
 }
 
 // Raft accepts one configuration change at a time, and silently drops any others.

@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/server/torn_wal.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/manual_clock.h"
@@ -144,6 +145,63 @@ TEST_F(WalStageTest, WaitsForSpaceAndLosesNothing) {
   const auto log = wal::ReadLog(env_, kWalDir, {});
   ASSERT_OK(log);
   EXPECT_EQ(log->entries.size(), 70u);
+}
+
+class WalStageTornWriteTest : public WalStageTest {
+ protected:
+  // Adds an entry to `append_`.
+  void Add(EntryType type, Term term = kWrittenTerm, const std::string& data = "data") {
+    append_.entries.push_back(
+        {.type = type, .term = term, .index = Index(++last_), .data = SharedBytes(data)});
+  }
+  // Writes `append_` with one more entry, and tears the write at that entry.
+  StatusOr<wal::Inspection> WriteTorn(uint64_t commit) {
+    Add(EntryType::kNormal, kWrittenTerm, ValueToTear());
+    append_.hard_state = HardState{.term = kWrittenTerm, .commit = Index(commit)};
+    stage_->Push(std::move(append_));
+    stage_->Step(Wait::kNo);
+    TearWal(env_, kWalDir);
+    return wal::Inspect(env_, kWalDir);
+  }
+
+  WalStage::Append append_;
+};
+
+TEST_F(WalStageTornWriteTest, MembershipChangeSurvivesOnlyWithTheCommitOfThePreviousOne) {
+  Add(EntryType::kConfChange);
+  Add(EntryType::kConfChange);
+  const auto log = WriteTorn(/*commit=*/3);
+  ASSERT_OK(log);
+  EXPECT_EQ(log->last_index(), Index(2));
+  EXPECT_EQ(log->replay.hard_state.commit, Index(1));
+}
+
+TEST_F(WalStageTornWriteTest, UncommittedEntriesBeforeAMembershipChangeStayUncommitted) {
+  Add(EntryType::kConfChange);
+  Add(EntryType::kNormal);
+  Add(EntryType::kConfChange);
+  const auto log = WriteTorn(/*commit=*/1);
+  ASSERT_OK(log);
+  EXPECT_EQ(log->replay.hard_state.commit, Index(1));
+}
+
+// With only the first of them committed, one member would be the only voter.
+TEST_F(WalStageTornWriteTest, InitialMembersAreCommittedTogether) {
+  for (int i = 0; i < 3; ++i) Add(EntryType::kConfChange, Term(1));
+  const auto log = WriteTorn(/*commit=*/4);
+  ASSERT_OK(log);
+  EXPECT_EQ(log->replay.hard_state.commit, Index(0));
+}
+
+TEST_F(WalStageTornWriteTest, EntriesSurviveOnlyWithTheSnapshotBeforeThem) {
+  last_ = 20;
+  append_.snapshot = std::make_shared<raft::Snapshot>(raft::Snapshot{
+      .metadata = {.index = Index(last_), .term = kWrittenTerm, .conf_state = Voters()}});
+  Add(EntryType::kNormal);
+  const auto log = WriteTorn(/*commit=*/22);
+  ASSERT_OK(log);
+  EXPECT_EQ(log->start.index, Index(20));
+  EXPECT_EQ(log->last_index(), Index(21));
 }
 
 class WalStageThreadTest : public WalStageTest {
