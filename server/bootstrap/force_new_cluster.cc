@@ -111,14 +111,14 @@ Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable 
 
 // Warns at every start with the flag. If the flag is left in a systemd unit, every restart removes
 // the members that were added since.
-void LogRemovals(const ForceDeps& deps) {
+void LogRemovals(const ForceDeps& deps, bool is_alone) {
   std::vector<std::string> removed;
   for (const auto& [id, member] : deps.members.members) {
     if (id == deps.self) continue;
     removed.push_back(
         StrCat(HexId(id), " ", member.name, " ", absl::StrJoin(member.peer_urls, ",")));
   }
-  if (removed.empty()) {
+  if (is_alone) {
     LOG_WARN(
         "--force-new-cluster is set, but this is already a single-member cluster; remove the flag, "
         "or the next start will remove any members added in the meantime",
@@ -148,20 +148,26 @@ std::vector<LogEntry> ToEntries(const std::vector<raftpb::ConfChange>& changes, 
 Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay) {
   std::vector<LogEntry>& log = replay->entries;
   const Index former_commit = replay->hard_state.commit;
-  RETURN_IF_ERROR(DropOwnRemoval(deps, std::max(former_commit, deps.applied.index), &log));
+  const Index committed = std::max(former_commit, deps.applied.index);
+  RETURN_IF_ERROR(DropOwnRemoval(deps, committed, &log));
   const size_t applied = deps.applied.index - deps.start.index;
   RETURN_IF_ERROR(ApplyChanges(std::span(log).subspan(applied), &deps.members));
   const std::vector<raftpb::ConfChange> changes = ChangesToSingleMember(deps);
   RETURN_IF_ERROR(CheckChanges(changes, deps.members));
-  LogRemovals(deps);
-  if (changes.empty()) return absl::OkStatus();
+  // The member may be alone only once its uncommitted changes are committed.
+  const bool has_uncommitted_change = std::ranges::any_of(log, [committed](const LogEntry& entry) {
+    return entry.index > committed && entry.type == EntryType::kConfChange;
+  });
+  const bool is_alone = changes.empty() && !has_uncommitted_change;
+  LogRemovals(deps, is_alone);
+  if (is_alone) return absl::OkStatus();
 
   const Index last = deps.start.index + log.size();
   HardState state = replay->hard_state;
   // The term must be at least 1, but a joining member may not have heard from a leader yet.
   state.term = std::max({state.term, *TermAt(deps, *replay, last), Term(1)});
   std::vector<LogEntry> entries = ToEntries(changes, state.term, last);
-  state.commit = entries.back().index;
+  state.commit = last + entries.size();
   RETURN_IF_ERROR(wal.Append(state, entries));
   RETURN_IF_ERROR(wal.Sync());
   std::move(entries.begin(), entries.end(), std::back_inserter(log));

@@ -5,9 +5,10 @@
 //
 // The existing Raft log is kept. Configuration changes that remove every other member are appended
 // to the WAL, marked as committed without consensus, and later applied like any other entry. That
-// WAL write alone creates the new cluster, durably and atomically: a crash before it leaves the old
-// cluster, and the start can be repeated. Nothing is written if the member is already alone. Every
-// start with the flag logs a warning that names the removed members.
+// WAL write alone creates the new cluster. A crash before its end leaves the old cluster, possibly
+// with uncommitted removals, and the start can be repeated. Nothing is written if committed entries
+// already leave the member alone. Every start with the flag logs a warning that names the removed
+// members.
 //
 // Entries that are not known to be committed are kept too, because a member can learn of a commit
 // later than the client does, and can lose its commit index in a power failure. If only the lost

@@ -217,6 +217,25 @@ TEST_F(ForceNewClusterTest, AnUncommittedRemovalOfItselfDoesNotCount) {
   EXPECT_EQ(cluster_.Get(i, "a"), "1");
 }
 
+// A torn write of an earlier forced start also leaves such removals.
+TEST_F(ForceNewClusterTest, CommitsAnUncommittedRemovalOfTheLastOtherMember) {
+  cluster_.Configure([](Config* config) { config->strict_reconfig_check = false; });
+  cluster_.OpenAndWaitReady();
+  const size_t i = cluster_.leader();
+  id_ = cluster_.IdOf(i);
+  cluster_id_ = cluster_.at(i).cluster_id();
+  Put(i, "a", "1");
+  MemberChange removal{.kind = MemberChange::Kind::kRemove, .id = cluster_.IdOf((i + 1) % 3)};
+  ASSERT_EQ(cluster_.Change(i, removal), Error::kOk);
+  removal.id = cluster_.IdOf((i + 2) % 3);
+  cluster_.Crash((i + 2) % 3);
+  EXPECT_NE(cluster_.Change(i, removal), Error::kOk);
+  CrashAll();
+  ASSERT_NO_FATAL_FAILURE(OpenAndLead(i, /*force=*/true));
+  ExpectAlone(i);
+  EXPECT_EQ(cluster_.Get(i, "a"), "1");
+}
+
 // If a unit file keeps the flag, writes that the single member acknowledged survive power failures.
 TEST_F(ForceNewClusterTest, SingleMemberLosesNothingIfTheFlagStaysSet) {
   const size_t i = LoseTwo();
