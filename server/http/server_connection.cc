@@ -89,6 +89,7 @@ void ServerConnection::WatchForEnd(std::function<void()> gone) {
   reading_ahead_ = true;
   stream_.ReadAhead([self = shared_from_this()](error_code error) {
     self->reading_ahead_ = false;
+    if (error) self->input_ended_ = true;
     if (error && self->on_gone_) std::exchange(self->on_gone_, nullptr)();
     if (self->after_reading_ahead_) std::exchange(self->after_reading_ahead_, nullptr)();
   });
@@ -103,6 +104,8 @@ void ServerConnection::AfterReadingAhead(Duration timeout, std::function<void()>
 void ServerConnection::ReadHead() {
   const Duration timeout = server_->options.idle_timeout;
   AfterReadingAhead(timeout, [this, timeout] {
+    // After an EOF, Asio's next read waits for an epoll event that never arrives.
+    if (input_ended_) return CloseGracefully();
     stream_.ReadHead(timeout,
                      [self = shared_from_this()](error_code error) { self->OnHead(error); });
   });

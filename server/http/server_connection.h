@@ -74,6 +74,7 @@ class ServerConnection final : public ServedConnection,
   bool closed_ = false;
   bool awaits_body_ = false;  // The handler is reading the request and has not begun to respond.
   bool reading_ahead_ = false;
+  bool input_ended_ = false;  // The read-ahead has reached EOF or failed.
   std::function<void()> on_gone_;
   std::function<void()> after_reading_ahead_;
   std::string last_words_;

@@ -209,6 +209,29 @@ TEST_F(HttpServerTest, NotifiesTheHandlerOfAClientDisconnect) {
   EXPECT_EQ(gone.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
 }
 
+// The read that watches for a disconnect consumes the EOF, before or after the response.
+TEST_F(HttpServerTest, ClosesAWatchedConnectionWhenTheClientDoes) {
+  OnHttpThread([this] {
+    router_.Mount("/before/", [](const std::shared_ptr<http::Exchange>& exchange) {
+      exchange->OnGone([exchange] { exchange->Respond({.body = "done"}); });
+    });
+    router_.Mount("/after/", [](const std::shared_ptr<http::Exchange>& exchange) {
+      exchange->OnGone([] {});
+      exchange->Respond({.body = "done"});
+    });
+  });
+  RawClient early = Connect();
+  early.Send("GET /before/ HTTP/1.1\r\nHost: x\r\n\r\n");
+  early.HalfClose();
+  EXPECT_EQ(Body(early.ReadAll()), "done");
+
+  RawClient late = Connect();
+  late.Send("GET /after/ HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_EQ(Body(late.ReadUntil("done")), "done");
+  late.HalfClose();
+  EXPECT_EQ(late.ReadAll(), "");
+}
+
 // The handler writes until the socket is full, and resumes when the client reads.
 TEST_F(HttpServerTest, StalledClientAppliesBackpressureToTheWriter) {
   constexpr size_t kChunk = 1 << 20;
