@@ -66,7 +66,7 @@ class Simulation {
     AwaitStableMembership();
     const std::vector<MemberId> voters = FinishClients();
     Await("the members have not reached the same index", [this] { return Converged(); });
-    checkers_.Finish(voters);
+    checkers_.Finish(voters, catch_up_time_);
     FailOnViolation();
     if (!backup_) return;
     Await("the backup is behind", [this] { return backup_->CaughtUp(); });
@@ -172,9 +172,12 @@ class Simulation {
     const bool limited = settings_.LimitsReplication();
     for (Duration waited = kLivenessPeriod;; waited += kLivenessPeriod) {
       const uint64_t former_lag = Lag();
-      if (WaitFor(kLivenessPeriod, condition)) return true;
-      if (limited) workload_.Throttle();
+      const Duration start = scheduler_.Now();
+      const bool met = WaitFor(kLivenessPeriod, condition);
       const bool catching_up = limited && Lag() < former_lag;
+      if (catching_up) catch_up_time_ += scheduler_.Now() - start;
+      if (met) return true;
+      if (limited) workload_.Throttle();
       if (waited >= kLivenessTimeout && !catching_up) return false;
     }
   }
@@ -208,6 +211,8 @@ class Simulation {
   FaultInjector faults_;
   std::optional<SimulatedBackup> backup_;
   Index target_;
+  // How long the lag has shrunk under tiny replication limits. The liveness check omits this time.
+  Duration catch_up_time_ = Duration::zero();
 };
 
 }  // namespace

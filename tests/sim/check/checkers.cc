@@ -80,11 +80,11 @@ void Checkers::CheckSafety() {
   state.Add(CheckPermissions(state.history, state.ledger));
 }
 
-void Checkers::Finish(std::span<const MemberId> intact) {
+void Checkers::Finish(std::span<const MemberId> intact, Duration extension) {
   CHECK(state_->healed.has_value()) << "OnFaultsStopped must precede Finish";
   CheckSafety();
-  state_->Add(
-      CheckLiveness(state_->history, intact, *state_->healed, state_->options.recovery_time));
+  state_->Add(CheckLiveness(state_->history, intact, *state_->healed,
+                            state_->options.recovery_time + extension));
 }
 
 const std::vector<Violation>& Checkers::violations() const { return state_->found; }

@@ -8,7 +8,7 @@
 //   ... run the cluster and the clients with faults, while checkers.violations() is empty ...
 //   checkers.OnFaultsStopped();
 //   ... run until every intact member has served a write and a linearizable read of all keys ...
-//   checkers.Finish(intact_members);
+//   checkers.Finish(intact_members, /*extension=*/Duration::zero());
 
 #include <chrono>
 #include <memory>
@@ -56,8 +56,9 @@ class Checkers final : public Observer {
   // Marks the moment at which all faults have been healed.
   void OnFaultsStopped();
   // Checks the history. `intact` lists the voters that are expected to serve. Each must have
-  // completed a put and a linearizable range that began after OnFaultsStopped.
-  void Finish(std::span<const MemberId> intact);
+  // completed a put and a linearizable range that began after OnFaultsStopped, within the recovery
+  // time plus `extension`.
+  void Finish(std::span<const MemberId> intact, Duration extension);
   // Like Finish without the liveness checks, for a run that ends early.
   void CheckSafety();
 
