@@ -64,12 +64,17 @@ export function printable(text: string): string {
   return text.replace(HIDDEN, (character) => escapeBytes(fromText(character)));
 }
 
+/** Like printable, but also escapes a space at either end, so that "root " differs from "root". */
+export function showName(name: string): string {
+  return printable(name).replace(/^ | $/g, escapeBytes);
+}
+
 /** Returns a printable text that identifies the key. parseKey is the inverse. */
 export function showKey(key: Bytes): string {
   const decoded = key
     .replace(/\\/g, "\\\\")
     .replace(NON_ASCII, (sequence) => toText(sequence) ?? escapeBytes(sequence));
-  return printable(decoded);
+  return showName(decoded);
 }
 
 /** Resolves the escapes \xNN and \\. Any other backslash stands for itself. */

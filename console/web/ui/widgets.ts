@@ -1,6 +1,6 @@
 // The small components that all views share.
 
-import { type Bytes, printable, showKey } from "../lib/bytes";
+import { type Bytes, showKey, showName } from "../lib/bytes";
 import { abbreviate, percent } from "../lib/format";
 import { type Attributes, type Content, h } from "./dom";
 import { type Icon, icon } from "./icons";
@@ -151,7 +151,7 @@ export function keyText(key: Bytes): HTMLElement {
 
 /** Shows a name or another text from the cluster. */
 export function nameText(name: string): HTMLElement {
-  return h("bdi", {}, abbreviate(printable(name)));
+  return h("bdi", {}, abbreviate(showName(name)));
 }
 
 export function link(href: string, ...content: Content[]): HTMLElement {

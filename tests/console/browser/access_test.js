@@ -35,7 +35,12 @@ describe("the view of users and roles", () => {
         range: [],
         [LONG_NAME]: [],
       },
-      users: { [HOSTILE.text]: [HOSTILE.text, "app"], bob: ["app"], worker: [LONG_NAME] },
+      users: {
+        [HOSTILE.text]: [HOSTILE.text, "app"],
+        bob: ["app"],
+        "root ": [],
+        worker: [LONG_NAME],
+      },
     };
     cluster = await startCluster({ auth });
     const perm = { key: base64("a"), range_end: base64("m") };
@@ -55,6 +60,7 @@ describe("the view of users and roles", () => {
         [HOSTILE.shown, `${HOSTILE.shown} app`],
         ["bob", "app"],
         ["root", "root"],
+        ["root\\x20", "none"],
         ["worker", LONG_NAME],
       ],
     );

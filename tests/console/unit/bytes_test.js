@@ -17,6 +17,7 @@ test("showKey escapes exactly what cannot be seen", () => {
   for (const [key, shown] of [
     [utf8("/a b/é/日本/😀<b>"), "/a b/é/日本/😀<b>"],
     ["\0\t\n\x1b\x7f", "\\x00\\x09\\x0a\\x1b\\x7f"],
+    [" a b  ", "\\x20a b \\x20"],
     ["\\x41", "\\\\x41"],
     ["\xff\xc3(", "\\xff\\xc3("],
     ["\xc0\xaf\xed\xa0\x80", "\\xc0\\xaf\\xed\\xa0\\x80"],
