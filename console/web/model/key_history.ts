@@ -11,6 +11,8 @@ import type { Bytes } from "../lib/bytes";
 import { type Entry, entryOf, readKey } from "./keys";
 
 const PAGE_REVISIONS = 20;
+/** Each report causes a search of the audit logs, so a quick replay reports only its result. */
+const SLOW_REPLAY_MS = 200;
 /**
  * The replay of a key that exists ends at the key's creation. That of a deleted key has no such
  * mark, so it counts as finished when the watch has been silent for this time. The watch stays open
@@ -73,10 +75,20 @@ export class KeyHistory {
     }
   }
 
-  /** Appends a page of the changes that precede the loaded creation at `revision`. */
+  /**
+   * Appends a page of the changes that precede the loaded creation at `revision`. The member scans
+   * the history of all keys for them, so the loaded revisions are reported in the meantime.
+   */
   private async replayBefore(revision: number): Promise<void> {
     const known = this.revisions;
-    const { revisions, older } = await this.replay(revision - 1, this.signal, () => undefined);
+    const report = setTimeout(this.onChange, SLOW_REPLAY_MS);
+    const { revisions, older } = await this.replay(
+      revision - 1,
+      this.signal,
+      () => undefined,
+    ).finally(() => {
+      clearTimeout(report);
+    });
     if (this.revisions === known) [this.revisions, this.older] = [[...known, ...revisions], older];
   }
 

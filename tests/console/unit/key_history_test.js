@@ -77,6 +77,19 @@ test("the history stays complete if a compaction interrupts the reading", async 
   }
 });
 
+test("the newest revisions are reported while a slow replay searches for older ones", async (t) => {
+  const store = storeAfter("pdopp");
+  const release = holdEvent(store, store.revision - 1);
+  let reported;
+  const history = newHistory(t, store, () => (reported = loaded(history)));
+  const loading = history.loadMore();
+  await waitFor("a report", () => reported);
+  assert.deepEqual(reported, retained(store).slice(0, 2));
+  release();
+  await loading;
+  assert.deepEqual(reported, retained(store));
+});
+
 test("a page reads about twenty revisions of a long history", async (t) => {
   const store = storeAfter("p".repeat(1000));
   const history = newHistory(t, store);
