@@ -35,7 +35,7 @@ describe("the key tree", () => {
 
   test("opens and closes folders, and follows the history of the tab", async (t) => {
     const keys = await fixture.open(t, {});
-    await keys.page.getByText("The cluster has no key.").waitFor();
+    await keys.page.getByText("Create one with New key, or with etcdctl put.").waitFor();
     await putKeys(["/app", "/app/", "/app//x", "/app/db/host", "/app/db/port", "plain"]);
     await keys.row("/").click();
     await keys.row("app/").click();

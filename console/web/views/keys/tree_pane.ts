@@ -120,7 +120,10 @@ export class TreePane {
     if (error !== undefined) return failure(error, () => void this.tree.loadMore(root));
     const keys = this.context.access.isAdmin ? "key" : "key that you may read";
     if (root.prefix) return empty("search", "No matches", `No ${keys} starts with this prefix.`);
-    return empty("key", "No keys", `The cluster has no ${keys}.`);
+    const hint = this.context.access.isAdmin
+      ? ["Create one with New key, or with ", h("code", {}, "etcdctl put"), "."]
+      : "The cluster has no key that you may read.";
+    return empty("key", "No keys", hint);
   }
 
   private rowsOf(folder: Folder, level: number, parentId: string | undefined): Row[] {
