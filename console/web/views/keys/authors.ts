@@ -17,7 +17,10 @@ const CAUSES = {
 /** Returns, for example, "by alice from 10.0.0.7 on Dec 28, 2026, 9:41:07 AM". */
 export function authorText(record: AuditChange): Content {
   const { kind = "PUT", address = "" } = record;
-  const time = muted(` on ${dateTime(int(record.time_unix_micros) / 1000)}`);
+  const time = muted(
+    " ",
+    h("span.timeline-time", {}, `on ${dateTime(int(record.time_unix_micros) / 1000)}`),
+  );
   if (kind === "LEASE_EXPIRE") return ["when its lease expired", time];
   const name = fromBase64(record.user) || fromBase64(record.certificate_name);
   const host = address === "@" ? "a Unix socket" : address.replace(/:\d+$/, "");
@@ -42,6 +45,9 @@ export function missingAuthors(authors: Authors | undefined): Content {
       h("code", {}, "--audit-log"),
       " covers this key. ",
     ],
-    failures.map(({ name, cause }) => nameText(`The log of ${name} was not searched: ${cause}. `)),
+    failures.map(({ name, cause }) => [
+      nameText(`The log of ${name} was not searched: ${cause}.`),
+      " ",
+    ]),
   ];
 }
