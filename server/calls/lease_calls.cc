@@ -250,12 +250,19 @@ void LeaseCalls::FindLease(const Lookup& lookup) {
                            .granted_ttl_seconds = lease->granted_ttl_seconds,
                            .keys = {}};
   if (!lookup.with_keys) return Finish(lookup, Error::kOk);
+  // This thread may be the Raft loop, or the one that serves the renewals of other members, so it
+  // copies the keys only if one step suffices.
+  KeyCursor cursor;
+  std::vector<std::string> keys;
+  if (lease->key_count <= kLeaseKeysPerStep) deps_.lessor->NextKeys(lookup.id, &cursor, &keys);
+  if (cursor.done) {
+    lookup.waiter->result.keys = std::move(keys);
+    return Finish(lookup, Error::kOk);
+  }
   const auto add_keys = [this, lookup] {
     lookup.waiter->result.keys = deps_.lessor->Keys(lookup.id);
     Finish(lookup, Error::kOk);
   };
-  // This thread may be the Raft loop, or the one that serves the renewals of other members.
-  if (lease->key_count <= kLeaseKeysPerStep) return add_keys();
   if (!deps_.run_on_read_pool(add_keys)) Finish(lookup, Error::kTooManyRequests);
 }
 

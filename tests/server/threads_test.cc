@@ -20,13 +20,16 @@
 namespace kvorum::server {
 namespace {
 
-class BlockingPut : public ProposalWaiter, private Resumer {
+class BlockingWrite : public ProposalWaiter, private Resumer {
  public:
-  BlockingPut() : ProposalWaiter(static_cast<Resumer&>(*this)) {}
+  BlockingWrite() : ProposalWaiter(static_cast<Resumer&>(*this)) {}
   Error Run(Server& server, const std::string& key, const std::string& value) {
     auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
     request->mutable_put()->set_key(key);
     request->mutable_put()->set_value(value);
+    return Run(server, std::move(request));
+  }
+  Error Run(Server& server, std::unique_ptr<etcdserverpb::InternalRaftRequest> request) {
     {
       const WakeupBatch like_an_event_loop;
       server.Propose(std::move(request), TimePoint::max(), this);
@@ -57,6 +60,24 @@ class BlockingRead : public Waiter, private Resumer {
 
  private:
   void Resume(std::span<Waiter* const>) override { done_.Notify(); }
+  Notification done_;
+};
+
+class BlockingTimeToLive : public LeaseTimeToLiveWaiter, private Resumer {
+ public:
+  BlockingTimeToLive() : LeaseTimeToLiveWaiter(static_cast<Resumer&>(*this)) {}
+  Error Run(Server& server, LeaseId id) {
+    server.LeaseTimeToLive(id, /*with_keys=*/true, TimePoint::max(), this);
+    done_.Wait();
+    return error;
+  }
+  std::thread::id completed_on;
+
+ private:
+  void Resume(std::span<Waiter* const>) override {
+    completed_on = std::this_thread::get_id();
+    done_.Notify();
+  }
   Notification done_;
 };
 
@@ -97,7 +118,7 @@ TEST_F(ThreadsTest, ConcurrentWritersAndReaders) {
     threads.emplace_back([&server, t] {
       for (int i = 0; i < kPuts; ++i) {
         const std::string key = std::to_string(t) + "/" + std::to_string(i);
-        EXPECT_EQ(BlockingPut().Run(*server, key, "v"), Error::kOk);
+        EXPECT_EQ(BlockingWrite().Run(*server, key, "v"), Error::kOk);
         if (!server->ReadIndexNow()) {
           EXPECT_EQ(BlockingRead().Run(*server), Error::kOk);
         }
@@ -123,7 +144,7 @@ TEST_F(ThreadsTest, SinglePutIsAppliedAndCompletedOnTheWalThread) {
   auto server = Open();
   int applied_inline = 0;
   for (int i = 0; i < 1000 && applied_inline < 10; ++i) {
-    BlockingPut put;
+    BlockingWrite put;
     ASSERT_EQ(put.Run(*server, "key", "v"), Error::kOk);
     if (put.completed_on == "wal") ++applied_inline;
   }
@@ -138,7 +159,7 @@ TEST_F(ThreadsTest, StopUnderLoadCompletesEveryRequest) {
   for (int t = 0; t < 3; ++t) {
     threads.emplace_back([&, t] {
       Error error = Error::kOk;
-      while (error == Error::kOk) error = BlockingPut().Run(*server, std::to_string(t), "v");
+      while (error == Error::kOk) error = BlockingWrite().Run(*server, std::to_string(t), "v");
       EXPECT_EQ(error, Error::kStopped);
       EXPECT_TRUE(stopped.load());
     });
@@ -167,6 +188,25 @@ TEST_F(ThreadsTest, ReadPoolRunsWork) {
   ran.Wait();
   server->Stop();
   EXPECT_FALSE(server->RunOnReadPool([] {}));
+}
+
+TEST_F(ThreadsTest, FewLargeKeysOfALeaseAreNotCopiedOnTheCallingThread) {
+  auto server = Open();
+  auto grant = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  grant->mutable_lease_grant()->set_id(1);
+  grant->mutable_lease_grant()->set_ttl(1000);
+  ASSERT_EQ(BlockingWrite().Run(*server, std::move(grant)), Error::kOk);
+  for (const char letter : {'a', 'b', 'c'}) {
+    auto put = std::make_unique<etcdserverpb::InternalRaftRequest>();
+    put->mutable_put()->set_key(std::string(1 << 20, letter));
+    put->mutable_put()->set_lease(1);
+    ASSERT_EQ(BlockingWrite().Run(*server, std::move(put)), Error::kOk);
+  }
+  BlockingTimeToLive lookup;
+  ASSERT_EQ(lookup.Run(*server, LeaseId(1)), Error::kOk);
+  EXPECT_EQ(lookup.result.keys.size(), 3u);
+  EXPECT_NE(lookup.completed_on, std::this_thread::get_id());
+  server->Stop();
 }
 
 TEST_F(ThreadsTest, LowPriorityWorkHasAHigherNiceValue) {
