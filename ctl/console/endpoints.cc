@@ -18,6 +18,7 @@ Endpoints::Endpoints(const Client& client, const Clock* clock)
 void Endpoints::Learn(const etcdserverpb::MemberListResponse& list) {
   const TimePoint now = clock_->Now();
   absl::MutexLock lock(&mutex_);
+  cluster_id_ = list.header().cluster_id();
   for (const etcdserverpb::Member& member : list.members()) {
     for (const std::string& advertised : member.clienturls()) {
       const std::string url = client_.UrlOf(advertised);
@@ -29,6 +30,24 @@ void Endpoints::Learn(const etcdserverpb::MemberListResponse& list) {
   }
   std::erase_if(entries_,
                 [now](const auto& entry) { return entry.second.listed_at < now - kUnlistedGrace; });
+}
+
+bool Endpoints::Verify(const Connection& connection, const etcdserverpb::ResponseHeader& header) {
+  if (std::ranges::count(given_, connection.endpoint()) > 0) return true;
+  absl::MutexLock lock(&mutex_);
+  const auto found = entries_.find(connection.endpoint());
+  if (found == entries_.end()) return false;
+  found->second.in_cluster = header.cluster_id() == cluster_id_;
+  return found->second.in_cluster;
+}
+
+std::vector<std::string> Endpoints::Verified() {
+  std::vector<std::string> urls = given_;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [url, entry] : entries_) {
+    if (entry.in_cluster) urls.push_back(url);
+  }
+  return urls;
 }
 
 StatusOr<std::shared_ptr<Connection>> Endpoints::Find(const std::string& url) {

@@ -2,6 +2,9 @@
 // Endpoints holds the only addresses that the proxy dials: the user's endpoints, and the client
 // URLs in the member lists that the cluster has returned. It keeps one connection to each.
 //
+// From this host, an advertised URL such as localhost can lead to another cluster. It is therefore
+// unverified until it has responded with this cluster's ID. The user's endpoints are verified.
+//
 // Thread-safe.
 
 #include <absl/base/thread_annotations.h>
@@ -9,6 +12,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -34,8 +38,12 @@ class Endpoints {
   // Returns the user's endpoints as URLs, in their order and without duplicates.
   const std::vector<std::string>& given() const { return given_; }
 
-  // Records the client URLs of a member list.
+  // Records the cluster ID and the client URLs of a verified endpoint's member list.
   void Learn(const etcdserverpb::MemberListResponse& list);
+  // Records the header of a response from `connection`. Returns true if its endpoint is verified.
+  bool Verify(const Connection& connection, const etcdserverpb::ResponseHeader& header);
+  // Returns the URLs of the verified endpoints, beginning with given().
+  std::vector<std::string> Verified();
 
   // Returns the connection for any spelling of a known URL, and PermissionDenied for other URLs.
   // It is dialed when it is first used, and its endpoint() is the result of Client::UrlOf.
@@ -43,7 +51,8 @@ class Endpoints {
 
  private:
   struct Entry {
-    TimePoint listed_at;  // TimePoint::max() for the user's endpoints.
+    TimePoint listed_at;      // TimePoint::max() for the user's endpoints.
+    bool in_cluster = false;  // The advertised URL's latest response had this cluster's ID.
     std::shared_ptr<Connection> connection;
   };
 
@@ -52,6 +61,7 @@ class Endpoints {
   ClientOptions options_;
   std::vector<std::string> given_;
   absl::Mutex mutex_;
+  uint64_t cluster_id_ ABSL_GUARDED_BY(mutex_) = 0;
   std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mutex_);  // By URL.
 };
 

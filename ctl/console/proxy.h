@@ -1,17 +1,18 @@
 #pragma once
-// Proxy serves the web console on a loopback port, and makes the page's API calls with the
+// Proxy serves the web console on a loopback port, and sends the page's requests with the
 // credentials of the command line. A browser cannot do that where members require certificates.
 //
 //   /ui/ and its files             The same site as on a member (console/site.h).
 //   /ui/session                    POST exchanges the link's token for a session (sessions.h). GET
-//                                  describes the session, and DELETE ends it.
-//   /v3/..., /metrics, /health,    The calls in routes.h, sent to the member that the header
+//                                  describes the session, and DELETE closes it.
+//   /v3/..., /metrics, /health,    The routes in routes.h, sent to the member that the header
 //   /version                       X-Console-Endpoint names. X-Console-Session is required.
 //
 // Guarantees:
 //   1. Only a page that was opened through a printed link can use the credentials. Other sites and
 //      other users of the host cannot (loopback.h), and the page never receives the credentials.
-//   2. Only the user's endpoints and the members' advertised URLs are dialed (endpoints.h).
+//   2. Only the user's endpoints and the members' advertised URLs are dialed, and only verified
+//      ones receive the password of --user (endpoints.h).
 //   3. A stalled member or a long RPC delays no other request. Requests are bounded in number
 //      (request_table.h) and size (limits.h), and are cancelled when the browser disconnects.
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <vector>
 
 #include "base/go/go_duration.h"
 #include "base/strings.h"
@@ -43,7 +44,7 @@ Status WriteWatchLine(server::http::Exchange& exchange, std::string line) {
   return result;
 }
 
-// Writes `response` and all later ones, and returns the error that ends the stream.
+// Writes `response` and all later ones, and returns the error that closes the stream.
 Status ForwardWatch(const RpcCall& call, Stream& stream, WatchResponse response, TimePoint deadline,
                     server::http::Exchange& exchange) {
   while (true) {
@@ -69,8 +70,11 @@ StatusOr<server::http::Reply> RpcRelay::TryCall(const RpcCall& call) {
   ASSIGN_OR_RETURN(std::string json, PrintMessage(*response));
   server::http::Reply reply = JsonReply(server::http::kOk, std::move(json));
   if (call.route.response == &etcdserverpb::MemberListResponse::default_instance()) {
-    endpoints_.Learn(static_cast<const etcdserverpb::MemberListResponse&>(*response));
+    const auto& list = static_cast<const etcdserverpb::MemberListResponse&>(*response);
+    if (endpoints_.Verify(call.connection, list.header())) endpoints_.Learn(list);
   } else if (call.route.response == &etcdserverpb::StatusResponse::default_instance()) {
+    const auto& status = static_cast<const etcdserverpb::StatusResponse&>(*response);
+    endpoints_.Verify(call.connection, status.header());
     if (const auto served = call.connection.server_certificate()) {
       ASSIGN_OR_RETURN(std::string certificate, CertificateHeader(*served));
       reply.headers.emplace_back("X-Console-Certificate", std::move(certificate));
@@ -152,17 +156,21 @@ Status RpcRelay::RunWithToken(const RpcCall& call, const std::string& token,
                   .cancellation = &call.cancellation});
 }
 
-// Logs in at the request's own endpoint, so that no other member can delay it. A learner does not
-// serve logins, so the user's endpoints are then tried.
+// Only verified endpoints receive the password. The request's own is tried first, so that no other
+// member can delay it. The others are tried if it is unverified, unreachable or a learner.
 StatusOr<std::string> RpcRelay::LogIn(const RpcCall& call) {
   RETURN_IF_ERROR(CheckMaySendSecret(call.connection));
   RETURN_IF_ERROR(AwaitConnection(call));
-  StatusOr<std::string> token = client_.RequestToken(call.connection, &call.cancellation);
-  for (const std::string& url : endpoints_.given()) {
-    if (!ToStd(token.status().message()).ends_with("not supported for learner")) break;
-    ASSIGN_OR_RETURN(const std::shared_ptr<Connection> other, endpoints_.Find(url));
-    if (other->Poll() == Connection::State::kFailed) continue;
-    token = client_.RequestToken(*other, &call.cancellation);
+  std::vector<std::string> urls = endpoints_.Verified();
+  const auto own = std::ranges::find(urls, call.connection.endpoint());
+  if (own != urls.end()) std::rotate(urls.begin(), own, own + 1);
+  StatusOr<std::string> token;
+  for (const std::string& url : urls) {
+    ASSIGN_OR_RETURN(const std::shared_ptr<Connection> connection, endpoints_.Find(url));
+    if (!CheckMaySendSecret(*connection).ok()) continue;
+    token = client_.RequestToken(*connection, &call.cancellation);
+    const bool is_learner = ToStd(token.status().message()).ends_with("not supported for learner");
+    if (!is_learner && !IsUnreachable(token.status())) break;
   }
   return token;
 }

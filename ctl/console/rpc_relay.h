@@ -6,7 +6,7 @@
 // command line. If a member rejects the latter, the relay logs in and repeats the RPC once, which
 // is safe because a rejected RPC has no effect.
 //
-// Thread-safe. The methods block until the RPC ends or is cancelled.
+// Thread-safe. The methods block until the RPC completes or is cancelled.
 
 #include <google/protobuf/message.h>
 
@@ -41,7 +41,7 @@ class RpcRelay {
   RpcRelay(const Client& client, Endpoints& endpoints, std::optional<std::string> token)
       : client_(client), endpoints_(endpoints), login_(std::move(token)) {}
 
-  // Returns the response to a unary RPC. A member list also updates the endpoints.
+  // Returns the response to a unary RPC. A member list or a status also updates the endpoints.
   server::http::Reply Call(const RpcCall& call);
   // Writes a watch's responses to `exchange`, as fast as the browser reads them, and finishes it.
   void Watch(const RpcCall& call, server::http::Exchange& exchange);

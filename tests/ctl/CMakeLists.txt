@@ -19,6 +19,7 @@ kvorum_test(ctl_console_test
     console/login_test.cc
     console/loopback_test.cc
     console/request_table_test.cc
+    console/rpc_relay_test.cc
     console/sessions_test.cc
     console/translation_test.cc
-  DEPS kvorum_ctl)
+  DEPS kvorum_ctl kvorum_proto_grpc)

@@ -1,0 +1,142 @@
+#include "ctl/console/rpc_relay.h"
+
+#include <grpcpp/grpcpp.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/strings.h"
+#include "proto/rpc.grpc.pb.h"
+
+namespace kvorum::ctl::console {
+namespace {
+
+namespace pb = etcdserverpb;
+
+// A member on a loopback port. It accepts only the token that it returns for a login.
+class RelayedMember final : public pb::Auth::Service,
+                            public pb::Cluster::Service,
+                            public pb::Maintenance::Service {
+ public:
+  RelayedMember(uint64_t cluster, std::vector<std::string> advertised)
+      : cluster_(cluster), advertised_(std::move(advertised)) {
+    grpc::ServerBuilder builder;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
+    builder.RegisterService(static_cast<pb::Auth::Service*>(this));
+    builder.RegisterService(static_cast<pb::Cluster::Service*>(this));
+    builder.RegisterService(static_cast<pb::Maintenance::Service*>(this));
+    server_ = builder.BuildAndStart();
+  }
+  ~RelayedMember() override { Stop(); }
+
+  std::string url() const { return StrCat("http://127.0.0.1:", port_); }
+  int logins() const { return logins_; }
+  void ExpireToken() { ++token_generation_; }
+  void Stop() { server_->Shutdown(); }
+
+ private:
+  std::string Token() const { return StrCat(cluster_, ".", token_generation_.load()); }
+
+  grpc::Status Authorize(const grpc::ServerContext& context, pb::ResponseHeader* header) const {
+    header->set_cluster_id(cluster_);
+    const auto token = context.client_metadata().find("token");
+    if (token != context.client_metadata().end() && token->second == Token()) return {};
+    return {grpc::StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token"};
+  }
+
+  grpc::Status Authenticate(grpc::ServerContext*, const pb::AuthenticateRequest*,
+                            pb::AuthenticateResponse* response) override {
+    ++logins_;
+    response->set_token(Token());
+    return {};
+  }
+  // As in etcd 3.4, the list needs no token.
+  grpc::Status MemberList(grpc::ServerContext*, const pb::MemberListRequest*,
+                          pb::MemberListResponse* response) override {
+    response->mutable_header()->set_cluster_id(cluster_);
+    for (const std::string& url : advertised_) response->add_members()->add_clienturls(url);
+    return {};
+  }
+  grpc::Status Status(grpc::ServerContext* context, const pb::StatusRequest*,
+                      pb::StatusResponse* response) override {
+    return Authorize(*context, response->mutable_header());
+  }
+
+  const uint64_t cluster_;
+  const std::vector<std::string> advertised_;
+  std::atomic<int> logins_ = 0;
+  std::atomic<int> token_generation_ = 0;
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+// The user's endpoint lists a second member, and a URL that leads to another cluster.
+class RpcRelayTest : public ::testing::Test {
+ protected:
+  static constexpr char kForeignPeer[] = "http://127.0.0.1:1";
+
+  void SetUp() override { ASSERT_EQ(Call(given_, "/v3/cluster/member/list").status, 200); }
+
+  ClientOptions Options() const {
+    ClientOptions options = {.max_request_bytes = 1 << 20, .max_response_bytes = 1 << 20};
+    options.service.endpoints = {given_.url()};
+    options.service.user = "root";
+    options.service.password = "secret";
+    options.service.dial_timeout = options.service.request_timeout = std::chrono::seconds(30);
+    return options;
+  }
+
+  server::http::Reply Call(const RelayedMember& member, const char* path) {
+    Cancellation cancellation;
+    return relay_.Call({.route = *FindRpcRoute(path),
+                        .connection = *endpoints_.Find(member.url()).value(),
+                        .cancellation = cancellation});
+  }
+  int RequestStatus(const RelayedMember& member) {
+    return Call(member, "/v3/maintenance/status").status;
+  }
+
+  RelayedMember foreign_{2, {kForeignPeer}};
+  RelayedMember second_{1, {}};
+  RelayedMember given_{1, {second_.url(), foreign_.url()}};
+  Client client_{Options()};
+  Endpoints endpoints_{client_};
+  RpcRelay relay_{client_, endpoints_, std::nullopt};
+};
+
+TEST_F(RpcRelayTest, AnotherClusterNeverReceivesThePassword) {
+  EXPECT_EQ(RequestStatus(foreign_), 401);
+  EXPECT_EQ(Call(foreign_, "/v3/cluster/member/list").status, 200);
+  given_.Stop();
+  EXPECT_NE(RequestStatus(foreign_), 200);
+  EXPECT_EQ(foreign_.logins(), 0);
+}
+
+TEST_F(RpcRelayTest, IgnoresTheMemberListOfAnotherCluster) {
+  EXPECT_EQ(Call(foreign_, "/v3/cluster/member/list").status, 200);
+  EXPECT_FALSE(endpoints_.Find(kForeignPeer).ok());
+}
+
+TEST_F(RpcRelayTest, LogsInAtTheUsersEndpointForAnUnverifiedMember) {
+  given_.ExpireToken();
+  second_.ExpireToken();
+  EXPECT_EQ(RequestStatus(second_), 200);
+  EXPECT_EQ(second_.logins(), 0);
+}
+
+TEST_F(RpcRelayTest, LogsInAtAVerifiedMemberAfterAFailover) {
+  EXPECT_EQ(RequestStatus(second_), 200);
+  given_.Stop();
+  second_.ExpireToken();
+  EXPECT_EQ(RequestStatus(second_), 200);
+  EXPECT_EQ(second_.logins(), 1);
+}
+
+}  // namespace
+}  // namespace kvorum::ctl::console
