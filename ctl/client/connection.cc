@@ -139,10 +139,12 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   queue.Shutdown();
   void* tag = nullptr;
   bool ok = false;
-  while (queue.Next(&tag, &ok)) {
-  }
+  bool parsed = false;
+  while (queue.Next(&tag, &ok)) parsed = ok;
 
   if (status.ok()) {
+    // gRPC leaves the status OK and `response` incomplete, for example after invalid UTF-8.
+    if (!parsed) return absl::InternalError("the response is malformed");
     absl::MutexLock lock(&mutex_);
     if (tls_) certificate_pem_ = PeerCertificatePem(context);
     return absl::OkStatus();

@@ -1,5 +1,6 @@
 #include "ctl/console/rpc_relay.h"
 
+#include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
@@ -18,6 +19,7 @@ namespace kvorum::ctl::console {
 namespace {
 
 namespace pb = etcdserverpb;
+using ::testing::HasSubstr;
 
 // A member on a loopback port. It accepts only the token that it returns for a login.
 class RelayedMember final : public pb::Auth::Service,
@@ -55,6 +57,12 @@ class RelayedMember final : public pb::Auth::Service,
     ++logins_;
     response->set_token(Token());
     return {};
+  }
+  // etcd 3.4 accepts such a name.
+  grpc::Status UserList(grpc::ServerContext* context, const pb::AuthUserListRequest*,
+                        pb::AuthUserListResponse* response) override {
+    for (const char* const name : {"alice", "invalid \xff", "zed"}) response->add_users(name);
+    return Authorize(*context, response->mutable_header());
   }
   // As in etcd 3.4, the list needs no token.
   grpc::Status MemberList(grpc::ServerContext*, const pb::MemberListRequest*,
@@ -136,6 +144,12 @@ TEST_F(RpcRelayTest, LogsInAtAVerifiedMemberAfterAFailover) {
   second_.ExpireToken();
   EXPECT_EQ(RequestStatus(second_), 200);
   EXPECT_EQ(second_.logins(), 1);
+}
+
+TEST_F(RpcRelayTest, AResponseThatCannotBeParsedIsAnError) {
+  const server::http::Reply reply = Call(given_, "/v3/auth/user/list");
+  EXPECT_EQ(reply.status, 500);
+  EXPECT_THAT(reply.body, HasSubstr("malformed"));
 }
 
 }  // namespace
