@@ -8,7 +8,7 @@ namespace kvorum::console {
 
 struct EmbeddedFile {
   std::string_view name;  // Such as "console.js".
-  std::string_view hash;  // Of `bytes`, in hex.
+  std::string_view hash;  // The first half of the SHA-256 hash of `bytes`, in hex.
   std::string_view bytes;
   std::string_view gzip_bytes;
 };

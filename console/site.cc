@@ -105,7 +105,7 @@ const char* MediaTypeOf(std::string_view name) {
 Reply FileReply(const Request& request, const EmbeddedFile& file,
                 const std::vector<std::string>& origins) {
   const bool gzip = server::http::PrefersGzip(request.HeaderText("Accept-Encoding"));
-  // The page's tag covers its policy, because not every cache takes a new one from a 304 response.
+  // The page's tag covers its policy, because not every cache updates it from a 304 response.
   const std::string policy_hash =
       file.name == kPageFile ? StrCat("-", absl::Hex(Crc32c(0, PolicyFor(origins)))) : "";
   const std::string tag = StrCat("\"", file.hash, policy_hash, gzip ? "-gzip" : "", "\"");

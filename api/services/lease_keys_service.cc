@@ -53,7 +53,7 @@ Error MayReadLeaseKeysPage(const server::AuthStore& auth, const server::AuthInfo
   return Error::kOk;
 }
 
-// Measures a page as one row, which makes it a short read.
+// Measures a page as one record, which makes it a short read.
 std::optional<mvcc::RangeSize> MeasureLeaseKeysPage(int64_t /*max_keys*/) {
   return mvcc::RangeSize{.rows = 1, .bytes = kLeaseKeysPageBytes};
 }

@@ -30,7 +30,7 @@ class Stream {
   // Returns false if no response arrives before `deadline`; the stream then remains usable. The end
   // of the RPC is always an error.
   virtual StatusOr<bool> Read(google::protobuf::MessageLite* response, TimePoint deadline) = 0;
-  // Ends the RPC, so that a pending Read fails.
+  // Cancels the RPC, so that a pending Read fails.
   virtual void Cancel() = 0;
 };
 

@@ -18,7 +18,7 @@ StatusOr<std::string> LoopbackListenUrl(const std::string& address);
 Status CheckHostAndOrigin(const server::http::Request& request);
 
 // Returns PermissionDenied if the browser reports that a page of another origin has caused the
-// request. Links to the console's pages are exempt, so only API calls are checked.
+// request. Links to the console's pages are exempt, so only API requests are checked.
 Status CheckFetchSite(const server::http::Request& request);
 
 }  // namespace kvorum::ctl::console

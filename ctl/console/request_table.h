@@ -1,6 +1,6 @@
 #pragma once
 // RequestTable holds the requests in progress. It limits their number, and cancels them when their
-// session ends or the proxy stops.
+// session is closed or the proxy stops.
 //
 // Not thread-safe, but any thread may use and release an entry.
 

@@ -1,5 +1,5 @@
 #pragma once
-// The API calls that the console's page makes, which are the only ones that the proxy relays. Their
+// The requests that the console's page sends, which are the only ones that the proxy relays. Their
 // paths are those of the JSON gateway.
 
 #include <google/protobuf/message.h>

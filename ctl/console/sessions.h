@@ -15,7 +15,7 @@ namespace kvorum::ctl::console {
 
 class Sessions {
  public:
-  // A further session ends the one that has been unused for the longest time.
+  // A further session closes the one that has been unused for the longest time.
   static constexpr size_t kMaxSessions = 64;
 
   Sessions();
@@ -27,7 +27,7 @@ class Sessions {
   std::optional<std::string> Open(std::string_view token);
   // Returns true if `secret` belongs to a session, which then counts as recently used.
   bool Use(std::string_view secret);
-  // Ends the session of `secret`, if there is one.
+  // Closes the session of `secret`, if there is one.
   void End(std::string_view secret);
 
  private:
