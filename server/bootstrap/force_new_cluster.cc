@@ -110,10 +110,12 @@ Status CheckChanges(const std::vector<raftpb::ConfChange>& changes, MemberTable 
 }
 
 // Warns at every start with the flag. If the flag is left in a systemd unit, every restart removes
-// the members that were added since.
-void LogRemovals(const ForceDeps& deps, bool is_alone) {
+// the members that were added since. `former` is the committed membership, which still has the
+// members whose removal was pending.
+void LogRemovals(const ForceDeps& deps, MemberTable former, bool is_alone) {
+  for (const auto& [id, member] : deps.members.members) former.members[id] = member;
   std::vector<std::string> removed;
-  for (const auto& [id, member] : deps.members.members) {
+  for (const auto& [id, member] : former.members) {
     if (id == deps.self) continue;
     removed.push_back(
         StrCat(HexId(id), " ", member.name, " ", absl::StrJoin(member.peer_urls, ",")));
@@ -150,16 +152,18 @@ Status ForceNewCluster(ForceDeps deps, wal::Wal& wal, wal::Replay* replay) {
   const Index former_commit = replay->hard_state.commit;
   const Index committed = std::max(former_commit, deps.applied.index);
   RETURN_IF_ERROR(DropOwnRemoval(deps, committed, &log));
-  const size_t applied = deps.applied.index - deps.start.index;
-  RETURN_IF_ERROR(ApplyChanges(std::span(log).subspan(applied), &deps.members));
+  const auto unapplied = std::span(log).subspan(deps.applied.index - deps.start.index);
+  const auto uncommitted = unapplied.subspan(committed - deps.applied.index);
+  RETURN_IF_ERROR(ApplyChanges(unapplied.first(committed - deps.applied.index), &deps.members));
+  MemberTable former = deps.members;
+  RETURN_IF_ERROR(ApplyChanges(uncommitted, &deps.members));
   const std::vector<raftpb::ConfChange> changes = ChangesToSingleMember(deps);
   RETURN_IF_ERROR(CheckChanges(changes, deps.members));
   // The member may be alone only once its uncommitted changes are committed.
-  const bool has_uncommitted_change = std::ranges::any_of(log, [committed](const LogEntry& entry) {
-    return entry.index > committed && entry.type == EntryType::kConfChange;
-  });
+  const bool has_uncommitted_change = std::ranges::any_of(
+      uncommitted, [](const LogEntry& entry) { return entry.type == EntryType::kConfChange; });
   const bool is_alone = changes.empty() && !has_uncommitted_change;
-  LogRemovals(deps, is_alone);
+  LogRemovals(deps, std::move(former), is_alone);
   if (is_alone) return absl::OkStatus();
 
   const Index last = deps.start.index + log.size();

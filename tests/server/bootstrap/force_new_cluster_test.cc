@@ -13,6 +13,7 @@ namespace {
 
 using testing::AllOf;
 using testing::HasSubstr;
+using testing::Not;
 using testing::StartsWith;
 
 class ForceNewClusterTest : public ::testing::Test {
@@ -40,6 +41,13 @@ class ForceNewClusterTest : public ::testing::Test {
   void OpenAndLead(size_t i, bool force) {
     ASSERT_OK(Open(i, force));
     ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady() && cluster_.leader() == i; }));
+  }
+  std::string ForceAndGetWarning(size_t i) {
+    testing::internal::CaptureStderr();
+    OpenAndLead(i, /*force=*/true);
+    const std::string lines = testing::internal::GetCapturedStderr();
+    const size_t begin = lines.find("\"msg\":\"--force-new-cluster");
+    return begin == std::string::npos ? "" : lines.substr(begin, lines.find('\n', begin) - begin);
   }
   void Put(size_t i, const std::string& key, const std::string& value) {
     ASSERT_EQ(cluster_.Put(i, key, value), Error::kOk);
@@ -96,24 +104,17 @@ TEST_F(ForceNewClusterTest, FollowerContinuesAloneWithItsData) {
 // Simulates a flag that was left in a systemd unit.
 TEST_F(ForceNewClusterTest, EachForcedStartLogsTheRemovedMembers) {
   const size_t i = LoseTwo();
-  const auto warning = [&] {
-    testing::internal::CaptureStderr();
-    OpenAndLead(i, /*force=*/true);
-    const std::string lines = testing::internal::GetCapturedStderr();
-    const size_t begin = lines.find("\"msg\":\"--force-new-cluster");
-    return begin == std::string::npos ? "" : lines.substr(begin, lines.find('\n', begin) - begin);
-  };
-  std::string line = warning();
+  std::string line = ForceAndGetWarning(i);
   for (size_t other = 0; other < 3; ++other) {
     const std::string named =
         " " + ClusterHarness::NameOf(other) + " " + ClusterHarness::UrlOf(other) + "\"";
     EXPECT_EQ(line.find(named) != std::string::npos, other != i) << line;
   }
   cluster_.Stop(i);
-  EXPECT_THAT(warning(), HasSubstr("this is already a single-member cluster"));
+  EXPECT_THAT(ForceAndGetWarning(i), HasSubstr("this is already a single-member cluster"));
   AddTo(i);
   cluster_.Crash(i);
-  line = warning();
+  line = ForceAndGetWarning(i);
   EXPECT_THAT(line, HasSubstr(ClusterHarness::UrlOf(3)));
   ExpectAlone(i);
 }
@@ -231,7 +232,9 @@ TEST_F(ForceNewClusterTest, CommitsAnUncommittedRemovalOfTheLastOtherMember) {
   cluster_.Crash((i + 2) % 3);
   EXPECT_NE(cluster_.Change(i, removal), Error::kOk);
   CrashAll();
-  ASSERT_NO_FATAL_FAILURE(OpenAndLead(i, /*force=*/true));
+  EXPECT_THAT(ForceAndGetWarning(i), AllOf(HasSubstr(ClusterHarness::UrlOf((i + 2) % 3)),
+                                           Not(HasSubstr(ClusterHarness::UrlOf((i + 1) % 3)))));
+  ASSERT_FALSE(HasFatalFailure());
   ExpectAlone(i);
   EXPECT_EQ(cluster_.Get(i, "a"), "1");
 }
