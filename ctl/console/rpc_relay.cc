@@ -126,6 +126,11 @@ Status RpcRelay::Run(const RpcCall& call, const Attempt& attempt) {
   if (!call.headers.token.empty()) return RunWithToken(call, call.headers.token, attempt);
   Status status = RunWithLogin(call, attempt);
   if (!client_.HasPassword() || !IsTokenRejection(ToStd(status.message()))) return status;
+  // Another cluster rejects every token. The token is kept until it has been replaced, because no
+  // login is possible without a quorum.
+  if (!IsVerified(call.connection)) {
+    RETURN_IF_ERROR(login_.Renew([&] { return LogIn(call); }).status());
+  }
   return RunWithLogin(call, attempt);
 }
 
@@ -133,7 +138,8 @@ Status RpcRelay::RunWithLogin(const RpcCall& call, const Attempt& attempt) {
   const StatusOr<std::string> token = login_.Token([&] { return LogIn(call); });
   if (token.ok()) {
     Status status = RunWithToken(call, *token, attempt);
-    if (client_.HasPassword() && IsTokenRejection(ToStd(status.message()))) login_.Discard(*token);
+    const bool rejected = client_.HasPassword() && IsTokenRejection(ToStd(status.message()));
+    if (rejected && IsVerified(call.connection)) login_.Discard(*token);
     return status;
   }
   // Without a token, a member would act for the user in the client certificate instead of --user.
@@ -192,6 +198,10 @@ Status RpcRelay::AwaitConnection(const RpcCall& call) const {
     }
   }
   return absl::OkStatus();  // If the connection has failed, the RPC reports the cause.
+}
+
+bool RpcRelay::IsVerified(const Connection& connection) const {
+  return std::ranges::count(endpoints_.Verified(), connection.endpoint()) > 0;
 }
 
 // The page shows a refused endpoint as unreachable, as `kvorumctl status` does.

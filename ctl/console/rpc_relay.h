@@ -60,6 +60,7 @@ class RpcRelay {
   StatusOr<std::string> LogIn(const RpcCall& call);
   // Waits for a connection that is being established, for at most the dial timeout.
   Status AwaitConnection(const RpcCall& call) const;
+  bool IsVerified(const Connection& connection) const;
   Status CheckMaySendSecret(const Connection& connection) const;
 
   const Client& client_;

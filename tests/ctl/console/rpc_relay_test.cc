@@ -40,6 +40,7 @@ class RelayedMember final : public pb::Auth::Service,
   std::string url() const { return StrCat("http://127.0.0.1:", port_); }
   int logins() const { return logins_; }
   void ExpireToken() { ++token_generation_; }
+  void LoseQuorum() { has_quorum_ = false; }
   void Stop() { server_->Shutdown(); }
 
  private:
@@ -55,6 +56,7 @@ class RelayedMember final : public pb::Auth::Service,
   grpc::Status Authenticate(grpc::ServerContext*, const pb::AuthenticateRequest*,
                             pb::AuthenticateResponse* response) override {
     ++logins_;
+    if (!has_quorum_) return {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"};
     response->set_token(Token());
     return {};
   }
@@ -80,6 +82,7 @@ class RelayedMember final : public pb::Auth::Service,
   const std::vector<std::string> advertised_;
   std::atomic<int> logins_ = 0;
   std::atomic<int> token_generation_ = 0;
+  std::atomic<bool> has_quorum_ = true;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -124,6 +127,12 @@ TEST_F(RpcRelayTest, AnotherClusterNeverReceivesThePassword) {
   given_.Stop();
   EXPECT_NE(RequestStatus(foreign_), 200);
   EXPECT_EQ(foreign_.logins(), 0);
+}
+
+TEST_F(RpcRelayTest, KeepsATokenThatOnlyAnotherClusterRejects) {
+  given_.LoseQuorum();
+  EXPECT_NE(RequestStatus(foreign_), 200);
+  EXPECT_EQ(RequestStatus(given_), 200);
 }
 
 TEST_F(RpcRelayTest, IgnoresTheMemberListOfAnotherCluster) {
