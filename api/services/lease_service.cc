@@ -5,7 +5,6 @@
 
 #include "api/rpc/call_audit.h"
 #include "api/tracing/operation_spans.h"
-#include "server/lease/lessor_types.h"
 
 namespace kvorum::api {
 
@@ -72,8 +71,8 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
     co_return Error::kAuthOldRevision;
   }
   server::LeaseTimeToLiveResult& result = wait.result;
-  // If the pool is full, the response is encoded on this thread.
-  if (result.keys.size() > server::kLeaseKeysPerStep) co_await EnterReadPool(server());
+  // Even a few keys can be large. If the pool is full, the response is encoded on this thread.
+  if (!result.keys.empty()) co_await EnterReadPool(server());
   etcdserverpb::LeaseTimeToLiveResponse response;
   interceptors().FillHeader(response.mutable_header());
   response.set_id(request.id());

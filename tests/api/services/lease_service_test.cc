@@ -56,6 +56,19 @@ TEST_F(LeaseServiceTest, TimeToLive) {
   EXPECT_EQ(response.header().cluster_id(), 9u);
 }
 
+// The permission check takes one run on the pool, and the encoding takes another.
+TEST_F(LeaseServiceTest, EvenAFewKeysAreEncodedOnTheReadPool) {
+  etcdserverpb::LeaseTimeToLiveRequest request;
+  request.set_id(3);
+  etcdserverpb::LeaseTimeToLiveResponse response;
+  ASSERT_TRUE(lease_->LeaseTimeToLive(&context_, request, &response).ok());
+  EXPECT_EQ(server_.pool_runs(), 0);
+  request.set_keys(true);
+  grpc::ClientContext second;
+  ASSERT_TRUE(lease_->LeaseTimeToLive(&second, request, &response).ok());
+  EXPECT_EQ(server_.pool_runs(), 2);
+}
+
 TEST_F(LeaseServiceTest, TimeToLiveOfAnUnknownLeaseIsMinusOne) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(404);
