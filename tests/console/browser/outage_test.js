@@ -14,6 +14,7 @@ import {
   tableRows,
 } from "../harness/console_page.js";
 import { waitFor } from "../harness/wait.js";
+import { STORED_VALUES } from "../kubernetes/fixture.js";
 
 const HEALTHY = "The cluster is healthy: all 3 members are running";
 const NO_LOGIN = "Login is unavailable without a quorum.";
@@ -69,6 +70,20 @@ describe("an outage", () => {
     await cluster.restart(leader);
     await seeText(page, HEALTHY);
     assert.equal(await page.getByRole("dialog").count(), 0);
+  });
+
+  test("of the member that served the page leaves no file missing", async (t) => {
+    const { value } = STORED_VALUES.find(({ key }) => key.startsWith("/registry/deployments/"));
+    await cluster.client().put("/app/deployment", value);
+    const page = await openConsole(t, browser, cluster, { user: "bob" });
+    await seeText(page, HEALTHY);
+    await cluster.kill(cluster.members[0]);
+    await goTo(page, "keys?key=/app/deployment");
+    await seeText(page, "kind: Deployment");
+
+    await button(page, "Log out").click();
+    await button(page, "Log in").waitFor();
+    await page.locator(".brand img").evaluate((image) => image.decode());
   });
 
   test("of a majority is explained, with and without a login, until it ends", async (t) => {

@@ -16,7 +16,7 @@ export const FORMAT_NAMES: Record<Format, string> = {
 let schema: Promise<unknown> | undefined;
 
 /** Fetches Kubernetes' message descriptors once, unless that fails. */
-function loadSchema(): Promise<unknown> {
+export function loadSchema(): Promise<unknown> {
   schema ??= send({ url: "kubernetes.json" }, readJson).catch((error: unknown) => {
     schema = undefined;
     throw error;
