@@ -87,6 +87,15 @@ describe("the usage view", () => {
     await seeStat(page, "Total", /^20 kB/);
   });
 
+  test("has readable labels on every color", async (t) => {
+    const keys = [..."abcdefgh"].flatMap((name) => [`/all/${name}/x/key`, `/all/${name}/y/key`]);
+    await cluster.client().putAll(keys.map((key) => [key, kilobytes(1)]));
+    const route = "usage?prefix=/all/";
+    const page = await openConsole(t, browser, cluster, { user: "root", route });
+    await eventually(() => page.locator(".tile-header").count(), 8);
+    await assertUsable(page);
+  });
+
   test("offers a user only the prefixes that it may read", async (t) => {
     const page = await openConsole(t, browser, cluster, { user: "acme", route: "usage" });
     await seeText(page, "Choose a prefix that you may read");

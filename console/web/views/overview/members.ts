@@ -30,10 +30,9 @@ const COLUMNS: readonly Column<ReportedMember>[] = [
     cell: (member) => [
       h("strong", {}, nameText(nameOf(member))),
       h(
-        "div.muted.small.mono",
+        "div.muted.small.mono.member-details",
         {},
-        member.id,
-        " · ",
+        h("span", {}, member.id),
         nameText(member.clientURLs.join(", ") || "no client URL"),
       ),
     ],
