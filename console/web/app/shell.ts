@@ -2,6 +2,8 @@
 // that the URL names.
 
 import { childController } from "../lib/async";
+import { showName } from "../lib/bytes";
+import { abbreviate } from "../lib/format";
 import { hasQuorum } from "../model/report";
 import { h, render } from "../ui/dom";
 import { type Icon, icon } from "../ui/icons";
@@ -104,7 +106,7 @@ export class Shell {
       user &&
         h(
           "div.sidebar-item",
-          { title: "The current user" },
+          { title: `The current user is ${abbreviate(showName(user))}` },
           icon("user"),
           h("span.sidebar-label", {}, nameText(user)),
         ),

@@ -78,7 +78,8 @@ describe("the login", { concurrency: 3 }, () => {
   test("works for a user without roles whose name has markup", async (t) => {
     const page = await openConsole(t, browser, cluster, { user: HOSTILE.text });
     await seeText(page, HEALTHY);
-    assert.equal(await page.getByTitle("The current user").textContent(), HOSTILE.shown);
+    const user = page.getByTitle(`The current user is ${HOSTILE.shown}`);
+    assert.equal(await user.textContent(), HOSTILE.shown);
   });
 
   test("renews a revoked token, and asks for the password after a reload", async (t) => {
