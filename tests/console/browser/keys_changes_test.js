@@ -217,7 +217,7 @@ describe("changes of keys", () => {
     // A clean stop writes the audit record.
     await member.process.kill("SIGTERM");
     const keys = await fixture.open(t, { key, tab: "history" });
-    await keys.pane.getByText(`The log of ${member.name} was not searched`).waitFor();
+    await keys.pane.getByText(`The audit log of ${member.name} was not searched`).waitFor();
     await cluster.restart();
     await eventually(keys.history, [`Created Revision ${revision} by alice`]);
   });

@@ -46,7 +46,7 @@ export function missingAuthors(authors: Authors | undefined): Content {
       " covers this key. ",
     ],
     failures.map(({ name, cause }) => [
-      nameText(`The log of ${name} was not searched: ${cause}.`),
+      nameText(`The audit log of ${name} was not searched: ${cause}.`),
       " ",
     ]),
   ];
