@@ -193,7 +193,7 @@ TEST_F(HttpServerTest, NotifiesTheHandlerOfAClientDisconnect) {
   std::promise<void> called;
   std::promise<void> gone;
   OnHttpThread([&] {
-    router_.Mount("/wait/", [&](std::shared_ptr<http::Exchange> exchange) {
+    router_.Mount("/wait/", [&](const std::shared_ptr<http::Exchange>& exchange) {
       exchange->OnGone([&gone, exchange] {
         exchange->Respond(http::Reply());
         gone.set_value();
@@ -266,7 +266,7 @@ TEST_F(HttpServerTest, StalledClientAppliesBackpressureToTheWriter) {
 TEST_F(HttpServerTest, CloseFailsABlockedWrite) {
   std::promise<bool> result;
   OnHttpThread([&] {
-    router_.Mount("/large/", [&](std::shared_ptr<http::Exchange> exchange) {
+    router_.Mount("/large/", [&](const std::shared_ptr<http::Exchange>& exchange) {
       exchange->StartResponse(200, {});
       exchange->Write(std::string(64 << 20, 'x'), [&result, exchange](const absl::Status& taken) {
         result.set_value(taken.ok());
