@@ -41,9 +41,9 @@ export function missingAuthors(authors: Authors | undefined): Content {
     unlogged.length > 0 && [
       "No author is recorded for changes through ",
       nameText(unlogged.join(", ")),
-      ", where no ",
+      ", where no audit log covers this key. kvorum writes one with ",
       h("code", {}, "--audit-log"),
-      " covers this key. ",
+      ". ",
     ],
     failures.map(({ name, cause }) => [
       nameText(`The audit log of ${name} was not searched: ${cause}.`),
