@@ -65,6 +65,10 @@ find_package(Threads REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(absl CONFIG REQUIRED)
+# Repairs a build directory in which version 0.2 cached a library name where RocksDB expects a path.
+if(ZSTD_LIBRARIES STREQUAL "zstd")
+  unset(ZSTD_LIBRARIES CACHE)
+endif()
 find_package(RocksDB CONFIG REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
@@ -72,13 +76,16 @@ find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
 find_package(GTest CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
+# pkg_check_modules caches <prefix>_LIBRARIES and other variables, which the find modules of other
+# packages would read at the next configuration. Every prefix therefore begins with PC_.
 find_package(PkgConfig REQUIRED)
+
 # Uses only the core library's headers. The package's CMake file would also require its web server's
 # libraries.
-pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
-pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
-pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+pkg_check_modules(PC_PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
+pkg_check_modules(PC_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+pkg_check_modules(PC_CARES REQUIRED IMPORTED_TARGET libcares)
+pkg_check_modules(PC_YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 
 # The repository root is the only include directory of our own code: #include "raft/raft.h".
 include_directories(${CMAKE_SOURCE_DIR})
@@ -125,9 +132,9 @@ target_link_libraries(kvorum PRIVATE
   kvorum_api kvorum_backup_bootstrap kvorum_backup_format kvorum_backup_store kvorum_server
   kvorum_server_discovery kvorum_server_flags)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
-  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  pkg_check_modules(PC_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)
-  target_link_libraries(kvorum PRIVATE PkgConfig::JEMALLOC kvorum_thread_signal_stacks)
+  target_link_libraries(kvorum PRIVATE PkgConfig::PC_JEMALLOC kvorum_thread_signal_stacks)
 endif()
 if(KVORUM_FAILPOINTS)
   target_link_libraries(kvorum PRIVATE kvorum_server_failpoints)

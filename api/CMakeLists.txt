@@ -110,7 +110,7 @@ kvorum_library(kvorum_api
     kvorum_console kvorum_server_protojson
     kvorum_build_info gRPC::grpc++ absl::synchronization absl::strings absl::cord
     Boost::headers nlohmann_json::nlohmann_json ZLIB::ZLIB
-    PkgConfig::NGHTTP2
+    PkgConfig::PC_NGHTTP2
     Threads::Threads)
 
 # cpu_profile.cc replaces one object file of the static profiler library. The others need no further

@@ -59,7 +59,7 @@ kvorum_library(kvorum_base
     absl::status absl::statusor absl::synchronization absl::strings
     absl::symbolize absl::cleanup absl::time
     OpenSSL::Crypto
-    PkgConfig::PROMETHEUS
+    PkgConfig::PC_PROMETHEUS
     Threads::Threads
     ZLIB::ZLIB)
 # Debian has no static spdlog or fmt, so their header-only forms are used.

@@ -14,6 +14,6 @@ kvorum_library(kvorum_server_discovery
 # which comes with gRPC.
 kvorum_library(kvorum_server_dial
   SOURCES channels.cc srv_lookup.cc
-  DEPS kvorum_base kvorum_server_tls gRPC::grpc++ PkgConfig::CARES absl::strings)
+  DEPS kvorum_base kvorum_server_tls gRPC::grpc++ PkgConfig::PC_CARES absl::strings)
 # Newer c-ares deprecates functions whose replacements Debian 12's version lacks.
 target_compile_definitions(kvorum_server_dial PRIVATE CARES_NO_DEPRECATED)

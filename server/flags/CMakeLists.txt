@@ -29,4 +29,4 @@ kvorum_library(kvorum_server_flags
     yaml_scalar.cc
   DEPS
     kvorum_base kvorum_build_info absl::strings Boost::headers nlohmann_json::nlohmann_json
-    PkgConfig::YAML)
+    PkgConfig::PC_YAML)

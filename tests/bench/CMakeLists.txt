@@ -1,7 +1,7 @@
 # A baseline for `./dev bench`, linked with the server's allocator.
 if(NOT KVORUM_SANITIZE)
   add_executable(bare_store bare_store.cc)
-  target_link_libraries(bare_store PRIVATE kvorum_mvcc RocksDB::rocksdb PkgConfig::JEMALLOC)
+  target_link_libraries(bare_store PRIVATE kvorum_mvcc RocksDB::rocksdb PkgConfig::PC_JEMALLOC)
 endif()
 
 # Microbenchmarks of individual components. Only `./dev bench micro [FILTER]` builds them.

@@ -39,7 +39,7 @@ kvorum_fuzz(gateway_fuzz.cc
   DEPS kvorum_proto kvorum_server_protojson
   API http/gateway/json_framer.cc http/gateway/json_printer.cc)
 kvorum_fuzz(http2_fuzz.cc
-  DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::NGHTTP2
+  DEPS absl::cord absl::inlined_vector gRPC::grpc++ kvorum_proto PkgConfig::PC_NGHTTP2
   API
     transport/grpc_headers.cc
     transport/grpc_session.cc

@@ -1,5 +1,5 @@
 # The object stores of a backup: a directory or an S3 bucket. Start reading at object_store.h.
-pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+pkg_check_modules(PC_EXPAT REQUIRED IMPORTED_TARGET expat)
 kvorum_library(kvorum_backup_store
   SOURCES
     blocking_client.cc
@@ -18,4 +18,4 @@ kvorum_library(kvorum_backup_store
     xml.cc
   DEPS
     kvorum_server_http kvorum_server_tls kvorum_base absl::strings absl::str_format
-    absl::synchronization absl::time OpenSSL::Crypto PkgConfig::EXPAT)
+    absl::synchronization absl::time OpenSSL::Crypto PkgConfig::PC_EXPAT)
