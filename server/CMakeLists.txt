@@ -1,6 +1,7 @@
 # Errors and the wire form of members. A separate library, because peer/ needs nothing else here.
 kvorum_library(kvorum_server_member
   SOURCES
+    conditions.cc
     damage.cc
     error_text.cc
     fatal.cc

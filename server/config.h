@@ -101,6 +101,8 @@ struct Config {
   bool auto_join_insecure = false;   // Allows auto_join without peer mTLS on any address.
   bool auto_join_bootstrap = false;  // Allows a list of one member to create a cluster.
   uint64_t auto_join_expect = 0;     // Number of members of a new cluster; 0 if not given.
+  // If set, a member without data never founds a cluster. It may only join one.
+  bool cluster_exists = false;
   // See server/bootstrap/force_new_cluster.h. Has no effect on a member without a WAL.
   bool force_new_cluster = false;
   // If set, main runs the member on UnsyncedEnv().
@@ -151,6 +153,9 @@ struct Config {
   Duration corrupt_check_time = Duration::zero();
   // Positive. Used only if compact_hash_check is set.
   Duration compact_hash_check_time = std::chrono::minutes(1);
+
+  // Interval between comparisons of the members' state digests. 0 disables them.
+  Duration digest_check_time = std::chrono::seconds(5);
 
   // Interval between checks for a completed downgrade. Zero or less disables them.
   Duration downgrade_check_time = std::chrono::seconds(5);

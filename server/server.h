@@ -61,6 +61,7 @@ class UsageResponse;
 namespace kvorum::server {
 
 class AuthStore;
+class Conditions;
 class Lessor;
 class Membership;
 class Peers;
@@ -169,6 +170,7 @@ struct ServerStatus {
   std::string downgrade_target;  // "3.6.0"; empty if no downgrade is announced
   // The last measurement of free disk space, by the part names of stages/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
+  std::map<std::string, uint64_t> disk_free_inodes;  // Omits file systems without a limit.
   std::optional<BackupStatus> backup;  // Set if the member runs with --backup-url.
 };
 
@@ -324,6 +326,8 @@ class Server {
 
   // -- status ------------------------------------------------------------------------------------
   virtual ServerStatus status() = 0;
+  // Returns the faults that the member has detected; see server/conditions.h.
+  virtual const Conditions& conditions() const = 0;
   virtual MemberId member_id() const = 0;
   virtual ClusterId cluster_id() const = 0;
   virtual Term term() const = 0;          // Term of the last applied entry, for response headers.

@@ -98,6 +98,7 @@ struct FileInfo {
   bool is_directory = false;
   bool is_symlink = false;  // True if the last component of the path is a symbolic link.
   uint64_t device = 0;      // Equal for paths on the same file system.
+  uint64_t inode = 0;       // Identifies the file on its device. 0 if the Env has no inodes.
 };
 
 enum class OpenMode {
@@ -130,6 +131,11 @@ class Env {
   virtual Status SyncDir(const std::string& dir) = 0;
   // Returns the free space on the file system that holds `path`, or kUnlimitedBytes.
   virtual StatusOr<uint64_t> FreeBytes(const std::string& path) = 0;
+  // Returns the number of files that can still be created on the file system that holds `path`, or
+  // nullopt if it has no such limit.
+  virtual StatusOr<std::optional<uint64_t>> FreeInodes(const std::string& /*path*/) {
+    return std::optional<uint64_t>();
+  }
 
   // The remaining functions are helpers built on the virtual ones.
   //

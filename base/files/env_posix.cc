@@ -292,7 +292,8 @@ class PosixEnvironment : public Env {
                     .modified = ToWallTime(info.st_mtim),
                     .is_directory = S_ISDIR(info.st_mode),
                     .is_symlink = is_symlink,
-                    .device = info.st_dev};
+                    .device = info.st_dev,
+                    .inode = info.st_ino};
   }
 
   Status CreateDir(const std::string& dir, uint32_t permissions) override {
@@ -329,6 +330,17 @@ class PosixEnvironment : public Env {
     if (info.f_blocks == 0 || info.f_frsize == 0) return kUnlimitedBytes;
     if (info.f_bavail > kUnlimitedBytes / info.f_frsize) return kUnlimitedBytes;
     return uint64_t{info.f_bavail} * info.f_frsize;
+  }
+
+  StatusOr<std::optional<uint64_t>> FreeInodes(const std::string& path) override {
+    struct statvfs info;
+    if (Retry([&] { return statvfs(path.c_str(), &info); }) != 0) {
+      if (errno == ENOSYS) return std::optional<uint64_t>();
+      return ErrnoStatus(errno, "statvfs", path);
+    }
+    // btrfs and some FUSE file systems report no inodes at all.
+    if (info.f_files == 0) return std::optional<uint64_t>();
+    return std::optional<uint64_t>(info.f_favail);
   }
 
  private:

@@ -63,6 +63,9 @@ class UnsyncedEnvironment : public Env {
   Status RemoveFile(const std::string& path) override { return env_.RemoveFile(path); }
   Status RemoveDir(const std::string& dir) override { return env_.RemoveDir(dir); }
   StatusOr<uint64_t> FreeBytes(const std::string& path) override { return env_.FreeBytes(path); }
+  StatusOr<std::optional<uint64_t>> FreeInodes(const std::string& path) override {
+    return env_.FreeInodes(path);
+  }
 
  private:
   Env& env_;

@@ -23,6 +23,7 @@
 #include "server/calls/peer_service.h"
 #include "server/calls/prefix_quotas.h"
 #include "server/calls/proposer.h"
+#include "server/conditions.h"
 #include "server/corruption/corruption_checks.h"
 #include "server/etcdserver/store_exchange.h"
 #include "server/jobs/compaction_runner.h"
@@ -154,6 +155,7 @@ class EtcdServer final : public Server {
   audit::AuditLog* audit_log() override { return audit_log_.get(); }
 
   ServerStatus status() override;
+  const Conditions& conditions() const override { return conditions_; }
   MemberId member_id() const override { return identity_.member; }
   ClusterId cluster_id() const override { return identity_.cluster; }
   Term term() const override { return apply_.term(); }
@@ -239,6 +241,7 @@ class EtcdServer final : public Server {
   const mvcc::StoreIdentity identity_;
 
   // These are thread-safe and shared by the stages.
+  Conditions conditions_;
   const std::unique_ptr<ReplicatedState> state_;
   const std::unique_ptr<audit::AuditLog> audit_log_;  // May be null.
   RequestIdGenerator request_ids_;

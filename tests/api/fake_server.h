@@ -16,6 +16,7 @@
 #include "base/threads/worker_pool.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/simple_tokens.h"
+#include "server/conditions.h"
 #include "server/lease/lessor.h"
 #include "server/server.h"
 #include "tests/api/fake_watchable_store.h"
@@ -31,6 +32,7 @@ class FakeServer final : public server::Server {
   std::atomic<server::Error> read_error{server::Error::kOk};
   std::atomic<server::Error> change_error{server::Error::kOk};
   std::atomic<server::Error> renew_error{server::Error::kOk};
+  server::Conditions faults;
   std::atomic<bool> leader{true};
   std::atomic<bool> learner{false};
   std::atomic<bool> version_known{true};
@@ -135,6 +137,7 @@ class FakeServer final : public server::Server {
   const server::AuthStore& auth() const override { return users; }
   const server::Lessor& lessor() const override { return leases; }
   server::ServerStatus status() override;
+  const server::Conditions& conditions() const override { return faults; }
   MemberId member_id() const override { return MemberId(7); }
   ClusterId cluster_id() const override { return ClusterId(9); }
   Term term() const override { return Term(3); }

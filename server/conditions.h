@@ -1,0 +1,60 @@
+#pragma once
+// Conditions is the set of faults that a member has currently detected in itself or in its cluster.
+//
+// It is the one path by which a component reports that data, redundancy or availability is at risk.
+// A condition that is raised here appears in `kvorumctl status`, the console, a metric and an
+// alert. The component that detects the fault writes the server log line, and clears the condition
+// when the fault is over.
+//
+// All methods are thread-safe and do no I/O. The mutex is a leaf lock.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/types.h"
+
+namespace kvorum::server {
+
+enum class ConditionType {
+  // The data or WAL directory was deleted or replaced. The subject is "data", "wal" or "snap".
+  kDirectoryLost,
+  // A write or sync has not completed in time. The subject is "data", "wal" or "snap".
+  kDiskStalled,
+  // Members have different states at the same Raft index.
+  kStateDiverged,
+  // Two processes use one member ID. The subject is that ID in hex.
+  kDuplicateMember,
+  // The audit log cannot be written.
+  kAuditFailing,
+};
+
+struct Condition {
+  ConditionType type = ConditionType::kDirectoryLost;
+  // Distinguishes several conditions of one type. May be empty.
+  std::string subject;
+  // The members at fault, which need not include the reporter. Empty if they are unknown.
+  std::vector<MemberId> members;
+  // The evidence, as one sentence for operators. It contains no key or value.
+  std::string detail;
+};
+
+class Conditions {
+ public:
+  // Adds the condition, or replaces the one with the same type and subject.
+  void Raise(Condition condition);
+  // Does nothing if there is no such condition.
+  void Clear(ConditionType type, const std::string& subject = "");
+  // Returns the conditions, ordered by type and subject.
+  std::vector<Condition> Active() const;
+
+ private:
+  mutable absl::Mutex mutex_;
+  std::map<std::pair<ConditionType, std::string>, Condition> active_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace kvorum::server
