@@ -81,11 +81,15 @@ Status CreateLog(const Config& config, Env& env, const DataPaths& paths,
   return WriteLog(env, paths, options, plan);
 }
 
-// Returns true if a crash between the two writes of CreateLog left a WAL with only its metadata.
-// For a joining member, such a WAL is normal.
+// Returns true if a crash in CreateLog left a WAL without the hard state that commits the initial
+// members. A torn write may have kept some of their entries, but the member would never apply them
+// and so never campaign. For a joining member, a WAL with only its metadata is normal.
 bool IsUnfinished(const Config& config, const wal::Replay& replay, const wal::WalSnapshot& start) {
+  const auto is_initial = [](const LogEntry& entry) {
+    return entry.type == EntryType::kConfChange && entry.term == Term(1);
+  };
   return config.initial_cluster_state != "existing" && start.index == Index(0) &&
-         replay.entries.empty() && replay.hard_state.empty();
+         replay.hard_state.empty() && std::ranges::all_of(replay.entries, is_initial);
 }
 
 Status FinishLog(const Config& config, wal::Wal& wal, const PlanDeps& deps, wal::Replay* replay) {
@@ -93,7 +97,7 @@ Status FinishLog(const Config& config, wal::Wal& wal, const PlanDeps& deps, wal:
   if (replay->metadata != wal::Metadata{.node = plan.self, .cluster = plan.cluster}) {
     return absl::FailedPreconditionError(StrCat(
         "the WAL in ", DataPaths::Of(config).wal,
-        " has no entries and belongs to a different member than the one that --name and "
+        " is incomplete and belongs to a different member than the one that --name and "
         "--initial-cluster describe. Correct these flags, or start with an empty data directory"));
   }
   return WriteInitialLog(plan, wal);
@@ -153,17 +157,17 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
   wal::Replay& replay = opened.replay;
   if (IsUnfinished(config, replay, start)) {
     ASSIGN_OR_RETURN(const bool has_database, env.CheckExists(paths.etcd_database()));
-    if (has_database) {
+    if (has_database && replay.entries.empty()) {
       return absl::FailedPreconditionError(StrCat("found the database ", paths.etcd_database(),
                                                   ", but no entries in the WAL in ", paths.wal,
                                                   ". ", kRestoreCutShort));
     }
-  }
-  if (IsUnfinished(config, replay, start) && !config.auto_join) {
-    RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
-    RETURN_IF_ERROR(opened.wal->Close());
-    opened.wal.reset();
-    ASSIGN_OR_RETURN(opened, wal::OpenRepairing(env, paths.wal, start, options));
+    if (!has_database && !config.auto_join) {
+      RETURN_IF_ERROR(FinishLog(config, *opened.wal, deps, &replay));
+      RETURN_IF_ERROR(opened.wal->Close());
+      opened.wal.reset();
+      ASSIGN_OR_RETURN(opened, wal::OpenRepairing(env, paths.wal, start, options));
+    }
   }
   result.wal = std::move(opened.wal);
   result.snapshot_index = start.index;

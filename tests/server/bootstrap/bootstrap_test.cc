@@ -6,6 +6,7 @@
 #include "mvcc/backend/schema.h"
 #include "mvcc/backend/store_dir.h"
 #include "tests/server/member_harness.h"
+#include "tests/server/torn_wal.h"
 #include "wal/snap/snapshotter.h"
 
 namespace kvorum::server {
@@ -78,6 +79,22 @@ TEST_F(BootstrapTest, InterruptedCreationIsCompletedByTheNextStart) {
     EXPECT_EQ(again->storage->LastIndex(), Index(1));
     ASSERT_LT(calls, 1000);
   }
+}
+
+TEST_F(BootstrapTest, TornWriteOfTheInitialMembersIsCompletedByTheNextStart) {
+  // The entries are ordered by member ID, and that of the member with the long name is not first.
+  config().initial_cluster = "default=http://localhost:2380,b=http://10.0.0.2:2380," +
+                             ValueToTear() + "=http://10.0.0.3:2380";
+  const auto plan = PlanCluster(config(), {.clock = &member_.clock});
+  ASSERT_OK(plan);
+  ASSERT_NE(plan->members.front().name, ValueToTear());
+  ASSERT_OK(CreateMemberLog(config(), member_.env, member_.clock, *plan));
+  ASSERT_NO_FATAL_FAILURE(TearWal(member_.env, "/data/member/wal"));
+
+  const auto recovered = Boot();
+  ASSERT_OK(recovered);
+  EXPECT_EQ(recovered->written, (HardState{.term = Term(1), .commit = Index(3)}));
+  EXPECT_EQ(recovered->storage->LastIndex(), Index(3));
 }
 
 TEST_F(BootstrapTest, SupportsASeparateWalDirectory) {
