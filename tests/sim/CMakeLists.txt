@@ -33,6 +33,7 @@ kvorum_library(kvorum_sim_cluster
     settings.cc
     simulated_cluster.cc
     simulation.cc
+    unsynced_records.cc
     volume_faults.cc
   DEPS kvorum_sim_backend kvorum_sim_check kvorum_sim_clients kvorum_sim_scheduler kvorum_server
     kvorum_backup_restore kvorum_testing)

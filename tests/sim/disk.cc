@@ -1,8 +1,10 @@
 #include "tests/sim/disk.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/strings.h"
 #include "tests/sim/coverage.h"
 
@@ -15,6 +17,12 @@ constexpr uint64_t kSmallestBlockBytes = 512;
 CoveragePoint write_failed_halfway("fault: write failed halfway");
 CoveragePoint log_read_for_follower("entries read from the WAL for a follower");
 
+// A segment is opened under a temporary name, which it loses later.
+bool IsWalSegment(const std::string& path) {
+  return path.find("/wal") != std::string::npos &&
+         (path.ends_with(".wal") || path.ends_with(".tmp"));
+}
+
 }  // namespace
 
 class Disk::DiskFile final : public File {
@@ -24,6 +32,15 @@ class Disk::DiskFile final : public File {
     disk_.open_files_.insert(file_.get());
   }
   ~DiskFile() override { disk_.open_files_.erase(file_.get()); }
+
+  // Lets the disk tear the writes to this file, which is a WAL segment.
+  Status FollowRecords() {
+    ASSIGN_OR_RETURN(const uint64_t size, file_->Size());
+    std::string contents(size, '\0');
+    if (size > 0) RETURN_IF_ERROR(file_->ReadAt(0, contents).status());
+    records_.emplace(std::move(contents));
+    return absl::OkStatus();
+  }
 
   StatusOr<size_t> ReadAt(uint64_t offset, std::span<char> out) override {
     if (disk_.scheduler_.task_name() == "log-reads") {
@@ -42,6 +59,7 @@ class Disk::DiskFile final : public File {
     Status status = BeforeWrite();
     if (status.ok()) status = file_->WriteAt(offset + head, bytes.substr(head));
     if (head > 0 && !status.ok()) write_failed_halfway.Hit();
+    if (records_ && status.ok()) records_->OnWrite(offset, bytes);
     return status;
   }
   Status WriteAt(uint64_t offset, std::span<const std::string_view> chunks) override {
@@ -54,7 +72,9 @@ class Disk::DiskFile final : public File {
   StatusOr<uint64_t> Size() override { return file_->Size(); }
   Status Truncate(uint64_t size) override {
     disk_.BeforeChange("truncate", path_);
-    return file_->Truncate(size);
+    RETURN_IF_ERROR(file_->Truncate(size));
+    if (records_) records_->OnTruncate(size);
+    return absl::OkStatus();
   }
   Status Preallocate(uint64_t size) override {
     disk_.BeforeChange("preallocate", path_);
@@ -69,6 +89,9 @@ class Disk::DiskFile final : public File {
   Status Sync() override {
     disk_.Delay(path_, disk_.settings_.sync_time);
     disk_.BeforeChange("sync", path_);
+    const std::optional<uint64_t> tear =
+        records_ ? records_->DrawTear(disk_.wal_tears_, disk_.draw_) : std::nullopt;
+    if (tear) TearAt(*tear);
     return file_->Sync();
   }
   Status TryLock() override { return file_->TryLock(); }
@@ -89,10 +112,21 @@ class Disk::DiskFile final : public File {
     if (!disk_.copy_on_write_ || !disk_.full()) return absl::OkStatus();
     return absl::ResourceExhaustedError(StrCat("write ", path_, ": No space left on device"));
   }
+  // Loses power with the bytes before `offset` on the disk, and zeros after them.
+  void TearAt(uint64_t offset) {
+    disk_.scheduler_.Trace(StrCat("FAULT: write to ", path_, " torn at offset ", offset));
+    disk_.Disarm();
+    const uint64_t size = file_->Size().value();
+    CHECK_OK(file_->Truncate(offset));
+    file_->Truncate(size).IgnoreError();  // On a full disk, the file ends at the tear.
+    CHECK_OK(file_->Sync());
+    disk_.lose_power_();
+  }
 
   Disk& disk_;
   const std::string path_;
   const std::unique_ptr<File> file_;
+  std::optional<UnsyncedRecords> records_;  // Set for a WAL segment that is open for writing.
   bool direct_ = false;
 };
 
@@ -106,6 +140,11 @@ Disk::Disk(SeededScheduler* scheduler, const DiskSettings& settings, MemoryBacke
   hooks_.memtable_bytes = settings.memtable_bytes;
   hooks_.schedule = [this](Task flush) {
     scheduler_.current().After(DrawLatency(settings_.flush_time), "flush", std::move(flush));
+  };
+  hooks_.before_read = [this] {
+    if (at_backend_read_ && scheduler_.task_name().starts_with("read")) {
+      std::exchange(at_backend_read_, nullptr)();
+    }
   };
 }
 
@@ -141,6 +180,11 @@ void Disk::CrashAt(int64_t nth, std::string path_part, Task crash) {
 void Disk::RunAt(int64_t nth, std::string pattern, Task action) {
   triggers_.push_back(
       {.remaining = nth, .pattern = std::move(pattern), .action = std::move(action)});
+}
+
+void Disk::SetWalTears(const WalTears& tears, Task lose_power) {
+  wal_tears_ = tears;
+  lose_power_ = std::move(lose_power);
 }
 
 void Disk::InjectError() {
@@ -219,7 +263,9 @@ StatusOr<std::unique_ptr<File>> Disk::Open(const std::string& path, OpenMode mod
                                            uint32_t permissions) {
   if (mode != OpenMode::kRead && mode != OpenMode::kReadWrite) BeforeChange("create", path);
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, files_.Open(path, mode, permissions));
-  return std::make_unique<DiskFile>(this, path, std::move(file));
+  auto opened = std::make_unique<DiskFile>(this, path, std::move(file));
+  if (mode != OpenMode::kRead && IsWalSegment(path)) RETURN_IF_ERROR(opened->FollowRecords());
+  return opened;
 }
 
 Status Disk::CreateDir(const std::string& dir, uint32_t permissions) {

@@ -4,12 +4,14 @@
 //
 // Only writes and syncs in the WAL and snapshot directories block their task. Other files are
 // accessed under mutexes, where a task must not block. A slow disk delays their flushes instead.
+// The read pools hold no mutex while they read the backend, so their reads can block too.
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/files/env.h"
@@ -17,6 +19,7 @@
 #include "tests/sim/backend/memory_backend.h"
 #include "tests/sim/draw.h"
 #include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/unsynced_records.h"
 #include "tests/testing/fault_env.h"
 
 namespace kvorum::sim {
@@ -29,7 +32,7 @@ struct DiskSettings {
 
 class Disk final : public Env, public mvcc::BackendFactory {
  public:
-  // The disk adds `schedule` and `memtable_bytes` to `hooks`.
+  // The disk adds `schedule`, `before_read` and `memtable_bytes` to `hooks`.
   Disk(SeededScheduler* scheduler, const DiskSettings& settings, MemoryBackendHooks hooks);
 
   // Disarms all faults, and calls `work` with the file system, which does not block. Only while no
@@ -47,6 +50,11 @@ class Disk final : public Env, public mvcc::BackendFactory {
   // Calls `action` just before the `nth` change from now whose operation or path contains
   // `pattern`, such as "mkdir". It stays armed when the process ends.
   void RunAt(int64_t nth, std::string pattern, Task action);
+  // Calls `action` just before a read pool next reads a key revision from the backend. It may block.
+  void RunAtBackendRead(Task action) { at_backend_read_ = std::move(action); }
+  // From now on, tears WAL writes at record boundaries. After each tear it calls `lose_power`,
+  // which must not return.
+  void SetWalTears(const WalTears& tears, Task lose_power);
   // Makes one of the next operations fail with an I/O error.
   void InjectError();
   // Makes writes and syncs up to `delay` slower, for `time`.
@@ -109,6 +117,9 @@ class Disk final : public Env, public mvcc::BackendFactory {
   std::set<File*> open_files_;
   Trigger crash_point_;
   std::vector<Trigger> triggers_;  // Those of RunAt.
+  Task at_backend_read_;
+  WalTears wal_tears_;
+  Task lose_power_;
   std::vector<InjectedError> errors_;
   Duration slow_until_{0};
   Duration slow_delay_{0};

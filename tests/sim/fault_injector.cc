@@ -11,12 +11,17 @@ namespace {
 
 constexpr Duration kShortestFault = std::chrono::milliseconds(200);
 constexpr Duration kLongestFault = std::chrono::seconds(6);
+// A stall of the Raft loop lasts for several round trips, but less than any election timeout.
+constexpr Duration kShortestRaftStall = std::chrono::milliseconds(100);
+constexpr Duration kLongestRaftStall = std::chrono::milliseconds(200);
 
 CoveragePoint process_crashed("fault: crash");
 CoveragePoint crashed_at_disk_operation("fault: crash at a disk operation");
 CoveragePoint crashed_in_rare_procedure("fault: crash at a rare disk operation");
 CoveragePoint cluster_lost_power("fault: power loss on all nodes");
 CoveragePoint process_paused("fault: pause");
+CoveragePoint raft_loop_stalled("fault: raft loop stalled");
+CoveragePoint backend_read_stalled("fault: backend read stalled");
 CoveragePoint partitioned("fault: partition");
 CoveragePoint partitioned_one_way("fault: one-way partition");
 
@@ -40,11 +45,13 @@ FaultInjector::FaultInjector(SeededScheduler* scheduler, const Settings* setting
                                     {&F::CutPowerEverywhere, 1},
                                     {&F::Restart, 2},
                                     {&F::Pause, 4},
+                                    {&F::StallRaftLoop, 2},
                                     {&F::Isolate, 6},
                                     {&F::Split, 3},
                                     {&F::CutOneWay, 3},
                                     {&F::DegradeNetwork, 2},
                                     {&F::SlowDownDisk, 3},
+                                    {&F::StallBackendReads, 3},
                                     {&F::FillDisk, 3},
                                     {&F::FillDisksAtOperation, 5},
                                     {&F::FailDisk, 2},
@@ -65,6 +72,7 @@ void FaultInjector::Run() {
   running_ = true;
   scheduler_.SetDelays(settings_.delays);
   cluster_.network().SetBackgroundLoss(settings_.background_loss);
+  SetWalTears(settings_.wal_tears);
   for (const Duration end = scheduler_.Now() + settings_.fault_time; scheduler_.Now() < end;) {
     InjectOne();
     scheduler_.Sleep(draw_.Between(Duration(0), 2 * settings_.fault_interval));
@@ -73,12 +81,20 @@ void FaultInjector::Run() {
   ambushes_.clear();
   scheduler_.SetDelays({.max_delay = settings_.delays.max_delay});
   cluster_.network().SetBackgroundLoss({});
+  SetWalTears({});
   for (size_t number = 0; number < cluster_.node_count(); ++number) {
     cluster_.node(number).disk().Disarm();
     cluster_.node(number).CorruptAtNextStart(false);
   }
   scheduler_.Sleep(last_fault_ends_ - scheduler_.Now());
   scheduler_.Trace("the faults have stopped");
+}
+
+void FaultInjector::SetWalTears(const WalTears& tears) {
+  for (size_t number = 0; number < cluster_.node_count(); ++number) {
+    Node& node = cluster_.node(number);
+    node.disk().SetWalTears(tears, [&node] { node.Crash(Node::Ending::kPowerLoss); });
+  }
 }
 
 void FaultInjector::InjectOne() {
@@ -89,6 +105,11 @@ void FaultInjector::InjectOne() {
 }
 
 void FaultInjector::OnMilestone(Node& node, Milestone milestone) {
+  // An ambush would come too late, because Raft handles a received snapshot at once.
+  if (running_ && milestone == Milestone::kSnapshot &&
+      draw_.OneIn(settings_.snapshot_stall_one_in)) {
+    StallRaftLoop(node);
+  }
   const auto ambush = std::find_if(ambushes_.begin(), ambushes_.end(),
                                    [&](const Ambush& one) { return one.milestone == milestone; });
   if (ambush == ambushes_.end() || draw_.OneIn(3)) return;
@@ -162,9 +183,23 @@ void FaultInjector::Pause(Node& victim) {
   victim.Pause(Begin(victim, "paused"));
 }
 
+// Afterwards, the loop handles in one batch the messages that it normally handles one by one. The
+// duplicates stand for responses that are still in transit, and keep the peers sending meanwhile.
+void FaultInjector::StallRaftLoop(Node& victim) {
+  raft_loop_stalled.Hit();
+  const Duration time = draw_.Between(kShortestRaftStall, kLongestRaftStall);
+  scheduler_.Trace(
+      StrCat("FAULT ", victim.name(), ": raft loop stalled for ", FormatSeconds(time)));
+  victim.PauseThread("raft", time);
+  cluster_.network().RepeatLastMessages(victim.number(), time);
+}
+
+// Requests that start together reach the leader while the first of them is uncommitted.
 void FaultInjector::ChangeMembership(Node&) {
   if (settings_.config.auto_join) return;  // See VolumeFaults.
-  scheduler_.world().Post("operator", [this] { membership_.ChangeOne(); });
+  for (int operators = draw_.OneOf({1, 1, 2, 3}); operators > 0; --operators) {
+    scheduler_.world().Post("operator", [this] { membership_.ChangeOne(); });
+  }
 }
 
 // ---- The network ----
@@ -230,6 +265,18 @@ void FaultInjector::DegradeNetwork(Node& victim) {
 void FaultInjector::SlowDownDisk(Node& victim) {
   const Duration delay = draw_.LogUniform(std::chrono::milliseconds(20), std::chrono::seconds(4));
   victim.disk().SlowDown(Begin(victim, StrCat("disk slower by ", FormatSeconds(delay))), delay);
+}
+
+// A read that has found its revisions in the index blocks, while writes and compactions continue.
+// Few reads miss the cache, so every node is armed.
+void FaultInjector::StallBackendReads(Node&) {
+  for (Node* const node : cluster_.ActiveNodes()) {
+    node->disk().RunAtBackendRead([this, node] {
+      if (!running_) return;
+      backend_read_stalled.Hit();
+      scheduler_.Sleep(Begin(*node, "backend read stalled"));
+    });
+  }
 }
 
 void FaultInjector::FillDisk(Node& victim) { victim.disk().Fill(Begin(victim, "disk full")); }

@@ -4,6 +4,8 @@
 // A fault has a kind, a victim and a moment. About half of the faults strike at once, at the leader
 // or at a random node. The others wait until some member reaches a random milestone, such as a vote
 // or a received snapshot, and then strike that member. Every fault ends by itself.
+//
+// Settings also has faults with a fixed rate, such as message loss and torn WAL writes.
 
 #include <functional>
 #include <string_view>
@@ -31,6 +33,7 @@ class FaultInjector {
     Fault fault;
   };
 
+  void SetWalTears(const WalTears& tears);
   void InjectOne();
   void OnMilestone(Node& node, Milestone milestone);
   Node& PickVictim();
@@ -45,11 +48,13 @@ class FaultInjector {
   void CutPowerEverywhere(Node& victim);
   void Restart(Node& victim);
   void Pause(Node& victim);
+  void StallRaftLoop(Node& victim);
   void Isolate(Node& victim);
   void Split(Node& victim);
   void CutOneWay(Node& victim);
   void DegradeNetwork(Node& victim);
   void SlowDownDisk(Node& victim);
+  void StallBackendReads(Node& victim);
   void FillDisk(Node& victim);
   void FillDisksAtOperation(Node& victim);
   void FailDisk(Node& victim);

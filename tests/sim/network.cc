@@ -54,6 +54,10 @@ void Network::Degrade(size_t node, const PacketLoss& loss, Duration time) {
   hosts_[node].degraded_until = scheduler_.Now() + time;
 }
 
+void Network::RepeatLastMessages(size_t node, Duration time) {
+  if (PeerEndpoint* const endpoint = Listening(node)) endpoint->RepeatLastMessages(time);
+}
+
 bool Network::IsCut(size_t from, size_t to) const {
   return scheduler_.Now() < hosts_[from].cut_until[to];
 }

@@ -65,6 +65,8 @@ class Network {
   void SetBackgroundLoss(const PacketLoss& loss) { background_loss_ = loss; }
   // Replaces the background loss on the links from and to `node`, for `time`.
   void Degrade(size_t node, const PacketLoss& loss, Duration time);
+  // Duplicates the last message of each type that `node` has sent, at random moments within `time`.
+  void RepeatLastMessages(size_t node, Duration time);
 
  private:
   class PeerEndpoint;

@@ -11,6 +11,7 @@
 #include "server/join/service.h"
 #include "tests/sim/check/state_checker.h"
 #include "tests/sim/coverage.h"
+#include "wal/inspect.h"
 #include "wal/segment.h"
 
 namespace kvorum::sim {
@@ -221,6 +222,10 @@ void Node::Pause(Duration time) {
   paused_until_ = std::max(paused_until_, scheduler_.Now() + time);
 }
 
+void Node::PauseThread(const char* name, Duration time) {
+  if (process_ != nullptr) process_->PauseThread(name, time);
+}
+
 void Node::End(Ending ending, std::string_view reason) {
   // After a failed sync, the page cache holds data that will never reach the disk. No program can
   // detect that, so the host is rebooted.
@@ -230,12 +235,23 @@ void Node::End(Ending ending, std::string_view reason) {
   if (server_ != nullptr) deps_.observer->OnStopped(server_->member_id());
   deps_.network->Detach(number_, /*host_is_up=*/ending == Ending::kExit);
   ending == Ending::kPowerLoss ? disk_.LosePower() : disk_.EndProcess();
+  ReportSurvivingWal();
   server_ = nullptr;
   stopping_ = false;
   paused_until_ = Duration(0);
   scheduler_.world().Post(
       "down", [this, was_serving = std::exchange(serving_, false)] { AfterEnd(was_serving); });
   std::exchange(process_, nullptr)->Kill();
+}
+
+// A WAL that cannot be read is left to the next start, which must then have a reason to fail.
+void Node::ReportSurvivingWal() {
+  disk_.WithoutFaults([this](Env& env) {
+    const StatusOr<wal::Inspection> log = wal::Inspect(env, server::DataPaths::Of(config_).wal);
+    if (!log.ok()) return;
+    const wal::Replay& replay = log->replay;
+    deps_.observer->OnWalSurvived(replay.metadata.node, replay.hard_state.commit, replay.entries);
+  });
 }
 
 void Node::AfterEnd(bool was_serving) {

@@ -78,6 +78,7 @@ class Node {
   // Shuts the member down as SIGTERM does.
   void Terminate();
   void Pause(Duration time);
+  void PauseThread(const char* name, Duration time);
   // Corrupts a file before the next start. It is restored once the member has rejected it.
   void CorruptAtNextStart(bool corrupt) { corrupt_at_start_ = corrupt; }
 
@@ -126,6 +127,7 @@ class Node {
   void RemoveDurably(const std::string& dir);
   void OnRefusedToStart(const Status& error);
   void End(Ending ending, std::string_view reason);
+  void ReportSurvivingWal();
   void AfterEnd(bool was_serving);
   void OnSent(const raft::Message& message);
 

@@ -119,13 +119,16 @@ void Network::PeerEndpoint::SendOne(const raft::Message& message, size_t to) {
   }
   std::string bytes;
   server::peer::AppendMessage(&bytes, message);
-  if (message.type != raft::MessageType::kProp && draw.OneIn(loss.duplicate_one_in)) {
-    message_duplicated.Hit();
-    SendLate(bytes, to);
+  if (message.type != raft::MessageType::kProp) {
+    last_sent_[message.type] = {.to = to, .bytes = bytes};
+    if (draw.OneIn(loss.duplicate_one_in)) {
+      message_duplicated.Hit();
+      SendLate(bytes, to, network_.DrawLongDelay());
+    }
   }
   if (draw.OneIn(loss.delay_one_in)) {
     message_reordered.Hit();
-    return SendLate(bytes, to);
+    return SendLate(bytes, to, network_.DrawLongDelay());
   }
   // Tasks run in any order, so each delivers the oldest message instead of its own.
   std::deque<std::string>& stream = receiver->streams_[node_];
@@ -137,8 +140,15 @@ void Network::PeerEndpoint::SendOne(const raft::Message& message, size_t to) {
   });
 }
 
-void Network::PeerEndpoint::SendLate(const std::string& bytes, size_t to) {
-  network_.scheduler_.world().After(network_.DrawLongDelay(), "late message", [this, bytes, to] {
+void Network::PeerEndpoint::RepeatLastMessages(Duration time) {
+  for (const auto& [type, sent] : last_sent_) {
+    if (network_.IsCut(node_, sent.to)) continue;
+    SendLate(sent.bytes, sent.to, network_.draw_.Between(Duration(0), time));
+  }
+}
+
+void Network::PeerEndpoint::SendLate(const std::string& bytes, size_t to, Duration delay) {
+  network_.scheduler_.world().After(delay, "late message", [this, bytes, to] {
     PeerEndpoint* const receiver = MemberAt(to);
     if (receiver == nullptr) return;
     receiver->process_.Post("peer",

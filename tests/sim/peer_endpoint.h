@@ -31,6 +31,8 @@ class Network::PeerEndpoint final : public server::Peers, private server::peer::
   bool listening() const { return handler_ != nullptr; }
   // Reports that the process of `other` has exited and that its host refuses connections.
   void OnConnectionClosed(const PeerEndpoint& other);
+  // See Network.
+  void RepeatLastMessages(Duration time);
 
   JoinPort* join_port() override { return this; }
   Status Open(MemberId self, ClusterId cluster) override;
@@ -64,6 +66,10 @@ class Network::PeerEndpoint final : public server::Peers, private server::peer::
   // Handles a request in a task of the endpoint that receives it.
   template <typename T>
   using Serve = std::function<void(PeerEndpoint& receiver, Completion<T> respond)>;
+  struct SentMessage {
+    size_t to = 0;
+    std::string bytes;
+  };
 
   void ServeJoins(Handlers handlers) override { joins_ = std::move(handlers); }
   void SendJoinRequest(const std::string& url, std::string request, Duration timeout,
@@ -77,8 +83,8 @@ class Network::PeerEndpoint final : public server::Peers, private server::peer::
   PeerEndpoint* MemberAt(size_t node) const;
   std::optional<size_t> NodeOf(MemberId id) const;
   void SendOne(const raft::Message& message, size_t to);
-  // Delivers `bytes` after a long delay, to the process that then runs on node `to`.
-  void SendLate(const std::string& bytes, size_t to);
+  // Delivers `bytes` after `delay`, to the process that then runs on node `to`.
+  void SendLate(const std::string& bytes, size_t to, Duration delay);
   // Returns false if the message was not passed to Raft.
   bool Deliver(const std::string& bytes, size_t from);
   void TraceMessage(std::string_view verb, const raft::Message& message, size_t other);
@@ -109,7 +115,8 @@ class Network::PeerEndpoint final : public server::Peers, private server::peer::
   bool stopped_ = false;
   std::map<MemberId, size_t> peers_;
   std::map<MemberId, size_t> remotes_;  // Senders, which can be answered before they are peers.
-  std::map<size_t, std::deque<std::string>> streams_;  // Messages in transit, by sending node.
+  std::map<size_t, std::deque<std::string>> streams_;   // Messages in transit, by sending node.
+  std::map<raft::MessageType, SentMessage> last_sent_;  // Never holds a proposal.
   uint64_t requests_sent_ = 0;
   std::map<uint64_t, std::function<void(server::Error)>> pending_;  // Each fails its request.
 };

@@ -39,6 +39,8 @@ class Process {
 
   // Runs none of the process's tasks for `time`, like SIGSTOP. Its clock keeps running.
   virtual void Pause(Duration time) = 0;
+  // Like Pause, but only for the tasks named `name`. It replaces an earlier pause of one thread.
+  virtual void PauseThread(const char* name, Duration time) = 0;
   // Ends the process like SIGKILL: its tasks never run or resume, and no destructor runs. It does
   // not return if the calling task belongs to the process.
   virtual void Kill() = 0;

@@ -59,12 +59,20 @@ class SeededScheduler::SimulatedProcess final : public Process, public Clock {
   void Pause(Duration time) override {
     paused_until_ = std::max(paused_until_, scheduler_.now_ + time);
   }
+  void PauseThread(const char* name, Duration time) override {
+    paused_thread_ = name;
+    thread_paused_until_ = scheduler_.now_ + time;
+  }
   void Kill() override {
     alive_ = false;
     if (&scheduler_.current() == this) scheduler_.SwitchToFreeWorker();
   }
   bool alive() const override { return alive_; }
-  Duration paused_until() const { return paused_until_; }
+  // Returns the true time before which no task named `name` may run.
+  Duration PausedUntil(const char* name) const {
+    const bool affected = thread_paused_until_ > scheduler_.now_ && paused_thread_ == name;
+    return affected ? std::max(paused_until_, thread_paused_until_) : paused_until_;
+  }
 
  private:
   int64_t rate() const { return kPartsPerMillion + errors_.drift_ppm; }
@@ -73,6 +81,8 @@ class SeededScheduler::SimulatedProcess final : public Process, public Clock {
   const std::string name_;
   const ClockErrors errors_;
   Duration paused_until_{0};
+  std::string_view paused_thread_;
+  Duration thread_paused_until_{0};
   bool alive_ = true;
 };
 
@@ -187,7 +197,7 @@ void SeededScheduler::Dispatch(Event event) {
   if (event.worker != nullptr && event.worker->wait != event.wait) return;
   if (!event.process->alive()) return abandoned_.push_back(std::move(event.task));
   now_ = event.time;
-  if (const Duration until = event.process->paused_until(); until > now_) {
+  if (const Duration until = event.process->PausedUntil(event.name); until > now_) {
     return Enqueue(until, std::move(event));
   }
   trace_.Mix(event.serial);

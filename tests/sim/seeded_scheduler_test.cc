@@ -81,6 +81,21 @@ TEST_F(SeededSchedulerTest, APausedProcessRunsLateAndAKilledOneNever) {
   EXPECT_FALSE(survived);
 }
 
+TEST_F(SeededSchedulerTest, APausedThreadRunsLateAndTheOthersOnTime) {
+  Duration paused_ran_at{0};
+  Duration other_ran_at{0};
+  const Status status = scheduler_.Run([&] {
+    Process& process = scheduler_.NewProcess("victim", 0);
+    process.PauseThread("paused", seconds(5));
+    process.After(seconds(1), "paused", [&] { paused_ran_at = scheduler_.Now(); });
+    process.After(seconds(1), "other", [&] { other_ran_at = scheduler_.Now(); });
+    scheduler_.Sleep(seconds(10));
+  });
+  EXPECT_TRUE(status.ok());
+  EXPECT_EQ(paused_ran_at / seconds(1), 5);
+  EXPECT_EQ(other_ran_at / seconds(1), 1);
+}
+
 TEST_F(SeededSchedulerTest, APoolRunsItsWorkAsTasksAndStopWaitsForThem) {
   int finished = 0;
   const Status status = scheduler_.Run([&] {

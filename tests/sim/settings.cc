@@ -111,6 +111,11 @@ Settings Settings::From(Draw& draw) {
       settings.config.log_bounds.segment_bytes = 8 << 10;
     }
   }
+  // The rarer a kind of record is, the more likely it causes a tear.
+  settings.wal_tears = {.ordinary_one_in = draw.OneOf<uint64_t>({0, 0, 300, 1'000}),
+                        .membership_change_one_in = draw.OneOf<uint64_t>({0, 0, 2, 4}),
+                        .catch_up_one_in = draw.OneOf<uint64_t>({1, 1, 1, 2})};
+  settings.snapshot_stall_one_in = draw.OneOf<uint64_t>({0, 1, 1, 1, 2});
   return settings;
 }
 

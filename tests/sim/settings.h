@@ -13,6 +13,7 @@
 #include "tests/sim/draw.h"
 #include "tests/sim/network.h"
 #include "tests/sim/seeded_scheduler.h"
+#include "tests/sim/unsynced_records.h"
 
 namespace kvorum::sim {
 
@@ -36,6 +37,9 @@ struct Settings {
   bool faults_during_bootstrap = false;
   Duration fault_time{0};      // How long faults are injected.
   Duration fault_interval{0};  // The mean time between two faults.
+  WalTears wal_tears;          // Applies to all disks while faults are injected.
+  // The Raft loop stalls when one in so many snapshots arrives or is installed, or never if 0.
+  uint64_t snapshot_stall_one_in = 0;
 };
 
 }  // namespace kvorum::sim

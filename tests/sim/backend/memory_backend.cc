@@ -126,6 +126,7 @@ class MemoryBackend final : public mvcc::Backend {
   int64_t TakeSizeDelta() override { return std::exchange(batch_.size_delta, 0); }
 
   StatusOr<std::optional<std::string>> Get(Bucket bucket, std::string_view key) override {
+    if (bucket == Bucket::kKey && hooks_.before_read) hooks_.before_read();
     return FindRow(*tables_->committed, bucket, key);
   }
   std::unique_ptr<mvcc::Iterator> NewIterator(Bucket bucket, std::string_view first,

@@ -45,6 +45,8 @@ struct MemoryBackendHooks {
   // Runs a background flush later, as a task of the member. The task does nothing if the backend
   // has been destroyed. If this is empty, flushes run at once.
   std::function<void(std::function<void()>)> schedule = {};
+  // Optional. Called before each Get of a key revision. It may block, as a read from a disk does.
+  std::function<void()> before_read = {};
   // Optional, for Observer::OnRowChange. Called when a change is added to the batch, which precedes
   // both its commit and its first read.
   std::function<void(const RowChange&)> on_change = {};

@@ -44,6 +44,10 @@ void Checkers::OnServing(MemberId member, ClusterId cluster) {
 
 void Checkers::OnStopped(MemberId member) { state_->raft.OnStopped(member); }
 
+void Checkers::OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries) {
+  state_->raft.OnWalSurvived(member, commit, entries);
+}
+
 void Checkers::OnRaftStatus(const raft::BasicStatus& status) { state_->raft.OnStatus(status); }
 
 void Checkers::OnMessageSent(const raft::Message& message) { state_->raft.OnMessageSent(message); }

@@ -44,6 +44,7 @@ class Checkers final : public Observer {
   void OnOpened(MemberId member, uint64_t volume) override;
   void OnServing(MemberId member, ClusterId cluster) override;
   void OnStopped(MemberId member) override;
+  void OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries) override;
   void OnRaftStatus(const raft::BasicStatus& status) override;
   void OnMessageSent(const raft::Message& message) override;
   void OnRowChange(const RowChange& change) override;

@@ -1,10 +1,12 @@
 #pragma once
 // Observer receives the events inside a simulated cluster that clients cannot see. The cluster
-// reports them as they happen, on the scheduler's thread. Nothing is reported for a member between
-// a power loss and its next start.
+// reports them as they happen, on the scheduler's thread. Only its WAL is reported for a member
+// between a power loss and its next start.
 
 #include <cstdint>
+#include <span>
 
+#include "base/raft_entry.h"
 #include "base/types.h"
 
 namespace kvorum::raft {
@@ -30,6 +32,8 @@ class Observer {
   virtual void OnServing(MemberId member, ClusterId cluster) = 0;
   // A member has crashed, exited or been stopped.
   virtual void OnStopped(MemberId member) = 0;
+  // A process has ended. Its WAL holds `commit`, and `entries` after its last snapshot.
+  virtual void OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries) = 0;
   // The state of a member's RawNode. Report it before each batch of messages that the member
   // sends, and after each task that may have run its Raft loop. Repeats are cheap.
   virtual void OnRaftStatus(const raft::BasicStatus& status) = 0;

@@ -5,6 +5,19 @@
 #include "base/strings.h"
 
 namespace kvorum::sim {
+namespace {
+
+// The entries of term 1 are the initial members, which are committed together.
+bool ChangesMembership(EntryType type, Term term) {
+  return type != EntryType::kNormal && term > Term(1);
+}
+
+std::string DescribeTwoChanges(Index first, Index second, Index commit) {
+  return StrCat("membership changes at the indexes ", first.value(), " and ", second.value(),
+                ", but the commit index ", commit.value());
+}
+
+}  // namespace
 
 void RaftChecker::Report(const char* property, MemberId member, const std::string& problem) {
   found_.push_back({property, StrCat("member ", HexId(member), " ", problem)});
@@ -31,6 +44,18 @@ void RaftChecker::OnStarted(const raft::BasicStatus& recovered) {
   }
   member.status.reset();
   OnStatus(recovered);
+}
+
+void RaftChecker::OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries) {
+  std::optional<Index> pending;
+  for (const LogEntry& entry : entries) {
+    if (entry.index <= commit || !ChangesMembership(entry.type, entry.term)) continue;
+    if (pending) {
+      return Report("one change at a time", member,
+                    "has left a WAL with " + DescribeTwoChanges(*pending, entry.index, commit));
+    }
+    pending = entry.index;
+  }
 }
 
 void RaftChecker::OnStatus(const raft::BasicStatus& status) {
@@ -127,7 +152,22 @@ void RaftChecker::CheckAppend(const raft::Message& message) {
              StrCat("sent an entry with index ", entry.index.value(), " and term ",
                     entry.term.value(), " that differs from an earlier one"));
     }
+    if (ChangesMembership(entry.type, entry.term)) CheckEarlierChanges(message, raft::IdOf(entry));
     previous = entry.term;
+  }
+}
+
+// Follows the leader's log backwards, through the entries that any leader has sent.
+void RaftChecker::CheckEarlierChanges(const raft::Message& append, raft::EntryId change) {
+  Term term = change.term;
+  for (Index index = change.index; index > append.commit; index = index - 1) {
+    const auto entry = entries_.find({index, term});
+    if (entry == entries_.end()) return;
+    if (index < change.index && ChangesMembership(entry->second.type, term)) {
+      return Report("one change at a time", append.from,
+                    "leads with " + DescribeTwoChanges(index, change.index, append.commit));
+    }
+    term = entry->second.previous_term;
   }
 }
 

@@ -10,9 +10,12 @@
 //   commit rule           A leader commits only up to an entry of its own term.
 //   monotonicity          The term and the commit index of a running member never decrease.
 //   persistence           A restart keeps the votes, acknowledged entries and applied entries.
+//   one change at a time  A log holds at most one membership change above its commit index, on a
+//                         leader and after a crash. Otherwise two quorums need not overlap.
 
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -29,6 +32,7 @@ class RaftChecker {
   // See Observer.
   void OnStarted(const raft::BasicStatus& recovered);
   void OnStopped(MemberId member) { members_[member].status.reset(); }
+  void OnWalSurvived(MemberId member, Index commit, std::span<const LogEntry> entries);
   void OnStatus(const raft::BasicStatus& status);
   void OnMessageSent(const raft::Message& message);
   // The backend of `member` holds the state after `entry`.
@@ -59,6 +63,8 @@ class RaftChecker {
   void CheckProgress(const Member& member, const raft::BasicStatus& status);
   void CheckLeader(const raft::BasicStatus& status);
   void CheckAppend(const raft::Message& message);
+  // Checks that `append` commits every membership change that precedes `change`.
+  void CheckEarlierChanges(const raft::Message& append, raft::EntryId change);
   // Checks that the leader of `term` has no other entry at an index that was applied.
   void CheckLeaderEntry(MemberId leader, Term term, raft::EntryId entry);
 

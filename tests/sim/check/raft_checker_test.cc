@@ -71,6 +71,19 @@ class RaftCheckerTest : public testing::Test {
     }
     checker_.OnMessageSent(message);
   }
+  static LogEntry Change(uint64_t term, uint64_t index) {
+    return {.type = EntryType::kConfChange, .term = Term(term), .index = Index(index)};
+  }
+  // Member 1 sends a membership change in term 2.
+  void AppendChange(uint64_t index, uint64_t commit) {
+    checker_.OnMessageSent({.type = raft::MessageType::kApp,
+                            .from = MemberId(1),
+                            .term = Term(2),
+                            .log_term = Term(2),
+                            .index = Index(index - 1),
+                            .entries = {Change(2, index)},
+                            .commit = Index(commit)});
+  }
 
   Violations found_;
   RaftChecker checker_{&found_};
@@ -133,6 +146,24 @@ TEST_F(RaftCheckerTest, RejectsACommitOfAnEarlierTermsEntryByCounting) {
 TEST_F(RaftCheckerTest, RejectsACommitIndexThatDecreases) {
   Lead(1, {2, 4, 5});
   EXPECT_THAT(found_, Violates("monotonicity", "commit index 4"));
+}
+
+TEST_F(RaftCheckerTest, RejectsALeaderWithTwoUncommittedMembershipChanges) {
+  AppendChange(6, /*commit=*/5);
+  AppendChange(7, /*commit=*/6);
+  Append(1, 2, {Term(2), Index(7)}, {{2, "y"}});
+  EXPECT_THAT(found_, IsEmpty());
+  AppendChange(9, /*commit=*/6);
+  EXPECT_THAT(found_, Violates("one change at a time", "indexes 7 and 9"));
+}
+
+TEST_F(RaftCheckerTest, RejectsAWalWithTwoUncommittedMembershipChanges) {
+  const std::vector<LogEntry> log = {Change(1, 1), Change(1, 2), Change(2, 3), Change(2, 4)};
+  checker_.OnWalSurvived(MemberId(3), /*commit=*/Index(3), log);
+  checker_.OnWalSurvived(MemberId(3), /*commit=*/Index(0), std::span(log).first(3));
+  EXPECT_THAT(found_, IsEmpty());
+  checker_.OnWalSurvived(MemberId(3), /*commit=*/Index(2), log);
+  EXPECT_THAT(found_, Violates("one change at a time", "indexes 3 and 4"));
 }
 
 TEST_F(RaftCheckerTest, RejectsARestartThatBreaksAPromise) {
