@@ -50,7 +50,7 @@ class Disk final : public Env, public mvcc::BackendFactory {
   // Calls `action` just before the `nth` change from now whose operation or path contains
   // `pattern`, such as "mkdir". It stays armed when the process ends.
   void RunAt(int64_t nth, std::string pattern, Task action);
-  // Calls `action` just before a read pool next reads a key revision from the backend. It may block.
+  // Calls `action` before a read pool next reads a key revision from the backend. It may block.
   void RunAtBackendRead(Task action) { at_backend_read_ = std::move(action); }
   // From now on, tears WAL writes at record boundaries. After each tear it calls `lose_power`,
   // which must not return.

@@ -19,8 +19,8 @@ namespace kvorum::sim {
 struct WalTears {
   uint64_t ordinary_one_in = 0;
   uint64_t membership_change_one_in = 0;
-  // These records occur only while a member catches up: a received snapshot, and a membership change
-  // that follows another one in the same write.
+  // These records occur only while a member catches up: a received snapshot, and a membership
+  // change that follows another one in the same write.
   uint64_t catch_up_one_in = 0;
 };
 
@@ -46,8 +46,8 @@ class UnsyncedRecords {
   // Returns the last synced record and all later records, except sync marks. They then count as
   // synced.
   std::vector<Record> TakeRecords();
-  // Returns nullopt for a sync mark or an unreadable record. `changes` counts the membership changes
-  // of the write.
+  // Returns nullopt for a sync mark or an unreadable record. `changes` counts the membership
+  // changes of the write.
   std::optional<Kind> Classify(std::string_view bytes, int* changes);
   static bool CausesTear(Kind kind, const WalTears& tears, Draw& draw);
 
