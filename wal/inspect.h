@@ -29,6 +29,9 @@ struct Inspection {
   std::optional<TornTail> torn_tail;
 
   Index last_index() const { return start.index + replay.entries.size(); }
+  Term last_term() const {
+    return replay.entries.empty() ? start.term : replay.entries.back().term;
+  }
 };
 
 // Reads every segment in `dir`. Returns DataLoss, naming the file and the offset, if the WAL is

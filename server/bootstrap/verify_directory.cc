@@ -218,6 +218,7 @@ StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
                         .start = log->start,
                         .hard_state = log->replay.hard_state,
                         .last_index = log->last_index(),
+                        .last_term = log->last_term(),
                         .applied = applied,
                         .torn_tail = log->torn_tail};
 }

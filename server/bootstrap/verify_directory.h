@@ -26,6 +26,7 @@ struct DirectoryState {
   wal::WalSnapshot start;  // The snapshot record at which replay begins.
   HardState hard_state;
   Index last_index;
+  Term last_term;                          // The term of the entry at `last_index`.
   std::optional<raft::EntryId> applied;    // Absent if there is no usable RocksDB backend.
   std::optional<wal::TornTail> torn_tail;  // Startup repairs it.
 };

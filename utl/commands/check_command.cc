@@ -32,6 +32,8 @@ std::string CheckText(const DirectoryReport& report) {
         HexId(state->identity.cluster), "\nRaft indexes: snapshot ", state->start.index.value(),
         state->applied ? StrCat(", applied ", state->applied->index.value()) : "", ", committed ",
         state->hard_state.commit.value(), ", last ", state->last_index.value(), "\n");
+    StrAppend(&text, "Last entry: term ", state->last_term.value(), ", index ",
+              state->last_index.value(), "\n");
   }
   StrAppend(&text, "Files checked: ", report.wal_segments, " WAL, ", report.sst_files, " SST, ",
             report.snapshot_files, " snapshot\n");
@@ -57,7 +59,8 @@ std::string CheckJson(const DirectoryReport& report) {
               HexId(state->identity.cluster), "\",\"snapshotIndex\":", state->start.index.value(),
               state->applied ? StrCat(",\"appliedIndex\":", state->applied->index.value()) : "",
               ",\"commitIndex\":", state->hard_state.commit.value(),
-              ",\"lastIndex\":", state->last_index.value());
+              ",\"lastIndex\":", state->last_index.value(),
+              ",\"lastTerm\":", state->last_term.value());
   }
   return StrCat(json, ",\"walSegments\":", report.wal_segments, ",\"sstFiles\":", report.sst_files,
                 ",\"snapshotFiles\":", report.snapshot_files, "}\n");

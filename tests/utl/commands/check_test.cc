@@ -49,6 +49,7 @@ TEST_F(CheckTest, AcceptsAHealthyDirectoryBeforeAndAfterTheFirstStart) {
   Write(40);
   EXPECT_THAT(DamagedFiles(), ElementsAre());
   EXPECT_EQ(report_["appliedIndex"], 41);
+  EXPECT_GE(report_["lastTerm"], 1);
   EXPECT_EQ(report_["walSegments"], Segments().size());
   EXPECT_EQ(report_["sstFiles"], Files(BackendDir(), ".sst").size());
   EXPECT_EQ(RunOurs({"check", data_}), 0);
