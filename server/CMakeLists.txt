@@ -34,6 +34,7 @@ kvorum_library(kvorum_server
     auth/permission_tree.cc
     auth/permissions.cc
     bootstrap/bootstrap.cc
+    bootstrap/cluster_exists.cc
     bootstrap/cluster_plan.cc
     bootstrap/copy_log.cc
     bootstrap/data_lock.cc
@@ -88,9 +89,11 @@ kvorum_library(kvorum_server
     jobs/revision_compactor.cc
     jobs/version_monitor.cc
     join/admission.cc
+    join/cluster_match.cc
     join/decision.cc
     join/directory.cc
     join/follower_health.cc
+    join/id_check.cc
     join/joiner.cc
     join/members.cc
     join/messages.cc

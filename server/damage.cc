@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/strings.h"
 #include "server/fatal.h"
 
 namespace kvorum::server {
@@ -13,13 +14,13 @@ constexpr char kDamageNextStep[] =
     "check the disk, then replace this member or restore a backup; see docs/corruption.md";
 constexpr char kOwnDamagePayload[] = "kvorum/own-damage";
 
-std::function<void()>& DamageListener() {
-  static auto* const listener = new std::function<void()>;
+std::function<void(DamageKind)>& DamageListener() {
+  static auto* const listener = new std::function<void(DamageKind)>;
   return *listener;
 }
 
 [[noreturn]] void ExitOnDamage(std::string_view msg, const Status& status) {
-  if (DamageListener()) DamageListener()();
+  if (DamageListener()) DamageListener()(DamageKind::kChecksum);
   Fatal(msg, {{"error", status}, {"next-step", kDamageNextStep}});
 }
 
@@ -31,10 +32,31 @@ void ExitIfStoreDamaged(const Status& status) {
 
 void ExitOnDamagedWal(const Status& status) { ExitOnDamage("the WAL is damaged", status); }
 
-void SetDamageListener(std::function<void()> listener) { DamageListener() = std::move(listener); }
+void ExitOnLostEntries(std::string_view cause, log::Fields fields) {
+  if (DamageListener()) {
+    DamageListener()(DamageKind::kLostEntries);
+    Fatal(StrCat(cause, ". At its next start, --auto-join replaces it and keeps its files"),
+          fields);
+  }
+  Fatal(StrCat(cause,
+               ". Keep it stopped, because its vote could discard committed writes, and do not "
+               "delete its data. If a copy of this member is running, stop the copy. If the other "
+               "members have a quorum, remove this member, move its data directory aside, and add "
+               "it again; otherwise see docs/replace-member.md#recover-from-quorum-loss"),
+        fields);
+}
+
+void SetDamageListener(std::function<void(DamageKind)> listener) {
+  DamageListener() = std::move(listener);
+}
 
 Status MarkOwnDamage(Status status) {
   if (absl::IsDataLoss(status)) status.SetPayload(kOwnDamagePayload, absl::Cord());
+  return status;
+}
+
+Status MarkOlderCopy(Status status) {
+  status.SetPayload(kOwnDamagePayload, absl::Cord());
   return status;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/bootstrap/cluster_exists.h"
 #include "server/membership/initial_cluster.h"
 #include "server/membership/membership.h"
 #include "server/version.h"
@@ -94,20 +95,25 @@ bool HasPublished(const Peers::Cluster& cluster, MemberId id) {
 Status DataIsGone(MemberId self) {
   return absl::FailedPreconditionError(
       StrCat("member ", HexId(self),
-             " has already been bootstrapped, but its data directory is missing: remove the member "
-             "from the cluster and add it again"));
+             " has already been bootstrapped, but its data directory is missing: check that its "
+             "volumes are mounted. If the data is lost, remove the member from the cluster and add "
+             "it again"));
 }
 
-// A member that has lost its data directory must not vote a second time under its old ID.
+// A member that has lost its data directory must not vote a second time under its old ID. Every
+// peer is queried, because one that is behind may not know that the member has run.
 bool WasStartedBefore(const ClusterPlan& plan, const Config& config, Peers* peers) {
-  const Urls urls = UrlsOfOthers(plan.members, config.name);
-  if (peers == nullptr || urls.empty()) return false;
-  const StatusOr<Peers::Cluster> found =
-      peers->QueryMembers(urls, kBootstrapTimeout, Peers::Silence::kExpected);
-  return found.ok() && HasPublished(*found, plan.self);
+  if (peers == nullptr) return false;
+  return std::ranges::any_of(plan.members, [&](const MemberInfo& member) {
+    if (member.name == config.name) return false;
+    const StatusOr<Peers::Cluster> found =
+        peers->QueryMembers(member.peer_urls, kBootstrapTimeout, Peers::Silence::kExpected);
+    return found.ok() && HasPublished(*found, plan.self);
+  });
 }
 
 StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanDeps& deps) {
+  if (config.cluster_exists) return FoundingRefused(config);
   ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
   RETURN_IF_ERROR(CheckAdvertised(config, cluster.at(config.name), deps));
   ClusterPlan plan;
@@ -199,7 +205,9 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   for (const MemberInfo& member : plan.members) {
     if (member.name == config.name) plan.self = member.id;
   }
-  if (HasPublished(*existing, plan.self)) return DataIsGone(plan.self);
+  if (HasPublished(*existing, plan.self) || WasStartedBefore(plan, config, deps.peers)) {
+    return DataIsGone(plan.self);
+  }
   std::sort(plan.members.begin(), plan.members.end(),
             [](const MemberInfo& a, const MemberInfo& b) { return a.id < b.id; });
   if (!IsCompatible(plan, config, *deps.peers)) {

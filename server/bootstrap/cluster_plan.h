@@ -33,8 +33,8 @@ struct PlanDeps {
 
 // Plans a new cluster or a join, according to --initial-cluster-state. Returns InvalidArgument if
 // the settings contradict each other, FailedPrecondition if the cluster's response contradicts
-// them, and Unavailable if no peer responds to a join. The messages are etcd's. Blocks while it
-// queries the other members.
+// them or --cluster-exists forbids a new cluster, and Unavailable if no peer responds to a join.
+// The messages are etcd's. Blocks while it queries the other members.
 StatusOr<ClusterPlan> PlanCluster(const Config& config, const PlanDeps& deps);
 
 // Runs the checks of PlanCluster that need neither peers nor DNS. Logs a warning if only DNS could

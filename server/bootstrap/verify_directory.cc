@@ -16,6 +16,7 @@
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
+#include "server/damage.h"
 #include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
@@ -85,12 +86,12 @@ Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
                applied.index.value(), " exceeds the last WAL entry index ",
                log.last_index().value(), ": ");
   }
-  return Inconsistent(
+  return MarkOlderCopy(Inconsistent(
       StrCat(etcd_text, DescribeWalEnd(log), " and lacks entry ", applied.index.value(),
              " of term ", applied.term.value(), ", which ", backend,
              " has applied: the WAL is damaged, has lost its last segment, or is "
              "an older copy"),
-      paths);
+      paths));
 }
 
 class DirectoryVerifier {

@@ -85,6 +85,7 @@ constexpr ConfigKey kKeys[] = {
     {kTop, "memory-limit-bytes", KeyType::kInt64},
     {kTop, "prefix-quota", KeyType::kText},
     {kTop, "snap-db-on-stop", KeyType::kBoolean},
+    {kTop, "cluster-exists", KeyType::kBoolean},
     {kTop, "auto-join", KeyType::kBoolean},
     {kTop, "auto-join-bootstrap", KeyType::kBoolean},
     {kTop, "auto-join-expect", KeyType::kUint64},

@@ -103,9 +103,12 @@ constexpr FlagDefinition kFlags[] = {
      "'new' to bootstrap a cluster, or 'existing' to join a running one.", "new|existing"},
     {kClustering, "initial-cluster-token", kString, "etcd-cluster", kUsed,
      "Token that gives a new cluster a unique ID, even if it reuses another cluster's URLs."},
+    {kClustering, "cluster-exists", kBool, "false", kUsed,
+     "kvorum only: never create a cluster, not even from a backup. A member without data may only "
+     "join one. Set it after the first start, in case a volume is not mounted."},
     {kClustering, "auto-join", kBool, "false", kUsed,
      "kvorum only: bootstrap, join or rejoin the cluster without 'member add'. Ignores "
-     "--initial-cluster-state."},
+     "--initial-cluster-state; see --cluster-exists."},
     {kClustering, "auto-join-bootstrap", kBool, "false", kUsed,
      "kvorum only: let --auto-join create a cluster from a list of only one member."},
     {kClustering, "auto-join-expect", kUint, "0", kUsed,

@@ -182,6 +182,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
   config.initial_cluster = IsFound(values) ? "" : values.Text("initial-cluster");
   config.initial_cluster_state = values.Text("initial-cluster-state");
   config.initial_cluster_token = values.Text("initial-cluster-token");
+  config.cluster_exists = values.Bool("cluster-exists");
   config.auto_join = values.Bool("auto-join");
   config.auto_join_insecure = values.Bool("auto-join-insecure");
   config.auto_join_bootstrap = values.Bool("auto-join-bootstrap");

@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -66,9 +67,16 @@ std::optional<Admission> CheckLearnerLimit(const MemberTable& table, MemberId le
                          absl::StrJoin(learners, ", "), "]"));
 }
 
+// Returns true if no learner slot becomes free without an operator.
+bool LearnerSlotsArePermanent(const MemberTable& table) {
+  return std::ranges::count_if(table.members, [](const auto& entry) {
+           return IsPermanentLearner(entry.second);
+         }) >= table.max_learners;
+}
+
 // Returns true if the healthy voters are a quorum after `changed` has left or joined the voters.
 bool KeepsQuorum(const LeaderView& view, MemberId changed) {
-  size_t voters = 0;
+  size_t voters = view.table.members.contains(changed) ? 0 : 1;
   size_t healthy = 0;
   for (const auto& [id, member] : view.table.members) {
     if (member.is_learner != (id == changed)) continue;
@@ -76,6 +84,23 @@ bool KeepsQuorum(const LeaderView& view, MemberId changed) {
     if (id == view.self || view.health.IsHealthy(id)) ++healthy;
   }
   return healthy >= Quorum(voters);
+}
+
+// A successor may skip the learner stage, because the cluster then has as many voters as before the
+// removal, and does not need the successor for its quorum.
+Admission Add(const Request& request, const LeaderView& view) {
+  const State& sender = request.sender;
+  const MemberInfo member{.id = sender.id, .name = sender.name, .peer_urls = sender.peer_urls};
+  const std::optional<Admission> wait = CheckLearnerLimit(view.table, MemberId(0));
+  if (!wait) return {.action = Admission::Action::kAdd, .member = member};
+  if (!view.table.removed.contains(request.former) || !IsPromotable(sender.id) ||
+      !LearnerSlotsArePermanent(view.table)) {
+    return *wait;
+  }
+  if (!KeepsQuorum(view, sender.id)) {
+    return Postpone(Reason::kRefused, "too few of the other voters are healthy");
+  }
+  return {.action = Admission::Action::kAddVoter, .member = member};
 }
 
 Admission Replace(const Request& request, const LeaderView& view, const MemberInfo& former) {
@@ -97,7 +122,8 @@ Admission Replace(const Request& request, const LeaderView& view, const MemberIn
                     StrCat(Describe(former), " has not been silent for ",
                            FollowerHealth::kSilentTimeouts, " election timeouts"));
   }
-  if (!damaged) {
+  // A member is removed only if its successor can be added.
+  if (former.is_learner || !LearnerSlotsArePermanent(view.table)) {
     if (const auto wait = CheckLearnerLimit(view.table, former.id)) return *wait;
   }
   if (!former.is_learner && !KeepsQuorum(view, former.id)) {
@@ -123,9 +149,7 @@ Admission Admit(const Request& request, const LeaderView& view) {
     return Replace(request, view, *former);
   }
   if (damaged) return Conclude(Verdict::Kind::kNotAMember);
-  if (const auto wait = CheckLearnerLimit(view.table, MemberId(0))) return *wait;
-  return {.action = Admission::Action::kAdd,
-          .member = {.id = sender.id, .name = sender.name, .peer_urls = sender.peer_urls}};
+  return Add(request, view);
 }
 
 Status ReachesSender(const Request& request, const Responses& responses) {

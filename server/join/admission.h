@@ -23,7 +23,8 @@ struct LeaderView {
 
 struct Admission {
   // Each action requires that the peer URLs of `member` lead to the sender (see ReachesSender).
-  enum class Action { kNone, kRemove, kAdd, kAssign };
+  // kAdd adds a learner. kAddVoter gives a removed voter's place back if no learner can be added.
+  enum class Action { kNone, kRemove, kAdd, kAddVoter, kAssign };
   Action action = Action::kNone;
   MemberInfo member;
   Verdict verdict;  // The response if there is no action.

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "server/join/cluster_match.h"
+#include "server/join/id_check.h"
 #include "server/join/members.h"
 
 namespace kvorum::server::join {
@@ -21,10 +23,20 @@ struct Responder {
 
   const State& state() const { return response->sender; }
   bool runs_auto_join() const { return state().id != MemberId(0); }
+  bool leads() const { return runs_auto_join() && state().leader == state().id; }
 };
 
 Decision WaitFor(Reason reason, std::string detail) {
   return {.reason = reason, .detail = std::move(detail)};
+}
+
+// Returns the state of the leader, or else the one that lists the most members.
+const State& BestInformed(const std::vector<Responder>& peers) {
+  return std::ranges::max(peers, {},
+                          [](const Responder& peer) {
+                            return std::pair(peer.leads(), peer.state().members.size());
+                          })
+      .state();
 }
 
 constexpr std::string_view kOriginSeparator = " with the data of ";
@@ -52,6 +64,7 @@ class Decider {
   }
 
   Decision Run() const {
+    if (const std::optional<Decision> conflict = CheckId()) return *conflict;
     if (self_.phase == Phase::kPrepared) return Prepared();
     if (clusters_.size() > 1) return DifferentClusters();
     if (clusters_.size() == 1) return Join(clusters_.begin()->first, clusters_.begin()->second);
@@ -69,13 +82,8 @@ class Decider {
  private:
   // ---- Helpers ----
 
-  // Returns the response of the first of `urls` that has responded, or null.
   const Response* ResponseOf(const std::vector<std::string>& urls) const {
-    for (const std::string& url : urls) {
-      const auto found = view_.responses.find(url);
-      if (found != view_.responses.end() && found->second.ok()) return &*found->second;
-    }
-    return nullptr;
+    return FirstResponse(view_.responses, urls);
   }
 
   Decision Unreachable(const std::string& url, std::string_view role) const {
@@ -97,6 +105,43 @@ class Decider {
     return std::nullopt;
   }
 
+  std::optional<Decision> WaitForListed() const {
+    for (const auto& [name, urls] : view_.list) {
+      if (name != self_.name && ResponseOf(urls) == nullptr) {
+        return Unreachable(urls.front(), "a listed member");
+      }
+    }
+    return std::nullopt;
+  }
+
+  // Gives up the ID if any peer, or the member's own WAL, has evidence against it.
+  std::optional<Decision> CheckId() const {
+    std::optional<std::string> conflict = FindIdConflict(view_, self_.members);
+    for (const Responder& peer : all_) {
+      if (!conflict) conflict = FindIdConflict(view_, peer.state().members);
+    }
+    if (!conflict) return std::nullopt;
+    return Decision{.kind = Kind::kNewId, .detail = StrCat("the ID ", *conflict)};
+  }
+
+  // Returns `use`, which starts Raft with an empty log, once enough of `members` have responded to
+  // make the result of CheckId conclusive.
+  Decision IfWitnessed(const std::vector<MemberInfo>& members, const Decision& use) const {
+    std::vector<std::string> missing;
+    for (const MemberInfo& member : MissingWitnesses(view_, members)) {
+      const Response* const response = ResponseOf(member.peer_urls);
+      if (response != nullptr && response->sender.replaying) {
+        return WaitFor(Reason::kStarting, StrCat(Describe(member), " is replaying its WAL"));
+      }
+      missing.push_back(Describe(member));
+    }
+    if (missing.empty()) return use;
+    return WaitFor(Reason::kIdUnverified,
+                   StrCat("this member has no Raft log entries, and its ID may have committed "
+                          "writes with voters whose state is unknown: ",
+                          absl::StrJoin(missing, ", ")));
+  }
+
   Decision DifferentClusters() const {
     std::vector<std::string> parts;
     if (self_.cluster != ClusterId(0)) {
@@ -111,21 +156,19 @@ class Decider {
   // ---- A cluster exists ----
 
   Decision Join(ClusterId cluster, const std::vector<Responder>& peers) const {
-    const auto enter = [cluster](MemberId id, const State& peer) {
-      return Decision{
-          .kind = Kind::kCreate,
-          .plan = {.cluster = cluster, .self = id, .members = peer.members, .joins = true}};
+    const std::vector<MemberInfo>& members = BestInformed(peers).members;
+    const auto enter = [&](MemberId id) {
+      return Decision{.kind = Kind::kCreate,
+                      .plan = {.cluster = cluster, .self = id, .members = members, .joins = true}};
     };
     const bool empty = self_.phase == Phase::kEmpty;
-    for (const Responder& peer : peers) {
-      if (empty && FindMember(peer.state().members, self_.id) != nullptr) {
-        return enter(self_.id, peer.state());
-      }
+    if (empty && FindMember(members, self_.id) != nullptr) {
+      return IfWitnessed(members, enter(self_.id));
     }
     for (const Responder& peer : peers) {
       if (peer.runs_auto_join()) continue;
       const MemberInfo* const reserved = empty ? ReservedLearner(peers) : nullptr;
-      if (reserved != nullptr) return enter(reserved->id, peer.state());
+      if (reserved != nullptr) return enter(reserved->id);
       return WaitFor(Reason::kUnsupportedMember,
                      StrCat(peer.url, " runs etcd, or kvorum without --auto-join"));
     }
@@ -134,11 +177,24 @@ class Decider {
       return WaitFor(Reason::kSettingsDiffer,
                      StrCat(peer.url, " has a different --initial-cluster-token"));
     }
-    for (const Responder& peer : peers) {
-      if (peer.state().leader != peer.state().id) continue;
-      return {.kind = Kind::kAskLeader, .plan = {.cluster = cluster}, .leader_url = peer.url};
-    }
-    return WithoutLeader(cluster, peers.front().state().members);
+    if (!IsOwnCluster(view_, cluster, members)) return OtherCluster(cluster, peers.front().url);
+    const auto leader = std::ranges::find_if(peers, &Responder::leads);
+    Decision decision = leader == peers.end() ? WithoutLeader(cluster, members)
+                                              : Decision{.kind = Kind::kAskLeader,
+                                                         .plan = {.cluster = cluster},
+                                                         .leader_url = leader->url};
+    decision.own_cluster = cluster;
+    return decision;
+  }
+
+  Decision OtherCluster(ClusterId cluster, const std::string& url) const {
+    const bool has_files = self_.phase == Phase::kDamaged && view_.known_cluster != ClusterId(0);
+    return WaitFor(Reason::kDifferentClusters,
+                   StrCat(url, " is in cluster ", HexId(cluster),
+                          has_files ? StrCat(", but this member's files belong to cluster ",
+                                             HexId(view_.known_cluster))
+                                    : ", which has members that the list does not name, and lacks "
+                                      "at least half of those that it names"));
   }
 
   // Returns the learner that an operator has added for this member. No leader can be asked, so a
@@ -196,6 +252,7 @@ class Decider {
   // ---- No peer has data ----
 
   Decision Found() const {
+    if (self_.cluster_exists) return ClusterExists();
     if (const std::optional<Decision> wait = WaitForOthers()) return *wait;
     for (const Responder& peer : all_) {
       const State& state = peer.state();
@@ -203,20 +260,47 @@ class Decider {
       const bool restored = AreRestoredFounders(state.members, state.cluster);
       if (restored && !view_.origin) return {.kind = Kind::kCheckBackup};
       if (restored ? !view_.origin->empty() : AreFounders(state.members, state.cluster)) {
-        return {.kind = Kind::kCreate,
-                .plan = {.cluster = state.cluster, .self = self_.id, .members = state.members},
-                .restores = restored};
+        return IfWitnessed(
+            state.members,
+            {.kind = Kind::kCreate,
+             .plan = {.cluster = state.cluster, .self = self_.id, .members = state.members},
+             .restores = restored});
       }
     }
     if (const std::optional<Decision> wait = CheckList()) return *wait;
-    if (!view_.origin) return CheckBackup();
+    if (view_.id_is_inherited) return RenewId();
+    // A listed member that does not respond may have data, which makes the backup irrelevant.
+    if (!view_.origin) return WaitForListed().value_or(Decision{.kind = Kind::kCheckBackup});
     Decision decision = CollectFounders();
     decision.confirms_list = true;
     return decision;
   }
 
+  static Decision ClusterExists() {
+    return WaitFor(Reason::kClusterExists,
+                   "this member has no data, no member with data has responded, and "
+                   "--cluster-exists forbids a new cluster");
+  }
+
+  // Copies of the same directories would found a second cluster with the ID of the first. The ID is
+  // kept for as long as a peer may turn out to have a WAL that names it.
+  Decision RenewId() const {
+    if (const std::optional<Decision> wait = WaitForListed()) return *wait;
+    for (const Responder& peer : all_) {
+      if (peer.state().phase != Phase::kRunning) continue;
+      return WaitFor(Reason::kStarting, StrCat(peer.url, " is starting a cluster"));
+    }
+    return {.kind = Kind::kNewId};
+  }
+
   std::optional<Decision> CheckList() const {
     const size_t size = view_.list.size();
+    for (const Responder& peer : all_) {
+      if (!peer.state().cluster_exists) continue;
+      return WaitFor(Reason::kClusterExists,
+                     StrCat("no member with data has responded, and ", peer.url,
+                            " has --cluster-exists, which forbids a new cluster"));
+    }
     if (size == 0) return WaitFor(Reason::kNoList, view_.list_error);
     if (!view_.list.contains(self_.name)) {
       return WaitFor(Reason::kNotListed,
@@ -233,16 +317,6 @@ class Decider {
     return std::nullopt;
   }
 
-  // A listed member that does not respond may have data, in which case the backup is irrelevant.
-  Decision CheckBackup() const {
-    for (const auto& [name, urls] : view_.list) {
-      if (name != self_.name && ResponseOf(urls) == nullptr) {
-        return Unreachable(urls.front(), "a listed member");
-      }
-    }
-    return {.kind = Kind::kCheckBackup};
-  }
-
   // Returns why the listed member `name` does not count as a founder, if it does not.
   std::optional<Decision> CheckFounder(const std::string& name, const std::string& url,
                                        const Response& response) const {
@@ -255,7 +329,8 @@ class Decider {
       return differs(StrCat("the name ", state.name, " instead of ", name));
     }
     if (state.phase != Phase::kEmpty || state.confirmed_list.empty()) {
-      return WaitFor(Reason::kStarting, StrCat(url, " has not confirmed a new cluster yet"));
+      return WaitForListed().value_or(
+          WaitFor(Reason::kStarting, StrCat(url, " has not confirmed a new cluster yet")));
     }
     if (state.confirmed_list == ConfirmationText(view_)) return std::nullopt;
     const std::string& theirs = state.confirmed_list;
@@ -299,19 +374,23 @@ class Decider {
 
   Decision Prepared() const {
     if (const auto own = clusters_.find(self_.cluster); own != clusters_.end()) {
-      return {.kind = Kind::kStart, .plan = {.members = own->second.front().state().members}};
+      const std::vector<MemberInfo>& members = BestInformed(own->second).members;
+      return IfWitnessed(members, {.kind = Kind::kStart, .plan = {.members = members}});
     }
     if (CanNeverForm()) {
       if (!view_.has_listened) return WaitFor(Reason::kStarting, "looking for an existing cluster");
       return WaitForOthers().value_or(Decision{.kind = Kind::kDiscard});
     }
     if (!clusters_.empty()) return DifferentClusters();
+    if (self_.cluster_exists) return ClusterExists();
     const auto ready = std::ranges::count_if(self_.members, [&](const MemberInfo& founder) {
       const Response* const response = ResponseOf(founder.peer_urls);
       return founder.id == self_.id ||
              (response != nullptr && response->sender.cluster == self_.cluster);
     });
-    if (static_cast<size_t>(ready) >= Quorum(self_.members.size())) return {.kind = Kind::kStart};
+    if (static_cast<size_t>(ready) >= Quorum(self_.members.size())) {
+      return IfWitnessed(self_.members, {.kind = Kind::kStart});
+    }
     return WaitFor(Reason::kStarting,
                    StrCat("waiting for the other members of cluster ", HexId(self_.cluster)));
   }
@@ -392,7 +471,9 @@ std::string_view NextStep(Reason reason) {
     case Reason::kPeerHasData:
       return "recover the cluster from that member or from a backup; see docs/corruption.md";
     case Reason::kDifferentClusters:
-      return "correct the list of members, or stop the members of the other cluster";
+      return "list the cluster's current members in --initial-cluster, and restart this member; if "
+             "another cluster uses one of these addresses, remove the address from that cluster, "
+             "and give each cluster its own --initial-cluster-token";
     case Reason::kUnsupportedMember:
       return "run all members with --auto-join, or add this member by hand: remove its former "
              "entry with `etcdctl member remove`, move any damaged files aside, run `etcdctl "
@@ -401,10 +482,17 @@ std::string_view NextStep(Reason reason) {
       return "if this persists, start the other members and check that they can reach each other";
     case Reason::kQuorumLost:
       return "bring back the lost data directories if they still exist. Otherwise stop all "
-             "survivors and keep copies of their data. Then either start the one with the highest "
-             "Raft index once with --force-new-cluster, or restore a backup as a single-member "
-             "cluster; members without data then join by themselves. Writes that only the lost "
-             "members had are lost; see docs/auto-join.md#quorum-loss";
+             "survivors, delete none of their data, and compare their last entries with "
+             "`kvorumutl check`. Start the one with the highest term, and then the highest index, "
+             "once with --force-new-cluster; members without data then join by themselves. Writes "
+             "that only the lost members had are lost; see docs/auto-join.md#quorum-loss";
+    case Reason::kClusterExists:
+      return "check that the volumes of all members are mounted, restart the members that started "
+             "without them, and start the others; only if all data is lost, remove "
+             "--cluster-exists to restore the backup or to start empty";
+    case Reason::kIdUnverified:
+      return "if this persists, start those members; if they are permanently lost, see "
+             "docs/auto-join.md#quorum-loss";
     case Reason::kLearnerLimit:
       return "if this persists, promote or remove that learner, or raise --max-learners on all "
              "members";

@@ -36,6 +36,10 @@ struct View {
   // The data of a new cluster: "" for none, or RestoredFile::origin. It is nullopt while the member
   // has yet to check its backup.
   std::optional<std::string> origin = "";
+  // The cluster that this member has belonged to or has recognized as its own, or 0.
+  ClusterId known_cluster;
+  // True if an earlier process drew the ID, so that a copy of the directory may have used it.
+  bool id_is_inherited = false;
 };
 
 struct Decision {
@@ -47,9 +51,11 @@ struct Decision {
     kStart,        // Start Raft on the existing WAL, with plan.members as the peers.
     kDiscard,      // Delete the WAL, which has no data and whose cluster can never form.
     kCheckBackup,  // Determine View::origin, because no listed member has data.
+    kNewId,        // Give up the ID. `detail` is the evidence against it, if there is any.
   };
   Kind kind = Kind::kWait;
   ClusterPlan plan;
+  ClusterId own_cluster;  // Not 0 if the survey has found the member's cluster (cluster_match.h).
   std::string leader_url;
   Reason reason = Reason::kStarting;  // For kWait, as is `detail`.
   std::string detail;

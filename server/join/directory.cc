@@ -3,6 +3,7 @@
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -45,9 +46,35 @@ std::string FirstSegment() {
   return wal::SegmentName{.seq = 0, .first_index = Index(0)}.ToString();
 }
 
+constexpr char kClusterAttribute[] = "cluster:";
+constexpr char kLostEntriesAttribute[] = "lost-entries";
+
+// Earlier releases ignore a record with an unknown line, but accept any value of `list`. The newer
+// fields are therefore attributes that follow the digest, separated by spaces.
+std::string EncodeList(const Record& record) {
+  std::string text = record.list_digest;
+  if (record.cluster != ClusterId(0))
+    StrAppend(&text, " ", kClusterAttribute, HexId(record.cluster));
+  if (record.lost_entries) StrAppend(&text, " ", kLostEntriesAttribute);
+  return text;
+}
+
+// Ignores unknown attributes.
+void ParseList(const std::string& text, Record* record) {
+  const std::vector<absl::string_view> words = absl::StrSplit(text, ' ');
+  record->list_digest = std::string(words.front());
+  for (absl::string_view word : words) {
+    uint64_t cluster = 0;
+    if (word == kLostEntriesAttribute) record->lost_entries = true;
+    if (absl::ConsumePrefix(&word, kClusterAttribute) && absl::SimpleHexAtoi(word, &cluster)) {
+      record->cluster = ClusterId(cluster);
+    }
+  }
+}
+
 std::string EncodeRecord(const Record& record) {
   const std::string text = StrCat(
-      "id=", HexId(record.id), "\nlist=", record.list_digest, "\nformer=", HexId(record.former),
+      "id=", HexId(record.id), "\nlist=", EncodeList(record), "\nformer=", HexId(record.former),
       "\ndamaged=", record.damaged ? 1 : 0, "\nremoved=", record.removed ? 1 : 0,
       "\npeers=", absl::StrJoin(record.peer_urls, ","), "\n");
   return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
@@ -64,13 +91,14 @@ std::optional<Record> ParseRecord(const std::string& text) {
   if (!absl::SimpleHexAtoi(fields["id"], &id) || !absl::SimpleHexAtoi(fields["former"], &former)) {
     return std::nullopt;
   }
-  const Record record{.id = MemberId(id),
-                      .list_digest = fields["list"],
-                      .former = MemberId(former),
-                      .damaged = fields["damaged"] == "1",
-                      .removed = fields["removed"] == "1",
-                      .peer_urls = absl::StrSplit(fields["peers"], ',', absl::SkipEmpty())};
+  Record record{.id = MemberId(id),
+                .list_digest = fields["list"],
+                .former = MemberId(former),
+                .damaged = fields["damaged"] == "1",
+                .removed = fields["removed"] == "1",
+                .peer_urls = absl::StrSplit(fields["peers"], ',', absl::SkipEmpty())};
   if (EncodeRecord(record) != text) return std::nullopt;
+  ParseList(fields["list"], &record);
   return record;
 }
 
@@ -141,6 +169,11 @@ Status Directory::RemoveRecord() {
   const Status removed = env_.RemoveFile(record_path());
   if (!absl::IsNotFound(removed)) RETURN_IF_ERROR(removed);
   return env_.SyncDir(paths_.member);
+}
+
+ClusterId Directory::ReadClusterId() {
+  const StatusOr<wal::Inspection> log = wal::Inspect(env_, paths_.wal);
+  return log.ok() ? log->replay.metadata.cluster : ClusterId(0);
 }
 
 std::optional<BlankLog> Directory::ReadBlankLog() {

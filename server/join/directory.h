@@ -2,7 +2,7 @@
 // Directory: what --auto-join reads and writes in the data directory.
 //
 //   member/JOIN        the Record, until the member has a WAL
-//   damaged/member/    the files that failed a checksum; `damaged` is itself a data directory
+//   damaged/member/    the damaged or outdated files; `damaged` is itself a data directory
 //   <dir>/damaged/     those of --wal-dir, and of member, member/wal or member/snap if that
 //                      directory is on another volume
 //
@@ -26,13 +26,15 @@ namespace kvorum::server::join {
 
 // The progress of a member that is joining.
 struct Record {
-  MemberId id;              // The ID that the member will have. Raft has never run with it.
+  MemberId id;              // The ID that the member will have; see id_check.h.
   std::string list_digest;  // The only list that `id` may confirm; empty if it has confirmed none.
   MemberId former;          // The member that this one replaces, once the leader has named it.
   bool damaged = false;     // True until the damaged files have been moved.
   bool removed = false;     // True once the removal of the damaged `former` has committed.
   // The peer URLs of the cluster of `former`. Its members stop dialing once `former` is removed.
   std::vector<std::string> peer_urls;
+  ClusterId cluster;          // The cluster of `former`, or 0.
+  bool lost_entries = false;  // With `damaged`: the member must not start Raft on its files again.
 
   friend bool operator==(const Record&, const Record&) = default;
 };
@@ -54,6 +56,8 @@ class Directory {
   Status WriteRecord(const Record& record);
   Status RemoveRecord();
 
+  // Returns the cluster ID in the WAL, or 0 if the WAL is unreadable.
+  ClusterId ReadClusterId();
   // Returns nullopt if the member may have data, which includes any error. REQUIRES: a WAL exists.
   std::optional<BlankLog> ReadBlankLog();
   // Deletes the WAL and the backend. REQUIRES: ReadBlankLog has returned a value.

@@ -139,15 +139,23 @@ Status Joiner::LoadDirectory() {
   const DataPaths paths = DataPaths::Of(config_);
   RETURN_IF_ERROR(RemoveRestoreFiles(*deps_.env, paths));
   ASSIGN_OR_RETURN(const std::optional<Record> record, directory_.ReadRecord());
-  if (record) responder_->AddOthers(record->peer_urls);
+  if (record) {
+    responder_->AddOthers(record->peer_urls);
+    view_.known_cluster = record->cluster;
+    view_.id_is_inherited = true;
+  }
   if (record && record->removed) {
     record_ = *record;
     return FinishReplacement();
   }
   if (!wal::Exists(*deps_.env, paths.wal)) {
     RETURN_IF_ERROR(VerifyNoDataWithoutWal(*deps_.env, paths));
-    if (!record) WarnOfNearbyData(*deps_.env, paths.data);
-    return BecomeEmpty(record.value_or(Record{.id = NewMemberId(*deps_.random, true)}));
+    if (record) return BecomeEmpty(*record);
+    WarnOfNearbyData(*deps_.env, paths.data);
+    // The directory may be a mount point without its volume. This member confirms no list, so its
+    // ID need not be durable until it sends a join request.
+    record_is_deferred_ = config_.cluster_exists;
+    return BecomeEmpty({.id = NewMemberId(*deps_.random, true)});
   }
   if (!damage_.ok()) {
     return BecomeDamaged({.id = NewMemberId(*deps_.random, true), .damaged = true});
@@ -183,7 +191,10 @@ Status Joiner::LoadLog(const std::optional<Record>& record) {
 Status Joiner::BecomeEmpty(Record record) {
   record.damaged = false;
   record.removed = false;
-  view_.self = {.name = config_.name, .peer_urls = config_.initial_advertise_peer_urls};
+  record.lost_entries = false;
+  view_.self = {.name = config_.name,
+                .peer_urls = config_.initial_advertise_peer_urls,
+                .cluster_exists = config_.cluster_exists};
   return Save(record);
 }
 
@@ -193,11 +204,17 @@ Status Joiner::BecomeDamaged(const Record& record) {
   RETURN_IF_ERROR(directory_.CheckNoDamagedCopy());
   const Status cause =
       damage_.ok()
-          ? absl::DataLossError(StrCat("recorded by an earlier run in ", directory_.record_path()))
+          ? absl::DataLossError(StrCat(
+                record.lost_entries ? "the WAL lacks entries that this member has acknowledged, as "
+                                    : "",
+                "recorded by an earlier run in ", directory_.record_path()))
           : damage_;
   LOG_WARN("auto-join found damaged files; requesting the removal of this member",
            {"error", cause});
   record_ = record;
+  if (const ClusterId cluster = directory_.ReadClusterId(); cluster != ClusterId(0)) {
+    view_.known_cluster = cluster;
+  }
   view_.self = {.phase = Phase::kDamaged,
                 .id = record.id,
                 .name = config_.name,
@@ -214,13 +231,14 @@ void Joiner::BecomePrepared(const BlankLog& log) {
                 .name = config_.name,
                 .peer_urls = config_.initial_advertise_peer_urls,
                 .cluster = log.identity.cluster,
-                .members = log.founders};
+                .members = log.founders,
+                .cluster_exists = config_.cluster_exists};
   responder_->Publish(view_.self, view_.others);
 }
 
-// Peers learn an ID only after it is durable.
+// Peers act on an ID only after it is durable.
 Status Joiner::Save(const Record& record) {
-  RETURN_IF_ERROR(directory_.WriteRecord(record));
+  if (!record_is_deferred_) RETURN_IF_ERROR(directory_.WriteRecord(record));
   record_ = record;
   view_.self.id = record.id;
   view_.self.confirmed_list.clear();
@@ -231,7 +249,39 @@ Status Joiner::Save(const Record& record) {
 Status Joiner::SaveWithNewId(Record record, bool promotable) {
   record.id = NewMemberId(*deps_.random, promotable);
   record.list_digest.clear();
+  view_.id_is_inherited = false;
   return Save(record);
+}
+
+Status Joiner::AbandonId(const std::string& evidence) {
+  if (!evidence.empty()) {
+    LOG_WARN("auto-join gave up its member ID; the data directory may be an old copy or a clone",
+             {"member-id", HexId(view_.self.id)}, {"detail", evidence});
+  }
+  if (view_.self.phase != Phase::kPrepared) return SaveWithNewId(record_, IsPromotable(record_.id));
+  Record record{.id = NewMemberId(*deps_.random, true), .cluster = view_.self.cluster};
+  view_.known_cluster = record.cluster;
+  view_.id_is_inherited = false;
+  if (has_restored_log_) {  // The backend has data, which is kept.
+    record.damaged = true;
+    record.lost_entries = true;
+    RETURN_IF_ERROR(directory_.WriteRecord(record));
+    return BecomeDamaged(record);
+  }
+  RETURN_IF_ERROR(directory_.DiscardBlankLog());
+  return BecomeEmpty(record);
+}
+
+// The leader has reported that the ID, or the damaged member, was removed.
+Status Joiner::HandleRemoval(const State& leader) {
+  for (const MemberInfo& member : leader.members) {
+    if (!ShareUrl(member.peer_urls, view_.self.peer_urls)) continue;
+    return AbandonId(StrCat("the ID has been replaced by ", Describe(member)));
+  }
+  if (deps_.hooks.on_removed) deps_.hooks.on_removed();
+  return absl::FailedPreconditionError(StrCat(
+      "this member ", view_.self.phase == Phase::kDamaged ? "has damaged files, and " : "",
+      "has been removed from the cluster; move its data directory aside to let it join again"));
 }
 
 Status Joiner::FinishReplacement() {
@@ -301,6 +351,7 @@ StatusOr<Duration> Joiner::Discard() {
                                     : directory_.DiscardBlankLog());
   LOG_WARN("auto-join discarded a bootstrap that cannot complete",
            {"cluster-id", HexId(view_.self.cluster)});
+  view_.id_is_inherited = false;
   RETURN_IF_ERROR(BecomeEmpty(record));
   return Duration::zero();
 }
@@ -404,7 +455,9 @@ bool Joiner::SurveyPeers() {
       SurveyAndWait(urls, {.sender = view_.self, .token_digest = responder_->token_digest()},
                     SurveyTimeout(config_));
   std::erase_if(view_.responses, [this](const auto& entry) {
-    return entry.second.ok() && entry.second->sender.id == view_.self.id;
+    // A clone of this directory has the same ID, but other URLs.
+    return entry.second.ok() && entry.second->sender.id == view_.self.id &&
+           ShareUrl(entry.second->sender.peer_urls, view_.self.peer_urls);
   });
   for (auto& [url, response] : view_.responses) {
     if (absl::IsUnimplemented(response.status())) {
@@ -444,6 +497,7 @@ StatusOr<Duration> Joiner::Step() {
     return Duration::zero();
   }
   const Decision decision = Decide(view_);
+  if (decision.own_cluster != ClusterId(0)) view_.known_cluster = decision.own_cluster;
   view_.proposed.clear();
   // The ID of a founder that resumes a restore must have confirmed the same origin before.
   if (decision.confirms_list || decision.restores) {
@@ -479,11 +533,15 @@ StatusOr<Duration> Joiner::Act(const Decision& decision) {
       return Discard();
     case Decision::Kind::kCheckBackup:
       return CheckBackup();
+    case Decision::Kind::kNewId:
+      RETURN_IF_ERROR(AbandonId(decision.detail));
+      break;
   }
   return Duration::zero();
 }
 
 StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
+  if (std::exchange(record_is_deferred_, false)) RETURN_IF_ERROR(Save(record_));
   const Request request{.sender = view_.self,
                         .token_digest = responder_->token_digest(),
                         .join = true,
@@ -505,6 +563,7 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
       return Wait(verdict.reason, verdict.detail);
     case Verdict::Kind::kConfirmFormer: {
       record.former = verdict.member.id;
+      record.cluster = request.cluster;
       record.peer_urls.assign(view_.others.begin(), view_.others.end());
       const bool promotable = !IsPermanentLearner(verdict.member);
       RETURN_IF_ERROR(IsPromotable(record.id) == promotable ? Save(record)
@@ -515,10 +574,8 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
       if (damaged && record.former != MemberId(0)) RETURN_IF_ERROR(FinishReplacement());
       break;
     case Verdict::Kind::kNotAMember:
-      if (deps_.hooks.on_removed) deps_.hooks.on_removed();
-      return absl::FailedPreconditionError(StrCat(
-          "this member ", damaged ? "has damaged files, and " : "",
-          "has been removed from the cluster; empty its data directory to let it join again"));
+      RETURN_IF_ERROR(HandleRemoval(response->sender));
+      break;
     case Verdict::Kind::kAssigned:
       if (damaged) break;
       RETURN_IF_ERROR(CreateLog({.cluster = request.cluster,
@@ -533,7 +590,7 @@ StatusOr<Duration> Joiner::AskLeader(const Decision& decision) {
 StatusOr<Duration> Joiner::Wait(Reason reason, const std::string& detail) {
   const TimePoint now = deps_.clock->Now();
   if (view_.self.phase == Phase::kDamaged && record_.former == MemberId(0) &&
-      now - began_ >= kGiveUpTimeouts * election_timeout_) {
+      !record_.lost_entries && now - began_ >= kGiveUpTimeouts * election_timeout_) {
     if (damage_.ok()) {
       RETURN_IF_ERROR(GiveUpReplacement());
       return Duration::zero();
@@ -564,9 +621,11 @@ bool ReportDamagedCopy(const Config& config, Env& env) {
   return exists;
 }
 
-Status RecordDamage(const Config& config, Env& env, Random& random) {
+Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind) {
   return Directory(&env, DataPaths::Of(config))
-      .WriteRecord({.id = NewMemberId(random, true), .damaged = true});
+      .WriteRecord({.id = NewMemberId(random, true),
+                    .damaged = true,
+                    .lost_entries = kind == DamageKind::kLostEntries});
 }
 
 }  // namespace kvorum::server::join

@@ -20,6 +20,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "server/config.h"
+#include "server/damage.h"
 #include "server/join/backup_source.h"
 #include "server/join/decision.h"
 #include "server/join/directory.h"
@@ -61,7 +62,7 @@ class Joiner {
   };
   explicit Joiner(Deps deps);
 
-  // Reads the data directory. `damage` is not OK if opening it has just failed a checksum. A member
+  // Reads the data directory. `damage` is not OK if opening it has just found damage. A member
   // with data has its outcome at once, without any use of the network.
   Status Begin(const Status& damage);
   // Runs one step, and returns the pause before the next. An error must end the process.
@@ -93,6 +94,8 @@ class Joiner {
   StatusOr<Duration> Act(const Decision& decision);
   Status CreateLog(const ClusterPlan& plan, bool restores = false);
   StatusOr<Duration> Discard();
+  Status AbandonId(const std::string& evidence);
+  Status HandleRemoval(const State& leader);
   StatusOr<Duration> AskLeader(const Decision& decision);
   StatusOr<Duration> Wait(Reason reason, const std::string& detail);
   Status GiveUpReplacement();
@@ -108,6 +111,7 @@ class Joiner {
   Directory directory_;
   const std::shared_ptr<Responder> responder_;  // Shared with the port's handlers.
   Record record_;
+  bool record_is_deferred_ = false;  // True if `record_` has not been written yet.
   Status damage_;
   View view_;
   TimePoint began_;
@@ -126,7 +130,7 @@ class Joiner {
 // Updates the metric that shows a copy of damaged files, and returns true if there is one.
 bool ReportDamagedCopy(const Config& config, Env& env);
 
-// Records that the running member has read damaged data, so that its next start replaces it.
-Status RecordDamage(const Config& config, Env& env, Random& random);
+// Records that the running member has found damage, so that its next start replaces it.
+Status RecordDamage(const Config& config, Env& env, Random& random, DamageKind kind);
 
 }  // namespace kvorum::server::join

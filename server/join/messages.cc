@@ -26,7 +26,7 @@ constexpr size_t kMaxListItems = 128;
 constexpr std::array<std::string_view, 4> kPhaseNames = {"empty", "prepared", "running", "damaged"};
 constexpr std::array<std::string_view, 5> kVerdictNames = {"wait", "confirm_former", "removed",
                                                            "not_a_member", "assigned"};
-constexpr std::array<std::string_view, 19> kReasonNames = {"starting",
+constexpr std::array<std::string_view, 21> kReasonNames = {"starting",
                                                            "no_list",
                                                            "not_listed",
                                                            "single_member",
@@ -44,8 +44,10 @@ constexpr std::array<std::string_view, 19> kReasonNames = {"starting",
                                                            "refused",
                                                            "backup_exists",
                                                            "backup_failed",
-                                                           "restoring"};
-static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kRestoring) + 1);
+                                                           "restoring",
+                                                           "cluster_exists",
+                                                           "id_unverified"};
+static_assert(kReasonNames.size() == static_cast<size_t>(Reason::kIdUnverified) + 1);
 
 // Reads the fields of one JSON object. An invalid or missing field sets `*error` and yields a
 // default value.
@@ -61,6 +63,7 @@ class FieldReader {
     const Json* const value = Find(key, Json::value_t::boolean);
     return value != nullptr && value->get<bool>();
   }
+  bool OptionalBool(const char* key) const { return object_.contains(key) && Bool(key); }
   std::string Text(const char* key) const {
     const Json* const value = Find(key, Json::value_t::string);
     return value == nullptr ? "" : value->get<std::string>();
@@ -142,7 +145,9 @@ Json JsonOfState(const State& state) {
           {"has_data", state.has_data},
           {"leader", state.leader.value()},
           {"members", std::move(members)},
-          {"confirmed_list", state.confirmed_list}};
+          {"confirmed_list", state.confirmed_list},
+          {"replaying", state.replaying},
+          {"cluster_exists", state.cluster_exists}};
 }
 
 // The sender's ID and URLs may enter the Raft log, where invalid ones would crash an etcd member.
@@ -153,7 +158,9 @@ State ReadState(const FieldReader& in) {
               .cluster = ClusterId(in.Number("cluster")),
               .has_data = in.Bool("has_data"),
               .leader = MemberId(in.Number("leader")),
-              .confirmed_list = in.Text("confirmed_list")};
+              .confirmed_list = in.Text("confirmed_list"),
+              .replaying = in.OptionalBool("replaying"),
+              .cluster_exists = in.OptionalBool("cluster_exists")};
   // Raft reserves 0 and the two highest IDs.
   if (state.id == MemberId(0) || state.id.value() >= std::numeric_limits<uint64_t>::max() - 1) {
     in.Fail("id");

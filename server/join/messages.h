@@ -20,12 +20,12 @@ enum class Phase {
   kEmpty,     // The member has no WAL.
   kPrepared,  // It has a WAL without data, and has not started Raft.
   kRunning,
-  kDamaged,  // Its files failed a checksum.
+  kDamaged,  // Its files failed a checksum, or lack entries that it has acknowledged.
 };
 
 struct State {
   Phase phase = Phase::kEmpty;
-  // In kEmpty and kDamaged, the ID that the member will have. No WAL has ever used that ID.
+  // In kEmpty and kDamaged, the ID that the member will have.
   MemberId id;
   std::string name;
   std::vector<std::string> peer_urls;
@@ -36,6 +36,9 @@ struct State {
   std::vector<MemberInfo> members;
   // In kEmpty: ConfirmationText (decision.h), if the member is willing to found a cluster.
   std::string confirmed_list;
+  // Earlier releases send neither of these.
+  bool replaying = false;  // In kRunning: `members` may lack changes that the WAL has committed.
+  bool cluster_exists = false;  // In kEmpty and kPrepared: it has --cluster-exists.
 
   friend bool operator==(const State&, const State&) = default;
 };
@@ -74,6 +77,8 @@ enum class Reason {
   kBackupExists,
   kBackupFailed,
   kRestoring,
+  kClusterExists,
+  kIdUnverified,
 };
 std::string_view NameOf(Reason reason);
 

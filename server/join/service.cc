@@ -22,13 +22,26 @@ metrics::Counter& ChangesTotal(const char* change) {
       {{"change", change}});
 }
 
+MemberChange::Kind KindOf(Admission::Action action) {
+  if (action == Admission::Action::kRemove) return MemberChange::Kind::kRemove;
+  return action == Admission::Action::kAddVoter ? MemberChange::Kind::kAdd
+                                                : MemberChange::Kind::kAddLearner;
+}
+
 void ReportChange(MemberChange::Kind kind, const MemberInfo& member) {
-  const bool removed = kind == MemberChange::Kind::kRemove;
-  const bool promoted = kind == MemberChange::Kind::kPromote;
-  ChangesTotal(removed ? "remove" : (promoted ? "promote" : "add")).Add();
-  LOG_INFO(removed ? "auto-join removed a former member"
-                   : (promoted ? "auto-join promoted a learner" : "auto-join added a learner"),
-           {"member-id", HexId(member.id)}, {"member-name", member.name},
+  const char* change = "add";
+  const char* message = "auto-join added a learner";
+  if (kind == MemberChange::Kind::kAdd) {
+    message = "auto-join added a voter, because permanent learners use up --max-learners";
+  } else if (kind == MemberChange::Kind::kRemove) {
+    change = "remove";
+    message = "auto-join removed a former member";
+  } else if (kind == MemberChange::Kind::kPromote) {
+    change = "promote";
+    message = "auto-join promoted a learner";
+  }
+  ChangesTotal(change).Add();
+  LOG_INFO(message, {"member-id", HexId(member.id)}, {"member-name", member.name},
            {"member-peer-urls", member.peer_urls});
 }
 
@@ -39,13 +52,16 @@ Service::Service(const Deps& deps)
       config_(deps.server->config()),
       token_digest_(Digest(config_.initial_cluster_token)),
       initial_last_index_(deps.raft->node().GetBasicStatus().last_index),
-      has_data_(deps.has_data) {
+      initial_commit_(deps.raft->node().committed()),
+      has_data_(deps.has_data),
+      replaying_(deps.raft->node().applied() < initial_commit_) {
   for (const char* const change : {"add", "remove", "promote"}) ChangesTotal(change);
   deps_.peers->join_port()->ServeJoins({.on_request = std::bind_front(&Service::OnRequest, this)});
 }
 
 State Service::OwnState() const {
   const MemberId leader = deps_.raft->leader();
+  const bool replaying = replaying_;  // The members must be read after this.
   return {.phase = Phase::kRunning,
           .id = deps_.membership->self(),
           .name = config_.name,
@@ -53,7 +69,8 @@ State Service::OwnState() const {
           .cluster = deps_.server->cluster_id(),
           .has_data = has_data_ || leader != raft::kNone,
           .leader = leader,
-          .members = deps_.membership->Members()};
+          .members = deps_.membership->Members(),
+          .replaying = replaying};
 }
 
 LeaderView Service::View() const {
@@ -116,18 +133,16 @@ void Service::Carry(const Admission& admission, const Reply& reply) {
   if (admission.action == Admission::Action::kAssign) {
     return reply({.kind = Verdict::Kind::kAssigned, .member = admission.member});
   }
-  const bool adds = admission.action == Admission::Action::kAdd;
-  Change(
-      adds ? MemberChange::Kind::kAddLearner : MemberChange::Kind::kRemove, admission.member,
-      [reply, adds](Error error) {
-        if (error == Error::kOk) {
-          reply({.detail = adds ? "this member has been added" : "the former member is removed"});
-        } else if (error == Error::kTooManyRequests) {
-          reply({.detail = "another membership change is in progress"});
-        } else {
-          reply({.reason = Reason::kRefused, .detail = std::string(TextOf(error))});
-        }
-      });
+  const bool adds = admission.action != Admission::Action::kRemove;
+  Change(KindOf(admission.action), admission.member, [reply, adds](Error error) {
+    if (error == Error::kOk) {
+      reply({.detail = adds ? "this member has been added" : "the former member is removed"});
+    } else if (error == Error::kTooManyRequests) {
+      reply({.detail = "another membership change is in progress"});
+    } else {
+      reply({.reason = Reason::kRefused, .detail = std::string(TextOf(error))});
+    }
+  });
 }
 
 void Service::Change(MemberChange::Kind kind, const MemberInfo& member,
@@ -169,6 +184,7 @@ TimePoint Service::Step(TimePoint now) {
 void Service::TakeSample(const raft::RawNode& node) {
   const raft::NodeStatus status = node.GetStatus();
   if (status.last_index != initial_last_index_ || node.leader() != raft::kNone) has_data_ = true;
+  if (node.applied() >= initial_commit_) replaying_ = false;
   FollowerHealth::Sample sample{.term = status.hard_state.term, .commit = status.hard_state.commit};
   for (const auto& [id, progress] : status.progress) {
     if (id == status.id) continue;

@@ -66,7 +66,9 @@ class Service final : public Job {
   const Config& config_;
   const std::string token_digest_;
   const Index initial_last_index_;
+  const Index initial_commit_;
   std::atomic<bool> has_data_;
+  std::atomic<bool> replaying_;
   std::atomic<bool> changing_ = false;
   std::atomic<bool> sampling_ = false;
   std::atomic<bool> empty_peer_seen_ = false;  // Since the last Step.

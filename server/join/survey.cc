@@ -33,4 +33,12 @@ void Survey(peer::JoinPort& port, const std::set<std::string>& urls, const Reque
   }
 }
 
+const Response* FirstResponse(const Responses& responses, const std::vector<std::string>& urls) {
+  for (const std::string& url : urls) {
+    const auto found = responses.find(url);
+    if (found != responses.end() && found->second.ok()) return &*found->second;
+  }
+  return nullptr;
+}
+
 }  // namespace kvorum::server::join

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/status.h"
@@ -28,5 +29,8 @@ inline Duration ElectionTimeout(const Config& config) {
 inline Duration SurveyTimeout(const Config& config) {
   return std::chrono::seconds(1) + 2 * ElectionTimeout(config);
 }
+
+// Returns the response of the first of `urls` that has responded, or null.
+const Response* FirstResponse(const Responses& responses, const std::vector<std::string>& urls);
 
 }  // namespace kvorum::server::join

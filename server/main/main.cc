@@ -27,6 +27,7 @@
 #include "mvcc/backend/corruption.h"
 #include "server/apply/quota.h"
 #include "server/auth/token_provider.h"
+#include "server/bootstrap/cluster_exists.h"
 #include "server/bootstrap/data_lock.h"
 #include "server/damage.h"
 #include "server/discovery/find_cluster.h"
@@ -237,10 +238,10 @@ StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& confi
 
 // The next start may not read the damaged block, so it needs a record to replace the member.
 void RecordDamageBeforeExit(const server::Config& config, Env* env) {
-  server::SetDamageListener([config, env] {
+  server::SetDamageListener([config, env](server::DamageKind kind) {
     static std::once_flag once;
     std::call_once(once, [&] {
-      const Status status = server::join::RecordDamage(config, *env, *NewSystemRandom());
+      const Status status = server::join::RecordDamage(config, *env, *NewSystemRandom(), kind);
       if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
     });
   });
@@ -251,6 +252,8 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
                     StopSignals& signals) {
   const server::discovery::Options& discovery = flags.discovery;
   const server::backup::Options& backup = flags.backup;
+  // This comes first, because automatic TLS writes to the data directory.
+  RETURN_IF_ERROR(server::CheckClusterExists(config, PosixEnv()));
   RETURN_IF_ERROR(server::PreparePeerTls(&config));
   RETURN_IF_ERROR(server::PrepareClientTls(&config));
   api::FrontEndOptions front_options = FrontEndOptionsOf(config, flags);

@@ -9,6 +9,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
+#include "server/damage.h"
 #include "server/fatal.h"
 
 namespace kvorum::server {
@@ -44,12 +45,12 @@ SharedBytes ReadContext(uint64_t id) {
 
 // The first sentences of the message are those of etcd's panic.
 [[noreturn]] void EndByLostLog(MemberId self, const raft::LostLog& lost) {
-  Fatal(StrCat("tocommit(", lost.commit.value(), ") is out of range [lastIndex(",
-               lost.last_index.value(),
-               ")]. Was the raft log corrupted, truncated, or lost? This member has lost entries "
-               "that it acknowledged to the leader. Remove it from the cluster, clear its data "
-               "directory, and add it again"),
-        {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
+  ExitOnLostEntries(
+      StrCat("tocommit(", lost.commit.value(), ") is out of range [lastIndex(",
+             lost.last_index.value(),
+             ")]. Was the raft log corrupted, truncated, or lost? This member has lost entries "
+             "that it acknowledged to the leader"),
+      {{"local-member-id", HexId(self)}, {"leader-member-id", HexId(lost.leader)}});
 }
 
 // Disables inline execution while a failpoint is active, so that it stops the loop's own thread.

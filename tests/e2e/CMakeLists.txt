@@ -126,6 +126,7 @@ kvorum_test_parts(runbooks
   DEPS kvorum_e2e_runbook
   LABELS e2e
   PARTS
+    auto_join_runbook auto_join_runbook.cc 900
     backup_runbook backup_runbook.cc 300
     compaction_runbook compaction_runbook.cc 300
     kubernetes_restore_runbook kubernetes_restore_runbook.cc 300

@@ -5,6 +5,8 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
+#include <sstream>
 
 #include "tests/e2e/runbook.h"
 
@@ -105,6 +107,89 @@ TEST_F(PagesRunbook, ReplaceADeadMember) {
   cluster_.StartMember(2, "existing");
   EXPECT_TRUE(cluster_.member(2).WaitForOutput("ready to serve client requests", kWaitTimeout))
       << cluster_.member(2).output();
+}
+
+// Five members of which three are lost. The survivors have restarted, so they serve no client. One
+// of them has the longest Raft log, but only the other has the last acknowledged write.
+TEST_F(PagesRunbook, RecoverFromQuorumLoss) {
+  std::vector<std::string> flags;
+  Cluster cluster(
+      {.members = 5, .dir = dir(), .extra_args = {"--auto-join"}, .member_args = [&flags](size_t) {
+         return flags;
+       }});
+  const auto kill = [&cluster](size_t i) {
+    cluster.member(i).Signal(SIGKILL);
+    cluster.member(i).Wait();
+  };
+  const auto await = [&cluster](size_t i, const std::string& text) {
+    EXPECT_TRUE(cluster.member(i).WaitForOutput(text, kWaitTimeout)) << cluster.member(i).output();
+  };
+  const std::string ready = "ready to serve client requests";
+  cluster.Start();
+  const size_t longest = cluster.WaitForLeader();
+  const size_t newest = (longest + 1) % 5;
+  const std::vector<size_t> lost = {(longest + 2) % 5, (longest + 3) % 5, (longest + 4) % 5};
+  const std::vector<size_t> followers = {newest, lost[0], lost[1], lost[2]};
+  // The leader appends these writes, but cannot commit them.
+  const std::string writes = "for n in {1..40}; do curl -sm 5 http://" + cluster.endpoint(longest) +
+                             R"(/v3/kv/put -d '{"key":"eA=="}' & done; wait)";
+  std::string pids;
+  for (const size_t i : followers) pids += " " + std::to_string(cluster.member(i).pid());
+  Ok("kill -KILL" + pids + "; " + writes);
+  kill(longest);
+  for (const size_t i : followers) cluster.StartMember(i, "new");
+  await(newest, ready);
+  Ok(EtcdctlAt(cluster.endpoint(newest)) + " --command-timeout=60s put acknowledged 1");
+  for (const size_t i : followers) kill(i);
+  for (const size_t i : lost) std::filesystem::remove_all(cluster.data_dir(i));
+  for (size_t i = 0; i < 5; ++i) cluster.StartMember(i, "new");
+  await(lost[0], "quorum_lost");
+
+  const std::vector<std::string> steps = Blocks("replace-member.md", "Recover from quorum loss");
+  ASSERT_EQ(steps.size(), 4u) << "compare, its output, move aside, force";
+  const auto on_host = [&](size_t i, std::string commands) {
+    ReplaceAll(&commands, "/var/lib/kvorum/data", cluster.data_dir(i));
+    ReplaceAll(&commands, "/var/lib/kvorum/", cluster.data_dir(i) + "-");
+    ReplaceAll(&commands, "/etc/default/kvorum", "settings");
+    return commands;
+  };
+  std::map<size_t, std::pair<uint64_t, uint64_t>> last_entry;  // The term and the index.
+  for (const size_t i : {longest, newest}) {
+    cluster.member(i).Signal(SIGTERM);
+    cluster.member(i).Wait();
+    const std::string out = Ok("systemctl() { :; }\n" + on_host(i, steps[0]));
+    const size_t line = out.find("Last entry: term ");
+    ASSERT_NE(line, std::string::npos) << out;
+    std::istringstream words(out.substr(line));
+    std::string word;
+    words >> word >> word >> word >> last_entry[i].first >> word >> word >> last_entry[i].second;
+  }
+  // On a loaded host, the old leader may have stepped down before its log was the longest.
+  RecordProperty("longest_log_is_older",
+                 last_entry[longest].second > last_entry[newest].second ? 1 : 0);
+  ASSERT_GT(last_entry[newest].first, last_entry[longest].first);
+
+  Ok(on_host(longest, steps[2]));
+  // The test starts the member in place of systemd, once the script has written the setting.
+  Set("ETCDCTL_ENDPOINTS", cluster.endpoint(newest));
+  Process script({"env", "--chdir=" + dir(), "bash", "-c",
+                  "systemctl() { cat settings; until etcdctl get key; do sleep 1; done; }\n" +
+                      on_host(newest, steps[3])},
+                 environment());
+  ASSERT_TRUE(script.WaitForOutput("ETCD_FORCE_NEW_CLUSTER=true", kWaitTimeout)) << script.output();
+  flags = {"--force-new-cluster"};
+  cluster.StartMember(newest, "new");
+  await(newest, ready);
+  ASSERT_FALSE(HasFailure());
+  EXPECT_EQ(script.Wait(), 0) << script.output();
+  EXPECT_EQ(Ok("cat settings"), "");
+  flags.clear();
+  cluster.StartMember(longest, "new");
+  for (size_t i = 0; i < 5; ++i) await(i, ready);
+  EXPECT_EQ(Ok(EtcdctlAt(cluster.endpoint(longest)) + " get acknowledged --consistency=s"),
+            "acknowledged\n1\n");
+  for (const size_t i : {longest, newest})
+    Ok("kvorumutl check " + cluster.data_dir(i) + "-before-recovery-*");
 }
 
 TEST_F(PagesRunbook, HttpAndJson) {

@@ -61,9 +61,9 @@ void VolumeFaults::InjectOne() {
   if (!CanLose(victim) || (!victim.serving() && !draw_.OneIn(15))) return;
   if (!victim.serving() || draw_.OneIn(4)) {
     volume_wiped.Hit();
-    // A joiner may have been removed already, so that no peer dials it. If it lists only itself,
+    // A joiner may have been removed already, so that no peer dials it. If its list is outdated,
     // it then waits for an operator to complete the list.
-    if (!victim.serving() && settings_.founders == 1 && &victim == &cluster_.node(0)) {
+    if (!victim.serving() && victim.number() < settings_.founders) {
       victim.SetInitialCluster(SimulatedCluster::InitialClusterOf(cluster_.ActiveNodes()), "new");
     }
     return victim.Wipe();

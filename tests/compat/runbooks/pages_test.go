@@ -133,7 +133,11 @@ func TestReplaceADeadMemberThenLoseMost(t *testing.T) {
 
 	m.Run(1, kill)
 	m.Run(2, kill)
-	m.Run(3, blocks(t, "replace-member.md", "Recover from quorum loss")[0])
+	steps = blocks(t, "replace-member.md", "Recover from quorum loss")
+	if report := m.Run(3, steps[0]); !strings.Contains(report, "Last entry: term ") {
+		t.Errorf("the report lacks the last entry:\n%s", report)
+	}
+	m.Run(3, steps[3])
 	expectMembers(t, m, 3, "m3")
 	m.Run(3, again("etcdctl member add m1 --peer-urls=http://10.0.0.1:2380"))
 }

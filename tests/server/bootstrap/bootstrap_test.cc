@@ -46,6 +46,15 @@ TEST_F(BootstrapTest, JoiningRequiresAPeer) {
   EXPECT_FALSE(member_.env.Exists("/data/member/wal"));
 }
 
+TEST_F(BootstrapTest, ClusterExistsForbidsOnlyANewCluster) {
+  config().cluster_exists = true;
+  EXPECT_THAT(ErrorText(), ::testing::StartsWith("--cluster-exists is set"));
+  config().cluster_exists = false;
+  ASSERT_OK(Boot());
+  config().cluster_exists = true;
+  EXPECT_OK(Boot());
+}
+
 TEST_F(BootstrapTest, ContradictingSettingsAreRefused) {
   config().name = "other";
   EXPECT_THAT(ErrorText(), ::testing::HasSubstr("couldn't find local name \"other\""));

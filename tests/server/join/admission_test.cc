@@ -119,6 +119,27 @@ TEST_F(AdmissionTest, JoinersQueueWithinMaxLearners) {
   EXPECT_EQ(Admit(request, view_).action, Action::kAdd);
 }
 
+TEST_F(AdmissionTest, ADamagedVoterIsNotRemovedWhileAJoinerHasTheSlot) {
+  AddLearner(4, NewId());
+  Observe(&view_, 11, {3});
+  Request request = Wiped(3);
+  request.sender.phase = Phase::kDamaged;
+  ExpectWait(request, Reason::kLearnerLimit);
+}
+
+TEST_F(AdmissionTest, OnlyASuccessorBypassesPermanentLearners) {
+  AddLearner(4, NewId(/*promotable=*/false));
+  Observe(&view_, 11, {3});
+  const Request request = Wiped(3);
+  EXPECT_EQ(Admit(request, view_).action, Action::kRemove);
+  view_.table.members.erase(MemberId(3));
+  view_.table.removed.insert(MemberId(3));
+  EXPECT_EQ(Admit(request, view_).action, Action::kAddVoter);
+  ExpectWait(JoinRequestOf(5, NewId()), Reason::kLearnerLimit);
+  Observe(&view_, 1, {2});
+  ExpectWait(request, Reason::kRefused);
+}
+
 TEST_F(AdmissionTest, NeverAssignsTheIdOfAVoterOrOfALearnerThatHasRun) {
   MemberInfo& added = AddLearner(4, MemberId(4));
   const Request request = JoinRequestOf(4, NewId());

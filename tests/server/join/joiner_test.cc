@@ -6,11 +6,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <map>
 
+#include "base/crc32c.h"
+#include "base/files/durable_dirs.h"
 #include "base/sha256.h"
 #include "mvcc/boltfile/writer.h"
 #include "server/bootstrap/bootstrap.h"
@@ -214,9 +217,10 @@ class JoinerTest : public testing::Test {
     const Admission admission = Admit(request, cluster_);
     const MemberInfo& member = admission.member;
     if (admission.action == Admission::Action::kAssign) return {Verdict::Kind::kAssigned, member};
-    if (admission.action == Admission::Action::kAdd) {
+    const bool is_learner = admission.action == Admission::Action::kAdd;
+    if (is_learner || admission.action == Admission::Action::kAddVoter) {
       cluster_.table.members[member.id] = {
-          .id = member.id, .peer_urls = member.peer_urls, .is_learner = true};
+          .id = member.id, .peer_urls = member.peer_urls, .is_learner = is_learner};
     } else if (admission.action == Admission::Action::kRemove) {
       cluster_.table.members.erase(member.id);
       cluster_.table.removed.insert(member.id);
@@ -230,16 +234,18 @@ class JoinerTest : public testing::Test {
     if (const auto member = running_.find(n); member != running_.end()) {
       if (!member->second.has_flag) return absl::UnimplementedError("404");
       ASSIGN_OR_RETURN(const Request request, ParseRequest(bytes));
-      return Encode(Response{.sender = {.phase = Phase::kRunning,
-                                        .id = MemberId(n),
-                                        .name = NameOfMember(n),
-                                        .peer_urls = {url},
-                                        .cluster = member->second.cluster,
-                                        .has_data = true,
-                                        .leader = cluster_.self,
-                                        .members = Listing().members},
-                             .same_token = request.token_digest == cluster_.token_digest,
-                             .verdict = request.join ? Lead(request) : Verdict()});
+      return Encode(
+          Response{.sender = {.phase = Phase::kRunning,
+                              .id = MemberId(n),
+                              .name = NameOfMember(n),
+                              .peer_urls = {url},
+                              .cluster = member->second.cluster,
+                              .has_data = true,
+                              .leader = cluster_.self,
+                              .members = member->second.stale_members.value_or(Listing().members),
+                              .replaying = member->second.replaying},
+                   .same_token = request.token_digest == cluster_.token_digest,
+                   .verdict = request.join ? Lead(request) : Verdict()});
     }
     StatusOr<std::string> response = absl::UnavailableError("connection refused");
     if (hosts_[n].joiner) {
@@ -255,6 +261,8 @@ class JoinerTest : public testing::Test {
   struct Running {
     bool has_flag = true;
     ClusterId cluster = kCluster;
+    std::optional<std::vector<MemberInfo>> stale_members;
+    bool replaying = false;
   };
   ManualClock clock_;
   const std::unique_ptr<Random> random_ = NewSeededRandom(1);
@@ -382,7 +390,7 @@ TEST_F(JoinerTest, WaitsUntilDnsListsTheExpectedNumber) {
 TEST_F(JoinerTest, ADelayedConfirmationFoundsNoSecondCluster) {
   StartAll({1, 2, 3});
   Run([this] { return !StateOf(3).confirmed_list.empty(); });
-  Stop(3);
+  Wipe(3);
   const std::string confirmation = ResponseOfHost(1);
   Stop(1);
   Wipe(2);
@@ -395,16 +403,16 @@ TEST_F(JoinerTest, ADelayedConfirmationFoundsNoSecondCluster) {
 }
 
 TEST_F(JoinerTest, AnIdConfirmsOnlyOneList) {
+  std::string list = ListOf({1, 2, 3});
+  hosts_[1].hooks.discover = [&list] { return list; };
   Start(1);
   Run();
-  const MemberId first = StateOf(1).id;
-  Start(1);
+  const State first = StateOf(1);
+  ASSERT_NE(first.confirmed_list, "");
+  list = ListOf({1, 4, 5});
   Run();
-  EXPECT_EQ(StateOf(1).id, first);
-  hosts_[1].config.initial_cluster = ListOf({1, 4, 5});
-  Start(1);
-  Run([this] { return !StateOf(1).confirmed_list.empty(); });
-  EXPECT_NE(StateOf(1).id, first);
+  EXPECT_THAT(StateOf(1).confirmed_list, HasSubstr(UrlOf(4)));
+  EXPECT_NE(StateOf(1).id, first.id);
 }
 
 TEST_F(JoinerTest, ALogOfOnlyBootstrapEntriesCountsAsNoData) {
@@ -504,7 +512,7 @@ TEST_F(JoinerTest, StaysOutIfAnOperatorRemovedItBeforeItHadAWal) {
   Start(4);
   cluster_.table.removed.insert(StateOf(4).id);
   Run();
-  EXPECT_THAT(hosts_[4].error.ToString(), HasSubstr("empty its data directory"));
+  EXPECT_THAT(hosts_[4].error.ToString(), HasSubstr("move its data directory aside"));
   EXPECT_TRUE(hosts_[4].reported_removal);
   Wipe(4);
   Start(4);
@@ -657,7 +665,7 @@ TEST_F(JoinerTest, ADamagedMemberThatAnOperatorRemovedStaysOut) {
   GiveData(3);
   Start(3, Damage());
   Run();
-  EXPECT_THAT(hosts_[3].error.ToString(), HasSubstr("empty its data directory"));
+  EXPECT_THAT(hosts_[3].error.ToString(), HasSubstr("move its data directory aside"));
   EXPECT_TRUE(hosts_[3].reported_removal);
   EXPECT_EQ(hosts_[3].Identity().node, MemberId(3));
 }
@@ -665,12 +673,12 @@ TEST_F(JoinerTest, ADamagedMemberThatAnOperatorRemovedStaysOut) {
 TEST_F(JoinerTest, DamageFoundWhileRunningIsRepairedAtTheNextStartIfThereIsALeader) {
   Host& host = hosts_[3];
   GiveData(3);
-  ASSERT_OK(RecordDamage(host.config, *host.env, *random_));
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kChecksum));
   Start(3);
   Run();
   ASSERT_TRUE(host.started());
   EXPECT_EQ(host.Identity().node, MemberId(3));
-  ASSERT_OK(RecordDamage(host.config, *host.env, *random_));
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kChecksum));
   LoseMember3();
   Start(3);
   Run();
@@ -697,6 +705,312 @@ TEST_F(JoinerTest, ADamagedRecordYieldsANewId) {
   Start(1);
   EXPECT_NE(StateOf(1).id, first);
   EXPECT_FALSE(env.Exists("/data/damaged"));
+}
+
+TEST_F(JoinerTest, ADamagedVoterReturnsAlthoughAPermanentLearnerHasTheOnlySlot) {
+  (cluster_.table.members[MemberId(4)] = StartedMember(4)).is_learner = true;
+  LoseMember3();
+  GiveData(3);
+  Start(3, Damage());
+  Run();
+  ASSERT_TRUE(hosts_[3].started()) << hosts_[3].reason;
+  EXPECT_FALSE(cluster_.table.members.at(hosts_[3].Identity().node).is_learner);
+  EXPECT_THAT(cluster_.table.removed, testing::ElementsAre(MemberId(3)));
+}
+
+TEST_F(JoinerTest, AMemberThatHasLostEntriesNeverStartsOnItsFilesAgain) {
+  Host& host = hosts_[3];
+  GiveData(3);
+  ASSERT_OK(RecordDamage(host.config, *host.env, *random_, DamageKind::kLostEntries));
+  Start(3);
+  Run();
+  EXPECT_FALSE(host.started());
+  LoseMember3();
+  Start(3);
+  Run();
+  ExpectJoined(3);
+  EXPECT_TRUE(wal::Exists(*host.env, "/data/damaged/member/wal"));
+}
+
+// Earlier releases accept a record only if it has exactly these lines.
+TEST_F(JoinerTest, TheRecordKeepsTheLinesOfEarlierReleases) {
+  FaultEnv& env = *hosts_[1].env;
+  Directory directory(&env, hosts_[1].paths());
+  const auto file_with = [](const std::string& list) {
+    const std::string text =
+        StrCat("id=a\nlist=", list, "\nformer=b\ndamaged=1\nremoved=0\npeers=\n");
+    return StrCat(text, "crc=", HexId(Crc32c(0, text)), "\n");
+  };
+  Record record{.id = MemberId(0xa), .list_digest = "d1", .former = MemberId(0xb), .damaged = true};
+  for (const char* const list : {"d1", "d1 cluster:c1 lost-entries"}) {
+    ASSERT_OK(directory.WriteRecord(record));
+    EXPECT_EQ(env.ReadFile(directory.record_path()).value(), file_with(list));
+    EXPECT_EQ(directory.ReadRecord().value(), record);
+    record.cluster = kCluster;
+    record.lost_entries = true;
+  }
+}
+
+// ---- Old copies and clones ----
+
+class CopyJoinerTest : public JoinerTest {
+ protected:
+  static constexpr char kRecord[] = "/data/member/JOIN";
+
+  std::string RecordOf(uint64_t n) { return hosts_[n].env->ReadFile(kRecord).value(); }
+  // Replaces the disk of host `n` with one that has only `record`.
+  void Revert(uint64_t n, const std::string& record) {
+    Wipe(n);
+    ASSERT_OK(CreateDurableDirs(*hosts_[n].env, "/data/member"));
+    ASSERT_OK(hosts_[n].env->WriteFile(kRecord, record));
+  }
+  // Makes `id` the voter at host 3, which has published its client URLs and has been silent since.
+  void MakeVoter3(MemberId id) {
+    cluster_.table.members.erase(MemberId(3));
+    (cluster_.table.members[id] = StartedMember(3)).id = id;
+    Observe(&cluster_, 11, {id.value()});
+  }
+  // Returns the members as a peer sees them that has not applied the attributes of `id`.
+  std::vector<MemberInfo> MembersBefore(MemberId id) {
+    std::vector<MemberInfo> members = Listing().members;
+    std::ranges::find(members, id, &MemberInfo::id)->client_urls.clear();
+    return members;
+  }
+};
+
+TEST_F(CopyJoinerTest, AnIdThatHasRunIsReplaced) {
+  for (const std::string copy : {"memory", "record", "WAL"}) {
+    SCOPED_TRACE(copy);
+    Reset();
+    Start(3);
+    const MemberId id = StateOf(3).id;
+    if (copy == "WAL") {
+      Wipe(3);
+      ASSERT_OK(CreateMemberLog(hosts_[3].config, *hosts_[3].env, clock_,
+                                {.cluster = kCluster, .self = id, .joins = true}));
+    }
+    if (copy != "memory") Start(3);
+    MakeVoter3(id);
+
+    // The only peer that responds is behind, and the other may have committed writes with the ID.
+    running_ = {{2, {.stale_members = MembersBefore(id)}}};
+    Run();
+    EXPECT_FALSE(hosts_[3].started());
+    EXPECT_THAT(hosts_[3].reason, StartsWith("id_unverified"));
+    running_[1] = {.stale_members = MembersBefore(id), .replaying = true};
+    Run();
+    EXPECT_FALSE(hosts_[3].started());
+
+    running_[1] = {};
+    Run([this] { return !cluster_.table.removed.empty(); });
+    running_[2] = {};
+    Run();
+    EXPECT_NE(ExpectJoined(3), id);
+    EXPECT_THAT(cluster_.table.removed, testing::ElementsAre(id));
+  }
+}
+
+TEST_F(CopyJoinerTest, AVoterThatHasNeverRunKeepsItsId) {
+  Start(3);
+  const MemberId id = StateOf(3).id;
+  MakeVoter3(id);
+  cluster_.table.members[id].client_urls.clear();
+  running_ = {{1, {}}, {2, {}}};
+  for (int start = 0; start < 2; ++start) {  // The second start finds the WAL.
+    Start(3);
+    Run();
+    ASSERT_TRUE(hosts_[3].started());
+    EXPECT_EQ(hosts_[3].Identity().node, id);
+  }
+}
+
+TEST_F(CopyJoinerTest, ALearnerThatAwaitsItsFirstEntryKeepsItsId) {
+  running_ = {{1, {}}, {2, {}}, {3, {}}};
+  Start(4);
+  Run();
+  const MemberId id = ExpectJoined(4);
+  cluster_.table.members[id].client_urls = StartedMember(4).client_urls;
+  Start(4);
+  Run();
+  EXPECT_EQ(ExpectJoined(4), id);
+}
+
+// Members 2 and 3 may have served without member 1, which has never seen a leader.
+TEST_F(CopyJoinerTest, AFounderDoesNotResumeWhileAnotherIsDown) {
+  StartAll({1, 2, 3});
+  std::string record;
+  Run([&] {
+    if (hosts_[3].env->Exists(kRecord)) record = RecordOf(3);
+    return false;
+  });
+  ASSERT_NO_FATAL_FAILURE(ExpectOneCluster({1, 2, 3}));
+  Stop(2);
+  for (const bool has_wal : {true, false}) {
+    if (!has_wal) Revert(3, record);
+    StartAll({1, 3});
+    Run();
+    EXPECT_FALSE(hosts_[1].started() || hosts_[3].started());
+    EXPECT_THAT(hosts_[3].reason, StartsWith("id_unverified"));
+  }
+  Start(2);
+  Run();
+  ExpectOneCluster({1, 2, 3});
+}
+
+TEST_F(CopyJoinerTest, CopiesOfAllFoundersFoundAClusterWithAnotherId) {
+  StartAll({1, 2, 3});
+  const std::vector<std::string> records = {RecordOf(1), RecordOf(2), RecordOf(3)};
+  Run();
+  const ClusterId first = hosts_[1].Identity().cluster;
+  for (const uint64_t n : {1, 2, 3}) Revert(n, records[n - 1]);
+  StartAll({1, 2, 3});
+  Run();
+  ASSERT_NO_FATAL_FAILURE(ExpectOneCluster({1, 2, 3}));
+  EXPECT_NE(hosts_[1].Identity().cluster, first);
+}
+
+TEST_F(CopyJoinerTest, ClonesOfOneWaitingMemberFoundACluster) {
+  Start(1);
+  for (const uint64_t n : {2, 3}) Revert(n, RecordOf(1));
+  StartAll({2, 3});
+  Run();
+  ExpectOneCluster({1, 2, 3});
+}
+
+TEST_F(CopyJoinerTest, ACloneDoesNotTakeThePlaceOfTheOriginal) {
+  running_ = {{1, {}}, {2, {}}, {3, {}}};
+  cluster_.table.max_learners = hosts_[4].config.max_learners = hosts_[5].config.max_learners = 2;
+  Start(4);
+  Revert(5, RecordOf(4));
+  Run();
+  Start(5);
+  Run();
+  EXPECT_NE(ExpectJoined(5), ExpectJoined(4));
+}
+
+TEST_F(CopyJoinerTest, ASecondRevertReplacesTheSuccessor) {
+  Start(3);
+  const std::string record = RecordOf(3);
+  cluster_.table.removed.insert(StateOf(3).id);
+  LoseMember3();
+  Revert(3, record);
+  Start(3);
+  Run();
+  ExpectJoined(3);
+  EXPECT_FALSE(hosts_[3].reported_removal);
+}
+
+TEST_F(CopyJoinerTest, ADamagedMemberWhoseNextIdHasJoinedDrawsAnother) {
+  GiveData(3);
+  ASSERT_OK(RecordDamage(hosts_[3].config, *hosts_[3].env, *random_, DamageKind::kLostEntries));
+  Start(3);
+  const MemberId id = StateOf(3).id;
+  MakeVoter3(id);
+  running_ = {{1, {}}, {2, {}}};
+  Run();
+  EXPECT_NE(ExpectJoined(3), id);
+}
+
+// ---- Reused addresses ----
+
+TEST_F(JoinerTest, StaysOutOfAClusterThatHasTakenOverAListedAddress) {
+  running_ = {{1, {}}, {2, {}}, {3, {}}};
+  hosts_[4].config.initial_cluster = ListOf({2, 4, 5});
+  Start(4);
+  Run();
+  ExpectWaiting(4, "different_clusters");
+  EXPECT_EQ(cluster_.table.members.size(), 3u);
+}
+
+TEST_F(JoinerTest, StaysOutOfAClusterThatStillDialsItsAddress) {
+  LoseMember3();
+  hosts_[3].config.initial_cluster = ListOf({3, 4, 5});
+  Start(3);
+  hosts_[3].handlers.on_raft_request({UrlOf(2)});
+  Run();
+  ExpectWaiting(3, "different_clusters");
+  EXPECT_TRUE(cluster_.table.removed.empty());
+}
+
+TEST_F(JoinerTest, ADamagedMemberAcceptsOnlyTheClusterOfItsWal) {
+  LoseMember3();
+  running_[1].cluster = running_[2].cluster = cluster_.cluster = ClusterId(2);
+  GiveData(3);
+  Start(3, Damage());
+  Run();
+  EXPECT_THAT(hosts_[3].reason, StartsWith("different_clusters"));
+  EXPECT_TRUE(cluster_.table.removed.empty());
+}
+
+TEST_F(JoinerTest, JoinsAClusterThatIsGrowing) {
+  cluster_ = HealthyCluster(1);
+  running_ = {{1, {}}};
+  hosts_[4].config.initial_cluster = ListOf({1, 2, 3, 4, 5});
+  Start(4);
+  Run();
+  ExpectJoined(4);
+}
+
+// After the removal, the cluster has only one of the three listed members.
+TEST_F(JoinerTest, AnOutdatedListStillMatchesAfterTheRemoval) {
+  LoseMember3();
+  hosts_[3].config.initial_cluster = ListOf({2, 3, 5});
+  Start(3);
+  Run([this] { return !cluster_.table.removed.empty(); });
+  Start(3);
+  Run();
+  ExpectJoined(3);
+}
+
+// ---- --cluster-exists ----
+
+TEST_F(JoinerTest, OneMemberWithClusterExistsVetoesAndWritesNothing) {
+  hosts_[2].config.cluster_exists = true;
+  StartAll({1, 2, 3});
+  Run();
+  for (const uint64_t n : {1, 2, 3}) ExpectWaiting(n, "cluster_exists");
+  EXPECT_FALSE(hosts_[2].env->Exists("/data"));
+}
+
+TEST_F(JoinerTest, ClusterExistsOverridesTheRequestToFoundAlone) {
+  hosts_[1].config.initial_cluster = ListOf({1});
+  hosts_[1].config.auto_join_bootstrap = true;
+  hosts_[1].config.cluster_exists = true;
+  Start(1);
+  Run();
+  ExpectWaiting(1, "cluster_exists");
+}
+
+TEST_F(JoinerTest, ClusterExistsDoesNotCompleteABootstrap) {
+  StartAll({1, 2, 3});
+  Run();
+  for (const uint64_t n : {1, 2, 3}) hosts_[n].config.cluster_exists = true;
+  StartAll({1, 2, 3});
+  Run();
+  for (const uint64_t n : {1, 2, 3}) EXPECT_FALSE(hosts_[n].started());
+}
+
+TEST_F(JoinerTest, ClusterExistsAllowsAReplacementAfterACrashAtAnyPoint) {
+  hosts_[3].config.cluster_exists = true;
+  ForEachCrash([this](const auto& arm) {
+    LoseMember3();
+    arm(hosts_[3]);
+    Start(3);
+    Run();
+    const bool crashed = Reboot(3);
+    if (crashed) Start(3);
+    Run();
+    ExpectJoined(3);
+    EXPECT_THAT(cluster_.table.removed, testing::ElementsAre(MemberId(3)));
+    return crashed;
+  });
+}
+
+TEST_F(JoinerTest, TheInitialClusterStateIsIgnored) {
+  for (const uint64_t n : {1, 2, 3}) hosts_[n].config.initial_cluster_state = "existing";
+  StartAll({1, 2, 3});
+  Run();
+  ExpectOneCluster({1, 2, 3});
 }
 
 // ---- A first start from a backup ----
@@ -801,6 +1115,35 @@ TEST_F(BackupJoinerTest, AWipedMemberOfARunningClusterIgnoresTheBackup) {
   Run();
   ExpectJoined(3);
   EXPECT_EQ(backup(3).checks, 0);
+}
+
+TEST_F(BackupJoinerTest, ClusterExistsForbidsARestore) {
+  hosts_[3].config.cluster_exists = true;
+  StartAll({1, 2, 3});
+  Run();
+  for (const uint64_t n : {1, 2, 3}) {
+    ExpectWaiting(n, "cluster_exists");
+    EXPECT_EQ(backup(n).restores, 0);
+  }
+}
+
+TEST_F(BackupJoinerTest, ARestoredFounderWhoseIdHasRunKeepsItsData) {
+  const ClusterId cluster = FoundHalfway();
+  const MemberId id = hosts_[1].Identity().node;
+  cluster_.cluster = cluster;
+  cluster_.self = MemberId(2);
+  cluster_.table.members.erase(MemberId(1));
+  (cluster_.table.members[id] = StartedMember(1)).id = id;
+  Observe(&cluster_, 11, {id.value()});
+  for (const uint64_t n : {2, 3}) {
+    Stop(n);
+    running_[n].cluster = cluster;
+  }
+  Start(1);
+  Run();
+  ASSERT_TRUE(hosts_[1].started()) << hosts_[1].reason << hosts_[1].error;
+  EXPECT_NE(hosts_[1].Identity().node, id);
+  EXPECT_TRUE(hosts_[1].env->Exists("/data/damaged/member/STORE"));
 }
 
 TEST_F(BackupJoinerTest, WaitsUntilItKnowsThatThereIsNoBackup) {

@@ -18,7 +18,9 @@ TEST(JoinMessagesTest, KeepEveryField) {
                     .has_data = true,
                     .leader = MemberId(2),
                     .members = {StartedMember(1), StartedMember(2)},
-                    .confirmed_list = "list"};
+                    .confirmed_list = "list",
+                    .replaying = true,
+                    .cluster_exists = true};
   const Verdict verdict{Verdict::Kind::kAssigned, StartedMember(3), Reason::kRefused, "detail"};
   ASSERT_OK_AND_ASSIGN(const Response response,
                        ParseResponse(Encode(Response{state, true, verdict})));
@@ -34,6 +36,16 @@ TEST(JoinMessagesTest, KeepEveryField) {
   request.max_learners = -1;
   ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(Encode(request)));
   EXPECT_EQ(Encode(parsed), Encode(request));
+}
+
+TEST(JoinMessagesTest, AcceptTheStateOfAnEarlierRelease) {
+  const Request request = JoinRequestOf(1, MemberId(5));
+  std::string json = Encode(request);
+  ASSERT_EQ(
+      absl::StrReplaceAll({{"\"cluster_exists\":false,", ""}, {",\"replaying\":false", ""}}, &json),
+      2);
+  ASSERT_OK_AND_ASSIGN(const Request parsed, ParseRequest(json));
+  EXPECT_EQ(parsed.sender, request.sender);
 }
 
 TEST(JoinMessagesTest, RejectInvalidInputAndIgnoreUnknownFields) {
