@@ -4,6 +4,16 @@
 # number below it. 0 stops all pods, and keeps the members and their data.
 replicaCount: 3
 
+# Set this to true once the cluster is running. Pods without data then never create a cluster, not
+# even from the backup, so volumes that are missing or mounted late cannot result in an empty one.
+# A change restarts no pod, and applies from each pod's next start.
+clusterExists: false
+
+diagnosticMode:
+  # Pods that start with this value do not run the server, so that you can inspect their volumes.
+  # A change restarts no pod. See "Recover from quorum loss" in docs/helm.md.
+  enabled: false
+
 image:
   # The image is in no public registry. Push it to yours, or import it on the nodes.
   registry: ""

@@ -65,6 +65,8 @@ func TestBadBackupValuesAreRejected(t *testing.T) {
 		`backup: {url: "file:///var/lib/etcd/backup"}`: "a member's own volume",
 		`backup: {url: "s3://b/p", existingClaim: a}`:  "requires a backup.url of the form",
 
+		`{backup: {url: "s3://b/p", bootstrap: restore}, clusterExists: true}`: "set clusterExists=false",
+
 		`{backup: {url: "s3://b/p", bootstrap: restore}, auth: {rbac: {create: true}}}`: "keeps the root password",
 	} {
 		_, err := template(t, values, certManager)
@@ -89,7 +91,8 @@ func testValuesOfTheDisasterRecovery(t *testing.T, n namespace) {
 	check(t, n.upgrade(noHooks, "--set="+sets[1][1]))
 	expectEqual(t, "mode", setting("backupBootstrap"), "refuse")
 	expectEqual(t, "generation", n.get("statefulset/kvorum").at("metadata", "generation").text(), "1")
-	check(t, n.upgrade(noHooks, restore))
+	expectEqual(t, "clusterExists", setting("clusterExists"), "true")
+	check(t, n.upgrade(noHooks, restore, "--set=clusterExists=false"))
 	expectEqual(t, "timeline of the next restore", setting("restoreTimeline"), "")
 	expectEqual(t, "revision of the next restore", setting("restoreRevision"), "0")
 }

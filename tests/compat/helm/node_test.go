@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -253,17 +252,15 @@ func TestOnNodeLifeCycle(t *testing.T) {
 // follow runs the first shell block under a heading of docs/helm.md.
 func (r *nodeRelease) follow(heading string) {
 	r.t.Helper()
-	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "helm.md"))
-	check(r.t, err)
-	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
-	_, block, found := strings.Cut(section, "```sh\n")
-	if !found {
-		r.t.Fatalf("docs/helm.md has no commands under %q", heading)
-	}
-	block, _, _ = strings.Cut(block, "```")
-	cmd := exec.Command("bash", "-c", `kubectl() { command kubectl -n "$0" "$@"; }; `+block, r.name)
+	r.runBlock(shellBlocks(r.t, heading)[0])
+}
+
+func (r *nodeRelease) runBlock(block string) {
+	r.t.Helper()
+	const inNamespace = `kubectl() { command kubectl -n "$0" "$@"; }; helm() { command helm -n "$0" "$@"; }; `
+	cmd := exec.Command("bash", "-c", inNamespace+strings.ReplaceAll(block, "deploy/helm/kvorum", chart), r.name)
 	cmd.Dir = os.Getenv("KVORUM_NODE_STATE")
-	_, err = output(cmd)
+	_, err := output(cmd)
 	check(r.t, err)
 }
 
@@ -303,7 +300,14 @@ func TestOnNodeRecovery(t *testing.T) {
 	r.kubectl("delete", "pvc/data-kvorum-0", "pvc/data-kvorum-1", "pod/kvorum-0", "pod/kvorum-1")
 	waitForLog("kvorum-0", "quorum_lost")
 	expectError(t, r.upgrade(replicas(1), impatient), "The scale-down is refused")
-	r.follow("Recover from quorum loss")
+	steps := shellBlocks(t, "Recover from quorum loss")
+	r.runBlock(steps[0])
+	for _, pod := range []string{"kvorum-0", "kvorum-1", "kvorum-2"} {
+		waitForLog(pod, "diagnosticMode is enabled")
+	}
+	for _, step := range steps[1:] {
+		r.runBlock(step)
+	}
 	r.waitForSize(3)
 	r.expectKeys(keys)
 }

@@ -11,6 +11,13 @@ stay_out() {
   exit 1
 }
 
+# An operator wants to inspect the volume. The shell is process 1, which needs a trap to stop.
+if [ -n "${DIAGNOSTIC_MODE:-}" ]; then
+  echo "diagnosticMode is enabled, so this pod does not run the server."
+  trap 'exit 0' TERM
+  while true; do sleep 1; done
+fi
+
 # An operator has restored a backup into this directory.
 if [ -d "$volume/restored" ]; then
   if [ -e "$data" ]; then mv -T "$data" "$volume/before-restore-$(date +%s)"; fi

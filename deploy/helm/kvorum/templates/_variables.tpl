@@ -8,6 +8,7 @@ ETCD_NAME: {fieldRef: {fieldPath: metadata.name}}
 ETCD_DATA_DIR: /var/lib/etcd/data
 ETCD_AUTO_JOIN: "true"
 ETCD_AUTO_MAINTENANCE: "true"
+ETCD_CLUSTER_EXISTS: {configMapKeyRef: {name: {{ $name }}-members, key: clusterExists, optional: true}}
 ETCD_INITIAL_CLUSTER: {configMapKeyRef: {name: {{ $name }}-members, key: initialCluster}}
 ETCD_INITIAL_CLUSTER_TOKEN: {{ printf "%s.%s" $name .Release.Namespace | quote }}
 ETCD_INITIAL_ADVERTISE_PEER_URLS: {{ include "kvorum.peerURL" . | replace (print $name "-ORDINAL") "$(ETCD_NAME)" }}
@@ -42,6 +43,7 @@ ETCD_AUTO_JOIN_INSECURE: "true"
 {{- include "kvorum.backupVariables" . }}
 ETCDCTL_ENDPOINTS: {{ $clientURL }}
 {{ include "kvorum.credentials" (dict "root" . "optional" false) }}
+DIAGNOSTIC_MODE: {configMapKeyRef: {name: {{ $name }}-members, key: diagnosticMode, optional: true}}
 SERVICE_URL: {{ include "kvorum.serviceURL" . }}
 REPLICAS: {configMapKeyRef: {name: {{ $name }}-members, key: replicas}}
 TARGET_REPLICAS: {configMapKeyRef: {name: {{ $name }}-target, key: replicas, optional: true}}

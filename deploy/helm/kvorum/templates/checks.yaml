@@ -24,6 +24,9 @@
   {{- if and (not .url) (eq .bootstrap "restore") }}
     {{- fail "backup.bootstrap=restore requires backup.url" }}
   {{- end }}
+  {{- if and $.Values.clusterExists (eq .bootstrap "restore") }}
+    {{- fail "backup.bootstrap=restore creates a cluster, which clusterExists forbids; set clusterExists=false for the restore" }}
+  {{- end }}
   {{- if and .existingClaim (hasPrefix "s3:" .url) }}
     {{- fail "backup.existingClaim requires a backup.url of the form file:///DIR" }}
   {{- end }}

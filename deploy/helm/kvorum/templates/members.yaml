@@ -13,6 +13,12 @@ data:
   initialCluster: {{ join "," $members | quote }}
   peerURL: {{ quote $peerURL }}
   installation: {{ include "kvorum.installation" . | quote }}
+  {{- if .Values.clusterExists }}
+  clusterExists: "true"
+  {{- end }}
+  {{- if (.Values.diagnosticMode).enabled }}
+  diagnosticMode: "true"
+  {{- end }}
   {{- with .Values.backup }}
   {{- if .url }}
   backupBootstrap: {{ .bootstrap }}

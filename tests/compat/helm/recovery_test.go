@@ -1,0 +1,86 @@
+package helm
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"kvorum/tests/compat/peers"
+)
+
+// shellBlocks returns the shell blocks under a heading of docs/helm.md.
+func shellBlocks(t testing.TB, heading string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(peers.SourceRoot(), "docs", "helm.md"))
+	check(t, err)
+	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, match[1])
+	}
+	if len(blocks) == 0 {
+		t.Fatalf("docs/helm.md has no commands under %q", heading)
+	}
+	return blocks
+}
+
+// runBlock runs a shell block of the docs, in which kubectl lists three pods and runs commands in them.
+func (r *localRelease) runBlock(block string) (string, error) {
+	const kubectl = `kubectl() {
+  if [ "$1" = get ]; then printf 'pod/kvorum-%s\n' 0 1 2; return; fi
+  ETCD_DATA_DIR=$VOLUMES/${2##*-}/data "${@:4}"
+}
+`
+	cmd := exec.Command("bash", "-c", kubectl+block)
+	cmd.Env = append(r.command(r.member(), 0).Env, "VOLUMES="+r.dir)
+	return output(cmd)
+}
+
+func TestQuorumLossRecoveryKeepsEveryCopy(t *testing.T) {
+	t.Parallel()
+	r := installLocally(t, 3)
+	check(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
+	r.start(0, 1, 2)
+	r.etcdctl(1, "put", "key", "old")
+	r.pods[1].kill()
+	r.etcdctl(2, "put", "key", "new")
+	r.pods[0].kill()
+	check(t, os.RemoveAll(r.volume(0)))
+
+	steps := shellBlocks(t, "Recover from quorum loss")
+	_, err := r.runBlock(steps[2])
+	expectError(t, err, "exit status") // The servers have not been stopped.
+	r.live = r.render(3, "--set=diagnosticMode.enabled=true")
+	r.start(0, 1, 2)
+	for ordinal := range 3 {
+		r.waitForLog(ordinal, "diagnosticMode is enabled")
+	}
+	report, err := r.runBlock(steps[1])
+	check(t, err)
+	expectEqual(t, "survivors", strings.Count(report, "Last entry: term "), 2)
+	_, err = r.runBlock(steps[2])
+	check(t, err)
+
+	r.live = r.render(3, "--set=clusterExists=true")
+	r.start(0, 1, 2)
+	for ordinal := range 3 {
+		expectEqual(t, "value", r.etcdctl(ordinal, "get", "key", "--print-value-only"), "new")
+	}
+	copies, err := filepath.Glob(r.volume(1, "before-recovery-*", "member", "wal"))
+	check(t, err)
+	expectEqual(t, "copies of the other survivor", len(copies), 1)
+}
+
+func TestClusterExistsKeepsEmptyPodsWaiting(t *testing.T) {
+	t.Parallel()
+	r := installLocally(t, 3, "--set=clusterExists=true")
+	expectEqual(t, "StatefulSet", r.live["StatefulSet/kvorum"],
+		r.render(3, "--set=clusterExists=false", "--set=diagnosticMode.enabled=true")["StatefulSet/kvorum"])
+	r.start(0, 1, 2)
+	for ordinal := range 3 {
+		r.waitForLog(ordinal, `"cluster_exists"`)
+	}
+}
