@@ -7,6 +7,7 @@ kvorum_library(kvorum_base
     files/env.cc
     files/env_posix.cc
     files/missing_space.cc
+    files/pinned_env.cc
     files/unsynced_env.cc
     files/unused_path.cc
     go/go_duration.cc

@@ -1,4 +1,4 @@
-// Implements Env with Linux system calls.
+#include "base/files/env_posix.h"
 
 #include <absl/cleanup/cleanup.h>
 #include <dirent.h>
@@ -16,7 +16,6 @@
 #include <climits>
 #include <system_error>
 
-#include "base/files/env.h"
 #include "base/strings.h"
 
 namespace kvorum {
@@ -50,10 +49,11 @@ WallTime ToWallTime(const timespec& t) {
   return WallTime(std::chrono::seconds(t.tv_sec) + std::chrono::nanoseconds(t.tv_nsec));
 }
 
-class PosixFile : public File {
+class PosixFile : public LocalFile {
  public:
   PosixFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
   ~PosixFile() override {
+    lifetime_.reset();
     if (fd_ >= 0) close(fd_);
   }
 
@@ -156,7 +156,23 @@ class PosixFile : public File {
   Status TryLock() override { return Lock(F_WRLCK, LOCK_EX); }
   Status Unlock() override { return Lock(F_UNLCK, LOCK_UN); }
 
+  // Both calls are hints. If they fail, the next write or sync reports the cause.
+  void AllocateAhead(uint64_t offset, uint64_t bytes) override {
+    Retry([&] {
+      return fallocate(fd_, FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                       static_cast<off_t>(bytes));
+    });
+  }
+  void StartWriteback(uint64_t offset, uint64_t bytes) override {
+    sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes),
+                    SYNC_FILE_RANGE_WRITE);
+  }
+
+  int descriptor() const override { return fd_; }
+  std::weak_ptr<const void> lifetime() override { return lifetime_; }
+
   Status Close() override {
+    lifetime_.reset();
     // close() releases the descriptor even if it fails, so it must not be retried.
     const int fd = std::exchange(fd_, -1);
     return close(fd) == 0 ? absl::OkStatus() : Error("close");
@@ -234,6 +250,7 @@ class PosixFile : public File {
   const std::string path_;
   int fd_;
   bool direct_ = false;  // True if O_DIRECT is set.
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 int OpenFlags(OpenMode mode) {
@@ -252,104 +269,171 @@ int OpenFlags(OpenMode mode) {
   return O_RDONLY;
 }
 
-class PosixEnvironment : public Env {
- public:
-  StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode,
-                                       uint32_t permissions) override {
-    const auto try_open = [&] {
-      return open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, permissions);
-    };
-    int fd = Retry(try_open);
-    // kTruncate replaces a symbolic link instead of emptying the link's target.
-    if (fd < 0 && errno == ELOOP && mode == OpenMode::kTruncate && unlink(path.c_str()) == 0) {
-      fd = Retry(try_open);
-    }
-    if (fd < 0) return ErrnoStatus(errno, "open", path);
-    return std::make_unique<PosixFile>(path, fd);
-  }
+// Runs a system call on `at`, and returns its errno or 0.
+template <typename Call>
+int ErrnoOf(const FileLocation& at, Call call) {
+  if (at.error != 0) return at.error;
+  return call(at.fd(), at.name.c_str()) < 0 ? errno : 0;
+}
 
-  StatusOr<std::vector<std::string>> List(const std::string& dir) override {
-    DIR* const stream = opendir(dir.c_str());
-    if (stream == nullptr) return ErrnoStatus(errno, "open", dir);
-    const absl::Cleanup close_stream = [stream] { closedir(stream); };
-    std::vector<std::string> names;
-    errno = 0;  // Only errno distinguishes an error of readdir from the end of the directory.
-    while (const dirent* entry = readdir(stream)) {
-      const std::string_view name = entry->d_name;
-      if (name != "." && name != "..") names.emplace_back(name);
-    }
-    if (errno != 0) return ErrnoStatus(errno, "readdir", dir);
-    std::sort(names.begin(), names.end());
-    return names;
-  }
-
-  StatusOr<FileInfo> Stat(const std::string& path) override {
-    struct stat info;
-    if (lstat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
-    const bool is_symlink = S_ISLNK(info.st_mode);
-    if (is_symlink && stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, "stat", path);
-    return FileInfo{.size = static_cast<uint64_t>(info.st_size),
-                    .modified = ToWallTime(info.st_mtim),
-                    .is_directory = S_ISDIR(info.st_mode),
-                    .is_symlink = is_symlink,
-                    .device = info.st_dev,
-                    .inode = info.st_ino};
-  }
-
-  Status CreateDir(const std::string& dir, uint32_t permissions) override {
-    return Checked(mkdir(dir.c_str(), permissions), "mkdir", dir);
-  }
-  Status Rename(const std::string& from, const std::string& to) override {
-    return Checked(rename(from.c_str(), to.c_str()), "rename", StrCat(from, " ", to));
-  }
-  Status Link(const std::string& from, const std::string& to) override {
-    return Checked(link(from.c_str(), to.c_str()), "link", StrCat(from, " ", to));
-  }
-  Status RemoveFile(const std::string& path) override {
-    return Checked(unlink(path.c_str()), "remove", path);
-  }
-  Status RemoveDir(const std::string& dir) override {
-    return Checked(rmdir(dir.c_str()), "remove", dir);
-  }
-
-  Status SyncDir(const std::string& dir) override {
-    const int fd = Retry([&] { return open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
-    if (fd < 0) return ErrnoStatus(errno, "open", dir);
-    const absl::Cleanup close_fd = [fd] { close(fd); };
-    return Checked(fsync(fd), "fsync", dir);
-  }
-
-  StatusOr<uint64_t> FreeBytes(const std::string& path) override {
-    struct statvfs info;
-    if (Retry([&] { return statvfs(path.c_str(), &info); }) != 0) {
-      return errno == ENOSYS ? StatusOr<uint64_t>(kUnlimitedBytes)
-                             : ErrnoStatus(errno, "statvfs", path);
-    }
-    // ramfs, tmpfs with size=0 and some FUSE file systems report no blocks at all. Others report
-    // so many that the product would overflow.
-    if (info.f_blocks == 0 || info.f_frsize == 0) return kUnlimitedBytes;
-    if (info.f_bavail > kUnlimitedBytes / info.f_frsize) return kUnlimitedBytes;
-    return uint64_t{info.f_bavail} * info.f_frsize;
-  }
-
-  StatusOr<std::optional<uint64_t>> FreeInodes(const std::string& path) override {
-    struct statvfs info;
-    if (Retry([&] { return statvfs(path.c_str(), &info); }) != 0) {
-      if (errno == ENOSYS) return std::optional<uint64_t>();
-      return ErrnoStatus(errno, "statvfs", path);
-    }
-    // btrfs and some FUSE file systems report no inodes at all.
-    if (info.f_files == 0) return std::optional<uint64_t>();
-    return std::optional<uint64_t>(info.f_favail);
-  }
-
- private:
-  static Status Checked(int result, std::string_view operation, std::string_view path) {
-    return result == 0 ? absl::OkStatus() : ErrnoStatus(errno, operation, path);
-  }
-};
+Status StatusOfErrno(int error, std::string_view operation, std::string_view path) {
+  return error == 0 ? absl::OkStatus() : ErrnoStatus(error, operation, path);
+}
 
 }  // namespace
+
+OwnedFd::~OwnedFd() { close(fd_); }
+
+FileLocation PosixEnvironment::Locate(const std::string& path, Target) { return {.name = path}; }
+
+StatusOr<std::unique_ptr<File>> PosixEnvironment::Open(const std::string& path, OpenMode mode,
+                                                       uint32_t permissions) {
+  const FileLocation at = Locate(path, Target::kEntry);
+  int fd = -1;
+  const auto try_open = [&](int dir, const char* name) {
+    return fd = Retry([&] { return openat(dir, name, OpenFlags(mode) | O_CLOEXEC, permissions); });
+  };
+  const auto remove = [](int dir, const char* name) { return unlinkat(dir, name, 0); };
+  int error = ErrnoOf(at, try_open);
+  // kTruncate replaces a symbolic link instead of emptying the link's target.
+  if (error == ELOOP && mode == OpenMode::kTruncate) {
+    error = ErrnoOf(at, remove);
+    if (error == 0) error = ErrnoOf(at, try_open);
+  }
+  RETURN_IF_ERROR(StatusOfErrno(error, "open", path));
+  return std::make_unique<PosixFile>(path, fd);
+}
+
+StatusOr<int> PosixEnvironment::OpenDirectory(const std::string& path) {
+  int fd = -1;
+  const int error = ErrnoOf(Locate(path, Target::kContent), [&](int dir, const char* name) {
+    return fd = Retry([&] { return openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC); });
+  });
+  RETURN_IF_ERROR(StatusOfErrno(error, "open", path));
+  return fd;
+}
+
+StatusOr<std::vector<std::string>> PosixEnvironment::List(const std::string& dir) {
+  ASSIGN_OR_RETURN(const int fd, OpenDirectory(dir));
+  DIR* const stream = fdopendir(fd);
+  if (stream == nullptr) {
+    const OwnedFd close_fd(fd);
+    return ErrnoStatus(errno, "open", dir);
+  }
+  const absl::Cleanup close_stream = [stream] { closedir(stream); };
+  std::vector<std::string> names;
+  errno = 0;  // Only errno distinguishes an error of readdir from the end of the directory.
+  while (const dirent* entry = readdir(stream)) {
+    const std::string_view name = entry->d_name;
+    if (name != "." && name != "..") names.emplace_back(name);
+  }
+  if (errno != 0) return ErrnoStatus(errno, "readdir", dir);
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+StatusOr<FileInfo> PosixEnvironment::Stat(const std::string& path) {
+  const FileLocation at = Locate(path, Target::kContent);
+  struct stat info = {};
+  bool is_symlink = at.is_symlink;
+  const int error = ErrnoOf(at, [&](int dir, const char* name) {
+    // Looking up "." would need the permission to search the directory.
+    if (at.dir != nullptr && at.name == ".") return fstat(dir, &info);
+    if (fstatat(dir, name, &info, AT_SYMLINK_NOFOLLOW) != 0) return -1;
+    is_symlink = S_ISLNK(info.st_mode);
+    return is_symlink ? fstatat(dir, name, &info, 0) : 0;
+  });
+  RETURN_IF_ERROR(StatusOfErrno(error, "stat", path));
+  return FileInfo{.size = static_cast<uint64_t>(info.st_size),
+                  .modified = ToWallTime(info.st_mtim),
+                  .is_directory = S_ISDIR(info.st_mode),
+                  .is_symlink = is_symlink,
+                  .device = info.st_dev,
+                  .inode = info.st_ino};
+}
+
+Status PosixEnvironment::CreateDir(const std::string& dir, uint32_t permissions) {
+  const auto create = [&](int parent, const char* name) {
+    return mkdirat(parent, name, permissions);
+  };
+  return StatusOfErrno(ErrnoOf(Locate(dir, Target::kEntry), create), "mkdir", dir);
+}
+
+Status PosixEnvironment::Rename(const std::string& from, const std::string& to) {
+  const FileLocation source = Locate(from, Target::kEntry);
+  const FileLocation target = Locate(to, Target::kEntry);
+  const auto move = [&](int dir, const char* name) {
+    return renameat(source.fd(), source.name.c_str(), dir, name);
+  };
+  const int error = source.error != 0 ? source.error : ErrnoOf(target, move);
+  return StatusOfErrno(error, "rename", StrCat(from, " ", to));
+}
+
+Status PosixEnvironment::Link(const std::string& from, const std::string& to) {
+  const FileLocation source = Locate(from, Target::kEntry);
+  const FileLocation target = Locate(to, Target::kEntry);
+  const auto add_name = [&](int dir, const char* name) {
+    return linkat(source.fd(), source.name.c_str(), dir, name, 0);
+  };
+  const int error = source.error != 0 ? source.error : ErrnoOf(target, add_name);
+  return StatusOfErrno(error, "link", StrCat(from, " ", to));
+}
+
+Status PosixEnvironment::RemoveFile(const std::string& path) {
+  const auto remove = [](int dir, const char* name) { return unlinkat(dir, name, 0); };
+  return StatusOfErrno(ErrnoOf(Locate(path, Target::kEntry), remove), "remove", path);
+}
+
+Status PosixEnvironment::RemoveDir(const std::string& dir) {
+  const auto remove = [](int parent, const char* name) {
+    return unlinkat(parent, name, AT_REMOVEDIR);
+  };
+  return StatusOfErrno(ErrnoOf(Locate(dir, Target::kEntry), remove), "remove", dir);
+}
+
+Status PosixEnvironment::SyncDir(const std::string& dir) {
+  ASSIGN_OR_RETURN(const int fd, OpenDirectory(dir));
+  const OwnedFd close_fd(fd);
+  return StatusOfErrno(fsync(fd) == 0 ? 0 : errno, "fsync", dir);
+}
+
+Status PosixEnvironment::StatFileSystem(const std::string& path, struct statvfs* info) {
+  const FileLocation at = Locate(path, Target::kContent);
+  const int error = ErrnoOf(at, [&](int dir, const char* name) {
+    if (at.dir == nullptr) return Retry([&] { return statvfs(name, info); });
+    if (at.name == ".") return Retry([&] { return fstatvfs(dir, info); });
+    // There is no statvfsat.
+    const int fd = openat(dir, name, O_PATH | O_CLOEXEC);
+    if (fd < 0) return -1;
+    const OwnedFd close_fd(fd);
+    return Retry([&] { return fstatvfs(fd, info); });
+  });
+  if (error != 0) *info = {};
+  return StatusOfErrno(error == ENOSYS ? 0 : error, "statvfs", path);
+}
+
+StatusOr<uint64_t> PosixEnvironment::FreeBytes(const std::string& path) {
+  struct statvfs info = {};
+  RETURN_IF_ERROR(StatFileSystem(path, &info));
+  // ramfs, tmpfs with size=0 and some FUSE file systems report no blocks at all. Others report so
+  // many that the product would overflow.
+  if (info.f_blocks == 0 || info.f_frsize == 0) return kUnlimitedBytes;
+  if (info.f_bavail > kUnlimitedBytes / info.f_frsize) return kUnlimitedBytes;
+  return uint64_t{info.f_bavail} * info.f_frsize;
+}
+
+StatusOr<std::optional<uint64_t>> PosixEnvironment::FreeInodes(const std::string& path) {
+  struct statvfs info = {};
+  RETURN_IF_ERROR(StatFileSystem(path, &info));
+  // btrfs and some FUSE file systems report no inodes at all.
+  if (info.f_files == 0) return std::optional<uint64_t>();
+  return std::optional<uint64_t>(info.f_favail);
+}
+
+FileLocation LocateIn(Env& env, const std::string& path, PosixEnvironment::Target target) {
+  auto* const posix = dynamic_cast<PosixEnvironment*>(&env);
+  return posix == nullptr ? FileLocation{.name = path} : posix->Locate(path, target);
+}
 
 Env& PosixEnv() {
   static PosixEnvironment* const env = new PosixEnvironment;

@@ -73,6 +73,8 @@ class UnsyncedEnvironment : public Env {
 
 }  // namespace
 
+std::unique_ptr<Env> NewUnsyncedEnv(Env& env) { return std::make_unique<UnsyncedEnvironment>(env); }
+
 Env& UnsyncedEnv() {
   static UnsyncedEnvironment* const env = new UnsyncedEnvironment(PosixEnv());
   return *env;

@@ -1,10 +1,13 @@
 #include "mvcc/backend/env_file_system.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <system_error>
 #include <utility>
 
+#include "base/files/env_posix.h"
 #include "mvcc/backend/status_convert.h"
 
 namespace kvorum::mvcc {
@@ -72,7 +75,8 @@ class RandomAccessFile : public rocksdb::FSRandomAccessFile {
 
 class WritableFile : public rocksdb::FSWritableFile {
  public:
-  WritableFile(std::unique_ptr<File> file, uint64_t size) : file_(std::move(file)), size_(size) {}
+  WritableFile(std::unique_ptr<File> file, uint64_t size)
+      : file_(std::move(file)), local_(dynamic_cast<LocalFile*>(file_.get())), size_(size) {}
   using FSWritableFile::Append;
   IOStatus Append(const rocksdb::Slice& data, const IOOptions&, IODebugContext*) override {
     const Status status = file_->WriteAt(size_, View(data));
@@ -84,7 +88,22 @@ class WritableFile : public rocksdb::FSWritableFile {
     if (status.ok()) size_ = size;
     return ToRocksDb(status);
   }
-  IOStatus Close(const IOOptions&, IODebugContext*) override { return ToRocksDb(file_->Close()); }
+  IOStatus Allocate(uint64_t offset, uint64_t bytes, const IOOptions&, IODebugContext*) override {
+    if (local_ == nullptr) return IOStatus::OK();
+    local_->AllocateAhead(offset, bytes);
+    allocated_ = true;
+    return IOStatus::OK();
+  }
+  // RocksDB calls this after every `bytes_per_sync`, so that no large sync delays those of the WAL.
+  IOStatus RangeSync(uint64_t offset, uint64_t bytes, const IOOptions&, IODebugContext*) override {
+    if (local_ != nullptr) local_->StartWriteback(offset, bytes);
+    return IOStatus::OK();
+  }
+  IOStatus Close(const IOOptions&, IODebugContext*) override {
+    // Releases the blocks after the end of the file. A failure only wastes disk space.
+    if (allocated_) file_->Truncate(size_).IgnoreError();
+    return ToRocksDb(file_->Close());
+  }
   IOStatus Flush(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Sync(const IOOptions&, IODebugContext*) override { return ToRocksDb(file_->SyncData()); }
   IOStatus Fsync(const IOOptions&, IODebugContext*) override { return ToRocksDb(file_->Sync()); }
@@ -92,7 +111,9 @@ class WritableFile : public rocksdb::FSWritableFile {
 
  private:
   std::unique_ptr<File> file_;
+  LocalFile* const local_;  // `file_` if it is on the real file system, otherwise null.
   uint64_t size_;
+  bool allocated_ = false;
 };
 
 class Directory : public rocksdb::FSDirectory {
@@ -206,6 +227,19 @@ class AdapterFileSystem : public rocksdb::FileSystem {
                     IODebugContext*) override {
     return ToRocksDb(env_.Link(from, to));
   }
+  // Fails for a symbolic link, whose target may have any number of other users.
+  IOStatus NumFileLinks(const std::string& path, const IOOptions&, uint64_t* count,
+                        IODebugContext*) override {
+    if (dynamic_cast<PosixEnvironment*>(&env_) == nullptr) return IOStatus::NotSupported(path);
+    const FileLocation at = LocateIn(env_, path, PosixEnvironment::Target::kEntry);
+    struct stat info = {};
+    if (at.error != 0 || fstatat(at.fd(), at.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(info.st_mode)) {
+      return IOStatus::IOError("not a regular file", path);
+    }
+    *count = info.st_nlink;
+    return IOStatus::OK();
+  }
 
   IOStatus LockFile(const std::string& path, const IOOptions&, rocksdb::FileLock** lock,
                     IODebugContext*) override {
@@ -277,17 +311,13 @@ class TableReadsFileSystem : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> NewAdapterFileSystem(Env& env) {
+std::shared_ptr<rocksdb::FileSystem> NewEnvFileSystem(Env& env) {
   return std::make_shared<AdapterFileSystem>(env);
 }
 
 std::shared_ptr<rocksdb::FileSystem> WithTableReadsFrom(
     Env& env, const std::shared_ptr<rocksdb::FileSystem>& rest) {
   return std::make_shared<TableReadsFileSystem>(rest, env);
-}
-
-std::shared_ptr<rocksdb::FileSystem> NewEnvFileSystem(Env& env) {
-  return &env == &PosixEnv() ? rocksdb::FileSystem::Default() : NewAdapterFileSystem(env);
 }
 
 }  // namespace kvorum::mvcc

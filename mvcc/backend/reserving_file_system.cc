@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
 #include <string>
 #include <thread>
 #include <utility>
@@ -26,12 +25,6 @@ thread_local bool tables_refused_here = false;
 thread_local bool tables_removed_in_steps_here = false;
 
 bool IsTable(const std::string& path) { return path.ends_with(".sst"); }
-
-// RocksDB's FileSystem has no lstat, and only the real file system has symbolic links.
-bool IsSymlink(const std::string& path) {
-  std::error_code ignored;
-  return std::filesystem::is_symlink(path, ignored);
-}
 
 // Converts EDQUOT to NoSpace. The status has no errno, but its message ends with the errno's text.
 IOStatus WithQuota(IOStatus status) {
@@ -87,10 +80,6 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
                            std::unique_ptr<rocksdb::FSWritableFile>* result,
                            IODebugContext* context) override {
     if (tables_refused_here && IsTable(path)) return IOStatus::NoSpace(path);
-    // Opening a symbolic link would truncate its target.
-    if (IsSymlink(path)) {
-      if (IOStatus removed = target()->DeleteFile(path, {}, context); !removed.ok()) return removed;
-    }
     return Wrap(path, target()->NewWritableFile(path, options, result, context), result);
   }
   IOStatus ReopenWritableFile(const std::string& path, const FileOptions& options,
@@ -104,8 +93,7 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions& options,
                       IODebugContext* context) override {
-    if (tables_removed_in_steps_here && IsTable(path) && !IsSymlink(path))
-      Shrink(path, options, context);
+    if (tables_removed_in_steps_here && IsTable(path)) Shrink(path, options, context);
     return target()->DeleteFile(path, options, context);
   }
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
@@ -120,8 +108,8 @@ class ReservingFileSystem : public rocksdb::FileSystemWrapper {
     uint64_t size = 0;
     uint64_t names = 0;
     if (!target()->GetFileSize(path, options, &size, context).ok()) return;
+    // A file with another name, or the target of a symbolic link, must stay intact.
     if (!target()->NumFileLinks(path, options, &names, context).ok() || names != 1) return;
-    // RocksDB's default file system lacks FileSystem::Truncate, so the file is reopened.
     std::unique_ptr<rocksdb::FSWritableFile> file;
     if (!target()->ReopenWritableFile(path, {}, &file, context).ok()) return;
     while (size > kTableStepBytes) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <filesystem>
 #include <vector>
 
 #include "base/files/unused_path.h"
@@ -22,18 +21,13 @@ constexpr std::string_view kDirPrefix = "store-";
 
 std::string StoreDirName(uint64_t n) { return std::string(kDirPrefix) + std::to_string(n); }
 
-// Returns true only for names that StoreDirName produces.
-bool IsStoreDirName(std::string_view name) {
-  if (!name.starts_with(kDirPrefix)) return false;
-  uint64_t n = 0;
-  std::from_chars(name.begin() + kDirPrefix.size(), name.end(), n);
-  return name == StoreDirName(n);
-}
-
 // The current store may be a symbolic link to a directory with another store's name.
-bool IsSameDirectory(const std::string& a, const std::string& b) {
-  std::error_code ignored;
-  return a == b || std::filesystem::equivalent(a, b, ignored);
+bool IsSameDirectory(Env& env, const std::string& a, const std::string& b) {
+  if (a == b) return true;
+  const StatusOr<FileInfo> first = env.Stat(a);
+  const StatusOr<FileInfo> second = env.Stat(b);
+  return first.ok() && second.ok() && first->inode != 0 && first->inode == second->inode &&
+         first->device == second->device;
 }
 
 // Returns the error for a STORE file that does not lead to a store, with the next step.
@@ -110,6 +104,13 @@ Status CheckIdentity(Backend& backend, const StoreIdentity& expected) {
 }
 
 }  // namespace
+
+bool IsStoreDirName(std::string_view name) {
+  if (!name.starts_with(kDirPrefix)) return false;
+  uint64_t n = 0;
+  std::from_chars(name.begin() + kDirPrefix.size(), name.end(), n);
+  return name == StoreDirName(n);
+}
 
 std::string StoreDirPath(const std::string& member_dir, uint64_t n) {
   return JoinPath(member_dir, StoreDirName(n));
@@ -209,7 +210,7 @@ Status RemoveStaleStoreDirs(Env& env, const std::string& member_dir) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, ListStoreDirs(env, member_dir));
   for (const std::string& name : names) {
     const std::string path = JoinPath(member_dir, name);
-    if (current.ok() && IsSameDirectory(path, *current)) continue;
+    if (current.ok() && IsSameDirectory(env, path, *current)) continue;
     LOG_INFO("removing an obsolete backend directory", {"path", path});
     RETURN_IF_ERROR(RemoveStoreTree(env, path));
   }

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/files/env.h"
@@ -39,6 +40,8 @@ struct StoreDirOptions {
   BackendOptions backend;  // The functions below set env, directory and create.
 };
 
+// Returns true only for names of the form store-<n>.
+bool IsStoreDirName(std::string_view name);
 // Returns the path of store-<n>.
 std::string StoreDirPath(const std::string& member_dir, uint64_t n);
 // Returns the directory that STORE names, which need not exist. NotFound if there is no STORE,

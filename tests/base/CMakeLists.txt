@@ -8,6 +8,7 @@ kvorum_test(base_test
     files/durable_dirs_test.cc
     files/env_posix_test.cc
     files/env_test.cc
+    files/pinned_env_test.cc
     files/unsynced_env_test.cc
     files/unused_path_test.cc
     go/go_duration_test.cc

@@ -49,6 +49,10 @@ std::string PathOf(int fd) {
   return length <= 0 ? "" : std::string(path, static_cast<size_t>(length));
 }
 
+std::string PathAt(int dir, const char* name) {
+  return dir == AT_FDCWD || name[0] == '/' ? name : PathOf(dir) + "/" + name;
+}
+
 // These two functions use raw system calls to bypass the wrappers below.
 void WriteCount(int count) {
   static const long fd = syscall(SYS_openat, AT_FDCWD,
@@ -109,39 +113,33 @@ void Step(const char* what, const std::string& path, Kind kind = Kind::kNames) {
 
 extern "C" {
 
-int open(const char* path, int flags, ...) {
-  static const auto real = Real<int (*)(const char*, int, ...)>("open");
-  if ((flags & O_CREAT) == 0) return real(path, flags);
+int openat(int dir, const char* name, int flags, ...) {
+  static const auto real = Real<int (*)(int, const char*, int, ...)>("openat");
+  if ((flags & O_CREAT) == 0) return real(dir, name, flags);
   va_list arguments;
   va_start(arguments, flags);
   const mode_t mode = va_arg(arguments, mode_t);
   va_end(arguments);
-  Step("open", path);
-  return real(path, flags, mode);
+  Step("open", PathAt(dir, name));
+  return real(dir, name, flags, mode);
 }
 
-int mkdir(const char* path, mode_t mode) {
-  static const auto real = Real<int (*)(const char*, mode_t)>("mkdir");
-  Step("mkdir", path);
-  return real(path, mode);
+int mkdirat(int dir, const char* name, mode_t mode) {
+  static const auto real = Real<int (*)(int, const char*, mode_t)>("mkdirat");
+  Step("mkdir", PathAt(dir, name));
+  return real(dir, name, mode);
 }
 
-int rename(const char* from, const char* to) {
-  static const auto real = Real<int (*)(const char*, const char*)>("rename");
-  Step("rename", to);
-  return real(from, to);
+int renameat(int from_dir, const char* from, int to_dir, const char* to) {
+  static const auto real = Real<int (*)(int, const char*, int, const char*)>("renameat");
+  Step("rename", PathAt(to_dir, to));
+  return real(from_dir, from, to_dir, to);
 }
 
-int unlink(const char* path) {
-  static const auto real = Real<int (*)(const char*)>("unlink");
-  Step("unlink", path);
-  return real(path);
-}
-
-int rmdir(const char* path) {
-  static const auto real = Real<int (*)(const char*)>("rmdir");
-  Step("rmdir", path);
-  return real(path);
+int unlinkat(int dir, const char* name, int flags) {
+  static const auto real = Real<int (*)(int, const char*, int)>("unlinkat");
+  Step((flags & AT_REMOVEDIR) != 0 ? "rmdir" : "unlink", PathAt(dir, name));
+  return real(dir, name, flags);
 }
 
 int ftruncate(int fd, off_t size) {

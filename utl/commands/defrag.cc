@@ -41,7 +41,7 @@ Status DefragOurs(const std::string& member_dir, const cli::Invocation& invocati
                   const cli::CommandContext& context, cli::ConsoleLog& log) {
   const TimePoint began = context.clock->Now();
   ASSIGN_OR_RETURN(const std::string path, mvcc::CurrentStoreDir(*context.env, member_dir));
-  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
+  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(*context.env, path));
   ASSIGN_OR_RETURN(auto store, OpenOfflineStore(path, invocation.flags.Time("timeout"), context));
   const auto before = static_cast<uint64_t>(store->size_bytes());
   log.Info(

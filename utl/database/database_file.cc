@@ -13,7 +13,7 @@ StatusOr<DatabaseFile> OpenDatabase(const std::string& path, FileLock::Kind kind
                                     const cli::CommandContext& context) {
   DatabaseFile database;
   StatusOr<std::unique_ptr<FileLock>> lock =
-      FileLock::Take(path, kind, invocation.flags.Time("timeout"));
+      FileLock::Take(path, kind, invocation.flags.Time("timeout"), *context.env);
   if (!lock.ok()) return WithGoErrorText(lock.status());
   database.lock = *std::move(lock);
   StatusOr<std::unique_ptr<File>> file = context.env->Open(path, OpenMode::kRead);

@@ -14,10 +14,10 @@
 namespace kvorum::utl {
 namespace {
 
-Status Failed(std::string_view operation, const std::string& path) {
+Status Failed(std::string_view operation, const std::string& path, int error) {
   const std::string text =
-      StrCat(operation, " ", path, ": ", std::generic_category().message(errno));
-  return errno == ENOENT ? absl::NotFoundError(text) : absl::InternalError(text);
+      StrCat(operation, " ", path, ": ", std::generic_category().message(error));
+  return error == ENOENT ? absl::NotFoundError(text) : absl::InternalError(text);
 }
 
 // Returns false, with errno set, if the lock was not acquired.
@@ -39,15 +39,17 @@ bool AcquireLock(int fd, FileLock::Kind kind, bool block) {
 FileLock::~FileLock() { close(fd_); }
 
 StatusOr<std::unique_ptr<FileLock>> FileLock::Take(const std::string& path, Kind kind,
-                                                   Duration timeout) {
+                                                   Duration timeout, Env& env) {
   const bool forever = timeout == Duration(0);
   const TimePoint deadline = forever ? TimePoint::max() : SystemClock().Now() + timeout;
+  const FileLocation at = LocateIn(env, path, PosixEnvironment::Target::kEntry);
+  if (at.error != 0) return Failed("open", path, at.error);
   for (;;) {
-    const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return Failed("open", path);
+    const int fd = openat(at.fd(), at.name.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return Failed("open", path, errno);
     std::unique_ptr<FileLock> lock(new FileLock(fd));
     RETURN_IF_ERROR(lock->Wait(path, kind, deadline));
-    if (lock->IsAtPath(path)) return lock;
+    if (lock->IsAt(at)) return lock;
   }
 }
 
@@ -55,7 +57,7 @@ Status FileLock::Wait(const std::string& path, Kind kind, TimePoint deadline) {
   const bool forever = deadline == TimePoint::max();
   while (!AcquireLock(fd_, kind, forever)) {
     if (errno == EINTR) continue;
-    if (errno != EWOULDBLOCK && errno != EACCES) return Failed("flock", path);
+    if (errno != EWOULDBLOCK && errno != EACCES) return Failed("flock", path, errno);
     if (SystemClock().Now() >= deadline) return absl::DeadlineExceededError("timeout");
     constexpr Duration kRetryInterval = std::chrono::milliseconds(50);
     std::this_thread::sleep_for(kRetryInterval);
@@ -63,10 +65,10 @@ Status FileLock::Wait(const std::string& path, Kind kind, TimePoint deadline) {
   return absl::OkStatus();
 }
 
-bool FileLock::IsAtPath(const std::string& path) const {
+bool FileLock::IsAt(const FileLocation& at) const {
   struct stat locked = {};
   struct stat found = {};
-  return fstat(fd_, &locked) == 0 && stat(path.c_str(), &found) == 0 &&
+  return fstat(fd_, &locked) == 0 && fstatat(at.fd(), at.name.c_str(), &found, 0) == 0 &&
          locked.st_dev == found.st_dev && locked.st_ino == found.st_ino;
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/files/env_posix.h"
 #include "base/status.h"
 
 namespace kvorum::utl {
@@ -26,9 +27,9 @@ class FileLock {
 
   // Waits up to `timeout` for the lock, or indefinitely if it is 0. Returns NotFound or Internal if
   // the file cannot be opened, and DeadlineExceeded "timeout" if another process still holds the
-  // lock.
+  // lock. `env` resolves the path.
   static StatusOr<std::unique_ptr<FileLock>> Take(const std::string& path, Kind kind,
-                                                  Duration timeout);
+                                                  Duration timeout, Env& env = PosixEnv());
   ~FileLock();
 
   // Returns true if the locked file has no hard links left, because it was removed or replaced.
@@ -40,8 +41,8 @@ class FileLock {
  private:
   explicit FileLock(int fd) : fd_(fd) {}
   Status Wait(const std::string& path, Kind kind, TimePoint deadline);
-  // Returns true if `path` still refers to the locked file.
-  bool IsAtPath(const std::string& path) const;
+  // Returns true if `at` still refers to the locked file.
+  bool IsAt(const FileLocation& at) const;
 
   const int fd_;
 };

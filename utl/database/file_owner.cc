@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "base/files/env_posix.h"
 #include "base/strings.h"
 
 namespace kvorum::utl {
@@ -27,10 +28,14 @@ bool RegainFileAccess() {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<ScopedFileOwner>> ScopedFileOwner::Of(const std::string& path) {
+StatusOr<std::unique_ptr<ScopedFileOwner>> ScopedFileOwner::Of(Env& env, const std::string& path) {
+  const FileLocation at = LocateIn(env, path, PosixEnvironment::Target::kContent);
   struct stat info = {};
   // If stat() fails, the command reports that when it opens the path.
-  if (geteuid() != 0 || stat(path.c_str(), &info) != 0 || info.st_uid == 0) return nullptr;
+  if (geteuid() != 0 || at.error != 0 || fstatat(at.fd(), at.name.c_str(), &info, 0) != 0 ||
+      info.st_uid == 0) {
+    return nullptr;
+  }
   std::unique_ptr<ScopedFileOwner> owner(new ScopedFileOwner(getegid()));
   if (setegid(info.st_gid) == 0 && seteuid(info.st_uid) == 0 && RegainFileAccess()) return owner;
   return absl::InternalError(StrCat("cannot switch to user ", info.st_uid, ", who owns ", path,

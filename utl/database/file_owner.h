@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "base/files/env.h"
 #include "base/status.h"
 
 namespace kvorum::utl {
@@ -20,7 +21,7 @@ class ScopedFileOwner {
  public:
   // Assumes the owner and group of `path`. Returns null, and changes nothing, unless the process
   // runs as root and another user owns `path`.
-  static StatusOr<std::unique_ptr<ScopedFileOwner>> Of(const std::string& path);
+  static StatusOr<std::unique_ptr<ScopedFileOwner>> Of(Env& env, const std::string& path);
 
   ~ScopedFileOwner();
   ScopedFileOwner(const ScopedFileOwner&) = delete;

@@ -77,7 +77,7 @@ Status ReplaceDatabase(const std::string& path, const DatabaseChange& change,
   RETURN_IF_ERROR(mvcc::boltfile::VerifyFileChecksum(env, path), path);
   StatusOr<std::unique_ptr<File>> replaced = env.Open(path, OpenMode::kReadWrite);
   if (!replaced.ok()) return OpenFailed(replaced.status());
-  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(path));
+  ASSIGN_OR_RETURN(const auto owner, ScopedFileOwner::Of(env, path));
   const std::string copy = StrCat(path, kCopySuffix);
   absl::Cleanup remove = [&] { (void)env.RemoveFile(copy); };
   // The file is read once to size the copy, and once to write it.

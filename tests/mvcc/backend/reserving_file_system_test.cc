@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "base/files/env.h"
+#include "mvcc/backend/env_file_system.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/temp_dir.h"
 
@@ -103,7 +104,7 @@ TEST(ReservingFileSystemTest, RefusesSstFilesOnlyOnTheCallingThread) {
 // Counts truncations on the real file system.
 class CountingFileSystem : public rocksdb::FileSystemWrapper {
  public:
-  CountingFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  CountingFileSystem() : FileSystemWrapper(NewEnvFileSystem(PosixEnv())) {}
   const char* Name() const override { return "CountingFileSystem"; }
   IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                               std::unique_ptr<rocksdb::FSWritableFile>* result,
@@ -158,7 +159,7 @@ TEST(ReservingFileSystemTest, RemovesSstFilesInStepsUnlessHardLinked) {
 
 TEST(ReservingFileSystemTest, NeverTruncatesThroughASymlink) {
   const TempDir dir;
-  const auto files = NewReservingFileSystem(rocksdb::FileSystem::Default());
+  const auto files = NewReservingFileSystem(NewEnvFileSystem(PosixEnv()));
   const std::string bytes(3 << 20, 'x');
   ASSERT_OK(PosixEnv().WriteFile(dir / "target", bytes));
   std::filesystem::create_symlink("target", dir / "000012.sst");
