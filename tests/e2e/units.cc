@@ -35,6 +35,8 @@ void Set(const std::string& name, const std::string& value, Unit* unit) {
     for (const std::string& word : Words(value)) unit->environment.push_back(word);
   } else if (name == "EnvironmentFile") {
     unit->environment_files.push_back(value);
+  } else if (name == "ExecStartPre") {
+    unit->exec_start_pre = value;
   } else if (name == "ExecStart") {
     unit->exec_start = value;
   } else if (name == "Restart") {

@@ -15,6 +15,7 @@ struct Unit {
   std::string working_directory;
   std::vector<std::string> environment;        // NAME=value
   std::vector<std::string> environment_files;  // A leading '-' marks an optional file.
+  std::string exec_start_pre;
   std::string exec_start;
   std::string restart = "no";
   int limit_nofile = 0;

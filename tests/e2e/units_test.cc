@@ -166,6 +166,36 @@ TEST_F(UnitsTest, PackagedUnitWithItsEnvironmentFile) {
   EXPECT_THAT(Etcdctl({"member", "list"}), HasSubstr(", this-host, "));
 }
 
+TEST_F(UnitsTest, PackagedUnitStartsTheMountsOfTheConfiguredDirectories) {
+  if (RunCommand({"sh", "-c", "command -v systemd-escape"}).exit_code != 0) {
+    GTEST_SKIP() << "no systemd-escape";
+  }
+  std::string command =
+      ReadUnit(ReadFile(KVORUM_SOURCE_DIR "/deploy/systemd/kvorum.service")).exec_start_pre;
+  ASSERT_TRUE(command.starts_with("+")) << "only root may start a mount";
+  ReplaceAll(&command, "$$", "$");
+  Write("systemctl", R"(#!/bin/sh
+for unit; do :; done
+case $1:$unit in
+  show:no-such-fast.mount | show:no-such-wal.mount | show:no-such-broken.mount) echo loaded ;;
+  show:*) echo not-found ;;
+  start:no-such-broken.mount) exit 1 ;;
+  start:*) echo "$unit" ;;
+esac
+)");
+  ASSERT_EQ(RunCommand({"chmod", "+x", Path("systemctl")}).exit_code, 0);
+  const auto run = [&](const std::string& data_dir, const std::string& wal_dir) {
+    return RunCommand({"sh", "-c", "PATH=" + Path("") + ":$PATH; " + command.substr(1)},
+                      {"ETCD_DATA_DIR=" + data_dir, "ETCD_WAL_DIR=" + wal_dir});
+  };
+  const CommandResult plain = run("/no/such/plain", "");
+  EXPECT_EQ(plain.exit_code, 0) << plain.err;
+  EXPECT_EQ(plain.out, "");
+  EXPECT_THAT(run("/no/such/fast/my data", "").out, HasSubstr("no-such-fast.mount\n"));
+  EXPECT_EQ(run("/no/such/plain", "/no/such/wal").out, "no-such-wal.mount\n");
+  EXPECT_EQ(run("/no/such/fast/data", "/no/such/broken/log").exit_code, 1);
+}
+
 TEST_F(UnitsTest, PackagedUnitWithCertificatesFromItsEnvironmentFile) {
   const std::string certs = KVORUM_SOURCE_DIR "/deploy/certs/kvorum-certs";
   for (const std::vector<std::string>& made : {std::vector<std::string>{"init", "m1=127.0.0.1"},

@@ -77,6 +77,7 @@ func TestTakeOverEtcd(t *testing.T) {
 
 	m.Run(1, reset+"mv "+data+"/member/wal '/srv/my 100% wal'\n"+
 		writeFile("/etc/default/etcd", "ETCD_WAL_DIR=/srv/my 100% wal\n")+`take-over-etcd
+		grep -Fx 'RequiresMountsFor="/srv/my 100%% wal"' /etc/systemd/system/kvorum.service.d/etcd-data.conf
 		grep -Fx 'ReadWritePaths="/srv/my 100%% wal"' /etc/systemd/system/kvorum.service.d/etcd-data.conf`)
 
 	out, err := m.Try(1, reset+writeFile("/etc/default/etcd", "\nETCD_NAME=$(hostname)\n")+"take-over-etcd")
