@@ -43,6 +43,7 @@ kvorum_library(kvorum_server
     bootstrap/etcd_files.cc
     bootstrap/force_new_cluster.cc
     bootstrap/has_member.cc
+    bootstrap/member_directories.cc
     bootstrap/nearby_data.cc
     bootstrap/open_store.cc
     bootstrap/received_snapshot.cc
@@ -68,9 +69,11 @@ kvorum_library(kvorum_server
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc
+    etcdserver/directory_guard.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
     etcdserver/etcd_server_deps.cc
+    etcdserver/etcd_server_fence.cc
     etcdserver/etcd_server_jobs.cc
     etcdserver/etcd_server_metrics.cc
     etcdserver/open_member.cc
@@ -126,6 +129,7 @@ kvorum_library(kvorum_server
     stages/local_snapshot.cc
     stages/log_read_stage.cc
     stages/log_retention.cc
+    stages/raft_fence.cc
     stages/raft_loop.cc
     stages/read_pool.cc
     stages/stage.cc

@@ -1,5 +1,7 @@
 #include "server/fatal.h"
 
+#include <unistd.h>
+
 #include <cstdlib>
 #include <utility>
 
@@ -11,13 +13,24 @@ std::function<void(std::string_view)>& TestHandler() {
   return *handler;
 }
 
+std::function<bool()>& MustStayUp() {
+  static auto* const predicate = new std::function<bool()>;
+  return *predicate;
+}
+
 }  // namespace
+
+void SetMustStayUp(std::function<bool()> must_stay_up) { MustStayUp() = std::move(must_stay_up); }
 
 void SetFatalHandlerForTest(std::function<void(std::string_view msg)> handler) {
   TestHandler() = std::move(handler);
 }
 
 void Fatal(std::string_view msg, log::Fields fields, const log::Location& where) {
+  if (MustStayUp() && MustStayUp()()) {
+    log::Write(log::Level::kError, msg, fields, where);
+    for (;;) pause();
+  }
   log::Write(log::Level::kFatal, msg, fields, where);
   if (TestHandler()) TestHandler()(msg);
   std::_Exit(EXIT_FAILURE);

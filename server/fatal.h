@@ -12,10 +12,15 @@
 
 namespace kvorum::server {
 
-// Logs `msg` at level fatal and exits immediately with code 1. As in a crash, no further data is
+// Logs `msg` at level fatal and exits with code 1. As in a crash, no further data is
 // written and no response is sent, but there is no core dump. Thread-safe.
 [[noreturn]] void Fatal(std::string_view msg, log::Fields fields,
                         const log::Location& where = log::Location::Current());
+
+// Makes Fatal call `must_stay_up` first, which may block. If that returns true, Fatal logs an error
+// and suspends the calling thread forever instead of exiting, so that the other threads can serve a
+// snapshot of data that exists only in open files. REQUIRES: no member is running.
+void SetMustStayUp(std::function<bool()> must_stay_up);
 
 // Makes Fatal call `handler` instead of exiting, for a simulated member. The handler must throw
 // rather than return. An empty handler restores the default. Only for tests that step the stages on

@@ -12,6 +12,7 @@
 #include "base/threads/cpu_budget.h"
 #include "server/apply/divergence.h"
 #include "server/auth/password.h"
+#include "server/conditions.h"
 
 namespace kvorum::api {
 
@@ -98,13 +99,27 @@ AuthService::AuthService(const ServiceContext& context)
 
 // ---- Logins -------------------------------------------------------------------------------------
 
+namespace {
+
+// A member that has lost a directory may have no quorum, but the operator must be able to log in and
+// save a snapshot. It therefore checks the password and issues the token by itself.
+bool LogsInLocally(const server::Server& member) {
+  return std::ranges::any_of(member.conditions().Active(), [](const server::Condition& condition) {
+    return condition.type == server::ConditionType::kDirectoryLost;
+  });
+}
+
+}  // namespace
+
 // Verifies the password again if the auth revision changed during the check.
 Task<Reply> AuthService::Authenticate(UnaryCall& call) {
   etcdserverpb::AuthenticateRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-  if (current != Error::kOk) co_return current;
+  if (!LogsInLocally(server())) {
+    const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
+    if (current != Error::kOk) co_return current;
+  }
   for (;;) {
     AuthInfo user{.username = request.name()};
     const Error error = co_await CheckPassword(call, request, &user);
@@ -171,14 +186,15 @@ Task<Error> AuthService::CheckPassword(UnaryCall& call,
 // A JWT is signed here. A simple token is created by every member when it applies the login.
 Task<Reply> AuthService::GiveToken(UnaryCall& call, const AuthInfo& user) {
   server::TokenProvider& tokens = server().auth().tokens();
-  if (tokens.is_replicated()) {
+  if (tokens.is_replicated() && !LogsInLocally(server())) {
     auto request = std::make_unique<InternalRaftRequest>();
     request->mutable_authenticate()->set_name(user.username);
     request->mutable_authenticate()->set_simple_token(tokens.NewPrefix());
     co_return co_await api::Propose(server(), interceptors(), call, std::move(request));
   }
   auto response = NewResponse<etcdserverpb::AuthenticateResponse>();
-  const Error error = tokens.Assign(user, {}, Index(0), response.mutable_token());
+  // A local simple token names the first entry, so that no member waits for it.
+  const Error error = tokens.Assign(user, tokens.NewPrefix(), Index(1), response.mutable_token());
   if (error != Error::kOk) co_return error;
   co_return response;
 }

@@ -36,6 +36,8 @@ StatusOr<std::unique_ptr<File>> LockFile(Env& env, const DataPaths& paths, const
 
 StatusOr<std::unique_ptr<File>> LockData(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(CreateDurableDirs(env, paths.member), "cannot access data directory");
+  // The first use pins a directory, so these are used before any wait. They need not exist yet.
+  for (const std::string& dir : {paths.wal, paths.snap}) env.Stat(dir).IgnoreError();
   ASSIGN_OR_RETURN(auto lock, LockFile(env, paths, paths.member));
   const StatusOr<std::string> store = mvcc::CurrentStoreDir(env, paths.member);
   // This lock is released immediately, because RocksDB acquires it itself.

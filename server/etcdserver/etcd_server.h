@@ -75,6 +75,13 @@ class EtcdServer final : public Server {
   // Serves join requests from now on; see join::Outcome for the arguments. OpenMember calls this.
   // REQUIRES: no stage has been started or stepped.
   void EnableAutoJoin(bool has_data, const std::vector<MemberInfo>& remotes);
+  // Reacts to the loss of a directory: the member raises the condition, leaves every quorum and
+  // fails all writes with kStopped, permanently. It still serves reads and snapshots. WaitReady
+  // returns false if the member was not ready yet.
+  void Fence(Condition loss);
+  // Returns true if a quorum of other members has just confirmed a leader, and holds the data of
+  // this member, which was fenced at `lost_at`. Blocks. REQUIRES: Start() was called.
+  bool OthersServe(TimePoint lost_at);
   // Starts serving peers. Start() calls this.
   void StartPeers() { peers_.Start(); }
   // Returns true once the member's attributes are applied. The non-blocking form of WaitReady.
@@ -222,6 +229,10 @@ class EtcdServer final : public Server {
   // Called when this member has been removed from the cluster.
   void OnRemoved();
   std::optional<MemberId> LongestConnectedVoter() const;
+  // Returns true if a quorum of voters has not been connected continuously since `since`.
+  bool QuorumMayHaveRestarted(TimePoint since) const;
+  // Returns true if `other` has the same hash at this member's revision. Blocks.
+  bool HasSameHistory(const MemberInfo& other);
   // Writes the bbolt file for --snap-db-on-stop.
   void LeaveEtcdDatabase();
   // Transfers leadership to another voter, if there is one. Blocks until the transfer finishes.

@@ -1,6 +1,7 @@
 // The kvorum server: parses the flags, runs one member and its network front end, and shuts down
 // gracefully.
 
+#include <absl/cleanup/cleanup.h>
 #include <absl/synchronization/mutex.h>
 #include <sys/resource.h>
 
@@ -29,6 +30,7 @@
 #include "server/auth/token_provider.h"
 #include "server/bootstrap/cluster_exists.h"
 #include "server/bootstrap/data_lock.h"
+#include "server/bootstrap/member_directories.h"
 #include "server/damage.h"
 #include "server/discovery/find_cluster.h"
 #include "server/etcdserver/open_member.h"
@@ -41,6 +43,7 @@
 #include "server/main/certificate_files.h"
 #include "server/main/check_config.h"
 #include "server/main/cpu_report.h"
+#include "server/main/guard_directories.h"
 #include "server/main/init_daemon.h"
 #include "server/main/memory_lock.h"
 #include "server/main/release_pages.h"
@@ -212,11 +215,10 @@ void MarkRemoved(const server::Config& config, Env& env) {
 }
 
 // If --auto-join has to wait, a WaitingPort takes the place of `*front`, which is then left null.
-StatusOr<std::unique_ptr<server::Server>> OpenServer(const server::Config& config,
-                                                     const server::Dependencies& dependencies,
-                                                     const server::discovery::Options& discovery,
-                                                     const server::backup::Options& backup,
-                                                     std::unique_ptr<api::FrontEnd>* front) {
+StatusOr<std::unique_ptr<server::EtcdServer>> OpenServer(
+    const server::Config& config, const server::Dependencies& dependencies,
+    const server::discovery::Options& discovery, const server::backup::Options& backup,
+    std::unique_ptr<api::FrontEnd>* front) {
   std::optional<server::WaitingPort> waiting;
   server::join::Hooks hooks;
   hooks.on_wait = [&](const std::string& reason) {
@@ -245,6 +247,27 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
       if (!status.ok()) LOG_WARN("auto-join failed to record the damage", {"error", status});
     });
   });
+}
+
+// Serves clients once the member is ready, and returns like Serve. A member that loses a directory
+// before then serves them too, so that its data can be saved.
+StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front,
+                           const server::DirectoryGuard& guard, StopSignals& signals) {
+  const bool ready = member.WaitReady();
+  if (!ready && !guard.lost()) return 0;
+  RETURN_IF_ERROR(front.Start(&member));
+  signals.SetReady();
+  if (ready) {
+    LOG_INFO("ready to serve client requests");
+    server::NotifyInitDaemon();
+    if (!member.config().memory_mlock) server::ReleaseStartPages();
+  }
+  const int signal = signals.Wait();
+  if (signal != 0) {
+    LOG_INFO("received signal; shutting down",
+             {"signal", signal == SIGINT ? "interrupt" : "terminated"});
+  }
+  return signal;
 }
 
 // Serves until a signal arrives and returns its number. Returns 0 if the member stops by itself.
@@ -276,7 +299,12 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   server::ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);
   RETURN_IF_ERROR(expiry.Start());
-  Env& env = config.unsafe_no_fsync ? UnsyncedEnv() : PosixEnv();
+  const auto directories =
+      std::make_shared<server::MemberDirectories>(server::DataPaths::Of(config));
+  const std::unique_ptr<Env> unsynced = NewUnsyncedEnv(directories->env());
+  Env& env = config.unsafe_no_fsync ? *unsynced : directories->env();
+  const std::shared_ptr<server::DirectoryGuard> guard = server::GuardDirectories(directories);
+  const absl::Cleanup stop_guard = [&guard] { guard->Stop(); };
   ASSIGN_OR_RETURN(const auto lock, server::LockData(env, server::DataPaths::Of(config)));
   RETURN_IF_ERROR(server::discovery::FindCluster(discovery, env, &config));
   std::atomic<bool> removed = false;
@@ -291,7 +319,7 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
                                              .peers = peers.get(),
                                              .backup = backup_target.get(),
                                              .on_end = on_removed};
-  ASSIGN_OR_RETURN(const std::unique_ptr<server::Server> opened,
+  ASSIGN_OR_RETURN(const std::unique_ptr<server::EtcdServer> opened,
                    OpenServer(config, dependencies, discovery, backup, &front));
   if (front == nullptr) {
     ASSIGN_OR_RETURN(front, api::FrontEnd::Listen(front_options));
@@ -299,24 +327,14 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   if (config.auto_join) RecordDamageBeforeExit(config, &env);
   // Before this point, corruption fails the start with an error instead.
   mvcc::SetCorruptionHandler(server::ExitIfStoreDamaged);
+  server::AttachToGuard(*guard, *opened);
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
-  int signal = 0;
-  if (member.WaitReady()) {
-    RETURN_IF_ERROR(front->Start(&member));
-    signals.SetReady();
-    LOG_INFO("ready to serve client requests");
-    server::NotifyInitDaemon();
-    if (!config.memory_mlock) server::ReleaseStartPages();
-    signal = signals.Wait();
-    if (signal != 0) {
-      LOG_INFO("received signal; shutting down",
-               {"signal", signal == SIGINT ? "interrupt" : "terminated"});
-    }
-  }
+  StatusOr<int> signal = ServeClients(member, *front, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
+  if (!guard->Stop()) server::ExitFenced(*opened, signal);
   member.Stop();
   front->Join();
   if (removed && config.auto_join) MarkRemoved(config, env);

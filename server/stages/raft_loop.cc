@@ -120,6 +120,11 @@ void RaftLoop::OnSnapshotSent(MemberId to, bool ok) {
   });
 }
 
+void RaftLoop::Fence() {
+  fence_.Raise();
+  Run([](raft::RawNode&) {});  // Wakes the loop.
+}
+
 void RaftLoop::Close() {
   inbox_.Close();
   Step(Wait::kNo);
@@ -169,6 +174,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
     disk_full_.Tick(node_, output_.disk_full());
   }
   CampaignIfSoleVoter();
+  fence_.Enforce(node_);       // After the disk policies, which may allow campaigns.
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
   ProposeHeld();
   RequestReadIndex(now);
@@ -239,7 +245,7 @@ bool RaftLoop::Takes(const raft::Message& message) const {
 
 void RaftLoop::Handle(Received& received) {
   received_bytes_.fetch_sub(received.cost, std::memory_order_relaxed);
-  if (!Takes(received.message)) return;
+  if (!fence_.Accepts(received.message) || !Takes(received.message)) return;
   if (received.message.type == raft::MessageType::kProp && AwaitsLeader()) {
     // Raft would drop the proposal, and its client would wait until it times out. Allow one
     // election timeout for a transfer and another for the election.
@@ -435,6 +441,7 @@ void RaftLoop::Send(std::vector<raft::Message> messages) {
   for (const raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_;
   }
+  fence_.Filter(&messages);
   if (!messages.empty()) output_.send(std::move(messages));
 }
 

@@ -32,6 +32,7 @@
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"
 #include "server/stages/log_retention.h"
+#include "server/stages/raft_fence.h"
 #include "server/stages/stage.h"
 #include "server/stages/wal_stage.h"
 #include "server/wait/read_index.h"
@@ -105,6 +106,8 @@ class RaftLoop : public Stage {
   bool Run(std::function<void(raft::RawNode&)> work);
   // Reports that the transport has delivered, or failed to deliver, a snapshot passed to `send`.
   void OnSnapshotSent(MemberId to, bool ok);
+  // Takes this member out of every quorum, permanently; see RaftFence.
+  void Fence();
   // Signals that the ReadIndexQueue has new reads.
   void WakeForReads();
   // Reports completed WAL writes. The calling thread must be allowed to block, because it may apply
@@ -126,6 +129,7 @@ class RaftLoop : public Stage {
   // ---- Published state ----
   MemberId leader() const { return MemberId(leader_.load(std::memory_order_relaxed)); }
   bool is_leader() const { return leader() == id_; }
+  bool fenced() const { return fence_.raised(); }
   Index committed() const { return Index(committed_.load(std::memory_order_acquire)); }
   // Returns the first entry that may still be sent to a follower. Earlier ones may be purged.
   Index first_index() const { return Index(first_index_.load(std::memory_order_relaxed)); }
@@ -199,6 +203,7 @@ class RaftLoop : public Stage {
 
   BoundedQueue<Event> inbox_;
   std::atomic<int64_t> received_bytes_{0};  // Size of the peer messages in `inbox_`.
+  RaftFence fence_;
 
   // Accessed only by the loop.
   TimePoint next_tick_;

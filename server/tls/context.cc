@@ -3,6 +3,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,8 @@ std::string Quoted(const std::vector<std::string>& all) {
   return text + "]";
 }
 
+std::atomic<bool> keep_deleted_certificates = false;
+
 // Caches the Material for the server or the client role, and reloads it when a file has changed.
 class Cache {
  public:
@@ -34,7 +37,9 @@ class Cache {
     std::vector<FileStamp> stamps = StampsOf(files_);
     absl::MutexLock lock(&mutex_);
     if (material_ != nullptr && stamps == stamps_) return material_;
-    material_.reset();
+    if (material_ != nullptr) last_valid_ = std::exchange(material_, nullptr);
+    const bool deleted = stamps.front() == FileStamp();
+    if (deleted && last_valid_ != nullptr && keep_deleted_certificates) return last_valid_;
     for (int reads = 1;; ++reads) {
       StatusOr<std::shared_ptr<const Material>> fresh = load_(options_);
       if (IsGood(fresh)) {
@@ -60,11 +65,12 @@ class Cache {
   }
 
   const std::shared_ptr<const Options> options_;
-  const std::vector<std::string> files_;
+  const std::vector<std::string> files_;  // The certificate file is first.
   const Loader load_;
   absl::Mutex mutex_;
   std::vector<FileStamp> stamps_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Material> material_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const Material> last_valid_ ABSL_GUARDED_BY(mutex_);  // Before `material_`.
 };
 
 Status NotPresent(const Options& o) {
@@ -149,5 +155,7 @@ std::string Describe(const Options& options) {
          ", client-cert-auth = " + (options.client_cert_auth ? "true" : "false") +
          ", crl-file = " + options.crl_file;
 }
+
+void KeepDeletedCertificates() { keep_deleted_certificates = true; }
 
 }  // namespace kvorum::server::tls

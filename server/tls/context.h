@@ -35,4 +35,8 @@ class Context {
 // Formats the options as etcd does in the "tls-info" field of its startup log.
 std::string Describe(const Options& options);
 
+// From now on, every Context of the process keeps using its last valid material while its
+// certificate file is missing, instead of failing the handshake.
+void KeepDeletedCertificates();
+
 }  // namespace kvorum::server::tls

@@ -43,6 +43,11 @@ kvorum_test(file_system_test PROGRAM disk_tests
   DEPS kvorum_e2e_crash
   LABELS e2e
   TIMEOUT 600)
+kvorum_test(lost_directory_test PROGRAM disk_tests
+  SOURCES lost_directory_test.cc
+  DEPS kvorum_base kvorum_e2e_crash
+  LABELS e2e
+  TIMEOUT 900)
 kvorum_test(snapshot_crash_test PROGRAM disk_tests
   SOURCES snapshot_crash_test.cc
   DEPS kvorum_e2e_crash

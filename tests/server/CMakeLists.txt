@@ -78,6 +78,12 @@ kvorum_test(server_join_test
     join/messages_test.cc
     join/settings_test.cc
   DEPS kvorum_server kvorum_testing)
+kvorum_test(directory_guard_test
+  SOURCES
+    bootstrap/member_directories_test.cc
+    etcdserver/directory_guard_test.cc
+    etcdserver/etcd_server_fence_test.cc
+  DEPS kvorum_server kvorum_testing)
 kvorum_test(backup_bootstrap_test
   SOURCES main/backup_bootstrap_test.cc
   DEPS kvorum_backup_bootstrap)

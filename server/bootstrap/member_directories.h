@@ -1,0 +1,40 @@
+#pragma once
+// MemberDirectories gives a member its Env, which pins the data, WAL, snapshot and backend
+// directories (base/files/pinned_env.h), and detects their loss.
+//
+// Other paths are resolved anew at each use. The directory of the audit log, for example, may be
+// re-created or remounted while the member runs, and is never reported as lost. Thread-safe.
+
+#include <optional>
+#include <string>
+
+#include "base/files/pinned_env.h"
+#include "server/bootstrap/data_paths.h"
+#include "server/conditions.h"
+
+namespace kvorum::server {
+
+class MemberDirectories {
+ public:
+  // Does not access the directories, which need not exist yet.
+  explicit MemberDirectories(const DataPaths& paths);
+
+  Env& env() { return env_; }
+
+  // Returns a kDirectoryLost condition if a restart would provably not find the member's data:
+  // a directory, a WAL segment in use or a file of the backend is no longer at its path. May block.
+  std::optional<Condition> FindLoss();
+  // Returns true if a WAL segment or a file of the backend is open.
+  bool HasOpenData();
+
+ private:
+  // These take normalized paths.
+  bool IsBackendDir(const std::string& dir) const;
+  bool ShouldPin(const std::string& dir) const;
+  bool HoldsData(const std::string& path, PinnedEnv::Held held) const;
+
+  const DataPaths paths_;  // Normalized.
+  PinnedEnv env_;
+};
+
+}  // namespace kvorum::server

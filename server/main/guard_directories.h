@@ -1,0 +1,24 @@
+#pragma once
+// Connects the DirectoryGuard to the process: to its member, its fatal errors and its exit.
+
+#include <memory>
+
+#include "server/bootstrap/member_directories.h"
+#include "server/etcdserver/directory_guard.h"
+#include "server/etcdserver/etcd_server.h"
+
+namespace kvorum::server {
+
+// Starts the guard, and makes Fatal consult it. Call it once, before the member starts.
+std::shared_ptr<DirectoryGuard> GuardDirectories(
+    const std::shared_ptr<MemberDirectories>& directories);
+
+// Lets `guard` fence `member`.
+void AttachToGuard(DirectoryGuard& guard, EtcdServer& member);
+
+// Exits a process whose member is fenced. It tries to flush the backend, but does not stop the
+// stages, which may be suspended. `signal` is the stop signal, or 0 if the member was removed from
+// its cluster.
+[[noreturn]] void ExitFenced(EtcdServer& member, const StatusOr<int>& signal);
+
+}  // namespace kvorum::server

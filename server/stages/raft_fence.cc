@@ -1,0 +1,32 @@
+#include "server/stages/raft_fence.h"
+
+namespace kvorum::server {
+
+// A snapshot is refused too, because installing it would replace the backend.
+bool RaftFence::Accepts(const raft::Message& message) const {
+  using Type = raft::MessageType;
+  return !raised() || message.type == Type::kApp || message.type == Type::kHeartbeat ||
+         message.type == Type::kReadIndexResp;
+}
+
+// The last messages of a leader pass, because they announce its commit index and its successor.
+void RaftFence::Filter(std::vector<raft::Message>* messages) const {
+  if (!raised()) return;
+  std::erase_if(*messages, [](const raft::Message& message) {
+    using Type = raft::MessageType;
+    return message.type != Type::kReadIndex && message.type != Type::kApp &&
+           message.type != Type::kSnap && message.type != Type::kTimeoutNow;
+  });
+}
+
+void RaftFence::Enforce(raft::RawNode& node) const {
+  if (!raised()) return;
+  node.SetMayCampaign(node.config().IsSingleton());
+  if (node.role() != raft::Role::kLeader) return;
+  // A successor that is up to date starts its election at once. Otherwise a follower times out.
+  const MemberId successor = node.BestTransferee();
+  if (successor != raft::kNone) node.TransferLeader(successor);
+  node.StepDown();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,35 @@
+#pragma once
+// RaftFence takes a member out of every quorum, because nothing that it writes would survive a
+// restart. The raft loop consults it for each message and tick.
+//
+// A fenced member neither votes, campaigns nor acknowledges appends or heartbeats. It still accepts
+// the leader's entries and commit index, so that a snapshot of it is as recent as possible, and it
+// can still request a read index. A response to that request proves that the leader has a quorum
+// without this member.
+
+#include <atomic>
+#include <vector>
+
+#include "raft/raft.h"
+
+namespace kvorum::server {
+
+class RaftFence {
+ public:
+  // Fences the member permanently. These two methods are thread-safe.
+  void Raise() { raised_.store(true); }
+  bool raised() const { return raised_.load(); }
+
+  // Returns false if an incoming message must be dropped.
+  bool Accepts(const raft::Message& message) const;
+  // Removes the outgoing messages that must not be sent.
+  void Filter(std::vector<raft::Message>* messages) const;
+  // Gives up the leadership and prevents campaigns. The only voter remains the leader, so that it
+  // applies its committed entries and serves reads.
+  void Enforce(raft::RawNode& node) const;
+
+ private:
+  std::atomic<bool> raised_ = false;
+};
+
+}  // namespace kvorum::server
