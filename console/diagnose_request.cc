@@ -1,5 +1,6 @@
 #include "console/diagnose_request.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -14,9 +15,14 @@ namespace {
 using kvorumpb::SurveyedMember;
 
 int CountEntries(const SurveyedMember& surveyed) {
-  return surveyed.member().peerurls_size() + surveyed.member().clienturls_size() +
-         surveyed.status().errors_size() + surveyed.describe().disks_size() +
-         surveyed.describe().certificates_size() + surveyed.failures_size();
+  int conditions = 0;
+  for (const kvorumpb::Condition& condition : surveyed.describe().conditions()) {
+    conditions += std::max(condition.members_size(), 1);
+  }
+  return conditions + surveyed.describe().prefix_quotas_size() + surveyed.member().peerurls_size() +
+         surveyed.member().clienturls_size() + surveyed.status().errors_size() +
+         surveyed.describe().disks_size() + surveyed.describe().certificates_size() +
+         surveyed.failures_size();
 }
 
 Status CheckMembers(const kvorumpb::DiagnoseRequest& request) {

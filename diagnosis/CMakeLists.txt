@@ -7,6 +7,7 @@ kvorum_library(kvorum_diagnosis
     diagnosis_availability.cc
     diagnosis_backup.cc
     diagnosis_certificates.cc
+    diagnosis_conditions.cc
     diagnosis_space.cc
     json_report.cc
     responses.cc

@@ -73,6 +73,12 @@ std::string ProgramOf(const MemberState& state) {
   return state.etcd_version;
 }
 
+bool HasDiskFault(const Member& member) {
+  return member.state && std::ranges::any_of(member.state->conditions, [](const Condition& c) {
+           return c.type == "disk_stalled" || c.type == "directory_lost";
+         });
+}
+
 uint64_t LagOf(const MemberState& state, const ClusterView& view) {
   return view.committed > state.applied ? view.committed - state.applied : 0;
 }

@@ -36,6 +36,19 @@ struct BackupState {
   std::string error;
 };
 
+// A fault that a member has detected; see server/conditions.h.
+struct Condition {
+  std::string type;  // Such as "disk_stalled".
+  std::vector<MemberId> members;
+  std::string detail;
+};
+
+struct PrefixQuotaUse {
+  std::string prefix;
+  int64_t used_bytes = 0;
+  int64_t limit_bytes = 0;
+};
+
 // The state that a member reports about itself.
 struct MemberState {
   ClusterId cluster;
@@ -52,6 +65,7 @@ struct MemberState {
   int64_t db_in_use_bytes = 0;
   int64_t quota_bytes = 0;  // 0 if unknown, as before etcd 3.6; negative if unlimited.
   std::map<std::string, uint64_t> disk_free_bytes;  // By part, such as "wal". May be empty.
+  std::map<std::string, uint64_t> disk_free_inodes;
   // Without kvorumpb.Diagnostics, only the certificate of the TLS handshake is known.
   std::vector<Certificate> certificates;
   std::vector<Alarm> alarms;        // The alarms of all members, as this member knows them.
@@ -61,6 +75,10 @@ struct MemberState {
   bool auto_maintenance = false;
   std::optional<bool> auto_compaction;
   std::optional<BackupState> backup;  // Set if the member runs with --backup-url.
+  std::vector<Condition> conditions;
+  bool audit_strict = false;
+  std::optional<int64_t> uptime_milliseconds;
+  std::vector<PrefixQuotaUse> prefix_quotas;
   // Why a linearizable read failed. Only voters that have a leader are tested.
   std::string read_error;
   // Why `program` is unknown.
@@ -122,6 +140,8 @@ std::vector<std::string> AlarmsOf(const Member& member, const ClusterView& view)
 std::string NameOf(const Member& member);
 // Returns, for example, "kvorum 0.3.0" or "etcd 3.7.4".
 std::string ProgramOf(const MemberState& state);
+// Returns true if the member reports a stalled disk or a lost directory, so that it is not ready.
+bool HasDiskFault(const Member& member);
 // Returns the number of committed entries that the member has not applied.
 uint64_t LagOf(const MemberState& state, const ClusterView& view);
 // Returns the free space of the member's fullest disk, if it is known.

@@ -57,10 +57,12 @@ void DiagnoseVersions(const ClusterView& view, Findings* findings) {
 
 Findings Diagnose(const ClusterView& view) {
   Findings findings;
+  DiagnoseConditions(view, &findings);
   DiagnoseAvailability(view, &findings);
   DiagnoseSpace(view, &findings);
   DiagnoseBackup(view, &findings);
   DiagnoseCertificates(view, &findings);
+  DiagnoseClusterSize(view, &findings);
   DiagnoseVersions(view, &findings);
   std::ranges::stable_sort(findings, std::greater(), &Finding::severity);
   return findings;
@@ -93,6 +95,13 @@ std::string ListText(const std::vector<std::string>& items) {
     text += items[i];
   }
   return text;
+}
+
+std::string QuotedText(const std::string& text) {
+  constexpr size_t kMaxBytes = 500;
+  std::string quoted = text.substr(0, kMaxBytes);
+  std::ranges::replace(quoted, '`', '\'');
+  return text.size() > quoted.size() ? quoted + "..." : quoted;
 }
 
 std::string CountText(uint64_t count, std::string_view noun) {

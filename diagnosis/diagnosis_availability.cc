@@ -18,6 +18,8 @@ struct Voters {
   size_t total = 0;
   size_t responding = 0;
   size_t serving = 0;  // Those that completed a linearizable read, which proves a quorum.
+  size_t working = 0;  // Those of them that can also write to their disks.
+  size_t faulty = 0;   // Those that report a disk fault.
 
   size_t quorum() const { return total / 2 + 1; }
 };
@@ -30,7 +32,10 @@ Voters CountVoters(const ClusterView& view) {
     ++voters.total;
     if (role == Role::kUnreachable || role == Role::kUnstarted) continue;
     ++voters.responding;
-    if (role != Role::kLeaderless && member.state->read_error.empty()) ++voters.serving;
+    if (HasDiskFault(member)) ++voters.faulty;
+    if (role == Role::kLeaderless || !member.state->read_error.empty()) continue;
+    ++voters.serving;
+    if (!HasDiskFault(member)) ++voters.working;
   }
   return voters;
 }
@@ -80,27 +85,31 @@ Finding NoQuorum(const ClusterView& view, const Voters& voters) {
   return finding;
 }
 
+Finding NoWritableQuorum(const Voters& voters) {
+  return {.severity = Severity::kCritical,
+          .code = "no-quorum",
+          .summary = StrCat("Writes fail, because the cluster needs ", voters.quorum(), " of its ",
+                            CountText(voters.total, "voting member"), ", and ", voters.faulty,
+                            " cannot write to disk."),
+          .remedy = "Follow the remedies for those members. Do not restart the others.",
+          .page = "docs/health.md#stalled-disks"};
+}
+
 void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* findings) {
+  if (view.list_error.empty() && voters.faulty > 0 &&
+      voters.total - voters.faulty < voters.quorum()) {
+    return findings->push_back(NoWritableQuorum(voters));
+  }
   if (!HasQuorum(view, voters)) return findings->push_back(NoQuorum(view, voters));
   if (!view.list_error.empty()) return;
-  if (voters.serving < voters.total && voters.serving == voters.quorum()) {
+  if (voters.working < voters.total && voters.working == voters.quorum()) {
     findings->push_back(
         {.code = "quorum-at-risk",
-         .summary = StrCat("Only ", voters.serving, " of ", voters.total,
+         .summary = StrCat("Only ", voters.working, " of ", voters.total,
                            " voting members are known to work, so one more failure may stop the "
                            "cluster."),
          .remedy = "Do not restart or upgrade a working member until the others are back.",
          .page = kReplacePage});
-  }
-  if (voters.total > 0 && voters.total % 2 == 0) {
-    findings->push_back(
-        {.severity = Severity::kNotice,
-         .code = "even-voters",
-         .summary = StrCat("A cluster of ", voters.total,
-                           " voting members tolerates no more failures than one of ",
-                           voters.total - 1, "."),
-         .remedy = "Add or remove a member, so that their number is odd.",
-         .page = "docs/cluster.md#add-a-member"});
   }
 }
 
@@ -239,12 +248,35 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
       findings->push_back(Unstarted(member));
     } else if (role == Role::kUnreachable) {
       findings->push_back(Unreachable(view, voters, member));
-    } else if (HasQuorum(view, voters)) {
+    } else if (HasQuorum(view, voters) && !HasDiskFault(member)) {
       DiagnoseProgress(view, member, findings);
     }
   }
   DiagnoseQuorum(view, voters, findings);
   DiagnoseEndpoints(view, findings);
+}
+
+// The size is that of the current member list. Nothing records the size that the operator intends,
+// and --initial-cluster is outdated after any scaling.
+void DiagnoseClusterSize(const ClusterView& view, Findings* findings) {
+  const Voters voters = CountVoters(view);
+  if (!view.list_error.empty() || !HasQuorum(view, voters)) return;
+  if (voters.total == 0 || voters.total % 2 == 1) return;
+  Finding finding = {.severity = Severity::kNotice,
+                     .code = "even-voters",
+                     .summary = StrCat("A cluster of ", voters.total,
+                                       " voting members tolerates no more failures than one of ",
+                                       voters.total - 1, "."),
+                     .remedy = "Add or remove a member, so that their number is odd.",
+                     .page = "docs/cluster.md#add-a-member"};
+  if (voters.total == 2) {
+    finding.severity = Severity::kWarning;
+    finding.summary = "The cluster has only 2 voting members, so the failure of either stops it.";
+    finding.remedy =
+        "Add a third voting member, or finish the replacement or scaling that is in progress. Do "
+        "not restart a member until then.";
+  }
+  findings->push_back(finding);
 }
 
 }  // namespace kvorum::diagnosis

@@ -2,7 +2,6 @@
 
 #include <absl/strings/str_join.h>
 
-#include <algorithm>
 #include <map>
 
 #include "base/strings.h"
@@ -13,21 +12,13 @@ namespace kvorum::diagnosis {
 namespace {
 
 constexpr int64_t kMaxBackupAgeMilliseconds = 60'000;
-constexpr size_t kMaxBackupErrorBytes = 500;
 constexpr char kBackupBehindPage[] = "docs/continuous-backup.md#when-the-backup-is-behind";
-
-// The error may quote the target. Backticks would make a part of it look like a command of ours.
-std::string BackupErrorText(const std::string& error) {
-  std::string text = error.substr(0, kMaxBackupErrorBytes);
-  std::ranges::replace(text, '`', '\'');
-  return error.size() > text.size() ? text + "..." : text;
-}
 
 void DiagnoseBackupErrors(const ClusterView& view, Findings* findings) {
   std::map<std::string, std::vector<MemberId>> errors;
   for (const Member& member : view.members) {
     if (!member.state || !member.state->backup || member.state->backup->error.empty()) continue;
-    errors[BackupErrorText(member.state->backup->error)].push_back(member.id);
+    errors[QuotedText(member.state->backup->error)].push_back(member.id);
   }
   for (const auto& [error, ids] : errors) {
     findings->push_back(

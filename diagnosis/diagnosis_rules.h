@@ -12,6 +12,8 @@
 namespace kvorum::diagnosis {
 
 void DiagnoseAvailability(const ClusterView& view, Findings* findings);
+void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
+void DiagnoseConditions(const ClusterView& view, Findings* findings);
 void DiagnoseSpace(const ClusterView& view, Findings* findings);
 void DiagnoseBackup(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
@@ -20,6 +22,8 @@ void DiagnoseCertificates(const ClusterView& view, Findings* findings);
 std::string MembersText(const ClusterView& view, const std::vector<MemberId>& ids);
 // Returns "a, b and c".
 std::string ListText(const std::vector<std::string>& items);
+// Shortens a text from the cluster, and replaces its backticks, which would mark a command of ours.
+std::string QuotedText(const std::string& text);
 // Returns, for example, "1 day" or "2 days".
 std::string CountText(uint64_t count, std::string_view noun);
 

@@ -13,6 +13,8 @@ namespace {
 
 constexpr double kQuotaShareMax = 0.9;
 constexpr uint64_t kFreeDiskBytesMin = 1'000'000'000;
+constexpr uint64_t kFreeInodesMin = 1000;
+constexpr uint64_t kInodesExhausted = 16;
 // Defragmentation is suggested if it frees half of the database and at least this much.
 constexpr int64_t kReclaimableBytesMin = 100 << 20;
 
@@ -123,6 +125,49 @@ void DiagnoseDisk(const Member& member, const MemberState& state, Findings* find
                        .page = "docs/space.md#disk-space"});
 }
 
+void DiagnoseInodes(const Member& member, const MemberState& state, Findings* findings) {
+  const auto least = std::ranges::min_element(state.disk_free_inodes, {},
+                                              [](const auto& disk) { return disk.second; });
+  if (least == state.disk_free_inodes.end() || least->second >= kFreeInodesMin) return;
+  const bool exhausted = least->second < kInodesExhausted;
+  findings->push_back(
+      {.severity = exhausted ? Severity::kCritical : Severity::kWarning,
+       .code = exhausted ? "inodes-exhausted" : "inodes-low",
+       .members = {member.id},
+       .summary = StrCat("The ", QuotedText(least->first), " disk of member ", NameOf(member),
+                         " has ", CountText(least->second, "free inode"),
+                         ". Without inodes, writes fail although disk space is free."),
+       .remedy = "Check `df -i`, and delete other programs' files or grow the file system. Never "
+                 "delete files in the data directory.",
+       .page = "docs/health.md#inodes"});
+}
+
+// Each member enforces the quotas by itself, so the fullest report of each prefix counts.
+void DiagnosePrefixQuotas(const ClusterView& view, Findings* findings) {
+  const auto share = [](const PrefixQuotaUse& use) {
+    return static_cast<double>(use.used_bytes) /
+           static_cast<double>(std::max<int64_t>(use.limit_bytes, 1));
+  };
+  std::map<std::string, PrefixQuotaUse> fullest;
+  for (const Member& member : view.members) {
+    if (!member.state) continue;
+    for (const PrefixQuotaUse& use : member.state->prefix_quotas) {
+      if (share(use) > share(fullest[use.prefix])) fullest[use.prefix] = use;
+    }
+  }
+  for (const auto& [prefix, use] : fullest) {
+    if (share(use) <= kQuotaShareMax) continue;
+    findings->push_back(
+        {.code = "prefix-quota-low",
+         .summary = StrCat("The keys under \"", QuotedText(prefix), "\" use ",
+                           SizeText(use.used_bytes), " of their quota of ",
+                           SizeText(use.limit_bytes), ". At the quota, they cannot grow."),
+         .remedy = "Find the largest keys with `kvorumctl usage` and delete some, or raise "
+                   "--prefix-quota.",
+         .page = "docs/prefix-quota.md#monitoring"});
+  }
+}
+
 }  // namespace
 
 void DiagnoseSpace(const ClusterView& view, Findings* findings) {
@@ -136,9 +181,11 @@ void DiagnoseSpace(const ClusterView& view, Findings* findings) {
     const MemberState& state = *member.state;
     // The alarm's finding has the remedy for a full database already.
     if (!alarms.contains("NOSPACE")) DiagnoseDatabase(member, state, findings);
+    DiagnoseInodes(member, state, findings);
     DiagnoseDisk(member, state, findings);
     if (state.quota_bytes != 0) quotas.insert(std::max<int64_t>(state.quota_bytes, -1));
   }
+  DiagnosePrefixQuotas(view, findings);
   if (quotas.size() > 1) {
     findings->push_back({.severity = Severity::kNotice,
                          .code = "quota-differs",

@@ -84,6 +84,22 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
   }
   for (const kvorumpb::Disk& disk : response.disks()) {
     state->disk_free_bytes[disk.part()] = disk.free_bytes();
+    if (disk.limits_inodes()) state->disk_free_inodes[disk.part()] = disk.free_inodes();
+  }
+  state->audit_strict = response.audit_strict();
+  if (response.uptime_milliseconds() > 0) {
+    state->uptime_milliseconds = response.uptime_milliseconds();
+  }
+  for (const kvorumpb::Condition& reported : response.conditions()) {
+    Condition condition = {.type = reported.type(), .detail = reported.detail()};
+    for (const uint64_t id : reported.members()) condition.members.emplace_back(id);
+    std::ranges::sort(condition.members);
+    state->conditions.push_back(std::move(condition));
+  }
+  for (const kvorumpb::PrefixQuotaUse& use : response.prefix_quotas()) {
+    state->prefix_quotas.push_back({.prefix = use.prefix(),
+                                    .used_bytes = std::max<int64_t>(use.used_bytes(), 0),
+                                    .limit_bytes = std::max<int64_t>(use.limit_bytes(), 0)});
   }
   for (const kvorumpb::Certificate& certificate : response.certificates()) {
     state->certificates.push_back({.flag = certificate.flag(),

@@ -149,7 +149,7 @@ kvorum_library(kvorum_server
 kvorum_library(kvorum_server_failpoints
   SOURCES main/failpoint_port.cc
   DEPS kvorum_server_http kvorum_base)
-foreach(part audit auth backup discovery lease flags http protojson tls peer)
+foreach(part audit auth backup discovery lease flags health http protojson tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -2,6 +2,26 @@
 
 namespace kvorum::server {
 
+const char* ConditionName(ConditionType type) {
+  switch (type) {
+    case ConditionType::kDirectoryLost:
+      return "directory_lost";
+    case ConditionType::kDiskStalled:
+      return "disk_stalled";
+    case ConditionType::kStateDiverged:
+      return "state_diverged";
+    case ConditionType::kDuplicateMember:
+      return "duplicate_member";
+    case ConditionType::kAuditFailing:
+      return "audit_failing";
+    case ConditionType::kDiskFailing:
+      return "disk_failing";
+    case ConditionType::kPeerUnreachable:
+      return "peer_unreachable";
+  }
+  return "";
+}
+
 void Conditions::Raise(Condition condition) {
   const auto key = std::pair(condition.type, condition.subject);
   absl::MutexLock lock(&mutex_);
@@ -11,6 +31,17 @@ void Conditions::Raise(Condition condition) {
 void Conditions::Clear(ConditionType type, const std::string& subject) {
   absl::MutexLock lock(&mutex_);
   active_.erase({type, subject});
+}
+
+bool Conditions::Has(ConditionType type, const std::string& subject) const {
+  absl::MutexLock lock(&mutex_);
+  return active_.contains({type, subject});
+}
+
+bool Conditions::HasAny(ConditionType type) const {
+  absl::MutexLock lock(&mutex_);
+  const auto first = active_.lower_bound({type, ""});
+  return first != active_.end() && first->first.first == type;
 }
 
 std::vector<Condition> Conditions::Active() const {

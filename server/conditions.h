@@ -31,7 +31,25 @@ enum class ConditionType {
   kDuplicateMember,
   // The audit log cannot be written.
   kAuditFailing,
+  // Writes to a disk fail with an error other than a lack of space. The subject is "data",
+  // "wal" or "snap".
+  kDiskFailing,
+  // This member has no working connection to a peer. The subject is the peer's ID in hex.
+  kPeerUnreachable,
 };
+
+inline constexpr ConditionType kConditionTypes[] = {
+    ConditionType::kDirectoryLost,   ConditionType::kDiskStalled,  ConditionType::kStateDiverged,
+    ConditionType::kDuplicateMember, ConditionType::kAuditFailing, ConditionType::kDiskFailing,
+    ConditionType::kPeerUnreachable};
+
+// The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
+// these are only the faults that another member's clients do not share.
+inline constexpr ConditionType kUnreadyConditions[] = {ConditionType::kDirectoryLost,
+                                                       ConditionType::kDiskStalled};
+
+// Returns the name in Describe, metrics and probes, such as "disk_stalled".
+const char* ConditionName(ConditionType type);
 
 struct Condition {
   ConditionType type = ConditionType::kDirectoryLost;
@@ -49,6 +67,9 @@ class Conditions {
   void Raise(Condition condition);
   // Does nothing if there is no such condition.
   void Clear(ConditionType type, const std::string& subject = "");
+  bool Has(ConditionType type, const std::string& subject) const;
+  // Returns true if the type is active with any subject.
+  bool HasAny(ConditionType type) const;
   // Returns the conditions, ordered by type and subject.
   std::vector<Condition> Active() const;
 

@@ -1,5 +1,7 @@
 #include "api/http/health.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -7,6 +9,7 @@
 #include "api/wire/errors.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "server/conditions.h"
 
 namespace kvorum::api {
 namespace {
@@ -62,6 +65,18 @@ std::string AlarmReason(const std::vector<etcdserverpb::AlarmMember>& alarms,
   return "";
 }
 
+// Returns the reason for the first condition that is not excluded, such as "DISK STALLED", or "".
+std::string ConditionReason(const server::Conditions& conditions,
+                            const std::vector<std::string>& excluded) {
+  for (const server::ConditionType type : server::kUnreadyConditions) {
+    std::string name = server::ConditionName(type);
+    if (!conditions.HasAny(type) || std::ranges::count(excluded, name) > 0) continue;
+    std::ranges::replace(name, '_', ' ');
+    return absl::AsciiStrToUpper(name);
+  }
+  return "";
+}
+
 // Performs the read check, after the alarm and leader checks have passed.
 Detached RespondAfterRead(server::Server* server, Executor* executor, ReadKind kind,
                           HttpRouter::Respond respond) {
@@ -79,11 +94,13 @@ Detached RespondAfterRead(server::Server* server, Executor* executor, ReadKind k
 
 void Handle(server::Server* server, Executor* executor, const http::Request& request,
             HttpRouter::Respond respond) {
-  const std::string alarm = AlarmReason(server->Alarms(), QueryValues(request.query, "exclude"));
+  const std::vector<std::string> excluded = QueryValues(request.query, "exclude");
+  std::string reason = AlarmReason(server->Alarms(), excluded);
   const std::vector<std::string> values = QueryValues(request.query, "serializable");
   const bool serializable = !values.empty() && values.front() == "true";
-  if (!alarm.empty()) {
-    respond(Unhealthy(alarm));
+  if (reason.empty() && !serializable) reason = ConditionReason(server->conditions(), excluded);
+  if (!reason.empty()) {
+    respond(Unhealthy(reason));
   } else if (!serializable && !server->has_leader()) {
     LOG_WARN("serving /health false; no leader");
     respond(Unhealthy("RAFT NO LEADER"));

@@ -3,6 +3,9 @@
 // "serializable=true" skips the leader check and reads locally, and "exclude=NOSPACE" ignores that
 // alarm.
 //
+// Unlike etcd's, it also fails during the conditions of server::kUnreadyConditions, unless they are
+// excluded by name. "serializable=true" skips them too, because it serves as a liveness probe.
+//
 // Follows etcd server/etcdserver/api/etcdhttp/health.go.
 
 #include "api/async/waiting.h"

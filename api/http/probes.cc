@@ -9,20 +9,37 @@
 #include "base/go/go_quote.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "server/conditions.h"
 
 namespace kvorum::api {
 namespace {
 
 using server::Error;
 
-enum class Check { kDataCorruption, kSerializableRead, kLinearizableRead, kNonLearner };
+enum class Check {
+  kDirectoryLost,
+  kDiskStalled,
+  kDataCorruption,
+  kSerializableRead,
+  kLinearizableRead,
+  kNonLearner
+};
 
 constexpr Check kLivez[] = {Check::kSerializableRead};
-constexpr Check kReadyz[] = {Check::kDataCorruption, Check::kSerializableRead,
+constexpr Check kReadyz[] = {Check::kDirectoryLost,    Check::kDiskStalled,
+                             Check::kDataCorruption,   Check::kSerializableRead,
                              Check::kLinearizableRead, Check::kNonLearner};
+
+bool IsEtcdCheck(Check check) {
+  return check != Check::kDirectoryLost && check != Check::kDiskStalled;
+}
 
 std::string NameOf(Check check) {
   switch (check) {
+    case Check::kDirectoryLost:
+      return server::ConditionName(server::ConditionType::kDirectoryLost);
+    case Check::kDiskStalled:
+      return server::ConditionName(server::ConditionType::kDiskStalled);
     case Check::kDataCorruption:
       return "data_corruption";
     case Check::kSerializableRead:
@@ -41,10 +58,24 @@ bool IsCorrupt(server::Server& server) {
                      [](const auto& alarm) { return alarm.alarm() == etcdserverpb::CORRUPT; });
 }
 
+// Returns "" unless the condition is active. The probes need no login, so the text names the
+// affected parts but no path.
+std::string AffectedParts(const server::Server& server, server::ConditionType type) {
+  std::string parts;
+  for (const server::Condition& condition : server.conditions().Active()) {
+    if (condition.type == type) parts += (parts.empty() ? "affects " : ", ") + condition.subject;
+  }
+  return parts;
+}
+
 // Runs one check. Returns the reason for its failure, or "" if it passes.
 Task<std::string> Run(Check check, server::Server& server, Executor& executor) {
   Error error = Error::kOk;
   switch (check) {
+    case Check::kDirectoryLost:
+      co_return AffectedParts(server, server::ConditionType::kDirectoryLost);
+    case Check::kDiskStalled:
+      co_return AffectedParts(server, server::ConditionType::kDiskStalled);
     case Check::kDataCorruption:
       co_return IsCorrupt(server) ? std::string("alarm activated: CORRUPT") : std::string();
     case Check::kNonLearner:
@@ -91,9 +122,17 @@ Detached RunAll(Probe probe, bool verbose, server::Server* server, Executor* exe
                 HttpRouter::Respond respond) {
   std::string details;
   bool passed = true;
+  bool disk_failed = false;
   for (const Check check : probe.checks) {
+    if (disk_failed && check == Check::kLinearizableRead) continue;
     const std::string problem = co_await Run(check, *server, *executor);
-    CountResult(probe.type, check, problem.empty());
+    if (IsEtcdCheck(check)) {
+      CountResult(probe.type, check, problem.empty());
+    } else if (!problem.empty()) {
+      disk_failed = true;
+    } else if (probe.path == "/readyz") {
+      continue;
+    }
     passed = passed && problem.empty();
     details += problem.empty() ? "[+]" + NameOf(check) + " ok\n"
                                : "[-]" + NameOf(check) + " failed: " + problem + "\n";

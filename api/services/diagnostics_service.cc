@@ -2,20 +2,32 @@
 
 #include <absl/strings/escaping.h>
 
+#include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include "base/build_info.h"
 #include "base/utf8.h"
 #include "proto/kvorum.pb.h"
+#include "server/calls/prefix_quotas.h"
+#include "server/conditions.h"
 #include "server/jobs/auto_compactor.h"
 
 namespace kvorum::api {
 namespace {
 
+constexpr size_t kMaxDescribedQuotas = 16;
+
+// Protobuf rejects a string that is not UTF-8, and paths and errors may contain any bytes.
+std::string Utf8OrEscaped(const std::string& text) {
+  return IsUtf8(text) ? text : absl::CHexEscape(text);
+}
+
 void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* response) {
   response->set_auto_join(config.auto_join);
   response->set_auto_maintenance(config.auto_maintenance);
+  response->set_audit_strict(config.audit.strict);
   const StatusOr<server::CompactionRetention> retention = server::ParseCompactionRetention(
       config.auto_compaction_mode, config.auto_compaction_retention);
   response->set_auto_compaction(retention.ok() && !retention->off());
@@ -26,8 +38,41 @@ void DescribeBackup(const server::BackupStatus& status, kvorumpb::Backup* out) {
   out->set_timeline(status.timeline);
   out->set_revision(status.revision.value());
   out->set_age_milliseconds(std::chrono::floor<std::chrono::milliseconds>(status.age).count());
-  // The error may quote the target's response, and Protobuf rejects a string that is not UTF-8.
-  out->set_error(IsUtf8(status.error) ? status.error : absl::CHexEscape(status.error));
+  out->set_error(Utf8OrEscaped(status.error));
+}
+
+void DescribeDisks(const server::ServerStatus& status, kvorumpb::DescribeResponse* response) {
+  for (const auto& [part, bytes] : status.disk_free_bytes) {
+    kvorumpb::Disk* const disk = response->add_disks();
+    disk->set_part(part);
+    disk->set_free_bytes(bytes);
+    const auto inodes = status.disk_free_inodes.find(part);
+    if (inodes == status.disk_free_inodes.end()) continue;
+    disk->set_limits_inodes(true);
+    disk->set_free_inodes(inodes->second);
+  }
+}
+
+void DescribeCondition(const server::Condition& condition, kvorumpb::Condition* out) {
+  out->set_type(server::ConditionName(condition.type));
+  out->set_subject(Utf8OrEscaped(condition.subject));
+  for (const MemberId id : condition.members) out->add_members(id.value());
+  out->set_detail(Utf8OrEscaped(condition.detail));
+}
+
+void DescribeQuotas(const server::PrefixQuotas& quotas, kvorumpb::DescribeResponse* response) {
+  std::vector<server::PrefixQuotas::Use> uses = quotas.Uses();
+  std::ranges::stable_sort(uses, std::greater(), [](const server::PrefixQuotas::Use& use) {
+    return static_cast<double>(use.used_bytes) /
+           static_cast<double>(std::max<int64_t>(use.limit_bytes, 1));
+  });
+  if (uses.size() > kMaxDescribedQuotas) uses.resize(kMaxDescribedQuotas);
+  for (const server::PrefixQuotas::Use& use : uses) {
+    kvorumpb::PrefixQuotaUse* const out = response->add_prefix_quotas();
+    out->set_prefix(use.prefix);
+    out->set_used_bytes(use.used_bytes);
+    out->set_limit_bytes(use.limit_bytes);
+  }
 }
 
 void DescribeCertificate(const server::tls::CertificateInUse& used, kvorumpb::Certificate* out) {
@@ -59,10 +104,14 @@ Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
   response.set_commit(kKvorumCommit);
   DescribeSettings(server().config(), &response);
   const server::ServerStatus status = server().status();
-  for (const auto& [part, bytes] : status.disk_free_bytes) {
-    kvorumpb::Disk* const disk = response.add_disks();
-    disk->set_part(part);
-    disk->set_free_bytes(bytes);
+  DescribeDisks(status, &response);
+  for (const server::Condition& condition : server().conditions().Active()) {
+    DescribeCondition(condition, response.add_conditions());
+  }
+  const Duration uptime = std::chrono::steady_clock::now() - started_;
+  response.set_uptime_milliseconds(std::max<int64_t>(uptime / std::chrono::milliseconds(1), 1));
+  if (const server::PrefixQuotas* const quotas = server().prefix_quotas()) {
+    DescribeQuotas(*quotas, &response);
   }
   if (status.backup) DescribeBackup(*status.backup, response.mutable_backup());
   if (certificates_) {

@@ -16,6 +16,7 @@ class DiagnosticsService final : public Service {
   Task<Reply> Describe(UnaryCall& call);
 
   const CertificateSource certificates_;
+  const TimePoint started_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace kvorum::api

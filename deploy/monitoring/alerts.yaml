@@ -183,6 +183,101 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space for its {{ $labels.part }} directory"
           description: "See docs/disk.md."
+      - alert: kvorumDirectoryLost
+        expr: kvorum_health_condition{condition="directory_lost"} == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "A directory of {{ $labels.instance }} was deleted or replaced"
+          description: "Save a snapshot from it before any restart. See docs/lost-directory.md."
+      - alert: kvorumDiskStalled
+        expr: kvorum_health_condition{condition="disk_stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A disk of {{ $labels.instance }} has stalled"
+          description: "Thaw or repair the volume. A restart does not help. See docs/health.md."
+      - alert: kvorumDiskFailing
+        expr: kvorum_health_condition{condition="disk_failing"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A disk of {{ $labels.instance }} rejects writes"
+          description: "Check the kernel log. See docs/health.md."
+      - alert: kvorumStateDiverged
+        expr: max by (job) (kvorum_health_condition{condition="state_diverged"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.job }} have different data"
+          description: "Run kvorumctl status to find the member. See docs/divergence.md."
+      - alert: kvorumDuplicateMember
+        expr: max by (job) (kvorum_health_condition{condition="duplicate_member"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two processes in {{ $labels.job }} use one member ID"
+          description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumAuditFailing
+        expr: kvorum_health_condition{condition="audit_failing"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log"
+          description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumAuditBlockingWrites
+        expr: |
+          kvorum_health_condition{condition="audit_failing"} * ignoring (condition) kvorum_audit_strict == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} accepts no writes, because its audit log is strict and cannot be written"
+          description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumAlarmActive
+        expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*(etcd|kvorum).*"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} rejects writes because of a {{ $labels.alarm_type }} alarm"
+          description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumTwoVoters
+        expr: max by (job) (kvorum_cluster_voters) == 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has two voting members, so the failure of either stops it"
+          description: "Add a third voting member. See docs/health.md."
+      - alert: kvorumPeerLinkDown # A peer that is down exports no etcd_server_id.
+        expr: |
+          (avg_over_time(kvorum_peer_unreachable[1m]) and on (job, server_id) etcd_server_id{job=~".*(etcd|kvorum).*"}) > 0.5
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to member {{ $labels.server_id }}, which is running"
+          description: "Check the network, DNS and TLS between their peer URLs. See docs/health.md."
+      - alert: kvorumMemberLagging # The offset makes up for scrapes at different times.
+        expr: |
+          max by (job) (etcd_server_proposals_committed_total{job=~".*(etcd|kvorum).*"} offset 1m)
+            - on (job) group_right etcd_server_proposals_applied_total{job=~".*(etcd|kvorum).*"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than a minute behind in applying Raft entries"
+          description: "Check its disk, CPU and network. See docs/slow-writes.md."
+      - alert: kvorumInodesLow
+        expr: kvorum_disk_free_inodes < 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has only {{ $value }} free inodes for its {{ $labels.part }} directory"
+          description: "See docs/health.md."
+      - alert: kvorumInodesExhausted
+        expr: kvorum_disk_free_inodes < 16
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has run out of inodes for its {{ $labels.part }} directory"
+          description: "Writes fail although disk space is free. See docs/health.md."
       - alert: kvorumFewDescriptors
         expr: process_open_fds{job=~".*(etcd|kvorum).*"} / process_max_fds > 0.8
         for: 10m

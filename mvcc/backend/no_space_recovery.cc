@@ -77,6 +77,9 @@ Status NoSpaceRecovery::ResumeExclusively(rocksdb::DB& db) {
   uint64_t merges = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
   db.GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &merges);
+  if (env_.FreeInodes(directory_).value_or(std::nullopt) == uint64_t{0}) {
+    return absl::ResourceExhaustedError("cannot flush the RocksDB memtables: no inodes are free");
+  }
   if (!fits || flushes + merges > 0) {
     return absl::ResourceExhaustedError(
         StrCat("not enough disk space to flush the RocksDB memtables: ", free, " bytes are free, ",

@@ -116,7 +116,9 @@ Status Writer::WriteQueued(bool sync) {
   const bool overflowed = batch.overflow.records > 0;
   if (overflowed) batch.lines += GapLine(clock_.WallNow(), kOverflow, batch.overflow);
   const bool has_gap = overflowed || !batch.gaps.empty();
+  activity_.Begin();
   const Status status = Write(batch, sync || has_gap || !batch.waiters.empty(), &lost);
+  activity_.End();
   Account(batch, status, lost);
   for (const OnDurable& done : batch.waiters) done(status.ok());
   return status;
@@ -127,6 +129,7 @@ Status Writer::Write(const Batch& batch, bool sync, Gap* lost) {
   for (const auto& [reason, gap] : batch.gaps) with_gaps += GapLine(clock_.WallNow(), reason, gap);
   const std::string& lines = with_gaps.empty() ? batch.lines : with_gaps.append(batch.lines);
   const Status appended = lines.empty() ? absl::OkStatus() : file_.Append(lines);
+  if (!lines.empty() && appended.ok()) activity_.OnWritten();
   unsynced_.Merge(batch.span);
   if (appended.ok() && !sync) {
     sync_at_ = std::min(sync_at_, clock_.Now() + kSyncInterval);
@@ -135,6 +138,7 @@ Status Writer::Write(const Batch& batch, bool sync, Gap* lost) {
   sync_at_ = TimePoint::max();
   // The gap covers the unsynced records too, but only a failed sync counts them as lost.
   *lost = std::exchange(unsynced_, {});
+  activity_.Begin();
   if (appended.ok()) return file_.Sync();
   lost->records = batch.span.records;
   return appended;
@@ -147,6 +151,8 @@ void Writer::Account(const Batch& batch, const Status& status, const Gap& lost) 
   const bool wrote = status.ok() && (!batch.lines.empty() || !batch.gaps.empty());
   if (wrote && std::exchange(failing_, false)) LOG_INFO("the audit log is writable again");
   absl::MutexLock lock(&mutex_);
+  if (wrote || !status.ok()) errors_.last = status;
+  if (!status.ok()) ++errors_.count;
   ++batches_ended_;
   written_.SignalAll();
   if (status.ok()) {
@@ -162,6 +168,11 @@ void Writer::Account(const Batch& batch, const Status& status, const Gap& lost) 
   if (batch.overflow.records > 0) queued_.gaps[kOverflow].Merge(batch.overflow);
   if (lost.from <= lost.to) queued_.gaps["write error"].Merge(lost);
   WriteBy(clock_.Now() + kSyncInterval);
+}
+
+Writer::Errors Writer::errors() const {
+  absl::MutexLock lock(&mutex_);
+  return errors_;
 }
 
 void Writer::CollectMetrics(metrics::Samples* samples) const {

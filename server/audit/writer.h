@@ -19,6 +19,7 @@
 #include "base/threads/cond_var.h"
 #include "server/audit/log_file.h"
 #include "server/audit/record.h"
+#include "server/io_activity.h"
 #include "server/stages/stage.h"
 
 namespace kvorum::server::audit {
@@ -55,6 +56,13 @@ class Writer final : public Stage {
   void Wake() override;
   void CollectMetrics(metrics::Samples* samples) const;
 
+  struct Errors {
+    Status last;  // OK if a record has been written since.
+    uint64_t count = 0;
+  };
+  Errors errors() const;
+  const IoActivity& activity() const { return activity_; }
+
  private:
   struct Batch {
     std::string lines;
@@ -76,6 +84,7 @@ class Writer final : public Stage {
 
   const Clock& clock_;
   const size_t queue_bytes_;
+  IoActivity activity_;
 
   // Accessed only by the stage.
   LogFile file_;
@@ -94,6 +103,7 @@ class Writer final : public Stage {
   // The beginning of a line up to the decimal point, which changes once a second.
   std::string time_prefix_ ABSL_GUARDED_BY(mutex_);
   WallTime prefix_second_ ABSL_GUARDED_BY(mutex_) = WallTime::min();
+  Errors errors_ ABSL_GUARDED_BY(mutex_);
   uint64_t records_total_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t lost_total_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t rejected_total_ ABSL_GUARDED_BY(mutex_) = 0;

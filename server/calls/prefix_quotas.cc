@@ -84,6 +84,17 @@ Error PrefixQuotas::Check(const etcdserverpb::InternalRaftRequest& request, std:
   return Error::kOk;
 }
 
+std::vector<PrefixQuotas::Use> PrefixQuotas::Uses() const {
+  const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
+  std::vector<Use> uses;
+  for (size_t at = 0; store != nullptr && at < quotas_.size(); ++at) {
+    uses.push_back({.prefix = quotas_[at].prefix,
+                    .used_bytes = store->live_bytes().bytes(at),
+                    .limit_bytes = quotas_[at].bytes});
+  }
+  return uses;
+}
+
 void PrefixQuotas::CollectMetrics(metrics::Samples* samples) const {
   const std::shared_ptr<mvcc::Store> store = store_.GetReadable();
   for (size_t at = 0; at < quotas_.size(); ++at) {

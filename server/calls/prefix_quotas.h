@@ -36,6 +36,13 @@ class PrefixQuotas {
   // `*detail` to a text that names the prefix. REQUIRES: `request` is validated.
   Error Check(const etcdserverpb::InternalRaftRequest& request, std::string* detail);
 
+  struct Use {
+    std::string prefix;
+    int64_t used_bytes = 0;
+    int64_t limit_bytes = 0;
+  };
+  // Returns the use of each quota, or nothing while a snapshot replaces the store.
+  std::vector<Use> Uses() const;
   void CollectMetrics(metrics::Samples* samples) const;
 
  private:

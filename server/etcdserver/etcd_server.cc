@@ -134,7 +134,10 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
                    });
                  }),
       raft_(std::move(raft),
-            {.wait_list = &wait_list_, .read_index = &read_index_, .request_ids = &request_ids_},
+            {.wait_list = &wait_list_,
+             .read_index = &read_index_,
+             .request_ids = &request_ids_,
+             .conditions = &conditions_},
             RaftOutput()),
       snapshots_({.entries = config.snapshot_count,
                   .bytes = config.log_bounds.snapshot_bytes,
@@ -299,6 +302,7 @@ void EtcdServer::Start() {
   const auto start = [this](Stage& stage, const char* name) {
     threads_.push_back(std::make_unique<StageThread>(stage, name));
   };
+  health_.Start(timers_);
   start(timers_, "timers");
   start(maintenance_, "maintenance");
   static_assert(kRaftThread == 2);
@@ -368,6 +372,7 @@ void EtcdServer::Stop() {
     if (i == kRaftThread) raft_.Close();
   }
   threads_.clear();
+  health_.Stop();
   if (backup_) backup_->Stop();
   read_pool_.Stop();
   if (audit_log_) audit_log_->Close(raft_.committed());

@@ -26,6 +26,7 @@
 #include "server/conditions.h"
 #include "server/corruption/corruption_checks.h"
 #include "server/etcdserver/store_exchange.h"
+#include "server/health/health_monitor.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
 #include "server/jobs/downgrade_files.h"
@@ -198,6 +199,7 @@ class EtcdServer final : public Server {
   // must not use a member that is declared after that component, except to take its address.
   ApplyStage::Options ApplyOptions();
   DiskSpaceGuard::Options SpaceGuardOptions();
+  HealthMonitor::Deps HealthMonitorDeps();
   StoreExchange::Deps StoreExchangeDeps();
   Proposer::Deps ProposerDeps();
   LeaseCalls::Deps LeaseCallsDeps();
@@ -272,7 +274,8 @@ class EtcdServer final : public Server {
 
   // Request handlers and background jobs, which build on the stages.
   DiskSpaceGuard space_guard_;
-  Job* flush_job_ = nullptr;  // Runs FlushStore. Owned by maintenance_.
+  HealthMonitor health_{HealthMonitorDeps()};  // It runs only after Start().
+  Job* flush_job_ = nullptr;                   // Runs FlushStore. Owned by maintenance_.
   PrefixQuotas prefix_quotas_{config_.prefix_quotas, state_->store()};
   Proposer proposer_;
   Publisher publisher_;

@@ -209,11 +209,15 @@ ServerStatus EtcdServer::status() {
   for (const etcdserverpb::AlarmMember& alarm : Alarms()) {
     status.errors.push_back(DescribeAlarm(alarm));
   }
-  space_guard_.Refresh();
+  // A member with threads refreshes this in the background, so that no disk can block its status.
+  if (!health_.started()) space_guard_.Refresh();
   std::string shortage = space_guard_.Shortage();
-  if (shortage.empty() && apply_.disk_full()) shortage = "etcdserver: no space left on the disk";
+  if (shortage.empty() && (apply_.disk_full() || wal_.waits_for_space())) {
+    shortage = "etcdserver: no space left on the disk";
+  }
   if (!shortage.empty()) status.errors.push_back(std::move(shortage));
   status.disk_free_bytes = space_guard_.usage().free_bytes();
+  status.disk_free_inodes = space_guard_.usage().free_inodes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
   if (backup_) status.backup = backup_->progress().status();

@@ -35,6 +35,27 @@ DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
           .flush = [this] { flush_job_->RunSoon(); }};
 }
 
+HealthMonitor::Deps EtcdServer::HealthMonitorDeps() {
+  return {.config = &config_,
+          .env = deps_.env,
+          .clock = deps_.clock,
+          .self = identity_.member,
+          .conditions = &conditions_,
+          .wal = &wal_.activity(),
+          .audit = audit_log_ ? &audit_log_->writer() : nullptr,
+          .links =
+              [this] {
+                LinkCheck::Links links;
+                if (deps_.peers == nullptr) return links;
+                for (const MemberInfo& member : Members()) {
+                  if (member.id == identity_.member) continue;
+                  links[member.id] = deps_.peers->ActiveSince(member.id);
+                }
+                return links;
+              },
+          .measure_space = [this] { space_guard_.RefreshAll(); }};
+}
+
 StoreExchange::Deps EtcdServer::StoreExchangeDeps() {
   return {.env = deps_.env,
           .clock = deps_.clock,

@@ -6,6 +6,7 @@
 #include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/health/health_metrics.h"
 #include "server/version.h"
 #include "server/wait/write_steps.h"
 
@@ -66,7 +67,12 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
 void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   prefix_quotas_.CollectMetrics(samples);
   if (backup_) backup_->progress().CollectMetrics(samples);
-  if (audit_log_) audit_log_->writer().CollectMetrics(samples);
+  if (audit_log_) {
+    audit_log_->writer().CollectMetrics(samples);
+    samples->AddGauge("kvorum_audit_strict", "1 if the member runs with --audit-log-strict.",
+                      Flag(config_.audit.strict));
+  }
+  CollectHealth(conditions_, identity_.member, Members(), samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",
                     Flag(has_leader()));

@@ -159,6 +159,8 @@ void StreamReader::OnChunk(const StatusOr<std::string>& chunk) {
     Lost(chunk.status());
     return;
   }
+  // A request from before this stream can fail later, and nothing else would undo its verdict.
+  status_->Activate();
   const Status status = decoder_->Feed(*chunk, &messages_);
   for (raft::Message& message : messages_) Receive(std::move(message));
   messages_.clear();

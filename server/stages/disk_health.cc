@@ -14,8 +14,13 @@ void DiskStall::Finished(size_t writes) {
   if (writes > 0) silent_ticks_ = 0;
 }
 
+void DiskStall::CommitSyncFinished() {
+  syncing_commit_ = false;
+  silent_ticks_ = 0;
+}
+
 DiskStall::Advice DiskStall::Advance(bool holds_up) {
-  silent_ticks_ = unfinished_ > 0 ? silent_ticks_ + 1 : 0;
+  silent_ticks_ = unfinished_ > 0 || syncing_commit_ ? silent_ticks_ + 1 : 0;
   if (!stalled() || !holds_up) {
     handing_over_ticks_ = 0;
     return Advice::kNone;
@@ -28,12 +33,12 @@ DiskStall::Advice DiskStall::Advance(bool holds_up) {
 }
 
 void DiskStall::Report() {
-  if (stalled()) {
+  if (overdue()) {
     if (reported_ticks_ == 0) {
       LOG_WARN("WAL writes have stalled; the disk is overloaded or failing",
                {"took", silent_ticks_ * options_.tick_interval},
                {"expected-duration", options_.election_timeout_ticks * options_.tick_interval},
-               {"unfinished-writes", unfinished_});
+               {"unfinished-writes", unfinished_ + (syncing_commit_ ? 1 : 0)});
     }
     reported_ticks_ = silent_ticks_;
   } else if (reported_ticks_ > 0) {
@@ -43,10 +48,23 @@ void DiskStall::Report() {
   }
 }
 
-void DiskStall::Tick(raft::RawNode& node) {
-  const bool holds_up =
-      node.role() == raft::Role::kLeader && node.committed() > node.stable_index();
-  const Advice advice = Advance(holds_up);
+bool DiskStall::HoldsUpCluster(const raft::RawNode& node) const {
+  if (node.role() != raft::Role::kLeader) return false;
+  if (node.committed() > node.stable_index()) return true;
+  // The followers have applied the change, so a quorum of the former voters may no longer exist.
+  if (syncing_commit_) return !node.config().IsSingleton();
+  if (!confirmed_) return false;
+  size_t others = 0;
+  for (const auto& [id, progress] : node.GetStatus().progress) {
+    const bool active = progress.recent_active() || progress.was_active();
+    if (id != node.id() && !progress.is_learner() && active) ++others;
+  }
+  return others > node.config().voters.incoming.size() / 2;
+}
+
+void DiskStall::Tick(raft::RawNode& node, bool confirmed) {
+  confirmed_ = confirmed;
+  const Advice advice = Advance(HoldsUpCluster(node));
   Report();
   node.SetMayCampaign(!stalled() || node.config().IsSingleton());
   if (advice == Advice::kHandOver) {
@@ -73,6 +91,24 @@ void DiskFullStepDown::Tick(raft::RawNode& node, bool full) {
     LOG_WARN("transferring leadership because there is not enough disk space to apply entries",
              {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
   }
+  tried_.push_back(target);
+  node.TransferLeader(target);
+}
+
+void BackendStallStepDown::Tick(raft::RawNode& node, bool stalled) {
+  if (!stalled || node.role() != raft::Role::kLeader) {
+    ticks_to_wait_ = 0;
+    return tried_.clear();
+  }
+  if (ticks_to_wait_ > 0) --ticks_to_wait_;
+  if (ticks_to_wait_ > 0 || node.transferee() != raft::kNone) return;
+  const MemberId target = node.BestTransferee(tried_);
+  if (target == raft::kNone) {
+    if (!tried_.empty()) ticks_to_wait_ = pause_ticks_;
+    return tried_.clear();
+  }
+  LOG_WARN("transferring leadership because the disk of the data directory has stalled",
+           {"local-member-id", HexId(node.id())}, {"transferee-member-id", HexId(target)});
   tried_.push_back(target);
   node.TransferLeader(target);
 }

@@ -1,8 +1,8 @@
 #pragma once
-// Failover policies for a member of a multi-member cluster whose WAL disk has stalled or whose
-// backend disk is full.
+// Failover policies for a member of a multi-member cluster whose WAL disk has stalled, or whose
+// backend disk is full or has stalled.
 //
-// Both classes are used only by the raft loop.
+// These classes are used only by the raft loop.
 
 #include <cstddef>
 #include <vector>
@@ -26,9 +26,10 @@ namespace kvorum::server {
 // queue. Time is counted in raft ticks, so that a suspended or CPU-starved process does not blame
 // its disk.
 //
-// The leader yields only if that helps, which is when entries are committed but not durable
-// locally. In an idle cluster, with two voters, or with the other voters down, no other leader
-// would make more progress without this disk. A single voter just waits.
+// The leader yields only if that can help: when entries are committed but not durable locally, when
+// a membership change waits for the sync of its commit index, or when the health monitor has
+// confirmed the stall and the other voters are a quorum. Otherwise, as with two voters or with the
+// other voters down, no other leader would make more progress. A single voter just waits.
 //
 // In etcd the raft loop writes the WAL itself, so a stall stops its heartbeats and the followers
 // must detect that.
@@ -43,26 +44,34 @@ class DiskStall {
   // These record that `writes` writes were submitted to, or completed by, the WAL stage.
   void Begun(size_t writes);
   void Finished(size_t writes);
-  // Returns true if any write is outstanding.
+  // The same for the sync that makes the commit index of a membership change durable.
+  void CommitSyncBegun() { syncing_commit_ = true; }
+  void CommitSyncFinished();
+  // Returns true if any write other than that sync is outstanding.
   bool writing() const { return unfinished_ > 0; }
 
   // Handles one tick: transfers leadership or steps down if necessary, and reports the start and
-  // end of a stall in the server log.
-  void Tick(raft::RawNode& node);
+  // end of a stall in the server log. `confirmed` is true while the health monitor reports a stall
+  // of the WAL's disk, which it detects even without outstanding writes.
+  void Tick(raft::RawNode& node, bool confirmed);
 
   // ---- Internals, public for tests ----
 
   enum class Advice { kNone, kHandOver, kStepDown };
   // Advances by one tick and returns the action to take. `holds_up` is true if this member is the
-  // leader and has committed entries that are not durable locally.
+  // leader and another leader would make more progress.
   Advice Advance(bool holds_up);
-  bool stalled() const { return silent_ticks_ > options_.election_timeout_ticks; }
+  bool stalled() const { return confirmed_ || overdue(); }
 
  private:
+  bool overdue() const { return silent_ticks_ > options_.election_timeout_ticks; }
+  bool HoldsUpCluster(const raft::RawNode& node) const;
   void Report();
 
   const Options options_;
   size_t unfinished_ = 0;  // Outstanding writes.
+  bool syncing_commit_ = false;
+  bool confirmed_ = false;
   // Ticks since a write last completed, or since the first outstanding write was submitted.
   int silent_ticks_ = 0;
   int handing_over_ticks_ = 0;  // Ticks since the transfer began; 0 if there is none.
@@ -86,6 +95,29 @@ class DiskFullStepDown {
 
  private:
   std::vector<MemberId> tried_;  // Voters already tried. Cleared once all have been tried.
+};
+
+// BackendStallStepDown transfers leadership away from a leader whose backend disk has stalled while
+// its WAL disk works.
+//
+// Such a member applies entries until its memtables are full, and then serves nothing, although
+// its heartbeats continue. As with a full disk, it offers the leadership to each voter in turn, and
+// a voter with the same fault declines. Each offer delays writes by up to an election timeout, so
+// the leader pauses after a round in which all have declined.
+class BackendStallStepDown {
+ public:
+  static constexpr int kPauseTimeouts = 30;
+
+  explicit BackendStallStepDown(int election_timeout_ticks)
+      : pause_ticks_(kPauseTimeouts * election_timeout_ticks) {}
+
+  // Handles one tick.
+  void Tick(raft::RawNode& node, bool stalled);
+
+ private:
+  const int pause_ticks_;
+  int ticks_to_wait_ = 0;
+  std::vector<MemberId> tried_;
 };
 
 }  // namespace kvorum::server

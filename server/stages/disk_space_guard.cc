@@ -1,6 +1,7 @@
 #include "server/stages/disk_space_guard.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/log/log.h"
 #include "base/strings.h"
@@ -28,6 +29,11 @@ void DiskSpaceGuard::Refresh() {
 TimePoint DiskSpaceGuard::Step(TimePoint now) {
   Refresh();
   return usage_.Step(now);
+}
+
+void DiskSpaceGuard::RefreshAll() {
+  Refresh();
+  usage_.MeasureFree();
 }
 
 void DiskSpaceGuard::ReclaimSpace() {
@@ -64,18 +70,33 @@ DiskSpaceGuard::Deficit DiskSpaceGuard::MeasureWalDisk() {
           .needed_bytes = kReservedBytes};
 }
 
+// A file system that does not respond must not capture one event loop after another.
 void DiskSpaceGuard::Check() {
+  if (checking_.exchange(true)) return;
+  Update();
+  checking_ = false;
+}
+
+void DiskSpaceGuard::Update() {
   admitted_since_check_.store(0, std::memory_order_relaxed);
   const StatusOr<int64_t> left = (*options_.store)->backend().BytesLeft();
   if (!left.ok()) return;
   if (*left < 0) ReclaimSpace();  // The memtables would not fit.
-  const Deficit lack = Measure(*left);
+  Deficit lack = Measure(*left);
+  if (lack.low && lack.free_bytes >= lack.needed_bytes) {
+    const std::optional<uint64_t> inodes =
+        options_.env->FreeInodes(lack.directory).value_or(std::nullopt);
+    lack.out_of_inodes = inodes && *inodes < DiskUsage::kInodesExhausted;
+  }
   {
     absl::MutexLock lock(&mutex_);
     lack_ = lack;
   }
   if (low_.exchange(lack.low) == lack.low) return;
-  if (lack.low) {
+  if (lack.out_of_inodes) {
+    LOG_WARN("no inodes are free; rejecting requests that need more space",
+             {"directory", lack.directory});
+  } else if (lack.low) {
     LOG_WARN("disk space is low; rejecting requests that need more space",
              {"directory", lack.directory}, {"free-bytes", lack.free_bytes},
              {"needed-bytes", lack.needed_bytes});
@@ -89,6 +110,9 @@ void DiskSpaceGuard::Check() {
 std::string DiskSpaceGuard::Shortage() const {
   if (!low_.load(std::memory_order_relaxed)) return "";
   absl::MutexLock lock(&mutex_);
+  if (lack_.out_of_inodes) {
+    return StrCat("etcdserver: disk space is low in ", lack_.directory, ": no inodes are free");
+  }
   return StrCat("etcdserver: disk space is low in ", lack_.directory, ": ", lack_.free_bytes,
                 " bytes are free, writes need ", lack_.needed_bytes);
 }

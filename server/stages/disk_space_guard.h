@@ -64,6 +64,8 @@ class DiskSpaceGuard {
   void ReclaimSpace();
   // The periodic job that checks the disk for the server log and for metrics. It may block.
   TimePoint Step(TimePoint now);
+  // Like Refresh, and also updates the free space that usage() reports. It may block. Thread-safe.
+  void RefreshAll();
   const DiskUsage& usage() const { return usage_; }
 
  private:
@@ -73,8 +75,11 @@ class DiskSpaceGuard {
     std::string directory;
     uint64_t free_bytes = 0;
     uint64_t needed_bytes = 0;
+    bool out_of_inodes = false;
   };
+  // Calls Update, unless another thread is doing so.
   void Check();
+  void Update();
   // `left` is the result of Backend::BytesLeft: the free bytes after a flush of the memtables.
   Deficit Measure(int64_t left);
   // Checks a separate WAL file system on which even writes to a preallocated file need space.
@@ -93,6 +98,7 @@ class DiskSpaceGuard {
   std::atomic<int64_t> next_check_ = 0;            // Earliest time of the next periodic check.
   std::atomic<int64_t> admitted_since_check_ = 0;  // Bytes admitted since the last check.
   std::atomic<bool> low_ = false;
+  std::atomic<bool> checking_ = false;
   mutable absl::Mutex mutex_;
   Deficit lack_ ABSL_GUARDED_BY(mutex_);
   DiskUsage usage_{*options_.env, options_.paths};

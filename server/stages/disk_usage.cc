@@ -1,6 +1,9 @@
 #include "server/stages/disk_usage.h"
 
+#include <optional>
 #include <vector>
+
+#include "base/log/log.h"
 
 namespace kvorum::server {
 
@@ -23,25 +26,43 @@ DiskUsage::Deps DiskUsage::Used() const {
   return used;
 }
 
-DiskUsage::Deps DiskUsage::Free() const {
+void DiskUsage::MeasureFree() {
   Deps free;
+  Deps inodes;
+  std::string exhausted;  // A directory whose file system has run out of inodes.
   const auto measure = [&](const std::string& part, const std::string& dir) {
     const StatusOr<uint64_t> bytes = env_.FreeBytes(dir);
     if (bytes.ok() && *bytes < Env::kUnlimitedBytes) free[part] = *bytes;
+    const std::optional<uint64_t> files = env_.FreeInodes(dir).value_or(std::nullopt);
+    if (files) inodes[part] = *files;
+    if (files && *files < kInodesExhausted && exhausted.empty()) exhausted = dir;
   };
   measure("data", paths_.member);
   measure("wal", paths_.wal);
   if (!OnSameFileSystem(env_, paths_.snap, paths_.member)) measure("snap", paths_.snap);
-  return free;
+  const bool was_exhausted = out_of_inodes_.exchange(!exhausted.empty());
+  if (!exhausted.empty() && !was_exhausted) {
+    LOG_ERROR("the file system has run out of inodes; writes fail once they need a new file",
+              {"directory", exhausted});
+  } else if (exhausted.empty() && was_exhausted) {
+    LOG_INFO("the file system has free inodes again");
+  }
+  absl::MutexLock lock(&mutex_);
+  free_ = std::move(free);
+  free_inodes_ = std::move(inodes);
 }
 
 TimePoint DiskUsage::Step(TimePoint now) {
+  MeasureFree();
   Deps used = Used();
-  Deps free = Free();
   absl::MutexLock lock(&mutex_);
   used_ = std::move(used);
-  free_ = std::move(free);
   return now + kInterval;
+}
+
+std::map<std::string, uint64_t> DiskUsage::free_inodes() const {
+  absl::MutexLock lock(&mutex_);
+  return free_inodes_;
 }
 
 std::map<std::string, uint64_t> DiskUsage::free_bytes() const {
@@ -62,6 +83,11 @@ void DiskUsage::Collect(metrics::Samples* samples) const {
         "kvorum_disk_free_bytes",
         "Bytes of free disk space on the file systems of the data directory and the WAL.",
         static_cast<double>(bytes), {{"part", part}});
+  }
+  for (const auto& [part, inodes] : free_inodes_) {
+    samples->AddGauge("kvorum_disk_free_inodes",
+                      "Free inodes on the file systems of the data directory and the WAL.",
+                      static_cast<double>(inodes), {{"part", part}});
   }
 }
 

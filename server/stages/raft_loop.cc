@@ -169,10 +169,7 @@ bool RaftLoop::Advance(std::vector<Event> events, TimePoint now, bool ticked) {
   const bool applied = CheckApplied();
   if (events.empty() && !ticked && !applied && !node_.HasReady()) return false;
   for (Event& event : events) std::visit([this](auto& e) { Handle(e); }, event);
-  if (ticked) {
-    disk_stall_.Tick(node_);  // After the events, which report completed writes.
-    disk_full_.Tick(node_, output_.disk_full());
-  }
+  if (ticked) CheckDisks();  // After the events, which report completed writes.
   CampaignIfSoleVoter();
   fence_.Enforce(node_);       // After the disk policies, which may allow campaigns.
   held_.GiveUpDeposed(node_);  // After the events, because one may have deposed this leader.
@@ -221,6 +218,16 @@ bool RaftLoop::TickIfDue(TimePoint now) {
   return true;
 }
 
+void RaftLoop::CheckDisks() {
+  if (const Conditions* const conditions = deps_.conditions) {
+    wal_stalled_ = conditions->Has(ConditionType::kDiskStalled, "wal");
+    backend_stalled_ = !wal_stalled_ && conditions->HasAny(ConditionType::kDiskStalled);
+  }
+  disk_stall_.Tick(node_, wal_stalled_);
+  disk_full_.Tick(node_, output_.disk_full());
+  backend_stall_.Tick(node_, backend_stalled_);
+}
+
 // A single voter campaigns immediately instead of waiting for an election timeout.
 void RaftLoop::CampaignIfSoleVoter() {
   if (node_.leader() != raft::kNone || node_.role() != raft::Role::kFollower) return;
@@ -233,14 +240,19 @@ void RaftLoop::CampaignIfSoleVoter() {
 // Returns false if the message should be dropped, which Raft treats like network loss.
 bool RaftLoop::Takes(const raft::Message& message) const {
   // A member that cannot apply entries declines a leadership transfer.
-  if (message.type == raft::MessageType::kTimeoutNow) return !output_.disk_full();
-  if (message.type != raft::MessageType::kApp || message.entries.empty()) return true;
+  if (message.type == raft::MessageType::kTimeoutNow) {
+    return !output_.disk_full() && !backend_stalled_;
+  }
+  return message.type != raft::MessageType::kApp || message.entries.empty() || !LogIsOverLimit();
+}
+
+bool RaftLoop::LogIsOverLimit() const {
   // The leader's flow control counts acknowledged entries, not applied ones, so limit the memory
   // here. Do so only while there are entries to apply: otherwise this member may need the next
   // append to learn the commit index.
   const LogBounds& bounds = options_.log_bounds;
-  return !ApplyIsBehind() ||
-         storage_.memory_bytes() <= bounds.memory_bytes + bounds.uncommitted_bytes;
+  return ApplyIsBehind() &&
+         storage_.memory_bytes() > bounds.memory_bytes + bounds.uncommitted_bytes;
 }
 
 void RaftLoop::Handle(Received& received) {
@@ -261,6 +273,7 @@ void RaftLoop::Handle(Received& received) {
 void RaftLoop::Handle(WalStage::Durable& durable) {
   FAILPOINT(raftAfterSave);
   disk_stall_.Finished(durable.acks.size());
+  if (!durable.committed.empty()) disk_stall_.CommitSyncFinished();
   if (!durable.committed.empty()) output_.apply(std::move(durable.committed));
   for (raft::SnapshotPtr& snapshot : durable.snapshots) output_.install(std::move(snapshot));
   if (!durable.snapshots.empty()) FAILPOINT(raftBeforeApplySnap);
@@ -415,6 +428,7 @@ void RaftLoop::HandOutCommitted(std::vector<LogEntry> entries) {
   // A membership change waits until its commit index is durable, or a power loss would bring back
   // the former members and their quorum. Raft delivers no later entries meanwhile (rules 6 and 7).
   FlushDeferred();
+  disk_stall_.CommitSyncBegun();
   output_.append({.committed = std::move(entries)});
 }
 
@@ -438,6 +452,13 @@ void RaftLoop::TrimLog(Index applied) {
 }
 
 void RaftLoop::Send(std::vector<raft::Message> messages) {
+  // A follower that cannot acknowledge entries must not count towards the leader's quorum check, or
+  // a leader that can commit nothing would appear healthy. etcd's followers fall silent too.
+  if (wal_stalled_ || (backend_stalled_ && LogIsOverLimit())) {
+    std::erase_if(messages, [](const raft::Message& message) {
+      return message.type == raft::MessageType::kHeartbeatResp;
+    });
+  }
   for (const raft::Message& message : messages) {
     if (message.type == raft::MessageType::kSnap) ++snapshots_under_way_;
   }

@@ -29,6 +29,7 @@
 #include "base/clock.h"
 #include "base/threads/bounded_queue.h"
 #include "raft/raft.h"
+#include "server/conditions.h"
 #include "server/stages/disk_health.h"
 #include "server/stages/held_proposals.h"
 #include "server/stages/log_retention.h"
@@ -69,6 +70,7 @@ class RaftLoop : public Stage {
     WaitList* wait_list = nullptr;
     ReadIndexQueue* read_index = nullptr;
     RequestIdGenerator* request_ids = nullptr;
+    const Conditions* conditions = nullptr;  // Optional. The loop reacts to kDiskStalled.
   };
   // These callbacks run on the thread that steps the loop and must not block.
   struct Output {
@@ -166,6 +168,7 @@ class RaftLoop : public Stage {
   void Handle(ConfChangeProposal& proposal) { held_.Hold(std::move(proposal)); }
   void Handle(Received& received);
   bool Takes(const raft::Message& message) const;
+  bool LogIsOverLimit() const;
   void Handle(Work& work) { work(node_); }
   void Handle(ReadsWaiting&) {}
   void Handle(WalStage::Durable& durable);
@@ -177,6 +180,7 @@ class RaftLoop : public Stage {
 
   void FlushDeferred();
   bool TickIfDue(TimePoint now);
+  void CheckDisks();
   void CampaignIfSoleVoter();
   bool AwaitsLeader() const;
   bool MayPropose() const;
@@ -213,6 +217,10 @@ class RaftLoop : public Stage {
   WalStage::Append deferred_;
   DiskStall disk_stall_;
   DiskFullStepDown disk_full_;
+  BackendStallStepDown backend_stall_{options_.election_timeout_ticks};
+  // The health monitor's verdicts, as of the last tick.
+  bool wal_stalled_ = false;
+  bool backend_stalled_ = false;
   int snapshots_under_way_ = 0;
   TimePoint keep_log_until_;
   bool retry_reads_ = false;

@@ -80,7 +80,12 @@ void WalStage::YieldSpareBytes() {
 
 bool WalStage::Step(Wait wait) {
   const TimePoint wake_at = waiting_.empty() ? TimePoint::max() : retry_at_;
-  std::vector<Task> tasks = wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll();
+  const bool worked = Work(wait == Wait::kYes ? inbox_.PopAll(wake_at) : inbox_.TryPopAll());
+  activity_.End();
+  return worked;
+}
+
+bool WalStage::Work(std::vector<Task> tasks) {
   const bool news = !tasks.empty();
   if (abandoned_) return false;
   if (yield_wanted_.exchange(false)) ReleaseSpareSegment();
@@ -102,13 +107,16 @@ bool WalStage::Step(Wait wait) {
     return news;
   }
   ReportSpace(absl::OkStatus());
+  activity_.Begin();
   PrepareNextSegment();
+  activity_.Begin();
   OrDie(wal_->WriteZerosAhead(), "failed to write the WAL");
   PublishFreeBytes();
   return true;
 }
 
 bool WalStage::Take(Task& task, Durable* done) {
+  activity_.Begin();
   if (abandoned_ || !EnsureSpaceFor(task)) return false;
   if (Append* const append = std::get_if<Append>(&task)) {
     Write(std::move(*append), done);
@@ -149,6 +157,7 @@ void WalStage::ReportSpace(const Status& status) {
 }
 
 void WalStage::ReleaseSpareSegment() {
+  activity_.Begin();
   // On a copy-on-write file system even a removal can fail for lack of space.
   if (const Status removed = wal_->DiscardNext(); !absl::IsResourceExhausted(removed)) {
     OrDie(removed, "failed to remove a preallocated WAL segment");
@@ -164,7 +173,9 @@ bool WalStage::WaitForSpace(const Status& error) {
     return true;
   }
   ReportSpace(error);
+  activity_.End();
   abandoned_ = stopping_.WaitFor(kFreeSpaceRetryInterval);
+  activity_.Begin();
   if (abandoned_) LOG_WARN("stopping with unacknowledged WAL writes because the disk is full");
   return !abandoned_;
 }
@@ -251,7 +262,11 @@ void WalStage::Write(Append append, Durable* done) {
 
 void WalStage::Finish(Durable* done) {
   const bool has_committed = !done->committed.empty();
-  const Status written = wal_->must_sync() || has_committed ? wal_->Sync() : wal_->Write();
+  activity_.Begin();
+  const bool sync = wal_->must_sync() || has_committed;
+  const Status written = sync ? wal_->Sync() : wal_->Write();
+  if (sync) activity_.OnWritten();
+  activity_.End();  // on_durable may apply entries inline.
   if (!CheckWrite(written, "failed to sync the WAL")) return;
   if (unsynced_ != Index(0)) {
     timeline_->OnSynced(std::exchange(unsynced_, Index(0)), unsynced_since_, clock_.Now());
@@ -268,10 +283,13 @@ void WalStage::Save(const LocalSnapshot& own) {
   // Replay ignores snapshot records above the last commit index in the WAL, and the write that
   // advanced that index may not have reached it.
   if (hard_state_.commit < index) {
+    activity_.Begin();
     hard_state_.commit = index;
     if (!CheckWrite(wal_->Append(hard_state_, {}), "failed to write the WAL")) return;
   }
+  activity_.Begin();
   const Status saved = snapshotter_.SaveSnap(own.snapshot);
+  activity_.Begin();
   if (absl::IsResourceExhausted(saved)) return;  // Keep the WAL until the next snapshot.
   OrDie(saved, "failed to save snapshot");
   const Status recorded = wal_->SaveSnapshot(

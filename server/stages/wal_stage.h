@@ -31,6 +31,7 @@
 #include "base/threads/bounded_queue.h"
 #include "base/threads/notification.h"
 #include "raft/raft.h"
+#include "server/io_activity.h"
 #include "server/stages/stage.h"
 #include "server/wait/log_timeline.h"
 #include "wal/snap/snapshotter.h"
@@ -96,6 +97,10 @@ class WalStage : public Stage {
   uint64_t spare_bytes() const { return spare_bytes_.load(std::memory_order_relaxed); }
   // Returns true if WAL writes need free disk space despite preallocation. Any thread.
   bool writes_need_space() const { return writes_need_space_.load(std::memory_order_relaxed); }
+  // Covers the time in which the stage waits for the disk, but not for free space. Any thread.
+  const IoActivity& activity() const { return activity_; }
+  // Returns true while the stage waits for free space. Any thread.
+  bool waits_for_space() const { return waits_for_space_.load(); }
   // Makes the stage release the spare segment for other users of the disk. Thread-safe.
   void YieldSpareBytes();
 
@@ -111,6 +116,8 @@ class WalStage : public Stage {
  private:
   using Task = std::variant<Append, LocalSnapshot>;
 
+  // Executes the tasks that fit on the disk. Returns the result of Step.
+  bool Work(std::vector<Task> tasks);
   // Executes `task`. Returns false, without executing it, if there is not enough disk space.
   bool Take(Task& task, Durable* done);
   // Reserves WAL space for `task`, and writes the `.snap` file of a received snapshot.
@@ -148,6 +155,7 @@ class WalStage : public Stage {
   bool abandoned_ = false;  // See StopWaitingForSpace().
 
   Notification stopping_;
+  IoActivity activity_;
   std::atomic<bool> writes_need_space_ = false;
   std::atomic<bool> waits_for_space_ = false;
   std::atomic<bool> yield_wanted_ = false;

@@ -35,6 +35,72 @@ tests:
             exp_annotations:
               summary: kvorum-b has lost quorum and cannot accept writes
               description: "Reachable members: 0. Start the others, or see docs/replace-member.md."
+  - name: each condition has its alert, and only a strict audit log blocks writes
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="directory_lost"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="disk_stalled"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="disk_failing"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="state_diverged"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="duplicate_member"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="audit_failing"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="state_diverged"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="b", condition="audit_failing"}', values: 0x4 1x9}
+      - {series: 'kvorum_audit_strict{job="etcd", instance="a"}', values: 0x14}
+      - {series: 'kvorum_audit_strict{job="etcd", instance="b"}', values: 1x14}
+      - {series: 'kvorum_disk_free_inodes{job="etcd", instance="a", part="data"}', values: 5000x4 0x9}
+      - {series: 'etcd_debugging_server_alarms{job="etcd", instance="a", server_id="a1", alarm_type="CORRUPT"}', values: 0x4 1x9}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="kvorumDirectoryLost", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumDiskStalled", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumDiskFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumStateDiverged"}', value: 1}
+          - {labels: '{alertname="kvorumDuplicateMember"}', value: 1}
+          - {labels: '{alertname="kvorumAuditFailing", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumAuditFailing", instance="b"}', value: 1}
+          - {labels: '{alertname="kvorumAuditBlockingWrites", instance="b"}', value: 1}
+          - {labels: '{alertname="kvorumInodesLow", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumInodesExhausted", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumAlarmActive"}', value: 1}
+  - name: a restart and a replacement in a busy cluster raise nothing
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_peer_unreachable{job="etcd", instance="a", server_id="b2"}', values: 0 1x6 0x12}
+      - {series: 'etcd_server_id{job="etcd", instance="b", server_id="b2"}', values: 1 stale _x6 1x12}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 3x2 2x6 3x10}
+      - {series: 'etcd_server_proposals_committed_total{job="etcd", instance="a"}', values: 1000000+1000000x20}
+      - {series: 'etcd_server_proposals_applied_total{job="etcd", instance="c"}', values: 500000+1000000x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+  - name: a broken link, two voters and a member that applies nothing
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_peer_unreachable{job="etcd", instance="a", server_id="b2"}', values: 1x20}
+      - {series: 'etcd_server_id{job="etcd", instance="b", server_id="b2"}', values: 1x20}
+      - {series: 'kvorum_cluster_voters{job="etcd", instance="a"}', values: 2x20}
+      - {series: 'etcd_server_proposals_committed_total{job="etcd", instance="a"}', values: 0+10x20}
+      - {series: 'etcd_server_proposals_applied_total{job="etcd", instance="b"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="kvorumPeerLinkDown", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumTwoVoters"}', value: 1}
+          - {labels: '{alertname="kvorumMemberLagging", instance="b"}', value: 1}
   - name: quota and leader
     interval: 1m
     input_series:

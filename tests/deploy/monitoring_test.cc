@@ -4,14 +4,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <regex>
 #include <set>
 #include <sstream>
 
 #include <nlohmann/json.hpp>
 
+#include "server/conditions.h"
 #include "server/flags/yaml.h"
 #include "tests/e2e/cluster.h"
 
@@ -74,7 +77,11 @@ TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   Cluster cluster({.dir = dir.path(),
                    .extra_args = {"--metrics=extensive", "--peer-auto-tls", "--auto-join",
                                   "--prefix-quota=/a/=1MB", "--backup-url=file://" + backup},
-                   .peer_scheme = "https"});
+                   .peer_scheme = "https",
+                   .member_args = [&dir](size_t i) {
+                     return std::vector<std::string>{"--audit-log=" + dir.path() + "/audit" +
+                                                     std::to_string(i)};
+                   }});
   cluster.Start();
   EXPECT_EQ(cluster.Etcdctl(0, {"put", "a", "1"}).exit_code, 0);
   std::vector<std::string> queries = AlertQueries();
@@ -86,6 +93,7 @@ TEST(MonitoringTest, ClusterExportsTheMetricsOfAlertsAndPanels) {
   do {
     missing = Missing(queries,
                       RunCommand({"curl", "-s", "http://" + cluster.endpoint(0) + "/metrics"}).out);
+    missing.erase("etcd_debugging_server_alarms");  // As in etcd, the first alarm creates it.
   } while (!missing.empty() && std::chrono::steady_clock::now() < end);
   EXPECT_THAT(missing, IsEmpty());
 }
@@ -117,6 +125,95 @@ TEST(MonitoringTest, TheDocsListEveryAlertWithItsThresholdAndDuration) {
                    rule.at("for").get<std::string>());
   }
   EXPECT_EQ(documented, defined);
+}
+
+// Returns the first group of each match of `pattern`.
+std::vector<std::string> AllMatches(const std::string& text, const std::string& pattern) {
+  const std::regex expression(pattern);
+  return {std::sregex_token_iterator(text.begin(), text.end(), expression, 1),
+          std::sregex_token_iterator()};
+}
+
+// A row of the table of conditions in docs/health.md.
+struct HealthRow {
+  std::vector<std::string> findings;
+  std::vector<std::string> metrics;
+  std::vector<std::string> alerts;
+  std::string unready;
+};
+
+std::vector<HealthRow> HealthRows() {
+  std::vector<HealthRow> rows;
+  std::istringstream page(ReadDocsPage("health.md"));
+  for (std::string line; std::getline(page, line);) {
+    const std::vector<std::string> cells = AllMatches(line, R"(\| ([^|]+) )");
+    if (cells.size() != 5 || !cells[1].starts_with('`')) continue;
+    const std::string code = "`([^`]+)`";
+    rows.push_back({AllMatches(cells[1], code), AllMatches(cells[2], code),
+                    AllMatches(cells[3], code), cells[4]});
+  }
+  return rows;
+}
+
+TEST(MonitoringTest, TheDefinitionOfHealthNamesAlertsThatUseItsMetrics) {
+  const auto yaml = server::flags::ParseYaml(ReadMonitoring("alerts.yaml"));
+  ASSERT_TRUE(yaml.ok());
+  std::map<std::string, std::string> queries;
+  for (const auto& rule : yaml->json.at("groups").at(0).at("rules")) {
+    queries[rule.at("alert").get<std::string>()] = rule.at("expr").get<std::string>();
+  }
+  for (const HealthRow& row : HealthRows()) {
+    ASSERT_THAT(row.alerts, ::testing::Not(IsEmpty()));
+    EXPECT_TRUE(std::ranges::any_of(row.metrics, [&](const std::string& metric) {
+      return queries[row.alerts.front()].find(metric) != std::string::npos;
+    })) << row.alerts.front();
+    for (const std::string& alert : row.alerts) EXPECT_NE(queries[alert], "") << alert;
+  }
+}
+
+TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryFinding) {
+  // These are notices, or compare endpoints and settings, which no single member can observe.
+  std::set<std::string> listed = {"backup-partial",
+                                  "backup-timelines-differ",
+                                  "certificate-not-yet-valid",
+                                  "different-cluster",
+                                  "downgrade",
+                                  "endpoint-failed",
+                                  "fragmented",
+                                  "learner",
+                                  "member-error",
+                                  "member-incomplete",
+                                  "members-unknown",
+                                  "mixed-versions",
+                                  "quota-differs",
+                                  "removed-member"};
+  for (const HealthRow& row : HealthRows()) listed.insert(row.findings.begin(), row.findings.end());
+  std::set<std::string> defined;
+  for (const auto& entry : std::filesystem::directory_iterator(KVORUM_SOURCE_DIR "/diagnosis")) {
+    std::ifstream source(entry.path());
+    for (std::string line; std::getline(source, line);) {
+      if (line.find(".code = ") == std::string::npos) continue;
+      for (const std::string& code : AllMatches(line, R"re("([a-z-]+)")re")) defined.insert(code);
+    }
+  }
+  EXPECT_EQ(listed, defined);
+  const std::string reference = ReadDocsPage("kvorumctl.md");
+  for (const std::string& code : defined) {
+    EXPECT_NE(reference.find("`" + code + "`"), std::string::npos) << code;
+  }
+}
+
+TEST(MonitoringTest, TheDefinitionOfHealthCoversEveryConditionAndItsProbe) {
+  const std::vector<HealthRow> rows = HealthRows();
+  for (const server::ConditionType type : server::kConditionTypes) {
+    const std::string name = server::ConditionName(type);
+    const auto row = std::ranges::find_if(rows, [&](const HealthRow& candidate) {
+      return candidate.metrics.front().find(name) != std::string::npos;
+    });
+    ASSERT_NE(row, rows.end()) << name;
+    EXPECT_EQ(row->unready, std::ranges::count(server::kUnreadyConditions, type) > 0 ? "yes" : "no")
+        << name;
+  }
 }
 
 TEST(MonitoringTest, DocsDoNotDuplicateAlertRules) {

@@ -142,6 +142,66 @@ TEST_F(DiagnosisTest, UnstartedMembersCountTowardsTheQuorumUnlessTheyAreLearners
   EXPECT_EQ(Codes(), "member-unstarted!");
 }
 
+TEST_F(DiagnosisTest, TwoVotersAreAWarningEvenWithALearner) {
+  view_.members[2].is_learner = true;
+  EXPECT_EQ(Codes(), "even-voters! learner");
+  view_ = HealthyView(4);
+  EXPECT_EQ(Codes(), "even-voters");
+}
+
+TEST_F(DiagnosisTest, MembersWithDiskFaultsDoNotCountTowardsTheQuorum) {
+  const Condition stall = {.type = "disk_stalled", .detail = "A write to `x` is blocked."};
+  state(1).conditions = {stall, stall};
+  state(1).read_error = "timeout";
+  ASSERT_EQ(Codes(), "disk-stalled!! quorum-at-risk!");
+  EXPECT_EQ(findings_[0].summary, "A disk of member m2 has stalled. A write to 'x' is blocked.");
+  state(2).conditions = {{.type = "directory_lost"}};
+  ASSERT_EQ(Codes(), "disk-stalled!! directory-lost!! no-quorum!!");
+  EXPECT_THAT(findings_[2].remedy, Not(HasSubstr("backup")));
+}
+
+TEST_F(DiagnosisTest, AFaultThatSeveralMembersReportIsOneFinding) {
+  for (size_t i = 0; i < 3; ++i) {
+    state(i).conditions = {
+        {.type = "state_diverged", .members = {MemberId(0xa3)}, .detail = std::to_string(i)},
+        {.type = "duplicate_member", .members = {MemberId(0xa2)}}};
+  }
+  ASSERT_EQ(Codes(), "state-diverged!! duplicate-member!!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("member m3 differs"));
+  for (size_t i = 0; i < 3; ++i) state(i).conditions = {{.type = "state_diverged"}};
+  ASSERT_EQ(Codes(), "state-diverged!!");
+  EXPECT_THAT(findings_[0].members, ::testing::IsEmpty());
+}
+
+TEST_F(DiagnosisTest, AuditFailuresAreCriticalInStrictModeAndUnknownConditionsAreShown) {
+  state(0).conditions = state(1).conditions = {{.type = "audit_failing"}};
+  state(1).audit_strict = true;
+  state(2).conditions = {{.type = "disk_failing"}, {.type = "of_a_later_release"}};
+  EXPECT_EQ(Codes(), "audit-failing!! disk-failing!! audit-failing! member-error!");
+}
+
+TEST_F(DiagnosisTest, ALinkIsBlamedOnlyIfBothEndsHaveBeenRunning) {
+  state(1).conditions = {{.type = "peer_unreachable", .members = {MemberId(0xa3)}}};
+  EXPECT_EQ(Codes(), "link-down!");
+  state(2).conditions = {{.type = "peer_unreachable", .members = {MemberId(0xa2)}}};
+  EXPECT_EQ(Codes(), "link-down!");
+  state(2).uptime_milliseconds = 500;
+  EXPECT_EQ(Codes(), "");
+  MakeUnreachable(&view_.members[2]);
+  EXPECT_EQ(Codes(), "member-unreachable! quorum-at-risk!");
+}
+
+TEST_F(DiagnosisTest, InodesAndPrefixQuotas) {
+  state(0).disk_free_inodes = {{"data", 1000}};
+  state(0).prefix_quotas = {{.prefix = "/a/", .used_bytes = 90, .limit_bytes = 100}};
+  EXPECT_EQ(Codes(), "");
+  state(1).disk_free_inodes = {{"data", 5000}, {"wal", 999}};
+  state(2).disk_free_inodes = {{"data", 15}};
+  state(1).prefix_quotas =
+      state(2).prefix_quotas = {{.prefix = "/a/", .used_bytes = 91, .limit_bytes = 100}};
+  EXPECT_EQ(Codes(), "inodes-exhausted!! inodes-low! prefix-quota-low!");
+}
+
 TEST_F(DiagnosisTest, LearnerNeedsNoAttention) {
   view_ = HealthyView(4);
   view_.members[3].is_learner = true;

@@ -66,6 +66,15 @@ kvorum_test(restore_crash_test PROGRAM disk_tests
   TIMEOUT 1200)
 target_compile_definitions(disk_tests PRIVATE KVORUMUTL="$<TARGET_FILE:kvorumutl>")
 add_dependencies(disk_tests kvorumutl)
+kvorum_test(e2e_health_test
+  SOURCES frozen_disk.cc health_test.cc
+  DEPS kvorum_e2e_crash GTest::gmock nlohmann_json::nlohmann_json
+  LABELS e2e
+  TIMEOUT 1200)
+target_compile_definitions(e2e_health_test PRIVATE
+  KVORUMCTL_PROGRAM="$<TARGET_FILE:kvorumctl>"
+  STALLED_DISK_LIBRARY="$<TARGET_FILE:stalled_disk>")
+add_dependencies(e2e_health_test kvorumctl stalled_disk)
 if(KVORUM_FAILPOINTS)
   kvorum_test(failpoint_crash_test
     SOURCES failpoint_crash_test.cc

@@ -21,6 +21,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     corruption/periodic_checker_test.cc
     fatal_test.cc
     go_sort_test.cc
+    health/checks_test.cc
     jobs/auto_compactor_test.cc
     jobs/version_monitor_test.cc
     member_test.cc

@@ -114,6 +114,7 @@ const std::map<std::string_view, std::vector<std::string_view>>& SubfolderOrders
         "server/discovery",
         "server/stages",
         "server/audit",
+        "server/health",
         "server/calls",
         "server/jobs",
         "server/corruption",

@@ -164,6 +164,28 @@ TEST_F(FrontEndSocketTest, Probes) {
   EXPECT_EQ(Body(Http("GET /livez")), "ok\n");
 }
 
+TEST_F(FrontEndSocketTest, OnlyDiskConditionsFailReadinessAndNoneFailsLiveness) {
+  for (const server::ConditionType type : server::kConditionTypes) {
+    const std::string name = server::ConditionName(type);
+    const bool unready = name == "directory_lost" || name == "disk_stalled";
+    server_.faults.Raise({.type = type, .subject = "wal"});
+    for (const std::string path : {"/readyz", "/health"}) {
+      EXPECT_EQ(Http("GET " + path).substr(9, 3), unready ? "503" : "200") << name;
+      EXPECT_EQ(Http("GET " + path + "?exclude=" + name).substr(9, 3), "200") << name;
+    }
+    EXPECT_EQ(Http("GET /readyz/" + name).substr(9, 3), unready ? "503" : "404") << name;
+    EXPECT_EQ(Http("GET /livez").substr(9, 3), "200") << name;
+    EXPECT_EQ(Http("GET /health?serializable=true").substr(9, 3), "200") << name;
+    server_.faults.Clear(type, "wal");
+  }
+  EXPECT_EQ(Body(Http("GET /readyz/disk_stalled?verbose")), "[+]disk_stalled ok\nok\n");
+  server_.faults.Raise({.type = server::ConditionType::kDiskStalled, .subject = "wal"});
+  EXPECT_EQ(Body(Http("GET /readyz")),
+            "[-]disk_stalled failed: affects wal\n[+]data_corruption ok\n[+]serializable_read ok\n"
+            "[+]non_learner ok\n\n");
+  EXPECT_EQ(Body(Http("GET /health")), "{\"health\":\"false\",\"reason\":\"DISK STALLED\"}\n");
+}
+
 TEST_F(FrontEndSocketTest, UnknownPathsAndMethods) {
   EXPECT_EQ(Http("GET /nothing").substr(0, 12), "HTTP/1.1 404");
   EXPECT_EQ(Body(Http("GET /nothing")), "404 page not found\n");

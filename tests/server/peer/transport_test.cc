@@ -173,6 +173,19 @@ TEST(TransportTest, AMessageThatCannotBePostedIsReported) {
   EXPECT_EQ(one.handler.process_ended_count(MemberId(2)), 0u) << "it was never connected";
 }
 
+// Otherwise one failed request would make a working link look broken until its next reconnect.
+TEST(TransportTest, StreamTrafficReactivatesAPeerAfterAFailedRequest) {
+  TestMember one(1);
+  TestMember two(2);
+  one.Meet(two);
+  AwaitStreams(one, two);
+  one.transport->SendSnapshot(SnapshotFor(one, two, 1), std::make_unique<FakeSource>(100, 50));
+  EXPECT_FALSE(one.handler.AwaitSnapshotSent(two.id));
+  two.Send(MessageType::kHeartbeat, one, 1);
+  one.handler.AwaitMessages(1);
+  one.AwaitActive(two);
+}
+
 // A stream of the peer that listens there, which the member under test has dialed.
 std::unique_ptr<RawConnection> AcceptStream(RawListener& listener) {
   auto stream = listener.Accept();

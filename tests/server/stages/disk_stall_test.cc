@@ -110,6 +110,12 @@ class DiskStallTest : public ::testing::Test {
     ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->LeaderBut(first_) != kNobody; }));
     EXPECT_LE(cluster_->clock.Now() - begin, time);
   }
+  // Sets the verdict of the health monitor, which does not run on a stepped member.
+  void ReportStall(size_t i, const std::string& part, bool stalled = true) {
+    auto& conditions = const_cast<Conditions&>(cluster_->at(i).conditions());
+    if (!stalled) return conditions.Clear(ConditionType::kDiskStalled, part);
+    conditions.Raise({.type = ConditionType::kDiskStalled, .subject = part});
+  }
   void ExpectSameEverywhere() {
     for (size_t i = 0; i < cluster_->nodes.size(); ++i) {
       EXPECT_EQ(cluster_->Get(i, "before"), "1") << "member " << i;
@@ -199,6 +205,73 @@ TEST_F(DiskStallTest, LeaderStaysIfNothingWaitsForItsDisk) {
   cluster_->RepairDisk(first_);
   EXPECT_EQ(cluster_->Put(first_, "after", "1"), Error::kOk);
   EXPECT_EQ(cluster_->at(first_).term(), term);
+}
+
+// The followers apply the removal, so the leader's former quorum of three needs its own disk.
+TEST_F(DiskStallTest, StallOnTheCommitIndexOfAMembershipChangeMovesTheLeadership) {
+  Open(4);
+  cluster_->StepFor(std::chrono::seconds(6));  // A removal requires established connections.
+  const size_t removed = Other(3);
+  const Index before = cluster_->at(first_).raft_node().last_index();
+  // Withholds the followers' acknowledgements until the leader has synced the entry.
+  lost_ = raft::MessageType::kAppResp;
+  TestCall call;
+  cluster_->at(first_).ChangeMember(
+      {.kind = MemberChange::Kind::kRemove, .id = cluster_->IdOf(removed)}, TimePoint::max(),
+      &call);
+  ASSERT_TRUE(cluster_->StepUntil(
+      [&] { return cluster_->at(first_).raft_node().stable_index() > before; }));
+  cluster_->StallDisk(first_);
+  lost_.reset();
+  ASSERT_TRUE(cluster_->StepUntil([&] { return cluster_->at(Other(1)).member_count() == 3; }));
+  cluster_->Crash(removed);
+  ExpectTakeoverWithin(5 * ElectionTimeout());
+  EXPECT_EQ(cluster_->Put(Other(1), "during", "1"), Error::kOk);
+  cluster_->RepairDisk(first_);
+  EXPECT_TRUE(cluster_->StepUntil([&] { return call.done(); }));
+  EXPECT_EQ(cluster_->Get(first_, "during"), "1");
+}
+
+TEST_F(DiskStallTest, LeaderWithAStalledBackendTransfersToAVoterWithoutOne) {
+  Open(3);
+  ReportStall(first_, "data");
+  ReportStall(Other(1), "data");
+  ExpectTakeoverWithin(3 * ElectionTimeout());
+  EXPECT_EQ(cluster_->LeaderBut(first_), Other(2));
+}
+
+TEST_F(DiskStallTest, WritesContinueBetweenOffersIfEveryBackendHasStalled) {
+  Open(3);
+  for (size_t i = 0; i < 3; ++i) ReportStall(i, "data");
+  cluster_->StepFor(4 * ElectionTimeout());
+  ASSERT_EQ(cluster_->leader(), first_);
+  const auto put = cluster_->StartPut(first_, "during", "1");
+  cluster_->StepFor(ElectionTimeout() / 4);
+  EXPECT_TRUE(put->done());
+  ReportStall(Other(1), "data", /*stalled=*/false);
+  ExpectTakeoverWithin((BackendStallStepDown::kPauseTimeouts + 3) * ElectionTimeout());
+}
+
+TEST_F(DiskStallTest, IdleLeaderTransfersLeadershipAfterAConfirmedStall) {
+  Open(3);
+  cluster_->StallDisk(first_);
+  ReportStall(first_, "wal");
+  ExpectTakeoverWithin(ElectionTimeout());
+}
+
+TEST_F(DiskStallTest, LeaderOfTwoStalledFollowersLosesItsQuorum) {
+  Open(3);
+  ReportStall(Other(1), "wal");
+  cluster_->StepFor(5 * ElectionTimeout());
+  EXPECT_EQ(cluster_->leader(), first_);
+  ReportStall(Other(2), "wal");
+  cluster_->StallDisk(Other(1));
+  cluster_->StallDisk(Other(2));
+  cluster_->StepFor(3 * ElectionTimeout());
+  EXPECT_EQ(cluster_->leader(), kNobody);
+  ReportStall(Other(2), "wal", /*stalled=*/false);
+  cluster_->RepairDisk(Other(2));
+  EXPECT_EQ(cluster_->Put(first_, "after", "1"), Error::kOk);
 }
 
 // The other voter could not commit anything without this disk either.

@@ -1,0 +1,185 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "server/health/audit_check.h"
+#include "server/health/disk_probe.h"
+#include "server/health/health_monitor.h"
+#include "server/health/link_check.h"
+#include "server/health/stall_detector.h"
+#include "tests/testing/expect_ok.h"
+#include "tests/testing/fault_env.h"
+#include "tests/testing/manual_clock.h"
+
+namespace kvorum::server {
+namespace {
+
+class StallDetectorTest : public ::testing::Test {
+ protected:
+  static constexpr int kLimit = 8;
+
+  bool Sample() { return detector_.Sample(writer_.Read(), probe_.Read()); }
+  void ExpectNoStall(int samples) {
+    for (int i = 0; i < samples; ++i) ASSERT_FALSE(Sample()) << i;
+  }
+
+  IoActivity writer_;
+  IoActivity probe_;
+  StallDetector detector_{kLimit};
+};
+
+TEST_F(StallDetectorTest, ThreadsThatDoNotRunAreNoStall) { ExpectNoStall(100); }
+
+TEST_F(StallDetectorTest, TheProbeFindsAStallWithoutWrites) {
+  probe_.Begin();
+  ExpectNoStall(kLimit);
+  EXPECT_TRUE(Sample());
+  writer_.Begin();
+  writer_.End();
+  EXPECT_TRUE(Sample()) << "an operation that writes nothing is no progress";
+  writer_.Begin();
+  EXPECT_TRUE(Sample());
+  probe_.End();
+  writer_.End();
+  EXPECT_FALSE(Sample());
+}
+
+TEST_F(StallDetectorTest, ABlockedWriteIsAStallWhileTheProbeIsBlockedToo) {
+  writer_.Begin();
+  ExpectNoStall(3);
+  probe_.Begin();
+  ExpectNoStall(kLimit - 3);
+  EXPECT_TRUE(Sample());
+}
+
+TEST_F(StallDetectorTest, ASlowWriterThatStarvesTheProbeIsNoStall) {
+  probe_.Begin();
+  for (int i = 0; i < 20; ++i) {
+    writer_.OnWritten();
+    writer_.Begin();
+    ExpectNoStall(kLimit);
+  }
+}
+
+TEST_F(StallDetectorTest, AWorkingProbeExcusesTheWriterOnlyForAWhile) {
+  writer_.Begin();
+  for (int i = 0; i <= 2 * kLimit; ++i) {
+    probe_.Begin();
+    probe_.OnWritten();
+    probe_.End();
+    EXPECT_EQ(Sample(), i == 2 * kLimit) << i;
+  }
+}
+
+class DiskProbeTest : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_OK(env_.CreateDir("/d")); }
+  void Step(int times) {
+    for (int i = 0; i < times; ++i) probe_.Step();
+  }
+
+  FaultEnv env_;
+  IoActivity writer_;
+  DiskProbe probe_{env_, "/d", &writer_};
+};
+
+TEST_F(DiskProbeTest, SyncsOnlyWhileTheWriterIsIdleAndLeavesNoFile) {
+  Step(2);
+  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 2);
+  EXPECT_THAT(*env_.List("/d"), ::testing::IsEmpty());
+  EXPECT_FALSE(probe_.activity().busy());
+  writer_.OnWritten();
+  Step(1);
+  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 2);
+  Step(1);
+  EXPECT_EQ(env_.Calls(FaultEnv::Op::kSync), 3);
+}
+
+TEST_F(DiskProbeTest, ReportsRepeatedErrorsButNotAFullDisk) {
+  env_.FailFromNthCall(FaultEnv::Op::kSync, 1, absl::InternalError("I/O error"));
+  Step(DiskProbe::kErrorsToFail - 1);
+  EXPECT_OK(probe_.failure());
+  Step(1);
+  EXPECT_EQ(probe_.failure().message(), "I/O error");
+  env_.ClearFaults();
+  env_.FailFromNthCall(FaultEnv::Op::kWrite, 1, absl::ResourceExhaustedError("full"));
+  Step(10);
+  EXPECT_OK(probe_.failure());
+}
+
+// The drain of a stopping stage must end although every run takes longer than its interval.
+TEST(HealthMonitorTest, StopsOnASlowDisk) {
+  ManualClock clock;
+  FaultEnv env(clock);
+  const Config config;
+  Conditions conditions;
+  const IoActivity wal;
+  std::atomic<int> runs = 0;
+  HealthMonitor monitor({.config = &config,
+                         .env = &env,
+                         .clock = &clock,
+                         .conditions = &conditions,
+                         .wal = &wal,
+                         .measure_space = [&] {
+                           clock.Advance(2 * DiskProbe::kInterval);
+                           ++runs;
+                         }});
+  JobStage timers(clock);
+  monitor.Start(timers);
+  while (runs == 0) std::this_thread::yield();
+  monitor.Stop();
+}
+
+class LinkCheckTest : public ::testing::Test {
+ protected:
+  // Returns true if the link is reported after these samples.
+  bool Sample(int samples, bool up) {
+    for (int i = 0; i < samples; ++i) {
+      check_.Sample({{MemberId(0xb), up ? std::optional(TimePoint()) : std::nullopt}});
+    }
+    return conditions_.Has(ConditionType::kPeerUnreachable, "b");
+  }
+
+  Conditions conditions_;
+  LinkCheck check_{conditions_};
+};
+
+TEST_F(LinkCheckTest, ShortOutagesAreNotReported) {
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_FALSE(Sample(LinkCheck::kSamples - 1, false));
+    EXPECT_FALSE(Sample(LinkCheck::kSamples, true));
+  }
+}
+
+TEST_F(LinkCheckTest, AFlappingLinkIsReportedUntilItsMemberIsRemoved) {
+  EXPECT_FALSE(Sample(LinkCheck::kSamples - 1, false));
+  EXPECT_FALSE(Sample(1, true));
+  EXPECT_TRUE(Sample(1, false));
+  check_.Sample({});
+  EXPECT_FALSE(conditions_.HasAny(ConditionType::kPeerUnreachable));
+}
+
+TEST(AuditCheckTest, ANoSpaceErrorExpiresOnceSpaceIsFreeButOtherErrorsDoNot) {
+  Conditions conditions;
+  AuditCheck check(conditions, MemberId(1), "/audit/log");
+  const auto fails_after = [&](const AuditCheck::Observation& observed) {
+    for (int i = 0; i <= AuditCheck::kNoSpaceSamples; ++i) check.Sample(observed);
+    return conditions.HasAny(ConditionType::kAuditFailing);
+  };
+  const Status full = absl::ResourceExhaustedError("full");
+  constexpr uint64_t kPlenty = 1 << 30;
+  EXPECT_FALSE(fails_after({.free_bytes = kPlenty}));
+  EXPECT_TRUE(fails_after({.stalled = true, .free_bytes = kPlenty}));
+  EXPECT_TRUE(fails_after({.free_bytes = kPlenty, .error = full})) << "as with a quota";
+  EXPECT_TRUE(fails_after({.free_bytes = kPlenty, .out_of_inodes = true, .error = full}));
+  EXPECT_TRUE(fails_after({.free_bytes = 0}));
+  EXPECT_FALSE(fails_after({.free_bytes = kPlenty, .error = full, .failures = 1}));
+  check.Sample({.free_bytes = kPlenty, .error = full, .failures = 2});
+  EXPECT_TRUE(conditions.HasAny(ConditionType::kAuditFailing));
+  EXPECT_TRUE(
+      fails_after({.free_bytes = kPlenty, .error = absl::InternalError("EIO"), .failures = 3}));
+}
+
+}  // namespace
+}  // namespace kvorum::server
