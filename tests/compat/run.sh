@@ -8,6 +8,7 @@
 # and they go to `go test`, for instance -run TestHistory. A leading "-share I/N" runs the core of our
 # tests and one of N parts of the others. The binary under test is $KVORUM_BIN, default
 # build/release/kvorum.
+# "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
 # With COMPAT_SHORT=1 clusters are of kvorum alone, not mixed with the original as well, and etcd's tests
@@ -155,6 +156,9 @@ elif [[ ${1:-} == robustness ]]; then
   etcds_tests "${@:2}" robustness
 elif [[ ${1:-} == kubernetes ]]; then
   kubernetes_tests
+elif [[ ${1:-} == accidents ]]; then
+  ((EUID == 0)) || fail "the accident suite requires root"
+  go_tests -timeout 0 -run TestAccidents ./accidents -trials 300 "${@:2}"
 elif [[ ${1:-} == helm ]]; then
   helm_tests
 elif [[ ${1:-} == -share ]]; then

@@ -42,12 +42,13 @@ func New(t testing.TB, hosts int) *Network {
 	number := networks.Add(1)
 	n := &Network{t: t}
 	bridge := fmt.Sprintf("net%d", number)
+	subnet := fmt.Sprintf("10.%d.%d", 77+number/256, number%256)
 	ip(t, nil, "link add name "+bridge+" type bridge", "link set "+bridge+" up",
-		fmt.Sprintf("addr add 10.77.%d.254/24 dev %s", number, bridge))
+		fmt.Sprintf("addr add %s.254/24 dev %s", subnet, bridge))
 	t.Cleanup(func() { ip(t, nil, "link delete "+bridge) })
 	for i := range hosts {
 		h := &Host{
-			IP:     fmt.Sprintf("10.77.%d.%d", number, i+1),
+			IP:     fmt.Sprintf("%s.%d", subnet, i+1),
 			mac:    fmt.Sprintf("02:00:00:77:%02x:%02x", number%256, i+1),
 			holder: hold(t),
 		}

@@ -1,0 +1,72 @@
+package accidents
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// serverLog collects the output of all runs of a member. It is thread-safe.
+type serverLog struct {
+	mu       sync.Mutex
+	text     []byte
+	runStart int // The offset at which the output of the latest run begins.
+}
+
+func (l *serverLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.text = append(l.text, p...)
+	return len(p), nil
+}
+
+func (l *serverLog) beginRun() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.text = append(l.text, "---- start ----\n"...)
+	l.runStart = len(l.text)
+}
+
+// all returns the output of all runs.
+func (l *serverLog) all() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return string(l.text)
+}
+
+var errorLine = regexp.MustCompile(`(?m)^.*"level":"(error|fatal|panic)".*$`)
+
+// lastError returns the last error in the latest run, or "".
+func (l *serverLog) lastError() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	lines := errorLine.FindAll(l.text[l.runStart:], -1)
+	// A failed probe is logged as an error, but explains no exit.
+	lines = slices.DeleteFunc(lines, func(line []byte) bool { return bytes.Contains(line, []byte("Health check error")) })
+	if len(lines) == 0 {
+		return ""
+	}
+	return string(lines[len(lines)-1])
+}
+
+// saveLogs writes the server logs to files, and each member's last error to the test log.
+func (tr *trial) saveLogs(number int) {
+	dir := filepath.Join(outputDir, fmt.Sprint(number))
+	tr.must(os.MkdirAll(dir, 0o755))
+	for i, m := range slices.Concat(tr.members, tr.clones) {
+		name := m.name
+		if i >= tr.size {
+			name += "-clone"
+		}
+		tr.must(os.WriteFile(filepath.Join(dir, name+".log"), []byte(m.log.all()), 0o644))
+		if line := m.log.lastError(); line != "" {
+			tr.Logf("the last error of %s: %.600s", name, strings.TrimSpace(line))
+		}
+	}
+	tr.Logf("the server logs are in %s; repeat the trial with: ./dev compat accidents -first %d -trials 1", dir, number)
+}
