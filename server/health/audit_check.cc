@@ -27,7 +27,7 @@ void AuditCheck::Sample(const Observation& observed) {
     LOG_INFO("the disk of the audit log has recovered", {"path", path_});
     return conditions_.Clear(ConditionType::kAuditFailing);
   }
-  LOG_ERROR("the audit log cannot be written", {"path", path_}, {"reason", problem});
+  LOG_WARN("the audit log cannot be written", {"path", path_}, {"reason", problem});
   conditions_.Raise({.type = ConditionType::kAuditFailing, .members = {self_}, .detail = problem});
 }
 

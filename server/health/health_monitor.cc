@@ -133,8 +133,8 @@ void HealthMonitor::CheckStall(Disk& disk) {
     LOG_INFO("the disk completes writes again", {"directory", directory});
     return SetCondition(ConditionType::kDiskStalled, disk, "");
   }
-  LOG_ERROR("the disk has stalled; the member is not ready until it completes a write",
-            {"directory", directory}, {"expected-duration", stall_time_});
+  LOG_WARN("the disk has stalled; the member is not ready until it completes a write",
+           {"directory", directory}, {"expected-duration", stall_time_});
   SetCondition(ConditionType::kDiskStalled, disk,
                StrCat("A write to ", directory, " has been blocked for more than ",
                       stall_time_ / std::chrono::seconds(1), " seconds."));
@@ -148,7 +148,7 @@ void HealthMonitor::CheckFailure(Disk& disk) {
     LOG_INFO("the disk accepts writes again", {"directory", directory});
     return SetCondition(ConditionType::kDiskFailing, disk, "");
   }
-  LOG_ERROR("the disk rejects writes", {"directory", directory}, {"error", failure});
+  LOG_WARN("the disk rejects writes", {"directory", directory}, {"error", failure});
   SetCondition(ConditionType::kDiskFailing, disk,
                StrCat("A test write failed: ", failure.message(), "."));
 }

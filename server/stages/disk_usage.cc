@@ -42,8 +42,8 @@ void DiskUsage::MeasureFree() {
   if (!OnSameFileSystem(env_, paths_.snap, paths_.member)) measure("snap", paths_.snap);
   const bool was_exhausted = out_of_inodes_.exchange(!exhausted.empty());
   if (!exhausted.empty() && !was_exhausted) {
-    LOG_ERROR("the file system has run out of inodes; writes fail once they need a new file",
-              {"directory", exhausted});
+    LOG_WARN("the file system has run out of inodes; writes fail once they need a new file",
+             {"directory", exhausted});
   } else if (exhausted.empty() && was_exhausted) {
     LOG_INFO("the file system has free inodes again");
   }
