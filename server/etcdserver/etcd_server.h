@@ -168,7 +168,8 @@ class EtcdServer final : public Server {
   ClusterId cluster_id() const override { return identity_.cluster; }
   Term term() const override { return apply_.term(); }
   Revision revision() const override { return state_->store()->current_revision(); }
-  bool has_leader() const override { return raft_.leader() != raft::kNone; }
+  // A fenced member soon stops receiving entries, so watches that require a leader must end.
+  bool has_leader() const override { return raft_.leader() != raft::kNone && !raft_.fenced(); }
   bool is_learner() const override { return state_->membership().IsLearner(identity_.member); }
   std::string cluster_version() const override { return state_->membership().cluster_version(); }
   const Config& config() const override { return config_; }

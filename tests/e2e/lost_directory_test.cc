@@ -152,8 +152,9 @@ TEST_F(LostDirectoryTest, TheBackendKeepsTheWritesOfADeletedWal) {
   fs::remove_all(Path("wal"));
   ASSERT_TRUE(member.process().WaitForOutput(kFenced)) << member.process().output();
   Terminate(member.process());
-  const CommandResult saved =
-      RunCommand({KVORUMUTL, "snapshot", "save", Path("saved.db"), "--data-dir", Path("data")});
+  fs::create_directory(Path("wal"));
+  const CommandResult saved = RunCommand({KVORUMUTL, "snapshot", "save", Path("saved.db"),
+                                          "--data-dir", Path("data"), "--wal-dir", Path("wal")});
   ASSERT_EQ(saved.exit_code, 0) << saved.err;
   EXPECT_EQ(CountKeysInSnapshot(Path("saved")), kKeys);
 }

@@ -24,6 +24,7 @@ TEST(FenceTest, AFollowerAcknowledgesNothing) {
   EXPECT_EQ(cluster.Put(fenced, "a", "rejected"), Error::kStopped);
   ASSERT_EQ(cluster.Put(leader, "a", "1"), Error::kOk);
   EXPECT_EQ(cluster.Get(fenced, "a"), "1") << "it still follows the leader";
+  EXPECT_FALSE(cluster.at(fenced).has_leader()) << "watches must move to other members";
   cluster.Crash((leader + 2) % 3);
   EXPECT_NE(cluster.Put(leader, "a", "2"), Error::kOk);
   EXPECT_EQ(cluster.leader(), kNobody) << "a heartbeat response would keep the leader in office";
