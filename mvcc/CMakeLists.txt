@@ -51,12 +51,14 @@ kvorum_library(kvorum_mvcc
     revision_set.cc
     store/compaction.cc
     store/hash.cc
+    store/key_digest.cc
     store/logical_rows.cc
     store/pending_rows.cc
     store/placeholder_store.cc
     store/read_epochs.cc
     store/row_reader.cc
     store/store.cc
+    store/store_digest.cc
     store/store_events.cc
     store/store_hash.cc
     store/store_load.cc

@@ -18,4 +18,14 @@ using CorruptionHandler = void (*)(const Status& status);
 // the offline tools rely on that.
 void SetCorruptionHandler(CorruptionHandler handler);
 
+// While an object of this class exists, corruption that its thread finds is only returned to the
+// caller. It is for reads that nothing depends on.
+class ScopedCorruptionHandlerBypass {
+ public:
+  ScopedCorruptionHandlerBypass();
+  ~ScopedCorruptionHandlerBypass();
+  ScopedCorruptionHandlerBypass(const ScopedCorruptionHandlerBypass&) = delete;
+  ScopedCorruptionHandlerBypass& operator=(const ScopedCorruptionHandlerBypass&) = delete;
+};
+
 }  // namespace kvorum::mvcc

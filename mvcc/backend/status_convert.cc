@@ -15,6 +15,7 @@ using Code = rocksdb::Status::Code;
 using SubCode = rocksdb::Status::SubCode;
 
 std::atomic<CorruptionHandler> corruption_handler = nullptr;
+thread_local int corruption_handler_bypasses = 0;
 
 constexpr SubCode kAny = SubCode::kMaxSubCode;
 
@@ -62,6 +63,9 @@ absl::StatusCode MeaningOf(const rocksdb::Status& status, const std::string& tex
 
 void SetCorruptionHandler(CorruptionHandler handler) { corruption_handler.store(handler); }
 
+ScopedCorruptionHandlerBypass::ScopedCorruptionHandlerBypass() { ++corruption_handler_bypasses; }
+ScopedCorruptionHandlerBypass::~ScopedCorruptionHandlerBypass() { --corruption_handler_bypasses; }
+
 Status FromRocksDb(const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
   // RocksDB looks for a missing SST file under LevelDB's extension too, and reports that name.
@@ -69,7 +73,8 @@ Status FromRocksDb(const rocksdb::Status& status) {
       absl::StrReplaceAll(status.ToString(), {{".ldb: No such file", ".sst: No such file"}});
   const Status converted(MeaningOf(status, text), text);
   const CorruptionHandler handler = corruption_handler.load();
-  if (handler != nullptr && absl::IsDataLoss(converted)) handler(converted);
+  if (handler != nullptr && corruption_handler_bypasses == 0 && absl::IsDataLoss(converted))
+    handler(converted);
   return converted;
 }
 

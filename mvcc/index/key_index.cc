@@ -17,6 +17,7 @@ void KeyIndex::Put(const IndexPut& put) {
   last_created_ = put.created;
   last_version_ = put.version;
   lease_ = put.lease;
+  row_hash_ = put.row_hash;
   entries_.push_back({.main = put.revision.main.value(),
                       .sub = static_cast<uint32_t>(put.revision.sub),
                       .tombstone = 0,

@@ -44,6 +44,7 @@ struct IndexPut {
   int64_t version = 0;
   LeaseId lease;
   uint32_t row_bytes = 0;  // Size of the row's value.
+  uint32_t row_hash = 0;
 };
 
 // Not thread-safe. The store's lock guards it.
@@ -105,6 +106,10 @@ class KeyIndex {
   // Returns the number of bytes that `entry` contributes to the store's logical size.
   int64_t RowBytes(const Entry& entry) const;
 
+  // The hash of the newest put's row; see store/key_digest.h.
+  uint32_t row_hash() const { return row_hash_; }
+  void set_row_hash(uint32_t hash) { row_hash_ = hash; }
+
   // The value cache's slot for the row of the newest revision; see value_cache.h.
   struct CacheSlot {
     SharedBytes row;
@@ -132,6 +137,7 @@ class KeyIndex {
   Revision last_created_;
   int64_t last_version_ = 0;
   LeaseId lease_;
+  uint32_t row_hash_ = 0;
   CacheSlot cache_;
 };
 

@@ -84,15 +84,15 @@ void Store::AddToBatch(Changes changes) {
 
 void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
   for (const WriteTxn::Change& change : changes) {
+    const KeyIndex* const replaced = change.previous ? index_.Find(change.key) : nullptr;
+    if (replaced != nullptr) digester_.RemoveLive(*replaced);
+    digester_.AddHistory(change.revision, change.hash);
     if (options_.events != nullptr) {
       Event event{.type = change.tombstone ? EventType::kDelete : EventType::kPut,
                   .revision = change.revision,
                   .row = change.row};
-      if (change.previous) {
-        event.previous = change.previous->modified;
-        if (const KeyIndex* key = index_.Find(change.key))
-          event.previous_row = ValueCache::Get(*key);
-      }
+      if (change.previous) event.previous = change.previous->modified;
+      if (replaced != nullptr) event.previous_row = ValueCache::Get(*replaced);
       batch->events.push_back(std::move(event));
     }
     if (change.tombstone) {
@@ -100,12 +100,13 @@ void Store::ApplyToIndex(Changes changes, EventBatch* batch) {
       cache_.Remove(key);
       if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     } else {
-      KeyIndex& key =
-          index_.Put(change.key, {.revision = change.revision,
-                                  .created = change.created,
-                                  .version = change.version,
-                                  .lease = change.lease,
-                                  .row_bytes = static_cast<uint32_t>(change.row.size())});
+      KeyIndex& key = index_.Put(change.key, {.revision = change.revision,
+                                              .created = change.created,
+                                              .version = change.version,
+                                              .lease = change.lease,
+                                              .row_bytes = static_cast<uint32_t>(change.row.size()),
+                                              .row_hash = change.hash});
+      digester_.AddLive(key);
       cache_.PutWritten(key, change.row);
       if (!live_bytes_.empty()) live_bytes_.Add(change.key, LastGrowth(key));
     }
@@ -201,6 +202,7 @@ Error Store::Compact(Revision revision) {
     ShardedWriterLock lock(&mutex_);
     job.hash_wanted = finished_ == compacted_;
     compacted_ = revision;
+    digester_.Compact(revision);
   }
   // Reads in the new epoch see the compaction. Older reads may still need what it removes.
   job.epoch = epochs_.Advance();

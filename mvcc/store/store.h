@@ -24,6 +24,7 @@
 #include "mvcc/mvcc.h"
 #include "mvcc/revision_set.h"
 #include "mvcc/store/hash.h"
+#include "mvcc/store/key_digest.h"
 #include "mvcc/store/pending_rows.h"
 #include "mvcc/store/read_epochs.h"
 #include "mvcc/store/row_reader.h"
@@ -86,6 +87,14 @@ class Store {
   Error Compact(Revision revision);
   // Returns the backend, for writes to other buckets and for flushes.
   Backend& backend() { return *backend_; }
+  // Returns the digest of the key space, in constant time.
+  KeyDigest Digest() const;
+
+  // --- Maintenance thread ---
+
+  // Reads a few of the rows that Open has skipped, and adds them to the digest. Call it until
+  // digest_complete(). It may be retried after an error other than DataLoss.
+  Status HashUnreadRows();
 
   // --- Any thread ---
 
@@ -145,6 +154,8 @@ class Store {
   int64_t open_reads() const { return epochs_.open(); }
   // Evicts cached rows that have not been read since the last call. Call it periodically.
   void ForgetUnread();
+  // Returns true if no part of Digest() is unknown.
+  bool digest_complete() const;
   // Returns the number of live keys at the current revision.
   int64_t key_count() const;
   // Returns the memory used by the index. The store's other memory use is bounded.
@@ -170,6 +181,12 @@ class Store {
     Revision previous;         // The revision of the previous compaction.
     bool hash_wanted = false;  // True if the previous one had finished when this one was applied.
     int64_t epoch = 0;         // Reads of earlier epochs must end first.
+  };
+
+  // The rows with first <= revision < end.
+  struct RowSpan {
+    RowRevision first;
+    RowRevision end;
   };
 
   Store(std::unique_ptr<Backend> backend, const StoreOptions& options);
@@ -218,6 +235,9 @@ class Store {
   // If set, the next commit resets the high-water mark.
   std::atomic<bool> defragmented_{false};
 
+  // The rows whose values Open has skipped, in ascending order. Only HashUnreadRows uses it later.
+  std::deque<RowSpan> unread_;
+
   // Internally synchronized.
   mutable ReadEpochs epochs_;
   PrefixCounters live_bytes_;
@@ -230,6 +250,7 @@ class Store {
   bool index_ahead_ ABSL_GUARDED_BY(mutex_) = false;
   mutable ValueCache cache_ ABSL_GUARDED_BY(mutex_);
   PendingRows pending_ ABSL_GUARDED_BY(mutex_);
+  KeyDigester digester_ ABSL_GUARDED_BY(mutex_);
   Revision compacted_ ABSL_GUARDED_BY(mutex_) = kNeverCompacted;
   std::deque<ScheduledCompaction> scheduled_ ABSL_GUARDED_BY(mutex_);
   // The last compaction that the apply thread recorded as finished, and the next one that the

@@ -43,10 +43,12 @@ struct Store::Loader {
   Status ReadRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status AddKeyRow(const RowSummary& head, std::string_view value)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  uint32_t HashOrDefer(const RowSummary& row, std::string_view value);
   void DropOld(KeyIndex& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void EraseCompactedTombstones() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   Status CheckCounters() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void AttachLeases() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
+  void DigestLiveKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
   void CountLiveBytes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(store.mutex_);
 
   Store& store;
@@ -56,6 +58,7 @@ struct Store::Loader {
   int64_t other_bytes = 0;
   int64_t key_bytes = 0;
   bool leased = false;     // True if any row has a lease.
+  bool deferring = false;  // True if the value of the last put was not read.
   RevisionSet known_dead;  // The persisted dead set.
   RevisionSet found_dead;  // Further dead rows found while loading.
   // Keys that had a tombstone below C during loading.
@@ -73,11 +76,13 @@ StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
 Status Store::Loader::Run() {
   ShardedWriterLock lock(&store.mutex_);
   RETURN_IF_ERROR(ReadMeta());
+  store.digester_.Compact(store.compacted_);
   RETURN_IF_ERROR(ReadDead());
   RETURN_IF_ERROR(ReadRows());
   EraseCompactedTombstones();
   RETURN_IF_ERROR(CheckCounters());
   AttachLeases();
+  DigestLiveKeys();
   CountLiveBytes();
 
   store.unsaved_dead_ = found_dead.ChunkNumbers();
@@ -176,6 +181,8 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
       tombstones.emplace_back(row.key);
     }
   }
+  const uint32_t hash = HashOrDefer(row, value);
+  store.digester_.AddHistory(revision, hash);
   if (row.row.tombstone) {
     KeyIndex& key = store.index_.Tombstone(row.key, revision);
     key_bytes += key.RowBytes(key.entries().back());
@@ -186,7 +193,8 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
                                              .created = row.created,
                                              .version = row.version,
                                              .lease = row.lease,
-                                             .row_bytes = row.row_bytes});
+                                             .row_bytes = row.row_bytes,
+                                             .row_hash = hash});
   key_bytes += key.RowBytes(key.entries().back());
   leased |= row.lease != LeaseId(0);
   // Warm the cache with rows that were read anyway, for the first range reads after a restart.
@@ -195,6 +203,17 @@ Status Store::Loader::AddKeyRow(const RowSummary& row, std::string_view value) {
     store.cache_.PutIfSpaceIsFree(key, SharedBytes(std::string(value)));
   }
   return absl::OkStatus();
+}
+
+// Returns the row's hash, or leaves the row to HashUnreadRows if its value was not read.
+uint32_t Store::Loader::HashOrDefer(const RowSummary& row, std::string_view value) {
+  if (row.row_bytes == 0) return RowHash(row.key);
+  const bool continues = std::exchange(deferring, value.empty());
+  if (!deferring) return RowHash(value);
+  const RowRevision& revision = row.row.revision;
+  if (!continues) store.unread_.push_back({.first = revision});
+  store.unread_.back().end = {.main = revision.main, .sub = revision.sub + 1};
+  return kUnreadRow;
 }
 
 void Store::Loader::DropOld(KeyIndex& key) {
@@ -238,6 +257,12 @@ void Store::Loader::AttachLeases() {
   for (TreeIndex::Cursor it = store.index_.Seek(""); it.valid(); it.Next()) {
     const std::optional<KeyMeta> meta = it->Latest();
     if (meta && meta->lease != LeaseId(0)) store.options_.leases->Attach(meta->lease, it->key());
+  }
+}
+
+void Store::Loader::DigestLiveKeys() {
+  for (TreeIndex::Cursor it = store.index_.Seek(""); it.valid(); it.Next()) {
+    store.digester_.AddLive(*it);
   }
 }
 

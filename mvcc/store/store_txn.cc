@@ -125,9 +125,12 @@ void WriteTxn::Put(std::string_view key, std::string_view value, LeaseId lease) 
                         .version = version,
                         .value = value,
                         .lease = lease};
+  SharedBytes row(kv.Encode());
+  const uint32_t hash = RowHash(row.view());
   Remember({.revision = revision,
             .key = std::string(key),
-            .row = SharedBytes(kv.Encode()),
+            .row = std::move(row),
+            .hash = hash,
             .created = created,
             .version = version,
             .lease = lease,
@@ -139,6 +142,7 @@ void WriteTxn::Delete(std::string_view key, const KeyMeta& previous) {
             .tombstone = true,
             .key = std::string(key),
             .row = SharedBytes(KeyValueView{.key = key}.Encode()),
+            .hash = RowHash(key),
             .previous = previous});
 }
 

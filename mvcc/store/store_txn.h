@@ -68,6 +68,7 @@ class WriteTxn {
     bool tombstone = false;
     std::string key;
     SharedBytes row;
+    uint32_t hash = 0;                // See RowHash.
     Revision created;                 // The key's create revision. Puts only.
     int64_t version = 0;              // Puts only.
     LeaseId lease;                    // Puts only.

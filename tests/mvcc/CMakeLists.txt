@@ -34,6 +34,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     store/large_values_test.cc
     store/read_epochs_test.cc
     store/store_crash_test.cc
+    store/store_digest_test.cc
     store/store_hash_test.cc
     store/store_property_test.cc
     store/store_test.cc

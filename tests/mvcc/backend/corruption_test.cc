@@ -64,6 +64,16 @@ TEST_F(CorruptionHandlerTest, ScanReportsEvenIfItsCallerIgnoresTheStatus) {
   EXPECT_THAT(TakeReport(), ::testing::HasSubstr(sst_));
 }
 
+TEST_F(CorruptionHandlerTest, TheDigestsScanOnlyReturnsTheError) {
+  Damage();
+  Status status;
+  while (status.ok() && !store_->digest_complete()) status = store_->HashUnreadRows();
+  EXPECT_CODE(kDataLoss, status);
+  EXPECT_EQ(TakeReport(), "");
+  ScanIgnoringErrors();
+  EXPECT_THAT(TakeReport(), ::testing::HasSubstr(sst_));
+}
+
 TEST_F(CorruptionHandlerTest, PointReadReports) {
   Damage();
   for (int i = 0; i < kKeys; ++i) {
