@@ -17,6 +17,7 @@ kvorum_library(kvorum_server
     apply/auth_applier.cc
     apply/backend_applier.cc
     apply/compare.cc
+    apply/digest_recorder.cc
     apply/divergence.cc
     apply/entry_applier.cc
     apply/key_ops.cc
@@ -29,6 +30,7 @@ kvorum_library(kvorum_server
     apply/txn.cc
     apply/txn_view.cc
     auth/auth_changes.cc
+    auth/auth_digest.cc
     auth/auth_store.cc
     auth/key_ranges.cc
     auth/permission_tree.cc
@@ -65,11 +67,15 @@ kvorum_library(kvorum_server
     calls/snapshot_pacer.cc
     corruption/compact_hash_checker.cc
     corruption/corruption_checks.cc
+    corruption/digest_checker.cc
+    corruption/digest_comparison.cc
     corruption/divergence_checker.cc
     corruption/initial_check.cc
     corruption/member_hashes.cc
     corruption/periodic_checker.cc
     etcdserver/directory_guard.cc
+    corruption/state_differences.cc
+    corruption/value_scanner.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
     etcdserver/etcd_server_deps.cc

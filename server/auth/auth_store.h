@@ -123,6 +123,11 @@ class AuthStore {
   std::optional<authpb::User> FindUser(std::string_view name) const;
   std::optional<authpb::Role> FindRole(std::string_view name) const;
 
+  // Returns a digest of the revision, users and roles, in time linear in their size. It omits the
+  // password hashes: each member of etcd 3.4 and earlier salted them itself, and any peer can read
+  // the digest. It also omits the order of a role's permissions, which etcd may sort differently.
+  uint64_t Digest() const;
+
  private:
   // The permissions of one user for one kind of access.
   struct Access {

@@ -267,6 +267,17 @@ void PeerService::OnSnapshotSent(MemberId to, bool ok) {
 
 void PeerService::OnRemovedFromCluster() { NoteRemoval(); }
 
+void PeerService::OnDuplicateMember(MemberId id, const std::string& detail) {
+  deps_.conditions->Raise({.type = ConditionType::kDuplicateMember,
+                           .subject = HexId(id),
+                           .members = {id},
+                           .detail = detail});
+}
+
+void PeerService::OnDuplicateMemberGone(MemberId id) {
+  deps_.conditions->Clear(ConditionType::kDuplicateMember, HexId(id));
+}
+
 void PeerService::NoteRemoval() {
   if (!removed_.exchange(true)) deps_.on_removed();
 }

@@ -21,9 +21,11 @@
 #include "base/clock.h"
 #include "base/files/env.h"
 #include "proto/raft.pb.h"
+#include "server/apply/digest_recorder.h"
 #include "server/calls/database_snapshot.h"
 #include "server/calls/lease_calls.h"
 #include "server/calls/snapshot_pacer.h"
+#include "server/conditions.h"
 #include "server/config.h"
 #include "server/membership/membership.h"
 #include "server/peer/handler.h"
@@ -51,6 +53,8 @@ class PeerService final : public peer::Handler {
     Server* server = nullptr;
     LeaseCalls* leases = nullptr;
     LeaderTransfers* transfers = nullptr;
+    const DigestRecorder* digests = nullptr;
+    Conditions* conditions = nullptr;
     DelayedCalls* delayed = nullptr;
     std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
     // Called once when this member is permanently removed. The member exits a second later.
@@ -81,6 +85,8 @@ class PeerService final : public peer::Handler {
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;
   void OnRemovedFromCluster() override;
+  void OnDuplicateMember(MemberId id, const std::string& detail) override;
+  void OnDuplicateMemberGone(MemberId id) override;
   StatusOr<std::unique_ptr<peer::SnapshotReceiver>> BeginSnapshot(
       const raft::Message& message) override;
   std::vector<MemberInfo> Members() override;
@@ -90,6 +96,7 @@ class PeerService final : public peer::Handler {
   void PromoteMember(MemberId id, const std::string& token,
                      peer::Completion<std::vector<MemberInfo>> done) override;
   void HashKv(Revision revision, peer::Completion<peer::HashKvResult> done) override;
+  peer::DigestReport GetDigest() override { return deps_.digests->Report(); }
   void RenewLease(LeaseId id, peer::Completion<int64_t> done) override;
   void LeaseTimeToLive(LeaseId id, bool keys, peer::Completion<peer::LeaseTtl> done) override;
 

@@ -3,7 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "server/corruption/digest_checker.h"
 #include "server/corruption/initial_check.h"
+#include "server/corruption/value_scanner.h"
 #include "server/wait/internal_call.h"
 
 namespace kvorum::server {
@@ -32,6 +34,16 @@ Error HashCurrent(Server& server, const StoreSlot& store, etcdserverpb::HashKVRe
   return current ? Error::kOk : Error::kCompacted;
 }
 
+// Peers store the hash of their latest compaction too, and need not read their records for it.
+std::optional<mvcc::CompactionHash> LatestCompactionHash(const mvcc::Store& store) {
+  const std::vector<mvcc::CompactionHash> hashes = store.compaction_hashes();
+  if (hashes.empty()) return std::nullopt;
+  const Revision revision = hashes.back().revision;
+  // A request for revision 0 means the current revision.
+  if (revision <= Revision(0) || revision != store.compacted_revision()) return std::nullopt;
+  return hashes.back();
+}
+
 }  // namespace
 
 CorruptionChecks::CorruptionChecks(const Deps& deps) : deps_(deps) {
@@ -49,6 +61,7 @@ void CorruptionChecks::AddJobs() {
   if (deps_.config->corrupt_check_time > Duration::zero()) AddPeriodicCheck();
   if (deps_.config->compact_hash_check) AddCompactHashCheck();
   if (others_ != nullptr) AddDivergenceCheck();
+  if (others_ != nullptr && deps_.config->digest_check_time > Duration::zero()) AddDigestCheck();
 }
 
 void CorruptionChecks::OnDivergentEntry() {
@@ -64,6 +77,33 @@ void CorruptionChecks::AddDivergenceCheck() {
       .has_keys = [this](Revision at) { return HasKeys(*deps_.server, at); },
       .raise_corrupt = [this] { RaiseCorrupt(deps_.membership->self()); }});
   deps_.timers->Add(*divergence_);
+}
+
+void CorruptionChecks::AddDigestCheck() {
+  deps_.timers->Add(std::make_unique<DigestChecker>(DigestChecker::Deps{
+      .self = deps_.membership->self(),
+      .interval = deps_.config->digest_check_time,
+      .hash_interval = deps_.config->compact_hash_check_time,
+      .conditions = deps_.conditions,
+      .members = [this] { return deps_.membership->Members(); },
+      .own_report = [this] { return deps_.digests->Report(); },
+      .committed = [this] { return deps_.raft->committed(); },
+      .compaction_hash = [this] { return LatestCompactionHash(*deps_.store->Get()); },
+      .query_digest =
+          [this](const MemberInfo& member, auto done) {
+            deps_.peers->QueryDigest(member.peer_urls, std::move(done));
+          },
+      .query_hash = [this](
+                        const MemberInfo& member, Revision at,
+                        auto done) { deps_.peers->HashKv(member.peer_urls, at, std::move(done)); },
+      .catch_up = [this](OnDone done) { CatchUp(std::move(done)); }}));
+  deps_.maintenance->Add(std::make_unique<ValueScanner>(
+      ValueScanner::Deps{.clock = deps_.clock,
+                         .interval = deps_.config->digest_check_time,
+                         .store = deps_.store,
+                         .membership = deps_.membership,
+                         .conditions = deps_.conditions,
+                         .request_commit = [this] { deps_.apply->RequestCommit(); }}));
 }
 
 void CorruptionChecks::CatchUp(OnDone done) {

@@ -2,15 +2,18 @@
 // CorruptionChecks: creates the corruption checks that the configuration enables and connects them
 // to the server. They are the startup check (initial_check.h), the periodic check of all keys
 // (periodic_checker.h) and the compaction hash check (compact_hash_checker.h). It also owns the
-// check in divergence_checker.h.
+// check in divergence_checker.h. These raise the CORRUPT alarm. The continuous comparison of
+// digests (digest_checker.h) only reports a condition.
 //
 // Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the `timers`
-// thread and the read pool.
+// and `maintenance` threads and the read pool.
 
 #include <memory>
 
 #include "base/status.h"
+#include "server/apply/digest_recorder.h"
 #include "server/calls/proposer.h"
+#include "server/conditions.h"
 #include "server/config.h"
 #include "server/corruption/compact_hash_checker.h"
 #include "server/corruption/divergence_checker.h"
@@ -19,6 +22,7 @@
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
 #include "server/server.h"
+#include "server/stages/apply_stage.h"
 #include "server/stages/job_stage.h"
 #include "server/stages/raft_loop.h"
 #include "server/store_slot.h"
@@ -38,12 +42,16 @@ class CorruptionChecks {
     Peers* peers = nullptr;  // Null if there are no other members.
     Server* server = nullptr;
     JobStage* timers = nullptr;
+    JobStage* maintenance = nullptr;
+    ApplyStage* apply = nullptr;
+    const DigestRecorder* digests = nullptr;
+    Conditions* conditions = nullptr;
   };
   explicit CorruptionChecks(const Deps& deps);
 
   // Runs InitialCheck if it is enabled. Blocks.
   Status CheckAtStart() const;
-  // Adds the recurring checks to the `timers` thread.
+  // Adds the recurring checks to the job stages.
   void AddJobs();
   // Starts the checks of divergence_checker.h. May be called on any thread after AddJobs.
   void OnDivergentEntry();
@@ -52,6 +60,7 @@ class CorruptionChecks {
   void AddPeriodicCheck();
   void AddCompactHashCheck();
   void AddDivergenceCheck();
+  void AddDigestCheck();
   void CatchUp(OnDone done);
   void Hash(const std::function<void(PeriodicChecker::OwnHash)>& done);
   void RaiseCorrupt(MemberId id);

@@ -123,6 +123,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       state_(std::move(state)),
       audit_log_(std::move(audit_log)),
       request_ids_(identity_.member, deps.clock->WallNow()),
+      digests_(*state_, *raft.storage),
       wait_list_(*deps.clock, /*has_timeline=*/config.tracing.enabled),
       read_index_(config.request_timeout()),
       wal_(std::move(recovered.wal), wal::snap::Snapshotter(*deps.env, DataPaths::Of(config).snap),

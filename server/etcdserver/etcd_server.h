@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/apply/digest_recorder.h"
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/replicated_state.h"
@@ -259,6 +260,7 @@ class EtcdServer final : public Server {
   const std::unique_ptr<ReplicatedState> state_;
   const std::unique_ptr<audit::AuditLog> audit_log_;  // May be null.
   RequestIdGenerator request_ids_;
+  DigestRecorder digests_;
   WaitList wait_list_;
   ReadIndexQueue read_index_;
 

@@ -23,7 +23,8 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .read_index = &read_index_,
           .clock = deps_.clock,
           .expected_duration = config_.warning_apply_duration,
-          .observer = audit_log_.get()};
+          .observer = audit_log_.get(),
+          .digests = &digests_};
 }
 
 DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
@@ -126,6 +127,8 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .server = this,
           .leases = &leases_,
           .transfers = &transfers_,
+          .digests = &digests_,
+          .conditions = &conditions_,
           .delayed = &delayed_,
           .remotes = std::move(remotes),
           .on_removed = [this] { OnRemoved(); }};
@@ -183,7 +186,11 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
           .proposer = &proposer_,
           .peers = deps_.peers,
           .server = this,
-          .timers = &timers_};
+          .timers = &timers_,
+          .maintenance = &maintenance_,
+          .apply = &apply_,
+          .digests = &digests_,
+          .conditions = &conditions_};
 }
 
 Defragmenter::Options EtcdServer::DefragmenterOptions() {

@@ -183,7 +183,10 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
 // Exits after a grace period, so that peers can learn that the change was applied here.
 void EtcdServer::OnRemoved() {
   LOG_WARN("server error", {"error", "the member has been permanently removed from the cluster"});
-  LOG_WARN("data-dir used by this member must be removed");
+  LOG_WARN("data-dir used by this member must be removed",
+           {"advice",
+            "move it aside, and delete it only once the other members are known to have all of its "
+            "writes"});
   delayed_.After(kRemovedGrace, [this] {
     if (delayed_.closed()) return;  // The server is already stopping.
     publisher_.Stop();

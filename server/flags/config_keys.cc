@@ -55,6 +55,7 @@ constexpr ConfigKey kKeys[] = {
     {kTop, "auth-token-ttl", KeyType::kSeconds},
     {kTop, "corrupt-check-time", KeyType::kNanoseconds},
     {kTop, "compact-hash-check-time", KeyType::kNanoseconds},
+    {kTop, "digest-check-time", KeyType::kNanoseconds},
     {kTop, "compaction-batch-limit", KeyType::kInt64},
     {kTop, "compaction-sleep-interval", KeyType::kNanoseconds},
     {kTop, "watch-progress-notify-interval", KeyType::kNanoseconds},

@@ -301,8 +301,10 @@ constexpr FlagDefinition kFlags[] = {
     {kFeatures, "corrupt-check-time", kDuration, "0s", kUsed,
      "Interval between corruption checks, which compare the members' hashes; 0 disables them."},
     {kFeatures, "compact-hash-check-time", kDuration, "1m", kUsed,
-     "Interval between comparisons of compaction hashes. Requires the CompactHashCheck feature "
-     "gate."},
+     "Interval between comparisons of compaction hashes: with all members if the CompactHashCheck "
+     "feature gate is on, and otherwise with members that have no state digest."},
+    {kFeatures, "digest-check-time", kDuration, "5s", kUsed,
+     "kvorum only: interval between comparisons of the members' state digests; 0 disables them."},
     {kFeatures, "compaction-batch-limit", kInt, "0", kUsed,
      "Maximum number of revisions that a compaction deletes per batch; 0 or more than 4096 means "
      "4096."},

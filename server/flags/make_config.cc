@@ -240,6 +240,7 @@ Config MakeConfig(const FlagValues& values, std::vector<LogLine>* lines) {
       std::max(DurationOf(values, "compaction-sleep-interval"), Duration::zero());
   config.corrupt_check_time = DurationOf(values, "corrupt-check-time");
   config.compact_hash_check_time = DurationOf(values, "compact-hash-check-time");
+  config.digest_check_time = DurationOf(values, "digest-check-time");
   SetFeatures(values.Text("feature-gates"), &config, lines);
   config.listen_metrics_urls = values.List("listen-metrics-urls");
   SetTls(values, &config);

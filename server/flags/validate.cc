@@ -122,6 +122,10 @@ Status ValidateFeatures(const FlagValues& values) {
   }
   const std::string& all = values.Text("corrupt-check-time");
   if (all.starts_with('-')) return Invalid("--corrupt-check-time must be >=0 (set to " + all + ")");
+  const std::string& digest = values.Text("digest-check-time");
+  if (digest.starts_with('-')) {
+    return Invalid("--digest-check-time must be >=0 (set to " + digest + ")");
+  }
   const std::string& check = values.Text("compact-hash-check-time");
   if (check == "0s" || check.starts_with('-')) {
     return Invalid("--compact-hash-check-time must be >0 (set to " + check + ")");

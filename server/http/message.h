@@ -19,6 +19,7 @@ const std::string* FindHeader(const Headers& headers, std::string_view name);
 inline constexpr int kOk = 200;
 inline constexpr int kNoContent = 204;
 inline constexpr int kNotFound = 404;
+inline constexpr int kConflict = 409;
 inline constexpr int kPreconditionFailed = 412;
 
 // Maximum size of the chunks in which bodies are read.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log/log.h"
+#include "base/mix.h"
 
 namespace kvorum::server {
 namespace {
@@ -38,15 +39,18 @@ LeaseShard& Lessor::ShardOf(LeaseId id) const {
 Status Lessor::Recover(mvcc::Backend& backend) {
   absl::flat_hash_map<const LeaseShard*, LeaseShard::Leases> leases;
   size_t count = 0;
+  uint64_t digest = 0;
   auto rows = backend.NewIterator(mvcc::Bucket::kLease);
   for (; rows->Valid(); rows->Next()) {
     std::optional<Lease> row = DecodeLease(rows->value());
     if (!row) return absl::DataLossError("cannot parse a record in bucket lease");
     row->ttl_seconds = std::max(row->ttl_seconds, options_.min_ttl_seconds);
     const LeaseId id = row->id;
-    leases[&ShardOf(id)].insert_or_assign(id, *std::move(row));
+    if (leases[&ShardOf(id)].insert_or_assign(id, *std::move(row)).second)
+      digest += Mix(id.value());
   }
   RETURN_IF_ERROR(rows->status(), "failed to load leases");
+  digest_ = digest;
 
   std::vector<LeaseShard::Callback> waiting;
   {
@@ -74,6 +78,7 @@ LeaseGrantResult Lessor::Grant(LeaseId id, int64_t ttl_seconds, mvcc::Batch& bat
   const int64_t effective = lease.ttl_seconds;
   if (!ShardOf(id).Insert(std::move(lease), clock_->Now())) return {.error = Error::kLeaseExists};
   size_.fetch_add(1, std::memory_order_relaxed);
+  digest_ += Mix(id.value());
   batch.Put(mvcc::Bucket::kLease, EncodeLeaseKey(id), row);
   return {.ttl_seconds = effective};
 }
@@ -82,6 +87,7 @@ LeaseRevokeResult Lessor::Revoke(LeaseId id, mvcc::Batch& batch) {
   std::optional<LeaseShard::Removed> removed = ShardOf(id).Remove(id);
   if (!removed) return {.error = Error::kLeaseNotFound};
   size_.fetch_sub(1, std::memory_order_relaxed);
+  digest_ -= Mix(id.value());
   batch.Delete(mvcc::Bucket::kLease, EncodeLeaseKey(id));
   return {.keys = std::move(removed->lease.keys), .waiting = std::move(removed->waiting)};
 }

@@ -82,6 +82,9 @@ class Lessor : public mvcc::LeaseAttacher {
   // unknown leases.
   void Checkpoint(LeaseId id, int64_t remaining_seconds, mvcc::Batch& batch);
 
+  // Returns a digest of the lease IDs. It omits the TTLs, which depend on each member's flags.
+  uint64_t digest() const { return digest_; }
+
   // Both ignore unknown leases; Attach also logs a warning.
   void Attach(LeaseId lease, std::string_view key) override;
   void Detach(LeaseId lease, std::string_view key) override;
@@ -141,6 +144,7 @@ class Lessor : public mvcc::LeaseAttacher {
   std::atomic<bool> primary_ = false;
   std::atomic<bool> promotion_to_settle_ = false;
   std::atomic<size_t> size_ = 0;
+  uint64_t digest_ = 0;               // Used only by the apply thread.
   size_t next_checkpoint_shard_ = 0;  // The shard at which TakeCheckpoints resumes.
 };
 

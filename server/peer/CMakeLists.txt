@@ -3,6 +3,9 @@ kvorum_library(kvorum_server_peer
   SOURCES
     responses.cc
     codec.cc
+    digest_report.cc
+    duplicate_guard.cc
+    duplicate_reports.cc
     identity.cc
     join_route.cc
     message_queue.cc

@@ -22,6 +22,7 @@
 #include "raft/types.h"
 #include "server/errors.h"
 #include "server/member.h"
+#include "server/peer/digest_report.h"
 
 namespace kvorum::server::peer {
 
@@ -109,6 +110,10 @@ class Handler {
   virtual void OnSnapshotSent(MemberId to, bool ok) = 0;
   // Called when a peer reports that this member was permanently removed. May be called repeatedly.
   virtual void OnRemovedFromCluster() = 0;
+  // Report that two processes use the ID of member `id`, which may be this member, and that they no
+  // longer do. `detail` is one sentence for operators. The transport has logged both events.
+  virtual void OnDuplicateMember(MemberId id, const std::string& detail) = 0;
+  virtual void OnDuplicateMemberGone(MemberId id) = 0;
   // Returns a receiver for the snapshot data that follows `message`. Called before that data is
   // read, on a thread that may block. The text of an error, such as ResourceExhausted or
   // AlreadyExists, is returned to the sender.
@@ -131,6 +136,7 @@ class Handler {
   // Hashes all keys up to `revision`, where 0 means the current revision. Expected errors:
   // kCompacted, kFutureRevision.
   virtual void HashKv(Revision revision, Completion<HashKvResult> done) = 0;
+  virtual DigestReport GetDigest() = 0;
   // The next two methods wait up to one second for this member to apply the entries committed
   // before the call, and otherwise fail with kTimeoutWaitAppliedIndex. Expected errors:
   // kLeaseNotFound, kNotPrimaryLessor. The value of RenewLease is the lease's full TTL in seconds.

@@ -5,6 +5,8 @@
 #include <charconv>
 
 #include "base/log/log.h"
+#include "base/random.h"
+#include "base/strings.h"
 #include "server/version.h"
 
 namespace kvorum::server::peer {
@@ -41,18 +43,41 @@ bool VersionsFit(const http::Request& request) {
          *min_cluster <= OwnMinor();
 }
 
+std::string IncarnationPrefix(ClusterId cluster, MemberId member) {
+  return StrCat(HexId(cluster), "-", HexId(member), "-");
+}
+
 }  // namespace
 
 Identity::Identity(MemberId self, ClusterId cluster, const std::vector<std::string>& peer_urls)
     : self_(self),
       cluster_(cluster),
+      incarnation_(IncarnationPrefix(cluster, self) + HexId(NewSystemRandom()->Next())),
       request_headers_{{"X-Server-From", HexId(self)},
                        {"X-Server-Version", kServerVersion},
                        {"X-Min-Cluster-Version", kMinClusterVersion},
-                       {"X-Etcd-Cluster-ID", HexId(cluster)}} {
+                       {"X-Etcd-Cluster-ID", HexId(cluster)},
+                       {kIncarnationHeader, incarnation_}} {
   if (!peer_urls.empty()) {
     request_headers_.emplace_back("X-PeerURLs", absl::StrJoin(peer_urls, ","));
   }
+}
+
+bool Identity::IsIncarnationOf(MemberId member, std::string_view text) const {
+  constexpr size_t kMaxDigits = 16;
+  const std::string prefix = IncarnationPrefix(cluster_, member);
+  return text.starts_with(prefix) && text.size() <= prefix.size() + kMaxDigits &&
+         ParseHexId(text.substr(prefix.size())).has_value();
+}
+
+std::string Identity::IncarnationOf(MemberId member, const http::Headers& headers) const {
+  const std::string* const text = http::FindHeader(headers, kIncarnationHeader);
+  return text != nullptr && IsIncarnationOf(member, *text) ? *text : "";
+}
+
+void Identity::AddIncarnation(const http::Request& request, http::Headers* response) const {
+  if (request.Header(kIncarnationHeader) == nullptr) return;
+  response->emplace_back(kIncarnationHeader, incarnation_);
 }
 
 std::optional<std::string> Identity::Refusal(const http::Request& request) const {

@@ -2,6 +2,9 @@
 // Identity holds this member's ID and cluster ID. It builds the headers of outgoing Raft requests
 // and streams, and checks the version and cluster ID of incoming ones.
 //
+// The headers include the incarnation, "CLUSTER-MEMBER-RANDOM" in hex, which is new in each process
+// and tells a member from a clone of it. etcd and earlier releases neither send nor read it.
+//
 // Threads: immutable after construction. Follows etcd rafthttp/util.go, http.go.
 
 #include <cstdint>
@@ -17,6 +20,7 @@ namespace kvorum::server::peer {
 
 inline constexpr char kIncompatibleVersion[] = "incompatible version";
 inline constexpr char kClusterIdMismatch[] = "cluster ID mismatch";
+inline constexpr char kIncarnationHeader[] = "X-Kvorum-Incarnation";
 
 class Identity {
  public:
@@ -28,6 +32,14 @@ class Identity {
   // Returns the headers to send with a request to another member.
   const http::Headers& request_headers() const { return request_headers_; }
 
+  const std::string& incarnation() const { return incarnation_; }
+  // Returns true if `text` is an incarnation of `member` of this cluster.
+  bool IsIncarnationOf(MemberId member, std::string_view text) const;
+  // Returns the incarnation in `headers`, or an empty string unless it is one of `member`.
+  std::string IncarnationOf(MemberId member, const http::Headers& headers) const;
+  // Adds this process's incarnation to the response headers if `request` has one too.
+  void AddIncarnation(const http::Request& request, http::Headers* response) const;
+
   // Returns the body of the 412 response if `request` must be rejected, or nullopt if it is
   // accepted.
   std::optional<std::string> Refusal(const http::Request& request) const;
@@ -35,6 +47,7 @@ class Identity {
  private:
   MemberId self_;
   ClusterId cluster_;
+  std::string incarnation_;
   http::Headers request_headers_;
 };
 

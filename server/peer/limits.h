@@ -44,6 +44,10 @@ struct Timing {
   Duration probe_interval = std::chrono::seconds(4);
   // Timeout of peer requests whose caller sets none. Equals etcd's request timeout.
   Duration query_timeout = std::chrono::seconds(7);
+  // Minimum interval between probes of a member's URL while a duplicate of it is rejected.
+  Duration duplicate_probe_interval = std::chrono::seconds(1);
+  // A duplicate is no longer reported after it has been silent for this long.
+  Duration duplicate_timeout = std::chrono::seconds(10);
 };
 
 }  // namespace kvorum::server::peer

@@ -30,7 +30,12 @@ Peer::Peer(const PeerContext* context, MemberId id, std::vector<Url> urls)
           std::make_shared<StreamReader>(context, id, StreamKind::kMessage, picker_, status_)),
       pipeline_(std::make_shared<Pipeline>(context, id, picker_, status_)),
       probers_{std::make_shared<Prober>(context, id, "ROUND_TRIPPER_SNAPSHOT", status_),
-               std::make_shared<Prober>(context, id, "ROUND_TRIPPER_RAFT_MESSAGE", status_)} {}
+               std::make_shared<Prober>(context, id, "ROUND_TRIPPER_RAFT_MESSAGE", status_)},
+      guard_(std::make_shared<DuplicateGuard>(
+          context, id,
+          DuplicateGuard::Channels{.picker = picker_,
+                                   .readers = {msgapp_reader_, message_reader_},
+                                   .writers = {msgapp_writer_, message_writer_}})) {}
 
 void Peer::Start() {
   context_->dial_loop->Post([this] {  // Stop's task runs after this one.
@@ -49,6 +54,7 @@ void Peer::Stop() {
     for (const auto& prober : probers_) prober->Stop();
   });
   context_->accept_loop->PostAndWait([this] {
+    guard_->Stop();
     msgapp_writer_->Stop();
     message_writer_->Stop();
   });

@@ -1,15 +1,18 @@
 #pragma once
 // Peer owns all channels to one other member (streams and pipeline) and picks one for each message.
 //
-// Threads: any, except for Attach. Update and Stop wait for the I/O threads. Stop must be called
+// Threads: any, except for Admit and Attach. Update and Stop wait for the I/O threads. Stop must be called
 // before destruction. Follows etcd rafthttp/peer.go, remote.go.
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/types.h"
+#include "server/peer/duplicate_guard.h"
 #include "server/peer/peer_context.h"
 #include "server/peer/peer_status.h"
 #include "server/peer/pipeline.h"
@@ -32,6 +35,10 @@ class Peer {
 
   // Sends `message` without blocking. If the queue is full, drops it and reports the loss.
   void Send(raft::Message message);
+  // See DuplicateGuard::Admit. Accept loop only.
+  void Admit(const std::shared_ptr<http::Exchange>& exchange, std::function<void()> admitted) {
+    guard_->Admit(exchange, std::move(admitted));
+  }
   // Attaches a stream request that the peer dialed to the matching writer. Accept loop only.
   void Attach(StreamKind kind, std::shared_ptr<http::Exchange> exchange);
 
@@ -53,6 +60,7 @@ class Peer {
   const std::shared_ptr<StreamReader> message_reader_;
   const std::shared_ptr<Pipeline> pipeline_;
   const std::vector<std::shared_ptr<Prober>> probers_;
+  const std::shared_ptr<DuplicateGuard> guard_;
 };
 
 // A member that is not yet a known peer. It has no streams and is reached only by POST.

@@ -92,11 +92,24 @@ Status ParseHashKv(const std::string& body, HashKvResult* result) {
   return absl::OkStatus();
 }
 
-Error ParseSpaceReply(const http::Reply& reply, ClusterId cluster, SpaceReport* report) {
+// Returns the error in the response from a route that etcd does not have.
+Error OwnRouteError(const http::Reply& reply, ClusterId cluster) {
   if (reply.status == http::kNotFound) return Error::kUnimplemented;
   if (reply.status != http::kOk) return Error::kNoLeader;
   const std::string* const id = http::FindHeader(reply.headers, "X-Etcd-Cluster-ID");
-  if (id == nullptr || *id != HexId(cluster)) return Error::kClusterIdMismatch;
+  return id != nullptr && *id == HexId(cluster) ? Error::kOk : Error::kClusterIdMismatch;
+}
+
+Error ParseDigestReply(const http::Reply& reply, ClusterId cluster, DigestReport* report) {
+  if (const Error error = OwnRouteError(reply, cluster); error != Error::kOk) return error;
+  std::optional<DigestReport> parsed = ParseDigestReport(reply.body);
+  if (!parsed) return Error::kNoLeader;
+  *report = *std::move(parsed);
+  return Error::kOk;
+}
+
+Error ParseSpaceReply(const http::Reply& reply, ClusterId cluster, SpaceReport* report) {
+  if (const Error error = OwnRouteError(reply, cluster); error != Error::kOk) return error;
   const Json json = ParseJson(reply.body);
   if (!json.is_object()) return Error::kNoLeader;
   const auto flag = json.find("autoMaintenance");
@@ -345,6 +358,17 @@ void PeerClient::GetSpace(const Urls& urls, ClusterId cluster, Duration timeout,
       urls, {.method = "GET", .path = "/members/space"}, timeout,
       [cluster](const http::Reply& reply, SpaceReport* report) {
         return ParseSpaceReply(reply, cluster, report);
+      },
+      std::move(done));
+}
+
+void PeerClient::GetDigest(const Urls& urls, ClusterId cluster, Duration timeout,
+                           Completion<DigestReport> done) {
+  QueryUntil<DigestReport>(
+      urls, {.method = "GET", .path = kDigestPath, .max_reply_bytes = kMaxDigestReportBytes},
+      timeout,
+      [cluster](const http::Reply& reply, DigestReport* report) {
+        return ParseDigestReply(reply, cluster, report);
       },
       std::move(done));
 }

@@ -76,6 +76,9 @@ class PeerClient {
   // kClusterIdMismatch, kTimeout, or kNoLeader (no usable response).
   void GetSpace(const Urls& urls, ClusterId cluster, Duration timeout,
                 Completion<SpaceReport> done);
+  // GET /members/digest. Fails with the same errors as GetSpace.
+  void GetDigest(const Urls& urls, ClusterId cluster, Duration timeout,
+                 Completion<DigestReport> done);
   // POST /members/promote/<id> with the caller's token, which may be empty. kMemberNotFound,
   // kMemberNotLearner and kLearnerNotReady are final. kTimeout (local or remote) and kNoLeader (no
   // usable response) are retryable. Other errors come from PromoteFailureOf.

@@ -17,6 +17,8 @@
 
 namespace kvorum::server::peer {
 
+class DuplicateReports;
+
 struct PeerContext {
   PeerContext(const Timing& the_timing, http::DialOptions the_dial)
       : timing(the_timing), dial(std::move(the_dial)) {}
@@ -25,6 +27,7 @@ struct PeerContext {
   const Timing timing;
   const http::DialOptions dial;
   Handler* handler = nullptr;
+  DuplicateReports* duplicates = nullptr;
   std::shared_ptr<http::IoLoop> accept_loop;
   std::shared_ptr<http::IoLoop> dial_loop;
   std::unique_ptr<http::Client> client;  // Runs on the dial loop.

@@ -87,6 +87,9 @@ class Peers {
                              peer::Completion<std::vector<MemberInfo>> done) = 0;
   virtual void HashKv(const Urls& urls, Revision revision,
                       peer::Completion<peer::HashKvResult> done) = 0;
+  // Fetches the digests of the member's state. Fails with kUnimplemented if the member has none,
+  // which is the case for etcd and earlier releases.
+  virtual void QueryDigest(const Urls& urls, peer::Completion<peer::DigestReport> done) = 0;
   // These two wait only for the target member, and for at most `timeout`.
   virtual void RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                           peer::Completion<int64_t> done) = 0;

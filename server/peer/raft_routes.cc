@@ -59,6 +59,11 @@ void Routes::RememberSender(const http::Request& request) {
   registry_->AddRemote(MemberId(*from), absl::StrSplit(urls, ','));
 }
 
+void Routes::AdmitSender(const Exchange& exchange, std::function<void()> admitted) {
+  const std::optional<uint64_t> from = ParseHexId(exchange->request().HeaderText("X-Server-From"));
+  registry_->Admit(MemberId(from.value_or(0)), exchange, std::move(admitted));
+}
+
 void Routes::Pipeline(const Exchange& exchange) {
   if (!AllowMethod(exchange, "POST")) return;
   if (const auto refusal = context_->identity.Refusal(exchange->request())) {
@@ -66,8 +71,10 @@ void Routes::Pipeline(const Exchange& exchange) {
     return;
   }
   RememberSender(exchange->request());
-  bodies_.Read(exchange, kMaxMessageBytes, [this, exchange](StatusOr<std::string> body) {
-    OnPipelineBody(exchange, std::move(body));
+  AdmitSender(exchange, [this, exchange] {
+    bodies_.Read(exchange, kMaxMessageBytes, [this, exchange](StatusOr<std::string> body) {
+      OnPipelineBody(exchange, std::move(body));
+    });
   });
 }
 
@@ -111,7 +118,7 @@ void Routes::Snapshot(const Exchange& exchange) {
     return;
   }
   RememberSender(exchange->request());
-  snapshots_.Handle(exchange);
+  AdmitSender(exchange, [this, exchange] { snapshots_.Handle(exchange); });
 }
 
 void Routes::Stream(const Exchange& exchange) {
@@ -165,7 +172,8 @@ void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind ki
     RefuseStream(exchange, 412, "to field mismatch");
     return;
   }
-  registry_->AttachStream(from, kind, exchange);
+  registry_->Admit(from, exchange,
+                   [this, from, kind, exchange] { registry_->AttachStream(from, kind, exchange); });
 }
 
 void Routes::RefuseStream(const Exchange& exchange, int status, std::string_view text) const {

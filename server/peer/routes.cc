@@ -5,6 +5,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/error_text.h"
+#include "server/peer/duplicate_reports.h"
 #include "server/peer/prober.h"
 #include "server/peer/renewal_codec.h"
 #include "server/peer/responses.h"
@@ -57,6 +58,8 @@ void Routes::Handle(const Exchange& exchange) {
     Promote(exchange);
   } else if (path == "/members/hashkv") {
     HashKv(exchange);
+  } else if (path == kDigestPath) {
+    Digest(exchange);
   } else if (path == "/members/space") {
     Space(exchange);
   } else if (path == "/leases" || path == "/leases/internal" || path == kRenewalBatchPath) {
@@ -88,7 +91,10 @@ http::Reply WithClusterId(const PeerContext& context, http::Reply reply) {
 }
 
 void Routes::Probing(const Exchange& exchange) {
-  exchange->Respond(JsonReply(ProbeResponse(SystemClock().WallNow())));
+  context_->duplicates->OnProbe(exchange->request());
+  http::Reply reply = JsonReply(ProbeResponse(SystemClock().WallNow()));
+  context_->identity.AddIncarnation(exchange->request(), &reply.headers);
+  exchange->Respond(std::move(reply));
 }
 
 void Routes::Members(const Exchange& exchange) {
@@ -99,6 +105,11 @@ void Routes::Members(const Exchange& exchange) {
 void Routes::Space(const Exchange& exchange) {
   if (!AllowMethod(exchange, "GET")) return;
   Reply(exchange, JsonReply(SpaceJson(context_->handler->GetSpace())));
+}
+
+void Routes::Digest(const Exchange& exchange) {
+  if (!AllowMethod(exchange, "GET")) return;
+  Reply(exchange, JsonReply(EncodeDigestReport(context_->handler->GetDigest())));
 }
 
 void Routes::Promote(const Exchange& exchange) {

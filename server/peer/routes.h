@@ -5,6 +5,7 @@
 // Threads: the accept loop. Follows etcd rafthttp/http.go, etcdhttp/peer.go, corrupt.go,
 // lease/leasehttp/http.go.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -24,6 +25,10 @@ class PeerRegistry {
  public:
   virtual ~PeerRegistry() = default;
   virtual bool IsPeer(MemberId id) = 0;
+  // Calls `admitted`, now or later, unless the request comes from a duplicate of member `id`. In
+  // that case it responds to the request.
+  virtual void Admit(MemberId id, const std::shared_ptr<http::Exchange>& exchange,
+                     std::function<void()> admitted) = 0;
   // Passes a stream request to the peer's StreamWriter.
   virtual void AttachStream(MemberId id, StreamKind kind,
                             const std::shared_ptr<http::Exchange>& exchange) = 0;
@@ -56,6 +61,7 @@ class Routes {
   void Probing(const Exchange& exchange);
   void Members(const Exchange& exchange);
   void Space(const Exchange& exchange);
+  void Digest(const Exchange& exchange);
   void Promote(const Exchange& exchange);
   void HashKv(const Exchange& exchange);
   void OnHashKvBody(const Exchange& exchange, const StatusOr<std::string>& body);
@@ -68,6 +74,8 @@ class Routes {
   void DowngradeEnabled(const Exchange& exchange);
 
   void RememberSender(const http::Request& request);
+  // PeerRegistry::Admit for the member that has posted the request.
+  void AdmitSender(const Exchange& exchange, std::function<void()> admitted);
   // Sends `reply` with the cluster ID header added.
   void Reply(const Exchange& exchange, http::Reply reply) const;
 

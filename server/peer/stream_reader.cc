@@ -6,6 +6,7 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/peer/codec.h"
+#include "server/peer/duplicate_reports.h"
 #include "server/peer/stream_writer.h"
 
 namespace kvorum::server::peer {
@@ -41,6 +42,22 @@ void StreamReader::Stop() {
   if (connection_ != nullptr) connection_->Close();
   LOG_INFO("stopped stream reader with remote peer", {"stream-reader-type", StreamName(kind_)},
            {"local-member-id", HexId(context_->self())}, {"remote-peer-id", HexId(from_)});
+}
+
+std::string StreamReader::source() const {
+  absl::MutexLock lock(&mutex_);
+  return source_;
+}
+
+void StreamReader::SetSource(std::string incarnation) {
+  absl::MutexLock lock(&mutex_);
+  source_ = std::move(incarnation);
+}
+
+// Closing the connection fails the pending read, which redials.
+void StreamReader::RedialUnlessFrom(const std::string& incarnation) {
+  const std::string current = source();
+  if (!current.empty() && current != incarnation) connection_->Close();
 }
 
 void StreamReader::Dial() {
@@ -99,6 +116,7 @@ void StreamReader::OnHead(const Status& status) {
     return;
   }
   was_connected_ = true;
+  SetSource(context_->identity.IncarnationOf(from_, connection_->headers()));
   status_->Activate();
   LOG_INFO("established TCP streaming connection with remote peer",
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},
@@ -125,6 +143,9 @@ void StreamReader::Refused(int http_status, std::string text) {
   if (http_status == kGone) {
     reason = "the member has been permanently removed from the cluster";
     if (!stopped_) context_->handler->OnRemovedFromCluster();
+  } else if (http_status == http::kConflict) {
+    reason = "another process responds at this member's peer URL";
+    if (!stopped_) context_->duplicates->OnRejectedBy(from_);
   } else if (http_status == http::kNotFound) {
     reason = StrCat("peer ", HexId(from_), " failed to find local node ", HexId(context_->self()));
   } else if (text == kIncompatibleVersion) {
@@ -204,6 +225,7 @@ void StreamReader::DialFailed(std::string_view reason) {
 
 // A clean EOF means that the peer closed the stream deliberately, so it stays active.
 void StreamReader::Lost(const Status& status) {
+  SetSource("");
   connection_->Close();
   LOG_WARN("lost TCP streaming connection with remote peer",
            {"stream-reader-type", StreamName(kind_)}, {"local-member-id", HexId(context_->self())},

@@ -7,6 +7,9 @@
 //
 // Threads: the event loop for outgoing connections. Follows etcd rafthttp/stream.go.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <memory>
 #include <string>
 #include <string_view>
@@ -31,6 +34,11 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Start();
   // No message reaches the handler after this.
   void Stop();
+  // Returns the incarnation of the process that writes the stream, or an empty string if there is
+  // no stream or its writer sent none. Thread-safe.
+  std::string source() const;
+  // Closes the stream and redials if a process other than `incarnation` writes it.
+  void RedialUnlessFrom(const std::string& incarnation);
 
  private:
   void Dial();
@@ -46,6 +54,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void CountRefusal();
   void Lost(const Status& status);
   void Redial();
+  void SetSource(std::string incarnation);
 
   const PeerContext* const context_;
   const MemberId from_;
@@ -62,6 +71,9 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   TimePoint next_dial_;
   http::Timer redial_;
   bool stopped_ = false;
+
+  mutable absl::Mutex mutex_;
+  std::string source_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server::peer

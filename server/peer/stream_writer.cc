@@ -63,9 +63,11 @@ void StreamWriter::Attach(std::shared_ptr<http::Exchange> exchange) {
   exchange_->OnGone([self = shared_from_this(), mine = exchange_.get()] {
     if (self->exchange_.get() == mine) self->Lost("write", "connection closed by remote peer");
   });
-  exchange_->StartResponse(http::kOk, {{"X-Server-Version", kServerVersion},
-                                       {"X-Etcd-Cluster-ID", HexId(context_->identity.cluster())},
-                                       {"Connection", "close"}});
+  http::Headers headers = {{"X-Server-Version", kServerVersion},
+                           {"X-Etcd-Cluster-ID", HexId(context_->identity.cluster())},
+                           {"Connection", "close"}};
+  context_->identity.AddIncarnation(exchange_->request(), &headers);
+  exchange_->StartResponse(http::kOk, std::move(headers));
   Write("", /*counted_bytes=*/0);
   ScheduleHeartbeat();
   LOG_INFO("established TCP streaming connection with remote peer",

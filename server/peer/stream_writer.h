@@ -33,6 +33,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
 
   // Starts the stream as the response to `exchange`.
   void Attach(std::shared_ptr<http::Exchange> exchange);
+  bool attached() const { return exchange_ != nullptr; }
   void Stop();
 
  private:

@@ -1,5 +1,6 @@
 #include "server/peer/transport.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -16,6 +17,8 @@ constexpr size_t kQueryThreads = 8;
 // Maximum number of concurrent DNS lookups for certificate names.
 constexpr size_t kLookupThreads = 4;
 constexpr Duration kVersionTimeout = std::chrono::seconds(2);
+// A silent member delays the comparison of the other members' digests by at most this long.
+constexpr Duration kDigestTimeout = std::chrono::seconds(5);
 
 void LogTls(const Config& config) {
   const bool has_certificate = !config.peer_tls.empty();
@@ -125,6 +128,7 @@ void Transport::ServeJoins(Handlers handlers) {
 void Transport::Start(Handler* handler) {
   CHECK(dial_thread_ == nullptr) << "the transport was already started";
   context_.handler = handler;
+  context_.duplicates = &duplicates_;
   CreateAcceptor();
   dial_thread_ = std::make_unique<http::IoThread>("peer-dial");
   context_.dial_loop = dial_thread_->shared_loop();
@@ -232,6 +236,12 @@ void Transport::AddRemote(MemberId id, const Urls& urls) {
            {"remote-peer-id", HexId(id)}, {"remote-peer-urls", urls});
 }
 
+void Transport::Admit(MemberId id, const std::shared_ptr<http::Exchange>& exchange,
+                      std::function<void()> admitted) {
+  const std::shared_ptr<Peer> peer = Find(id);
+  peer == nullptr ? admitted() : peer->Admit(exchange, std::move(admitted));
+}
+
 void Transport::AttachStream(MemberId id, StreamKind kind,
                              const std::shared_ptr<http::Exchange>& exchange) {
   if (const auto peer = Find(id)) {
@@ -336,6 +346,11 @@ void Transport::HashKv(const Urls& urls, Revision revision, Completion<HashKvRes
     done(QueryHashKv(urls, revision, context_.timing.query_timeout));
   });
   if (!queued) done({.error = Error::kTooManyRequests, .value = {}});
+}
+
+void Transport::QueryDigest(const Urls& urls, Completion<DigestReport> done) {
+  client_.GetDigest(urls, context_.identity.cluster(),
+                    std::min(context_.timing.query_timeout, kDigestTimeout), std::move(done));
 }
 
 void Transport::PromoteMember(const Urls& urls, MemberId id, const std::string& token,

@@ -26,6 +26,8 @@
 //      the handler is not called at all.
 //   5. Network input never exits the process. Malformed input gets an error response or closes its
 //      connection.
+//   6. While a peer responds at its URL, no other kvorum process with its ID gets its streams or
+//      reaches the handler (duplicate_guard.h).
 //
 // The scheme of each URL selects TLS (https, unixs) or plaintext, for both listening and dialing,
 // and one member may use both. A dialer must complete the handshake within
@@ -52,6 +54,7 @@
 #include "server/http/acceptor.h"
 #include "server/http/port.h"
 #include "server/http/server.h"
+#include "server/peer/duplicate_reports.h"
 #include "server/peer/join_route.h"
 #include "server/peer/limits.h"
 #include "server/peer/peer.h"
@@ -118,6 +121,7 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
   void PromoteMember(const Urls& urls, MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision, Completion<HashKvResult> done) override;
+  void QueryDigest(const Urls& urls, Completion<DigestReport> done) override;
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                   Completion<int64_t> done) override;
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,
@@ -126,6 +130,8 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
  private:
   // PeerRegistry, on the accept loop.
   bool IsPeer(MemberId id) override { return Find(id) != nullptr; }
+  void Admit(MemberId id, const std::shared_ptr<http::Exchange>& exchange,
+             std::function<void()> admitted) override;
   void AttachStream(MemberId id, StreamKind kind,
                     const std::shared_ptr<http::Exchange>& exchange) override;
   void CountReceived(MemberId from, size_t bytes) override;
@@ -140,6 +146,7 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
   const Options options_;
   const std::unique_ptr<http::Port> port_;
   PeerContext context_;
+  DuplicateReports duplicates_{&context_};
   std::unique_ptr<Routes> routes_;  // Null until Start.
   std::unique_ptr<JoinRoute> join_route_;
   std::unique_ptr<http::Server> server_;

@@ -101,6 +101,7 @@ void ApplyStage::Take(std::vector<LogEntry>& entries) {
     CHECK_EQ(entry.index, batch_index_ + 1);
     const size_t results = batch_.results.size();
     entries_.Apply(entry, rows, &batch_);
+    if (options_.digests != nullptr) options_.digests->OnApplied(entry);
     if (entry.term != batch_term_ && output_.on_term_changed) {
       output_.on_term_changed(entry.index, entry.term);
     }
@@ -135,6 +136,7 @@ void ApplyStage::Take(raft::SnapshotPtr& snapshot) {
   GoOn();
   batch_index_ = snapshot->metadata.index;
   batch_term_ = snapshot->metadata.term;
+  if (options_.digests != nullptr) options_.digests->OnSnapshot({batch_term_, batch_index_});
   options_.snapshots->OnInstalled(snapshot->metadata.index);
   Finish();
 }
@@ -181,6 +183,7 @@ void ApplyStage::RespondNoSpace() {
 
 void ApplyStage::Finish() {
   AppliedBatch batch = std::exchange(batch_, {});
+  if (options_.digests != nullptr) options_.digests->OnCommitted(batch_index_);
   term_.store(batch_term_.value(), std::memory_order_relaxed);
   applied_.store(batch_index_.value(), std::memory_order_release);
   for (auto& [index, change] : batch.conf_changes) {

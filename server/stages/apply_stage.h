@@ -23,6 +23,7 @@
 #include "base/raft_entry.h"
 #include "base/threads/bounded_queue.h"
 #include "raft/types.h"
+#include "server/apply/digest_recorder.h"
 #include "server/apply/entry_applier.h"
 #include "server/apply/trace_log.h"
 #include "server/stages/local_snapshot.h"
@@ -50,6 +51,7 @@ class ApplyStage : public Stage {
     // Entries that take longer to apply are reported in the server log.
     Duration expected_duration = std::chrono::milliseconds(100);
     ApplyObserver* observer = nullptr;  // Optional.
+    DigestRecorder* digests = nullptr;  // Optional.
   };
   // These callbacks run on the stage's thread or on a thread that applies inline. Except for
   // `install`, they must not block.

@@ -33,6 +33,7 @@ var ownMetrics = map[string]string{
 	"kvorum_build_info":                          "its own version",
 	"kvorum_cluster_voters":                      "etcd does not count its voters",
 	"kvorum_cpu_budget":                          "etcd exports go_sched_gomaxprocs_threads",
+	"kvorum_digest_comparisons_total":            "etcd has no state digest",
 	"kvorum_disk_free_bytes":                     "what the disks of data and raft log have left",
 	"kvorum_disk_free_inodes":                    "etcd does not measure its disks",
 	"kvorum_disk_used_bytes":                     "what raft log, snapshot files and store take of them",

@@ -83,6 +83,12 @@ if(KVORUM_FAILPOINTS)
     TIMEOUT 1200)
 endif()
 
+kvorum_test(copies_test
+  SOURCES copies_test.cc
+  DEPS kvorum_e2e GTest::gmock
+  LABELS e2e
+  TIMEOUT 600)
+
 add_library(stepped_clock MODULE stepped_clock.cc)
 kvorum_test(clock_step_test
   SOURCES clock_step_test.cc

@@ -67,6 +67,12 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/downgrade_files_test.cc
     jobs/downgrade_monitor_test.cc
   DEPS kvorum_server kvorum_testing)
+kvorum_test(server_digest_test
+  SOURCES
+    corruption/cluster_digest_test.cc
+    corruption/digest_checker_test.cc
+  DEPS kvorum_server kvorum_testing
+  TIMEOUT 600)
 kvorum_test(auto_maintenance_test
   SOURCES
     jobs/auto_maintenance_test.cc

@@ -37,6 +37,8 @@ class TestNetwork {
   Duration longest_wait() const { return longest_wait_; }
   // If true, requests from a starting member get no response.
   bool silent = false;
+  // These members respond to a digest request as etcd does.
+  std::set<MemberId> without_digest;
   // Called for each message sent. Returning true drops the message.
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
   // Notifies member `at` that the process of member `ended` has exited.
@@ -97,6 +99,7 @@ class TestNetwork {
       const auto it = network_.links_.find(self_);
       if (it != network_.links_.end() && it->second == this) network_.links_.erase(it);
       handler_ = nullptr;
+      *stopped_ = true;
     }
     void AddPeer(MemberId id, const Urls&) override { peers_.insert(id); }
     void UpdatePeer(MemberId, const Urls&) override {}
@@ -163,6 +166,16 @@ class TestNetwork {
         other->handler_->HashKv(revision, done);
       });
     }
+    void QueryDigest(const Urls& urls, peer::Completion<peer::DigestReport> done) override {
+      Query(urls, [done, &network = network_, stopped = stopped_](const Link* other) {
+        if (*stopped) return;  // The requester no longer exists.
+        if (other == nullptr) return done({.error = Error::kNoLeader, .value = {}});
+        if (network.without_digest.contains(other->self_)) {
+          return done({.error = Error::kUnimplemented, .value = {}});
+        }
+        done({.value = other->handler_->GetDigest()});
+      });
+    }
     void RenewLease(const Urls& urls, LeaseId id, Duration,
                     peer::Completion<int64_t> done) override {
       Query(urls, [done, id](const Link* other) {
@@ -195,6 +208,7 @@ class TestNetwork {
     ClusterId cluster_;
     peer::Handler* handler_ = nullptr;
     std::set<MemberId> peers_;
+    const std::shared_ptr<bool> stopped_ = std::make_shared<bool>(false);
   };
 
   const Link* Find(const std::vector<std::string>& urls) const {

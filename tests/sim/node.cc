@@ -268,6 +268,9 @@ void Node::OnLogLine(std::string_view msg) {
   if (msg.starts_with("auto-join found damaged files") && !damage_) {
     scheduler_.Fail(StrCat("availability: ", name(), " replaces itself, but its files are intact"));
   }
+  if (msg == "the members' states have diverged") {
+    scheduler_.Fail(StrCat("digests: ", name(), " reports that the members have diverged"));
+  }
   if (msg.starts_with("auto-join moved the damaged files")) ++volumes_lost_;
   if (backup_ != nullptr) backup_->OnLogLine(*this, msg);
   probe_->OnLogLine(msg);

@@ -57,6 +57,7 @@ class Network::PeerEndpoint final : public server::Peers, private server::peer::
                      Completion<std::vector<server::MemberInfo>> done) override;
   void HashKv(const Urls& urls, Revision revision,
               Completion<server::peer::HashKvResult> done) override;
+  void QueryDigest(const Urls& urls, Completion<server::peer::DigestReport> done) override;
   void RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                   Completion<int64_t> done) override;
   void LeaseTimeToLive(const Urls& urls, LeaseId id, bool keys, Duration timeout,

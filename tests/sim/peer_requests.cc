@@ -143,6 +143,19 @@ void Network::PeerEndpoint::HashKv(const Urls& urls, Revision revision,
       std::move(done));
 }
 
+void Network::PeerEndpoint::QueryDigest(const Urls& urls,
+                                        Completion<server::peer::DigestReport> done) {
+  Request<server::peer::DigestReport>(
+      network_.NodeAt(urls), kPeerRequestTimeout,
+      [cluster = cluster_](PeerEndpoint& receiver, const auto& respond) {
+        if (receiver.cluster_ != cluster) {
+          return respond({.error = server::Error::kClusterIdMismatch});
+        }
+        respond({.value = receiver.handler_->GetDigest()});
+      },
+      std::move(done));
+}
+
 void Network::PeerEndpoint::RenewLease(const Urls& urls, LeaseId id, Duration timeout,
                                        Completion<int64_t> done) {
   renewal_forwarded.Hit();

@@ -50,6 +50,7 @@ server::Config DrawConfig(Draw& draw) {
   config.initial_corrupt_check = draw.OneIn(4);
   config.compact_hash_check = draw.OneIn(2);
   config.compact_hash_check_time = 2s;
+  config.digest_check_time = 500ms;
   if (draw.OneIn(4)) config.corrupt_check_time = 3s;
   if (draw.OneIn(5)) {
     config.quota_backend_bytes = mvcc::kEmptyStoreBytes + draw.OneOf<int64_t>({8'000, 30'000});

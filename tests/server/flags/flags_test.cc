@@ -338,6 +338,9 @@ TEST(FlagsTest, EveryFeatureCanBeSwitched) {
 }
 
 TEST(FlagsTest, CompactHashCheckInterval) {
+  EXPECT_EQ(Accept({}).digest_check_time, std::chrono::seconds(5));
+  EXPECT_EQ(Accept({"--digest-check-time=0"}).digest_check_time, Duration::zero());
+  EXPECT_EQ(Refusal({"--digest-check-time=-1s"}), "--digest-check-time must be >=0 (set to -1s)");
   EXPECT_EQ(Accept({}).compact_hash_check_time, std::chrono::minutes(1));
   EXPECT_EQ(Accept({"--compact-hash-check-time=1500ms"}).compact_hash_check_time,
             std::chrono::milliseconds(1500));

@@ -8,6 +8,8 @@ kvorum_test(peer_test PROGRAM network_tests
     ../main/failpoint_port_test.cc
     cluster.cc
     codec_test.cc
+    digest_report_test.cc
+    duplicate_guard_test.cc
     fake_handler.cc
     join_port_test.cc
     lease_forwarding_test.cc

@@ -61,6 +61,34 @@ void FakeHandler::OnSnapshotSent(MemberId to, bool ok) {
   changed_.SignalAll();
 }
 
+void FakeHandler::OnDuplicateMember(MemberId id, const std::string& detail) {
+  absl::MutexLock lock(&mutex_);
+  duplicates_[id] = detail;
+  changed_.SignalAll();
+}
+
+void FakeHandler::OnDuplicateMemberGone(MemberId id) {
+  absl::MutexLock lock(&mutex_);
+  duplicates_.erase(id);
+  changed_.SignalAll();
+}
+
+std::string FakeHandler::AwaitDuplicate(MemberId id) {
+  absl::MutexLock lock(&mutex_);
+  Await([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return duplicates_.contains(id); });
+  return duplicates_[id];
+}
+
+void FakeHandler::AwaitNoDuplicate() {
+  absl::MutexLock lock(&mutex_);
+  Await([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return duplicates_.empty(); });
+}
+
+size_t FakeHandler::duplicate_count() {
+  absl::MutexLock lock(&mutex_);
+  return duplicates_.size();
+}
+
 void FakeHandler::OnRemovedFromCluster() {
   absl::MutexLock lock(&mutex_);
   removed_from_cluster_ = true;

@@ -25,6 +25,8 @@ class FakeHandler final : public Handler {
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;
   void OnRemovedFromCluster() override;
+  void OnDuplicateMember(MemberId id, const std::string& detail) override;
+  void OnDuplicateMemberGone(MemberId id) override;
   StatusOr<std::unique_ptr<SnapshotReceiver>> BeginSnapshot(const raft::Message& message) override;
   std::vector<MemberInfo> Members() override;
   Versions GetVersions() override;
@@ -33,6 +35,7 @@ class FakeHandler final : public Handler {
   void PromoteMember(MemberId id, const std::string& token,
                      Completion<std::vector<MemberInfo>> done) override;
   void HashKv(Revision revision, Completion<HashKvResult> done) override;
+  DigestReport GetDigest() override { return digest; }
   void RenewLease(LeaseId id, Completion<int64_t> done) override;
   void LeaseTimeToLive(LeaseId id, bool keys, Completion<LeaseTtl> done) override;
 
@@ -47,6 +50,10 @@ class FakeHandler final : public Handler {
   // The outcome of the next snapshot to `to` that was not asked for yet.
   bool AwaitSnapshotSent(MemberId to);
   void AwaitRemovedFromCluster();
+  // Waits until a duplicate of member `id` is reported, and returns the report's detail.
+  std::string AwaitDuplicate(MemberId id);
+  void AwaitNoDuplicate();
+  size_t duplicate_count();
 
   // The answers to the next calls. Set before they come.
   bool accept = true;
@@ -54,6 +61,7 @@ class FakeHandler final : public Handler {
   std::vector<MemberInfo> members;
   Versions versions = {.server = "3.7.1", .cluster = "3.7.0", .storage = "3.7.0"};
   SpaceReport space;
+  DigestReport digest;
   Response<bool> downgrade;
   Response<std::vector<MemberInfo>> promoted;
   Response<HashKvResult> hash;
@@ -85,6 +93,7 @@ class FakeHandler final : public Handler {
   absl::CondVar changed_;
   std::vector<raft::Message> messages_ ABSL_GUARDED_BY(mutex_);
   std::set<MemberId> removed_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, std::string> duplicates_ ABSL_GUARDED_BY(mutex_);
   std::map<MemberId, size_t> unreachable_ ABSL_GUARDED_BY(mutex_);
   std::map<MemberId, size_t> process_ended_ ABSL_GUARDED_BY(mutex_);
   std::multimap<MemberId, bool> snapshots_sent_ ABSL_GUARDED_BY(mutex_);

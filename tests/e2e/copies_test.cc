@@ -1,0 +1,109 @@
+// Tests a cluster whose data directories are cloned or reverted, as with snapshots of VMs.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <csignal>
+#include <filesystem>
+
+#include "tests/e2e/cluster.h"
+
+namespace kvorum::e2e {
+namespace {
+
+class CopiesTest : public ::testing::Test {
+ protected:
+  static constexpr char kReady[] = "ready to serve client requests";
+  static constexpr char kDuplicate[] = "two processes use one member ID";
+  static constexpr char kDiverged[] = "the members' states have diverged";
+
+  CopiesTest() { cluster_.Start(); }
+
+  Process& member(size_t i) { return cluster_.member(i); }
+  std::string CopyOf(size_t i) const { return cluster_.data_dir(i) + ".copy"; }
+  void Copy(size_t i) {
+    std::filesystem::copy(cluster_.data_dir(i), CopyOf(i),
+                          std::filesystem::copy_options::recursive);
+  }
+  void Kill(size_t i) {
+    member(i).Signal(SIGKILL);
+    member(i).Wait();
+  }
+  void Put(size_t i, const std::string& value) {
+    const CommandResult put = cluster_.Etcdctl(i, {"put", "a", value});
+    ASSERT_EQ(put.exit_code, 0) << put.err;
+  }
+  std::string Get(size_t i) { return cluster_.Etcdctl(i, {"get", "a", "--print-value-only"}).out; }
+  // Returns the ID of member i in hex.
+  std::string IdOf(size_t i) {
+    const std::string status = cluster_.Etcdctl(i, {"endpoint", "status"}).out;
+    const size_t begin = status.find(", ") + 2;
+    return status.substr(begin, status.find(',', begin) - begin);
+  }
+
+  ScratchDir dir_;
+  Cluster cluster_{{.dir = dir_.path()}};
+};
+
+TEST_F(CopiesTest, ABootedCloneDoesNotDisplaceTheOriginal) {
+  const size_t original = (cluster_.WaitForLeader() + 1) % cluster_.size();
+  Kill(original);
+  Copy(original);
+  cluster_.StartMember(original, "existing");
+  ASSERT_TRUE(member(original).WaitForOutput(kReady, kWaitTimeout));
+  Put(original, "1");
+  const auto free_url = [] { return "http://127.0.0.1:" + std::to_string(FreePort()); };
+  const std::string client_url = free_url();
+  Process clone({ServerBinary(), "--name=" + Cluster::name(original),
+                 "--data-dir=" + CopyOf(original), "--listen-client-urls=" + client_url,
+                 "--advertise-client-urls=" + client_url, "--listen-peer-urls=" + free_url(),
+                 "--initial-advertise-peer-urls=" + cluster_.peer_url(original),
+                 "--initial-cluster=" + cluster_.initial_cluster()},
+                {});
+  ASSERT_TRUE(clone.WaitForOutput(kDuplicate, kWaitTimeout)) << clone.output();
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    EXPECT_TRUE(member(i).WaitForOutput(kDuplicate, kWaitTimeout));
+  }
+  Put(original, "2");
+  EXPECT_EQ(Get(original), "2\n");
+
+  // The clone gains nothing from a restart of the original.
+  Kill(original);
+  Put((original + 1) % cluster_.size(), "3");
+  cluster_.StartMember(original, "existing");
+  ASSERT_TRUE(member(original).WaitForOutput(kReady, kWaitTimeout));
+  EXPECT_EQ(Get(original), "3\n");
+  EXPECT_THAT(clone.output(), testing::Not(testing::HasSubstr(kReady)));
+}
+
+TEST_F(CopiesTest, ReportsTheMemberThatWasNotRevertedWithTheMajority) {
+  const std::string survivor = IdOf(2);
+  cluster_.Stop();
+  Copy(0);
+  Copy(1);
+  cluster_.Start();
+  Put(2, "x");
+  cluster_.Stop();
+  for (size_t i = 0; i < 2; ++i) {
+    EXPECT_THAT(member(i).output(), testing::Not(testing::HasSubstr(kDiverged)));
+    std::filesystem::remove_all(cluster_.data_dir(i));
+    std::filesystem::rename(CopyOf(i), cluster_.data_dir(i));
+    cluster_.StartMember(i, "existing");
+  }
+  for (size_t i = 0; i < 2; ++i) ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout));
+  for (int i = 0; i < 5; ++i) Put(0, "y");
+  cluster_.StartMember(2, "existing");
+
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    ASSERT_TRUE(member(i).WaitForOutput("the majority disagrees with " + survivor, kWaitTimeout))
+        << member(i).output();
+    EXPECT_THAT(member(i).output(), testing::HasSubstr(kDiverged));
+  }
+  EXPECT_EQ(cluster_.Etcdctl(0, {"alarm", "list"}).out, "");
+  Put(0, "z");
+  ASSERT_EQ(cluster_.Etcdctl(0, {"member", "remove", survivor}).exit_code, 0);
+  EXPECT_TRUE(member(0).WaitForOutput("the members' states no longer differ", kWaitTimeout));
+}
+
+}  // namespace
+}  // namespace kvorum::e2e

@@ -1,0 +1,207 @@
+// Tests that members with the default configuration report differences, and only differences.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/metrics/metrics.h"
+#include "tests/server/cluster_harness.h"
+
+namespace kvorum::server {
+namespace {
+
+class ClusterDigestTest : public ::testing::Test {
+ protected:
+  static constexpr Duration kTwoRounds = std::chrono::seconds(11);
+
+  void Start() {
+    cluster_.OpenAndWaitReady();
+    leader_ = cluster_.leader();
+    odd_ = (leader_ + 1) % 3;
+    Put("first", "1");
+    cluster_.StepFor(std::chrono::milliseconds(300));
+  }
+  void Put(const std::string& key, const std::string& value) {
+    ASSERT_EQ(cluster_.Put(leader_, key, value), Error::kOk);
+  }
+  void Apply(const etcdserverpb::InternalRaftRequest& request) {
+    TestCall call;
+    cluster_.at(leader_).Propose(std::make_unique<etcdserverpb::InternalRaftRequest>(request),
+                                 TimePoint::max(), &call);
+    ASSERT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
+    ASSERT_EQ(call.error, Error::kOk);
+  }
+  mvcc::Batch& BatchOf(size_t i) { return cluster_.at(i).state().store()->backend().batch(); }
+  // Gives `odd_` another value than the others, with the same size and revision.
+  void DivergeInOneValue(size_t bytes = 1) {
+    for (size_t i = 0; i < 3; ++i) {
+      mvcc::WriteTxn txn = cluster_.at(i).state().store()->Begin();
+      txn.Put("k", std::string(bytes, i == odd_ ? 'x' : 'y'), LeaseId(0));
+      txn.End();
+    }
+    Put("commits what is in the batches", "1");
+  }
+  void Restart(size_t i) {
+    cluster_.Stop(i);
+    ASSERT_OK(cluster_.Open(i));
+  }
+  std::vector<Condition> ConditionsOf(size_t i) { return cluster_.at(i).conditions().Active(); }
+  // Expects that every member names `odd_`, with `evidence`, and that no alarm is raised.
+  void ExpectReported(const std::string& evidence) {
+    for (size_t i = 0; i < 3; ++i) {
+      const std::vector<Condition> conditions = ConditionsOf(i);
+      ASSERT_EQ(conditions.size(), 1U) << "member " << i;
+      EXPECT_EQ(conditions[0].type, ConditionType::kStateDiverged);
+      EXPECT_EQ(conditions[0].members, std::vector{cluster_.IdOf(odd_)});
+      EXPECT_THAT(conditions[0].detail, testing::HasSubstr(evidence));
+      EXPECT_TRUE(cluster_.at(i).Alarms().empty());
+    }
+  }
+  static uint64_t EqualComparisons() {
+    return metrics::Default()
+        .AddCounter("kvorum_digest_comparisons_total",
+                    "Comparisons of this member's state digest with a peer's, by result.",
+                    {{"result", "equal"}})
+        .value();
+  }
+  // Expects that all three members compare everything with both peers, and report nothing.
+  void ExpectEqual() {
+    const uint64_t before = EqualComparisons();
+    cluster_.StepFor(kTwoRounds);
+    EXPECT_GE(EqualComparisons() - before, 12U);
+    for (size_t i = 0; i < 3; ++i) {
+      for (const Condition& condition : ConditionsOf(i)) ADD_FAILURE() << condition.detail;
+    }
+  }
+
+  ClusterHarness cluster_{3};
+  size_t leader_ = 0;
+  size_t odd_ = 0;
+};
+
+TEST_F(ClusterDigestTest, MembersAreEqualAfterARestartAndASnapshot) {
+  cluster_.Configure([](Config* config) {
+    config->snapshot_count = 50;
+    config->snapshot_catchup_entries = 10;
+  });
+  Start();
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_auth_role_add()->set_name("role");
+  Apply(request);
+  request.Clear();
+  request.mutable_lease_grant()->set_id(7);
+  request.mutable_lease_grant()->set_ttl(1000);
+  Apply(request);
+  ExpectEqual();
+
+  request.mutable_lease_grant()->set_id(8);
+  Apply(request);
+  const size_t other = (leader_ + 2) % 3;
+  cluster_.Stop(odd_);
+  for (int i = 0; i < 300; ++i) Put(std::to_string(i % 50), std::string(2048, 'v'));
+  request.Clear();
+  request.mutable_compaction()->set_revision(20);
+  Apply(request);
+  cluster_.StepFor(kTwoRounds);
+  ASSERT_OK(cluster_.Open(odd_));
+  Restart(other);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  cluster_.StepFor(kTwoRounds);
+  ASSERT_GT(cluster_.at(odd_).state().store()->opened_at().index, Index(40)) << "no snapshot";
+  ExpectEqual();
+}
+
+TEST_F(ClusterDigestTest, ReportsAValueOnAnIdleClusterUntilTheMemberIsRemoved) {
+  Start();
+  DivergeInOneValue();
+  cluster_.StepFor(kTwoRounds);
+  ExpectReported("values at Raft index");
+
+  MemberChange removal;
+  removal.kind = MemberChange::Kind::kRemove;
+  removal.id = cluster_.IdOf(odd_);
+  cluster_.Stop(odd_);
+  cluster_.StepFor(kTwoRounds);
+  EXPECT_EQ(ConditionsOf(leader_).size(), 1U);
+  ASSERT_EQ(cluster_.Change(leader_, removal), Error::kOk);
+  cluster_.StepFor(kTwoRounds);
+  EXPECT_TRUE(ConditionsOf(leader_).empty());
+}
+
+TEST_F(ClusterDigestTest, ReportsALargeValueThatDifferedBeforeARestart) {
+  Start();
+  DivergeInOneValue(8192);
+  cluster_.StepFor(std::chrono::milliseconds(300));
+  for (size_t i = 0; i < 3; ++i) Restart(i);
+  cluster_.StepFor(2 * kTwoRounds);
+  ExpectReported("values at Raft index");
+}
+
+TEST_F(ClusterDigestTest, ReportsAMemberThatLagsUnderContinuousWrites) {
+  Start();
+  DivergeInOneValue();
+  for (int i = 0; i < 40; ++i) Put("before", "1");
+  cluster_.StepFor(std::chrono::milliseconds(300));
+  cluster_.StallDisk(odd_);
+  for (int i = 0; i < 220; ++i) {
+    Put("k", "overwrites the difference");
+    cluster_.StepFor(std::chrono::milliseconds(50));
+  }
+  const std::vector<Condition> conditions = ConditionsOf(leader_);
+  ASSERT_EQ(conditions.size(), 1U);
+  EXPECT_EQ(conditions[0].members, std::vector{cluster_.IdOf(odd_)});
+  cluster_.RepairDisk(odd_);
+  cluster_.StepFor(2 * kTwoRounds);
+  ExpectReported("history at Raft index");
+}
+
+TEST_F(ClusterDigestTest, ReportsAnotherRevision) {
+  Start();
+  mvcc::WriteTxn txn = cluster_.at(odd_).state().store()->Begin();
+  txn.Put("only here", "1", LeaseId(0));
+  txn.End();
+  Put("second", "2");
+  cluster_.StepFor(kTwoRounds);
+  ExpectReported("revision ");
+}
+
+TEST_F(ClusterDigestTest, ReportsALeaseAndARole) {
+  Start();
+  ReplicatedState& state = cluster_.at(odd_).state();
+  ASSERT_EQ(state.lessor().Grant(LeaseId(7), 1000, BatchOf(odd_)).error, Error::kOk);
+  for (size_t i = 0; i < 3; ++i) {
+    etcdserverpb::AuthRoleAddRequest role;
+    role.set_name(i == odd_ ? "one" : "other");
+    ASSERT_EQ(cluster_.at(i).state().auth().AddRole(role, BatchOf(i)), Error::kOk);
+  }
+  Put("second", "2");
+  cluster_.StepFor(kTwoRounds);
+  ExpectReported("leases at Raft index");
+  ExpectReported("auth at Raft index");
+}
+
+TEST_F(ClusterDigestTest, ComparesAMemberWithoutADigestByItsCompactionHash) {
+  cluster_.Configure(
+      [](Config* config) { config->compact_hash_check_time = std::chrono::seconds(5); });
+  Start();
+  cluster_.network.without_digest = {cluster_.IdOf(odd_)};
+  DivergeInOneValue();
+  cluster_.StepFor(2 * kTwoRounds);
+  ASSERT_TRUE(ConditionsOf(leader_).empty());
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_compaction()->set_revision(cluster_.at(leader_).revision().value());
+  Apply(request);
+  ASSERT_TRUE(cluster_.StepUntil([&] { return !ConditionsOf(leader_).empty(); }));
+  EXPECT_EQ(ConditionsOf(leader_)[0].members, std::vector{cluster_.IdOf(odd_)});
+  EXPECT_TRUE(cluster_.at(leader_).Alarms().empty());
+}
+
+TEST_F(ClusterDigestTest, AnIntervalOfZeroDisablesTheComparison) {
+  cluster_.Configure([](Config* config) { config->digest_check_time = Duration::zero(); });
+  Start();
+  DivergeInOneValue();
+  cluster_.StepFor(kTwoRounds);
+  EXPECT_TRUE(ConditionsOf(leader_).empty());
+}
+
+}  // namespace
+}  // namespace kvorum::server
