@@ -23,6 +23,7 @@ kvorum_library(kvorum_mvcc
     backend/flush_notifier.cc
     backend/history_files.cc
     backend/history_scan.cc
+    backend/manifest_guard.cc
     backend/no_space_recovery.cc
     backend/purge_filter.cc
     backend/read_tx.cc

@@ -40,11 +40,14 @@ ClosableEnv::ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clo
 }
 
 std::unique_ptr<ClosableEnv> ClosableEnv::New(kvorum::Env& env) {
-  auto base = rocksdb::NewCompositeEnv(
+  // The guard comes first, because the next layer truncates a file before it deletes it.
+  const auto guard = std::make_shared<ManifestGuard>(
       NewReservingFileSystem(WithoutTornManifestTail(NewEnvFileSystem(env))));
+  auto base = rocksdb::NewCompositeEnv(guard);
   auto clock = std::make_shared<Clock>(base->GetSystemClock());
   std::unique_ptr<ClosableEnv> closable(new ClosableEnv(std::move(base), std::move(clock)));
   closable->file_system_ = WithTableReadsFrom(env, closable->file_system_);
+  closable->manifest_guard_ = guard;
   return closable;
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "base/files/env.h"
+#include "mvcc/backend/manifest_guard.h"
 
 namespace kvorum::mvcc {
 
@@ -19,12 +20,14 @@ class ClosableEnv : public rocksdb::EnvWrapper {
 
   // Interrupts current sleeps and makes later ones return immediately. Thread-safe.
   void EndSleeps();
+  const ManifestGuard& manifest_guard() const { return *manifest_guard_; }
 
  private:
   class Clock;
   ClosableEnv(std::unique_ptr<rocksdb::Env> base, std::shared_ptr<Clock> clock);
 
   const std::shared_ptr<Clock> clock_;
+  std::shared_ptr<const ManifestGuard> manifest_guard_;
 };
 
 }  // namespace kvorum::mvcc

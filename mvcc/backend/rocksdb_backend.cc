@@ -2,6 +2,7 @@
 #include <absl/synchronization/mutex.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/version.h>
 
 #include <utility>
 
@@ -99,12 +100,13 @@ class RocksDbBackend : public Backend {
   void SetPurgeable(std::shared_ptr<const RevisionSet> dead) override {
     filter_->Set(std::move(dead));
   }
-  StatusOr<PurgeResult> PurgeOneFile(double dead_share) override {
-    absl::MutexLock lock(&full_disk_->work_mutex());
-    return purger_.PurgeOne(dead_share);
-  }
+  StatusOr<PurgeResult> PurgeOneFile(double dead_share) override;
 
  private:
+  // Starts a flush, whose edit makes RocksDB switch to a new MANIFEST.
+  Status RequestNewManifest();
+  // Deletes the files that RocksDB has quarantined, once the new MANIFEST is in place.
+  void DeleteQuarantinedFiles();
   // Retries a flush request that RocksDB could not accept earlier.
   Status RetryFlush() {
     return flush_wanted_.load(std::memory_order_acquire) ? RequestFlush() : absl::OkStatus();
@@ -118,8 +120,9 @@ class RocksDbBackend : public Backend {
   const std::shared_ptr<NoSpaceRecovery> full_disk_;
   const std::shared_ptr<PurgeFilterFactory> filter_;
   const std::unique_ptr<rocksdb::DB> db_;
-  RocksDbBatch batch_;  // Apply thread only.
-  FilePurger purger_;   // Maintenance thread only.
+  RocksDbBatch batch_;                   // Apply thread only.
+  FilePurger purger_;                    // Maintenance thread only.
+  bool new_manifest_requested_ = false;  // Maintenance thread only.
 
   std::atomic<bool> flush_wanted_{false};
   absl::Mutex mutex_;
@@ -163,6 +166,44 @@ Status RocksDbBackend::Flush() {
   // RocksDB stops honoring `wait` once it has resumed after an error, so wait here too.
   RETURN_IF_ERROR(notifier_->WaitForFlush(last, errors), "failed to flush the RocksDB backend");
   return absl::OkStatus();
+}
+
+StatusOr<PurgeResult> RocksDbBackend::PurgeOneFile(double dead_share) {
+  DeleteQuarantinedFiles();
+  StatusOr<PurgeResult> result;
+  {
+    absl::MutexLock lock(&full_disk_->work_mutex());
+    result = purger_.PurgeOne(dead_share);
+  }
+  // The output of a rewrite is kept while the MANIFEST may name it, and the next attempt may need
+  // that space.
+  if (absl::IsResourceExhausted(result.status()) && env_->manifest_guard().in_doubt()) {
+    if (const Status requested = RequestNewManifest(); !MayRepeat(requested)) {
+      RETURN_IF_ERROR(requested);
+    }
+  }
+  return result;
+}
+
+Status RocksDbBackend::RequestNewManifest() {
+  new_manifest_requested_ = true;
+  // RocksDB does not flush an empty memtable, so this deletes a row that never exists. If the write
+  // is rejected, another flush is pending, or RocksDB has stopped and switches when it resumes.
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  options.no_slowdown = true;
+  db_->Delete(options, BackendKey(Bucket::kLocal, "")).PermitUncheckedError();
+  return RequestFlush();
+}
+
+void RocksDbBackend::DeleteQuarantinedFiles() {
+  if (!new_manifest_requested_ || env_->manifest_guard().in_doubt()) return;
+  new_manifest_requested_ = false;
+#if ROCKSDB_MAJOR >= 9
+  // Enabling deletions scans the directory, which RocksDB otherwise does only every six hours.
+  db_->DisableFileDeletions().PermitUncheckedError();
+  db_->EnableFileDeletions().PermitUncheckedError();
+#endif
 }
 
 StatusOr<Index> RocksDbBackend::FlushedIndex() {

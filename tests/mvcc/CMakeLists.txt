@@ -14,6 +14,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/closable_env_test.cc
     backend/corruption_test.cc
     backend/history_scan_test.cc
+    backend/manifest_guard_test.cc
     backend/no_space_recovery_test.cc
     backend/read_only_test.cc
     backend/reserving_file_system_test.cc
