@@ -76,6 +76,7 @@ kvorum_library(kvorum_server
     etcdserver/directory_guard.cc
     corruption/state_differences.cc
     corruption/value_scanner.cc
+    etcdserver/backend_catch_up.cc
     etcdserver/etcd_server.cc
     etcdserver/etcd_server_calls.cc
     etcdserver/etcd_server_deps.cc

@@ -29,6 +29,7 @@ kvorum_library(kvorum_utl
     database/log_version.cc
     database/member_database.cc
     database/output_dirs.cc
+    database/rebased_log.cc
     database/restored_cluster.cc
     database/rewrite.cc
     database/store_defrag.cc

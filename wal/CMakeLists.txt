@@ -9,6 +9,7 @@ kvorum_library(kvorum_wal
     purge.cc
     repair.cc
     replay.cc
+    retained_entries.cc
     segment.cc
     segment_tail.cc
     snap/snap_db.cc

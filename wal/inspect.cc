@@ -93,7 +93,8 @@ StatusOr<Inspection> Inspect(Env& env, const std::string& dir) {
   if (!snapshots.ok()) return whole.WithPosition(snapshots.status(), dir);
   Inspection log{.start = FurthestSnapshot(*snapshots),
                  .last_segment = JoinPath(dir, inputs.back().name),
-                 .end_offset = whole.valid_bytes()};
+                 .end_offset = whole.valid_bytes(),
+                 .snapshots = *snapshots};
   // Corruption can hide the snapshot record that replay needs, so it is reported first.
   const auto at_end = [&](const Status& status) { return whole.WithPosition(status, dir); };
   const StatusOr<std::vector<SegmentName>> needed = SelectSegments(*names, log.start.index);

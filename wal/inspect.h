@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/files/env.h"
 #include "base/status.h"
@@ -27,6 +28,7 @@ struct Inspection {
   std::string last_segment;  // The path of the last segment.
   uint64_t end_offset = 0;   // The end of the last readable record in `last_segment`.
   std::optional<TornTail> torn_tail;
+  std::vector<WalSnapshot> snapshots;  // All valid snapshot records, oldest first.
 
   Index last_index() const { return start.index + replay.entries.size(); }
   Term last_term() const {

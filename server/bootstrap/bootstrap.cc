@@ -127,8 +127,8 @@ uint64_t LogBytesUpTo(const raft::MemoryStorage& storage, Index applied) {
   return bytes;
 }
 
-// Performs only reads. Returns the snapshot record at which replay begins.
-StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
+// Performs only reads.
+StatusOr<DirectoryState> VerifyExisting(Env& env, const DataPaths& paths) {
   // A running etcd does not take our directory lock, and its writes would look like corruption.
   if (wal::IsLocked(env, paths.wal)) {
     return absl::FailedPreconditionError(
@@ -136,8 +136,24 @@ StatusOr<wal::WalSnapshot> VerifyExisting(Env& env, const DataPaths& paths) {
                ": fileutil: file already locked. Stop the server that is using this directory"));
   }
   RETURN_IF_ERROR(CheckEtcdDirectory(env, paths));
-  ASSIGN_OR_RETURN(DirectoryState state, VerifyDataDirectory(env, paths));
-  return std::move(state.start);
+  return VerifyDataDirectory(env, paths);
+}
+
+// Applies the entries that the backend lacks before the WAL's last snapshot record, if any.
+Status ReplayMissingEntries(Env& env, const DataPaths& paths, const DirectoryState& state,
+                            const CatchUp& catch_up) {
+  if (!state.missing) return absl::OkStatus();
+  if (!catch_up) return absl::FailedPreconditionError("the backend is older than the WAL");
+  const wal::WalSnapshot& after = state.missing->after;
+  LOG_WARN(
+      "the RocksDB backend is older than the last snapshot in the WAL; replaying the missing "
+      "entries from earlier WAL segments",
+      {"applied-index", after.index.value()}, {"snapshot-index", state.start.index.value()});
+  const mvcc::StoreIdentity identity{.cluster = state.identity.cluster,
+                                     .member = state.identity.node};
+  ASSIGN_OR_RETURN(auto backend, OpenMemberStore(env, paths, identity, after, {}));
+  return WithContext(catch_up(identity.member, std::move(backend), *state.missing),
+                     "failed to replay the WAL into the RocksDB backend");
 }
 
 // On a full disk, the WAL has given up its preallocated space so that the backend could open. This
@@ -224,23 +240,25 @@ Status CreateMemberLog(const Config& config, Env& env, Clock& clock, const Clust
   return WriteLog(env, paths, WalOptionsOf(config, clock), plan);
 }
 
-StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers) {
+StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers,
+                              const CatchUp& catch_up) {
   const DataPaths paths = DataPaths::Of(config);
   const bool fresh = !wal::Exists(env, paths.wal);
-  wal::WalSnapshot start;
+  DirectoryState state;
   if (fresh) {
     RETURN_IF_ERROR(WithNextStep(VerifyNoDataWithoutWal(env, paths), paths));
   } else {
-    StatusOr<wal::WalSnapshot> verified = VerifyExisting(env, paths);
+    StatusOr<DirectoryState> verified = VerifyExisting(env, paths);
     RETURN_IF_ERROR(WithNextStep(verified.status(), paths));
-    start = *std::move(verified);
+    state = *std::move(verified);
   }
   RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
+  RETURN_IF_ERROR(WithNextStep(ReplayMissingEntries(env, paths, state, catch_up), paths));
   const wal::Options options = WalOptionsOf(config, clock);
   const PlanDeps deps{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;
   if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
-  StatusOr<Recovered> recovered = Recover(config, env, paths, start, options, deps, fresh);
+  StatusOr<Recovered> recovered = Recover(config, env, paths, state.start, options, deps, fresh);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);
   return recovered;

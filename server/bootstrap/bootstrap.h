@@ -13,6 +13,7 @@
 // or a WAL that lacks entries which the backend has applied.
 // Follows etcd server/etcdserver/bootstrap.go.
 
+#include <functional>
 #include <memory>
 
 #include "base/clock.h"
@@ -26,6 +27,7 @@
 #include "server/config.h"
 #include "server/membership/membership.h"
 #include "server/peer/peers.h"
+#include "wal/retained_entries.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -46,9 +48,15 @@ struct Recovered {
   std::vector<MemberInfo> remotes;
 };
 
+// Applies entries to the backend of a member, and then flushes and closes that backend.
+using CatchUp =
+    std::function<Status(MemberId, std::unique_ptr<mvcc::Backend>, const wal::RetainedEntries&)>;
+
 // Errors are written for the operator: they name the file and, where it is known, the next step.
 // `peers` is queried only if the member has no WAL yet. If it is null, no peer is queried.
-StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr);
+// Without `catch_up`, a backend that is older than the WAL's last snapshot record is refused.
+StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peers* peers = nullptr,
+                              const CatchUp& catch_up = {});
 
 // Creates the WAL of `plan`, for a member that has determined its identity itself (server/join/).
 // With --auto-join, Bootstrap requires a WAL and never completes one.

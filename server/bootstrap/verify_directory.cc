@@ -64,17 +64,11 @@ std::string DescribeWalEnd(const wal::Inspection& log) {
 
 // A member applies only entries that it has synced. A WAL without the applied entry has therefore
 // lost entries that the member acknowledged, and the member must not vote with the rest.
+// REQUIRES: `applied` does not precede the last snapshot record.
 Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
                           const std::string& backend, const DataPaths& paths) {
   // A database received from the leader need not know the term of its last entry.
   if (applied.index == log.start.index) return absl::OkStatus();
-  if (applied.index < log.start.index) {
-    return Inconsistent(
-        StrCat(backend, " has applied entry ", applied.index.value(), ", but the WAL in ",
-               paths.wal, " begins only after entry ", log.start.index.value(),
-               ": the backend is damaged or is an older copy"),
-        paths);
-  }
   if (applied.index <= log.last_index() &&
       log.replay.entries[applied.index - log.start.index - 1].term == applied.term) {
     return absl::OkStatus();
@@ -115,6 +109,7 @@ class DirectoryVerifier {
       ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, VerifyBackend(*dir));
       if (applied) return applied;
     }
+    if (!dir.ok()) RETURN_IF_ERROR(FindEarlierReceivedDatabase(Index(0)));
     if (has_received_) {
       RETURN_IF_ERROR(VerifyReceivedDatabase());
     } else if (has_etcd_database_) {
@@ -124,6 +119,9 @@ class DirectoryVerifier {
     }
     return std::nullopt;
   }
+
+  // See DirectoryState::missing. REQUIRES: Run has succeeded.
+  const std::optional<wal::RetainedEntries>& missing() const { return missing_; }
 
  private:
   // Returns nullopt if the received database will replace the backend.
@@ -135,6 +133,7 @@ class DirectoryVerifier {
                     StrCat("Check that --data-dir and --wal-dir (", paths_.wal,
                            ") belong to the same member"));
     }
+    if (applied.ok()) RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied->index));
     if (has_received_ && (!applied.ok() || applied->index < log_.start.index)) return std::nullopt;
     RETURN_IF_ERROR(applied.status(), "cannot read " + backend);
     const StatusOr<bool> replaced = DatabaseReplacesStore(
@@ -142,12 +141,53 @@ class DirectoryVerifier {
     // Disk space is for the start to check, after it has removed temporary files.
     if (absl::IsResourceExhausted(replaced.status())) return *applied;
     RETURN_IF_ERROR(replaced.status(), DescribeWalEnd(log_));
-    // A follower that was installing a snapshot needs the received database to close the gap.
-    const std::string subject = applied->index < log_.start.index
-                                    ? StrCat(received_database_, " does not exist, and ", backend)
-                                    : backend;
-    if (!*replaced) RETURN_IF_ERROR(CheckWalHasApplied(log_, *applied, subject, paths_));
+    if (*replaced) return *applied;
+    RETURN_IF_ERROR(applied->index < log_.start.index
+                        ? VerifyOlderBackend(*applied, backend)
+                        : CheckWalHasApplied(log_, *applied, backend, paths_));
     return *applied;
+  }
+
+  // Sets missing_ to the entries between a backend and the last snapshot record.
+  Status VerifyOlderBackend(raft::EntryId applied, const std::string& backend) {
+    StatusOr<wal::RetainedEntries> entries =
+        wal::FindRetainedEntries(env_, paths_.wal, log_.snapshots, applied.index, applied.term);
+    if (!entries.ok() && !absl::IsNotFound(entries.status())) return entries.status();
+    // The start would delete the other directory, which may be the current backend.
+    ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env_, paths_.member));
+    if (entries.ok() && stores.size() == 1) {
+      missing_ = *std::move(entries);
+      return absl::OkStatus();
+    }
+    const std::string reason =
+        entries.ok() ? "there is another backend directory, which STORE may have to name instead"
+                     : std::string(entries.status().message());
+    // A follower that was installing a snapshot needs the received database to close the gap.
+    return Inconsistent(
+        StrCat(received_database_, " does not exist, and ", backend, " has applied entry ",
+               applied.index.value(), ", but the WAL in ", paths_.wal, " begins only after entry ",
+               log_.start.index.value(), ": the backend is damaged or is an older copy, and the ",
+               "entries in between cannot be replayed, because ", reason),
+        paths_);
+  }
+
+  // The data directory may be a copy from while the member was installing an earlier snapshot than
+  // the WAL's last. Selects that file if it is newer than `applied` and the WAL continues it.
+  Status FindEarlierReceivedDatabase(Index applied) {
+    if (has_received_ || has_etcd_database_) return absl::OkStatus();
+    for (const wal::WalSnapshot& record : log_.snapshots) {
+      if (record.index <= applied || record.index >= log_.start.index) continue;
+      std::string path = JoinPath(paths_.snap, wal::snap::SnapDbName(record.index));
+      ASSIGN_OR_RETURN(const bool exists, env_.CheckExists(path));
+      if (!exists) continue;
+      StatusOr<wal::RetainedEntries> entries =
+          wal::FindRetainedEntries(env_, paths_.wal, log_.snapshots, record.index, record.term);
+      if (absl::IsNotFound(entries.status())) continue;
+      ASSIGN_OR_RETURN(missing_, std::move(entries));
+      received_database_ = std::move(path);
+      has_received_ = true;
+    }
+    return absl::OkStatus();
   }
 
   StatusOr<raft::EntryId> ReadApplied() {
@@ -166,9 +206,10 @@ class DirectoryVerifier {
     const StatusOr<mvcc::CommitPosition> position =
         mvcc::boltfile::CheckDatabase(env_, received_database_);
     RETURN_IF_ERROR(position.status(), "cannot read " + received_database_);
-    if (position->index == log_.start.index) return absl::OkStatus();
+    const Index expected = missing_ ? missing_->after.index : log_.start.index;
+    if (position->index == expected) return absl::OkStatus();
     return Inconsistent(StrCat(received_database_, " has applied entry ", position->index.value(),
-                               ", but its name says ", log_.start.index.value()),
+                               ", but its name says ", expected.value()),
                         paths_);
   }
 
@@ -202,9 +243,10 @@ class DirectoryVerifier {
   Env& env_;
   const DataPaths& paths_;
   const wal::Inspection& log_;
-  const std::string received_database_;
+  std::string received_database_;
   bool has_received_ = false;
   bool has_etcd_database_ = false;
+  std::optional<wal::RetainedEntries> missing_;
 };
 
 StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
@@ -213,15 +255,16 @@ StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
   RETURN_IF_ERROR(log.status(), absl::IsDataLoss(log.status())
                                     ? "failed to read WAL, cannot be repaired"
                                     : "failed to open WAL");
-  ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied,
-                   DirectoryVerifier(env, paths, *log).Run());
+  DirectoryVerifier verifier(env, paths, *log);
+  ASSIGN_OR_RETURN(const std::optional<raft::EntryId> applied, verifier.Run());
   return DirectoryState{.identity = log->replay.metadata,
                         .start = log->start,
                         .hard_state = log->replay.hard_state,
                         .last_index = log->last_index(),
                         .last_term = log->last_term(),
                         .applied = applied,
-                        .torn_tail = log->torn_tail};
+                        .torn_tail = log->torn_tail,
+                        .missing = verifier.missing()};
 }
 
 }  // namespace

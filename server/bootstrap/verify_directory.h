@@ -6,6 +6,9 @@
 // start will build the backend from a bbolt file, it checks that file too. A refused start
 // therefore leaves the directory as it was, for `kvorumutl check` and for recovery.
 //
+// A backend that is older than the WAL's last snapshot record is accepted if the segments still hold
+// every entry in between. A restore of volume snapshots or a live copy can leave such a directory.
+//
 // It does not read the data blocks of SST files, whose checksums are verified when they are read,
 // nor `.snap` files, which kvorum writes only for etcd.
 
@@ -17,6 +20,7 @@
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
 #include "wal/inspect.h"
+#include "wal/retained_entries.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -29,6 +33,9 @@ struct DirectoryState {
   Term last_term;                          // The term of the entry at `last_index`.
   std::optional<raft::EntryId> applied;    // Absent if there is no usable RocksDB backend.
   std::optional<wal::TornTail> torn_tail;  // Startup repairs it.
+  // Set if the backend, or the received snapshot that replaces it, is older than `start`. Startup
+  // applies these entries first.
+  std::optional<wal::RetainedEntries> missing;
 };
 
 // An error names the file, the cause and the next step. REQUIRES: no server runs on the directory.

@@ -14,6 +14,7 @@
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/damage.h"
+#include "server/etcdserver/backend_catch_up.h"
 #include "server/fatal.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/wait/internal_call.h"
@@ -100,7 +101,9 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   RETURN_IF_ERROR(
       ParseCompactionRetention(config.auto_compaction_mode, config.auto_compaction_retention)
           .status());
-  ASSIGN_OR_RETURN(Recovered recovered, Bootstrap(config, *deps.env, *deps.clock, deps.peers));
+  const CatchUp catch_up = std::bind_front(CatchUpBackend, std::cref(config), std::cref(deps));
+  ASSIGN_OR_RETURN(Recovered recovered,
+                   Bootstrap(config, *deps.env, *deps.clock, deps.peers, catch_up));
   *fresh = recovered.fresh;
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));

@@ -114,6 +114,7 @@ kvorum_test(server_cluster_test PROGRAM server_tests
   SOURCES
     authentication_test.cc
     bootstrap/force_new_cluster_test.cc
+    bootstrap/older_backend_test.cc
     cluster_leases_test.cc
     cluster_members_test.cc
     cluster_quota_test.cc

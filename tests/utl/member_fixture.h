@@ -37,15 +37,15 @@ class MemberTest : public ToolTest {
 
   enum class Stage { kLogged, kCommitted, kApplied };
   // Starts the member, takes `count` writes of 1 KB as far as `stage`, and stops it.
-  void Write(int count, Stage stage = Stage::kApplied) {
+  void Write(int count, Stage stage = Stage::kApplied, Term term = Term(1)) {
     server::Recovered member = Start();
     const auto store = *mvcc::Store::Open(std::move(member.backend), {});
     for (int i = 0; i < count; ++i) {
-      const LogEntry entry{.term = Term(1),
+      const LogEntry entry{.term = term,
                            .index = member.wal->last_index() + 1,
                            .data = SharedBytes(std::string(1000, 'e'))};
       const Index commit = stage == Stage::kLogged ? member.applied : entry.index;
-      CHECK_OK(member.wal->Save({.term = Term(1), .commit = commit}, {&entry, 1}));
+      CHECK_OK(member.wal->Save({.term = term, .commit = commit}, {&entry, 1}));
       if (stage != Stage::kApplied) continue;
       mvcc::WriteTxn txn = store->Begin();
       txn.Put("k", std::string(1000, 'v'), LeaseId(0));
@@ -54,6 +54,14 @@ class MemberTest : public ToolTest {
     }
     CHECK_OK(store->backend().Flush());
     CHECK_OK(member.wal->Close());
+  }
+
+  // Leaves a backend at entry 3, and a WAL that has a snapshot at entry 33 and ends at entry 43.
+  void WriteWalPastTheBackend() {
+    Write(2, Stage::kApplied, Term(2));
+    Write(40, Stage::kCommitted, Term(2));
+    CHECK_OK(Start().wal->SaveSnapshot(
+        {.index = Index(33), .term = Term(2), .conf_state = raftpb::ConfState()}));
   }
 
   // Leaves snap/db as etcd does after it has applied the WAL up to `index`.

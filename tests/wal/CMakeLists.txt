@@ -7,6 +7,7 @@ kvorum_test(wal_test
     log_reader_test.cc
     purge_test.cc
     repair_test.cc
+    retained_entries_test.cc
     segment_test.cc
     snap/snap_db_test.cc
     snap/snapshotter_test.cc

@@ -15,6 +15,7 @@
 #include "utl/database/export_source.h"
 #include "utl/database/member_database.h"
 #include "utl/database/output_dirs.h"
+#include "utl/database/rebased_log.h"
 #include "wal/segment.h"
 
 namespace kvorum::utl {
@@ -71,7 +72,10 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
   Env& env = *context.env;
   ASSIGN_OR_RETURN(const ExportSource source, OpenForExport(env, from, timeout));
   const auto write_member = [&](const std::string& member_dir) -> Status {
-    RETURN_IF_ERROR(server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
+    RETURN_IF_ERROR(
+        source.missing
+            ? WriteRebasedLog(env, from, source.store->backend(), *source.missing, member_dir)
+            : server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
     const std::string snap = JoinPath(member_dir, "snap");
     RETURN_IF_ERROR(
         WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, context));

@@ -98,6 +98,11 @@ Status VerifyBoltFile(Env& env, const std::string& path) {
   return mvcc::boltfile::CheckDatabaseRows(env, path);
 }
 
+// Returns the name of the only received snapshot that startup would use.
+std::string NeededSnapDbName(const server::DirectoryState& state) {
+  return wal::snap::SnapDbName(state.missing ? state.missing->after.index : state.start.index);
+}
+
 // Builds the key index as a server does, which checks the records against the stored counters.
 Status VerifyBackendRecords(Env& env, const std::string& dir) {
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Backend> backend,
@@ -202,8 +207,7 @@ class DirectoryChecker {
       ++report_.snapshot_files;
     }
     for (const std::string& path : PathsWithSuffix(paths_.snap, ".snap.db")) {
-      const bool unused =
-          report_.state && !path.ends_with(wal::snap::SnapDbName(report_.state->start.index));
+      const bool unused = report_.state && !path.ends_with(NeededSnapDbName(*report_.state));
       CheckBoltFile(path, unused);
     }
     if (env_.Exists(paths_.etcd_database())) {
@@ -235,6 +239,13 @@ class DirectoryChecker {
              StrCat("torn write at offset ", state.torn_tail->offset,
                     ", as a crash or power loss leaves it"),
              "None; the next start repairs it");
+    }
+    if (state.missing) {
+      Notice(paths_.member,
+             StrCat("the data ends at entry ", state.missing->after.index.value(),
+                    ", before the WAL's last snapshot at entry ", state.start.index.value(),
+                    ", as in a copy that is older than the WAL"),
+             "None; the next start replays the missing entries from the WAL");
     }
     const std::string snap_file =
         JoinPath(paths_.snap, wal::snap::SnapName(state.start.term, state.start.index));

@@ -23,8 +23,10 @@ Status SupersededByEtcd(const server::DataPaths& paths) {
 }
 
 // Fails if startup would replace the backend with member/snap/db or with a received snapshot.
+// `replayable` is true if the WAL has the entries that an older backend lacks.
 Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
-                             const mvcc::CommitPosition& applied, const WalContents& wal) {
+                             const mvcc::CommitPosition& applied, const WalContents& wal,
+                             bool replayable) {
   const StatusOr<bool> replaced = server::DatabaseReplacesStore(
       env, paths, wal.replay.metadata.node, {.term = applied.term, .index = applied.index},
       wal.start, wal.replay.entries);
@@ -33,12 +35,13 @@ Status CheckBackendIsCurrent(Env& env, const server::DataPaths& paths,
     return SupersededByEtcd(paths);
   }
   RETURN_IF_ERROR(replaced.status());
-  if (applied.index >= wal.start.index) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      StrCat("the backend in ", paths.member, " is out of date: it ends at index ",
-             applied.index.value(), ", but the WAL begins after index ", wal.start.index.value(),
-             ". Start kvorum there once and stop it, so that it installs a received snapshot or "
-             "reports what is missing"));
+  if (applied.index >= wal.start.index || replayable) return absl::OkStatus();
+  return absl::FailedPreconditionError(StrCat(
+      "the backend in ", paths.member, " is out of date: it ends at index ", applied.index.value(),
+      ", but the WAL begins after index ", wal.start.index.value(),
+      ". Start kvorum there once and stop it, so that it installs a received snapshot or "
+      "reports what is missing. To save only the backend, run `kvorumutl snapshot save` with "
+      "an empty directory as --wal-dir"));
 }
 
 // Without a readable WAL, only the applied indexes can show that etcd has run since.
@@ -61,8 +64,9 @@ StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Dur
 }
 
 // Opens the backend, and checks it against the WAL if that is readable.
-StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(Env& env, const server::DataPaths& paths,
-                                                       const StatusOr<WalContents>& wal) {
+StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(
+    Env& env, const server::DataPaths& paths, const StatusOr<WalContents>& wal,
+    const StatusOr<server::DirectoryState>& state) {
   mvcc::BackendOptions options{.env = &env, .read_only = true};
   std::unique_ptr<mvcc::Backend> backend;
   if (wal.ok()) {
@@ -78,7 +82,8 @@ StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(Env& env, const server::D
   }
   ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Store> store, mvcc::Store::Open(std::move(backend), {}));
   const mvcc::CommitPosition& applied = store->opened_at();
-  RETURN_IF_ERROR(wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal)
+  const bool replayable = state.ok() && state->applied && state->missing;
+  RETURN_IF_ERROR(wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal, replayable)
                            : CheckNoLaterEtcdDatabase(env, paths, applied.index));
   return store;
 }
@@ -104,8 +109,9 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
     return absl::FailedPreconditionError(
         StrCat("the RocksDB backend in ", paths.member, " ends at index ", applied.index.value(),
                ", but the WAL is committed up to index ", committed.value(),
-               ", because the server did not shut down cleanly. Start kvorum on this directory and "
-               "stop it, or use `kvorumutl export` to write a data directory for etcd"));
+               ", because the server did not shut down cleanly or the backend is an older copy. "
+               "Start kvorum on this directory and stop it, or use `kvorumutl export` to write a "
+               "data directory for etcd"));
   }
   if (last_request == applied.index) return std::string();
   return StrCat("the snapshot ends at index ", applied.index.value(),
@@ -118,10 +124,12 @@ StatusOr<std::string> CheckBackendIsComplete(const server::DataPaths& paths,
 StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, Duration timeout) {
   ExportSource source;
   ASSIGN_OR_RETURN(source.lock, LockSource(env, paths, timeout));
-  RETURN_IF_ERROR(server::VerifyDataDirectory(env, paths).status());
+  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
+  RETURN_IF_ERROR(state.status());
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
   RETURN_IF_ERROR(wal.status(), paths.wal);
-  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal));
+  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal, state));
+  source.missing = state->missing;
   return source;
 }
 
@@ -143,9 +151,10 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
                ". Check the file's permissions or, if the WAL is lost, pass an empty directory as "
                "--wal-dir"));
   }
-  Status damage = server::VerifyDataDirectory(env, paths).status();
+  const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
+  Status damage = state.status();
   damage.Update(wal.status());
-  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal));
+  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal, state));
   const mvcc::CommitPosition& applied = source.store->opened_at();
   if (damage.ok()) {
     ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));

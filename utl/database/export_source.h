@@ -3,6 +3,7 @@
 // decides whether its RocksDB backend is the member's current state.
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -11,6 +12,7 @@
 #include "mvcc/store/store.h"
 #include "server/bootstrap/data_paths.h"
 #include "utl/database/directory_lock.h"
+#include "wal/retained_entries.h"
 
 namespace kvorum::utl {
 
@@ -19,6 +21,8 @@ struct ExportSource {
   std::unique_ptr<mvcc::Store> store;  // Opened read-only.
   // Describes writes that a snapshot of `store` lacks or may lack. Empty if there are none.
   std::string warning;
+  // The entries between `store` and the WAL's last snapshot record, if `store` is older.
+  std::optional<wal::RetainedEntries> missing;
 };
 
 // Opens a source whose backend and WAL together hold everything that the member has acknowledged.

@@ -305,14 +305,15 @@ TEST_F(ReleasedLogTest, MissingStoreIsRefused) {
   EXPECT_THAT(ErrorText(), ::testing::HasSubstr("database of the backend is missing"));
 }
 
-TEST_F(ReleasedLogTest, StoreThatLagsBehindTheLogIsRefused) {
+TEST_F(ReleasedLogTest, EmptyStoreIsRebuiltFromACompleteWal) {
   member_.Stop();
   const auto identity = Boot()->identity;
   ASSERT_OK(member_.env.RemoveAll("/data/member/store-0"));
   mvcc::StoreDirOptions options{
       .env = &member_.env, .member_dir = "/data/member", .identity = identity};
   ASSERT_OK(mvcc::CreateStoreDir(options, 0));
-  EXPECT_THAT(ErrorText(), ::testing::HasSubstr("begins only after entry"));
+  member_.OpenAndWaitReady();
+  EXPECT_EQ(member_.Value("k"), "29");
 }
 
 // Hash comparisons between members cover this record, even if there are no users yet.

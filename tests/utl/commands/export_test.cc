@@ -9,6 +9,7 @@
 #include "tests/testing/tree_state.h"
 #include "tests/utl/member_fixture.h"
 #include "utl/database/export_source.h"
+#include "wal/inspect.h"
 #include "wal/wal.h"
 
 namespace kvorum::utl {
@@ -97,7 +98,26 @@ TEST_F(ExportTest, RefusesADirectoryThatEtcdHasServedSince) {
   EXPECT_THAT(err(), HasSubstr("etcd or its tools have changed"));
 }
 
-TEST_F(ExportTest, RefusesABackendThatIsOlderThanTheWal) {
+TEST_F(ExportTest, OlderBackendIsExportedWithTheEntriesThatItLacks) {
+  WriteWalPastTheBackend();
+  const auto before = TreeState(data_);
+  EXPECT_EQ(RunOurs({"check", data_}), 0) << out();
+  EXPECT_THAT(out(), HasSubstr("the next start replays the missing entries"));
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("ends at index 3, but the WAL is committed up to index 43"));
+  ASSERT_EQ(RunExport(), 0) << err();
+  EXPECT_EQ(TreeState(data_), before);
+
+  ASSERT_OK_AND_ASSIGN(const auto log, wal::Inspect(PosixEnv(), out_dir_ + "/member/wal"));
+  EXPECT_EQ(log.start.index, Index(3));
+  EXPECT_EQ(log.start.conf_state->voters_size(), 1);
+  EXPECT_EQ(log.last_index(), Index(43));
+  EXPECT_EQ(log.replay.hard_state, (HardState{.term = Term(2), .commit = Index(43)}));
+  EXPECT_THAT(*PosixEnv().List(out_dir_ + "/member/snap"),
+              ElementsAre("0000000000000002-0000000000000003.snap", "db"));
+}
+
+TEST_F(ExportTest, RefusesABackendThatTheWalCannotContinue) {
   Write(3, Stage::kCommitted);
   ASSERT_OK(Start().wal->SaveSnapshot(
       {.index = Index(4), .term = Term(1), .conf_state = raftpb::ConfState()}));

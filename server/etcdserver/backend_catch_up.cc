@@ -1,0 +1,46 @@
+#include "server/etcdserver/backend_catch_up.h"
+
+#include <span>
+#include <utility>
+
+#include "base/check.h"
+#include "server/apply/entry_applier.h"
+#include "server/apply/uber_applier.h"
+#include "server/bootstrap/bootstrap.h"
+#include "server/bootstrap/replicated_state.h"
+#include "server/wait/wait_list.h"
+
+namespace kvorum::server {
+
+Status CatchUpBackend(const Config& config, const Dependencies& deps, MemberId self,
+                      std::unique_ptr<mvcc::Backend> backend, const wal::RetainedEntries& entries) {
+  Recovered recovered;
+  recovered.membership = std::make_unique<Membership>(self, config.max_learners);
+  RETURN_IF_ERROR(recovered.membership->Load(*backend));
+  recovered.backend = std::move(backend);
+  ASSIGN_OR_RETURN(const std::unique_ptr<ReplicatedState> state,
+                   ReplicatedState::Open(recovered, config, *deps.clock, deps.new_random()));
+  const std::shared_ptr<mvcc::Store> store = state->store().Get();
+  CHECK_EQ(store->opened_at().index, entries.after.index);
+  UberApplier requests(*state, config.quota_backend_bytes);
+  const WaitList no_waiters(*deps.clock);
+  EntryApplier applier(requests, state->membership(), no_waiters);
+
+  // A compaction is only scheduled here. The member carries out the last one once it runs.
+  const auto apply = [&](std::span<const LogEntry> batch) -> Status {
+    AppliedBatch applied;
+    for (const LogEntry& entry : batch) {
+      applier.Apply(entry, store->backend().batch(), &applied);
+      applied.results.clear();  // A response may hold many previous values.
+    }
+    mvcc::CommitPosition position{.index = batch.back().index, .term = batch.back().term};
+    if (!applied.conf_changes.empty()) {
+      position.conf_state = EncodeConfStateJson(state->membership().conf_state());
+    }
+    return store->Commit(position);
+  };
+  RETURN_IF_ERROR(wal::ReadRetainedEntries(*deps.env, DataPaths::Of(config).wal, entries, apply));
+  return store->backend().Flush();
+}
+
+}  // namespace kvorum::server
