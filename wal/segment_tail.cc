@@ -128,15 +128,25 @@ StatusOr<SegmentTail> ReadSegmentTail(const DecoderInput& segment, uint64_t vali
                                     *mark, " proves that it had been synced"));
 }
 
-StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTail& tail,
-                                    MemberId self) {
-  if (!tail.sync_key) return true;
+StatusOr<uint64_t> FindLastSyncMark(const DecoderInput& segment, const SegmentTail& tail) {
   uint64_t last_mark = 0;
   const auto note_mark = [&](std::string_view bytes, uint64_t offset) {
     if (ParseSyncMark(bytes) == SyncMarkValue(*tail.sync_key, offset)) last_mark = offset;
     return false;
   };
-  RETURN_IF_ERROR(FindSmallFrame(segment, 0, tail.valid_bytes, note_mark).status());
+  // Searches a chunk at a time from the end, where the mark usually is.
+  for (uint64_t end = tail.valid_bytes; end > 0 && last_mark == 0;) {
+    const uint64_t begin = end - std::min(end, kScanChunkBytes);
+    RETURN_IF_ERROR(FindSmallFrame(segment, begin, end, note_mark).status());
+    end = begin;
+  }
+  return last_mark;
+}
+
+StatusOr<bool> EndsWithoutSyncMarks(const DecoderInput& segment, const SegmentTail& tail,
+                                    MemberId self) {
+  if (!tail.sync_key) return true;
+  ASSIGN_OR_RETURN(const uint64_t last_mark, FindLastSyncMark(segment, tail));
   // The only voter syncs an entry before it commits it, so a writer with marks puts one in between.
   Decoder decoder({segment});
   decoder.Seek(last_mark, 0);

@@ -29,6 +29,10 @@ struct SegmentTail {
 // power cut can explain `valid_bytes`.
 StatusOr<SegmentTail> ReadSegmentTail(const DecoderInput& segment, uint64_t valid_bytes);
 
+// Returns the offset of the last sync mark among the readable records.
+// REQUIRES: the segment has a key.
+StatusOr<uint64_t> FindLastSyncMark(const DecoderInput& segment, const SegmentTail& tail);
+
 // Returns true if the last readable records come from a writer without sync marks: etcd, an older
 // release, or --unsafe-no-fsync. Such a writer may have continued a segment that has a key.
 // REQUIRES: `self` is the only voter.

@@ -245,7 +245,10 @@ Status Wal::Reserve(uint64_t bytes) {
 Status Wal::Close() {
   Status status = Sync();
   if (status.ok()) status = WriteFinalSyncMark();
-  status.Update(pipeline_->Discard());
+  // On a copy-on-write file system even a removal can fail for lack of space. Open() retries it.
+  if (const Status removed = pipeline_->Discard(); !absl::IsResourceExhausted(removed)) {
+    status.Update(removed);
+  }
   for (Segment& segment : segments_) status.Update(segment.file->Close());
   segments_.clear();
   if (failure_.ok()) failure_ = absl::FailedPreconditionError("wal: already closed");

@@ -1,6 +1,7 @@
 // Opens an existing WAL for writing. See Wal::Open.
 
 #include <algorithm>
+#include <string>
 
 #include "base/files/durable_dirs.h"
 #include "base/files/missing_space.h"
@@ -31,6 +32,22 @@ StatusOr<std::vector<Segment>> OpenFrom(Env& env, const std::string& dir, Index 
   return segments;
 }
 
+// Writes the records after the last sync mark again. If their sync has failed in the previous
+// process, the kernel may still serve them from pages that it will never write back.
+Status RewriteUnprovenRecords(const DecoderInput& segment, const SegmentTail& tail) {
+  constexpr uint64_t kChunkBytes = 1 << 20;
+  ASSIGN_OR_RETURN(uint64_t offset, FindLastSyncMark(segment, tail));
+  for (std::string chunk; offset < tail.valid_bytes; offset += kChunkBytes) {
+    chunk.resize(std::min(kChunkBytes, tail.valid_bytes - offset));
+    ASSIGN_OR_RETURN(const size_t read, segment.file->ReadAt(offset, chunk));
+    chunk.resize(read);
+    const Status written = segment.file->WriteAt(offset, chunk);
+    // A member must be able to start on a full copy-on-write file system.
+    if (!absl::IsResourceExhausted(written)) RETURN_IF_ERROR(written);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 StatusOr<Wal::OpenResult> Wal::Open(Env& env, const std::string& dir, const WalSnapshot& start,
@@ -46,6 +63,7 @@ StatusOr<Wal::OpenResult> Wal::Open(Env& env, const std::string& dir, const WalS
   RETURN_IF_ERROR(read);
   // Later sectors of an unsynced write reached the disk before the one with this length word.
   if (tail->has_remains()) return UnexpectedEof(": data follows the last record");
+  if (tail->sync_key) RETURN_IF_ERROR(RewriteUnprovenRecords(inputs.back(), *tail));
 
   std::unique_ptr<Wal> wal(new Wal(env, dir, options));
   wal->metadata_ = std::move(log.metadata_bytes);

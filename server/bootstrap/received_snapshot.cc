@@ -25,16 +25,18 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
                                                 index.value()));
   }
   const Status published = mvcc::PublishStoreDir(env, paths.member, options.number);
-  if (absl::IsResourceExhausted(published)) {
+  // The file must outlive every step that can fail, because a retry builds the backend again.
+  StatusOr<std::unique_ptr<mvcc::Backend>> backend =
+      published.ok() ? mvcc::OpenStoreDir(options.store) : published;
+  if (absl::IsResourceExhausted(backend.status())) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
   }
-  RETURN_IF_ERROR(published);
-  RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));
+  RETURN_IF_ERROR(backend.status());
   LOG_INFO("built the RocksDB backend from a received snapshot", {"path", options.database},
            {"index", index.value()});
   RETURN_IF_ERROR(
       wal::snap::RemoveSnapDbs(env, paths.snap, [index](Index other) { return other == index; }));
-  return mvcc::OpenStoreDir(options.store);
+  return backend;
 }
 
 }  // namespace kvorum::server

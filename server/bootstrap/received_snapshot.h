@@ -19,8 +19,8 @@ namespace kvorum::server {
 
 // Builds the backend, makes it current and returns it, flushed. Returns NotFound if there is no
 // file for `index`, FailedPrecondition if the file has a different applied index, or an error of
-// mvcc::boltfile::ImportDatabase. After these errors nothing has changed, and the call can be
-// retried. Blocks for about 2 us per record.
+// mvcc::boltfile::ImportDatabase. After any error the file is kept, and the call can be retried,
+// but STORE may already name the new backend. Blocks for about 2 us per record.
 StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index index);
 

@@ -24,6 +24,9 @@ Status StoreExchange::Install(Index index) {
   RETURN_IF_ERROR(wal::snap::RemoveSnapDbs(*deps_.env, deps_.paths.snap,
                                            [index](Index other) { return other < index; }));
   if (deps_.state->store().GetReadable() == nullptr) return BuildAlone(index);
+  if (directory_.empty()) {
+    ASSIGN_OR_RETURN(directory_, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
+  }
   ASSIGN_OR_RETURN(const bool has_space, HasSpaceForSecondStore(index));
   if (has_space) {
     const Status built = Build(index);
@@ -41,17 +44,16 @@ StatusOr<bool> StoreExchange::HasSpaceForSecondStore(Index index) const {
 }
 
 Status StoreExchange::Build(Index index) {
-  const StatusOr<std::string> former = mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member);
-  if (!former.ok() && !absl::IsNotFound(former.status())) return former.status();
   FAILPOINT(applyBeforeOpenSnapshot);
   ASSIGN_OR_RETURN(auto backend,
                    InstallReceivedDatabase(*deps_.env, deps_.paths, deps_.identity, index));
   LOG_INFO("applySnapshot: opened snapshot backend");
   FAILPOINT(applyAfterOpenSnapshot);
-  // STORE already names the new store if an earlier attempt failed while syncing that file.
-  if (former.ok() && *former != mvcc::StoreDirPath(deps_.paths.member, index.value())) {
+  std::string former =
+      std::exchange(directory_, mvcc::StoreDirPath(deps_.paths.member, index.value()));
+  if (!former.empty() && former != directory_) {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().GetWeak(), *former);
+    former_.emplace_back(deps_.state->store().GetWeak(), std::move(former));
   }
   return deps_.state->Replace(std::move(backend));
 }
@@ -61,11 +63,10 @@ Status StoreExchange::ReleasePrevious(Index index) {
       "not enough disk space for a second RocksDB backend; removing the current one first, and "
       "rejecting reads until the new one is built",
       {"path", deps_.paths.member}, {"index", index.value()});
-  ASSIGN_OR_RETURN(std::string former, mvcc::CurrentStoreDir(*deps_.env, deps_.paths.member));
   RETURN_IF_ERROR(mvcc::DisownStoreDir(*deps_.env, deps_.paths.member));
   {
     absl::MutexLock lock(&mutex_);
-    former_.emplace_back(deps_.state->store().GetWeak(), std::move(former));
+    former_.emplace_back(deps_.state->store().GetWeak(), std::exchange(directory_, {}));
   }
   RETURN_IF_ERROR(deps_.state->UsePlaceholderStore());
   databases_.EndAll();

@@ -80,6 +80,8 @@ class StoreExchange final : public Job {
 
   // Used only by the apply stage.
   Index installing_;
+  // The directory of the store in use, if known. After a failed build, STORE may name another.
+  std::string directory_;
   Status refusal_;                   // Error of the last build that ran out of disk space.
   uint64_t refused_with_bytes_ = 0;  // Free space before that build.
   TimePoint retry_at_;

@@ -139,6 +139,12 @@ kvorum_test(server_power_cut_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 900
   LABELS unit crash)
+# Fails each disk operation in turn; in eight ways each with KVORUM_ALL_STEPS=1.
+kvorum_test(server_io_error_sweep_test
+  SOURCES io_error_sweep_test.cc
+  DEPS kvorum_server kvorum_testing
+  TIMEOUT 2400
+  LABELS unit crash)
 kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
 foreach(part audit auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
