@@ -3,6 +3,7 @@ package accidents
 import (
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"kvorum/tests/compat/accidents/volumes"
@@ -98,7 +99,10 @@ func oneLateMount(tr *trial) {
 	stop()
 	tr.start(victim)
 	if tr.autoJoin {
-		tr.expectExplainedExit(victim)
+		tr.awaitExit(victim) // As in etcd, a removed member exits with code 0.
+		if !strings.Contains(victim.log.latestRun(), "permanently removed") {
+			tr.Fatalf("%s does not say that it has been removed", victim)
+		}
 		tr.replace(victim)
 	}
 }

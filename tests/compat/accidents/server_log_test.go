@@ -1,7 +1,6 @@
 package accidents
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,19 +38,22 @@ func (l *serverLog) all() string {
 	return string(l.text)
 }
 
-var errorLine = regexp.MustCompile(`(?m)^.*"level":"(error|fatal|panic)".*$`)
-
-// lastError returns the last error in the latest run, or "".
-func (l *serverLog) lastError() string {
+func (l *serverLog) latestRun() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	lines := errorLine.FindAll(l.text[l.runStart:], -1)
-	// A failed probe is logged as an error, but explains no exit.
-	lines = slices.DeleteFunc(lines, func(line []byte) bool { return bytes.Contains(line, []byte("Health check error")) })
-	if len(lines) == 0 {
-		return ""
+	return string(l.text[l.runStart:])
+}
+
+var errorLevel = regexp.MustCompile(`"level":"(error|fatal|panic)"`)
+
+// lastError returns the last error in the latest run, or "". A failed probe does not count.
+func (l *serverLog) lastError() (last string) {
+	for line := range strings.Lines(l.latestRun()) {
+		if errorLevel.MatchString(line) && !strings.Contains(line, "Health check error") {
+			last = line
+		}
 	}
-	return string(lines[len(lines)-1])
+	return last
 }
 
 // saveLogs writes the server logs to files, and each member's last error to the test log.
