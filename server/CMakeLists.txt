@@ -16,6 +16,7 @@ kvorum_library(kvorum_server
     apply/applier.cc
     apply/auth_applier.cc
     apply/backend_applier.cc
+    apply/compaction_claim.cc
     apply/compare.cc
     apply/digest_recorder.cc
     apply/divergence.cc

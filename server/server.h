@@ -171,7 +171,7 @@ struct ServerStatus {
   // The last measurement of free disk space, by the part names of stages/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
   std::map<std::string, uint64_t> disk_free_inodes;  // Omits file systems without a limit.
-  std::optional<BackupStatus> backup;  // Set if the member runs with --backup-url.
+  std::optional<BackupStatus> backup;                // Set if the member runs with --backup-url.
 };
 
 // Exports a point-in-time view of this member's state as a bbolt file, in chunks and with bounded

@@ -5,6 +5,7 @@
 
 #include "base/go/human_bytes.h"
 #include "base/log/log.h"
+#include "server/apply/compaction_claim.h"
 #include "server/config.h"
 
 namespace kvorum::server {
@@ -79,7 +80,7 @@ ApplyResult QuotaApplier::Apply(const etcdserverpb::InternalRaftRequest& request
                                 const ApplyContext& context) {
   const bool fits = quota_.Fits(request, context.kind);
   ApplyResult result = next_.Apply(request, context);
-  if (fits || result.error != Error::kOk) return result;
+  if (fits || result.error != Error::kOk || IsCompactionClaim(request)) return result;
   result.error = Error::kNoSpace;
   result.raise_no_space = true;
   return result;

@@ -34,7 +34,7 @@ class Quota {
 
 // Applies a request even if it exceeds the quota, because other members may have different quotas
 // and must reach the same state. The caller then receives kNoSpace, and the NOSPACE alarm is
-// raised.
+// raised. A Kubernetes compaction claim keeps its result, without which no compaction follows.
 class QuotaApplier : public Applier {
  public:
   QuotaApplier(Applier& next, const Quota& quota) : next_(next), quota_(quota) {}

@@ -7,6 +7,7 @@
 
 #include "base/log/log.h"
 #include "base/serialize.h"
+#include "server/apply/compaction_claim.h"
 #include "server/apply/divergence.h"
 #include "server/audit/audit_log.h"
 
@@ -25,28 +26,38 @@ void SignAsRoot(const AuthStore& auth, etcdserverpb::InternalRaftRequest* reques
   request->mutable_header()->set_auth_revision(auth.revision());
 }
 
+etcdserverpb::InternalRaftRequest NoSpaceRequest(etcdserverpb::AlarmRequest::AlarmAction action,
+                                                 MemberId member) {
+  etcdserverpb::InternalRaftRequest request;
+  etcdserverpb::AlarmRequest* const alarm = request.mutable_alarm();
+  alarm->set_action(action);
+  alarm->set_memberid(member.value());
+  alarm->set_alarm(etcdserverpb::NOSPACE);
+  return request;
+}
+
 }  // namespace
 
 TimePoint Proposer::LatestDeadline() const {
   return deps_.clock->Now() + deps_.config->request_timeout();
 }
 
-etcdserverpb::InternalRaftRequest Proposer::NoSpaceAlarm() const {
-  etcdserverpb::InternalRaftRequest request;
-  etcdserverpb::AlarmRequest* const alarm = request.mutable_alarm();
-  alarm->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  alarm->set_memberid(deps_.self.value());
-  alarm->set_alarm(etcdserverpb::NOSPACE);
-  return request;
-}
-
 bool Proposer::RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                                TimePoint deadline, ProposalWaiter* waiter) {
   if (deps_.quota->Fits(request, kind)) return false;
   LOG_WARN("message exceeded backend quota; raising alarm");
-  etcdserverpb::InternalRaftRequest alarm = NoSpaceAlarm();
+  etcdserverpb::InternalRaftRequest alarm =
+      NoSpaceRequest(etcdserverpb::AlarmRequest::ACTIVATE, deps_.self);
   Submit(alarm, RequestKind::kAlarm, deadline, waiter, {.error_override = Error::kNoSpace});
   return true;
+}
+
+bool Proposer::TakeClaimExemption(const etcdserverpb::InternalRaftRequest& request) {
+  if (!deps_.config->auto_maintenance || !IsCompactionClaim(request)) return false;
+  const TimePoint now = deps_.clock->Now();
+  TimePoint next = next_claim_exemption_.load();
+  return now >= next &&
+         next_claim_exemption_.compare_exchange_strong(next, now + kClaimExemptionInterval);
 }
 
 void Proposer::Refuse(const etcdserverpb::InternalRaftRequest& request, Error malformed,
@@ -57,11 +68,12 @@ void Proposer::Refuse(const etcdserverpb::InternalRaftRequest& request, Error ma
 void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                        TimePoint deadline, ProposalWaiter* waiter) {
   const RequestKind kind = KindOf(*request);
-  if (RefusedForSpace(*request, kind, deadline, waiter)) return;
+  const bool exempt = TakeClaimExemption(*request);
+  if (!exempt && RefusedForSpace(*request, kind, deadline, waiter)) return;
   // Every entry in the Raft log must be applied, so unsupported kinds must not be proposed.
   if (!IsServed(kind)) return ResumeOne(waiter, Error::kUnimplemented);
   // On a full disk nothing can be applied, and the WAL needs the remaining space.
-  const int64_t cost = SpaceCost(*request, kind);
+  const int64_t cost = exempt ? 0 : SpaceCost(*request, kind);
   if (deps_.apply->disk_full() || deps_.space_guard->Refuses(cost)) {
     return ResumeOne(waiter, Error::kNoSpace);
   }
@@ -74,7 +86,7 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
     return ResumeOne(waiter, Error::kPermissionDenied);
   }
   Normalize(request.get());
-  Submit(*request, kind, deadline, waiter, {});
+  Submit(*request, kind, deadline, waiter, {.suspend_no_space = exempt});
 }
 
 bool Proposer::Overloaded(const etcdserverpb::InternalRaftRequest& request) const {
@@ -97,7 +109,8 @@ void Proposer::ProposeAsLeader(Term term, etcdserverpb::InternalRaftRequest requ
 void Proposer::RaiseNoSpace(const std::vector<uint64_t>& ids) {
   if (deps_.alarms->Any(etcdserverpb::NOSPACE)) return;
   LOG_WARN("message exceeded backend quota; raising alarm");
-  etcdserverpb::InternalRaftRequest alarm = NoSpaceAlarm();
+  etcdserverpb::InternalRaftRequest alarm =
+      NoSpaceRequest(etcdserverpb::AlarmRequest::ACTIVATE, deps_.self);
   ProposalWaiter* const own = NewInternalProposal([](Error) {});
   Submit(alarm, RequestKind::kAlarm, TimePoint::max(), own, {});
   for (const uint64_t id : ids) {
@@ -127,22 +140,47 @@ void Proposer::Submit(etcdserverpb::InternalRaftRequest& request, RequestKind ki
                     .data = SharedBytes(*std::move(data)),
                     .required_leader_term = how.required_leader_term};
   if (deps_.audit_log == nullptr) {
-    Enqueue(std::move(proposal));
+    Enqueue(std::move(proposal), how);
     return;
   }
   deps_.audit_log->OnPropose(request, caller, bytes, deadline,
-                             [this, proposal = std::move(proposal)](Error error) {
-                               if (error == Error::kOk) return Enqueue(proposal);
+                             [this, how, proposal = std::move(proposal)](Error error) {
+                               if (error == Error::kOk) return Enqueue(proposal, how);
                                deps_.wait_list->Fail(proposal.request_id, error);
                                return false;
                              });
 }
 
-bool Proposer::Enqueue(Proposal proposal) {
+bool Proposer::Enqueue(Proposal proposal, const SubmitOptions& how) {
   const uint64_t id = proposal.request_id;
-  const bool queued = deps_.raft->Propose(std::move(proposal));
+  const bool queued = how.suspend_no_space ? EnqueueWithoutAlarm(std::move(proposal))
+                                           : deps_.raft->Propose(std::move(proposal));
   if (!queued) deps_.wait_list->Fail(id, Error::kTooManyRequests);
   return queued;
+}
+
+bool Proposer::EnqueueWithoutAlarm(Proposal proposal) {
+  std::vector<etcdserverpb::AlarmMember> alarms = deps_.alarms->Get(etcdserverpb::NOSPACE);
+  if (alarms.size() > kMaxSuspendedAlarms) alarms.clear();
+  if (!alarms.empty()) {
+    LOG_INFO("auto-maintenance is admitting the API server's compaction during the NOSPACE alarm");
+  }
+  std::vector<Proposal> sequence;
+  // Nothing waits for these entries, and together they change nothing that an audit would record.
+  const auto add_for_each_alarm = [&, deadline = proposal.deadline](auto action) {
+    for (const etcdserverpb::AlarmMember& alarm : alarms) {
+      auto request = NoSpaceRequest(action, MemberId(alarm.memberid()));
+      SignAsRoot(*deps_.auth, &request);
+      request.mutable_header()->set_id(deps_.request_ids->Next());
+      sequence.push_back({.request_id = request.header().id(),
+                          .deadline = deadline,
+                          .data = SharedBytes(SerializeBounded(request))});
+    }
+  };
+  add_for_each_alarm(etcdserverpb::AlarmRequest::DEACTIVATE);
+  sequence.push_back(std::move(proposal));
+  add_for_each_alarm(etcdserverpb::AlarmRequest::ACTIVATE);
+  return deps_.raft->ProposeTogether(std::move(sequence));
 }
 
 }  // namespace kvorum::server

@@ -2,8 +2,14 @@
 // Proposer performs admission control for writes. It checks, in the order that clients observe:
 // quota, request kind, disk space, apply backlog, memory and request size. An admitted request gets
 // an ID, is serialized once, is registered in the wait list and is queued for the raft loop.
+//
+// With --auto-maintenance, a Kubernetes compaction claim (server/apply/compaction_claim.h) is
+// exempt from the quota, the NOSPACE alarm, the disk space reserve and the memory limit, like the
+// compaction that the API server sends only after it.
+//
 // Follows etcd server/etcdserver/v3_server.go and api/v3rpc/quota.go.
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -30,6 +36,11 @@ inline constexpr uint64_t kMaxApplyLag = 5000;
 // The corresponding limit for lease revocations under the PriorityRequest feature gate. It is
 // higher because they free space.
 inline constexpr uint64_t kMaxPriorityApplyLag = 10000;
+// A member exempts at most one compaction claim per interval, which limits the growth of a full
+// database. An API server sends one every five minutes.
+inline constexpr Duration kClaimExemptionInterval = std::chrono::seconds(1);
+// A claim suspends at most this many NOSPACE alarms. Clients can activate any number of them.
+inline constexpr size_t kMaxSuspendedAlarms = 64;
 
 class Proposer {
  public:
@@ -72,20 +83,27 @@ class Proposer {
   // then fails `waiter` with kNoSpace.
   bool RefusedForSpace(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
                        TimePoint deadline, ProposalWaiter* waiter);
+  // Returns true if `request` is a compaction claim that may have an exemption now.
+  bool TakeClaimExemption(const etcdserverpb::InternalRaftRequest& request);
   struct SubmitOptions {
     Error error_override = Error::kOk;  // If not kOk, replaces the result that the waiter receives.
     Term required_leader_term{0};       // See Proposal::required_leader_term.
+    bool suspend_no_space = false;      // See EnqueueWithoutAlarm.
   };
   void Submit(etcdserverpb::InternalRaftRequest& request, RequestKind kind, TimePoint deadline,
               ProposalWaiter* waiter, const SubmitOptions& how);
   // Passes the proposal to the raft loop, or fails its waiter and returns false.
-  bool Enqueue(Proposal proposal);
+  bool Enqueue(Proposal proposal, const SubmitOptions& how);
+  // Queues the proposal between entries that deactivate the NOSPACE alarms and entries that
+  // activate them again. Every etcd release applies that sequence alike, and no other write fits
+  // into it. If its end is lost, the next write that exceeds a quota raises the alarm.
+  bool EnqueueWithoutAlarm(Proposal proposal);
   bool Overloaded(const etcdserverpb::InternalRaftRequest& request) const;
   // Returns the current time plus the server's request timeout.
   TimePoint LatestDeadline() const;
-  etcdserverpb::InternalRaftRequest NoSpaceAlarm() const;
 
   const Deps deps_;
+  std::atomic<TimePoint> next_claim_exemption_{TimePoint::min()};
 };
 
 }  // namespace kvorum::server

@@ -9,6 +9,9 @@
 //                members. Once all are safely below their quotas, one member deactivates the
 //                NOSPACE alarms, including those of removed members. Other alarms are left alone.
 //
+// A Kubernetes API server compacts the history itself; server/calls/proposer.h lets it do so during
+// an alarm.
+//
 // It proposes only the requests that etcdctl would. Clearing the alarm on outdated sizes is
 // harmless, because the next write that exceeds a quota raises it again.
 //

@@ -94,6 +94,12 @@ bool RaftLoop::Propose(Proposal proposal) {
   return inbox_.TryPush(Event(std::move(proposal)), cost, LazyWakeup());
 }
 
+bool RaftLoop::ProposeTogether(std::vector<Proposal> proposals) {
+  return Run([this, proposals = std::move(proposals)](raft::RawNode&) {
+    for (const Proposal& proposal : proposals) held_.Hold(proposal);
+  });
+}
+
 void RaftLoop::ProposeConfChange(raftpb::ConfChange change, TimePoint deadline) {
   inbox_.Push(Event(ConfChangeProposal{.change = std::move(change), .deadline = deadline}), 0);
 }

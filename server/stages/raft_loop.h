@@ -98,6 +98,10 @@ class RaftLoop : public Stage {
   // Queues a proposal. Returns false if the inbox is full. Waking the loop may be deferred to the
   // caller's WakeupBatch.
   [[nodiscard]] bool Propose(Proposal proposal);
+  // Queues proposals that should be adjacent in the Raft log. They are passed to Raft as one batch,
+  // but may fail or be lost individually. The inbox does not limit them, so they must be rare.
+  // Returns false after Close.
+  [[nodiscard]] bool ProposeTogether(std::vector<Proposal> proposals);
   // Queues a membership change. It fails at `deadline` if there was no leader to accept it.
   void ProposeConfChange(raftpb::ConfChange change, TimePoint deadline);
   // Queues a message from a peer. Returns false, and drops it, if the inbox is full.

@@ -47,11 +47,7 @@ class AutoMaintenanceTest : public ::testing::Test {
     ASSERT_TRUE(Has(etcdserverpb::NOSPACE));
   }
   void Propose(etcdserverpb::InternalRaftRequest request) {
-    TestCall call;
-    cluster_.at(0).Propose(std::make_unique<etcdserverpb::InternalRaftRequest>(std::move(request)),
-                           TimePoint::max(), &call);
-    ASSERT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
-    ASSERT_EQ(call.error, Error::kOk);
+    ASSERT_EQ(Send(0, std::move(request)), Error::kOk);
   }
   void CompactAll() {
     etcdserverpb::InternalRaftRequest request;
@@ -64,6 +60,34 @@ class AutoMaintenanceTest : public ::testing::Test {
     request.mutable_alarm()->set_memberid(member);
     request.mutable_alarm()->set_alarm(type);
     Propose(std::move(request));
+  }
+  static etcdserverpb::InternalRaftRequest Claim(int64_t version, const std::string& value) {
+    etcdserverpb::InternalRaftRequest request;
+    etcdserverpb::Compare* const compare = request.mutable_txn()->add_compare();
+    compare->set_key("compact_rev_key");
+    compare->set_target(etcdserverpb::Compare::VERSION);
+    compare->set_version(version);
+    etcdserverpb::PutRequest* const put =
+        request.mutable_txn()->add_success()->mutable_request_put();
+    put->set_key(compare->key());
+    put->set_value(value);
+    request.mutable_txn()->add_failure()->mutable_request_range()->set_key(compare->key());
+    return request;
+  }
+  void Begin(size_t member, etcdserverpb::InternalRaftRequest request, TestCall* call) {
+    cluster_.at(member).Propose(
+        std::make_unique<etcdserverpb::InternalRaftRequest>(std::move(request)), TimePoint::max(),
+        call);
+  }
+  Error Send(size_t member, etcdserverpb::InternalRaftRequest request,
+             etcdserverpb::TxnResponse* response = nullptr) {
+    TestCall call;
+    Begin(member, std::move(request), &call);
+    EXPECT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
+    if (response != nullptr && call.error == Error::kOk) {
+      *response = std::get<etcdserverpb::TxnResponse>(call.response);
+    }
+    return call.error;
   }
   bool Has(etcdserverpb::AlarmType type) { return cluster_.at(0).state().alarms().Any(type); }
   int64_t Size(size_t i) { return cluster_.at(i).status().db_size_bytes; }
@@ -126,10 +150,85 @@ TEST_F(AutoMaintenanceTest, NeverCompactsWithoutARetention) {
   EXPECT_EQ(Actions("defragment"), defragmentations + 3);
 }
 
+// The first claim of a restarted API server fails its comparison, and yields the key's version and
+// the revision that the second round compacts.
+TEST_F(AutoMaintenanceTest, LetsARestartedApiServerCompactDuringTheAlarm) {
+  cluster_.OpenAndWaitReady();
+  ASSERT_EQ(Send(0, Claim(0, "0")), Error::kOk);
+  const Revision never = Compacted();
+  OverwriteUntilAlarm();
+  etcdserverpb::TxnResponse response;
+  ASSERT_EQ(Send(1, Claim(0, "0"), &response), Error::kOk);
+  ASSERT_FALSE(response.succeeded());
+  const int64_t version = response.responses(0).response_range().kvs(0).version();
+  const int64_t noted = response.header().revision();
+  ExpectAlarmPersists();
+
+  ASSERT_EQ(Send(2, Claim(version, std::to_string(noted)), &response), Error::kOk);
+  ASSERT_TRUE(response.succeeded());
+  ExpectAlarmPersists();
+  EXPECT_EQ(Compacted(), never) << "only the API server chooses a revision";
+  etcdserverpb::InternalRaftRequest compaction;
+  compaction.mutable_compaction()->set_revision(noted);
+  Propose(std::move(compaction));
+  ASSERT_TRUE(AwaitDisarm());
+  EXPECT_EQ(Overwrite(), Error::kOk);
+}
+
+TEST_F(AutoMaintenanceTest, AdmitsNoOtherWriteWithAClaim) {
+  // The other members have space, so they propose their clients' writes.
+  cluster_.nodes[2]->config.quota_backend_bytes = kQuota / 2;
+  cluster_.OpenAndWaitReady();
+  OverwriteUntilAlarm();
+  etcdserverpb::InternalRaftRequest put;
+  put.mutable_put()->set_key("other");
+  for (size_t claimant = 0; claimant < 3; ++claimant) {
+    const Revision before = cluster_.at(0).revision();
+    TestCall earlier[3], later[3], claim;
+    for (size_t i = 0; i < 3; ++i) Begin(i, put, &earlier[i]);
+    Begin(claimant, Claim(static_cast<int64_t>(claimant), "1"), &claim);
+    for (size_t i = 0; i < 3; ++i) Begin(i, put, &later[i]);
+    ExpectAlarmPersists();
+    EXPECT_EQ(claim.error, Error::kOk);
+    for (size_t i = 0; i < 3; ++i) {
+      EXPECT_EQ(earlier[i].error, Error::kNoSpace);
+      EXPECT_EQ(later[i].error, Error::kNoSpace);
+      EXPECT_EQ(cluster_.at(i).revision(), before + 1);
+    }
+  }
+}
+
+TEST_F(AutoMaintenanceTest, ExemptsOnlyExactClaimsAndAtALimitedRate) {
+  cluster_.OpenAndWaitReady();
+  OverwriteUntilAlarm();
+  EXPECT_EQ(Send(0, Claim(0, std::string(20, '1'))), Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, "text")), Error::kNoSpace);
+  etcdserverpb::InternalRaftRequest second_put = Claim(0, "1");
+  second_put.mutable_txn()->add_success()->mutable_request_put()->set_key("other");
+  EXPECT_EQ(Send(0, second_put), Error::kNoSpace);
+  etcdserverpb::InternalRaftRequest put_on_failure = Claim(7, "1");
+  put_on_failure.mutable_txn()->mutable_failure(0)->mutable_request_put()->set_key("other");
+  EXPECT_EQ(Send(0, put_on_failure), Error::kNoSpace);
+
+  EXPECT_EQ(Send(0, Claim(0, "1")), Error::kOk);
+  EXPECT_EQ(Send(0, Claim(1, "1")), Error::kNoSpace);
+  cluster_.StepFor(kClaimExemptionInterval);
+  EXPECT_EQ(Send(0, Claim(1, "1")), Error::kOk);
+}
+
+TEST_F(AutoMaintenanceTest, AdmitsAClaimWhileDiskSpaceIsLow) {
+  cluster_.OpenAndWaitReady();
+  cluster_.nodes[0]->env.SetFreeBytes(DiskSpaceGuard::kReservedBytes / 2);
+  cluster_.StepFor(kAmpleTime);
+  ASSERT_EQ(Overwrite(), Error::kNoSpace);
+  EXPECT_EQ(Send(0, Claim(0, "0")), Error::kOk);
+}
+
 TEST_F(AutoMaintenanceTest, DoesNothingWithoutTheFlag) {
   cluster_.Configure([](Config* config) { config->auto_maintenance = false; });
   cluster_.OpenAndWaitReady();
   OverwriteUntilAlarm();
+  EXPECT_EQ(Send(0, Claim(0, "0")), Error::kNoSpace);
   CompactAll();
   ExpectAlarmPersists();
   EXPECT_GT(Size(0), kQuota * 9 / 10);
