@@ -163,12 +163,13 @@ class DirectoryVerifier {
         entries.ok() ? "there is another backend directory, which STORE may have to name instead"
                      : std::string(entries.status().message());
     // A follower that was installing a snapshot needs the received database to close the gap.
-    return Inconsistent(
+    const Status refusal = Inconsistent(
         StrCat(received_database_, " does not exist, and ", backend, " has applied entry ",
                applied.index.value(), ", but the WAL in ", paths_.wal, " begins only after entry ",
                log_.start.index.value(), ": the backend is damaged or is an older copy, and the ",
                "entries in between cannot be replayed, because ", reason),
         paths_);
+    return stores.size() == 1 ? MarkOlderCopy(refusal) : refusal;
   }
 
   // The data directory may be a copy from while the member was installing an earlier snapshot than

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/strings.h"
+#include "server/damage.h"
 #include "server/fatal.h"
 #include "tests/server/cluster_harness.h"
 #include "wal/wal.h"
@@ -174,6 +175,7 @@ TEST_F(OlderBackendTest, IsRefusedIfTheLeaderHasSentASnapshotSince) {
   WritePastASnapshot();
   RevertDataVolume();
   EXPECT_THAT(StartError(), ::testing::ContainsRegex("older copy.*snapshot from the leader"));
+  EXPECT_TRUE(IsOwnDamage(cluster_->Open(self_))) << "--auto-join would not replace the member";
 }
 
 TEST_F(OlderBackendTest, CopyFromDuringASnapshotInstallContinuesFromTheReceivedFile) {
