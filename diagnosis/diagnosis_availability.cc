@@ -88,9 +88,9 @@ Finding NoQuorum(const ClusterView& view, const Voters& voters) {
 Finding NoWritableQuorum(const Voters& voters) {
   return {.severity = Severity::kCritical,
           .code = "no-quorum",
-          .summary = StrCat("Writes fail, because the cluster needs ", voters.quorum(), " of its ",
-                            CountText(voters.total, "voting member"), ", and ", voters.faulty,
-                            " cannot write to disk."),
+          .summary = StrCat("Writes fail or soon will, because the cluster needs ", voters.quorum(),
+                            " of its ", CountText(voters.total, "voting member"), ", and ",
+                            voters.faulty, " cannot write to disk."),
           .remedy = "Follow the remedies for those members. Do not restart the others.",
           .page = "docs/health.md#stalled-disks"};
 }
