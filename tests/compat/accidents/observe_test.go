@@ -168,20 +168,17 @@ func (tr *trial) expectFor(duration time.Duration, e expectation) {
 // observation.
 func (tr *trial) expectOneOf(current func() expectation) {
 	tr.Helper()
-	agreeing := 0
 	var last observation
 	tr.await("the reported health to match", func() error {
-		time.Sleep(2 * pollInterval)
-		last = tr.observe()
-		if finding := groundlessFinding(last.status, tr.caused); finding != "" {
-			tr.Fatalf("false alarm: %s\n%v", finding, last)
-		}
-		if problems := judgeHealth(last, current()); len(problems) > 0 {
-			agreeing = 0
-			return fmt.Errorf("\n  %s\n%v", strings.Join(problems, "\n  "), last)
-		}
-		if agreeing++; agreeing < agreeingObservations {
-			return fmt.Errorf("it matches only intermittently\n%v", last)
+		for range agreeingObservations {
+			time.Sleep(2 * pollInterval)
+			last = tr.observe()
+			if finding := groundlessFinding(last.status, tr.caused); finding != "" {
+				tr.Fatalf("false alarm: %s\n%v", finding, last)
+			}
+			if problems := judgeHealth(last, current()); len(problems) > 0 {
+				return fmt.Errorf("\n  %s\n%v", strings.Join(problems, "\n  "), last)
+			}
 		}
 		return nil
 	})
