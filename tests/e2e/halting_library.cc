@@ -103,6 +103,9 @@ bool Count(const std::string& path, bool is_write) {
 enum class Kind { kNames, kWrite };
 
 void Step(const char* what, const std::string& path, Kind kind = Kind::kNames) {
+  // The disk probe writes for as long as a member is idle. If it counted, a member that finished
+  // its work before the chosen operation would stop some seconds later.
+  if (Like(path, "*/kvorum-probe.tmp*")) return;
   if (!Count(path, kind == Kind::kWrite)) return;
   const std::string line = std::string("halted before ") + what + " " + path + "\n";
   if (write(STDERR_FILENO, line.data(), line.size()) < 0) std::abort();
