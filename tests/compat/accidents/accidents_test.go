@@ -7,6 +7,7 @@
 package accidents
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -108,10 +109,9 @@ func (p plan) name() string {
 }
 
 func TestAccidents(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("loop devices require root")
-	}
-	if err := volumes.Available(); err != nil {
+	if err := volumes.Available(); errors.Is(err, volumes.ErrNotRoot) {
+		t.Skip(err)
+	} else if err != nil {
 		peers.Missing(t, err.Error())
 	}
 	// The trials mostly wait, so their concurrency does not follow the number of CPUs as -parallel does.

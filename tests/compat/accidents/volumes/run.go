@@ -23,7 +23,12 @@ const (
 	stageEnv      = "KVORUM_TEST_VOLUMES"
 	stageUnshared = "unshared"
 	stageReady    = "ready"
+	// stageNotRoot tells a process in a user namespace that its user ID of 0 is not the host's root.
+	stageNotRoot = "not-root"
 )
+
+// ErrNotRoot is the result of Available if the tests were started by an ordinary user.
+var ErrNotRoot = errors.New("loop devices require root")
 
 var (
 	workspace   string // The mount point of the private tmpfs.
@@ -44,9 +49,14 @@ func Run(mountPoint string, tests func() int) int {
 			return 1
 		}
 		os.Setenv(stageEnv, stageReady)
+	case stageNotRoot:
+		unavailable = ErrNotRoot
 	default:
 		if unavailable = checkHost(); unavailable == nil {
 			return runUnshared()
+		}
+		if errors.Is(unavailable, ErrNotRoot) {
+			os.Setenv(stageEnv, stageNotRoot)
 		}
 	}
 	return tests()
@@ -57,7 +67,7 @@ func Available() error { return unavailable }
 
 func checkHost() error {
 	if os.Geteuid() != 0 {
-		return errors.New("loop devices require root")
+		return ErrNotRoot
 	}
 	for _, tool := range []string{"mkfs.ext4", "mount", "fsfreeze"} {
 		if _, err := exec.LookPath(tool); err != nil {
