@@ -123,7 +123,8 @@ peer::DigestReport DigestRecorder::Report() const {
   std::erase_if(all, [](const auto& checkpoint) { return checkpoint.index == Index(0); });
   // Of two checkpoints at one index, that of level 0 is the later one and is kept.
   std::ranges::stable_sort(all, {}, index);
-  all.erase(std::ranges::unique(all, {}, index).begin(), all.end());
+  const auto same_index = [](const auto& a, const auto& b) { return a.index == b.index; };
+  all.erase(std::unique(all.begin(), all.end(), same_index), all.end());
   return report;
 }
 

@@ -80,7 +80,7 @@ Status NotPresent(const Options& o) {
 
 class ContextImpl : public Context {
  public:
-  explicit ContextImpl(std::shared_ptr<const Options> options)
+  explicit ContextImpl(const std::shared_ptr<const Options>& options)
       : options_(options),
         server_(
             options,

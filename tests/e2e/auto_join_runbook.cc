@@ -170,7 +170,9 @@ TEST_F(AutoJoinRunbook, ClusterExistsRefusesEveryOtherBootstrapBeforeItWrites) {
        {std::string(), std::string("--force-new-cluster"),
         "--name=m0 --initial-cluster=" + cluster_.initial_cluster(),
         "--discovery-token=token --discovery-endpoints=http://" + cluster_.endpoint(1)}) {
-    const CommandResult result = Run("exec timeout 30 " + start + " " + flags);
+    std::string command = "exec timeout 30 " + start;
+    command.append(" ").append(flags);
+    const CommandResult result = Run(command);
     ASSERT_EQ(result.exit_code, 1) << flags << result.err;
     EXPECT_THAT(result.err, ::testing::HasSubstr("--cluster-exists is set")) << flags;
     EXPECT_FALSE(std::filesystem::exists(dir() + "/data")) << flags;

@@ -171,7 +171,7 @@ TEST_F(FrontEndSocketTest, OnlyDiskConditionsFailReadinessAndNoneFailsLiveness) 
     server_.faults.Raise({.type = type, .subject = "wal"});
     for (const std::string path : {"/readyz", "/health"}) {
       EXPECT_EQ(Http("GET " + path).substr(9, 3), unready ? "503" : "200") << name;
-      EXPECT_EQ(Http("GET " + path + "?exclude=" + name).substr(9, 3), "200") << name;
+      EXPECT_EQ(Http(StrCat("GET ", path, "?exclude=", name)).substr(9, 3), "200") << name;
     }
     EXPECT_EQ(Http("GET /readyz/" + name).substr(9, 3), unready ? "503" : "404") << name;
     EXPECT_EQ(Http("GET /livez").substr(9, 3), "200") << name;

@@ -196,7 +196,7 @@ std::unique_ptr<RawConnection> AcceptStream(RawListener& listener) {
 
 // Reads a POST whole, with a body of any length.
 std::string ReadPost(RawConnection& connection) {
-  const std::string head = connection.ReadUntil("\r\n\r\n");
+  std::string head = connection.ReadUntil("\r\n\r\n");
   const size_t length = head.find("Content-Length: ");
   if (length == std::string::npos) return head;
   return head + connection.Read(std::stoul(head.substr(length + 16)));
@@ -207,7 +207,8 @@ TEST(TransportTest, AForwardedProposalIsPostedOnce) {
   RawListener listener;
   TestMember one(1);
   one.transport->AddPeer(MemberId(2), {"http://" + listener.address()});
-  const auto streams = {listener.Accept(), listener.Accept()};  // dialed, never answered
+  // These streams are dialed, and never answered.
+  [[maybe_unused]] const auto streams = {listener.Accept(), listener.Accept()};
   one.transport->Send({{.type = MessageType::kVote, .to = MemberId(2), .from = one.id}});
   const auto kept = listener.Accept();
   EXPECT_TRUE(ReadPost(*kept).starts_with("POST /raft "));
