@@ -31,6 +31,17 @@ std::string WorkingDirectoryPath() {
   return known ? path : ".";
 }
 
+// Returns the path to which `path` leads from `working_dir`, which has no symbolic links. Leading
+// ".." components are resolved as text, so that they do not need the working directory to exist.
+std::string PathFrom(std::string working_dir, std::string_view path) {
+  if (path.starts_with('/')) return std::string(path);
+  while (working_dir.starts_with('/') && IsAtOrUnder(path, "..")) {
+    working_dir = ParentDir(working_dir);
+    path.remove_prefix(std::min(path.size(), sizeof("../") - 1));
+  }
+  return path.empty() ? working_dir : JoinPath(working_dir, path);
+}
+
 // Removes the entries at or under `dir` from a map that is keyed by path, and returns them.
 template <typename Map>
 Map ExtractTree(Map& all, const std::string& dir) {
@@ -261,7 +272,7 @@ bool PinnedEnv::IsChanging(const std::string& path) const {
 
 std::optional<PinnedEnv::Loss::Cause> PinnedEnv::CompareWithPath(const std::string& path,
                                                                  Identity held) const {
-  const std::string full = path.starts_with('/') ? path : JoinPath(working_dir_, path);
+  const std::string full = PathFrom(working_dir_, path);
   struct stat found = {};
   if (stat(full.c_str(), &found) != 0) {
     return MeansAbsent(errno) ? std::optional(Loss::Cause::kMissing) : std::nullopt;

@@ -89,7 +89,10 @@ void HealthMonitor::AddAuditDisk() {
   const std::string directory = ParentDir(deps_.config->audit.path);
   audit_disk_ = NewDisk({}, directory, &deps_.audit->activity());
   audit_disk_->Repeat([this, directory] {
-    audit_free_bytes_ = deps_.env->FreeBytes(directory).value_or(Env::kUnlimitedBytes);
+    // The file may be a mount of its own. It is missing during a rotation.
+    StatusOr<uint64_t> free_bytes = deps_.env->FreeBytes(deps_.config->audit.path);
+    if (!free_bytes.ok()) free_bytes = deps_.env->FreeBytes(directory);
+    audit_free_bytes_ = free_bytes.value_or(Env::kUnlimitedBytes);
     audit_out_of_inodes_ = deps_.env->FreeInodes(directory).value_or(std::nullopt) == uint64_t{0};
   });
 }

@@ -133,6 +133,21 @@ TEST_F(PinnedEnvTest, AFailedCheckProvesNothing) {
   EXPECT_FALSE(FindLoss());
 }
 
+TEST_F(PinnedEnvTest, APathOutOfADeletedWorkingDirectoryIsNoLoss) {
+  const std::filesystem::path original = std::filesystem::current_path();
+  std::filesystem::current_path(sub_ + "/empty");
+  PinnedEnv env([](const std::string&) { return true; });
+  EXPECT_OK(env.List("../../../theirs"));
+  std::filesystem::current_path(original);
+  std::filesystem::remove(sub_ + "/empty");
+  const auto is_data = [](const std::string& path, PinnedEnv::Held) {
+    return path.ends_with("theirs");
+  };
+  EXPECT_FALSE(env.FindLoss(is_data));
+  std::filesystem::rename(dir_ / "theirs", dir_ / "moved");
+  EXPECT_TRUE(env.FindLoss(is_data));
+}
+
 TEST_F(PinnedEnvTest, ConcurrentChangesOfItsOwnAreNoLoss) {
   std::atomic<bool> done = false;
   std::thread changer([&] {
