@@ -99,8 +99,14 @@ TEST_F(CopiesTest, ReportsTheMemberThatWasNotRevertedWithTheMajority) {
         << member(i).output();
     EXPECT_THAT(member(i).output(), testing::HasSubstr(kDiverged));
   }
-  EXPECT_EQ(cluster_.Etcdctl(0, {"alarm", "list"}).out, "");
-  Put(0, "z");
+  // The survivor may have won an election, and then commits nothing, because the logs conflict.
+  Kill(2);
+  constexpr int kAttempts = 10;
+  int attempts = 0;
+  while (cluster_.Etcdctl(0, {"put", "a", "z"}).exit_code != 0) ASSERT_LT(++attempts, kAttempts);
+  const CommandResult alarms = cluster_.Etcdctl(0, {"alarm", "list"});
+  EXPECT_EQ(alarms.exit_code, 0) << alarms.err;
+  EXPECT_EQ(alarms.out, "");
   ASSERT_EQ(cluster_.Etcdctl(0, {"member", "remove", survivor}).exit_code, 0);
   EXPECT_TRUE(member(0).WaitForOutput("the members' states no longer differ", kWaitTimeout));
 }
