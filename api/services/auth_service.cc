@@ -101,8 +101,8 @@ AuthService::AuthService(const ServiceContext& context)
 
 namespace {
 
-// A member that has lost a directory may have no quorum, but the operator must be able to log in and
-// save a snapshot. It therefore checks the password and issues the token by itself.
+// A member that has lost a directory may have no quorum, but the operator must be able to log in
+// and save a snapshot. It therefore checks the password and issues the token by itself.
 bool LogsInLocally(const server::Server& member) {
   return std::ranges::any_of(member.conditions().Active(), [](const server::Condition& condition) {
     return condition.type == server::ConditionType::kDirectoryLost;

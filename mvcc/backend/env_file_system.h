@@ -1,7 +1,7 @@
 #pragma once
 // Adapts kvorum's Env to a rocksdb::FileSystem. RocksDB accesses files only through it, so the
-// backend stays in its pinned directory (base/files/pinned_env.h), and tests can run the whole store
-// on a simulated disk that loses unsynced writes.
+// backend stays in its pinned directory (base/files/pinned_env.h), and tests can run the whole
+// store on a simulated disk that loses unsynced writes.
 
 #include <rocksdb/file_system.h>
 

@@ -62,8 +62,8 @@ class ManifestGuard : public rocksdb::FileSystemWrapper {
   std::set<std::string> unreachable_ ABSL_GUARDED_BY(mutex_);
   std::set<std::string> deferred_paths_ ABSL_GUARDED_BY(mutex_);
   // The thread that has renamed CURRENT and has yet to sync the directory. Another job's sync does
-  // not count, because RocksDB discards the edit if this thread's sync fails. DirFsyncOptions cannot
-  // identify that sync, because rocksdb::EnvWrapper drops them.
+  // not count, because RocksDB discards the edit if this thread's sync fails. DirFsyncOptions
+  // cannot identify that sync, because rocksdb::EnvWrapper drops them.
   std::thread::id switching_thread_ ABSL_GUARDED_BY(mutex_);
 };
 

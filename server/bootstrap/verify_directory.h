@@ -6,7 +6,7 @@
 // start will build the backend from a bbolt file, it checks that file too. A refused start
 // therefore leaves the directory as it was, for `kvorumutl check` and for recovery.
 //
-// A backend that is older than the WAL's last snapshot record is accepted if the segments still hold
+// A backend that is older than the WAL's last snapshot record is accepted if the segments hold
 // every entry in between. A restore of volume snapshots or a live copy can leave such a directory.
 //
 // It does not read the data blocks of SST files, whose checksums are verified when they are read,

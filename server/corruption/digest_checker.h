@@ -108,7 +108,7 @@ class DigestChecker final : public Job {
   TimePoint hashes_at_;
   // For each peer, the last revision whose hash it was asked for and may not have stored.
   std::map<MemberId, Revision> costly_hashes_;
-  // What the peers reported in the previous round.
+  // These hold the peers' reports of the previous round.
   std::set<MemberId> without_digest_;
   std::map<MemberId, Index> peer_indexes_;
   std::map<MemberId, Revision> peer_revisions_;

@@ -3,9 +3,9 @@
 // of its DiskProbe.
 //
 // The disk has stalled if either has been inside one operation for `limit` samples and the other
-// has completed no write in that time. A slow disk that keeps completing operations has not stalled,
-// however long its queue. One exception bounds the wait of clients: a writer that is stuck for
-// twice the limit counts even if the probe succeeds.
+// has completed no write in that time. A slow disk that keeps completing operations has not
+// stalled, however long its queue. One exception bounds the wait of clients: a writer that is stuck
+// for twice the limit counts even if the probe succeeds.
 //
 // Time is counted in samples, so a process that was suspended or starved of CPU does not blame its
 // disk. Not thread-safe.

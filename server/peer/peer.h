@@ -1,8 +1,8 @@
 #pragma once
 // Peer owns all channels to one other member (streams and pipeline) and picks one for each message.
 //
-// Threads: any, except for Admit and Attach. Update and Stop wait for the I/O threads. Stop must be called
-// before destruction. Follows etcd rafthttp/peer.go, remote.go.
+// Threads: any, except for Admit and Attach. Update and Stop wait for the I/O threads. Stop must be
+// called before destruction. Follows etcd rafthttp/peer.go, remote.go.
 
 #include <functional>
 #include <memory>

@@ -15,7 +15,6 @@
 #include <functional>
 #include <list>
 #include <optional>
-#include <thread>
 
 #include <nlohmann/json.hpp>
 
@@ -56,7 +55,6 @@ class HealthTest : public ::testing::Test {
     const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(45);
     while (!holds()) {
       if (std::chrono::steady_clock::now() > end) return false;
-      std::this_thread::sleep_for(std::chrono::milliseconds(250));
     }
     return true;
   }

@@ -14,8 +14,8 @@
 
 namespace kvorum::utl {
 
-// Durably creates `wal` and `snap` in `member_dir` from the WAL of `from`. `missing` are the entries
-// between `backend` and the last snapshot record.
+// Durably creates `wal` and `snap` in `member_dir` from the WAL of `from`. `missing` are the
+// entries between `backend` and the last snapshot record.
 Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend& backend,
                        const wal::RetainedEntries& missing, const std::string& member_dir);
 

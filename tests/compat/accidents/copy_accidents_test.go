@@ -142,7 +142,7 @@ func bootedClone(tr *trial) {
 		tr.write(tr.members, 1+tr.random.IntN(snapshotCount))
 	}
 	tr.start(clone)
-	time.Sleep(3 * time.Second) // The cluster stays idle, so that a current clone is not behind when it connects.
+	tr.letPass(3 * time.Second) // The cluster stays idle, so that a current clone is not behind when it connects.
 	tr.clients.resume()
 	tr.expectOneOf(func() expectation {
 		if clone.running() {

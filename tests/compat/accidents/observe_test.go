@@ -154,7 +154,9 @@ func (tr *trial) expect(e expectation) {
 // must not acknowledge a single write during that time.
 func (tr *trial) expectFor(duration time.Duration, e expectation) {
 	tr.Helper()
-	for end := time.Now().Add(duration); time.Now().Before(end); time.Sleep(pollInterval) {
+	polls := time.NewTicker(pollInterval)
+	defer polls.Stop()
+	for end := time.Now().Add(duration); time.Now().Before(end); <-polls.C {
 		for _, m := range tr.members {
 			if slices.Contains(e.refusing, m.name) && tr.clients.put(m) == nil {
 				tr.Fatalf("%s has acknowledged a write", m)
@@ -171,7 +173,7 @@ func (tr *trial) expectOneOf(current func() expectation) {
 	var last observation
 	tr.await("the reported health to match", func() error {
 		for range agreeingObservations {
-			time.Sleep(2 * pollInterval)
+			tr.letPass(2 * pollInterval)
 			last = tr.observe()
 			if finding := groundlessFinding(last.status, tr.caused); finding != "" {
 				tr.Fatalf("false alarm: %s\n%v", finding, last)

@@ -88,7 +88,7 @@ func (tr *trial) awaitRejoin(m *member) {
 	tr.Helper()
 	tr.await(m.name+" to rejoin by itself", func() error {
 		if !m.running() {
-			time.Sleep(time.Second)
+			tr.letPass(time.Second) // A supervisor delays each restart.
 			tr.start(m)
 		}
 		if err := tr.checkVoters(m); err != nil {

@@ -110,10 +110,20 @@ func (tr *trial) must(err error) {
 	}
 }
 
+// letPass waits for a period that is part of the scenario. Use await to wait for a result.
+func (tr *trial) letPass(period time.Duration) {
+	select {
+	case <-time.After(period):
+	case <-tr.Context().Done():
+	}
+}
+
 // await calls attempt until it returns nil, and fails the trial after -settle.
 func (tr *trial) await(what string, attempt func() error) {
 	tr.Helper()
-	for deadline := time.Now().Add(*settleTimeout); ; time.Sleep(pollInterval) {
+	polls := time.NewTicker(pollInterval)
+	defer polls.Stop()
+	for deadline := time.Now().Add(*settleTimeout); ; <-polls.C {
 		err := attempt()
 		if err == nil {
 			return

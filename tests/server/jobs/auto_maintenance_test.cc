@@ -218,6 +218,8 @@ TEST_F(AutoMaintenanceTest, ExemptsOnlyExactClaimsAndAtALimitedRate) {
 
 TEST_F(AutoMaintenanceTest, AdmitsAClaimWhileDiskSpaceIsLow) {
   cluster_.OpenAndWaitReady();
+  cluster_.nodes[0]->env.SetFreeBytes(0);  // The WAL then releases its spare segment.
+  cluster_.StepFor(kAmpleTime);
   cluster_.nodes[0]->env.SetFreeBytes(DiskSpaceGuard::kReservedBytes / 2);
   cluster_.StepFor(kAmpleTime);
   ASSERT_EQ(Overwrite(), Error::kNoSpace);

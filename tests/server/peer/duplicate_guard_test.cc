@@ -30,7 +30,7 @@ class DuplicateGuardTest : public ::testing::Test {
   void AwaitDelivery(TestMember& to) {
     for (const size_t before = to.handler.message_count(); to.handler.message_count() == before;) {
       leader_.Send(raft::MessageType::kHeartbeat, to, 1);
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+      std::this_thread::yield();
     }
   }
   // Requests a stream as member 2 with `headers`, and returns the status line.
@@ -117,7 +117,7 @@ TEST_F(DuplicateGuardTest, ACloneThatCameFirstIsRejectedEvenIfTheOriginalCannotD
   leader_.transport->UpdatePeer(original_->id, {original_->url()});
   while (leader_.handler.duplicate_count() == 0) {
     clone->Send(raft::MessageType::kAppResp, leader_, 1);
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    std::this_thread::yield();
   }
   EXPECT_GT(clone->handler.unreachable_count(leader_.id), 0U);
 }
