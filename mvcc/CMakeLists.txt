@@ -33,6 +33,7 @@ kvorum_library(kvorum_mvcc
     backend/rocksdb_options.cc
     backend/row_summaries.cc
     backend/schema.cc
+    backend/small_files.cc
     backend/status_convert.cc
     backend/store_dir.cc
     backend/torn_manifest.cc

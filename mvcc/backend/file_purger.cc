@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "mvcc/backend/reserving_file_system.h"
 #include "mvcc/backend/rocksdb_options.h"
+#include "mvcc/backend/small_files.h"
 #include "mvcc/backend/status_convert.h"
 
 namespace kvorum::mvcc {
@@ -126,10 +127,30 @@ StatusOr<PurgeResult> FilePurger::Rewrite(const Candidate& candidate) {
 }
 
 StatusOr<PurgeResult> FilePurger::PurgeOne(double dead_share) {
-  const std::shared_ptr<const RevisionSet> dead = filter_.Get();
-  if (dead == nullptr || dead->empty()) return PurgeResult::kNothing;
   std::vector<rocksdb::LiveFileMetaData> files;
   db_.GetLiveFilesMetaData(&files);
+  ASSIGN_OR_RETURN(const PurgeResult purged, PurgeDeadRows(files, dead_share));
+  if (purged != PurgeResult::kNothing) return purged;
+  return MergeSmallFiles(files);
+}
+
+StatusOr<PurgeResult> FilePurger::MergeSmallFiles(
+    const std::vector<rocksdb::LiveFileMetaData>& files) {
+  if (files.size() < kMergeFilesMin) return PurgeResult::kNothing;
+  ASSIGN_OR_RETURN(const uint64_t free, env_.FreeBytes(directory_));
+  // A merge leaves half of the free space to the WAL and to flushes.
+  const std::vector<const rocksdb::LiveFileMetaData*> picked =
+      PickSmallFiles(files, (free - std::min(free, kFileOverheadBytes)) / 2);
+  if (picked.empty()) return PurgeResult::kNothing;
+  Candidate merge{.output_level = picked.front()->level};
+  for (const rocksdb::LiveFileMetaData* file : picked) merge.files.push_back(BaseName(file->name));
+  return Rewrite(merge);
+}
+
+StatusOr<PurgeResult> FilePurger::PurgeDeadRows(const std::vector<rocksdb::LiveFileMetaData>& files,
+                                                double dead_share) {
+  const std::shared_ptr<const RevisionSet> dead = filter_.Get();
+  if (dead == nullptr || dead->empty()) return PurgeResult::kNothing;
   ASSIGN_OR_RETURN(const bool complete, ReadRows(files));
   if (!complete) return PurgeResult::kBusy;
 

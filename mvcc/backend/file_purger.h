@@ -5,6 +5,8 @@
 // estimated from the fraction of live rows. If the estimate was too low, the next attempt requires
 // space for the whole file. On a nearly full disk, files with only dead rows are therefore purged
 // first.
+//
+// When no file has enough dead rows, it merges the small files that purges leave (small_files.h).
 
 #include <rocksdb/db.h>
 
@@ -56,6 +58,10 @@ class FilePurger {
                                   const RevisionSet& dead) const;
   uint64_t SpaceNeededFor(const Candidate& candidate) const;
   StatusOr<PurgeResult> Rewrite(const Candidate& candidate);
+  StatusOr<PurgeResult> PurgeDeadRows(const std::vector<rocksdb::LiveFileMetaData>& files,
+                                      double dead_share);
+  // Returns kNothing if no merge fits the free disk space, because a merge can wait.
+  StatusOr<PurgeResult> MergeSmallFiles(const std::vector<rocksdb::LiveFileMetaData>& files);
 
   rocksdb::DB& db_;
   const PurgeFilterFactory& filter_;

@@ -3,7 +3,9 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/version.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -218,15 +220,13 @@ StatusOr<Index> RocksDbBackend::FlushedIndex() {
   return flushed_index_;
 }
 
-}  // namespace
+enum class OpenFiles { kAll, kFew };
 
-StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
-  CHECK(options.env != nullptr);
-  if (auto* const factory = dynamic_cast<BackendFactory*>(options.env)) {
-    return factory->NewBackend(options);
-  }
+StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
+                                               OpenFiles open_files) {
   std::unique_ptr<ClosableEnv> env = ClosableEnv::New(*options.env);
   rocksdb::Options rocksdb_options = MakeRocksDbOptions(options, env.get());
+  if (open_files == OpenFiles::kFew) KeepFewFilesOpen(&rocksdb_options);
   auto notifier = std::make_shared<FlushNotifier>();
   auto full_disk = std::make_shared<NoSpaceRecovery>(*options.env, options.directory);
   rocksdb_options.listeners = {full_disk, notifier};
@@ -234,9 +234,15 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
   rocksdb_options.compaction_filter_factory = filter;
   rocksdb_options.table_properties_collector_factories.push_back(NewHistoryCollectorFactory());
   rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened =
+  rocksdb::Status opened =
       options.read_only ? rocksdb::DB::OpenForReadOnly(rocksdb_options, options.directory, &db)
                         : rocksdb::DB::Open(rocksdb_options, options.directory, &db);
+  std::unique_ptr<rocksdb::DB> owned_db(db);
+  if (opened.ok() && open_files == OpenFiles::kFew) {
+    // Detects damaged metadata now, as opening all files would.
+    rocksdb::TablePropertiesCollection properties;
+    opened = db->GetPropertiesOfAllTables(&properties);
+  }
   if (!opened.ok()) {
     const Status failed = FromRocksDb(opened);
     std::string context = "failed to open the RocksDB backend " + options.directory;
@@ -250,9 +256,52 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
   }
   // Without a WAL, everything that was recovered is in SST files.
   notifier->SetFlushed(db->GetLatestSequenceNumber());
-  return std::make_unique<RocksDbBackend>(options, std::move(env), std::unique_ptr<rocksdb::DB>(db),
+  return std::make_unique<RocksDbBackend>(options, std::move(env), std::move(owned_db),
                                           std::move(notifier), std::move(full_disk),
                                           std::move(filter));
+}
+
+// Returns 0 if the directory cannot be listed. RocksDB then reports the error.
+size_t CountSstFiles(const BackendOptions& options) {
+  const StatusOr<std::vector<std::string>> names = options.env->List(options.directory);
+  if (!names.ok()) return 0;
+  return static_cast<size_t>(
+      std::count_if(names->begin(), names->end(),
+                    [](const std::string& name) { return name.ends_with(".sst"); }));
+}
+
+// Returns true if the SST files would use more than a quarter of the open-file limit.
+bool HasTooManyFiles(const BackendOptions& options) {
+  rlimit limit = {};
+  return getrlimit(RLIMIT_NOFILE, &limit) == 0 && CountSstFiles(options) > limit.rlim_cur / 4;
+}
+
+// Earlier releases never merged small files, and may have left more than the process can open.
+Status MergeSmallFilesBeforeOpen(const BackendOptions& options) {
+  LOG_INFO("the RocksDB backend has many SST files for the open-file limit; merging small files",
+           {"path", options.directory}, {"files", CountSstFiles(options)});
+  ASSIGN_OR_RETURN(const std::unique_ptr<Backend> backend, OpenRocksDb(options, OpenFiles::kFew));
+  // No row is purgeable yet, so each call merges files.
+  StatusOr<PurgeResult> result = PurgeResult::kRewrote;
+  while (result.ok() && *result == PurgeResult::kRewrote) result = backend->PurgeOneFile(0);
+  // A full disk must not prevent the start. The next purge continues the merge.
+  if (!MayRepeat(result.status())) RETURN_IF_ERROR(result.status());
+  LOG_INFO("finished merging small SST files", {"files", CountSstFiles(options)});
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
+  CHECK(options.env != nullptr);
+  if (auto* const factory = dynamic_cast<BackendFactory*>(options.env)) {
+    return factory->NewBackend(options);
+  }
+  if (!options.create && HasTooManyFiles(options)) {
+    if (options.read_only) return OpenRocksDb(options, OpenFiles::kFew);
+    RETURN_IF_ERROR(MergeSmallFilesBeforeOpen(options));
+  }
+  return OpenRocksDb(options, OpenFiles::kAll);
 }
 
 }  // namespace kvorum::mvcc

@@ -102,6 +102,9 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   o.ttl = 0;
   // The caller flushes what must be durable. Closing must not fail on a full disk.
   o.avoid_flush_during_shutdown = true;
+  // The MANIFEST grows with each flush and compaction, by default to 1 GiB before it is replaced.
+  o.max_manifest_file_size = 1 << 20;
+  // Open files stay readable if the data directory is lost.
   o.max_open_files = -1;
   // By default, each open starts 15 more threads, and aborts the process if one fails to start. A
   // running member opens a backend when it receives a snapshot.
@@ -124,6 +127,12 @@ rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env*
   PinDefaults(&o, &table);
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return o;
+}
+
+void KeepFewFilesOpen(rocksdb::Options* options) {
+  options->max_open_files = 32;
+  options->table_cache_numshardbits = 0;  // Each shard would keep at least one file open.
+  options->disable_auto_compactions = true;
 }
 
 rocksdb::CompactionOptions MakeCompactionOptions() {

@@ -12,6 +12,8 @@ namespace kvorum::mvcc {
 
 // `rocksdb_env` must outlive the database.
 rocksdb::Options MakeRocksDbOptions(const BackendOptions& options, rocksdb::Env* rocksdb_env);
+// Makes RocksDB open SST files on demand, and disables its background compactions.
+void KeepFewFilesOpen(rocksdb::Options* options);
 // Returns the options for DB::CompactFiles. Its defaults ignore the database's options: they write
 // one file of unlimited size, with a different compression.
 rocksdb::CompactionOptions MakeCompactionOptions();

@@ -17,6 +17,11 @@ namespace {
 // An SST file is rewritten when at least this fraction of its rows is dead.
 constexpr double kPurgeDeadShare = 0.3;
 
+// When the dead set exceeds its limit, all files with dead rows are rewritten so that the set can
+// be reset. That may rewrite all live data, so the limit is proportional to the size in use.
+constexpr int64_t kLiveBytesPerDeadSetByte = 64;
+constexpr int64_t kDeadSetBytesMin = 256 << 10;  // This holds about 2 million revisions.
+
 metrics::Histogram& index_pause = metrics::Default().AddHistogram(
     "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
     "Bucketed histogram of index compaction pause duration.",
@@ -254,7 +259,9 @@ StatusOr<Compactor::Progress> Compactor::AwaitDurable() {
 }
 
 StatusOr<Compactor::Progress> Compactor::PurgeOne() {
-  const bool set_too_large = purgeable_->memory_bytes() > kDeadSetBytesMax;
+  const bool set_too_large =
+      purgeable_->memory_bytes() > std::clamp(store_.size_in_use_bytes() / kLiveBytesPerDeadSetByte,
+                                              kDeadSetBytesMin, kDeadSetBytesMax);
   FAILPOINT(compactBeforeCommitBatch);
   const StatusOr<PurgeResult> result =
       store_.backend_->PurgeOneFile(set_too_large ? 0 : kPurgeDeadShare);

@@ -20,6 +20,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/reserving_file_system_test.cc
     backend/rocksdb_options_test.cc
     backend/row_summaries_test.cc
+    backend/small_files_test.cc
     backend/status_convert_test.cc
     backend/store_dir_test.cc
     backend/torn_manifest_test.cc

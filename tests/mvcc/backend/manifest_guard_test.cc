@@ -92,6 +92,29 @@ TEST_F(ManifestGuardTest, KeepsTheFilesOfBothManifestsIfCurrentIsNotSynced) {
   }
 }
 
+using ManifestSizeTest = StoreTest;
+
+// An edit contains the first key of its file, so long keys fill the MANIFEST quickly.
+TEST_F(ManifestSizeTest, ALargeManifestIsReplaced) {
+  const std::string key(64 << 10, 'k');
+  for (int i = 0; i < 60; ++i) {
+    store_->backend().batch().Put(Bucket::kAlarm, key, std::to_string(i));
+    Commit();
+    ASSERT_OK(store_->backend().Flush());
+  }
+  store_.reset();
+  const std::string dir = StoreDirPath(kMemberDir, 0);
+  const std::vector<std::string> names = *env_.List(dir);
+  uint64_t manifest_bytes = 0;
+  for (const std::string& name : names) {
+    if (name.starts_with("MANIFEST-")) manifest_bytes += env_.Stat(JoinPath(dir, name))->size;
+  }
+  EXPECT_LT(manifest_bytes, 3u << 20);
+  env_.Crash();
+  ASSERT_OK(Open());
+  EXPECT_EQ(store_->backend().Get(Bucket::kAlarm, key).value(), "59");
+}
+
 // The sync of the MANIFEST fails at the end of a rewrite.
 class FailedRewriteTest : public StoreTest {
  protected:

@@ -1,7 +1,9 @@
 #include "mvcc/store/compaction.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "tests/mvcc/store_fixture.h"
 #include "tests/testing/forwarding_backend.h"
 
@@ -313,6 +315,53 @@ TEST_F(CompactionTest, DefragmentationReducesTheSizeAndResetsTheDeadSet) {
     EXPECT_EQ(store_->size_bytes(), store_->size_in_use_bytes());
     EXPECT_EQ(store_->key_count(), 2);
   }
+}
+
+TEST_F(CompactionTest, DeadSetDoesNotGrowWithTheNumberOfCompactions) {
+  for (int i = 0; i < 100; ++i) Put("cold" + std::to_string(i), "1");
+  size_t largest = 0;
+  for (int round = 0; round < 16; ++round) {
+    for (int i = 0; i < 50; ++i) {
+      WriteTxn txn = store_->Begin();
+      for (int key = 0; key < 100; ++key) txn.Put(std::to_string(key), "1", LeaseId(0));
+      txn.End();
+    }
+    Delete("cold" + std::to_string(round));
+    CompactAt(Put("last", "1"));
+    Commit();
+    size_t bytes = 0;
+    for (auto it = store_->backend().NewIterator(Bucket::kLocal, kDeadKeyPrefix);
+         it->Valid() && it->key().starts_with(kDeadKeyPrefix); it->Next()) {
+      bytes += it->value().size();
+    }
+    largest = std::max(largest, bytes);
+  }
+  EXPECT_LT(largest, 64u << 10);  // All 80,000 dead revisions would need over 200 KiB.
+  compactor_.reset();
+  CommitAndReopen();
+  EXPECT_EQ(store_->key_count(), 84 + 100 + 1);
+}
+
+// Each round fills an SST file, of which one row survives.
+TEST_F(CompactionTest, NumberOfFilesFollowsTheLiveData) {
+  constexpr int kRounds = 20;
+  const std::unique_ptr<Random> random = NewSeededRandom(1);
+  std::string incompressible(512 << 10, '\0');
+  for (char& c : incompressible) c = static_cast<char>(random->Uniform(256));
+  Revision previous = store_->current_revision();
+  for (int round = 0; round < kRounds; ++round) {
+    Put("cold" + std::to_string(round), "1");
+    for (int i = 0; i < 34; ++i) Put("hot", incompressible);
+    Commit();
+    CompactAt(std::exchange(previous, store_->current_revision()));
+  }
+  CompactAt(previous);
+  Defragment();
+  compactor_.reset();
+  CommitAndReopen();
+  EXPECT_EQ(store_->key_count(), kRounds + 1);
+  const std::vector<std::string> names = *env_.List(StoreDirPath(kMemberDir, 0));
+  EXPECT_THAT(names, ::testing::Contains(::testing::EndsWith(".sst")).Times(::testing::Le(8)));
 }
 
 TEST_F(CompactionTest, DefragmentationDuringACompactionLosesNothing) {
