@@ -126,7 +126,12 @@ void ConnectionExchange::OnChunk(ErrorCode error, std::string bytes) {
 
 void ConnectionExchange::OnGone(std::function<void()> gone) {
   OnThread([this, gone = std::move(gone)]() mutable {
+    if (finished_) return;
     on_gone_ = std::move(gone);
+    connection_->OnGone([weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self != nullptr && self->on_gone_) std::exchange(self->on_gone_, nullptr)();
+    });
     WatchForClose();
   });
 }
@@ -134,9 +139,7 @@ void ConnectionExchange::OnGone(std::function<void()> gone) {
 // Starts watching for a disconnect once the request body is fully read.
 void ConnectionExchange::WatchForClose() {
   if (finished_ || !on_gone_ || !parser().is_done() || std::exchange(watching_, true)) return;
-  connection_->WatchForEnd([self = shared_from_this()] {
-    if (!self->finished_ && self->on_gone_) std::exchange(self->on_gone_, nullptr)();
-  });
+  connection_->WatchForEnd();
 }
 
 // ---- The response -------------------------------------------------------------------------------
@@ -270,9 +273,11 @@ void ConnectionExchange::SendOutput() {
   }
 }
 
+// After a failed write no output can reach the client, so the connection does not linger.
 void ConnectionExchange::OnSent(ErrorCode error) {
-  if (error) keep_alive_ = false;
-  std::exchange(on_sent_, nullptr)(connection_->stream_.StatusOf(error));
+  const Status status = connection_->stream_.StatusOf(error);
+  if (error) connection_->Close();
+  std::exchange(on_sent_, nullptr)(status);
 }
 
 // Cancels a pending read, whose completion then closes the connection.

@@ -20,6 +20,8 @@ struct ServerOptions {
   Duration idle_timeout = std::chrono::minutes(5);
   // Maximum time without progress while reading a request body or writing a response.
   Duration io_timeout = Duration::max();
+  // Interval between checks whether an HTTP/1.1 connection that is not being read has been reset.
+  Duration reset_check_interval = std::chrono::seconds(5);
 };
 
 // Shared by a server's connections. Used only on their thread, unless noted otherwise.

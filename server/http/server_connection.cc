@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/asio/post.hpp>
 #include <boost/beast/http/error.hpp>
 
 #include "base/net/socket_address.h"
 #include "server/http/connection_exchange.h"
 #include "server/http/percent.h"
+#include "server/http/socket.h"
 
 namespace kvorum::server::http {
 
@@ -79,19 +81,49 @@ void ServerConnection::ScheduleBodyCheck() {
 void ServerConnection::Close() {
   if (std::exchange(closed_, true)) return;
   linger_timer_.cancel();
+  reset_timer_.cancel();
   stream_.Close();
   server_->OnSocketClosed();
 }
 
-void ServerConnection::WatchForEnd(std::function<void()> gone) {
+void ServerConnection::OnGone(std::function<void()> gone) {
   on_gone_ = std::move(gone);
+  if (closed_) asio::post(io_, [self = shared_from_this()] { self->NotifyGone(); });
+}
+
+void ServerConnection::NotifyGone() {
+  if (on_gone_) std::exchange(on_gone_, nullptr)();
+}
+
+void ServerConnection::WatchForEnd() {
   if (reading_ahead_ || !stream_.unread().empty()) return;
   reading_ahead_ = true;
   stream_.ReadAhead([self = shared_from_this()](error_code error) {
     self->reading_ahead_ = false;
-    if (error) self->input_ended_ = true;
-    if (error && self->on_gone_) std::exchange(self->on_gone_, nullptr)();
+    if (error) {
+      self->input_ended_ = true;
+      self->NotifyGone();
+    }
+    self->ScheduleResetCheck();
     if (self->after_reading_ahead_) std::exchange(self->after_reading_ahead_, nullptr)();
+  });
+}
+
+// The timer is not cancelled between requests, so a busy connection sets it once per interval.
+void ServerConnection::ScheduleResetCheck() {
+  if (idle_ || closed_ || std::exchange(reset_check_scheduled_, true)) return;
+  reset_timer_.expires_after(server_->options.reset_check_interval);
+  reset_timer_.async_wait([weak = weak_from_this()](error_code error) {
+    const auto self = weak.lock();
+    if (error || self == nullptr) return;
+    self->reset_check_scheduled_ = false;
+    if (self->idle_ || self->linger_ || self->reading_ahead_) return;
+    auto& socket = self->stream_.socket();
+    if (socket.is_open() && !IsDisconnected(socket.native_handle())) {
+      return self->ScheduleResetCheck();
+    }
+    self->Close();
+    self->NotifyGone();
   });
 }
 
@@ -104,7 +136,6 @@ void ServerConnection::AfterReadingAhead(Duration timeout, std::function<void()>
 void ServerConnection::ReadHead() {
   const Duration timeout = server_->options.idle_timeout;
   AfterReadingAhead(timeout, [this, timeout] {
-    // After an EOF, Asio's next read waits for an epoll event that never arrives.
     if (input_ended_) return CloseGracefully();
     stream_.ReadHead(timeout,
                      [self = shared_from_this()](error_code error) { self->OnHead(error); });
@@ -140,6 +171,7 @@ void ServerConnection::Handle(Request request) {
     return;
   }
   idle_ = false;
+  ScheduleResetCheck();
   server_->handle(std::make_shared<ConnectionExchange>(shared_from_this(), std::move(request)));
 }
 
@@ -153,7 +185,7 @@ void ServerConnection::EndWith(std::string last_words) {
 void ServerConnection::Next(bool keep_alive) {
   idle_ = true;
   on_gone_ = nullptr;
-  if (keep_alive && !closing_) {
+  if (keep_alive && !closing_ && !closed_) {
     ReadHead();
   } else {
     CloseGracefully();

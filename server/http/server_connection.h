@@ -6,6 +6,9 @@
 // in the socket until the handler reads it. An unread remainder of up to kDrainBytes is discarded,
 // so that the connection can be reused. As in Go, the handler has no timeout.
 //
+// A disconnect is detected in bounded time whatever the handler is doing: by a failed read or
+// write, by reading ahead after the request, or else by a periodic check of the socket.
+//
 // Threads: the io_context's thread. Any thread may destroy it.
 
 #include <functional>
@@ -59,9 +62,15 @@ class ServerConnection final : public ServedConnection,
   void ScheduleLingerCheck();
   PendingOutput pending_output() { return PendingOutput::Of(stream_.socket().native_handle(), 0); }
 
-  // Reads ahead once while a request is being served, and calls `gone` on EOF. Any bytes that
-  // arrive instead belong to the next request, and an EOF after them is not detected.
-  void WatchForEnd(std::function<void()> gone);
+  // Calls `gone` at most once if the client disconnects during the current request.
+  void OnGone(std::function<void()> gone);
+  void NotifyGone();
+  // Reads ahead once after the request body, and reports an EOF as a disconnect. Any bytes that
+  // arrive instead belong to the next request.
+  void WatchForEnd();
+  // Checks for a reset during a request. No read reports one while the body waits for the handler,
+  // or after bytes of the next request have arrived.
+  void ScheduleResetCheck();
   // Runs `next` immediately, or after the pending read-ahead, which gets `timeout` to complete.
   void AfterReadingAhead(Duration timeout, std::function<void()> next);
 
@@ -75,6 +84,8 @@ class ServerConnection final : public ServedConnection,
   bool awaits_body_ = false;  // The handler is reading the request and has not begun to respond.
   bool reading_ahead_ = false;
   bool input_ended_ = false;  // The read-ahead has reached EOF or failed.
+  bool reset_check_scheduled_ = false;
+  boost::asio::steady_timer reset_timer_{io_};
   std::function<void()> on_gone_;
   std::function<void()> after_reading_ahead_;
   std::string last_words_;

@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,6 +13,9 @@ namespace kvorum::server::http {
 namespace {
 
 constexpr int kKeepaliveSeconds = 30;
+// By default a socket is writable only once a third of its send buffer, up to 4 MiB, has drained.
+// On a slow link that takes longer than the write timeout, although the link makes progress.
+constexpr int kMaxUnsentBytes = 256 << 10;
 
 void SetOption(int fd, int level, int option, int value) {
   setsockopt(fd, level, option, &value, sizeof(value));
@@ -33,9 +37,15 @@ StatusOr<tls::Stream::Socket> AdoptSocket(boost::asio::io_context& io, int fd) {
 
 void SetPeerSocketOptions(int fd) {
   SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  SetOption(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, kMaxUnsentBytes);
   SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
   SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveSeconds);
   SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveSeconds);
+}
+
+bool IsDisconnected(int fd) {
+  pollfd socket = {.fd = fd, .events = 0, .revents = 0};
+  return poll(&socket, 1, 0) == 1 && (socket.revents & (POLLERR | POLLHUP)) != 0;
 }
 
 }  // namespace kvorum::server::http

@@ -72,7 +72,7 @@ class WebSocketExchange final : public Exchange,
 
   const Request& request() const override { return request_; }
   void ReadBody(std::function<void(BodyChunk)> done) override;
-  void OnGone(std::function<void()>) override {}
+  void OnGone(std::function<void()> gone) override;
   void AddHeaders(const Headers&) override {}
   void Respond(Reply reply) override;
   void StartResponse(int, Headers) override {}
@@ -88,6 +88,8 @@ class WebSocketExchange final : public Exchange,
   void ReadSome();
   void OnSome(error_code error, size_t size);
   void SendMessage();
+  // Closes the socket, which fails the pending operations.
+  void Abort();
   void Close();
   void Finish();
 
@@ -151,6 +153,12 @@ void WebSocketExchange::ReadBody(std::function<void(BodyChunk)> done) {
   });
 }
 
+void WebSocketExchange::OnGone(std::function<void()> gone) {
+  OnThread([this, gone = std::move(gone)]() mutable {
+    if (!ended_) connection_->OnGone(std::move(gone));
+  });
+}
+
 void WebSocketExchange::ReadSome() {
   if (state_ == State::kBroken) {
     std::exchange(on_chunk_, nullptr)(BodyChunk());
@@ -195,6 +203,8 @@ void WebSocketExchange::SendMessage() {
   }
   socket_.async_write(asio::buffer(message_),
                       [self = shared_from_this()](error_code error, size_t) {
+                        // Beast also aborts a write in order to complete the closing handshake.
+                        if (error && error != asio::error::operation_aborted) self->Abort();
                         std::exchange(self->on_sent_, nullptr)(ConnectionStatus(error, nullptr));
                       });
 }
@@ -207,11 +217,19 @@ void WebSocketExchange::Respond(Reply reply) {
 void WebSocketExchange::End() {
   OnThread([this] {
     ended_ = true;
+    connection_->OnGone(nullptr);
     if (state_ != State::kOpening) Close();
   });
 }
 
+void WebSocketExchange::Abort() {
+  state_ = State::kBroken;
+  connection_->Close();
+}
+
 void WebSocketExchange::Close() {
+  // The close frame would wait for the pending write, and Beast's timeout does not cover that wait.
+  if (on_sent_) Abort();
   if (state_ == State::kBroken) {
     Finish();
     return;

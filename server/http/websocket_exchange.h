@@ -4,8 +4,8 @@
 // Each client message becomes one line of the request body, delivered in chunks of at most
 // kChunkBytes. Each Write becomes one message, without its trailing newline. The status and headers
 // are ignored. The body has no normal end: any close by the client, clean or not, makes the next
-// read return kBroken, and OnGone never fires. Pings are answered while the body is being read. End
-// performs the closing handshake.
+// read return kBroken. OnGone reports only a reset that no read has reported. Pings are answered
+// while the body is being read. End performs the closing handshake, unless a Write is pending.
 //
 // Follows grpc-websocket-proxy, which etcd uses, except that the library omits the closing
 // handshake.

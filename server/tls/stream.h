@@ -2,9 +2,10 @@
 // Stream: a connected socket, with or without TLS, that satisfies the AsyncReadStream and
 // AsyncWriteStream requirements of Asio and Beast.
 //
-// Without TLS it adds no overhead to the socket. At most one read and one write may be pending, and
-// they may overlap. Close completes pending operations with operation_aborted. The stream may be
-// moved only while no operation is pending.
+// Without TLS it adds no system call to the socket. At most one read and one write may be pending,
+// and they may overlap. Close completes pending operations with operation_aborted. After a read or
+// a write has failed, every later one fails too. The stream may be moved only while no operation is
+// pending.
 //
 // A TLS error is reported as kTlsFailed, and session()->error() has the message. The end of the
 // stream is boost::asio::error::eof, with or without close_notify.
@@ -87,6 +88,8 @@ class Stream {
 
   template <bool kReading, typename Buffers>
   struct Transfer;
+  template <bool kReading, typename Buffers>
+  struct PlainTransfer;
 
   template <bool kReading, typename Buffers, typename Token>
   auto Initiate(const Buffers& buffers, Token&& token);
@@ -98,6 +101,37 @@ class Stream {
 
   Socket socket_;
   std::unique_ptr<Session> session_;
+  Error read_error_;   // Used without TLS.
+  Error write_error_;  // Used without TLS.
+};
+
+// Repeats an earlier error instead of using the socket again. After an error or an EOF, Asio waits
+// for a new edge-triggered epoll event before it retries, and a dead socket raises none.
+template <bool kReading, typename Buffers>
+struct Stream::PlainTransfer {
+  Stream* stream;
+  Buffers buffers;
+
+  template <typename Self>
+  void operator()(Self& self) {
+    Socket& socket = stream->socket_;
+    const Buffers copy = buffers;  // Moving `self` moves this object.
+    if (const Error error = last_error()) {
+      boost::asio::post(socket.get_executor(),
+                        [self = std::move(self), error]() mutable { self.complete(error, 0); });
+    } else if constexpr (kReading) {
+      socket.async_read_some(copy, std::move(self));
+    } else {
+      socket.async_write_some(copy, std::move(self));
+    }
+  }
+  template <typename Self>
+  void operator()(Self& self, Error error, size_t n) {
+    if (error && error != boost::asio::error::operation_aborted) last_error() = error;
+    self.complete(error, n);
+  }
+
+  Error& last_error() { return kReading ? stream->read_error_ : stream->write_error_; }
 };
 
 template <bool kReading, typename Buffers>
@@ -111,6 +145,11 @@ struct Stream::Transfer {
   void operator()(Self& self, Error error = {}) {
     if (!first && step.progress != Progress::kWantRead && step.progress != Progress::kWantWrite) {
       return self.complete(ToError(step.progress), step.n);  // Posted below.
+    }
+    if (first && !stream->socket_.is_open()) {  // The handler must not run inline.
+      first = false;
+      step.progress = Progress::kWantRead;
+      return boost::asio::post(stream->get_executor(), std::move(self));
     }
     if (!error && !stream->socket_.is_open()) error = boost::asio::error::operation_aborted;
     if (error) return self.complete(error, 0);
@@ -159,10 +198,9 @@ auto Stream::Initiate(const Buffers& buffers, Token&& token) {
         if (stream->session_ != nullptr) {
           boost::asio::async_compose<decltype(handler), void(Error, size_t)>(
               Transfer<kReading, Buffers>{stream, buffers}, handler, stream->socket_);
-        } else if constexpr (kReading) {
-          stream->socket_.async_read_some(buffers, std::move(handler));
         } else {
-          stream->socket_.async_write_some(buffers, std::move(handler));
+          boost::asio::async_compose<decltype(handler), void(Error, size_t)>(
+              PlainTransfer<kReading, Buffers>{stream, buffers}, handler, stream->socket_);
         }
       },
       token, this, buffers);
