@@ -166,6 +166,16 @@ Histogram& Registry::AddHistogram(std::string_view name, std::string_view help,
   return Add<Histogram>(name, help, labels, bounds);
 }
 
+void Registry::RemoveLabeled(const std::string& name, std::string_view value) {
+  const std::lock_guard lock(mutex_);
+  for (auto& family : families_) {
+    std::erase_if(family.second.children, [&](const auto& child) {
+      const auto label = child.first.find(name);
+      return label != child.first.end() && label->second == value;
+    });
+  }
+}
+
 std::string Registry::Text(std::span<const Collector> collectors) const {
   Scrape scrape;
   for (const Collector& collect : collectors) collect(&scrape);

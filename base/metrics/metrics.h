@@ -2,7 +2,7 @@
 // Prometheus counters, gauges and histograms. A registry keeps them by name and prints them byte
 // for byte as the Go client does.
 //
-// An instrument is identified by its name and labels, and lives as long as its registry. Adding it
+// An instrument is identified by its name and labels, and lives until it is removed. Adding it
 // again returns the same object. Adding takes a lock, so hot paths should keep the reference:
 //
 //   inline metrics::Counter& put_total =
@@ -132,6 +132,10 @@ class Registry {
   Histogram& AddHistogram(std::string_view name, std::string_view help,
                           const std::vector<double>& bounds, const Labels& labels = {});
 
+  // Destroys every instrument whose label `name` has this value.
+  // REQUIRES: nobody uses a reference to one of them any more.
+  void RemoveLabeled(const std::string& name, std::string_view value);
+
   // Returns all instruments and the collectors' samples in the Prometheus text format 0.0.4, sorted
   // by name. The collectors run on the calling thread, without a lock held.
   std::string Text(std::span<const Collector> collectors = {}) const;
@@ -147,7 +151,7 @@ class Registry {
          const Arguments&... arguments);
 
   mutable std::mutex mutex_;
-  std::map<std::string, Family, std::less<>> families_;  // Entries are never removed.
+  std::map<std::string, Family, std::less<>> families_;
 };
 
 // Returns the process-wide registry. It is never destroyed, so it may be used at any time.

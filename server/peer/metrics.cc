@@ -1,6 +1,14 @@
 #include "server/peer/metrics.h"
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <map>
+#include <set>
+#include <utility>
+
 #include "base/strings.h"
+#include "server/peer/identity.h"
 
 namespace kvorum::server::peer {
 namespace {
@@ -31,7 +39,34 @@ metrics::Gauge& InFlight(Direction direction, const std::string& other) {
                             SnapshotLabels(direction, other));
 }
 
+// The label values in use. Like the registry, they are process-wide and never destroyed.
+struct LabelsInUse {
+  absl::Mutex mutex;
+  std::map<std::string, int> holders ABSL_GUARDED_BY(mutex);  // By member ID.
+  std::set<std::string> bad_hosts ABSL_GUARDED_BY(mutex);
+};
+
+LabelsInUse& PeerLabels() {
+  static auto* const labels = new LabelsInUse();
+  return *labels;
+}
+
 }  // namespace
+
+SeriesHolder::SeriesHolder(std::string id) : id_(std::move(id)) {
+  LabelsInUse& labels = PeerLabels();
+  absl::MutexLock lock(&labels.mutex);
+  ++labels.holders[id_];
+}
+
+SeriesHolder::~SeriesHolder() {
+  LabelsInUse& labels = PeerLabels();
+  absl::MutexLock lock(&labels.mutex);
+  if (--labels.holders[id_] > 0) return;
+  labels.holders.erase(id_);
+  if (!ParseHexId(id_)) return;  // The series that all unknown senders share are permanent.
+  for (const char* label : {"To", "From", "Remote"}) Default().RemoveLabeled(label, id_);
+}
 
 PeerMetrics::PeerMetrics(MemberId local, MemberId remote)
     : local_(HexId(local)),
@@ -73,7 +108,11 @@ void PeerMetrics::RoundTrip(Duration took) {
 }
 
 void CountBadRequest(const std::string& from) {
-  Default().AddCounter(kReceiveFailures, kReceiveFailuresHelp, {{"From", from}}).Add();
+  LabelsInUse& labels = PeerLabels();
+  absl::MutexLock lock(&labels.mutex);
+  if (labels.bad_hosts.size() < kMaxBadHosts) labels.bad_hosts.insert(from);
+  const std::string host = labels.bad_hosts.contains(from) ? from : "other";
+  Default().AddCounter(kReceiveFailures, kReceiveFailuresHelp, {{"From", host}}).Add();
 }
 
 SnapshotMeter::SnapshotMeter(Direction direction, const std::string& other)

@@ -1,16 +1,29 @@
 #pragma once
 // Metrics of the peer transport. Names and help texts are etcd's (rafthttp/metrics.go). A series
-// labelled with a member ID is exported once there is something to count for that member.
+// labelled with a member ID is exported once there is something to count for that member, and
+// until the transport has forgotten the member.
 //
-// Thread-safe. A series is never deleted, so its ID label must come from the membership and never
-// from network input.
+// Thread-safe.
 
+#include <cstddef>
 #include <string>
 
 #include "base/metrics/metrics.h"
 #include "base/types.h"
 
 namespace kvorum::server::peer {
+
+// Keeps the series of one member. They are deleted with the last holder of that member's ID.
+class SeriesHolder {
+ public:
+  explicit SeriesHolder(std::string id);
+  ~SeriesHolder();
+  SeriesHolder(const SeriesHolder&) = delete;
+  SeriesHolder& operator=(const SeriesHolder&) = delete;
+
+ private:
+  const std::string id_;
+};
 
 // The metrics of one peer. Frequently updated series are cached; the others are looked up on use.
 class PeerMetrics {
@@ -28,12 +41,15 @@ class PeerMetrics {
  private:
   const std::string local_;
   const std::string remote_;
+  const SeriesHolder holder_{remote_};
   metrics::Counter& sent_bytes_;
   metrics::Counter& received_bytes_;
   metrics::Gauge& active_;
 };
 
-// Counts a malformed request from host `from`.
+// Counts a malformed request from host `from`. Only the first kMaxBadHosts hosts get their own
+// series, and later ones share the label "other".
+inline constexpr size_t kMaxBadHosts = 64;
 void CountBadRequest(const std::string& from);
 
 // Records one snapshot transfer, which counts as in flight for the lifetime of this object.
@@ -53,6 +69,7 @@ class SnapshotMeter {
  private:
   const Direction direction_;
   const std::string other_;
+  const SeriesHolder holder_{other_};
 };
 
 }  // namespace kvorum::server::peer

@@ -55,7 +55,7 @@ bool Routes::HandleRaft(const Exchange& exchange) {
 void Routes::RememberSender(const http::Request& request) {
   const std::optional<uint64_t> from = ParseHexId(request.HeaderText("X-Server-From"));
   const std::string urls = request.HeaderText("X-PeerURLs");
-  if (!from || urls.empty()) return;
+  if (!from || urls.empty() || context_->handler->IsRemoved(MemberId(*from))) return;
   registry_->AddRemote(MemberId(*from), absl::StrSplit(urls, ','));
 }
 

@@ -201,14 +201,13 @@ void Transport::UpdatePeer(MemberId id, const Urls& urls) {
 
 void Transport::RemovePeer(MemberId id) {
   std::shared_ptr<Peer> peer;
+  std::shared_ptr<Remote> remote;  // It exists if the member connected before it was added here.
   {
     absl::MutexLock lock(&mutex_);
-    const auto it = peers_.find(id);
-    if (it != peers_.end()) {
-      peer = std::move(it->second);
-      peers_.erase(it);
-    }
+    if (auto node = peers_.extract(id)) peer = std::move(node.mapped());
+    if (auto node = remotes_.extract(id)) remote = std::move(node.mapped());
   }
+  if (remote != nullptr) remote->Stop();
   if (peer == nullptr) {
     LOG_WARN("skipped removing already removed peer", {"local-member-id", HexId(context_.self())},
              {"removed-remote-peer-id", HexId(id)});

@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "server/peer/codec.h"
+#include "server/peer/limits.h"
+#include "server/peer/metrics.h"
 #include "tests/server/peer/cluster.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
@@ -340,6 +342,58 @@ TEST(TransportTest, RemovesPeersWhileTheirStreamsTimeOut) {
     silent.Accept()->ReadUntil("\r\n\r\n");
     one.transport->RemovePeer(MemberId(2));
   }
+}
+
+bool HasSeries(const std::string& label, const std::string& value) {
+  return metrics::Default().Text().find(label + "=\"" + value + "\"") != std::string::npos;
+}
+
+TEST(TransportTest, SeriesOfARemovedPeerAreDeleted) {
+  TestMember one(0xa1a1);
+  TestMember two(0xb2b2);
+  one.transport->AddRemote(two.id, {two.url()});
+  one.Meet(two);
+  AwaitStreams(one, two);
+  one.transport->SendSnapshot(SnapshotFor(one, two, 42), std::make_unique<FakeSource>(1000));
+  ASSERT_TRUE(one.handler.AwaitSnapshotSent(two.id));
+  one.handler.Remove(two.id);
+  one.transport->RemovePeer(two.id);
+  const TimePoint deadline = SystemClock().Now() + std::chrono::seconds(30);
+  while (HasSeries("To", "b2b2") || HasSeries("From", "b2b2") || HasSeries("Remote", "b2b2")) {
+    ASSERT_LT(SystemClock().Now(), deadline) << metrics::Default().Text();
+    std::this_thread::yield();
+  }
+  EXPECT_TRUE(HasSeries("To", "a1a1"));
+}
+
+TEST(TransportTest, RemovedMembersDoNotUseUpTheLimitOnRemotes) {
+  TestMember one(1);
+  TestMember two(2);
+  for (uint64_t i = 0; i < kMaxRemotes; ++i) {
+    one.transport->AddRemote(MemberId(0xc000 + i), {two.url()});
+    one.transport->RemovePeer(MemberId(0xc000 + i));
+  }
+  ASSERT_FALSE(HasSeries("To", "c000"));
+  one.transport->AddRemote(two.id, {two.url()});
+  one.Send(MessageType::kVote, two, 1);
+  two.handler.AwaitMessages(1);
+}
+
+TEST(TransportTest, APostOfARemovedMemberDoesNotMakeItARemote) {
+  TestMember one(1);
+  TestMember two(0xd4d4);
+  one.handler.Remove(two.id);
+  two.transport->AddRemote(one.id, {one.url()});
+  two.Send(MessageType::kVote, one, 1);
+  two.handler.AwaitUnreachable(one.id);
+  EXPECT_FALSE(HasSeries("To", "d4d4"));
+}
+
+TEST(TransportTest, BadRequestsOfManyHostsShareOneSeries) {
+  for (size_t i = 0; i <= kMaxBadHosts; ++i) CountBadRequest("host-" + std::to_string(i));
+  EXPECT_TRUE(HasSeries("From", "host-0"));
+  EXPECT_FALSE(HasSeries("From", "host-" + std::to_string(kMaxBadHosts)));
+  EXPECT_TRUE(HasSeries("From", "other"));
 }
 
 TEST(TransportTest, NoMessageArrivesAfterRemovePeer) {
