@@ -84,6 +84,23 @@ constexpr ConditionRule kConditionRules[] = {
      .remedy = "Free space on the audit log's disk, or thaw or repair it. The member recovers by "
                "itself.",
      .page = "docs/health.md#the-audit-log"},
+    {.type = "tls_reload_failing",
+     .code = "tls-reload-failing",
+     .severity = Severity::kWarning,
+     .before = "A TLS file of ",
+     .after = " cannot be loaded.",
+     .anonymous = nullptr,
+     .remedy = "Repair the file, which the member then loads by itself. Do not restart the member "
+               "before that, because it needs the file to start.",
+     .page = "docs/tls.md#unusable-files"},
+    {.type = "crl_unusable",
+     .code = "crl-unusable",
+     .severity = Severity::kCritical,
+     .before = "A CRL of ",
+     .after = " cannot be loaded.",
+     .anonymous = nullptr,
+     .remedy = "Repair the file, which the member then loads by itself.",
+     .page = "docs/tls.md#unusable-files"},
 };
 
 // The rule for a type that a later release has added.

@@ -8,11 +8,13 @@
 #include <utility>
 
 #include "base/build_info.h"
+#include "base/strings.h"
 #include "base/utf8.h"
 #include "proto/kvorum.pb.h"
 #include "server/calls/prefix_quotas.h"
 #include "server/conditions.h"
 #include "server/jobs/auto_compactor.h"
+#include "server/tls/reload_status.h"
 
 namespace kvorum::api {
 namespace {
@@ -58,6 +60,17 @@ void DescribeCondition(const server::Condition& condition, kvorumpb::Condition* 
   out->set_subject(Utf8OrEscaped(condition.subject));
   for (const MemberId id : condition.members) out->add_members(id.value());
   out->set_detail(Utf8OrEscaped(condition.detail));
+}
+
+void DescribeTlsFailures(kvorumpb::DescribeResponse* response) {
+  for (const server::tls::FileStatus& file : server::tls::FileStatuses()) {
+    if (file.status.ok()) continue;
+    kvorumpb::Condition* const out = response->add_conditions();
+    out->set_type(file.kind == "crl" ? "crl_unusable" : "tls_reload_failing");
+    out->set_subject(Utf8OrEscaped(file.path));
+    out->set_detail(Utf8OrEscaped(StrCat(server::tls::EffectOfFailure(file.kind), " Loading ",
+                                         file.path, " failed: ", file.status.message())));
+  }
 }
 
 void DescribeQuotas(const server::PrefixQuotas& quotas, kvorumpb::DescribeResponse* response) {
@@ -108,6 +121,7 @@ Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
   for (const server::Condition& condition : server().conditions().Active()) {
     DescribeCondition(condition, response.add_conditions());
   }
+  DescribeTlsFailures(&response);
   const Duration uptime = std::chrono::steady_clock::now() - started_;
   response.set_uptime_milliseconds(std::max<int64_t>(uptime / std::chrono::milliseconds(1), 1));
   if (const server::PrefixQuotas* const quotas = server().prefix_quotas()) {

@@ -298,3 +298,17 @@ groups:
         annotations:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired or expires within 7 days"
           description: "TLS handshakes fail with an expired certificate. See docs/tls.md."
+      - alert: kvorumTlsReloadFailing
+        expr: kvorum_tls_reload_failing{kind!="crl"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load {{ $labels.path }}"
+          description: "The member uses the previous version, and needs the file to restart. See docs/tls.md."
+      - alert: kvorumCrlUnusable
+        expr: kvorum_tls_reload_failing{kind="crl"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load the CRL {{ $labels.path }}"
+          description: "The member rejects new connections that present a certificate. See docs/tls.md."

@@ -6,7 +6,6 @@
 #include "base/log/log_setup.h"
 #include "server/fatal.h"
 #include "server/main/signals.h"
-#include "server/tls/context.h"
 
 namespace kvorum::server {
 namespace {
@@ -33,10 +32,7 @@ std::shared_ptr<DirectoryGuard> GuardDirectories(
 }
 
 void AttachToGuard(DirectoryGuard& guard, EtcdServer& member) {
-  const auto fence = [&member](const Condition& loss) {
-    tls::KeepDeletedCertificates();  // Those of --auto-tls are in the data directory.
-    member.Fence(loss);
-  };
+  const auto fence = [&member](const Condition& loss) { member.Fence(loss); };
   guard.Attach({.fence = fence, .others_serve = [&member](TimePoint lost_at) {
                   return member.OthersServe(lost_at);
                 }});

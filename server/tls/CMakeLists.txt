@@ -18,6 +18,8 @@ kvorum_library(kvorum_server_tls
     pem.cc
     pem_blocks.cc
     rejection.cc
+    reload_status.cc
+    reloader.cc
     self_signed.cc
     session.cc
     session_hooks.cc

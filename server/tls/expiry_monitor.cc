@@ -1,9 +1,11 @@
 #include "server/tls/expiry_monitor.h"
 
+#include <set>
 #include <utility>
 
 #include "base/log/log.h"
 #include "base/threads/start_thread.h"
+#include "server/tls/reload_status.h"
 
 namespace kvorum::server::tls {
 
@@ -29,9 +31,16 @@ Status ExpiryMonitor::Start(Duration interval) {
 
 void ExpiryMonitor::Poll() {
   const TimePoint now = clock_->Now();
+  ReloadChangedFiles();
+  std::set<std::string> rejected;
+  for (const FileStatus& file : FileStatuses()) {
+    if (!file.status.ok()) rejected.insert(file.path);
+  }
   std::vector<CertificateInUse> in_use;
   for (Watched& watched : watched_) {
-    Reload(&watched);
+    // The certificates of a rejected file are not in use, and must not hide the expiry of those
+    // that are.
+    if (watched.certificates.empty() || !rejected.contains(watched.file.path)) Reload(&watched);
     if (now >= watched.next_warning &&
         WarnOfExpiry(watched.file, watched.certificates, clock_->WallNow())) {
       watched.next_warning = now + kWarningInterval;
@@ -63,6 +72,7 @@ void ExpiryMonitor::Reload(Watched* watched) {
 }
 
 void ExpiryMonitor::Collect(metrics::Samples* samples) const {
+  CollectFileStatuses(samples);
   for (const auto& [file, certificate] : Certificates()) {
     samples->AddGauge("kvorum_certificate_expiration_timestamp_seconds",
                       "Time at which a certificate expires, in seconds since the Unix epoch.",

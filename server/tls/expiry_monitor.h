@@ -4,7 +4,9 @@
 //
 // It polls the files on its own thread, so it sees a rotated file even if no handshake occurs, and
 // a scrape never waits for the disk. A file's warnings are logged as soon as they are due, and then
-// daily. If a file becomes unreadable, its last values remain, so that alerts do not resolve.
+// daily. If a file becomes unusable, its last values remain, so that alerts do not resolve. Each
+// poll also reloads the changed files of every Context, and Collect adds the results
+// (reload_status.h).
 //
 // Threads: Collect and Certificates are thread-safe. Poll must not be called after Start.
 

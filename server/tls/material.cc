@@ -53,13 +53,12 @@ Status SetAlgorithms(const Options& options, Material* material) {
   return good ? absl::OkStatus() : OpenSslFailure("algorithms");
 }
 
-Status UsePair(SSL_CTX* ctx, const std::string& cert_file, const std::string& key_file) {
-  ASSIGN_OR_RETURN(KeyPair pair, LoadKeyPair(cert_file, key_file));
+Status UsePair(SSL_CTX* ctx, const KeyPair& pair) {
   if (SSL_CTX_use_certificate(ctx, pair.leaf.get()) != 1 ||
       SSL_CTX_use_PrivateKey(ctx, pair.key.get()) != 1) {
     return absl::InvalidArgumentError("tls: certificate cannot be used: " + TakeOpenSslError());
   }
-  for (X509Ptr& certificate : pair.chain) {
+  for (const X509Ptr& certificate : pair.chain) {
     if (SSL_CTX_add1_chain_cert(ctx, certificate.get()) != 1) return OpenSslFailure("chain");
   }
   return absl::OkStatus();
@@ -73,14 +72,13 @@ Status RequestClientCas(SSL_CTX* ctx, const std::vector<X509Ptr>& cas) {
   return absl::OkStatus();
 }
 
-Status UseCaBundle(const Options& options, Material* material) {
+Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
-  if (options.trusted_ca_file.empty()) {
+  if (material->options->trusted_ca_file.empty()) {
     SSL_CTX_set_default_verify_paths(ctx);
     ERR_clear_error();
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const std::vector<X509Ptr> cas, LoadCaBundle(options.trusted_ca_file));
   for (const X509Ptr& authority : cas) {
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), authority.get()) != 1) {
       return OpenSslFailure("authorities");
@@ -89,53 +87,32 @@ Status UseCaBundle(const Options& options, Material* material) {
   return material->server ? RequestClientCas(ctx, cas) : absl::OkStatus();
 }
 
-void ReadRevoked(const std::string& file, Material* material) {
-  if (file.empty()) return;
-  StatusOr<std::set<std::string>> serials = LoadRevokedSerials(file);
-  material->revoked_status = serials.status();
-  if (serials.ok()) material->revoked_serials = *std::move(serials);
-}
-
-StatusOr<std::shared_ptr<const Material>> Load(std::shared_ptr<Material> material) {
-  const Options& options = *material->options;
-  material->ctx.reset(SSL_CTX_new(material->server ? TLS_server_method() : TLS_client_method()));
-  if (!material->ctx) return OpenSslFailure("context");
-  SetBehaviour(material->ctx.get());
-  RETURN_IF_ERROR(SetAlgorithms(options, material.get()));
-  if (material->checks_peer()) RETURN_IF_ERROR(UseCaBundle(options, material.get()));
-  if (!material->cert_file.empty()) {
-    material->pair_status = UsePair(material->ctx.get(), material->cert_file, material->key_file);
-  }
-  if (material->server) ReadRevoked(options.crl_file, material.get());
-  SessionImpl::InstallHooks(material.get());
-  return material;
-}
-
 }  // namespace
 
-bool Material::checks_peer() const {
-  if (server) return !options->trusted_ca_file.empty() || options->client_cert_auth;
-  return !options->skip_server_verification;
+bool Material::checks_peer() const { return ChecksPeer(*options, server); }
+
+bool ChecksPeer(const Options& options, bool server) {
+  if (server) return !options.trusted_ca_file.empty() || options.client_cert_auth;
+  return !options.skip_server_verification;
 }
 
-StatusOr<std::shared_ptr<const Material>> LoadServerMaterial(
-    std::shared_ptr<const Options> options) {
-  auto material = std::make_shared<Material>();
-  material->server = true;
-  material->cert_file = options->cert_file;
-  material->key_file = options->key_file;
-  material->options = std::move(options);
-  return Load(std::move(material));
+Status CheckUsable(const KeyPair& pair) {
+  const SslCtxPtr ctx(SSL_CTX_new(TLS_method()));
+  if (!ctx) return OpenSslFailure("context");
+  SSL_CTX_set_security_level(ctx.get(), kSecurityLevel);
+  return UsePair(ctx.get(), pair);
 }
 
-StatusOr<std::shared_ptr<const Material>> LoadClientMaterial(
-    std::shared_ptr<const Options> options) {
-  auto material = std::make_shared<Material>();
-  const bool own = !options->client_cert_file.empty();
-  material->cert_file = own ? options->client_cert_file : options->cert_file;
-  material->key_file = own ? options->client_key_file : options->key_file;
-  material->options = std::move(options);
-  return Load(std::move(material));
+StatusOr<std::shared_ptr<const Material>> BuildMaterial(Material material, const KeyPair& pair,
+                                                        const std::vector<X509Ptr>& cas) {
+  material.ctx.reset(SSL_CTX_new(material.server ? TLS_server_method() : TLS_client_method()));
+  if (!material.ctx) return OpenSslFailure("context");
+  SetBehaviour(material.ctx.get());
+  RETURN_IF_ERROR(SetAlgorithms(*material.options, &material));
+  if (material.checks_peer()) RETURN_IF_ERROR(UseCaBundle(cas, &material));
+  if (pair.leaf) RETURN_IF_ERROR(UsePair(material.ctx.get(), pair));
+  SessionImpl::InstallHooks(&material);
+  return std::make_shared<const Material>(std::move(material));
 }
 
 }  // namespace kvorum::server::tls

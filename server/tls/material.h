@@ -5,23 +5,28 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
+#include "base/threads/notification.h"
 #include "server/tls/openssl_ptr.h"
+#include "server/tls/pem.h"
 #include "server/tls/tls.h"
 
 namespace kvorum::server::tls {
 
+struct Reload;
+
 struct Material {
   std::shared_ptr<const Options> options;
   bool server = false;
+  // If this is set, the files have changed, and the fields below are empty. The handshake must wait
+  // for the reload and use its result.
+  std::shared_ptr<const Reload> reload;
+
   SslCtxPtr ctx;
   // True if at least one TLS 1.2 cipher suite is enabled.
   bool has_tls12_ciphers = false;
-  // The files of the local key pair (empty if there is none), and the result of loading them.
-  std::string cert_file;
-  std::string key_file;
-  Status pair_status;
   // The contents of the CRL and the result of loading it. Only servers use them.
   std::set<std::string> revoked_serials;
   Status revoked_status;
@@ -30,11 +35,27 @@ struct Material {
   bool checks_peer() const;
 };
 
-// These read the files. They return an error if the CA file is unusable. Errors in the key pair and
-// the CRL are recorded in the Material instead.
-StatusOr<std::shared_ptr<const Material>> LoadServerMaterial(
-    std::shared_ptr<const Options> options);
-StatusOr<std::shared_ptr<const Material>> LoadClientMaterial(
-    std::shared_ptr<const Options> options);
+// The Material for each role of a Context.
+struct Materials {
+  StatusOr<std::shared_ptr<const Material>> server;
+  StatusOr<std::shared_ptr<const Material>> client;
+};
+
+// A reload that runs on another thread. `result` may be read once `done` has been notified.
+struct Reload {
+  Notification done;
+  Materials result;
+};
+
+// Returns true if the given role verifies the certificate of the other side.
+bool ChecksPeer(const Options& options, bool server);
+
+// Returns an error if OpenSSL cannot present this key pair, such as one with a 512-bit RSA key.
+Status CheckUsable(const KeyPair& pair);
+
+// Creates the SSL_CTX of `material`, whose options, role and CRL are set. `pair` is empty for a
+// client without a certificate. `cas` is used only if the options name a CA file.
+StatusOr<std::shared_ptr<const Material>> BuildMaterial(Material material, const KeyPair& pair,
+                                                        const std::vector<X509Ptr>& cas);
 
 }  // namespace kvorum::server::tls

@@ -20,6 +20,7 @@ namespace {
 struct PemFile {
   std::vector<PemBlock> blocks;
   std::string_view why_empty;  // The likely reason why there are no blocks, if it is known.
+  size_t broken_blocks = 0;
 };
 
 // Returns Go's error text, followed by `hint` if there is one.
@@ -36,7 +37,7 @@ StatusOr<PemFile> ReadPem(const std::string& file, bool warn = true) {
     LOG_WARN("skipping broken PEM blocks", {"path", file}, {"first-line", blocks.broken.front()},
              {"count", blocks.broken.size()});
   }
-  return PemFile{std::move(blocks.whole), why_empty};
+  return PemFile{std::move(blocks.whole), why_empty, blocks.broken.size()};
 }
 
 // Formats the block types as Go prints a slice of strings.
@@ -160,8 +161,10 @@ std::string_view WhyNotACrl(std::string_view contents) {
 
 }  // namespace
 
-StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file) {
+StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file,
+                              size_t* broken_blocks) {
   ASSIGN_OR_RETURN(const PemFile cert_pem, ReadPem(cert_file));
+  if (broken_blocks != nullptr) *broken_blocks = cert_pem.broken_blocks;
   ASSIGN_OR_RETURN(PemFile key_pem, ReadPem(key_file));
   ASSIGN_OR_RETURN(std::vector<X509Ptr> chain, ParseChain(cert_pem));
   KeyPair pair;
@@ -189,10 +192,11 @@ StatusOr<std::vector<X509Ptr>> ParseCertificates(std::string_view pem) {
   return ParseChain({.blocks = ParsePem(pem).whole});
 }
 
-StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file) {
+StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file, size_t* broken_blocks) {
   ASSIGN_OR_RETURN(const PemFile pem, ReadPem(file));
+  if (broken_blocks != nullptr) *broken_blocks = pem.broken_blocks;
   if (pem.blocks.empty()) {
-    LOG_WARN("the CA file contains no certificates, so no certificate is trusted", {"path", file},
+    LOG_WARN("the CA file contains no certificates", {"path", file},
              {"cause", pem.why_empty.empty() ? "the file is not PEM" : pem.why_empty});
   }
   std::vector<X509Ptr> all;

@@ -18,8 +18,10 @@ struct KeyPair {
 };
 
 // Loads two PEM files and checks that the key matches the certificate. Never prompts for a
-// passphrase.
-StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file);
+// passphrase. Sets *broken_blocks to the number of malformed blocks in the certificate file, which
+// are skipped.
+StatusOr<KeyPair> LoadKeyPair(const std::string& cert_file, const std::string& key_file,
+                              size_t* broken_blocks = nullptr);
 
 // Loads the certificates of a PEM file, and ignores its other blocks. Returns an error if there is
 // no certificate. Logs nothing, so it may be called periodically.
@@ -28,8 +30,9 @@ StatusOr<std::vector<X509Ptr>> LoadCertificates(const std::string& file);
 StatusOr<std::vector<X509Ptr>> ParseCertificates(std::string_view pem);
 
 // Loads all certificates of a CA bundle. A file without PEM blocks causes only a warning, because
-// etcd starts with such a file.
-StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file);
+// etcd starts with such a file. Sets *broken_blocks as above.
+StatusOr<std::vector<X509Ptr>> LoadCaBundle(const std::string& file,
+                                            size_t* broken_blocks = nullptr);
 
 // Returns the serial numbers (big-endian, without leading zeros) in a DER-encoded CRL. As in etcd,
 // the CRL's signature and expiry are not checked.

@@ -16,8 +16,9 @@ namespace {
 StatusOr<std::unique_ptr<Session>> Make(StatusOr<std::shared_ptr<const Material>> material, int fd,
                                         std::string host) {
   RETURN_IF_ERROR(material.status());
+  const bool current = (*material)->reload == nullptr;
   auto session = std::make_unique<SessionImpl>(*std::move(material), fd, std::move(host));
-  RETURN_IF_ERROR(session->Init());
+  if (current) RETURN_IF_ERROR(session->Init());
   return session;
 }
 
@@ -86,9 +87,24 @@ Status SessionImpl::Init() {
   return absl::OkStatus();
 }
 
+bool SessionImpl::WaitsForReload() const {
+  return material_->reload != nullptr && !material_->reload->done.WaitUntil(TimePoint());
+}
+
+Status SessionImpl::InitAfterReload() {
+  const std::shared_ptr<const Reload> reload = material_->reload;
+  reload->done.Wait();
+  ASSIGN_OR_RETURN(material_, material_->server ? reload->result.server : reload->result.client);
+  return Init();
+}
+
 Progress SessionImpl::Handshake() {
   if (phase_ == Phase::kOpen) return Progress::kDone;
   if (phase_ != Phase::kHandshake) return Progress::kFailed;
+  if (material_->reload != nullptr) {
+    const Status status = InitAfterReload();
+    if (!status.ok()) return Fail(std::string(status.message()));
+  }
   ERR_clear_error();
   const int result = SSL_do_handshake(ssl_.get());
   if (result != 1) return Outcome(result);
@@ -185,7 +201,7 @@ bool SessionImpl::HasEnded(int ssl_error) const {
 }
 
 Progress SessionImpl::Fail(std::string error) {
-  if (phase_ == Phase::kHandshake) NoteServerName();
+  if (phase_ == Phase::kHandshake && ssl_) NoteServerName();
   phase_ = Phase::kFailed;
   error_ = std::move(error);
   ciphers_offered_ = {};

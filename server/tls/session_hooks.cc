@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log/log.h"
 #include "server/tls/chain.h"
 #include "server/tls/client_hello.h"
 #include "server/tls/go_errors.h"
@@ -26,17 +25,6 @@ std::string Hex(std::string_view bytes) {
     text += kDigits[static_cast<unsigned char>(c) & 15];
   }
   return text;
-}
-
-// Logs an unusable key pair, as etcd does at every handshake.
-void LogPairError(const Material& material) {
-  const bool missing = absl::IsNotFound(material.pair_status);
-  const std::string_view message =
-      material.server
-          ? (missing ? "failed to find peer cert files" : "failed to create peer certificate")
-          : (missing ? "failed to find client cert files" : "failed to create client certificate");
-  LOG_WARN(message, {"cert-file", material.cert_file}, {"key-file", material.key_file},
-           {"error", material.pair_status.message()});
 }
 
 // Returns the OpenSSL error that triggers the right alert: bad_certificate, unknown_ca, and so on.
@@ -63,8 +51,6 @@ struct SessionHooks {
 
   static int ClientHello(SSL* ssl, int* alert, void*) { return Of(ssl)->OnClientHello(alert); }
 
-  static int Certificate(SSL* ssl, void*) { return Of(ssl)->OnCertificateNeeded() ? 1 : 0; }
-
   static int Alpn(SSL* ssl, const unsigned char** out, unsigned char* out_length,
                   const unsigned char* in, unsigned in_length, void*) {
     return Of(ssl)->OnAlpn({reinterpret_cast<const char*>(in), in_length}, out, out_length);
@@ -87,7 +73,6 @@ struct SessionHooks {
 void SessionImpl::InstallHooks(Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
   SSL_CTX_set_info_callback(ctx, SessionHooks::Info);
-  SSL_CTX_set_cert_cb(ctx, SessionHooks::Certificate, nullptr);
   SSL_CTX_set_cert_verify_callback(ctx, SessionHooks::Verify, nullptr);
   const bool verifies_peer = !material->server || material->checks_peer();
   SSL_CTX_set_verify(
@@ -115,13 +100,6 @@ int SessionImpl::OnClientHello(int* alert) {
     return SSL_CLIENT_HELLO_ERROR;
   }
   return SSL_CLIENT_HELLO_SUCCESS;
-}
-
-bool SessionImpl::OnCertificateNeeded() {
-  if (material_->pair_status.ok()) return true;
-  LogPairError(*material_);
-  refusal_ = std::string(material_->pair_status.message());
-  return false;
 }
 
 int SessionImpl::OnAlpn(std::string_view offered, const unsigned char** picked,

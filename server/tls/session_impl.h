@@ -23,9 +23,10 @@ class SessionImpl : public Session {
   // Installs the session callbacks in the SSL_CTX. Call it once, before the first handshake.
   static void InstallHooks(Material* material);
 
-  // Must be called before any other method.
+  // Creates the SSL object. Call it first, unless the Material refers to a reload.
   Status Init();
 
+  bool WaitsForReload() const;
   Progress Handshake() override;
   Progress Read(char* bytes, size_t size, size_t* n) override;
   Progress Write(const char* bytes, size_t size, size_t* n) override;
@@ -44,7 +45,6 @@ class SessionImpl : public Session {
 
   // Callbacks from OpenSSL.
   int OnClientHello(int* alert);
-  bool OnCertificateNeeded();
   int OnAlpn(std::string_view offered, const unsigned char** picked, unsigned char* length);
   bool OnVerify(X509_STORE_CTX* chain);
   void OnAlert(bool received, int alert);
@@ -54,6 +54,8 @@ class SessionImpl : public Session {
   bool CheckRevoked(X509_STORE_CTX* chain);
   bool Refuse(X509_STORE_CTX* chain, int openssl_error, std::string why);
 
+  // Waits for the reload, and calls Init with its Material.
+  Status InitAfterReload();
   void FinishHandshake();
   void NoteServerName();
   // Translates the result of an OpenSSL call that returned `result` <= 0.
@@ -64,7 +66,7 @@ class SessionImpl : public Session {
   std::string FailureText(int ssl_error);
   std::string ReasonsText();
 
-  const std::shared_ptr<const Material> material_;
+  std::shared_ptr<const Material> material_;
   const std::string host_;  // The host of the URL. Empty for servers.
   SocketState socket_;
   SslPtr ssl_;

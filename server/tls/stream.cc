@@ -3,12 +3,22 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
+#include <algorithm>
+#include <chrono>
+
+#include <boost/asio/steady_timer.hpp>
+
 #include "base/check.h"
+#include "server/tls/session_impl.h"
 
 namespace kvorum::server::tls {
 namespace {
 
 using Error = Stream::Error;
+
+// The first and the longest interval between checks for the end of a reload.
+constexpr std::chrono::milliseconds kReloadPollMin(1);
+constexpr std::chrono::milliseconds kReloadPollMax(32);
 
 // Drives a handshake to completion. The stream must outlive it.
 class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
@@ -16,12 +26,23 @@ class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
   HandshakeDriver(Stream* stream, std::function<void(Error)> done, Stream::Scheduler schedule)
       : stream_(*stream), done_(std::move(done)), schedule_(std::move(schedule)) {}
 
-  void Start() {
+  void Start(std::chrono::milliseconds poll = kReloadPollMin) {
+    if (static_cast<SessionImpl*>(stream_.session())->WaitsForReload()) return StartAfter(poll);
     if (schedule_) return StepWhen(Stream::Socket::wait_read);
     boost::asio::post(stream_.get_executor(), [self = shared_from_this()] { self->Step(); });
   }
 
  private:
+  // A timer is used because the reload can outlast the event loop, and so must not post to it.
+  void StartAfter(std::chrono::milliseconds poll) {
+    auto timer = std::make_shared<boost::asio::steady_timer>(stream_.get_executor(), poll);
+    timer->async_wait([self = shared_from_this(), timer, poll](Error) {
+      if (!self->stream_.socket().is_open()) {
+        return self->done_(boost::asio::error::operation_aborted);
+      }
+      self->Start(std::min(2 * poll, kReloadPollMax));
+    });
+  }
   void StepWhen(Stream::Socket::wait_type event) {
     stream_.socket().async_wait(event, [self = shared_from_this()](Error error) {
       if (error) return self->done_(error);

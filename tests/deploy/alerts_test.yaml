@@ -149,6 +149,27 @@ tests:
             exp_annotations:
               summary: The certificate CN=c in --peer-cert-file of c has expired or expires within 7 days
               description: TLS handshakes fail with an expired certificate. See docs/tls.md.
+  - name: TLS files that stay unusable, and a key pair during a rotation
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_tls_reload_failing{instance="a", kind="ca_bundle", path="/ca.pem"}', values: 1x10}
+      - {series: 'kvorum_tls_reload_failing{instance="a", kind="crl", path="/crl.der"}', values: 1x10}
+      - {series: 'kvorum_tls_reload_failing{instance="b", kind="key_pair", path="/b.pem"}', values: 0x8 1x1}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: kvorumTlsReloadFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, kind: ca_bundle, path: /ca.pem}
+            exp_annotations:
+              summary: a cannot load /ca.pem
+              description: The member uses the previous version, and needs the file to restart. See docs/tls.md.
+      - eval_time: 2m
+        alertname: kvorumCrlUnusable
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, kind: crl, path: /crl.der}
+            exp_annotations:
+              summary: a cannot load the CRL /crl.der
+              description: The member rejects new connections that present a certificate. See docs/tls.md.
   - name: automatic maintenance that fails once or repeatedly, and alarms that are rare or recur
     interval: 1m
     input_series:

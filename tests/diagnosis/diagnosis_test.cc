@@ -173,6 +173,11 @@ TEST_F(DiagnosisTest, AFaultThatSeveralMembersReportIsOneFinding) {
   EXPECT_THAT(findings_[0].members, ::testing::IsEmpty());
 }
 
+TEST_F(DiagnosisTest, AnUnusableCrlIsCriticalAndOtherTlsFilesAreWarnings) {
+  state(0).conditions = {{.type = "tls_reload_failing"}, {.type = "crl_unusable"}};
+  EXPECT_EQ(Codes(), "crl-unusable!! tls-reload-failing!");
+}
+
 TEST_F(DiagnosisTest, AuditFailuresAreCriticalInStrictModeAndUnknownConditionsAreShown) {
   state(0).conditions = state(1).conditions = {{.type = "audit_failing"}};
   state(1).audit_strict = true;

@@ -165,7 +165,7 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"OpenSSL",
        {"server/tls/chain.h", "server/tls/client_hello.h", "server/tls/material.h",
         "server/tls/names.h", "server/tls/pem.h", "server/tls/session_impl.h",
-        "server/tls/socket_bio.h"},
+        "server/tls/reloader.h", "server/tls/socket_bio.h"},
        {"server/tls/"}},
       {"OpenSSL", {"server/tls/openssl_ptr.h"}, {"server/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},

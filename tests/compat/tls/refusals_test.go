@@ -349,25 +349,23 @@ func TestMetricsPortComparesAddresses(t *testing.T) {
 	}
 }
 
-// Files that cannot be used at the time refuse whoever comes then, and nobody after they are back.
-func TestFilesThatAreMissingForAWhile(t *testing.T) {
+// An unusable CRL rejects clients until it is repaired. reload_test.go covers the other files.
+func TestCRLThatIsMissingForAWhile(t *testing.T) {
 	a := newAuthority(t)
 	both := peers.StartBothAt(t, a.Site(0))
 	addrs := [2]string{both[0].Addr, both[1].Addr}
 	root := a.Client("root")()
-	for _, name := range []string{"server.pem", "server-key.pem", "crl.der"} {
-		file := a.Path("members/m1/" + name)
-		if err := os.Rename(file, file+".away"); err != nil {
-			t.Fatal(err)
-		}
-		compare(t, both, addrs, rejectedClient, refusal{"Without " + name, with(root), "no such file or directory"})
-		if err := os.WriteFile(file, []byte("nonsense"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		compare(t, both, addrs, rejectedClient, refusal{"Broken " + name, with(root), ""})
-		if err := os.Rename(file+".away", file); err != nil {
-			t.Fatal(err)
-		}
+	file := a.Path("members/m1/crl.der")
+	if err := os.Rename(file, file+".away"); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, both, addrs, rejectedClient, refusal{"Missing", with(root), "no such file or directory"})
+	if err := os.WriteFile(file, []byte("nonsense"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, both, addrs, rejectedClient, refusal{"Malformed", with(root), ""})
+	if err := os.Rename(file+".away", file); err != nil {
+		t.Fatal(err)
 	}
 	for _, s := range both {
 		if _, err := s.Client(t).Put(peers.WithTimeout(t), "files", "are back"); err != nil {

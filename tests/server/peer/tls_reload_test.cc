@@ -80,23 +80,16 @@ TEST_F(TlsReloadTest, RevocationList) {
   ExpectStreamsGoOn();
 }
 
-// A mistake of the operator's costs new connections, until it is mended.
-TEST_F(TlsReloadTest, FilesThatCannotBeUsed) {
-  const std::string key = "two.key";
-  Write(key, "nonsense");
-  EXPECT_NE(Ask(two_.url(), PairOptions("client")), "");
-  AwaitLog("rejected connection on peer endpoint");
-  ExpectStreamsGoOn();
-  WritePair("two");
+TEST_F(TlsReloadTest, UnusableFilesLeaveThePreviousOnesInUse) {
+  Write("two.key", "nonsense");
   EXPECT_EQ(Ask(two_.url(), PairOptions("client")), "");
+  AwaitLog("failed to reload a TLS file");
   Write("ca.crt", "nonsense");
   tls::Options careless = PairOptions("client");
   careless.trusted_ca_file = "";
   careless.skip_server_verification = true;
-  EXPECT_NE(Ask(two_.url(), careless), "");
-  ExpectStreamsGoOn();
-  Write("ca.crt", ca_.cert_pem());
   EXPECT_EQ(Ask(two_.url(), careless), "");
+  ExpectStreamsGoOn();
 }
 
 }  // namespace

@@ -4,9 +4,12 @@
 
 #include <gmock/gmock.h>
 
+#include <filesystem>
 #include <string>
 
 #include "base/files/env.h"
+#include "server/tls/material.h"
+#include "server/tls/reload_status.h"
 #include "tests/server/tls/fixture.h"
 #include "tests/testing/expect_ok.h"
 
@@ -30,6 +33,15 @@ class ContextTest : public TlsTest {
   void ReconnectAndRun() {
     Reconnect();
     if (server_ != nullptr && client_ != nullptr) Run();
+  }
+
+  // Returns the kinds of the files that cannot be loaded, each with its error.
+  static std::string Failures() {
+    std::string text;
+    for (const FileStatus& file : FileStatuses()) {
+      if (!file.status.ok()) text += file.kind + ": " + std::string(file.status.message()) + ";";
+    }
+    return text;
   }
 };
 
@@ -141,39 +153,33 @@ TEST_F(ContextTest, NewClientCertificateIsPresentedAtTheNextHandshake) {
   EXPECT_EQ(server_->peer().common_name, "bob");
 }
 
-TEST_F(ContextTest, MissingFilesFailHandshakesButNotOpenConnections) {
+TEST_F(ContextTest, TheLastValidKeyPairIsUsedUntilBothFilesMatch) {
   ConnectAndRun();
-  ASSERT_TRUE(Connected());
-  const std::unique_ptr<SocketPair> old_sockets = std::move(sockets_);
-  const std::unique_ptr<Session> old_server = std::move(server_);
-  const std::unique_ptr<Session> old_client = std::move(client_);
-  const std::string key = *PosixEnv().ReadFile(server_options_.key_file);
   ASSERT_OK(PosixEnv().RemoveFile(server_options_.key_file));
   ReconnectAndRun();
-  EXPECT_EQ(ServerError(), "open " + server_options_.key_file + ": no such file or directory");
-  EXPECT_EQ(ClientError(), "remote error: tls: internal error");
-  Replace(server_options_.key_file, ca_.Issue({.common_name = "x"}).key_pem);
+  EXPECT_EQ(client_->peer().common_name, "server") << ServerError();
+  EXPECT_EQ(Failures(),
+            "key_pair: open " + server_options_.key_file + ": no such file or directory;");
+  const CertificatePair renewed = ca_.Issue({.common_name = "renewed", .ips = {"127.0.0.1"}});
+  Replace(server_options_.key_file, renewed.key_pem);
   ReconnectAndRun();
-  EXPECT_EQ(ServerError(), "tls: private key does not match public key");
-  Replace(server_options_.key_file, key);
+  EXPECT_EQ(client_->peer().common_name, "server") << ServerError();
+  EXPECT_EQ(Failures(), "key_pair: tls: private key does not match public key;");
+  // The failure is cached, so further handshakes do not read the files.
+  EXPECT_EQ((*server_context_->ForServer())->reload, nullptr);
+  Replace(server_options_.cert_file, renewed.cert_pem);
   ReconnectAndRun();
-  EXPECT_TRUE(Connected()) << ServerError() << ClientError();
-  ExpectTransfer(old_client.get(), old_server.get(), "still here");
+  EXPECT_EQ(client_->peer().common_name, "renewed") << ServerError();
+  EXPECT_EQ(Failures(), "");
 }
 
-TEST_F(ContextTest, MissingClientFilesFailOnlyIfACertificateIsRequested) {
-  UseForClient(ca_.Issue({.common_name = "alice"}));
-  Connect();
-  ASSERT_OK(PosixEnv().RemoveFile(client_options_.cert_file));
-  ReconnectAndRun();
-  EXPECT_TRUE(Connected()) << ServerError() << ClientError();
+TEST_F(ContextTest, AClientKeepsItsLastValidKeyPair) {
   server_options_.trusted_ca_file = dir_ / "ca.pem";
   UseForClient(ca_.Issue({.common_name = "alice"}));
   Connect();
   ASSERT_OK(PosixEnv().RemoveFile(client_options_.cert_file));
   ReconnectAndRun();
-  EXPECT_EQ(ClientError(), "open " + client_options_.cert_file + ": no such file or directory");
-  EXPECT_EQ(ServerError(), "remote error: tls: internal error");
+  EXPECT_EQ(server_->peer().common_name, "alice") << ServerError() << ClientError();
 }
 
 TEST_F(ContextTest, NewCaBundleAppliesAtTheNextHandshake) {
@@ -190,12 +196,64 @@ TEST_F(ContextTest, NewCaBundleAppliesAtTheNextHandshake) {
   EXPECT_FALSE(Connected());
 }
 
-TEST_F(ContextTest, UnreadableCaBundleRejectsTheSession) {
-  server_options_.trusted_ca_file = Write("trusted.pem", ca_.cert_pem());
+TEST_F(ContextTest, TheLastValidCaBundleIsUsed) {
+  const std::string other = CertificateAuthority("other").cert_pem();
+  const std::string bundle = other + ca_.cert_pem();
+  const std::string path = server_options_.trusted_ca_file = Write("trusted.pem", bundle);
+  UseForClient(ca_.Issue({.common_name = "alice"}));
   Connect();
-  ASSERT_OK(PosixEnv().RemoveFile(server_options_.trusted_ca_file));
-  EXPECT_EQ(Session::NewServer(server_context_.get(), sockets_->server()).status().message(),
-            "open " + server_options_.trusted_ca_file + ": no such file or directory");
+  const std::string malformed = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+  const std::string truncated = bundle.substr(0, other.size() + 100);
+  for (const std::string& bytes : {std::string(), std::string("text"), malformed, truncated}) {
+    Replace(path, bytes);
+    ReconnectAndRun();
+    EXPECT_TRUE(Connected()) << bytes << ServerError();
+    EXPECT_THAT(Failures(), StartsWith("ca_bundle: ")) << bytes;
+  }
+  ASSERT_OK(PosixEnv().RemoveFile(path));
+  ReconnectAndRun();
+  EXPECT_TRUE(Connected()) << ServerError();
+  Replace(path, other);
+  ReconnectAndRun();
+  EXPECT_THAT(ServerError(), HasSubstr("unknown authority"));
+  EXPECT_EQ(Failures(), "");
+}
+
+TEST_F(ContextTest, AValidFileAppliesWhileAnotherIsUnusable) {
+  const CertificateAuthority next("next-ca");
+  const CertificatePair alice = next.Issue({.common_name = "alice"});
+  server_options_.trusted_ca_file = Write("trusted.pem", ca_.cert_pem());
+  server_options_.crl_file = Write("list.crl", ca_.RevocationListDer({}));
+  UseForClient(alice);
+  Connect();
+  Replace(server_options_.key_file, "");
+  Replace(server_options_.trusted_ca_file, next.cert_pem());
+  ReconnectAndRun();
+  EXPECT_TRUE(Connected()) << ServerError() << ClientError();
+  Replace(server_options_.trusted_ca_file, "");
+  Replace(server_options_.crl_file, next.RevocationListDer({alice.serial_hex}));
+  UseForServer(ca_.Issue({.common_name = "renewed", .ips = {"127.0.0.1"}}));
+  ReconnectAndRun();
+  EXPECT_EQ(client_->peer().common_name, "renewed");
+  EXPECT_THAT(ServerError(), HasSubstr(" revoked"));
+}
+
+TEST_F(ContextTest, FailuresAndRepairsAreFoundWithoutAHandshakeAndLoggedOnce) {
+  Connect();
+  // Reading a directory is an I/O error, which every poll retries.
+  ASSERT_OK(PosixEnv().Rename(server_options_.key_file, dir_ / "moved.pem"));
+  std::filesystem::create_directory(server_options_.key_file);
+  for (const bool logged : {true, false}) {
+    testing::internal::CaptureStderr();
+    ReloadChangedFiles();
+    const std::string log = testing::internal::GetCapturedStderr();
+    EXPECT_EQ(log.find("failed to reload a TLS file") != std::string::npos, logged) << log;
+    EXPECT_THAT(Failures(), HasSubstr("is a directory"));
+  }
+  std::filesystem::remove(server_options_.key_file);
+  ASSERT_OK(PosixEnv().Rename(dir_ / "moved.pem", server_options_.key_file));
+  ReloadChangedFiles();
+  EXPECT_EQ(Failures(), "");
 }
 
 TEST_F(ContextTest, NewCrlAppliesAtTheNextHandshake) {

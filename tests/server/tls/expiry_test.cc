@@ -32,6 +32,7 @@ class ExpirySamples : public metrics::Samples {
  public:
   void AddGauge(std::string_view, std::string_view, double value,
                 const metrics::Labels& labels) override {
+    if (!labels.contains("flag")) return;  // A series of kvorum_tls_reload_failing.
     values[labels.at("flag") + " " + labels.at("index") + " " + labels.at("subject")] = value;
   }
   void AddCounter(std::string_view, std::string_view, double, const metrics::Labels&) override {
@@ -150,6 +151,15 @@ TEST_F(ExpiryTest, AnUnreadableFileKeepsItsValuesAndIsLoggedOnce) {
   File(Pem("leaf", 200));
   monitor.Poll();
   EXPECT_THAT(Scrape(monitor), ElementsAre(Pair(_, InDays(200))));
+}
+
+TEST_F(ExpiryTest, ACertificateWithoutItsKeyDoesNotHideTheOneInUse) {
+  Connect();
+  ExpiryMonitor monitor({{"cert-file", server_options_.cert_file}}, &clock_);
+  monitor.Poll();
+  Write("server.pem", Pem("renewed", 200));
+  monitor.Poll();
+  EXPECT_THAT(Scrape(monitor), ElementsAre(Pair("cert-file 0 CN=server", _)));
 }
 
 TEST_F(ExpiryTest, TheThreadFollowsARotation) {

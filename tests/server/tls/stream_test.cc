@@ -14,6 +14,7 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
 
+#include "server/tls/material.h"
 #include "tests/server/tls/fixture.h"
 
 namespace kvorum::server::tls {
@@ -94,6 +95,55 @@ TEST_F(StreamTest, MegabytesTravelBothWaysAtOnceInTls) {
   MakeStreams(true);
   ExpectExchange(1);
   ExpectExchange(5'000'000);
+}
+
+// A context whose reload lasts until the test finishes it.
+class ReloadingContext : public Context {
+ public:
+  explicit ReloadingContext(Context* real) : real_(real) {}
+
+  const Options& options() const override { return real_->options(); }
+  StatusOr<std::shared_ptr<const Material>> ForServer() override {
+    return std::make_shared<const Material>(Material{.server = true, .reload = reload_});
+  }
+  StatusOr<std::shared_ptr<const Material>> ForClient() override { return real_->ForClient(); }
+
+  void Finish() {
+    reload_->result.server = real_->ForServer();
+    reload_->done.Notify();
+  }
+
+ private:
+  Context* const real_;
+  const std::shared_ptr<Reload> reload_ = std::make_shared<Reload>();
+};
+
+TEST_F(StreamTest, AHandshakeWaitsForAReloadWithoutBlockingTheLoop) {
+  MakeStreams(false);
+  ReloadingContext context(server_context_.get());
+  std::optional<Stream::Error> result;
+  a_->Handshake(*Session::NewServer(&context, a_->socket().native_handle()),
+                [&result](Stream::Error error) { result = error; });
+  b_->Handshake(
+      *Session::NewClient(client_context_.get(), b_->socket().native_handle(), "localhost"),
+      [](Stream::Error error) { EXPECT_FALSE(error) << error.message(); });
+  for (int handlers = 0; handlers < 4; ++handlers) io_.run_one();
+  EXPECT_FALSE(result.has_value());
+  context.Finish();
+  Loop();
+  EXPECT_EQ(result, Stream::Error());
+  ExpectExchange(1);
+}
+
+TEST_F(StreamTest, CloseEndsTheWaitForAReload) {
+  MakeStreams(false);
+  ReloadingContext context(server_context_.get());
+  Stream::Error result;
+  a_->Handshake(*Session::NewServer(&context, a_->socket().native_handle()),
+                [&result](Stream::Error error) { result = error; });
+  a_->Close();
+  Loop();
+  EXPECT_EQ(result, asio::error::operation_aborted);
 }
 
 TEST_F(StreamTest, BeastSpeaksHttpOverIt) {

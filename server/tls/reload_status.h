@@ -1,0 +1,36 @@
+#pragma once
+// Reports whether the TLS files of this process can be loaded, for the metrics and for `kvorumctl
+// status`. The state belongs to the process, because the ports are open before the member is.
+//
+// Threads: all functions are thread-safe.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/metrics/metrics.h"
+#include "base/status.h"
+
+namespace kvorum::server::tls {
+
+// The result of the last attempt to load a file.
+struct FileStatus {
+  std::string kind;  // "key_pair", "ca_bundle" or "crl".
+  std::string path;  // For a key pair, the path of the certificate.
+  Status status;
+};
+
+// Returns one status for each file that a Context uses, ordered by kind and path. Does no I/O.
+std::vector<FileStatus> FileStatuses();
+
+// Reloads the changed files of every Context, and blocks until that is done. This reveals a failure
+// or a repair even if no handshake occurs.
+void ReloadChangedFiles();
+
+// Returns a sentence that says how a file of this kind affects connections while it is unusable.
+std::string_view EffectOfFailure(std::string_view kind);
+
+// Adds the metric kvorum_tls_reload_failing. Does no I/O.
+void CollectFileStatuses(metrics::Samples* samples);
+
+}  // namespace kvorum::server::tls
