@@ -146,7 +146,7 @@ void EtcdServer::CollectIdentity(metrics::Samples* samples) {
                       {{"Local", self}, {"Remote", HexId(id)}});
   };
   for (const MemberInfo& member : Members()) add_peer(member.id, 1);
-  for (const MemberId removed : state_->membership().Removed()) add_peer(removed, 0);
+  for (const MemberId removed : state_->membership().RecentlyRemoved()) add_peer(removed, 0);
 }
 
 }  // namespace kvorum::server

@@ -164,6 +164,10 @@ void Membership::Change(const raftpb::ConfChange& change, const ConfChangeContex
   if (change.type() == raftpb::ConfChangeRemoveNode) {
     batch.Delete(mvcc::Bucket::kMembers, HexId(id));
     batch.Put(mvcc::Bucket::kMembersRemoved, HexId(id), kRemovedValue);
+    if (recently_removed_.size() == kRecentRemovals) {
+      recently_removed_.erase(recently_removed_.begin());
+    }
+    recently_removed_.push_back(id);
     LOG_INFO("removed member", {"removed-remote-peer-id", HexId(id)});
     return;
   }
@@ -271,6 +275,11 @@ bool Membership::IsRemoved(MemberId id) const {
 std::vector<MemberId> Membership::Removed() const {
   ShardedReaderLock lock(&mutex_);
   return {table_.removed.begin(), table_.removed.end()};
+}
+
+std::vector<MemberId> Membership::RecentlyRemoved() const {
+  ShardedReaderLock lock(&mutex_);
+  return recently_removed_;
 }
 
 std::string Membership::cluster_version() const {

@@ -69,6 +69,9 @@ class Membership {
   bool IsRemoved(MemberId id) const;
   // Returns the IDs of removed members, which can never be reused.
   std::vector<MemberId> Removed() const;
+  // Returns the last kRecentRemovals members whose removal this process has applied, oldest first.
+  static constexpr size_t kRecentRemovals = 4;
+  std::vector<MemberId> RecentlyRemoved() const;
   // Returns a version such as "3.7.0", or an empty string if none has been decided yet.
   std::string cluster_version() const;
   // Returns true if the cluster version is the minor release before this server's, so the cluster
@@ -92,6 +95,7 @@ class Membership {
   const MemberId self_;
   mutable ShardedMutex mutex_;  // Every RPC calls IsLearner.
   MemberTable table_ ABSL_GUARDED_BY(mutex_);
+  std::vector<MemberId> recently_removed_ ABSL_GUARDED_BY(mutex_);
   std::string cluster_version_ ABSL_GUARDED_BY(mutex_);
   Downgrade downgrade_ ABSL_GUARDED_BY(mutex_);
   std::string storage_version_ ABSL_GUARDED_BY(mutex_);

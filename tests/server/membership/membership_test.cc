@@ -67,6 +67,17 @@ TEST_F(MembershipTest, AddRemoveUpdatePromoteRules) {
   EXPECT_TRUE(members_.IsRemoved(MemberId(2)));
 }
 
+TEST_F(MembershipTest, OnlyTheLastRemovalsAreRecent) {
+  Add(1, "http://a");
+  for (uint64_t id = 20; id >= 10; --id) {
+    ASSERT_EQ(Add(id, "http://b"), Error::kOk);
+    ASSERT_EQ(Remove(id), Error::kOk);
+  }
+  EXPECT_EQ(members_.Removed().size(), 11u);
+  EXPECT_EQ(members_.RecentlyRemoved(),
+            (std::vector{MemberId(13), MemberId(12), MemberId(11), MemberId(10)}));
+}
+
 TEST_F(MembershipTest, ConfStateFollowsTheMembers) {
   Add(1, "http://a");
   AddLearner(2, "http://b");
