@@ -86,13 +86,15 @@ Finding NoQuorum(const ClusterView& view, const Voters& voters) {
 }
 
 Finding NoWritableQuorum(const Voters& voters) {
+  const std::string cause = voters.total == 1
+                                ? "the only voting member"
+                                : StrCat("the cluster needs ", voters.quorum(), " of its ",
+                                         voters.total, " voting members, and ", voters.faulty);
   return {.severity = Severity::kCritical,
           .code = "no-quorum",
-          .summary = StrCat("Writes fail or soon will, because the cluster needs ", voters.quorum(),
-                            " of its ", CountText(voters.total, "voting member"), ", and ",
-                            voters.faulty, " cannot write to disk."),
+          .summary = "Writes fail or soon will, because " + cause + " cannot write to disk.",
           .remedy = "Follow the remedies for those members. Do not restart the others.",
-          .page = "docs/health.md#stalled-disks"};
+          .page = "docs/health.md#conditions"};
 }
 
 void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* findings) {
