@@ -31,6 +31,18 @@ constexpr std::string_view kMoveAway =
 constexpr std::string_view kCheckAccess =
     "Check the owner and permissions of this path, and the kernel log for disk errors";
 
+// Returns the first position at which a word of `text` is `dir` or a path below it, or npos.
+size_t FindPath(std::string_view text, std::string_view dir) {
+  for (size_t at = text.find(dir); at != text.npos; at = text.find(dir, at + 1)) {
+    const size_t end = at + dir.size();
+    const bool begins = at == 0 || text[at - 1] == ' ' || text[at - 1] == '(';
+    const bool ends =
+        end == text.size() || dir.ends_with('/') || text.find_first_of("/ :,)", end) == end;
+    if (begins && ends) return at;
+  }
+  return text.npos;
+}
+
 // Splits an error of startup, which has the form "<cause that names a file>. <next step>".
 Finding StartupFinding(std::string_view text, const server::DataPaths& paths) {
   Finding finding{.file = paths.data, .next_step = std::string(kReplaceOrRestore)};
@@ -48,8 +60,8 @@ Finding StartupFinding(std::string_view text, const server::DataPaths& paths) {
   const auto take_path = [&](size_t begin, const std::string& dir) {
     finding.file = cause.substr(begin, cause.find_first_of(" :,)", begin + dir.size()) - begin);
   };
-  const size_t in_wal = cause.find(paths.wal);
-  const size_t in_member = cause.find(paths.member);
+  const size_t in_wal = FindPath(cause, paths.wal);
+  const size_t in_member = FindPath(cause, paths.member);
   if (in_wal != cause.npos && in_wal <= in_member) {
     take_path(in_wal, paths.wal);
   } else if (in_member != cause.npos) {
