@@ -39,6 +39,15 @@ constexpr ConditionRule kConditionRules[] = {
                "`etcdctl snapshot save FILE` at its endpoint, and then restore the mount or "
                "replace the member.",
      .page = "docs/lost-directory.md#rescue-the-data"},
+    {.type = "directory_changed",
+     .code = "directory-changed",
+     .severity = Severity::kCritical,
+     .before = "The data directory of ",
+     .after = " was empty at a start, so it has bootstrapped a second time.",
+     .anonymous = nullptr,
+     .remedy = "Stop it, mount its volumes, and start it again. If its data is lost, replace it. "
+               "Keep the data of the members that reject it.",
+     .page = "docs/lost-directory.md#a-volume-was-mounted-too-late"},
     {.type = "disk_stalled",
      .code = "disk-stalled",
      .severity = Severity::kCritical,
@@ -135,8 +144,9 @@ Finding ConditionFinding(const ClusterView& view, const Member& reporter,
   if (condition.type == "audit_failing") {
     const bool strict = reporter.state->audit_strict;
     if (strict) finding.severity = Severity::kCritical;
-    finding.summary += strict ? " Because of --audit-log-strict, the member rejects writes."
-                              : " Records may be lost.";
+    finding.summary +=
+        strict ? " Because of --audit-log-strict, the member rejects writes that it cannot record."
+               : " Records may be lost.";
   }
   if (const std::string detail = QuotedText(condition.detail); !detail.empty()) {
     StrAppend(&finding.summary, " ", detail, detail.ends_with('.') ? "" : ".");

@@ -41,6 +41,7 @@ kvorum_library(kvorum_server
     bootstrap/cluster_plan.cc
     bootstrap/copy_log.cc
     bootstrap/data_lock.cc
+    bootstrap/directory_ids.cc
     bootstrap/etcd_database_writer.cc
     bootstrap/etcd_directory.cc
     bootstrap/etcd_files.cc
@@ -56,6 +57,7 @@ kvorum_library(kvorum_server
     bootstrap/verify_directory.cc
     calls/check_received_database.cc
     calls/database_snapshot.cc
+    calls/directory_id_check.cc
     calls/lease_calls.cc
     calls/measure_usage.cc
     calls/member_calls.cc

@@ -6,6 +6,8 @@ const char* ConditionName(ConditionType type) {
   switch (type) {
     case ConditionType::kDirectoryLost:
       return "directory_lost";
+    case ConditionType::kDirectoryChanged:
+      return "directory_changed";
     case ConditionType::kDiskStalled:
       return "disk_stalled";
     case ConditionType::kStateDiverged:

@@ -23,6 +23,8 @@ namespace kvorum::server {
 enum class ConditionType {
   // The data or WAL directory was deleted or replaced. The subject is "data", "wal" or "snap".
   kDirectoryLost,
+  // A member has bootstrapped again on an empty directory. The subject names the peer concerned.
+  kDirectoryChanged,
   // A write or sync has not completed in time. The subject is "data", "wal" or "snap".
   kDiskStalled,
   // Members have different states at the same Raft index.
@@ -39,9 +41,9 @@ enum class ConditionType {
 };
 
 inline constexpr ConditionType kConditionTypes[] = {
-    ConditionType::kDirectoryLost,   ConditionType::kDiskStalled,  ConditionType::kStateDiverged,
-    ConditionType::kDuplicateMember, ConditionType::kAuditFailing, ConditionType::kDiskFailing,
-    ConditionType::kPeerUnreachable};
+    ConditionType::kDirectoryLost, ConditionType::kDirectoryChanged, ConditionType::kDiskStalled,
+    ConditionType::kStateDiverged, ConditionType::kDuplicateMember,  ConditionType::kAuditFailing,
+    ConditionType::kDiskFailing,   ConditionType::kPeerUnreachable};
 
 // The conditions that fail /readyz and /health. A failed probe takes the member out of service, so
 // these are only the faults that another member's clients do not share.

@@ -190,6 +190,13 @@ groups:
         annotations:
           summary: "A directory of {{ $labels.instance }} was deleted or replaced"
           description: "Save a snapshot from it before any restart. See docs/lost-directory.md."
+      - alert: kvorumDirectoryChanged
+        expr: max by (job) (kvorum_health_condition{condition="directory_changed"}) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "A member of {{ $labels.job }} has bootstrapped again on an empty directory"
+          description: "Run kvorumctl status, and check the volumes of that member. See docs/lost-directory.md."
       - alert: kvorumDiskStalled
         expr: kvorum_health_condition{condition="disk_stalled"} == 1
         for: 1m

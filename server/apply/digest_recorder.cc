@@ -121,7 +121,7 @@ peer::DigestReport DigestRecorder::Report() const {
   }
   const auto index = &peer::DigestCheckpoint::index;
   std::erase_if(all, [](const auto& checkpoint) { return checkpoint.index == Index(0); });
-  // Of two checkpoints at one index, that of level 0 is the later one and is kept.
+  // If two checkpoints have the same index, the one of level 0 is newer, so it is kept.
   std::ranges::stable_sort(all, {}, index);
   const auto same_index = [](const auto& a, const auto& b) { return a.index == b.index; };
   all.erase(std::unique(all.begin(), all.end(), same_index), all.end());

@@ -23,6 +23,7 @@
 #include "proto/raft.pb.h"
 #include "server/apply/digest_recorder.h"
 #include "server/calls/database_snapshot.h"
+#include "server/calls/directory_id_check.h"
 #include "server/calls/lease_calls.h"
 #include "server/calls/snapshot_pacer.h"
 #include "server/conditions.h"
@@ -55,6 +56,7 @@ class PeerService final : public peer::Handler {
     LeaderTransfers* transfers = nullptr;
     const DigestRecorder* digests = nullptr;
     Conditions* conditions = nullptr;
+    DirectoryIdCheck* directories = nullptr;
     DelayedCalls* delayed = nullptr;
     std::vector<MemberInfo> remotes;  // Peers to add besides the known members.
     // Called once when this member is permanently removed. The member exits a second later.
@@ -81,6 +83,11 @@ class PeerService final : public peer::Handler {
 
   bool Receive(raft::Message message) override;
   bool IsRemoved(MemberId id) override;
+  peer::DirectoryId OwnDirectory() override { return deps_.directories->own(); }
+  bool AdmitsDirectory(MemberId id, peer::DirectoryId directory) override {
+    return deps_.directories->Admits(id, directory);
+  }
+  void OnDirectoryRejected(MemberId id) override { deps_.directories->OnRejectedBy(id); }
   void OnUnreachable(MemberId id) override;
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;

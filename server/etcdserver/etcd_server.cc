@@ -11,6 +11,7 @@
 #include "base/threads/notification.h"
 #include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
+#include "server/bootstrap/directory_ids.h"
 #include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/damage.h"
@@ -105,6 +106,12 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   ASSIGN_OR_RETURN(Recovered recovered,
                    Bootstrap(config, *deps.env, *deps.clock, deps.peers, catch_up));
   *fresh = recovered.fresh;
+  if (recovered.fresh && deps.peers != nullptr) {
+    const DataPaths paths = DataPaths::Of(config);
+    RETURN_IF_ERROR(WithNextStep(
+        CreateDirectoryId(*deps.env, paths.member, recovered.identity.member, *deps.new_random()),
+        paths));
+  }
   if (deps.peers != nullptr) {
     RETURN_IF_ERROR(deps.peers->Open(recovered.identity.member, recovered.identity.cluster));
   }
@@ -171,6 +178,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       delayed_(*deps.clock),
       leases_(LeaseCallsDeps()),
       members_(MemberCallsDeps()),
+      directory_ids_(*deps.env, DataPaths::Of(config).member, state_->membership(), conditions_),
       peers_(PeerServiceDeps(std::move(recovered.remotes))),
       transfers_(LeaderTransfersDeps()),
       lease_scheduler_(LeaseSchedulerDeps()),
@@ -259,6 +267,7 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
       .on_conf_change =
           [this](Index index, raftpb::ConfChange change) {
             peers_.OnConfChange(change);
+            directory_ids_.RunSoon();
             raft_.OnConfChange(index, std::move(change));
           },
       .on_applied =

@@ -19,6 +19,7 @@
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/replicated_state.h"
+#include "server/calls/directory_id_check.h"
 #include "server/calls/lease_calls.h"
 #include "server/calls/member_calls.h"
 #include "server/calls/peer_service.h"
@@ -287,6 +288,7 @@ class EtcdServer final : public Server {
   DelayedCalls delayed_;
   LeaseCalls leases_;
   MemberCalls members_;
+  DirectoryIdCheck directory_ids_;
   PeerService peers_;
   LeaderTransfers transfers_;
   LeaseScheduler lease_scheduler_;

@@ -129,6 +129,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .transfers = &transfers_,
           .digests = &digests_,
           .conditions = &conditions_,
+          .directories = &directory_ids_,
           .delayed = &delayed_,
           .remotes = std::move(remotes),
           .on_removed = [this] { OnRemoved(); }};

@@ -66,6 +66,7 @@ void EtcdServer::AddJobs() {
   maintenance_.Add(downgrade_files_);
   maintenance_.Add([this](TimePoint now) { return PurgeFiles(now); });
   maintenance_.Add(exchange_);
+  maintenance_.Add(directory_ids_);
   maintenance_.Add([this](TimePoint now) { return space_guard_.Step(now); });
   maintenance_.Add([this](TimePoint now) {
     state_->store()->ForgetUnread();
@@ -173,6 +174,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   if (backup_) backup_->history().OnSnapshot(index, snapshot.metadata.term);
   compactions_.RunSoon();
   exchange_.RunSoon();
+  directory_ids_.RunSoon();
   snapshot_in_progress.Set(0);
   LOG_INFO("applied snapshot", {"current-applied-index", index.value()},
            {"incoming-leader-snapshot-index", index.value()},

@@ -23,6 +23,7 @@
 #include "server/errors.h"
 #include "server/member.h"
 #include "server/peer/digest_report.h"
+#include "server/peer/directory_id.h"
 
 namespace kvorum::server::peer {
 
@@ -101,6 +102,13 @@ class Handler {
   virtual bool Receive(raft::Message message) = 0;
   // Returns true if `id` has been removed from the cluster.
   virtual bool IsRemoved(MemberId id) = 0;
+  // Returns this member's directory ID. Called once, from Transport::Start.
+  virtual DirectoryId OwnDirectory() = 0;
+  // Returns false if the streams, messages and snapshots of member `id` must be rejected while it
+  // runs on `directory`. Not called for etcd and earlier releases, which send no directory ID.
+  virtual bool AdmitsDirectory(MemberId id, DirectoryId directory) = 0;
+  // Reports that member `id` has rejected this member's directory ID. May be called repeatedly.
+  virtual void OnDirectoryRejected(MemberId id) = 0;
   // Reports that messages to member `id` were lost.
   virtual void OnUnreachable(MemberId id) = 0;
   // Reports that member `id` was connected and now refuses connections on all its URLs, which means

@@ -78,6 +78,20 @@ std::string Identity::IncarnationOf(MemberId member, const http::Headers& header
 void Identity::AddIncarnation(const http::Request& request, http::Headers* response) const {
   if (request.Header(kIncarnationHeader) == nullptr) return;
   response->emplace_back(kIncarnationHeader, incarnation_);
+  response->emplace_back(kDirectoryHeader, HexId(directory_.value()));
+}
+
+void Identity::SetDirectory(DirectoryId directory) {
+  directory_ = directory;
+  request_headers_.emplace_back(kDirectoryHeader, HexId(directory.value()));
+}
+
+std::optional<DirectoryId> Identity::DirectoryOf(MemberId member,
+                                                 const http::Headers& headers) const {
+  const std::string* const text = http::FindHeader(headers, kDirectoryHeader);
+  if (text == nullptr || IncarnationOf(member, headers).empty()) return std::nullopt;
+  const std::optional<uint64_t> id = ParseHexId(*text);
+  return id ? std::optional(DirectoryId(*id)) : std::nullopt;
 }
 
 std::optional<std::string> Identity::Refusal(const http::Request& request) const {

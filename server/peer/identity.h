@@ -3,9 +3,10 @@
 // and streams, and checks the version and cluster ID of incoming ones.
 //
 // The headers include the incarnation, "CLUSTER-MEMBER-RANDOM" in hex, which is new in each process
-// and tells a member from a clone of it. etcd and earlier releases neither send nor read it.
+// and tells a member from a clone of it, and the directory ID. etcd and earlier releases neither
+// send nor read these.
 //
-// Threads: immutable after construction. Follows etcd rafthttp/util.go, http.go.
+// Threads: immutable once the transport has started. Follows etcd rafthttp/util.go, http.go.
 
 #include <cstdint>
 #include <optional>
@@ -15,12 +16,14 @@
 
 #include "base/types.h"
 #include "server/http/message.h"
+#include "server/peer/directory_id.h"
 
 namespace kvorum::server::peer {
 
 inline constexpr char kIncompatibleVersion[] = "incompatible version";
 inline constexpr char kClusterIdMismatch[] = "cluster ID mismatch";
 inline constexpr char kIncarnationHeader[] = "X-Kvorum-Incarnation";
+inline constexpr char kDirectoryHeader[] = "X-Kvorum-Directory";
 
 class Identity {
  public:
@@ -37,8 +40,13 @@ class Identity {
   bool IsIncarnationOf(MemberId member, std::string_view text) const;
   // Returns the incarnation in `headers`, or an empty string unless it is one of `member`.
   std::string IncarnationOf(MemberId member, const http::Headers& headers) const;
-  // Adds this process's incarnation to the response headers if `request` has one too.
+  // Adds this process's incarnation and directory ID to the response headers if `request` has an
+  // incarnation too.
   void AddIncarnation(const http::Request& request, http::Headers* response) const;
+
+  void SetDirectory(DirectoryId directory);
+  // Returns the directory ID in `headers`, or nullopt unless they have one of `member`.
+  std::optional<DirectoryId> DirectoryOf(MemberId member, const http::Headers& headers) const;
 
   // Returns the body of the 412 response if `request` must be rejected, or nullopt if it is
   // accepted.
@@ -48,6 +56,7 @@ class Identity {
   MemberId self_;
   ClusterId cluster_;
   std::string incarnation_;
+  DirectoryId directory_;
   http::Headers request_headers_;
 };
 

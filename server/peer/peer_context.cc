@@ -1,11 +1,17 @@
 #include "server/peer/peer_context.h"
 
+#include <optional>
 #include <utility>
 
 #include "base/log/log.h"
 #include "base/strings.h"
 
 namespace kvorum::server::peer {
+
+bool HasOtherDirectory(const PeerContext& context, MemberId member, const http::Headers& headers) {
+  const std::optional<DirectoryId> directory = context.identity.DirectoryOf(member, headers);
+  return directory && !context.handler->AdmitsDirectory(member, *directory);
+}
 
 Delivery Deliver(const PeerContext& context, raft::Message message) {
   if (context.handler->IsRemoved(message.from)) {

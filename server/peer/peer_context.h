@@ -35,6 +35,10 @@ struct PeerContext {
   MemberId self() const { return identity.self(); }
 };
 
+inline constexpr char kOtherDirectory[] = "the member has bootstrapped again on an empty directory";
+// Returns true if the handler rejects the directory ID in the headers that `member` has sent.
+bool HasOtherDirectory(const PeerContext& context, MemberId member, const http::Headers& headers);
+
 // The outcome of delivering an incoming message.
 enum class Delivery {
   kTaken,

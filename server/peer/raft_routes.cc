@@ -61,7 +61,14 @@ void Routes::RememberSender(const http::Request& request) {
 
 void Routes::AdmitSender(const Exchange& exchange, std::function<void()> admitted) {
   const std::optional<uint64_t> from = ParseHexId(exchange->request().HeaderText("X-Server-From"));
-  registry_->Admit(MemberId(from.value_or(0)), exchange, std::move(admitted));
+  Admit(MemberId(from.value_or(0)), exchange, std::move(admitted));
+}
+
+void Routes::Admit(MemberId from, const Exchange& exchange, std::function<void()> admitted) {
+  if (HasOtherDirectory(*context_, from, exchange->request().headers)) {
+    return RefuseStream(exchange, http::kPreconditionFailed, kOtherDirectory);
+  }
+  registry_->Admit(from, exchange, std::move(admitted));
 }
 
 void Routes::Pipeline(const Exchange& exchange) {
@@ -172,8 +179,8 @@ void Routes::AcceptStream(const Exchange& exchange, MemberId from, StreamKind ki
     RefuseStream(exchange, 412, "to field mismatch");
     return;
   }
-  registry_->Admit(from, exchange,
-                   [this, from, kind, exchange] { registry_->AttachStream(from, kind, exchange); });
+  Admit(from, exchange,
+        [this, from, kind, exchange] { registry_->AttachStream(from, kind, exchange); });
 }
 
 void Routes::RefuseStream(const Exchange& exchange, int status, std::string_view text) const {

@@ -76,6 +76,7 @@ class Routes {
   void RememberSender(const http::Request& request);
   // PeerRegistry::Admit for the member that has posted the request.
   void AdmitSender(const Exchange& exchange, std::function<void()> admitted);
+  void Admit(MemberId from, const Exchange& exchange, std::function<void()> admitted);
   // Sends `reply` with the cluster ID header added.
   void Reply(const Exchange& exchange, http::Reply reply) const;
 

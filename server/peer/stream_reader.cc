@@ -115,6 +115,10 @@ void StreamReader::OnHead(const Status& status) {
     Refused(connection_->status(), "");
     return;
   }
+  if (HasOtherDirectory(*context_, from_, connection_->headers())) {
+    DialFailed(kOtherDirectory);
+    return;
+  }
   was_connected_ = true;
   SetSource(context_->identity.IncarnationOf(from_, connection_->headers()));
   status_->Activate();
@@ -148,6 +152,9 @@ void StreamReader::Refused(int http_status, std::string text) {
     if (!stopped_) context_->duplicates->OnRejectedBy(from_);
   } else if (http_status == http::kNotFound) {
     reason = StrCat("peer ", HexId(from_), " failed to find local node ", HexId(context_->self()));
+  } else if (text == kOtherDirectory) {
+    reason = "the peer knows this member with other data";
+    if (!stopped_) context_->handler->OnDirectoryRejected(from_);
   } else if (text == kIncompatibleVersion) {
     reason = text;
     LOG_WARN("request sent was ignored by remote peer due to server version incompatibility",

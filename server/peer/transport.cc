@@ -128,6 +128,7 @@ void Transport::ServeJoins(Handlers handlers) {
 void Transport::Start(Handler* handler) {
   CHECK(dial_thread_ == nullptr) << "the transport was already started";
   context_.handler = handler;
+  context_.identity.SetDirectory(handler->OwnDirectory());
   context_.duplicates = &duplicates_;
   CreateAcceptor();
   dial_thread_ = std::make_unique<http::IoThread>("peer-dial");

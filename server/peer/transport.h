@@ -28,6 +28,7 @@
 //      connection.
 //   6. While a peer responds at its URL, no other kvorum process with its ID gets its streams or
 //      reaches the handler (duplicate_guard.h).
+//   7. No message reaches the handler from a peer whose directory ID it rejects.
 //
 // The scheme of each URL selects TLS (https, unixs) or plaintext, for both listening and dialing,
 // and one member may use both. A dialer must complete the handshake within

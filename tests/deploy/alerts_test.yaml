@@ -39,6 +39,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="directory_lost"}', values: 0x4 1x9}
+      - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="directory_changed"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="disk_stalled"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="disk_failing"}', values: 0x4 1x9}
       - {series: 'kvorum_health_condition{job="etcd", instance="a", condition="state_diverged"}', values: 0x4 1x9}
@@ -58,6 +59,7 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: '{alertname="kvorumDirectoryLost", instance="a"}', value: 1}
+          - {labels: '{alertname="kvorumDirectoryChanged"}', value: 1}
           - {labels: '{alertname="kvorumDiskStalled", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumDiskFailing", instance="a"}', value: 1}
           - {labels: '{alertname="kvorumStateDiverged"}', value: 1}

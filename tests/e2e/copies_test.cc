@@ -3,8 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 
 #include "tests/e2e/cluster.h"
 
@@ -74,6 +77,39 @@ TEST_F(CopiesTest, ABootedCloneDoesNotDisplaceTheOriginal) {
   ASSERT_TRUE(member(original).WaitForOutput(kReady, kWaitTimeout));
   EXPECT_EQ(Get(original), "3\n");
   EXPECT_THAT(clone.output(), testing::Not(testing::HasSubstr(kReady)));
+}
+
+TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
+  Put(2, "real");
+  const auto records_peers = [this] {
+    std::ifstream file(cluster_.data_dir(2) + "/member/DIRECTORY-IDS");
+    // The file also has a title and a checksum.
+    return std::count(std::istreambuf_iterator<char>(file), {}, '\n') == 5;
+  };
+  constexpr int kAttempts = 2000;
+  for (int attempts = 0; !records_peers(); Get(2)) ASSERT_LT(++attempts, kAttempts);
+  cluster_.Stop();
+  for (size_t i = 0; i < 2; ++i) {
+    std::filesystem::rename(cluster_.data_dir(i), CopyOf(i));
+    cluster_.StartMember(i, "new");
+  }
+  for (size_t i = 0; i < 2; ++i) ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout));
+  for (int i = 0; i < 10; ++i) Put(0, "empty");
+
+  cluster_.StartMember(2, "new");
+  ASSERT_TRUE(member(2).WaitForOutput("rejecting a peer that has bootstrapped", kWaitTimeout))
+      << member(2).output();
+  for (int i = 0; i < 10; ++i) Put(0, "empty");
+  for (size_t i = 0; i < 2; ++i) {
+    Kill(i);
+    std::filesystem::remove_all(cluster_.data_dir(i));
+    std::filesystem::rename(CopyOf(i), cluster_.data_dir(i));
+  }
+  for (size_t i = 0; i < 2; ++i) cluster_.StartMember(i, "new");
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    ASSERT_TRUE(member(i).WaitForOutput(kReady, kWaitTimeout)) << member(i).output();
+    EXPECT_EQ(Get(i), "real\n");
+  }
 }
 
 TEST_F(CopiesTest, ReportsTheMemberThatWasNotRevertedWithTheMajority) {

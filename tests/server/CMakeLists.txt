@@ -88,6 +88,7 @@ kvorum_test(server_join_test
 kvorum_test(directory_guard_test
   SOURCES
     bootstrap/member_directories_test.cc
+    calls/directory_id_check_test.cc
     etcdserver/directory_guard_test.cc
     etcdserver/etcd_server_fence_test.cc
   DEPS kvorum_server kvorum_testing)

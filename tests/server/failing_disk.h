@@ -84,7 +84,7 @@ class FailingDisk : public Env {
   Status RemoveDir(const std::string& dir) override {
     return Call("delete", dir, [&] { return disk_.RemoveDir(dir); });
   }
-  // A failed sync drops the changes for good, unless the fault lasts. They then stay unsynced.
+  // A failed sync drops the changes permanently, unless the fault lasts. They then stay unsynced.
   Status SyncDir(const std::string& dir) override {
     const auto sync = [&] { return disk_.SyncDir(dir); };
     return Call("sync", dir, sync, [&](const DiskFault& fault) {
@@ -122,7 +122,7 @@ class FailingDisk : public Env {
     Status Preallocate(uint64_t size) override {
       return owner_.Call("allocate", path_, [&] { return file_->Preallocate(size); });
     }
-    // A failed sync drops the writes for good, although they stay readable.
+    // A failed sync drops the writes permanently, although they stay readable.
     Status Sync() override {
       const auto sync = [&] { return file_->Sync(); };
       return owner_.Call("sync", path_, sync, [&](const DiskFault&) {

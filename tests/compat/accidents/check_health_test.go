@@ -59,7 +59,7 @@ func judgeHealth(o observation, e expectation) []string {
 			}
 		}
 	}
-	if o.diverged {
+	if o.diverged && e.condition != "directory_changed" { // That condition names the cause.
 		e.condition = "state_diverged"
 	}
 	troubled := accepting < len(o.members) || e.atRisk || e.condition != ""
@@ -125,7 +125,7 @@ func judgeMember(m memberObservation, e expectation) []string {
 
 // dataFindings make an operator stop or replace a member. A loaded host cannot cause them, so they
 // must not appear without a cause even for a moment.
-var dataFindings = []string{"directory-lost", "duplicate-member", "state-diverged"}
+var dataFindings = []string{"directory-changed", "directory-lost", "duplicate-member", "state-diverged"}
 
 // groundlessFinding returns one of dataFindings that is reported without a cause, or "".
 func groundlessFinding(status statusReport, caused []string) string {

@@ -15,6 +15,7 @@ var directoryAccidents = []accident{
 	{"displaced-directory", shape{}, displacedDirectory},
 	{"missing-mount", shape{}, missingMount},
 	{"one-late-mount", shape{size: 3}, oneLateMount},
+	{"majority-late-mount", shape{size: 3}, majorityLateMount},
 }
 
 // foundingTime is longer than members need to found a cluster or to elect a leader.
@@ -70,6 +71,31 @@ func lateMount(tr *trial) {
 	stop()
 	tr.clients.forfeitSince(mark) // The empty cluster has acknowledged these.
 	tr.start(tr.members...)
+}
+
+// majorityLateMount starts two of three members before their volumes are mounted, while the third is
+// down. Without --auto-join they found an empty cluster with the same IDs, and then meet the third.
+func majorityLateMount(tr *trial) {
+	late := tr.chooseVictims(bothFollowers)
+	mounted := tr.others(late...)
+	tr.clients.pause()
+	mark := tr.clients.mark()
+	tr.stopOrKill(mounted...)
+	mount, stop := tr.startUnmounted(late, true)
+	expected := tr.outageOf(tr.members...)
+	if !tr.autoJoin {
+		tr.causes("directory-changed")
+		tr.causes("state-diverged")
+		tr.write(late, 1+tr.random.IntN(6*snapshotCount)) // Either log may be the longer one.
+		expected = tr.outageOf(mounted...)
+		expected.condition = "directory_changed"
+	}
+	tr.start(mounted...)
+	tr.expectFor(foundingTime, expected)
+	mount()
+	stop()
+	tr.clients.forfeitSince(mark)
+	tr.start(late...)
 }
 
 // missingMount starts all members without their volumes, and with flags that say that the cluster

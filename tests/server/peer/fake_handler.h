@@ -5,6 +5,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -19,8 +20,15 @@ namespace kvorum::server::peer {
 
 class FakeHandler final : public Handler {
  public:
+  static constexpr uint64_t kDirectory = 0xd1;
+
   bool Receive(raft::Message message) override;
   bool IsRemoved(MemberId id) override;
+  DirectoryId OwnDirectory() override { return DirectoryId(kDirectory); }
+  bool AdmitsDirectory(MemberId /*id*/, DirectoryId directory) override {
+    return directory == DirectoryId(expected_directory.load());
+  }
+  void OnDirectoryRejected(MemberId /*id*/) override { directory_rejected = true; }
   void OnUnreachable(MemberId id) override;
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;
@@ -57,7 +65,8 @@ class FakeHandler final : public Handler {
 
   // The answers to the next calls. Set before they come.
   bool accept = true;
-  Status snapshot_status;  // of Write
+  std::atomic<uint64_t> expected_directory = kDirectory;  // It may change at any time.
+  Status snapshot_status;                                 // of Write
   std::vector<MemberInfo> members;
   Versions versions = {.server = "3.7.1", .cluster = "3.7.0", .storage = "3.7.0"};
   SpaceReport space;
@@ -71,6 +80,7 @@ class FakeHandler final : public Handler {
   std::function<void()> before_write;  // Called on the writing thread for each chunk.
 
   // Arguments of the calls that came.
+  std::atomic<bool> directory_rejected = false;
   std::string promote_token;
   MemberId promote_id;
   Revision hash_revision;

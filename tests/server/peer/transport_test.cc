@@ -616,5 +616,26 @@ TEST(TransportTest, StopsWithOperationsInFlight) {
   }
 }
 
+TEST(DirectoryIdTest, NoMessageArrivesFromARejectedDirectory) {
+  TestMember real(1);
+  TestMember empty(2);
+  real.handler.expected_directory = FakeHandler::kDirectory + 1;
+  real.Meet(empty);
+  // The streams have time to connect while these messages are posted and rejected.
+  for (size_t sent = 0; sent < 100; ++sent) {
+    empty.Send(raft::MessageType::kHeartbeat, real, 1);
+    while (empty.handler.unreachable_count(real.id) <= sent) {
+      ASSERT_EQ(real.handler.message_count(), 0U);
+      std::this_thread::yield();
+    }
+  }
+  while (!empty.handler.directory_rejected) std::this_thread::yield();
+
+  real.handler.expected_directory = FakeHandler::kDirectory;
+  real.AwaitActive(empty);
+  empty.Send(raft::MessageType::kHeartbeat, real, 1);
+  real.handler.AwaitMessages(1);
+}
+
 }  // namespace
 }  // namespace kvorum::server::peer

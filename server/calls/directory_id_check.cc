@@ -1,0 +1,112 @@
+#include "server/calls/directory_id_check.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/log/log.h"
+#include "base/strings.h"
+
+namespace kvorum::server {
+namespace {
+
+std::string RejectionSubject(MemberId by) { return "by " + HexId(by); }
+
+std::string RejectionDetail(MemberId by) {
+  return StrCat("Member ", HexId(by), " has the earlier data, and rejects it.");
+}
+
+}  // namespace
+
+DirectoryIdCheck::DirectoryIdCheck(Env& env, std::string member_dir, const Membership& membership,
+                                   Conditions& conditions)
+    : env_(env),
+      member_dir_(std::move(member_dir)),
+      membership_(membership),
+      conditions_(conditions) {
+  StatusOr<DirectoryIds> ids = ReadDirectoryIds(env_, member_dir_);
+  if (ids.ok()) {
+    saved_ = *std::move(ids);
+    recorded_ = saved_;
+  } else {
+    LOG_WARN("failed to read the directory IDs; recording those of the peers again",
+             {"error", ids.status()});
+  }
+}
+
+peer::DirectoryId DirectoryIdCheck::own() const {
+  absl::MutexLock lock(&mutex_);
+  const auto own = recorded_.find(membership_.self());
+  return own == recorded_.end() ? peer::kNoDirectoryId : own->second;
+}
+
+bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
+  if (member == membership_.self()) return true;
+  absl::MutexLock lock(&mutex_);
+  const auto recorded = recorded_.find(member);
+  if (recorded == recorded_.end()) {
+    if (membership_.Find(member) && unpublished_.insert_or_assign(member, directory).second) {
+      RunSoon();
+    }
+    return true;
+  }
+  const std::string id = HexId(member);
+  if (directory == recorded->second || directory == peer::kNoDirectoryId) {
+    conditions_.Clear(ConditionType::kDirectoryChanged, id);
+    return true;
+  }
+  if (conditions_.Has(ConditionType::kDirectoryChanged, id)) return false;
+  LOG_ERROR(
+      "rejecting a peer that has bootstrapped again on an empty directory; check that its volumes "
+      "are mounted",
+      {"remote-peer-id", id});
+  conditions_.Raise({.type = ConditionType::kDirectoryChanged,
+                     .subject = id,
+                     .members = {member},
+                     .detail = RejectionDetail(membership_.self())});
+  return false;
+}
+
+void DirectoryIdCheck::OnRejectedBy(MemberId member) {
+  absl::MutexLock lock(&mutex_);
+  const std::string subject = RejectionSubject(member);
+  if (membership_.IsRemoved(member)) return;
+  if (conditions_.Has(ConditionType::kDirectoryChanged, subject)) return;
+  LOG_ERROR(
+      "a peer knows this member with other data, so it has bootstrapped again on an empty "
+      "directory; check that its volumes are mounted",
+      {"remote-peer-id", HexId(member)}, {"path", member_dir_});
+  conditions_.Raise({.type = ConditionType::kDirectoryChanged,
+                     .subject = subject,
+                     .members = {membership_.self()},
+                     .detail = RejectionDetail(member)});
+}
+
+TimePoint DirectoryIdCheck::Step(TimePoint now) {
+  TimePoint next = TimePoint::max();
+  DirectoryIds current;
+  {
+    absl::MutexLock lock(&mutex_);
+    for (const auto& [id, directory] : std::exchange(unpublished_, {})) {
+      const std::optional<MemberInfo> member = membership_.Find(id);
+      if (member) (member->client_urls.empty() ? unpublished_ : recorded_).emplace(id, directory);
+    }
+    if (!unpublished_.empty()) next = now + kPublishInterval;
+    // The membership may still be incomplete while the WAL is replayed, so only a removal counts.
+    for (const MemberId id : membership_.Removed()) {
+      recorded_.erase(id);
+      conditions_.Clear(ConditionType::kDirectoryChanged, HexId(id));
+      conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(id));
+    }
+    current = recorded_;
+  }
+  if (current == saved_) return next;
+  const Status written = WriteDirectoryIds(env_, member_dir_, current);
+  if (!written.ok()) {
+    LOG_WARN("failed to write the directory IDs; will retry", {"error", written});
+    return now + kRetryInterval;
+  }
+  saved_ = std::move(current);
+  return next;
+}
+
+}  // namespace kvorum::server

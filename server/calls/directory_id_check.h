@@ -1,0 +1,62 @@
+#pragma once
+// DirectoryIdCheck keeps this member apart from peers that have bootstrapped a second time.
+//
+// If a majority starts on empty mount points, it forms an empty cluster with the IDs of the real
+// one. Raft cannot tell the two logs apart, so either could overwrite the other. This member
+// therefore records the directory ID of each peer (server/bootstrap/directory_ids.h), and rejects a
+// peer that later has another. A peer without a directory ID is always admitted, because it may
+// only have lost that file.
+//
+// An ID is recorded once its member has published its attributes. Until then, the member may start
+// again with an empty directory (server/bootstrap/cluster_plan.cc).
+//
+// Threads: Step runs on the maintenance thread, the rest on any thread.
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <string>
+
+#include "base/files/env.h"
+#include "server/bootstrap/directory_ids.h"
+#include "server/conditions.h"
+#include "server/membership/membership.h"
+#include "server/stages/job_stage.h"
+
+namespace kvorum::server {
+
+class DirectoryIdCheck final : public Job {
+ public:
+  // Interval between checks for the attributes of a new peer.
+  static constexpr Duration kPublishInterval = std::chrono::milliseconds(500);
+  // Interval between attempts to write the file.
+  static constexpr Duration kRetryInterval = std::chrono::seconds(10);
+
+  // Reads the file in `member_dir`. The other arguments must outlive this object.
+  DirectoryIdCheck(Env& env, std::string member_dir, const Membership& membership,
+                   Conditions& conditions);
+
+  peer::DirectoryId own() const;
+  // Returns false if `directory` contradicts the recorded ID of `member`. That raises a condition,
+  // which lasts until the member is admitted or removed. Does no I/O.
+  bool Admits(MemberId member, peer::DirectoryId directory);
+  // Raises the condition for this member, because `member` may have no quorum and so no client
+  // port on which to report it. It lasts until `member` is removed.
+  void OnRejectedBy(MemberId member);
+
+  // Records new peers and forgets removed ones. Call RunSoon after a membership change.
+  TimePoint Step(TimePoint now) override;
+
+ private:
+  Env& env_;
+  const std::string member_dir_;
+  const Membership& membership_;
+  Conditions& conditions_;
+  DirectoryIds saved_;  // The contents of the file. Used only by Step.
+
+  mutable absl::Mutex mutex_;
+  DirectoryIds recorded_ ABSL_GUARDED_BY(mutex_);
+  DirectoryIds unpublished_ ABSL_GUARDED_BY(mutex_);  // The latest IDs of the other peers.
+};
+
+}  // namespace kvorum::server

@@ -1,0 +1,16 @@
+#pragma once
+// A random number that a member draws when it creates its WAL, and sends to its peers
+// (server/bootstrap/directory_ids.h).
+
+#include <cstdint>
+
+#include "base/types.h"
+
+namespace kvorum::server::peer {
+
+using DirectoryId = TypedId<struct DirectoryIdTag, uint64_t>;
+
+// The ID of a directory that was created by a restore, --auto-join, etcd or an earlier release.
+inline constexpr DirectoryId kNoDirectoryId;
+
+}  // namespace kvorum::server::peer

@@ -1,0 +1,131 @@
+#include "server/calls/directory_id_check.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "tests/testing/expect_ok.h"
+#include "tests/testing/fault_env.h"
+#include "tests/testing/row_batch.h"
+
+namespace kvorum::server {
+namespace {
+
+class DirectoryIdCheckTest : public ::testing::Test {
+ protected:
+  static constexpr MemberId kSelf{1};
+  static constexpr MemberId kPeer{2};
+  static constexpr peer::DirectoryId kReal{0xa1};
+  static constexpr peer::DirectoryId kEmpty{0xb1};
+  static constexpr char kPath[] = "/member/DIRECTORY-IDS";
+
+  DirectoryIdCheckTest() {
+    EXPECT_OK(env_.CreateDir("/member", 0700));
+    Change(raftpb::ConfChangeAddNode, kSelf);
+    Change(raftpb::ConfChangeAddNode, kPeer);
+    Restart(membership_);
+  }
+
+  void Restart(const Membership& membership) {
+    check_.emplace(env_, "/member", membership, conditions_);
+  }
+  void Change(raftpb::ConfChangeType type, MemberId id) {
+    raftpb::ConfChange change;
+    change.set_type(type);
+    change.set_node_id(id.value());
+    change.set_context(EncodeMemberJson({.id = id, .peer_urls = {"http://m" + HexId(id) + ":1"}}));
+    EXPECT_EQ(membership_.ApplyConfChange(change, batch_).value(), Error::kOk);
+  }
+  void Publish() {
+    membershippb::ClusterMemberAttrSetRequest request;
+    request.set_member_id(kPeer.value());
+    request.mutable_member_attributes()->add_client_urls("http://m2:2");
+    membership_.ApplyAttributes(request, batch_);
+  }
+  void Record(peer::DirectoryId directory) {
+    Publish();
+    EXPECT_TRUE(check_->Admits(kPeer, directory));
+    EXPECT_EQ(check_->Step(TimePoint()), TimePoint::max());
+  }
+  bool Reported() const { return conditions_.HasAny(ConditionType::kDirectoryChanged); }
+
+  FaultEnv env_;
+  RowBatch batch_;
+  Membership membership_{kSelf};
+  Conditions conditions_;
+  std::optional<DirectoryIdCheck> check_;
+};
+
+TEST_F(DirectoryIdCheckTest, RejectsAnotherDirectoryUntilTheRealOneReturns) {
+  Record(kReal);
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+  EXPECT_TRUE(Reported());
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+  EXPECT_FALSE(Reported());
+}
+
+TEST_F(DirectoryIdCheckTest, RejectsBeforeTheMembershipHasBeenReplayed) {
+  Record(kReal);
+  const Membership unreplayed(kSelf);
+  Restart(unreplayed);
+  check_->Step(TimePoint());
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+}
+
+TEST_F(DirectoryIdCheckTest, ProtectsDirectoriesOfEarlierReleases) {
+  Record(peer::kNoDirectoryId);
+  Restart(membership_);
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+}
+
+TEST_F(DirectoryIdCheckTest, AdmitsAPeerThatHasLostItsFileAndKeepsItsRecord) {
+  Record(kReal);
+  Record(peer::kNoDirectoryId);
+  EXPECT_TRUE(check_->Admits(kPeer, kReal));
+}
+
+TEST_F(DirectoryIdCheckTest, APeerMayStartAgainUntilItHasPublished) {
+  EXPECT_TRUE(check_->Admits(kPeer, kEmpty));
+  EXPECT_EQ(check_->Step(TimePoint()), TimePoint() + DirectoryIdCheck::kPublishInterval);
+  Record(kReal);
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+}
+
+TEST_F(DirectoryIdCheckTest, ForgetsARemovedPeer) {
+  Record(kReal);
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+  Change(raftpb::ConfChangeRemoveNode, kPeer);
+  check_->Step(TimePoint());
+  EXPECT_FALSE(Reported());
+  EXPECT_THAT(ReadDirectoryIds(env_, "/member").value(), testing::IsEmpty());
+}
+
+TEST_F(DirectoryIdCheckTest, ARejectedMemberReportsItselfUntilThePeerIsRemoved) {
+  check_->OnRejectedBy(kPeer);
+  Record(kReal);
+  ASSERT_EQ(conditions_.Active().size(), 1U);
+  EXPECT_THAT(conditions_.Active()[0].members, testing::ElementsAre(kSelf));
+  Change(raftpb::ConfChangeRemoveNode, kPeer);
+  check_->Step(TimePoint());
+  EXPECT_FALSE(Reported());
+}
+
+TEST_F(DirectoryIdCheckTest, ReadsFormat1AndIgnoresItIfAnyByteIsDamaged) {
+  const std::string fixture = "kvorum directory IDs 1\n1 c1\n2 a1\n2faee70b\n";
+  ASSERT_OK(env_.WriteFile(kPath, fixture));
+  Restart(membership_);
+  EXPECT_EQ(check_->own(), peer::DirectoryId(0xc1));
+  EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+  for (size_t i = 0; i < fixture.size(); ++i) {
+    std::string damaged = fixture;
+    damaged[i] ^= 2;
+    ASSERT_OK(env_.WriteFile(kPath, damaged));
+    Restart(membership_);
+    EXPECT_EQ(check_->own(), peer::kNoDirectoryId) << i;
+    EXPECT_TRUE(check_->Admits(kPeer, kEmpty)) << i;
+  }
+}
+
+}  // namespace
+}  // namespace kvorum::server
