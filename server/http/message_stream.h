@@ -125,6 +125,9 @@ class MessageStream {
   // Reads the next bytes of the current message's body. The result is empty only at the end of the
   // body. REQUIRES: the parser is not done.
   void ReadChunk(Duration timeout, std::function<void(Error, std::string)> done) {
+    // Beast reads only as much as the buffer has room for, and grows it to no more than 512 bytes.
+    buffer_.reserve(
+        std::min<uint64_t>(kChunkBytes, parser_->content_length_remaining().value_or(kChunkBytes)));
     input_.resize(kChunkBytes);
     parser_->get().body().data = input_.data();
     parser_->get().body().size = input_.size();

@@ -89,6 +89,36 @@ TEST_F(ClientConnectionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
   close(full.fd);
 }
 
+TEST_F(ClientConnectionTest, ReadsABodyInLargeChunks) {
+  constexpr size_t kBodyBytes = 16 << 10;
+  const auto url = http::ParseEndpointUrl("http://" + listener_.address());
+  const auto connection = http::ClientConnection::New(&io_.loop(), {});
+  std::promise<Status> connected;
+  io_.loop().Post([&] {
+    connection->Connect(*url, kWaitTimeout,
+                        [&](const Status& status) { connected.set_value(status); });
+  });
+  const std::unique_ptr<RawConnection> server = listener_.Accept();
+  ASSERT_OK(connected.get_future().get());
+  server->Send("HTTP/1.1 200 OK\r\nContent-Length: " + std::to_string(kBodyBytes) + "\r\n\r\n" +
+               std::string(kBodyBytes, 'x'));
+  // The first chunk is the rest of the read that returned the headers.
+  std::promise<size_t> second_chunk;
+  const auto on_second = [&](const StatusOr<std::string>& chunk) {
+    second_chunk.set_value(chunk.value_or("").size());
+  };
+  const auto on_first = [&](const StatusOr<std::string>& /*chunk*/) {
+    connection->ReadSome(kWaitTimeout, on_second);
+  };
+  io_.loop().Post([&] {
+    connection->ReadHead(kWaitTimeout, [&](const Status& /*status*/) {
+      connection->ReadSome(kWaitTimeout, on_first);
+    });
+  });
+  EXPECT_GT(second_chunk.get_future().get(), kBodyBytes / 2);
+  io_.Stop();
+}
+
 TEST(DialedUrlTest, TheZoneIsDecodedAndThePortHasADefault) {
   ASSERT_OK_AND_ASSIGN(const Url url, http::ParseEndpointUrl("https://[fe80::1%25eth0]:"));
   EXPECT_EQ(url.hostname(), "fe80::1%eth0");
