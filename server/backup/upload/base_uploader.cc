@@ -81,7 +81,9 @@ StatusOr<bool> BaseUploader::Work(TimePoint now) {
   const bool failed = backoff_ > Duration::zero();
   // A new uploader first compares its key with that of its predecessor's base snapshot.
   const bool audit_first = next_audit_ == TimePoint::min() && !timeline.NeedsBase();
-  if (BaseIsDue(timeline) && !audit_first && !(failed && deletion_wanted_)) {
+  // A base snapshot that takes longer than the interval is always due, so it waits for deletions.
+  const bool urgent = base_wanted_ || timeline.NeedsBase();
+  if (BaseIsDue(timeline) && !audit_first && !(deletion_wanted_ && (failed || !urgent))) {
     deletion_wanted_ = true;
     transfer_ = {.timeline = timeline.name, .database = member_.export_database()};
     transfer_->name.time = TimestampNow(*member_.clock);

@@ -100,6 +100,24 @@ TEST_F(BaseUploaderTest, ExpiredHistoryIsDeleted) {
   EXPECT_EQ(Chains(), "11-14");
 }
 
+TEST_F(BaseUploaderTest, BasesThatAreAlwaysDueDoNotPreventDeletions) {
+  a_.target.schedule.base_interval = Duration::zero();
+  a_.target.schedule.retention = std::chrono::seconds(2);
+  size_t uploaded = 0;
+  fails_ = [&](Call call, const std::string& name) {
+    if (call == Call::kCommit && name.find("/base/") != std::string::npos) {
+      ++uploaded;
+      Write(all_, 1);
+    }
+    return false;
+  };
+  Write(all_, 1);
+  RunSeconds(30);
+  fails_ = nullptr;
+  EXPECT_GT(uploaded, 20u);
+  EXPECT_LT(Bases(), uploaded / 2);
+}
+
 TEST_F(BaseUploaderTest, AClockJumpSuspendsDeletionsForADay) {
   WriteAfterHours(6);
   clock_.JumpWall(std::chrono::hours(365 * 24));
