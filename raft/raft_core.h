@@ -172,6 +172,8 @@ class RaftCore {
   // Sends an append or a snapshot to `to`. Returns false if nothing was sent.
   bool MaybeSendAppend(MemberId to, bool send_if_empty);
   void SendEntries(MemberId to, tracker::Progress* pr, std::vector<Entry> entries);
+  // Replaces a probe that has had no response, and may still be in transit.
+  void RepeatProbe(MemberId to, tracker::Progress* pr);
   // Sends an empty probe and returns true, or requests the evicted entries and returns false.
   bool SendFromDisk(MemberId to, tracker::Progress* pr);
   // Returns true if `entries`, which were read from disk, are consecutive and match the log.

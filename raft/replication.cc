@@ -10,6 +10,9 @@ namespace kvorum::raft {
 using tracker::Progress;
 using tracker::ProgressState;
 
+// Maximum size of the entries in a repeated probe.
+constexpr uint64_t kRepeatedProbeBytes = 1 << 10;
+
 // ---- Sending ----
 
 void RaftCore::BroadcastAppend() {
@@ -58,6 +61,22 @@ void RaftCore::SendEntries(MemberId to, Progress* pr, std::vector<Entry> entries
         .commit = log_.committed()});
   pr->SentEntries(count, bytes);
   pr->SentCommit(log_.committed());
+}
+
+// Heartbeats overtake appends. On a slow link, repeating a large probe for each heartbeat response
+// would queue copies faster than the link delivers them. An empty probe finds the position too.
+void RaftCore::RepeatProbe(MemberId to, Progress* pr) {
+  std::optional<std::vector<Entry>> entries;
+  if (log_.TermAt(pr->next() - 1) && !log_.IsOnDisk(pr->next())) {
+    entries = log_.Entries(pr->next(), std::min(config_.max_message_bytes, kRepeatedProbeBytes));
+  }
+  if (!entries || entries->empty()) {
+    SendAppend(to);
+    return;
+  }
+  if (PayloadSize(*entries) > kRepeatedProbeBytes) entries->clear();
+  SendEntries(to, pr, *std::move(entries));
+  pr->set_flow_paused(true);
 }
 
 bool RaftCore::SendFromDisk(MemberId to, Progress* pr) {
@@ -175,9 +194,14 @@ void RaftCore::HandleRejection(const Message& m, Progress* pr) {
 
 void RaftCore::HandleHeartbeatResponse(const Message& m, Progress* pr) {
   pr->set_recent_active(true);
+  const bool probing = pr->state() == ProgressState::kProbe;
+  const bool probe_pending = probing && pr->IsPaused();
   pr->set_flow_paused(false);
-  // This append also lets a follower report missed messages, and replaces a lost probe.
-  if (pr->match() < log_.LastIndex() || pr->state() == ProgressState::kProbe) SendAppend(m.from);
+  if (probe_pending) {
+    RepeatProbe(m.from, pr);
+  } else if (probing || pr->match() < log_.LastIndex()) {
+    SendAppend(m.from);  // This append also lets a follower report missed messages.
+  }
   if (m.context.empty()) return;
   lead().reads.ReceiveAck(m.from, m.context);
   RespondToConfirmedReads();

@@ -380,6 +380,30 @@ TEST(FlowControlTest, ProbesOncePerHeartbeat) {
   EXPECT_EQ(sent[0].entries.size(), 1u);
 }
 
+TEST(FlowControlTest, ALargeProbeIsSentOnlyOnce) {
+  for (const size_t entry_bytes : {size_t{100}, size_t{100'000}}) {
+    Network net;
+    net.Elect(1);
+    net.node(1).ReportUnreachable(MemberId(2));
+    const SharedBytes data(std::string(entry_bytes, 'x'));
+    for (size_t i = 0; i < 200'000 / entry_bytes; ++i) (void)net.node(1).Propose(data);
+    net.at(1).Settle();
+    net.at(1).TakeOutbox();  // The first probe is slow, or lost.
+    for (int heartbeat = 0; heartbeat < 3; ++heartbeat) {
+      net.node(1).Step({.type = MessageType::kHeartbeatResp,
+                        .to = MemberId(1),
+                        .from = MemberId(2),
+                        .term = Term(1)});
+      net.at(1).Settle();
+      const auto sent = Sent(&net.at(1), MessageType::kApp);
+      ASSERT_EQ(sent.size(), 1u);
+      EXPECT_LE(sent[0].entries.size() * entry_bytes, 1024u);
+    }
+    net.TickAll(3);
+    EXPECT_EQ(net.at(2).AppliedData().size(), 200'000 / entry_bytes);
+  }
+}
+
 TEST(FlowControlTest, HeartbeatResponseStopsProbingAnUpToDateFollower) {
   Network net;
   net.Elect(1);
