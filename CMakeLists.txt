@@ -123,6 +123,8 @@ kvorum_library(kvorum_backup_bootstrap
   SOURCES server/main/backup_bootstrap.cc
   DEPS kvorum_backup_catalog kvorum_backup_restore)
 
+kvorum_library(kvorum_thread_limit SOURCES server/main/thread_limit.cc DEPS kvorum_base)
+
 # The only target that depends on every layer.
 add_executable(kvorum)
 kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
@@ -130,7 +132,7 @@ kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
   server/main/guard_directories.cc server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
   kvorum_api kvorum_backup_bootstrap kvorum_backup_format kvorum_backup_store kvorum_server
-  kvorum_server_discovery kvorum_server_flags)
+  kvorum_server_discovery kvorum_server_flags kvorum_thread_limit)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator
   pkg_check_modules(PC_JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_sources(kvorum PRIVATE server/main/allocator.cc)

@@ -48,6 +48,7 @@
 #include "server/main/memory_lock.h"
 #include "server/main/release_pages.h"
 #include "server/main/signals.h"
+#include "server/main/thread_limit.h"
 #include "server/main/waiting_port.h"
 #include "server/memory_limit.h"
 #include "server/peer/transport.h"
@@ -344,6 +345,7 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
 
 int Main(int argc, char** argv) {
   InstallCrashHandler(kKvorumVersion);
+  server::ExitAtThreadLimit();
   // The packaged Abseil records the order of all lock acquisitions to detect deadlocks. Tests keep
   // that enabled, but in the server it would slow down every request.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

@@ -146,6 +146,8 @@ kvorum_test(server_io_error_sweep_test
   DEPS kvorum_server kvorum_testing
   TIMEOUT 2400
   LABELS unit crash)
+kvorum_test(thread_limit_test SOURCES main/thread_limit_test.cc DEPS kvorum_thread_limit)
+
 kvorum_test_program(network_tests)  # The tests that use Asio: http/, tls/, peer/.
 foreach(part audit auth backup discovery lease flags http tls peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
