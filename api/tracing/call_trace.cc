@@ -69,7 +69,9 @@ TraceId NewTraceId() { return {.high = RandomNumber(), .low = RandomNumber() | 1
 SpanId NewSpanId() { return RandomNumber() | 1; }
 
 CallTrace::CallTrace(SpanSink* sink, Options options)
-    : sink_(sink), is_stream_(options.is_stream), ended_{.trace = options.trace} {
+    : sink_(sink),
+      is_stream_(options.is_stream),
+      ended_{.trace = options.trace, .trace_state = std::move(options.trace_state)} {
   call_.name = options.method;
   call_.id = NewSpanId();
   call_.parent = options.parent;
@@ -87,7 +89,9 @@ void CallTrace::Add(Span span) {
   if (span.parent == 0) span.parent = call_.id;
   ended_.spans.push_back(std::move(span));
   if (!is_stream_) return;
-  sink_->Take({.trace = ended_.trace, .spans = std::exchange(ended_.spans, {})});
+  sink_->Take({.trace = ended_.trace,
+               .spans = std::exchange(ended_.spans, {}),
+               .trace_state = ended_.trace_state});
 }
 
 void CallTrace::End(const grpc::Status& status, TimePoint responded) {

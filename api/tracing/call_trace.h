@@ -28,6 +28,7 @@ class CallTrace {
   struct Options {
     TraceId trace;
     SpanId parent = 0;           // The client's span, or 0 if the trace starts here.
+    std::string trace_state;     // The client's tracestate header.
     std::string_view method;     // "etcdserverpb.KV/Put"
     std::string server_address;  // The address that the client connected to. Empty if unknown.
     uint16_t server_port = 0;

@@ -1,10 +1,12 @@
 #include "api/tracing/otlp.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/build_info.h"
 #include "base/bytes.h"
+#include "base/serialize.h"
 #include "base/utf8.h"
 
 namespace kvorum::api {
@@ -55,6 +57,22 @@ void Fill(const Span& span, const std::string& trace_id, const ClockPair& clocks
   if (IsUtf8(*span.error)) message->mutable_status()->set_message(*span.error);
 }
 
+// Returns the delay in the status's RetryInfo, or nullopt if it has none.
+std::optional<Duration> ThrottleDelay(const grpc::Status& status) {
+  constexpr int64_t kMaxSeconds = 24 * 3600;  // Prevents an overflow.
+  otlp::RpcStatus parsed;
+  if (!ParseMessage(status.error_details(), &parsed)) return std::nullopt;
+  for (const otlp::RpcStatus::Detail& detail : parsed.details()) {
+    otlp::RetryInfo info;
+    if (!detail.type_url().ends_with("/google.rpc.RetryInfo")) continue;
+    if (!ParseMessage(detail.value(), &info)) continue;
+    const otlp::RetryInfo::Delay& delay = info.retry_delay();
+    return std::chrono::seconds(std::clamp<int64_t>(delay.seconds(), 0, kMaxSeconds)) +
+           std::chrono::nanoseconds(std::max(delay.nanos(), 0));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 otlp::ExportTraceServiceRequest ToOtlp(std::span<const EndedSpans> traces,
@@ -71,9 +89,29 @@ otlp::ExportTraceServiceRequest ToOtlp(std::span<const EndedSpans> traces,
   spans->mutable_scope()->set_version(kKvorumVersion);
   for (const EndedSpans& trace : traces) {
     const std::string id = BigEndian64(trace.trace.high) + BigEndian64(trace.trace.low);
-    for (const Span& span : trace.spans) Fill(span, id, clocks, spans->add_spans());
+    for (const Span& span : trace.spans) {
+      otlp::Span* const message = spans->add_spans();
+      Fill(span, id, clocks, message);
+      message->set_trace_state(trace.trace_state);
+    }
   }
   return request;
+}
+
+std::optional<Duration> MinRetryDelay(const grpc::Status& status) {
+  switch (status.error_code()) {
+    case grpc::StatusCode::CANCELLED:
+    case grpc::StatusCode::DEADLINE_EXCEEDED:
+    case grpc::StatusCode::ABORTED:
+    case grpc::StatusCode::OUT_OF_RANGE:
+    case grpc::StatusCode::UNAVAILABLE:
+    case grpc::StatusCode::DATA_LOSS:
+      return ThrottleDelay(status).value_or(Duration::zero());
+    case grpc::StatusCode::RESOURCE_EXHAUSTED:
+      return ThrottleDelay(status);
+    default:
+      return std::nullopt;
+  }
 }
 
 }  // namespace kvorum::api

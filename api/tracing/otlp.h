@@ -1,6 +1,9 @@
 #pragma once
 // Converts spans to OTLP messages (proto/otlp.proto).
 
+#include <grpcpp/support/status.h>
+
+#include <optional>
 #include <span>
 
 #include "api/tracing/span.h"
@@ -19,5 +22,9 @@ struct ClockPair {
 
 otlp::ExportTraceServiceRequest ToOtlp(std::span<const EndedSpans> traces,
                                        const server::Tracing& settings, const ClockPair& clocks);
+
+// Returns how long the collector wants a failed export to wait before it is retried, which may be
+// zero. Returns nullopt if OTLP forbids a retry after `status`.
+std::optional<Duration> MinRetryDelay(const grpc::Status& status);
 
 }  // namespace kvorum::api

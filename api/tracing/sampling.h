@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "api/tracing/span.h"
@@ -21,6 +22,10 @@ struct TraceParent {
 
 // Returns nullopt for a malformed header, which is then treated as absent.
 std::optional<TraceParent> ParseTraceParent(std::string_view header);
+
+// Returns a "tracestate" header without its optional whitespace and empty members. Returns "" if it
+// is malformed, which does not invalidate the "traceparent" header.
+std::string NormalizeTraceState(std::string_view header);
 
 // Samples by trace ID, so that all services with the same rate select the same traces.
 class Sampler {

@@ -54,6 +54,7 @@ struct Span {
 struct EndedSpans {
   TraceId trace;
   std::vector<Span> spans;
+  std::string trace_state;  // The client's tracestate header, which every span repeats.
 };
 
 // Receives finished spans. Implementations must be thread-safe and must not block.

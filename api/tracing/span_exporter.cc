@@ -8,12 +8,14 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "api/tracing/otlp.h"
 #include "api/wire/errors.h"
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
+#include "base/random.h"
 #include "base/serialize.h"
 #include "server/discovery/rpc_timeout.h"
 
@@ -51,7 +53,7 @@ std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address) {
 int64_t BytesInQueue(const EndedSpans& spans) {
   size_t bytes = sizeof(spans);
   for (const Span& span : spans.spans) {
-    bytes += sizeof(span) + span.name.size();
+    bytes += sizeof(span) + span.name.size() + spans.trace_state.size();
     for (const Span::Attribute& attribute : span.attributes) {
       const auto* const text = std::get_if<std::string>(&attribute.value);
       bytes += sizeof(attribute) + (text == nullptr ? 0 : text->size());
@@ -70,6 +72,12 @@ size_t CountSpans(const std::vector<EndedSpans>& batch) {
   size_t count = 0;
   for (const EndedSpans& spans : batch) count += spans.spans.size();
   return count;
+}
+
+// Returns 50 to 150 % of `backoff`, so that members do not retry in step.
+Duration WithJitter(Duration backoff) {
+  const uint64_t jitter = NewSystemRandom()->Uniform(static_cast<uint64_t>(backoff.count()) + 1);
+  return backoff / 2 + Duration(static_cast<Duration::rep>(jitter));
 }
 
 }  // namespace
@@ -150,6 +158,30 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   const ClockPair clocks = {.now = SystemClock().Now(), .wall_now = SystemClock().WallNow()};
   const grpc::Slice bytes(SerializeBounded(ToOtlp(batch, options_.settings, clocks)));
   const grpc::ByteBuffer request(&bytes, 1);
+  const TimePoint limit = clocks.now + options_.retry_limit;
+  grpc::Status status = Export(request);
+  for (Duration backoff = options_.first_backoff; !status.ok(); backoff *= 2) {
+    const std::optional<Duration> throttle = MinRetryDelay(status);
+    if (!throttle || !AwaitRetry(WithJitter(backoff), *throttle, limit)) break;
+    status = Export(request);
+  }
+  if (!status.ok()) Drop(CountSpans(batch));
+  if (unreported_ == 0) return;
+  LogDropped(status.ok() ? "spans are produced faster than the collector accepts them"
+                         : GoErrorText(status));
+}
+
+bool SpanExporter::AwaitRetry(Duration backoff, Duration throttle, TimePoint limit) {
+  const TimePoint now = SystemClock().Now();
+  const TimePoint retry_at = now + std::max(backoff, throttle);
+  absl::MutexLock lock(&mutex_);
+  if (stopping_ || retry_at > limit) return false;
+  while (!stopping_ && changed_.WaitUntil(mutex_, retry_at)) {
+  }
+  return !stopping_ || SystemClock().Now() >= now + throttle;
+}
+
+grpc::Status SpanExporter::Export(const grpc::ByteBuffer& request) {
   grpc::GenericStub stub(channel_);
   grpc::ClientContext context;
   const server::RpcTimeout timeout(channel_.get(), &context, Begin(&context));
@@ -165,14 +197,10 @@ void SpanExporter::Send(const std::vector<EndedSpans>& batch) {
   End();
 
   otlp::ExportTraceServiceResponse parsed;
-  if (!status.ok()) {
-    Drop(CountSpans(batch));
-  } else if (Parse(response, &parsed)) {
+  if (status.ok() && Parse(response, &parsed)) {
     Drop(static_cast<size_t>(std::max<int64_t>(parsed.partial_success().rejected_spans(), 0)));
   }
-  if (unreported_ == 0) return;
-  LogDropped(status.ok() ? "spans are produced faster than the collector accepts them"
-                         : GoErrorText(status));
+  return status;
 }
 
 void SpanExporter::LogDropped(const std::string& error) {

@@ -2,9 +2,10 @@
 // SpanExporter sends spans to a collector with OTLP over plaintext gRPC, as etcd does.
 //
 // Its thread sends a batch when it is full, or when its first span has waited one second. An
-// absent, slow or unresponsive collector delays no RPC and costs no memory beyond the queue. Spans
-// are dropped if the queue is full or their batch times out. kvorum_trace_spans_dropped_total
-// counts them, and they are logged at most once per minute.
+// absent, slow or unresponsive collector delays no RPC and costs no memory beyond the queue. A
+// batch is retried with exponential backoff after the errors for which OTLP prescribes that. Spans
+// are dropped if the queue is full or their batch has failed permanently.
+// kvorum_trace_spans_dropped_total counts them, and they are logged at most once per minute.
 //
 // Threads: Take may be called on any thread, and the rest only by the owner.
 
@@ -13,6 +14,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
+#include <grpcpp/support/byte_buffer.h>
 
 #include <atomic>
 #include <deque>
@@ -39,7 +41,11 @@ class SpanExporter final : public SpanSink {
     int64_t batch_bytes = 1 << 20;
     // Maximum time that the first span of a batch waits to be sent.
     Duration interval = std::chrono::seconds(1);
-    // Timeout for exporting one batch, and for exporting all remaining spans in Stop.
+    // The backoff doubles after each retry. No retry starts over `retry_limit` after the first
+    // attempt.
+    Duration first_backoff = std::chrono::seconds(1);
+    Duration retry_limit = std::chrono::minutes(1);
+    // Timeout for one attempt to export a batch, and for exporting all remaining spans in Stop.
     Duration timeout = std::chrono::seconds(10);
     Duration stop_timeout = std::chrono::seconds(2);
   };
@@ -60,6 +66,11 @@ class SpanExporter final : public SpanSink {
   // Returns an empty batch when the exporter has stopped.
   std::vector<EndedSpans> NextBatch();
   void Send(const std::vector<EndedSpans>& batch);
+  // Makes one attempt, and counts the spans that the collector rejects from an accepted request.
+  grpc::Status Export(const grpc::ByteBuffer& request);
+  // Returns false if there must be no further attempt. Stop cuts `backoff` short for a last
+  // attempt, but the collector's `throttle` always applies.
+  bool AwaitRetry(Duration backoff, Duration throttle, TimePoint limit);
   // Register and unregister an export RPC, so that Stop can cancel it. Begin returns its timeout.
   Duration Begin(grpc::ClientContext* context);
   void End();

@@ -1,6 +1,7 @@
 #include "api/tracing/tracer.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/log/log.h"
@@ -13,6 +14,15 @@ constexpr char kTraceParentHeader[] = "traceparent";
 std::optional<TraceParent> ParentOf(const CallContext& context) {
   const auto header = context.Find(kTraceParentHeader);
   return header ? ParseTraceParent(*header) : std::nullopt;
+}
+
+// A client may split its state over several headers.
+std::string TraceStateOf(const CallContext& context) {
+  std::string members;
+  context.ForEach([&](std::string_view key, std::string_view value) {
+    if (key == "tracestate") members.append(value).append(",");
+  });
+  return NormalizeTraceState(members);
 }
 
 }  // namespace
@@ -33,6 +43,7 @@ std::unique_ptr<CallTrace> Tracer::Begin(const CallContext& context, std::string
     if (!parent->sampled) return nullptr;
     options.trace = parent->trace;
     options.parent = parent->span;
+    options.trace_state = TraceStateOf(context);
   } else {
     if (sampled_per_million_ == 0) return nullptr;
     options.trace = NewTraceId();

@@ -7,6 +7,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -47,6 +48,12 @@ class TraceCollector final : public otlp_test::TraceService::Service {
   void Reject(int64_t spans) {
     absl::MutexLock lock(&mutex_);
     rejected_ = spans;
+  }
+
+  // Fails one later RPC with `status`, after the failures that are already queued.
+  void FailOnce(const grpc::Status& status) {
+    absl::MutexLock lock(&mutex_);
+    failures_.push_back(status);
   }
 
   // Waits up to 30 s until `enough` returns true, then returns all spans received so far.
@@ -100,6 +107,11 @@ class TraceCollector final : public otlp_test::TraceService::Service {
       if (context->IsCancelled()) return grpc::Status::CANCELLED;
     }
     if (came_in_silence) return {grpc::StatusCode::UNAVAILABLE, "the collector was silent"};
+    if (!failures_.empty()) {
+      grpc::Status failure = failures_.front();
+      failures_.pop_front();
+      return failure;
+    }
     for (const auto& part : request->resource_spans()) {
       resource_ = TextsOf(part.resource().attributes());
       for (const auto& scope : part.scope_spans()) {
@@ -115,6 +127,7 @@ class TraceCollector final : public otlp_test::TraceService::Service {
   absl::Mutex mutex_;
   bool silent_ = false;
   int64_t rejected_ = 0;
+  std::deque<grpc::Status> failures_;
   Spans spans_;
   std::map<std::string, std::string> resource_;
 };

@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include <string>
+#include <vector>
 
+#include "api/tracing/otlp.h"
 #include "base/metrics/metrics.h"
 #include "tests/testing/trace_collector.h"
 
@@ -124,6 +126,45 @@ TEST_F(SpanExporterTest, UnreachableCollectorDoesNotBlockStop) {
   exporter.Take(Spans(5));
   exporter.Stop();
   EXPECT_EQ(Dropped(), dropped_before_ + 5);
+}
+
+// Returns RESOURCE_EXHAUSTED with a RetryInfo, encoded without the exporter's message definitions.
+grpc::Status Throttled(char seconds) {
+  const std::string type = "type.googleapis.com/google.rpc.RetryInfo";
+  const std::string any = "\x0a\x28" + type + "\x12\x04\x0a\x02\x08" + seconds;
+  return {grpc::StatusCode::RESOURCE_EXHAUSTED, "busy", "\x08\x08\x1a\x30" + any};
+}
+
+TEST(MinRetryDelayTest, FollowsOtlp) {
+  std::vector<int> retried;
+  for (int code = 1; code <= 16; ++code) {
+    if (MinRetryDelay({static_cast<grpc::StatusCode>(code), "", "garbage"}))
+      retried.push_back(code);
+  }
+  EXPECT_EQ(retried, (std::vector<int>{1, 4, 10, 11, 14, 15}));
+  EXPECT_EQ(MinRetryDelay(Throttled(7)), Duration(std::chrono::seconds(7)));
+}
+
+TEST_F(SpanExporterTest, RetriesTransientFailures) {
+  collector_.FailOnce({grpc::StatusCode::UNAVAILABLE, "restarting"});
+  collector_.FailOnce(Throttled(0));
+  SpanExporter::Options options = Options();
+  options.first_backoff = std::chrono::milliseconds(1);
+  SpanExporter exporter(options);
+  exporter.Take(Spans(2));
+  EXPECT_EQ(collector_.AwaitSpan("s").size(), 2u);
+  EXPECT_EQ(Dropped(), dropped_before_);
+}
+
+TEST_F(SpanExporterTest, DropsABatchAfterAPermanentFailureOrBeyondTheRetryLimit) {
+  collector_.FailOnce({grpc::StatusCode::RESOURCE_EXHAUSTED, "too large"});
+  collector_.FailOnce(Throttled(120));
+  SpanExporter::Options options = Options();
+  options.batch_bytes = 1;
+  SpanExporter exporter(options);
+  for (const char* const name : {"refused", "throttled", "accepted"}) exporter.Take(Spans(1, name));
+  EXPECT_EQ(collector_.AwaitSpan("accepted").size(), 1u);
+  EXPECT_EQ(Dropped(), dropped_before_ + 2);
 }
 
 TEST_F(SpanExporterTest, CountsRejectedSpans) {

@@ -71,6 +71,33 @@ TEST_F(TracerTest, ACallContinuesTheTraceOfItsClient) {
             (Texts{{"service.name", "test"}, {"service.instance.id", "m1"}}));
 }
 
+TEST_F(TracerTest, EverySpanKeepsTheTraceStateOfItsClient) {
+  etcdserverpb::PutRequest request;
+  request.set_key("k");
+  etcdserverpb::PutResponse response;
+  grpc::ClientContext context;
+  context.AddMetadata("traceparent", kTraceParent);
+  context.AddMetadata("tracestate", "a=1, b=2");
+  context.AddMetadata("tracestate", "c=3");
+  ASSERT_TRUE(kv_->Put(&context, request, &response).ok());
+  const TraceCollector::Spans spans = collector_.AwaitSpan("etcdserverpb.KV/Put");
+  ASSERT_GT(spans.size(), 1u);
+  for (const auto& span : spans) EXPECT_EQ(span.trace_state(), "a=1,b=2,c=3") << span.name();
+}
+
+TEST(TraceStateTest, AMalformedHeaderIsDiscarded) {
+  EXPECT_EQ(NormalizeTraceState(" a= x y ,,\t1t@s=~"), "a= x y,1t@s=~");
+  std::string full = "k=v";
+  for (int i = 1; i < 32; ++i) full += ",k" + std::to_string(i) + "=v";
+  EXPECT_EQ(NormalizeTraceState(full), full);
+  EXPECT_EQ(NormalizeTraceState(full + ",more=v"), "");
+  EXPECT_EQ(NormalizeTraceState("a=" + std::string(257, 'v')), "");
+  for (const char* const bad :
+       {"a", "a=", "=1", "A=1", "1=1", "t@1=1", "a=1=2", "a=\xff", "a=1,a=2"}) {
+    EXPECT_EQ(NormalizeTraceState(std::string("ok=1,") + bad), "") << bad;
+  }
+}
+
 TEST_F(TracerTest, OtherRequestsAreNotTracedAtRateZero) {
   std::string unsampled = kTraceParent;
   unsampled.back() = '0';
