@@ -98,7 +98,9 @@ void EventLoop::Run() {
     runtime_ == nullptr ? RunAsio(*timeout) : Park(*timeout);
     if (sockets_ready_) RunSockets();
     RunReady();
-    RunBackground(std::max(kSlice, task_begin_ - round_begin_));
+    const Duration share = std::max(kSlice, task_begin_ - round_begin_);
+    RunBackground(share);
+    RunPaced(std::min(share, kBatchTime));
     if (!wakeups.empty() && !HasWork()) Flush();
     removed_handlers_.clear();
   }
@@ -108,7 +110,7 @@ void EventLoop::Run() {
 
 std::optional<Duration> EventLoop::PrepareToSleep() {
   absl::MutexLock lock(&mutex_);
-  if (!ready_.empty() || !background_.empty() || !running_background_.empty()) {
+  if (!ready_.empty() || !background_.empty() || !running_background_.empty() || !paced_.empty()) {
     return Duration::zero();
   }
   if (finishing_ && holds_ == 0 && timers_.empty() && handlers_.empty()) return std::nullopt;
@@ -174,11 +176,23 @@ void EventLoop::RunReady() {
     FireTimers();
     running_.swap(ready_);
   }
+  batch_end_ = task_begin_ + kBatchTime;
   for (const Ready& ready : running_) {
     ready.tag != nullptr ? ready.tag->Complete(ready.ok) : ready.handle.resume();
     EndTask();
   }
+  batch_end_ = TimePoint::max();
   running_.clear();
+}
+
+void EventLoop::RunPaced(Duration limit) {
+  const TimePoint end = task_begin_ + limit;
+  while (!paced_.empty() && task_begin_ < end) {
+    const std::coroutine_handle<> next = paced_.front();
+    paced_.pop_front();
+    next.resume();
+    EndTask();
+  }
 }
 
 void EventLoop::RunBackground(Duration limit) {
@@ -205,7 +219,7 @@ std::coroutine_handle<> EventLoop::NextBackground() {
 
 bool EventLoop::HasWork() {
   absl::MutexLock lock(&mutex_);
-  return !ready_.empty() || !background_.empty() || !running_background_.empty();
+  return !ready_.empty() || !background_.empty() || !running_background_.empty() || !paced_.empty();
 }
 
 void EventLoop::EndTask() {

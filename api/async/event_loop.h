@@ -12,7 +12,8 @@
 // Each round serves the sockets, Asio's handlers, the posted work and then the background work:
 // watch events and TLS handshakes. Background work may take as long as the rest of the round did,
 // or kSlice if that is longer, so neither side starves the other. A task that can continue without
-// waiting must check SliceExpired, and post its remainder.
+// waiting must check SliceExpired, and post its remainder. A task that is resumed together with
+// thousands of others must await Pace, whose queue gets a similar share, up to kBatchTime.
 //
 // Outgoing work is batched. The loop wakes other stages (base/threads/wakeup_batch.h) and writes
 // responses (output_batch.h) when it becomes idle, and every 0.2 ms while it is busy. With a
@@ -25,7 +26,7 @@
 // thread. It then has no file descriptors, so io, Watch and Unwatch must not be called.
 //
 // Threads: all methods are thread-safe, except that only the owner calls Start and Finish, and only
-// the loop's thread calls Watch, Unwatch and SliceExpired.
+// the loop's thread calls Watch, Unwatch, SliceExpired and Pace.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/btree_map.h>
@@ -118,6 +119,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
  public:
   // The time after which a task should yield to others.
   static constexpr Duration kSlice = std::chrono::microseconds(500);
+  // The time after which the remaining tasks of a round should yield to others.
+  static constexpr Duration kBatchTime = std::chrono::milliseconds(10);
 
   // Keeps the loop running for the coroutine that holds it.
   class Hold {
@@ -161,6 +164,9 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   auto Switch() { return SwitchAwaiter(this, /*background=*/false); }
   // co_await loop.Yield() resumes there as background work.
   auto Yield() { return SwitchAwaiter(this, /*background=*/true); }
+  // co_await loop.Pace() continues at once, unless the round's posted work has run for kBatchTime.
+  // It then resumes in order with the others that waited, without delaying any other queue.
+  auto Pace() { return PaceAwaiter(this); }
 
  private:
   friend class Timer;
@@ -181,6 +187,16 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
     EventLoop* loop_;
     bool background_;
   };
+  class PaceAwaiter {
+   public:
+    explicit PaceAwaiter(EventLoop* loop) : loop_(loop) {}
+    bool await_ready() const noexcept { return loop_->task_begin_ < loop_->batch_end_; }
+    void await_suspend(std::coroutine_handle<> self) { loop_->paced_.push_back(self); }
+    void await_resume() const noexcept {}
+
+   private:
+    EventLoop* loop_;
+  };
   // A coroutine or a tag.
   struct Ready {
     std::coroutine_handle<> handle;
@@ -200,6 +216,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   void RunSockets();
   void RunReady();
   void RunBackground(Duration limit);
+  void RunPaced(Duration limit);
   // Returns the next coroutine of the background work, or null.
   std::coroutine_handle<> NextBackground();
   bool HasWork();
@@ -229,6 +246,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   TimePoint round_begin_;
   TimePoint task_begin_;
   TimePoint flush_at_;
+  TimePoint batch_end_ = TimePoint::max();  // Set only while the posted work runs.
+  std::deque<std::coroutine_handle<>> paced_;
   bool sockets_ready_ = false;  // Asio has reported events in `epoll_`.
   std::vector<Ready> running_;
   std::deque<std::coroutine_handle<>> running_background_;

@@ -112,6 +112,8 @@ Task<Error> WaitLinearizable(server::Server& server, EventLoop& loop, TimePoint 
   if (server.ReadIndexNow()) co_return Error::kOk;
   WaitFor<server::Waiter> wait(loop);
   co_await wait.Until([&] { server.ReadIndex(deadline, &wait); });
+  // One read index round can release any number of reads, which may then run on the loop.
+  if (wait.error == Error::kOk) co_await loop.Pace();
   co_return wait.error;
 }
 

@@ -64,6 +64,12 @@ class EventLoopTest : public testing::Test {
     }
     work();
   }
+  Detached RunPaced(std::function<void()> work) {
+    const EventLoop::Hold hold(&loop_);
+    co_await loop_.Switch();
+    co_await loop_.Pace();
+    work();
+  }
   void UseUpSlice() {
     while (!loop_.SliceExpired()) std::this_thread::yield();
   }
@@ -209,6 +215,30 @@ TEST_F(EventLoopTest, OtherWorkOvertakesBackgroundWork) {
   loop_.Finish();
   close(fd);
   EXPECT_GT(overtaken, 0);
+}
+
+TEST_F(EventLoopTest, OtherWorkOvertakesAPacedBatch) {
+  constexpr int kTasks = 1000;
+  int finished = 0;
+  std::vector<int> finished_before_others;
+  const auto other = [&] { finished_before_others.push_back(finished); };
+  Run(/*background=*/false, [&] {
+    for (int i = 0; i < kTasks; ++i) {
+      RunPaced([&, i] {
+        EXPECT_EQ(finished++, i);
+        if (finished_before_others.size() < 3) UseUpSlice();
+      });
+    }
+    Run(/*background=*/false, [&] {
+      Run(/*background=*/false, other);
+      Run(/*background=*/true, other);
+      boost::asio::post(loop_.io(), other);
+    });
+  });
+  loop_.Finish();
+  EXPECT_EQ(finished, kTasks);
+  EXPECT_EQ(finished_before_others.size(), 3u);
+  EXPECT_THAT(finished_before_others, testing::Each(testing::Lt(kTasks / 4)));
 }
 
 TEST_F(EventLoopTest, BackgroundWorkAndAsioRunWhileTheLoopIsBusy) {
