@@ -110,12 +110,10 @@ void Http2Exchange::OnLoop(std::function<void()> work) {
 void Http2Exchange::Poll() {
   DeliverBody();
   bool closed = false;
-  bool body_end = false;
   bool framed = false;
   {
     absl::MutexLock lock(&mutex_);
     closed = closed_;
-    body_end = body_end_;
     framed = output_.empty();
   }
   if (on_sent_ && (framed || closed)) {
@@ -123,7 +121,7 @@ void Http2Exchange::Poll() {
                                             : absl::OkStatus());
   }
   if (!closed) return;
-  if (body_end && !ended_ && on_gone_) std::exchange(on_gone_, nullptr)();
+  if (!ended_ && on_gone_) std::exchange(on_gone_, nullptr)();
   if (ended_) Finish();
 }
 

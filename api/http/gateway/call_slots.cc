@@ -1,16 +1,31 @@
 #include "api/http/gateway/call_slots.h"
 
+#include <algorithm>
+
 namespace kvorum::api {
 
 bool CallSlots::Enqueue(Waiter waiter) {
+  const bool cancelled = waiter.call->cancelled();
   absl::MutexLock lock(&mutex_);
   if (closed_) return false;
   if (taken_ < limit_) {
     ++taken_;
     return false;
   }
-  waiters_.push_back(waiter);
-  return true;
+  *waiter.withdrawn = cancelled;
+  if (!cancelled) waiters_.push_back(waiter);
+  return !cancelled;
+}
+
+void CallSlots::Cancel(LocalCall* call) {
+  call->Cancel();
+  if (limit_ == 0) return;
+  absl::MutexLock lock(&mutex_);
+  const auto waiter = std::ranges::find(waiters_, call, &Waiter::call);
+  if (waiter == waiters_.end()) return;
+  *waiter->withdrawn = true;
+  waiter->loop->Post({&waiter->handle, 1});
+  waiters_.erase(waiter);
 }
 
 void CallSlots::Release() {

@@ -12,12 +12,13 @@
 #include <utility>
 
 #include "api/async/event_loop.h"
+#include "api/transport/local_call.h"
 
 namespace kvorum::api {
 
 class CallSlots {
  public:
-  // Held while a call runs. Converts to false if the semaphore was closed instead.
+  // Held while a call runs. It is false if the semaphore was closed or the call was cancelled.
   class Slot {
    public:
     Slot() = default;
@@ -34,22 +35,32 @@ class CallSlots {
   };
   class Awaiter {
    public:
-    Awaiter(CallSlots* slots, EventLoop* loop) : slots_(slots), loop_(loop) {}
+    Awaiter(CallSlots* slots, EventLoop* loop, const LocalCall* call)
+        : slots_(slots), loop_(loop), call_(call) {}
     bool await_ready() const noexcept { return slots_->limit_ == 0; }
-    bool await_suspend(std::coroutine_handle<> self) { return slots_->Enqueue({loop_, self}); }
-    Slot await_resume() const noexcept { return slots_->closed_ ? Slot() : Slot(slots_); }
+    bool await_suspend(std::coroutine_handle<> self) {
+      return slots_->Enqueue({loop_, self, call_, &withdrawn_});
+    }
+    Slot await_resume() const noexcept {
+      return slots_->closed_ || withdrawn_ ? Slot() : Slot(slots_);
+    }
 
    private:
     CallSlots* slots_;
     EventLoop* loop_;
+    const LocalCall* call_;
+    bool withdrawn_ = false;
   };
 
   // A `limit` of 0 means unlimited.
   explicit CallSlots(uint32_t limit) : limit_(limit) {}
   CallSlots(const CallSlots&) = delete;
 
-  // co_await Take(loop) yields a Slot. The caller runs on `loop`, holds it, and resumes there.
-  Awaiter Take(EventLoop* loop) { return Awaiter(this, loop); }
+  // co_await Take(loop, call) yields a Slot. The caller runs on `loop`, holds it and resumes there.
+  // A call that has been cancelled does not wait.
+  Awaiter Take(EventLoop* loop, const LocalCall* call) { return Awaiter(this, loop, call); }
+  // Cancels `call`, which receives an empty Slot if it is waiting. Must run on the call's loop.
+  void Cancel(LocalCall* call);
   // Makes all current and future waiters receive an empty Slot.
   void Close();
 
@@ -57,6 +68,8 @@ class CallSlots {
   struct Waiter {
     EventLoop* loop;
     std::coroutine_handle<> handle;
+    const LocalCall* call;
+    bool* withdrawn;
   };
 
   // Returns true if the coroutine has to wait.

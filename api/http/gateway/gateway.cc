@@ -102,13 +102,14 @@ Task<http::Reply> Gateway::CallUnary(http::Exchange& exchange, const GatewayRout
                                      ResponseBudget::Reservation* reservation) {
   const grpc::Status headers = AddMetadata(exchange.request(), call->mutable_context());
   if (!headers.ok()) co_return ErrorReply(headers);
-  exchange.OnGone([call] { call->Cancel(); });
+  exchange.OnGone([&slots = shared_.slots, call] { slots.Cancel(call.get()); });
 
   ByteBuffer request;
   const grpc::Status read = co_await ReadRequest(exchange, route, &request);
   if (!read.ok()) co_return ErrorReply(read);
-  const CallSlots::Slot slot = co_await shared_.slots.Take(&loop_);
-  if (!slot) co_return ErrorReply(ToStatus(server::Error::kStopped));
+  const CallSlots::Slot slot = co_await shared_.slots.Take(&loop_, call.get());
+  if (!slot)
+    co_return ErrorReply(call->cancelled() ? call->status() : ToStatus(server::Error::kStopped));
   const UnaryCount count(this);
 
   if (call->context().deadline <= SystemClock().Now()) {  // An expired call is not started.

@@ -26,9 +26,11 @@ Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
     self->exchange_->Respond(ErrorReply(prepared));
     co_return;
   }
-  const CallSlots::Slot slot = co_await self->gateway_.shared_.slots.Take(&self->loop());
+  const LocalCall* const call = self->call_.get();
+  const CallSlots::Slot slot = co_await self->gateway_.shared_.slots.Take(&self->loop(), call);
   if (!slot) {
-    self->exchange_->Respond(ErrorReply(ToStatus(server::Error::kStopped)));
+    self->exchange_->Respond(
+        ErrorReply(call->cancelled() ? call->status() : ToStatus(server::Error::kStopped)));
     co_return;
   }
   const Entry entry(self.get());
@@ -39,7 +41,7 @@ Detached GatewayStream::Serve(std::shared_ptr<GatewayStream> self) {
 Task<grpc::Status> GatewayStream::Prepare() {
   const grpc::Status headers = AddMetadata(exchange_->request(), call_->mutable_context());
   if (!headers.ok()) co_return headers;
-  exchange_->OnGone([call = call_] { call->Cancel(); });
+  exchange_->OnGone([&slots = gateway_.shared_.slots, call = call_] { slots.Cancel(call.get()); });
   if (route_.descriptor->client_streaming()) co_return grpc::Status::OK;
   co_return co_await gateway_.ReadRequest(*exchange_, route_, &only_request_);
 }

@@ -306,6 +306,19 @@ TEST_F(LimitedGatewayTest, RequestsAboveTheLimitWait) {
   EXPECT_EQ(Status(later.ReadUntil("\r\n\r\n")), "HTTP/1.1 200");
 }
 
+TEST_F(LimitedGatewayTest, ADisconnectedClientStopsWaiting) {
+  RawClient watch = RawClient::Connect(address());
+  watch.Send(Post("/v3/watch", R"({"create_request":{"key":"aw=="}})"));
+  watch.ReadUntil("true}}\n");
+  for (const char* const path : {"/v3/kv/put", "/v3/maintenance/snapshot"}) {
+    RawClient waiter = RawClient::Connect(address());
+    waiter.Send(Post(path, R"({"key":"YQ=="})"));
+    waiter.HalfClose();
+    EXPECT_EQ(Status(waiter.ReadAll()), "HTTP/1.1 499") << path;
+  }
+  EXPECT_TRUE(server_.proposals().empty());
+}
+
 TEST_F(LimitedGatewayTest, CancelsTheRequestOfADisconnectedClient) {
   server_.hold = true;
   {
