@@ -40,6 +40,11 @@ AuthInfo Authenticator::IdentifyNow(const CallContext& context) const {
   return user;
 }
 
+Error Authenticator::Recheck(const AuthInfo& user) const {
+  if (IsStale(user)) return Error::kAuthOldRevision;
+  return user.revision == 0 && enabled() ? Error::kUserEmpty : Error::kOk;
+}
+
 // A token that another member just issued may come from an entry that is not applied here yet.
 Task<Error> Authenticator::Identify(Source call, AuthInfo* user) {
   if (!enabled()) co_return Error::kOk;

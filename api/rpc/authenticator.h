@@ -6,8 +6,9 @@
 // certificate's CommonName. That does not apply to gateway requests, which carry no certificate.
 //
 // A read is authorized after its read index, because permissions may have changed by then, and is
-// checked again when it finishes (IsStale). A write carries its user in the Raft entry (AttachUser)
-// and is authorized when it is applied.
+// checked again when it finishes (Recheck). A write carries its user in the Raft entry (AttachUser)
+// and is authorized when it is applied. Any other RPC checks its permission after its last wait,
+// because a client can prolong most waits.
 //
 // Thread-safe. Follows etcd server/etcdserver/server.go AuthInfoFromCtx,
 // server/etcdserver/api/v3rpc/auth.go, server/etcdserver/v3_server.go doSerialize.
@@ -77,10 +78,16 @@ class Authenticator {
   // Returns the client's host, also for gateway requests. All Unix socket clients share one value.
   std::string HostOf(const CallContext& context) const;
 
-  // Returns true if users or roles have changed since `user` was identified, which invalidates the
-  // permission check of a read.
+  // Returns true if users or roles have changed since `user` was identified.
   bool IsStale(const server::AuthInfo& user) const {
     return user.revision != 0 && user.revision != auth().revision();
+  }
+  // Returns an error if a permission check that `user` has passed is no longer valid, because users
+  // or roles have changed or authentication has been enabled. Clients then log in and retry.
+  server::Error Recheck(const server::AuthInfo& user) const;
+  // Returns an error unless the RPC's user has the root role now. Does not wait for Raft.
+  server::Error CheckRootNow(const CallContext& context) const {
+    return enabled() ? auth().MayAdminister(IdentifyNow(context)) : server::Error::kOk;
   }
 
  private:

@@ -28,6 +28,7 @@ Task<Reply> AuditService::Search(UnaryCall& call) {
   if (server().audit_log() == nullptr) co_return response;
   server::Error error = co_await EnterPool(searches_);
   if (error == server::Error::kOk) error = call.client->reason();
+  if (error == server::Error::kOk) error = authenticator().CheckRootNow(call.context);
   if (error != server::Error::kOk) co_return error;
   const Status searched = server().audit_log()->Search(request, &response);
   if (searched.ok()) co_return response;

@@ -44,6 +44,9 @@ Task<grpc::Status> BackupStream::Run() {
                            StrCat("etcdserver: ", names.message()));
   }
   Error error = co_await OpenFile();
+  // The client may have opened the stream long before it sent its request. This check follows the
+  // export's revision, so the file contains nothing that was written after a revocation.
+  if (error == Error::kOk) error = authenticator_.CheckRootNow(call_.context);
   if (error == Error::kOk) error = co_await PlanFile();
   if (error == Error::kOk) error = co_await SendFile();
   co_await CloseFile();

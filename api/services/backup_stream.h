@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "api/rpc/authenticator.h"
 #include "api/rpc/call.h"
 #include "base/clock.h"
 #include "base/sha256.h"
@@ -29,9 +30,9 @@ Duration SnapshotTimeout(uint64_t bytes);
 
 class BackupStream {
  public:
-  // Both arguments must outlive this object.
-  BackupStream(server::Server* server, StreamCall* call)
-      : server_(*server), call_(*call), loop_(call->loop()) {}
+  // The arguments must outlive this object.
+  BackupStream(server::Server* server, const Authenticator* authenticator, StreamCall* call)
+      : server_(*server), authenticator_(*authenticator), call_(*call), loop_(call->loop()) {}
   BackupStream(const BackupStream&) = delete;
 
   // Sends the snapshot and returns the stream's final status. Call it only once.
@@ -56,6 +57,7 @@ class BackupStream {
   Detached WarnWhileSlow();
 
   server::Server& server_;
+  const Authenticator& authenticator_;
   StreamCall& call_;
   EventLoop& loop_;
   std::unique_ptr<server::DatabaseExport> file_;

@@ -203,7 +203,7 @@ Task<grpc::Status> ElectionService::Leader(StreamCall& call) {
   FoundKey leader;
   const int64_t revision = server().revision().value();
   error = co_await waiters.ReadLeader(revision, &leader);
-  if (waiters.IsAuthStale()) error = Error::kAuthOldRevision;
+  if (const Error outdated = waiters.RecheckAuth(); outdated != Error::kOk) error = outdated;
   if (error != Error::kOk) co_return WaiterQueueStatus(error);
   if (!leader.kv) co_return WaiterQueueStatus(kNoLeader);
   v3electionpb::LeaderResponse response;

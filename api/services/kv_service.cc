@@ -1,5 +1,6 @@
 #include "api/services/kv_service.h"
 
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -131,7 +132,10 @@ Task<Reply> KvService::Range(UnaryCall& call) {
     const OpenSpan read(call.trace.get(), "read", span.id());
     reply = co_await ranges_.Range(call, request);
   }
-  if (authenticator().IsStale(user)) reply = Error::kAuthOldRevision;
+  if (error == Error::kOk || authenticator().IsStale(user)) {
+    if (const Error outdated = authenticator().Recheck(user); outdated != Error::kOk)
+      reply = outdated;
+  }
   if (reply.status.ok()) meter.Succeeded();
   if (IsSampled(call) && reply.status.ok()) {
     call.recorder->RecordRead(call.context, request.key(), /*reads=*/1, reply.bytes.size());
@@ -154,7 +158,8 @@ Task<grpc::Status> KvService::RangeStream(StreamCall& call) {
   server::AuthInfo user;
   const Error error = co_await AdmitRead(call, request, span.id(), &user);
   if (error != Error::kOk) co_return ToStatus(error);
-  status = co_await ranges_.RangeStream(call, std::move(request));
+  const std::function<Error()> recheck = [&] { return authenticator().Recheck(user); };
+  status = co_await ranges_.RangeStream(call, std::move(request), recheck);
   co_return authenticator().IsStale(user) ? ToStatus(Error::kAuthOldRevision) : status;
 }
 
@@ -255,7 +260,8 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
     if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
   }
   WarnIfSlowTxn(request, *error, response, TimeOf(meter));
-  if (authenticator().IsStale(user)) error = Error::kAuthOldRevision;
+  if (const Error outdated = authenticator().Recheck(user); outdated != Error::kOk)
+    error = outdated;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
   if (IsSampled(call)) call.recorder->Record(call.context, activity::AccessesOf(request, response));

@@ -51,6 +51,17 @@ Task<Error> LeaseAccess::AdmitRead(UnaryCall& call, std::span<const LeaseId> lea
   co_return co_await Admit(call, check);
 }
 
+Error LeaseAccess::MayReadKeysNow(const UnaryCall& call, std::span<const std::string> keys) const {
+  const server::AuthStore& auth = server_.auth();
+  if (keys.empty() || !auth.enabled()) return Error::kOk;
+  const server::AuthInfo user = authenticator_.IdentifyNow(call.context);
+  if (auth.MayAdminister(user) == Error::kOk) return Error::kOk;
+  for (const std::string& key : keys) {
+    if (const Error error = auth.MayRead(user, key, {}); error != Error::kOk) return error;
+  }
+  return Error::kOk;
+}
+
 Task<Error> LeaseAccess::AdmitRenewal(StreamCall& call, LeaseId lease) {
   const auto check = [&](const server::Permissions& permissions) {
     return CheckWritableKeys(permissions, lease, call.loop());

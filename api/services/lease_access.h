@@ -6,6 +6,7 @@
 // exist. Thread-safe.
 
 #include <span>
+#include <string>
 
 #include "api/rpc/service.h"
 
@@ -21,6 +22,8 @@ class LeaseAccess {
   Task<server::Error> AdmitRead(UnaryCall& call, std::span<const LeaseId> leases);
   // Checks that the caller may write the keys of `lease`, in steps on the call's event loop.
   Task<server::Error> AdmitRenewal(StreamCall& call, LeaseId lease);
+  // Checks the keys of a response, which may have been attached to their lease after AdmitRead.
+  server::Error MayReadKeysNow(const UnaryCall& call, std::span<const std::string> keys) const;
 
  private:
   // Authenticates the caller, then awaits `check` with the caller's server::Permissions.

@@ -73,6 +73,8 @@ Task<Reply> LeaseService::TimeToLive(UnaryCall& call) {
   server::LeaseTimeToLiveResult& result = wait.result;
   // Even a few keys can be large. If the pool is full, the response is encoded on this thread.
   if (!result.keys.empty()) co_await EnterReadPool(server());
+  if (const Error denied = access_.MayReadKeysNow(call, result.keys); denied != Error::kOk)
+    co_return denied;
   etcdserverpb::LeaseTimeToLiveResponse response;
   interceptors().FillHeader(response.mutable_header());
   response.set_id(request.id());
@@ -115,8 +117,8 @@ Task<grpc::Status> LeaseService::KeepAlive(StreamCall& call) {
 
     if (authenticator().enabled()) {
       if (call.audit != nullptr) call.audit->SetLease(request.id());
+      co_await call.loop().Switch();  // Other streams get a turn before the check, not after it.
       const Error denied = co_await access_.AdmitRenewal(call, LeaseId(request.id()));
-      co_await call.loop().Switch();
       if (denied != Error::kOk) co_return ToStatus(denied);
     }
 

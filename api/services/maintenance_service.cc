@@ -92,6 +92,9 @@ Task<Reply> MaintenanceService::HashKv(UnaryCall& call) {
   if (!parsed.ok()) co_return parsed;
   const Error entered = co_await EnterReadPool(server());
   if (entered != Error::kOk) co_return entered;
+  if (const Error denied = authenticator().CheckRootNow(call.context); denied != Error::kOk) {
+    co_return denied;
+  }
   etcdserverpb::HashKVResponse response;
   const Error error = server().HashKv(Revision(request.revision()), &response);
   if (error != Error::kOk) co_return error;
@@ -100,9 +103,12 @@ Task<Reply> MaintenanceService::HashKv(UnaryCall& call) {
 }
 
 // Hashes every record of the store.
-Task<Reply> MaintenanceService::Hash(UnaryCall& /*call*/) {
+Task<Reply> MaintenanceService::Hash(UnaryCall& call) {
   const Error entered = co_await EnterReadPool(server());
   if (entered != Error::kOk) co_return entered;
+  if (const Error denied = authenticator().CheckRootNow(call.context); denied != Error::kOk) {
+    co_return denied;
+  }
   etcdserverpb::HashResponse response;
   const Error error = server().Hash(&response);
   if (error != Error::kOk) co_return error;
@@ -205,6 +211,10 @@ Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
 
 // An empty target cancels the downgrade in progress.
 Task<Error> MaintenanceService::ProposeDowngrade(UnaryCall& call, const std::string& target) {
+  // The entry names no user, and the RPC has waited for a read index since it was admitted.
+  if (const Error denied = authenticator().CheckRootNow(call.context); denied != Error::kOk) {
+    co_return denied;
+  }
   auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
   request->mutable_downgrade_info_set()->set_enabled(!target.empty());
   request->mutable_downgrade_info_set()->set_ver(target);
@@ -226,7 +236,7 @@ Task<grpc::Status> MaintenanceService::Snapshot(StreamCall& call) {
     if (snapshots_ == kMaxSnapshots) co_return ToStatus(Error::kTooManyRequests);
     ++snapshots_;
   }
-  BackupStream backup(&server(), &call);
+  BackupStream backup(&server(), &authenticator(), &call);
   const grpc::Status status = co_await backup.Run();
   absl::MutexLock lock(&mutex_);
   --snapshots_;

@@ -262,12 +262,14 @@ class RangeCalls::ChunkReader {
   std::optional<Signal> ready_;
 };
 
-Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest request) {
+Task<grpc::Status> RangeCalls::RangeStream(StreamCall& call, RangeRequest request,
+                                           const std::function<Error()>& recheck) {
   ChunkReader reader(this, &call, request);
   reader.Start();
   for (;;) {
     co_await reader.Ready();
     if (!reader.status().ok()) co_return reader.status();
+    if (const Error denied = recheck(); denied != Error::kOk) co_return ToStatus(denied);
     ByteBuffer chunk = reader.Take();
     const bool last = reader.done();
     if (IsSampled(call)) {

@@ -8,6 +8,7 @@
 //
 // Follows etcd server/etcdserver/v3_server.go (Range, RangeStream).
 
+#include <functional>
 #include <optional>
 
 #include "api/rpc/admission.h"
@@ -37,7 +38,9 @@ class RangeCalls {
   // admission.h describes.
   Task<Reply> Range(UnaryCall& call, const etcdserverpb::RangeRequest& request);
   // A negative limit means unlimited, and sort_target has no effect without a sort order.
-  Task<grpc::Status> RangeStream(StreamCall& call, etcdserverpb::RangeRequest request);
+  // `recheck` runs before each message is sent, and an error from it fails the stream.
+  Task<grpc::Status> RangeStream(StreamCall& call, etcdserverpb::RangeRequest request,
+                                 const std::function<server::Error()>& recheck);
 
  private:
   class ChunkReader;

@@ -102,8 +102,8 @@ class WaiterQueue {
 
   // Waits until reads are linearizable, and checks that the user may read the contenders.
   Task<server::Error> BeginLinearizableRead();
-  // Returns true if users or roles have changed since the last permission check.
-  bool IsAuthStale() const { return authenticator_.IsStale(user_); }
+  // Returns an error if the last permission check is no longer valid.
+  server::Error RecheckAuth() const { return authenticator_.Recheck(user_); }
   Task<server::Error> ReadKey(std::string key, FoundKey* found);
   // Reads the last contender that was created before `create_revision`, without its value.
   Task<server::Error> ReadPredecessor(int64_t create_revision, FoundKey* found);

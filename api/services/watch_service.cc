@@ -127,6 +127,9 @@ class WatchSession {
       if (request.has_create_request()) {
         spans_.OnCreate(request.create_request());
         mvcc::WatchCreate create = ToWatchCreate(*request.mutable_create_request());
+        // Other streams get a turn before the permission check. Nothing may suspend between that
+        // check and Create, because EndForbidden runs only once per auth change.
+        if (authenticator_.enabled()) co_await call_.loop().Switch();
         if (authenticator_.enabled()) {
           co_await Admit(&create);
         } else {
@@ -147,7 +150,6 @@ class WatchSession {
     const std::string_view key = create->key.empty() ? first_key : create->key;
     Error error = co_await authenticator_.Identify(call_, &user_);
     if (error == Error::kOk) error = auth_.MayRead(user_, key, create->range_end);
-    co_await call_.loop().Switch();
     if (call_.audit != nullptr) call_.audit->OnWatch(key, create->range_end, error);
     if (error != Error::kOk) create->refusal = GoErrorText(ToStatus(error));
     co_return error == Error::kOk;

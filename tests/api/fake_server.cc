@@ -269,12 +269,14 @@ void FakeServer::AwaitExports(int count) {
 bool FakeServer::RunOnReadPool(std::function<void()> work) {
   if (pool_full) return false;
   ++pool_runs_;
+  if (on_pool_wait) on_pool_wait();
   return pool_.Run(std::move(work));
 }
 
 bool FakeServer::RunOnShortReadPool(std::function<void()> work) {
   if (pool_full) return false;
   ++pool_runs_;
+  if (on_pool_wait) on_pool_wait();
   return short_pool_.Run(std::move(work));
 }
 

@@ -8,6 +8,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -39,6 +40,8 @@ class FakeServer final : public server::Server {
   std::atomic<bool> read_index_now{true};
   std::atomic<bool> wants_pool{false};
   std::atomic<bool> pool_full{false};
+  // Runs whenever a request enters the queue of a read pool. May be null.
+  std::function<void()> on_pool_wait;
   // After this many range reads, reads at an explicit revision fail as compacted. 0 disables this.
   std::atomic<int> compacted_after{0};
   // The number of previous key-values in the response to a delete.

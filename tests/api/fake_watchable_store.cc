@@ -18,6 +18,7 @@ class FakeWatchableStore::Stream final : public mvcc::WatchStream {
   }
 
   void Create(mvcc::WatchCreate create) override {
+    if (store_->on_create) store_->on_create(create.key);
     mvcc::WatchResponse response;
     response.revision = Revision(5);
     response.created = true;

@@ -5,6 +5,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -19,6 +20,9 @@ class FakeWatchableStore final : public mvcc::WatchableStore {
  public:
   // If true, requests get no response, as if the stage had stopped.
   std::atomic<bool> mute{false};
+
+  // Runs on the stream's event loop when a watch on the given key is created. May be null.
+  std::function<void(const std::string&)> on_create;
 
   // Sends `response` on the only stream, and returns whether its sink accepted it.
   bool Send(mvcc::WatchResponse response);

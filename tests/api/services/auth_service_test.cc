@@ -3,11 +3,14 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
 
 #include "base/check.h"
+#include "base/threads/notification.h"
 #include "proto/lock.grpc.pb.h"
 #include "proto/rpc.grpc.pb.h"
 #include "server/auth/login_limiter.h"
@@ -367,6 +370,102 @@ TEST_F(AuthServiceTest, UsersMayQueryThemselves) {
   EXPECT_THAT(users.users(), ElementsAre("certified", "reader", "root"));
 }
 
+TEST_F(AuthServiceTest, ARequestIsCheckedAgainAfterItsWaitForAPool) {
+  Enable();
+  server_.wants_pool = true;
+  server_.on_pool_wait = [this] { EXPECT_EQ(server_.users.Enable(rows_), Error::kOk); };
+  const auto maintenance = etcdserverpb::Maintenance::NewStub(channel_);
+  const auto range = Make<etcdserverpb::RangeRequest>("key: 'a' range_end: 'b'");
+  std::map<std::string, std::function<grpc::Status(grpc::ClientContext*)>> rpcs;
+  rpcs["Range"] = [&](grpc::ClientContext* context) {
+    etcdserverpb::RangeResponse response;
+    return kv_->Range(context, range, &response);
+  };
+  rpcs["RangeStream"] = [&](grpc::ClientContext* context) {
+    const auto stream = kv_->RangeStream(context, range);
+    for (etcdserverpb::RangeStreamResponse chunk; stream->Read(&chunk);)
+      ADD_FAILURE() << "a chunk was sent";
+    return stream->Finish();
+  };
+  rpcs["Txn"] = [&](grpc::ClientContext* context) {
+    etcdserverpb::TxnRequest request;
+    *request.add_success()->mutable_request_range() = range;
+    etcdserverpb::TxnResponse response;
+    return kv_->Txn(context, request, &response);
+  };
+  rpcs["Hash"] = [&](grpc::ClientContext* context) {
+    etcdserverpb::HashResponse response;
+    return maintenance->Hash(context, {}, &response);
+  };
+  rpcs["HashKV"] = [&](grpc::ClientContext* context) {
+    etcdserverpb::HashKVResponse response;
+    return maintenance->HashKV(context, {}, &response);
+  };
+  for (const auto& [name, rpc] : rpcs) {
+    server_.users.Disable(rows_);
+    EXPECT_EQ(rpc(With("").get()).error_message(), kNoUser) << name;
+  }
+}
+
+TEST_F(AuthServiceTest, ADowngradeIsCheckedAgainAfterItsReadIndex) {
+  server_.read_index_now = false;
+  server_.hold = true;
+  std::thread client([&] {
+    const auto request = Make<etcdserverpb::DowngradeRequest>("action: ENABLE version: '3.6'");
+    etcdserverpb::DowngradeResponse response;
+    EXPECT_EQ(etcdserverpb::Maintenance::NewStub(channel_)
+                  ->Downgrade(With("").get(), request, &response)
+                  .error_message(),
+              kNoUser);
+  });
+  server_.AwaitHeld(1);
+  Enable();
+  server_.Release();
+  client.join();
+  EXPECT_TRUE(server_.proposals().empty());
+}
+
+TEST_F(AuthServiceTest, ASnapshotStreamThatWasOpenedBeforeARevocationGetsNoData) {
+  using etcdserverpb::SnapshotRequest;
+  using etcdserverpb::SnapshotResponse;
+  Enable();
+  const std::string root_role = "'reader' role: 'root'";
+  ASSERT_EQ(server_.users.GrantRole(
+                Make<etcdserverpb::AuthUserGrantRoleRequest>("user: " + root_role), rows_),
+            Error::kOk);
+  server_.database_bytes = 100;
+  const std::string token = TokenFor("reader");
+  const auto context = With(token);
+  // The generated stub would send the request together with the headers.
+  const grpc::internal::RpcMethod method("/etcdserverpb.Maintenance/Snapshot",
+                                         grpc::internal::RpcMethod::BIDI_STREAMING);
+  const std::unique_ptr<grpc::ClientReaderWriter<SnapshotRequest, SnapshotResponse>> stream(
+      grpc::internal::ClientReaderWriterFactory<SnapshotRequest, SnapshotResponse>::Create(
+          channel_.get(), method, context.get()));
+  ASSERT_TRUE(Get(token, "a").ok());  // The stream, on the same connection, has been admitted.
+  ASSERT_EQ(server_.users.RevokeRole(
+                Make<etcdserverpb::AuthUserRevokeRoleRequest>("name: " + root_role), rows_),
+            Error::kOk);
+  stream->Write(SnapshotRequest());
+  for (SnapshotResponse chunk; stream->Read(&chunk);) ADD_FAILURE() << "a chunk was sent";
+  EXPECT_STATUS(stream->Finish(), StatusCode::PERMISSION_DENIED, kDenied);
+}
+
+// The fake's lease has no keys when the permission is checked, and then returns "a" and "b".
+TEST_F(AuthServiceTest, KeysThatALeaseGainsAfterThePermissionCheckAreNotRevealed) {
+  Enable();
+  const std::string token = TokenFor("reader");
+  const auto time_to_live = [&] {
+    const auto request = Make<etcdserverpb::LeaseTimeToLiveRequest>("ID: 1 keys: true");
+    etcdserverpb::LeaseTimeToLiveResponse response;
+    return etcdserverpb::Lease::NewStub(channel_)->LeaseTimeToLive(With(token).get(), request,
+                                                                   &response);
+  };
+  EXPECT_STATUS(time_to_live(), StatusCode::PERMISSION_DENIED, kDenied);
+  Permit("r", "key: 'b'");
+  EXPECT_TRUE(time_to_live().ok());
+}
+
 class WatchUnderAuthTest : public AuthServiceTest {
  protected:
   static etcdserverpb::WatchRequest Create(const std::string& text) {
@@ -404,6 +503,37 @@ TEST_F(WatchUnderAuthTest, IsCancelledWhenItsRoleIsRevoked) {
   ASSERT_TRUE(watch->Read(&response));
   EXPECT_TRUE(response.canceled());
   EXPECT_EQ(response.watch_id(), in_dir);
+}
+
+// Two streams of one connection get their requests in the same round of the event loop, and the
+// creation of the first watch revokes the permission for the second.
+TEST_F(WatchUnderAuthTest, NothingRunsBetweenThePermissionCheckAndTheCreation) {
+  Enable();
+  Notification blocked;
+  Notification both_sent;
+  server_.watches.on_create = [&](const std::string& key) {
+    if (key == "dir/block") {
+      blocked.Notify();
+      both_sent.Wait();
+    } else if (key == "dir/revoke") {
+      EXPECT_EQ(
+          server_.users.RevokePermission(
+              Make<etcdserverpb::AuthRoleRevokePermissionRequest>("role: 'r' key: 'a'"), rows_),
+          Error::kOk);
+    }
+  };
+  const auto stub = etcdserverpb::Watch::NewStub(channel_);
+  const auto first_context = With(TokenFor("reader"));
+  const auto second_context = With(TokenFor("reader"));
+  const auto first = stub->Watch(first_context.get());
+  const auto second = stub->Watch(second_context.get());
+  ASSERT_TRUE(first->Write(Create("key: 'dir/block'")));
+  blocked.Wait();
+  EXPECT_TRUE(first->Write(Create("key: 'dir/revoke'")) && second->Write(Create("key: 'a'")));
+  both_sent.Notify();
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(second->Read(&response));
+  EXPECT_TRUE(response.created() && response.canceled());
 }
 
 TEST_F(WatchUnderAuthTest, AnonymousWatchIsCancelledWhenAuthIsEnabled) {
