@@ -88,7 +88,12 @@ http::Request RequestOfWebSocket(const http::Request& handshake) {
                            .remote_address = handshake.remote_address};
   std::optional<std::string> token = CookieToken(handshake);
   if (!token) token = SubprotocolToken(handshake);
-  if (token) request.headers.emplace_back("Authorization", "Bearer " + *token);
+  // The header comes last, because a browser may fill it with the credentials for a reverse proxy.
+  if (token) {
+    request.headers.emplace_back("Authorization", "Bearer " + *token);
+  } else if (const std::string* const authorization = handshake.Header("authorization")) {
+    request.headers.emplace_back("Authorization", *authorization);
+  }
   return request;
 }
 

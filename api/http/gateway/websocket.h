@@ -3,9 +3,10 @@
 // while they read its response. A WebSocket to a method's path acts as a POST to it, where each
 // client message is a request and each response is a message.
 //
-// Browsers cannot set arbitrary headers, so only a token is passed on, from the subprotocols
-// "Bearer, TOKEN" or the cookie "token". A unary method responds when the body ends, which here
-// means that the client has disconnected. So, as with etcd, only streaming methods are useful.
+// Only a token is passed on, from the first of: the cookie "token", the subprotocols
+// "Bearer, TOKEN", and the Authorization header, which browsers cannot set and etcd ignores. A
+// unary method responds when the body ends, which here means that the client has disconnected. So,
+// as with etcd, only streaming methods are useful.
 //
 // Follows etcd server/embed/serve.go (createMux) and grpc-websocket-proxy.
 

@@ -155,7 +155,9 @@ TEST(RequestOfWebSocketTest, ForwardsOnlyTheToken) {
     const std::string* const authorization = request.Header("authorization");
     return authorization == nullptr ? "none" : *authorization;
   };
-  EXPECT_EQ(token({{"Grpc-Timeout", "1n"}, {"Authorization", "abc"}}), "none");
+  EXPECT_EQ(token({{"Grpc-Timeout", "1n"}, {"Authorization", "abc"}}), "abc");
+  EXPECT_EQ(token({{"authorization", "Bearer abc"}}), "Bearer abc");
+  EXPECT_EQ(token({{"Authorization", "Basic eDp5"}, {"Cookie", "token=def"}}), "Bearer def");
   EXPECT_EQ(token({{"Sec-WebSocket-Protocol", "Bearer, abc"}}), "Bearer abc");
   EXPECT_EQ(token({{"Sec-WebSocket-Protocol", "Bearer,abc"}}), "Bearer abc");
   EXPECT_EQ(token({{"Sec-WebSocket-Protocol", "json"}}), "none");
