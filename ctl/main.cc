@@ -39,10 +39,6 @@ int main(int argc, char** argv) {
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   // Silences the libraries' log lines, which are useful only in a server.
   if (!kvorum::log::Configure({.level = kvorum::log::Level::kFatal}).ok()) return 1;
-  // etcdctl takes the system's CAs from this variable, for which gRPC has another name.
-  if (const char* const roots = std::getenv("SSL_CERT_FILE")) {
-    setenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", roots, /*replace=*/0);
-  }
   kvorum::ctl::Host host{.read_password = kvorum::ctl::PromptForPassword,
                          .look_up_srv = kvorum::server::discovery::LookUpSrv,
                          .screen_lines = ScreenLines};

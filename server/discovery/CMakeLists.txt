@@ -10,7 +10,7 @@ kvorum_library(kvorum_server_discovery
     kvorum_base kvorum_proto_grpc kvorum_server kvorum_server_dial kvorum_server_member
     kvorum_server_tls gRPC::grpc++ absl::strings)
 
-# The part that kvorumctl shares, which must not link the server. Only srv_lookup.cc uses c-ares,
+# The part that kvorumctl shares, which must not link the server. srv_lookup.cc uses c-ares,
 # which comes with gRPC.
 kvorum_library(kvorum_server_dial
   SOURCES channels.cc srv_lookup.cc

@@ -8,21 +8,26 @@
 #include <grpcpp/security/tls_credentials_options.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <functional>
 #include <limits>
 #include <string_view>
 #include <utility>
 
+#include "base/go/urls.h"
 #include "base/net/hosts_file.h"
 #include "base/net/ip_address.h"
 #include "base/strings.h"
 #include "server/discovery/rpc_timeout.h"
 #include "server/tls/files.h"
 #include "server/tls/flag_errors.h"
+#include "server/tls/server_verifier.h"
 
 namespace kvorum::server::discovery {
 namespace {
 
 using grpc::experimental::StaticDataCertificateProvider;
+using grpc::experimental::TlsCustomVerificationCheckRequest;
 
 // The minimum of Go's gRPC client. Servers close connections that ping more often than every 5 s.
 constexpr Duration kKeepaliveTimeMin = std::chrono::seconds(10);
@@ -43,30 +48,69 @@ bool WantsTls(const ServiceOptions& options) {
          !options.server_name.empty();
 }
 
+// Replaces gRPC's verification of the server's chain, which rejects some that etcd accepts.
+class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
+ public:
+  explicit ChainVerifier(std::shared_ptr<const tls::ServerVerifier> verifier)
+      : verifier_(std::move(verifier)) {}
+
+  // Returns true, which means that *result is final.
+  bool Verify(TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)>,
+              grpc::Status* result) override {
+    grpc::Status name_check;
+    const bool name_matches = host_names_.Verify(
+                                  request, [](const grpc::Status&) {}, &name_check) &&
+                              name_check.ok();
+    const std::string target(request->target_name().data(), request->target_name().size());
+    const std::string host = SplitHostPort(target).value_or(HostPort{.host = target}).host;
+    const grpc::string_ref chain = request->peer_cert_full_chain();
+    const Status status = verifier_->Verify({chain.data(), chain.size()},
+                                            std::string(WithoutZone(host)), name_matches);
+    const char* const step = name_matches ? "certificate verify" : "hostname verification";
+    *result = status.ok() ? grpc::Status::OK
+                          : grpc::Status(grpc::StatusCode::UNAUTHENTICATED,
+                                         StrCat(step, " failed: ", status.message()));
+    return true;
+  }
+  void Cancel(TlsCustomVerificationCheckRequest*) override {}
+
+ private:
+  const std::shared_ptr<const tls::ServerVerifier> verifier_;
+  grpc::experimental::HostNameCertificateVerifier host_names_;
+};
+
+// Returns the CA file, or "" for the system's CAs.
+std::string CaFileOf(const ServiceOptions& options) {
+  const char* const of_grpc = std::getenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
+  return options.trusted_ca_file.empty() && of_grpc != nullptr ? of_grpc : options.trusted_ca_file;
+}
+
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
   grpc::experimental::TlsChannelCredentialsOptions settings;
-  std::string authorities;
-  std::vector<grpc::experimental::IdentityKeyCertPair> pairs;
-  if (!options.trusted_ca_file.empty()) {
-    ASSIGN_OR_RETURN(authorities, tls::ReadWholeFile(options.trusted_ca_file));
+  settings.set_verify_server_certs(false);
+  settings.set_check_call_host(false);
+  std::string unused_root;
+  if (options.skip_verification) {
+    settings.set_certificate_verifier(
+        std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
+  } else {
+    ASSIGN_OR_RETURN(auto verifier, tls::ServerVerifier::New(CaFileOf(options)));
+    // Without a root, gRPC loads its default ones, and fails on a host that has none.
+    unused_root = verifier->AnyCaPem();
+    settings.set_certificate_verifier(ChainVerifier::Create<ChainVerifier>(std::move(verifier)));
   }
+  std::vector<grpc::experimental::IdentityKeyCertPair> pairs;
   if (!options.cert_file.empty()) {
     ASSIGN_OR_RETURN(std::string cert, tls::ReadWholeFile(options.cert_file));
     ASSIGN_OR_RETURN(std::string key, tls::ReadWholeFile(options.key_file));
     pairs.push_back({.private_key = std::move(key), .certificate_chain = std::move(cert)});
   }
-  if (!authorities.empty() || !pairs.empty()) {
+  if (!unused_root.empty() || !pairs.empty()) {
     settings.set_certificate_provider(
-        std::make_shared<StaticDataCertificateProvider>(authorities, pairs));
+        std::make_shared<StaticDataCertificateProvider>(unused_root, pairs));
   }
-  if (!authorities.empty()) settings.watch_root_certs();
+  if (!unused_root.empty()) settings.watch_root_certs();
   if (!pairs.empty()) settings.watch_identity_key_cert_pairs();
-  if (options.skip_verification) {
-    settings.set_verify_server_certs(false);
-    settings.set_check_call_host(false);
-    settings.set_certificate_verifier(
-        std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
-  }
   return grpc::experimental::TlsCredentials(settings);
 }
 

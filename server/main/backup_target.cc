@@ -8,8 +8,18 @@
 #include "base/strings.h"
 #include "server/backup/format/names.h"
 #include "server/backup/store/open_store.h"
+#include "server/tls/files.h"
 
 namespace kvorum::server {
+namespace {
+
+StatusOr<backup::KeyRing> LoadBackupKeys(const std::string& path) {
+  if (!tls::IsPipe(path)) return backup::KeyRing::Load(PosixEnv(), path);
+  ASSIGN_OR_RETURN(const std::string text, tls::ReadWholeFile(path));
+  return backup::KeyRing::Parse(text);
+}
+
+}  // namespace
 
 StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options) {
   if (options.url.empty()) return nullptr;
@@ -26,7 +36,7 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);
   if (options.key_file.empty()) return target;
-  StatusOr<backup::KeyRing> keys = backup::KeyRing::Load(PosixEnv(), options.key_file);
+  StatusOr<backup::KeyRing> keys = LoadBackupKeys(options.key_file);
   RETURN_IF_ERROR(keys.status(), "--backup-key-file");
   target->keys = *std::move(keys);
   return target;

@@ -14,6 +14,7 @@
 #include "server/bootstrap/data_paths.h"
 #include "server/discovery/find_cluster.h"
 #include "server/main/certificate_files.h"
+#include "server/tls/differences.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -63,6 +64,16 @@ Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files) {
     status.Update(tls::CheckValidity(file, SystemClock().WallNow()));
   }
   return status;
+}
+
+void WarnOfCertificateDifferences(const Config& config) {
+  const auto warn = [](const tls::Options& options, std::string_view prefix) {
+    for (const std::string& finding : tls::FindDifferences(options, prefix)) {
+      LOG_WARN("a certificate may be rejected; see docs/certificates.md", {"finding", finding});
+    }
+  };
+  warn(config.client_tls, "");
+  warn(config.peer_tls, "peer-");
 }
 
 Status CheckAuditLogPath(const std::string& path) {

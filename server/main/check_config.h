@@ -20,6 +20,9 @@ Status CheckAddressConflicts(const std::vector<std::string>& listen_urls);
 // Checks the validity periods in all files (tls::CheckValidity), and returns the first error.
 Status CheckCertificateDates(const std::vector<tls::CertificateFile>& files);
 
+// Logs a warning for each certificate of the ports that etcd and kvorum treat differently.
+void WarnOfCertificateDifferences(const Config& config);
+
 // Predicts from file types and permissions whether --audit-log can be written.
 Status CheckAuditLogPath(const std::string& path);
 

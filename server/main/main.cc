@@ -186,6 +186,7 @@ Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
   RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup).status());
   RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
   RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
+  server::WarnOfCertificateDifferences(config);
   return server::CheckBootstrapSettings(config, discovery);
 }
 

@@ -1,22 +1,21 @@
 #include "server/tls/material.h"
 
-#include <openssl/err.h>
-
 #include <utility>
 #include <vector>
 
+#include "server/tls/chain.h"
 #include "server/tls/ciphers.h"
 #include "server/tls/go_errors.h"
+#include "server/tls/key_usage.h"
 #include "server/tls/pem.h"
 #include "server/tls/session_impl.h"
+#include "server/tls/system_cas.h"
 
 namespace kvorum::server::tls {
 namespace {
 
 // Go's key exchange groups, except for the post-quantum ones, which OpenSSL 3.0 lacks.
 constexpr char kGroups[] = "X25519:P-256:P-384:P-521";
-// Matches Go: RSA keys need at least 1024 bits, and SHA-1 signatures are rejected.
-constexpr int kSecurityLevel = 1;
 
 int OpenSslNumber(Version version) {
   return version == Version::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION;
@@ -24,6 +23,18 @@ int OpenSslNumber(Version version) {
 
 Status OpenSslFailure(std::string_view what) {
   return absl::InternalError("tls: " + std::string(what) + ": " + TakeOpenSslError());
+}
+
+// Applies the security level, except to the signatures and CA keys of our own chain. Only the other
+// side can judge those, because it does not check its trust anchor or the certificates beyond it.
+void SetSecurityLevel(SSL_CTX* ctx) {
+  static const auto by_level = SSL_CTX_get_security_callback(ctx);
+  SSL_CTX_set_security_level(ctx, kSecurityLevel);
+  SSL_CTX_set_security_callback(ctx, [](const SSL* ssl, const SSL_CTX* context, int operation,
+                                        int bits, int nid, void* other, void* data) {
+    if (operation == SSL_SECOP_CA_MD || operation == SSL_SECOP_CA_KEY) return 1;
+    return by_level(ssl, context, operation, bits, nid, other, data);
+  });
 }
 
 void SetBehaviour(SSL_CTX* ctx) {
@@ -40,7 +51,7 @@ void SetBehaviour(SSL_CTX* ctx) {
 // Sets the TLS versions, cipher suites and key exchange groups.
 Status SetAlgorithms(const Options& options, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
-  SSL_CTX_set_security_level(ctx, kSecurityLevel);
+  SetSecurityLevel(ctx);
   std::vector<std::string> unsupported;
   ASSIGN_OR_RETURN(const std::string list, OpenSslCiphers(options.cipher_suites, &unsupported));
   material->has_tls12_ciphers = !list.empty();
@@ -54,7 +65,10 @@ Status SetAlgorithms(const Options& options, Material* material) {
 }
 
 Status UsePair(SSL_CTX* ctx, const KeyPair& pair) {
-  if (SSL_CTX_use_certificate(ctx, pair.leaf.get()) != 1 ||
+  const X509Ptr leaf(X509_dup(pair.leaf.get()));
+  if (!leaf) return OpenSslFailure("certificate");
+  AssumeDigitalSignature(leaf.get());
+  if (SSL_CTX_use_certificate(ctx, leaf.get()) != 1 ||
       SSL_CTX_use_PrivateKey(ctx, pair.key.get()) != 1) {
     return absl::InvalidArgumentError("tls: certificate cannot be used: " + TakeOpenSslError());
   }
@@ -75,8 +89,7 @@ Status RequestClientCas(SSL_CTX* ctx, const std::vector<X509Ptr>& cas) {
 Status UseCaBundle(const std::vector<X509Ptr>& cas, Material* material) {
   SSL_CTX* const ctx = material->ctx.get();
   if (material->options->trusted_ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(ctx);
-    ERR_clear_error();
+    AddSystemCas(SSL_CTX_get_cert_store(ctx));
     return absl::OkStatus();
   }
   for (const X509Ptr& authority : cas) {
@@ -99,7 +112,7 @@ bool ChecksPeer(const Options& options, bool server) {
 Status CheckUsable(const KeyPair& pair) {
   const SslCtxPtr ctx(SSL_CTX_new(TLS_method()));
   if (!ctx) return OpenSslFailure("context");
-  SSL_CTX_set_security_level(ctx.get(), kSecurityLevel);
+  SetSecurityLevel(ctx.get());
   return UsePair(ctx.get(), pair);
 }
 

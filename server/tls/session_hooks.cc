@@ -1,13 +1,17 @@
 // The callbacks through which OpenSSL calls a session during the handshake.
 
+#include <absl/synchronization/mutex.h>
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "base/log/log.h"
 #include "server/tls/chain.h"
 #include "server/tls/client_hello.h"
 #include "server/tls/go_errors.h"
+#include "server/tls/key_usage.h"
 #include "server/tls/names.h"
 #include "server/tls/pem.h"
 #include "server/tls/session_impl.h"
@@ -25,6 +29,22 @@ std::string Hex(std::string_view bytes) {
     text += kDigits[static_cast<unsigned char>(c) & 15];
   }
   return text;
+}
+
+// Logs once per certificate that only OpenSSL's rules trust its chain.
+void WarnOfToleratedChain(X509* leaf, const std::string& error) {
+  constexpr size_t kRememberedMax = 1024;
+  static auto* const mutex = new absl::Mutex;
+  static auto* const warned = new std::set<std::pair<std::string, std::string>>;
+  const std::string name = CommonName(leaf);
+  const std::string serial = Hex(SerialBytes(X509_get0_serialNumber(leaf)));
+  {
+    absl::MutexLock lock(mutex);
+    if (warned->size() == kRememberedMax) warned->clear();
+    if (!warned->emplace(name, serial).second) return;
+  }
+  LOG_WARN("accepted a certificate that etcd would reject", {"common-name", name},
+           {"serial", serial}, {"error", error});
 }
 
 // Returns the OpenSSL error that triggers the right alert: bad_certificate, unknown_ca, and so on.
@@ -135,6 +155,8 @@ bool SessionImpl::Refuse(X509_STORE_CTX* chain, int openssl_error, std::string w
 
 bool SessionImpl::CheckPeer(X509_STORE_CTX* chain) {
   const bool server = material_->server;
+  X509* const leaf = X509_STORE_CTX_get0_cert(chain);
+  if (!server && SSL_version(ssl_.get()) == TLS1_2_VERSION) AssumeDigitalSignature(leaf);
   if (material_->checks_peer()) {
     const Usage usage = server ? Usage::kClientAuth : Usage::kServerAuth;
     ChainResult result = VerifyChain(chain, usage, host_);
@@ -143,8 +165,9 @@ bool SessionImpl::CheckPeer(X509_STORE_CTX* chain) {
       return Refuse(chain, server ? OpenSslErrorFor(result.verdict) : X509_V_ERR_CERT_REJECTED,
                     "tls: failed to verify certificate: " + result.error);
     }
+    if (!result.error.empty()) WarnOfToleratedChain(leaf, result.error);
   }
-  peer_ = IdentityOf(X509_STORE_CTX_get0_cert(chain));
+  peer_ = IdentityOf(leaf);
   peer_.verified = material_->checks_peer();
   if (!CheckAllowed()) {
     return Refuse(chain, X509_V_ERR_CERT_REJECTED, kNotAllowed);

@@ -8,9 +8,11 @@
 #include <memory>
 
 #include "base/go/go_quote.h"
+#include "base/net/hosts_file.h"
 #include "base/net/ip_address.h"
 #include "base/net/lookup_host.h"
 #include "server/tls/names.h"
+#include "server/tls/reverse_lookup.h"
 
 namespace kvorum::server::tls {
 namespace {
@@ -41,7 +43,12 @@ StatusOr<std::vector<std::string>> NamesOf(const std::string& ip) {
   const int error = getnameinfo(address->ai_addr, address->ai_addrlen, name, sizeof(name), nullptr,
                                 0, NI_NAMEREQD);
   if (error != 0) return LookupError(ip, error);
-  return std::vector<std::string>{name};
+  // The C library follows nsswitch.conf, but returns only one name. As in Go, the hosts file takes
+  // precedence over DNS for the others.
+  std::vector<std::string> names = NamesInHostsFile(ReadHostsFile(), ip);
+  if (names.empty()) names = LookUpPtrRecords(ip);
+  names.emplace_back(name);
+  return names;
 }
 
 StatusOr<std::vector<std::string>> AddressesOf(const std::string& name) {

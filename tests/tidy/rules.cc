@@ -163,14 +163,16 @@ const std::vector<LibraryBoundary>& LibraryBoundaries() {
       {"zstd", {"zstd"}, {"server/backup/format/"}},
       // These headers declare OpenSSL's types.
       {"OpenSSL",
-       {"server/tls/chain.h", "server/tls/client_hello.h", "server/tls/material.h",
+       {"server/tls/certificate.h", "server/tls/chain.h", "server/tls/go_chain.h",
+        "server/tls/key_usage.h", "server/tls/openssl_chain.h", "server/tls/signature.h",
+        "server/tls/system_cas.h", "server/tls/client_hello.h", "server/tls/material.h",
         "server/tls/names.h", "server/tls/pem.h", "server/tls/session_impl.h",
         "server/tls/reloader.h", "server/tls/socket_bio.h"},
        {"server/tls/"}},
       {"OpenSSL", {"server/tls/openssl_ptr.h"}, {"server/tls/", "server/auth/"}},
       {"nghttp2", {"nghttp2/"}, {"api/http/", "api/transport/"}},
       {"prometheus-cpp", {"prometheus/"}, {"base/metrics"}},
-      {"c-ares", {"ares"}, {"server/discovery/srv_lookup.cc"}},
+      {"c-ares", {"ares"}, {"server/discovery/srv_lookup.cc", "server/tls/reverse_lookup.cc"}},
       {"libyaml", {"yaml.h"}, {"server/flags/yaml"}},
       {"libprofiler", {"gperftools/"}, {"api/http/cpu_profile"}},
   };

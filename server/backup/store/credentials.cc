@@ -9,6 +9,7 @@
 #include "base/files/env.h"
 #include "base/go/go_quote.h"
 #include "base/strings.h"
+#include "server/tls/files.h"
 
 namespace kvorum::server::backup {
 namespace {
@@ -43,12 +44,17 @@ std::string ProfileValue(absl::string_view text) {
   return std::string(absl::StripAsciiWhitespace(text));
 }
 
-StatusOr<Credentials> ReadProfile(const std::string& file, const std::string& profile) {
+StatusOr<std::string> ReadCredentialsFile(const std::string& file) {
+  if (tls::IsPipe(file)) return tls::ReadWholeFile(file);
   ASSIGN_OR_RETURN(const FileInfo info, PosixEnv().Stat(file));
   if (info.size == 0 || info.size > kMaxCredentialsFileBytes) {
     return absl::InvalidArgumentError(file + " is empty or larger than 1 MiB");
   }
-  ASSIGN_OR_RETURN(const std::string text, PosixEnv().ReadFile(file));
+  return PosixEnv().ReadFile(file);
+}
+
+StatusOr<Credentials> ReadProfile(const std::string& file, const std::string& profile) {
+  ASSIGN_OR_RETURN(const std::string text, ReadCredentialsFile(file));
   Credentials credentials;
   bool selected = false;
   bool found = false;

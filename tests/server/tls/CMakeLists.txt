@@ -8,6 +8,7 @@ kvorum_test(tls_test PROGRAM network_tests
     pem_test.cc
     components_test.cc
     refusal_test.cc
+    reverse_lookup_test.cc
     self_signed_test.cc
     session_test.cc
     stream_test.cc
@@ -16,3 +17,6 @@ kvorum_test(tls_test PROGRAM network_tests
 # One end of a connection; the other is Go's.
 add_executable(tls_echo tls_echo.cc)
 target_link_libraries(tls_echo PRIVATE kvorum_server_tls)
+# Verifies the chains that a Go test generates.
+add_executable(chain_verdicts chain_verdicts.cc)
+target_link_libraries(chain_verdicts PRIVATE kvorum_server_tls)

@@ -3,9 +3,12 @@
 #include "server/tls/context.h"
 
 #include <gmock/gmock.h>
+#include <sys/stat.h>
 
 #include <filesystem>
+#include <fstream>
 #include <string>
+#include <thread>
 
 #include "base/files/env.h"
 #include "server/tls/material.h"
@@ -254,6 +257,19 @@ TEST_F(ContextTest, FailuresAndRepairsAreFoundWithoutAHandshakeAndLoggedOnce) {
   ASSERT_OK(PosixEnv().Rename(dir_ / "moved.pem", server_options_.key_file));
   ReloadChangedFiles();
   EXPECT_EQ(Failures(), "");
+}
+
+TEST_F(ContextTest, APipeIsAwaitedAndReadOnce) {
+  const std::string pipe = dir_ / "pipe";
+  ASSERT_EQ(mkfifo(pipe.c_str(), 0600), 0);
+  server_options_.trusted_ca_file = client_options_.trusted_ca_file = pipe;
+  UseForClient(ca_.Issue({.common_name = "alice"}));
+  // The writer's open() blocks until the reader has opened the pipe.
+  std::thread writer([&] { std::ofstream(pipe) << ca_.cert_pem(); });
+  ConnectAndRun();
+  writer.join();
+  EXPECT_TRUE(Connected()) << ServerError() << ClientError();
+  EXPECT_EQ((*server_context_->ForServer())->reload, nullptr);
 }
 
 TEST_F(ContextTest, NewCrlAppliesAtTheNextHandshake) {

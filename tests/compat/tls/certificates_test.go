@@ -1,0 +1,165 @@
+package tls
+
+// These tests use real members and kvorumctl with certificates that OpenSSL alone would reject.
+
+import (
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"kvorum/tests/compat/peers"
+)
+
+// pki holds the files with which members and clients identify themselves and verify each other.
+type pki struct{ ca, cert, key string }
+
+func writePKI(t *testing.T, key crypto.Signer, trusted, chain [][]byte) pki {
+	t.Helper()
+	dir := t.TempDir()
+	write := func(name, kind string, blocks ...[]byte) string {
+		var text []byte
+		for _, der := range blocks {
+			text = append(text, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})...)
+		}
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	return pki{
+		write("ca.pem", "CERTIFICATE", trusted...), write("cert.pem", "CERTIFICATE", chain...),
+		write("key.pem", "PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key))),
+	}
+}
+
+func (p pki) site() peers.Site {
+	site := peers.Site{PeerTLS: true, ClientTLS: func() *tls.Config {
+		config, pair := &tls.Config{RootCAs: x509.NewCertPool()}, must(tls.LoadX509KeyPair(p.cert, p.key))
+		config.RootCAs.AppendCertsFromPEM(must(os.ReadFile(p.ca)))
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+		return config
+	}}
+	for _, prefix := range []string{"--", "--peer-"} {
+		site.Flags = append(site.Flags, prefix+"trusted-ca-file="+p.ca, prefix+"cert-file="+p.cert, prefix+"key-file="+p.key)
+	}
+	return site
+}
+
+func loopbackLeaf(subject, issuer entity) *draft {
+	return newDraft(subject, issuer).add(extSAN, false, sequence(ipName("127.0.0.1")))
+}
+
+// expectStatus runs `kvorumctl status` in bash, with the variables CA, CERT and KEY.
+func expectStatus(t *testing.T, s *peers.Server, p pki, variables, flags string) {
+	t.Helper()
+	script := `CA=$1 CERT=$2 KEY=$3; ` + variables + ` "$4" status --dial-timeout=30s --command-timeout=30s --endpoints="$5" ` + flags
+	output, _ := run(t, "/bin/bash", "-c", script, "-", p.ca, p.cert, p.key, kvorumctlPath(t), s.URL())
+	if !strings.Contains(output, " leader │") {
+		t.Errorf("%s kvorumctl %s:\n%s", variables, flags, output)
+	}
+}
+
+// The leaf names the serial number and key ID of an earlier certificate of its issuer. The bundle
+// begins with a namesake of the root and an expired intermediate, whose renewal has a new key ID.
+func TestRenewedAndAmbiguousCAs(t *testing.T) {
+	root, namesake, issuer, member := p256Entity("root"), p256Entity("root"), p256Entity("issuer"), p256Entity("m")
+	expired := newDraft(issuer, root).asCA().add(extSubjectKeyID, false, tlv(0x04, issuer.keyID(false)))
+	expired.notAfter = expired.notBefore.AddDate(0, 0, 1)
+	renewed := newDraft(issuer, root).asCA().add(extSubjectKeyID, false, tlv(0x04, issuer.keyID(true)))
+	renewed.serial = 2
+	leaf := loopbackLeaf(member, issuer).add(extAuthorityKeyID, false,
+		sequence(tlv(0x80, issuer.keyID(false)), tlv(0xa1, directoryName(root.name)), tlv(0x82, []byte{1})))
+	p := writePKI(t, member.key,
+		[][]byte{newDraft(namesake, namesake).asCA().sign(), expired.sign(), newDraft(root, root).asCA().sign()},
+		[][]byte{leaf.sign(), renewed.sign()})
+	c := peers.StartClusterAt(t, func(int) peers.Site { return p.site() }, []peers.Program{ourProgram, ourProgram})
+	if err := putAnew(c.Members[0], "key"); err != nil {
+		t.Error(err)
+	}
+	expectStatus(t, c.Members[0], p, "", "--cacert $CA --cert $CERT --key $KEY")
+}
+
+// Members and Go clients use an ECDSA certificate without digitalSignature in TLS 1.2. The chain also
+// includes the trust anchor, whose own SHA-1 signature nobody checks.
+func TestKeyUsageAndUncheckedSignaturesAreIgnored(t *testing.T) {
+	issuer, member := p256Entity("issuer"), p256Entity("m")
+	anchor := newDraft(issuer, p256Entity("root")).asCA()
+	anchor.hash = crypto.SHA1
+	ca := anchor.sign()
+	leaf := loopbackLeaf(member, issuer).add(extKeyUsage, true, usageEncipher).sign()
+	p := writePKI(t, member.key, [][]byte{ca}, [][]byte{leaf, ca})
+	c := peers.StartClusterAt(t, func(int) peers.Site { return p.site() }, []peers.Program{ourProgram, ourProgram},
+		"--tls-max-version=TLS1.2")
+	if err := putAnew(c.Members[0], "key"); err != nil {
+		t.Error(err)
+	}
+}
+
+// A chain that only OpenSSL's rules accept keeps working, and the member and --check-config warn.
+func TestToleratedChainIsNamed(t *testing.T) {
+	if peers.OriginalUnderTest(t) {
+		t.Skip("etcd rejects the chain")
+	}
+	root, old, member, client := p256Entity("root"), p256Entity("old"), p256Entity("m"), p256Entity("client")
+	trusted := [][]byte{newDraft(root, root).asCA().sign(), newDraft(old, old).add(extKeyUsage, true, usageCertSign).sign()}
+	s := peers.StartKvorumAt(t, writePKI(t, member.key, trusted, [][]byte{loopbackLeaf(member, root).sign()}).site())
+	tolerated := writePKI(t, client.key, trusted, [][]byte{newDraft(client, old).sign()}).site()
+	const warning = "accepted a certificate that etcd would reject"
+	for range 2 {
+		mustGet(t, s.URL()+"/version", tolerated.ClientTLS())
+	}
+	s.Stop()
+	if count := s.Logged(warning); count != 1 {
+		t.Errorf("%d warnings, want 1", count)
+	}
+	output, err := run(t, peers.Kvorum(t), append(tolerated.Flags, "--check-config", "--data-dir="+t.TempDir())...)
+	for _, want := range []string{
+		`--peer-trusted-ca-file: etcd and Go clients reject the certificate \"old\"`,
+		"--peer-cert-file: kvorum accepts this chain, but etcd rejects it",
+	} {
+		if err != nil || !strings.Contains(output, want) {
+			t.Errorf("--check-config does not print %q: %v\n%s", want, err, output)
+		}
+	}
+}
+
+func TestKvorumctlReadsPipesAndTheSystemsCAs(t *testing.T) {
+	root, member := p256Entity("root"), p256Entity("m")
+	p := writePKI(t, member.key, [][]byte{newDraft(root, root).asCA().sign()}, [][]byte{loopbackLeaf(member, root).sign()})
+	s := peers.StartKvorumAt(t, p.site())
+	const identity = "--cert $CERT --key $KEY"
+	expectStatus(t, s, p, "", "--cacert <(/bin/cat $CA) --cert <(/bin/cat $CERT) --key <(/bin/cat $KEY)")
+	expectStatus(t, s, p, "SSL_CERT_FILE=$CA", identity)
+	expectStatus(t, s, p, "SSL_CERT_FILE=<(/bin/cat $CA)", identity)
+	expectStatus(t, s, p, "SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/missing:${CA%/*}", identity)
+}
+
+// gRPC matches the common name of a certificate without SANs. That must not let a CA evade its name
+// constraints, which Go applies only to SANs.
+func TestKvorumctlAppliesNameConstraintsToTheCommonName(t *testing.T) {
+	root := p256Entity("root")
+	for permitted, want := range map[string]string{"example.test": " leader │", "other.test": "signed by --cacert"} {
+		ca := newDraft(root, root).asCA().add(extNameConstraints, true, sequence(tlv(0xa0, sequence(dnsName(permitted)))))
+		member := p256Entity("m.example.test")
+		p := writePKI(t, member.key, [][]byte{ca.sign()}, [][]byte{newDraft(member, root).sign()})
+		// kvorumctl takes the host name of a Unix socket from its file name.
+		socket := "unixs://" + t.TempDir() + "/m.example.test:0"
+		s := peers.StartKvorumAt(t, peers.Site{
+			Listen: []string{socket}, Flags: []string{"--cert-file=" + p.cert, "--key-file=" + p.key},
+		})
+		peers.Eventually(t, func() string {
+			output, _ := run(t, kvorumctlPath(t), "status", "--dial-timeout=1s", "--cacert="+p.ca, "--endpoints="+socket)
+			if !strings.Contains(output, want) {
+				return "the CA permits " + permitted + ":\n" + output
+			}
+			return ""
+		})
+		s.Stop()
+	}
+}
