@@ -1,8 +1,8 @@
 #pragma once
 // Context: the TLS configuration of one kind of port. It reloads its files when they change.
 //
-// Each handshake checks the inode, size and timestamps of the files, which are read again only if
-// those differ.
+// Each handshake checks the inode, size and timestamps of the files. If those differ, another
+// thread reads the files again (reloader.h).
 // Threads: thread-safe. The methods briefly hold a mutex.
 
 #include <memory>
@@ -25,18 +25,12 @@ class Context {
 
   virtual const Options& options() const = 0;
 
-  // Return the current contents of the files, for session.cc. They fail if the CA file is unusable.
-  // An unusable certificate is recorded in the Material instead, so that the handshake can report
-  // the failure to the peer.
+  // Return the last valid contents of the files, or a reference to their reload, for session.cc.
   virtual StatusOr<std::shared_ptr<const Material>> ForServer() = 0;
   virtual StatusOr<std::shared_ptr<const Material>> ForClient() = 0;
 };
 
 // Formats the options as etcd does in the "tls-info" field of its startup log.
 std::string Describe(const Options& options);
-
-// From now on, every Context of the process keeps using its last valid material while its
-// certificate file is missing, instead of failing the handshake.
-void KeepDeletedCertificates();
 
 }  // namespace kvorum::server::tls

@@ -16,7 +16,7 @@ Status WithFlags(const Status& error, const Options& options, std::string_view p
 
 // Checks the files of a gRPC client's flags cert, key and cacert, any of which may be empty. An
 // error names the flag, with `prefix`. A CA file without certificates is an error unless
-// `options.skip_server_verification` is set, because gRPC would fall back to the system's CAs.
+// `options.skip_server_verification` is set, because no server could be trusted.
 Status CheckClientFiles(const Options& options, std::string_view prefix);
 
 }  // namespace kvorum::server::tls

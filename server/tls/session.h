@@ -1,6 +1,6 @@
 #pragma once
 // Session: a non-blocking TLS connection over one connected socket. The caller owns the socket,
-// which must outlive the session. No method blocks, even on a blocking socket.
+// which must outlive the session. No method waits for the socket, even if that is a blocking one.
 //
 // An operation that cannot proceed returns kWantRead or kWantWrite. The caller then waits for the
 // socket and retries. Call Handshake until it returns kDone, and then Read and Write in any order.
@@ -32,8 +32,7 @@ struct PeerIdentity {
 
 class Session {
  public:
-  // Returns an error if the CA file is unusable. An unusable certificate fails the handshake
-  // instead, so that the peer receives an alert.
+  // Returns an error if the context has no certificate.
   static StatusOr<std::unique_ptr<Session>> NewServer(Context* context, int fd);
   // `server_name` is the host of the URL, for which the server's certificate must be valid. It may
   // be empty only if server verification is disabled. The session offers Options::client_alpn.
@@ -41,6 +40,9 @@ class Session {
                                                       std::string server_name);
   virtual ~Session() = default;
 
+  // Returns true while changed files are being reloaded. Handshake would block until that is done,
+  // so an event loop must first wait for this to become false, as Stream does.
+  virtual bool WaitsForReload() const = 0;
   // Advances the handshake. Returns kDone only after the peer has passed the checks of the CAs, the
   // CRL, the allowed common names and the allowed host names. The checks of verify.h, which need
   // DNS, are not included.

@@ -26,7 +26,7 @@ class SessionImpl : public Session {
   // Creates the SSL object. Call it first, unless the Material refers to a reload.
   Status Init();
 
-  bool WaitsForReload() const;
+  bool WaitsForReload() const override;
   Progress Handshake() override;
   Progress Read(char* bytes, size_t size, size_t* n) override;
   Progress Write(const char* bytes, size_t size, size_t* n) override;

@@ -9,7 +9,6 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/check.h"
-#include "server/tls/session_impl.h"
 
 namespace kvorum::server::tls {
 namespace {
@@ -27,7 +26,7 @@ class HandshakeDriver : public std::enable_shared_from_this<HandshakeDriver> {
       : stream_(*stream), done_(std::move(done)), schedule_(std::move(schedule)) {}
 
   void Start(std::chrono::milliseconds poll = kReloadPollMin) {
-    if (static_cast<SessionImpl*>(stream_.session())->WaitsForReload()) return StartAfter(poll);
+    if (stream_.session()->WaitsForReload()) return StartAfter(poll);
     if (schedule_) return StepWhen(Stream::Socket::wait_read);
     boost::asio::post(stream_.get_executor(), [self = shared_from_this()] { self->Step(); });
   }

@@ -9,8 +9,8 @@
 //
 // Guarantees to callers:
 //   1. A changed certificate, key, CA bundle or CRL takes effect at the next handshake. (etcd does
-//      not reload the CA bundle.) Unusable files fail new handshakes, but do not affect established
-//      connections.
+//      not reload the CA bundle.) An unusable key pair or CA bundle leaves the previous one in use,
+//      and an unusable CRL rejects certificates. Established connections are not affected.
 //   2. A handshake never blocks on the network or on DNS. The checks that need DNS are in verify.h.
 //   3. Any invalid input results in an error with the Go message that etcd logs (go_errors.h).
 //   4. Session resumption is disabled, so every connection's certificate is verified.
