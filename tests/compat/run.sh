@@ -99,7 +99,7 @@ tests_outside_share() {
     MixedClusterFromHealthyToQuorumLoss RestoreKeysModes 'Console\w+'              # kvorumctl
     AbandonedAttemptsNeverReleaseAHeldLock WaiterFailsAsSoonAsItsKeyIsGone         # locks
     TakeOverEtcd                                                                   # runbooks
-    WalkThrough                                                                    # tls
+    WalkThrough GeneratedChainsGetTheVerdictOfGo                                   # tls
     QuotaOnEveryMember UsageAfterWritesCompactionsRestartsAndSnapshots             # usage
     WhatKvorumSavedTheOriginalServes                                               # utl
     ConnectionRejectsInvalidRequestsAlike ConnectionShutdownServesARequestInFlight # connections
