@@ -185,6 +185,12 @@ void EventLoop::RunReady() {
   running_.clear();
 }
 
+// A pool thread gets here if its wait completed without suspending it, and must not touch the
+// loop's state. The tasks of a runtime never run concurrently, so they need no such check.
+bool EventLoop::BatchExpired() const {
+  return (runtime_ != nullptr || loop_of_thread == this) && task_begin_ >= batch_end_;
+}
+
 void EventLoop::RunPaced(Duration limit) {
   const TimePoint end = task_begin_ + limit;
   while (!paced_.empty() && task_begin_ < end) {

@@ -26,7 +26,7 @@
 // thread. It then has no file descriptors, so io, Watch and Unwatch must not be called.
 //
 // Threads: all methods are thread-safe, except that only the owner calls Start and Finish, and only
-// the loop's thread calls Watch, Unwatch, SliceExpired and Pace.
+// the loop's thread calls Watch, Unwatch and SliceExpired.
 
 #include <absl/base/thread_annotations.h>
 #include <absl/container/btree_map.h>
@@ -165,7 +165,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   // co_await loop.Yield() resumes there as background work.
   auto Yield() { return SwitchAwaiter(this, /*background=*/true); }
   // co_await loop.Pace() continues at once, unless the round's posted work has run for kBatchTime.
-  // It then resumes in order with the others that waited, without delaying any other queue.
+  // It then resumes in order with the others that waited, without delaying any other queue. On
+  // any thread but the loop's, it always continues at once.
   auto Pace() { return PaceAwaiter(this); }
 
  private:
@@ -190,7 +191,7 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   class PaceAwaiter {
    public:
     explicit PaceAwaiter(EventLoop* loop) : loop_(loop) {}
-    bool await_ready() const noexcept { return loop_->task_begin_ < loop_->batch_end_; }
+    bool await_ready() const noexcept { return !loop_->BatchExpired(); }
     void await_suspend(std::coroutine_handle<> self) { loop_->paced_.push_back(self); }
     void await_resume() const noexcept {}
 
@@ -217,6 +218,8 @@ class EventLoop final : public Executor, private WakeupBatch::Target {
   void RunReady();
   void RunBackground(Duration limit);
   void RunPaced(Duration limit);
+  // Returns true if the caller is posted work of this loop, in a batch that has run for kBatchTime.
+  bool BatchExpired() const;
   // Returns the next coroutine of the background work, or null.
   std::coroutine_handle<> NextBackground();
   bool HasWork();

@@ -70,6 +70,10 @@ class EventLoopTest : public testing::Test {
     co_await loop_.Pace();
     work();
   }
+  Detached PaceOnThisThread(std::thread::id* resumed_on) {
+    co_await loop_.Pace();
+    *resumed_on = std::this_thread::get_id();
+  }
   void UseUpSlice() {
     while (!loop_.SliceExpired()) std::this_thread::yield();
   }
@@ -239,6 +243,26 @@ TEST_F(EventLoopTest, OtherWorkOvertakesAPacedBatch) {
   EXPECT_EQ(finished, kTasks);
   EXPECT_EQ(finished_before_others.size(), 3u);
   EXPECT_THAT(finished_before_others, testing::Each(testing::Lt(kTasks / 4)));
+}
+
+TEST_F(EventLoopTest, AnotherThreadIsNotPaced) {
+  Notification batch_expired;
+  Notification paced;
+  Run(/*background=*/false, [&] {
+    for (auto i = EventLoop::kBatchTime / EventLoop::kSlice; i >= 0; --i) {
+      Run(/*background=*/false, [&] { UseUpSlice(); });
+    }
+    Run(/*background=*/false, [&] {
+      batch_expired.Notify();
+      paced.Wait();
+    });
+  });
+  batch_expired.Wait();
+  std::thread::id resumed_on;
+  PaceOnThisThread(&resumed_on);
+  paced.Notify();
+  loop_.Finish();
+  EXPECT_EQ(resumed_on, std::this_thread::get_id());
 }
 
 TEST_F(EventLoopTest, BackgroundWorkAndAsioRunWhileTheLoopIsBusy) {
