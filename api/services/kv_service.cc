@@ -260,8 +260,10 @@ Task<Reply> KvService::ReadOnlyTxn(UnaryCall& call, const etcdserverpb::TxnReque
     if (*error == Error::kOk) error = server().ReadOnlyTxn(request, &response);
   }
   WarnIfSlowTxn(request, *error, response, TimeOf(meter));
-  if (const Error outdated = authenticator().Recheck(user); outdated != Error::kOk)
-    error = outdated;
+  Error outdated = authenticator().Recheck(user);
+  // As in etcd, a txn that names no key requires no user.
+  if (outdated == Error::kUserEmpty) outdated = CheckReadPermission(server(), user, request);
+  if (outdated != Error::kOk) error = outdated;
   if (*error != Error::kOk) co_return *error;
   meter.Succeeded();
   if (IsSampled(call)) call.recorder->Record(call.context, activity::AccessesOf(request, response));

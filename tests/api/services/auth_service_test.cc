@@ -407,6 +407,12 @@ TEST_F(AuthServiceTest, ARequestIsCheckedAgainAfterItsWaitForAPool) {
   }
 }
 
+TEST_F(AuthServiceTest, ATxnThatNamesNoKeyRequiresNoUser) {
+  Enable();
+  etcdserverpb::TxnResponse response;
+  EXPECT_EQ(kv_->Txn(With("").get(), {}, &response).error_message(), "");
+}
+
 TEST_F(AuthServiceTest, ADowngradeIsCheckedAgainAfterItsReadIndex) {
   server_.read_index_now = false;
   server_.hold = true;
