@@ -41,8 +41,9 @@ class Exchange {
   // Reads the next chunk of the request body, at most kChunkBytes. First sends "100 Continue" if
   // the client expects it.
   virtual void ReadBody(std::function<void(BodyChunk)> done) = 0;
-  // Calls `gone` at most once, if the client closes its side after the body was read. As in Go,
-  // that means that the client no longer wants the response.
+  // Calls `gone` at most once, if the connection is reset or the client closes its side after the
+  // body was read. As in Go, that means that the client no longer wants the response. After a
+  // reset, `gone` may run before the body has been read.
   virtual void OnGone(std::function<void()> gone) = 0;
 
   // Adds headers to whichever response is sent for this request.
