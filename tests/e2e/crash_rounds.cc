@@ -50,9 +50,8 @@ std::vector<std::string> Leftovers(const std::string& data_dir) {
   std::ifstream(member / "STORE") >> current;
   for (const fs::directory_entry& entry : fs::directory_iterator(member)) {
     const std::string name = entry.path().filename();
-    if (name != "STORE" && name != "LOCK" && name != "wal" && name != "snap" && name != current) {
-      found.push_back(name);
-    }
+    const bool permanent = name == "STORE" || name == "LOCK" || name == "DIRECTORY-IDS";
+    if (!permanent && name != "wal" && name != "snap" && name != current) found.push_back(name);
   }
   for (const fs::directory_entry& entry : fs::directory_iterator(member / "snap")) {
     const std::string name = entry.path().filename();

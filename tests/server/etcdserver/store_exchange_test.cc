@@ -66,7 +66,7 @@ class StoreExchangeTest : public ::testing::Test {
     EXPECT_EQ(cluster_.HashKv(late_), cluster_.HashKv(cluster_.leader()));
     cluster_.StepFor(std::chrono::seconds(2));
     EXPECT_THAT(Names("/data/member/snap", ".db"), IsEmpty());
-    EXPECT_EQ(Names("/data/member", "").size(), 4u) << "STORE, one store, snap and wal";
+    EXPECT_EQ(Names("/data/member", "").size(), 5u) << "DIRECTORY-IDS, STORE, a store, snap, wal";
   }
   // Returns the names of the files in `dir` with the suffix `end`.
   std::vector<std::string> Names(const std::string& dir, std::string_view end) {
