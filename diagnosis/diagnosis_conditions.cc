@@ -43,10 +43,11 @@ constexpr ConditionRule kConditionRules[] = {
      .code = "directory-changed",
      .severity = Severity::kCritical,
      .before = "The data directory of ",
-     .after = " was empty at a start, so it has bootstrapped a second time.",
+     .after = " has changed, so the member has bootstrapped twice.",
      .anonymous = nullptr,
-     .remedy = "Stop it, mount its volumes, and start it again. If its data is lost, replace it. "
-               "Keep the data of the members that reject it.",
+     .remedy = "Check the mounts of all members, because either side may be the empty one. Stop "
+               "the members that run without their volumes, mount these, and start them again. "
+               "Replace no member before that.",
      .page = "docs/lost-directory.md#a-volume-was-mounted-too-late"},
     {.type = "disk_stalled",
      .code = "disk-stalled",

@@ -196,7 +196,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A member of {{ $labels.job }} has bootstrapped again on an empty directory"
-          description: "Run kvorumctl status, and check the volumes of that member. See docs/lost-directory.md."
+          description: "Run kvorumctl status, and check the mounts of all members. See docs/lost-directory.md."
       - alert: kvorumDiskStalled
         expr: kvorum_health_condition{condition="disk_stalled"} == 1
         for: 1m

@@ -12,7 +12,7 @@ namespace {
 std::string RejectionSubject(MemberId by) { return "by " + HexId(by); }
 
 std::string RejectionDetail(MemberId by) {
-  return StrCat("Member ", HexId(by), " has the earlier data, and rejects it.");
+  return StrCat("Member ", HexId(by), " knows it with other data, and rejects it.");
 }
 
 }  // namespace
@@ -56,8 +56,8 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
   }
   if (conditions_.Has(ConditionType::kDirectoryChanged, id)) return false;
   LOG_ERROR(
-      "rejecting a peer that has bootstrapped again on an empty directory; check that its volumes "
-      "are mounted",
+      "rejecting a peer that runs on another data directory than before; check that the volumes of "
+      "all members are mounted",
       {"remote-peer-id", id});
   conditions_.Raise({.type = ConditionType::kDirectoryChanged,
                      .subject = id,
@@ -72,13 +72,17 @@ void DirectoryIdCheck::OnRejectedBy(MemberId member) {
   if (membership_.IsRemoved(member)) return;
   if (conditions_.Has(ConditionType::kDirectoryChanged, subject)) return;
   LOG_ERROR(
-      "a peer knows this member with other data, so it has bootstrapped again on an empty "
-      "directory; check that its volumes are mounted",
+      "a peer knows this member with another data directory, and rejects it; check that the "
+      "volumes of all members are mounted",
       {"remote-peer-id", HexId(member)}, {"path", member_dir_});
   conditions_.Raise({.type = ConditionType::kDirectoryChanged,
                      .subject = subject,
                      .members = {membership_.self()},
                      .detail = RejectionDetail(member)});
+}
+
+void DirectoryIdCheck::OnAcceptedBy(MemberId member) {
+  conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(member));
 }
 
 TimePoint DirectoryIdCheck::Step(TimePoint now) {

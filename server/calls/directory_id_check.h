@@ -41,8 +41,9 @@ class DirectoryIdCheck final : public Job {
   // which lasts until the member is admitted or removed. Does no I/O.
   bool Admits(MemberId member, peer::DirectoryId directory);
   // Raises the condition for this member, because `member` may have no quorum and so no client
-  // port on which to report it. It lasts until `member` is removed.
+  // port on which to report it. It lasts until `member` accepts this member or is removed.
   void OnRejectedBy(MemberId member);
+  void OnAcceptedBy(MemberId member);
 
   // Records new peers and forgets removed ones. Call RunSoon after a membership change.
   TimePoint Step(TimePoint now) override;

@@ -88,6 +88,7 @@ class PeerService final : public peer::Handler {
     return deps_.directories->Admits(id, directory);
   }
   void OnDirectoryRejected(MemberId id) override { deps_.directories->OnRejectedBy(id); }
+  void OnDirectoryAccepted(MemberId id) override { deps_.directories->OnAcceptedBy(id); }
   void OnUnreachable(MemberId id) override;
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;

@@ -59,6 +59,16 @@ StatusOr<RaftLoop::Options> MakeRaft(Recovered& recovered, const Config& config,
   return options;
 }
 
+// Returns true if this start has created the WAL, or if an earlier one did and then failed before
+// it wrote the directory ID. Such a member has not seen an election yet.
+bool NeedsDirectoryId(const Recovered& recovered, const Config& config, Env& env) {
+  if (recovered.fresh) return true;
+  if (config.auto_join || recovered.snapshot_index > Index(0)) return false;
+  if (recovered.written.term > Term(1)) return false;
+  const StatusOr<DirectoryIds> ids = ReadDirectoryIds(env, DataPaths::Of(config).member);
+  return ids.ok() && ids->empty();
+}
+
 // Returns null without --audit-log.
 StatusOr<std::unique_ptr<audit::AuditLog>> OpenAuditLog(const Recovered& recovered,
                                                         const StoreSlot& store,
@@ -106,7 +116,7 @@ StatusOr<std::unique_ptr<EtcdServer>> EtcdServer::Recover(const Config& config,
   ASSIGN_OR_RETURN(Recovered recovered,
                    Bootstrap(config, *deps.env, *deps.clock, deps.peers, catch_up));
   *fresh = recovered.fresh;
-  if (recovered.fresh && deps.peers != nullptr) {
+  if (deps.peers != nullptr && NeedsDirectoryId(recovered, config, *deps.env)) {
     const DataPaths paths = DataPaths::Of(config);
     RETURN_IF_ERROR(WithNextStep(
         CreateDirectoryId(*deps.env, paths.member, recovered.identity.member, *deps.new_random()),

@@ -107,8 +107,10 @@ class Handler {
   // Returns false if the streams, messages and snapshots of member `id` must be rejected while it
   // runs on `directory`. Not called for etcd and earlier releases, which send no directory ID.
   virtual bool AdmitsDirectory(MemberId id, DirectoryId directory) = 0;
-  // Reports that member `id` has rejected this member's directory ID. May be called repeatedly.
+  // Report that member `id` has rejected this member's directory ID, or has accepted a stream from
+  // it. Both may be called repeatedly.
   virtual void OnDirectoryRejected(MemberId id) = 0;
+  virtual void OnDirectoryAccepted(MemberId id) = 0;
   // Reports that messages to member `id` were lost.
   virtual void OnUnreachable(MemberId id) = 0;
   // Reports that member `id` was connected and now refuses connections on all its URLs, which means

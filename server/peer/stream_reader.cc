@@ -115,6 +115,7 @@ void StreamReader::OnHead(const Status& status) {
     Refused(connection_->status(), "");
     return;
   }
+  if (!stopped_) context_->handler->OnDirectoryAccepted(from_);
   if (HasOtherDirectory(*context_, from_, connection_->headers())) {
     DialFailed(kOtherDirectory);
     return;

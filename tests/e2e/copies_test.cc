@@ -97,7 +97,7 @@ TEST_F(CopiesTest, AMajorityOnEmptyMountPointsLeavesTheThirdMembersDataAlone) {
   for (int i = 0; i < 10; ++i) Put(0, "empty");
 
   cluster_.StartMember(2, "new");
-  ASSERT_TRUE(member(2).WaitForOutput("rejecting a peer that has bootstrapped", kWaitTimeout))
+  ASSERT_TRUE(member(2).WaitForOutput("rejecting a peer that runs on another", kWaitTimeout))
       << member(2).output();
   for (int i = 0; i < 10; ++i) Put(0, "empty");
   for (size_t i = 0; i < 2; ++i) {

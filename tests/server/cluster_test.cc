@@ -27,6 +27,21 @@ TEST(ClusterTest, ThreeMembersAgree) {
   }
 }
 
+TEST(ClusterTest, AnInterruptedFirstStartStillDrawsADirectoryId) {
+  constexpr char kPath[] = "/data/member/DIRECTORY-IDS";
+  ClusterHarness cluster(3);
+  FaultEnv& env = cluster.nodes[0]->env;
+  ASSERT_OK(cluster.Open(0));
+  cluster.Crash(0);
+  ASSERT_OK(env.RemoveFile(kPath));
+  cluster.OpenAndWaitReady();
+  // By now the peers have recorded the ID, so they would reject a new one.
+  cluster.Stop(0);
+  ASSERT_OK(env.RemoveFile(kPath));
+  ASSERT_OK(cluster.Open(0));
+  EXPECT_FALSE(env.Exists(kPath));
+}
+
 // Members that start together do not respond to each other yet, so each waits for every peer.
 TEST(ClusterTest, StartupWaitsAtMostOneSecondForEachPeer) {
   ClusterHarness cluster(9);

@@ -111,6 +111,14 @@ TEST_F(DirectoryIdCheckTest, ARejectedMemberReportsItselfUntilThePeerIsRemoved) 
   EXPECT_FALSE(Reported());
 }
 
+TEST_F(DirectoryIdCheckTest, ARejectionEndsWhenThatPeerAcceptsTheMember) {
+  check_->OnRejectedBy(kPeer);
+  check_->OnAcceptedBy(MemberId(3));
+  EXPECT_TRUE(Reported());
+  check_->OnAcceptedBy(kPeer);
+  EXPECT_FALSE(Reported());
+}
+
 TEST_F(DirectoryIdCheckTest, ReadsFormat1AndIgnoresItIfAnyByteIsDamaged) {
   const std::string fixture = "kvorum directory IDs 1\n1 c1\n2 a1\n2faee70b\n";
   ASSERT_OK(env_.WriteFile(kPath, fixture));

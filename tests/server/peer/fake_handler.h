@@ -29,6 +29,7 @@ class FakeHandler final : public Handler {
     return directory == DirectoryId(expected_directory.load());
   }
   void OnDirectoryRejected(MemberId /*id*/) override { directory_rejected = true; }
+  void OnDirectoryAccepted(MemberId /*id*/) override { directory_rejected = false; }
   void OnUnreachable(MemberId id) override;
   void OnProcessEnded(MemberId id) override;
   void OnSnapshotSent(MemberId to, bool ok) override;

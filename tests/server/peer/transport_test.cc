@@ -635,6 +635,7 @@ TEST(DirectoryIdTest, NoMessageArrivesFromARejectedDirectory) {
   real.AwaitActive(empty);
   empty.Send(raft::MessageType::kHeartbeat, real, 1);
   real.handler.AwaitMessages(1);
+  while (empty.handler.directory_rejected) std::this_thread::yield();
 }
 
 }  // namespace
