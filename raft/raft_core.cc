@@ -3,6 +3,7 @@
 #include <absl/strings/str_cat.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "base/check.h"
 #include "base/serialize.h"
@@ -201,7 +202,8 @@ void RaftCore::Tick() {
 }
 
 void RaftCore::TickElection() {
-  ++election_elapsed_;
+  // A learner without a leader never resets the count.
+  if (election_elapsed_ < std::numeric_limits<int>::max()) ++election_elapsed_;
   if (!IsPromotable() || election_elapsed_ < randomized_election_timeout_) return;
   election_elapsed_ = 0;
   Hup(Campaign::kTimer);

@@ -152,7 +152,7 @@ class Backend {
   // least the fraction `dead_share` of the rows, is purgeable. This takes about 50 ms per 16 MB.
   // With a share of 0, kNothing means that no purgeable row is left. Files with the highest dead
   // fraction come first, because a rewrite needs free space for the surviving rows. Returns
-  // ResourceExhausted if no candidate fits.
+  // ResourceExhausted if no candidate fits. Without a candidate, it merges small files instead.
   virtual StatusOr<PurgeResult> PurgeOneFile(double dead_share) = 0;
 };
 

@@ -25,6 +25,7 @@ void ApplyHistory::OnTermChanged(Index first, Term term) {
 void ApplyHistory::OnSnapshot(Index index, Term term) {
   absl::MutexLock lock(&mutex_);
   if (applied_ >= run_first_) ended_runs_.push_back({run_first_, applied_, run_term_});
+  if (ended_runs_.size() > kMaxRuns) ended_runs_.pop_front();
   run_first_ = index + 1;
   run_term_ = term;
 }
