@@ -3,9 +3,7 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/version.h>
-#include <sys/resource.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -22,6 +20,7 @@
 #include "mvcc/backend/read_tx.h"
 #include "mvcc/backend/rocksdb_batch.h"
 #include "mvcc/backend/rocksdb_options.h"
+#include "mvcc/backend/small_files.h"
 #include "mvcc/backend/status_convert.h"
 #include "mvcc/backend/two_pass_tx.h"
 #include "mvcc/backend/verify_sst.h"
@@ -261,32 +260,18 @@ StatusOr<std::unique_ptr<Backend>> OpenRocksDb(const BackendOptions& options,
                                           std::move(filter));
 }
 
-// Returns 0 if the directory cannot be listed. RocksDB then reports the error.
-size_t CountSstFiles(const BackendOptions& options) {
-  const StatusOr<std::vector<std::string>> names = options.env->List(options.directory);
-  if (!names.ok()) return 0;
-  return static_cast<size_t>(
-      std::count_if(names->begin(), names->end(),
-                    [](const std::string& name) { return name.ends_with(".sst"); }));
-}
-
-// Returns true if the SST files would use more than a quarter of the open-file limit.
-bool HasTooManyFiles(const BackendOptions& options) {
-  rlimit limit = {};
-  return getrlimit(RLIMIT_NOFILE, &limit) == 0 && CountSstFiles(options) > limit.rlim_cur / 4;
-}
-
 // Earlier releases never merged small files, and may have left more than the process can open.
 Status MergeSmallFilesBeforeOpen(const BackendOptions& options) {
   LOG_INFO("the RocksDB backend has many SST files for the open-file limit; merging small files",
-           {"path", options.directory}, {"files", CountSstFiles(options)});
+           {"path", options.directory}, {"files", CountSstFiles(*options.env, options.directory)});
   ASSIGN_OR_RETURN(const std::unique_ptr<Backend> backend, OpenRocksDb(options, OpenFiles::kFew));
   // No row is purgeable yet, so each call merges files.
   StatusOr<PurgeResult> result = PurgeResult::kRewrote;
   while (result.ok() && *result == PurgeResult::kRewrote) result = backend->PurgeOneFile(0);
   // A full disk must not prevent the start. The next purge continues the merge.
   if (!MayRepeat(result.status())) RETURN_IF_ERROR(result.status());
-  LOG_INFO("finished merging small SST files", {"files", CountSstFiles(options)});
+  LOG_INFO("finished merging small SST files",
+           {"files", CountSstFiles(*options.env, options.directory)});
   return absl::OkStatus();
 }
 
@@ -297,7 +282,7 @@ StatusOr<std::unique_ptr<Backend>> OpenBackend(const BackendOptions& options) {
   if (auto* const factory = dynamic_cast<BackendFactory*>(options.env)) {
     return factory->NewBackend(options);
   }
-  if (!options.create && HasTooManyFiles(options)) {
+  if (!options.create && HasTooManySstFiles(*options.env, options.directory)) {
     if (options.read_only) return OpenRocksDb(options, OpenFiles::kFew);
     RETURN_IF_ERROR(MergeSmallFilesBeforeOpen(options));
   }

@@ -1,5 +1,7 @@
 #include "mvcc/backend/small_files.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <map>
 #include <span>
@@ -60,6 +62,20 @@ std::vector<const rocksdb::LiveFileMetaData*> PickSmallFiles(
     }
   }
   return {};
+}
+
+size_t CountSstFiles(Env& env, const std::string& directory) {
+  const StatusOr<std::vector<std::string>> names = env.List(directory);
+  if (!names.ok()) return 0;
+  return static_cast<size_t>(
+      std::count_if(names->begin(), names->end(),
+                    [](const std::string& name) { return name.ends_with(".sst"); }));
+}
+
+bool HasTooManySstFiles(Env& env, const std::string& directory) {
+  rlimit limit = {};
+  return getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+         CountSstFiles(env, directory) > limit.rlim_cur / 4;
 }
 
 }  // namespace kvorum::mvcc

@@ -8,7 +8,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
+
+#include "base/files/env.h"
 
 namespace kvorum::mvcc {
 
@@ -26,5 +29,11 @@ inline constexpr uint64_t kMergeBytesMax = kMergeFilesMin * kSmallFileBytes;
 // and the number of times that the row is rewritten is logarithmic in kSmallFileBytes.
 std::vector<const rocksdb::LiveFileMetaData*> PickSmallFiles(
     const std::vector<rocksdb::LiveFileMetaData>& files, uint64_t max_bytes);
+
+// Returns the number of SST files in `directory`, or 0 if it cannot be listed.
+size_t CountSstFiles(Env& env, const std::string& directory);
+
+// Returns true if the SST files in `directory` would use over a quarter of the open-file limit.
+bool HasTooManySstFiles(Env& env, const std::string& directory);
 
 }  // namespace kvorum::mvcc

@@ -8,15 +8,17 @@
 
 #include "mvcc/backend/closable_env.h"
 #include "mvcc/backend/rocksdb_options.h"
+#include "mvcc/backend/small_files.h"
 #include "mvcc/backend/status_convert.h"
 
 namespace kvorum::mvcc {
 
 StatusOr<std::vector<std::string>> ListLiveSstFiles(Env& env, const std::string& directory) {
   const std::unique_ptr<ClosableEnv> rocksdb_env = ClosableEnv::New(env);
+  rocksdb::Options options = MakeRocksDbOptions({}, rocksdb_env.get());
+  if (HasTooManySstFiles(env, directory)) KeepFewFilesOpen(&options);
   rocksdb::DB* opened = nullptr;
-  RETURN_IF_ERROR(FromRocksDb(
-      rocksdb::DB::OpenForReadOnly(MakeRocksDbOptions({}, rocksdb_env.get()), directory, &opened)));
+  RETURN_IF_ERROR(FromRocksDb(rocksdb::DB::OpenForReadOnly(options, directory, &opened)));
   const std::unique_ptr<rocksdb::DB> db(opened);
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);

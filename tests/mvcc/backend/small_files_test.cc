@@ -15,6 +15,7 @@
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/closable_env.h"
 #include "mvcc/backend/rocksdb_options.h"
+#include "mvcc/backend/verify_sst.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/fault_env.h"
 #include "tests/testing/temp_dir.h"
@@ -165,6 +166,14 @@ TEST_F(FragmentedBackendTest, OpensAndHealsWithMoreFilesThanTheOpenFileLimit) {
     ExpectAllRows(*backend);
     EXPECT_EQ(SstFiles().size(), read_only ? before.size() : 1);
   }
+}
+
+TEST_F(FragmentedBackendTest, ListsMoreLiveFilesThanTheOpenFileLimit) {
+  const TempDir dir;
+  Create(PosixEnv(), dir.path());
+  LimitOpenFiles();
+  ASSERT_OK_AND_ASSIGN(const auto live, ListLiveSstFiles(PosixEnv(), dir.path()));
+  EXPECT_GE(live.size(), size_t{kFiles});
 }
 
 TEST_F(FragmentedBackendTest, DamagedMetadataIsDetectedAtTheOpenFileLimit) {
