@@ -58,14 +58,23 @@ func TestMetricsOfAClusterAreNamedAlike(t *testing.T) {
 	for i, program := range []peers.Program{peers.EtcdProgram, peers.KvorumProgram} {
 		c := peers.StartCluster(t, []peers.Program{program, program, program},
 			"--metrics=extensive", "--snapshot-count=50", "--snapshot-catchup-entries=10")
-		changeMembers(t, c, program)
+		removeKilled := changeMembers(t, c, program)
+		// kvorum deletes the series of a removed member, and only the killed one is sure to have failures.
 		var all metricFamilies
 		peers.Eventually(t, func() string {
 			all = scrapeAll(t, c)
+			if all["etcd_network_disconnected_peers_total"] == nil {
+				return "no member has noticed the disconnection"
+			}
+			return missingSeries(all)
+		})
+		removeKilled()
+		peers.Eventually(t, func() string {
+			maps.Copy(all, scrapeAll(t, c))
 			if known := knownPeers(all); known[0] != 3 {
 				return fmt.Sprint("some know the removed member still: ", known)
 			}
-			return missingSeries(all)
+			return ""
 		})
 		shown[i] = shapes(all)
 		shown[i]["values"] = changesShown(all)
@@ -86,8 +95,9 @@ func TestMetricsOfAClusterAreNamedAlike(t *testing.T) {
 	}
 }
 
-// changeMembers has a learner join by a snapshot and become a voter, and a member end and be removed.
-func changeMembers(t *testing.T, c *peers.Cluster, program peers.Program) {
+// changeMembers adds a learner that needs a snapshot, promotes it, and kills another member. It
+// returns a function that removes the killed member.
+func changeMembers(t *testing.T, c *peers.Cluster, program peers.Program) func() {
 	t.Helper()
 	client := c.Client(t, c.Members...)
 	patiently := func(what string, call func(context.Context) error) {
@@ -133,10 +143,12 @@ func changeMembers(t *testing.T, c *peers.Cluster, program peers.Program) {
 		_, err := client.Put(ctx, "k", "later")
 		return err
 	})
-	patiently("member remove", func(ctx context.Context) error {
-		_, err := client.MemberRemove(ctx, id)
-		return err
-	})
+	return func() {
+		patiently("member remove", func(ctx context.Context) error {
+			_, err := client.MemberRemove(ctx, id)
+			return err
+		})
+	}
 }
 
 // follower returns a member whose end takes no counts of the leader's with it, and its id.
