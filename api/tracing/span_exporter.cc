@@ -1,5 +1,6 @@
 #include "api/tracing/span_exporter.h"
 
+#include <grpc/grpc.h>
 #include <grpc/support/log.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
@@ -8,6 +9,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -44,6 +46,10 @@ void RedirectGrpcLog() {
 
 std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address) {
   RedirectGrpcLog();
+  // gRPC stays initialized. If a thread limit has kept one of its threads from starting, its
+  // shutdown would wait for that thread forever.
+  static std::once_flag initialized;
+  std::call_once(initialized, grpc_init);
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectBackoffMs);
