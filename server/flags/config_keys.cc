@@ -87,6 +87,7 @@ constexpr ConfigKey kKeys[] = {
     {kTop, "prefix-quota", KeyType::kText},
     {kTop, "snap-db-on-stop", KeyType::kBoolean},
     {kTop, "cluster-exists", KeyType::kBoolean},
+    {kTop, "use-proxy-environment", KeyType::kBoolean},
     {kTop, "auto-join", KeyType::kBoolean},
     {kTop, "auto-join-bootstrap", KeyType::kBoolean},
     {kTop, "auto-join-expect", KeyType::kUint64},

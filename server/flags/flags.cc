@@ -93,6 +93,7 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
   outcome.backup = BackupOptions(values);
   outcome.profiles = values.Bool("enable-pprof");
   outcome.console = values.Bool("enable-console");
+  outcome.use_proxy_environment = values.Bool("use-proxy-environment");
   outcome.lines.push_back(RunningLine(args));
   DeriveDefaults(default_host, &*outcome.config, &outcome.lines);
   return outcome;

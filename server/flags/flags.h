@@ -50,7 +50,8 @@ struct Outcome {
   std::string err;  // Text for stderr.
   // --enable-pprof. It is not in `config`, because it applies to the process and not to the member.
   bool profiles = false;
-  bool console = false;  // --enable-console, which applies to the process too.
+  bool console = false;                // --enable-console, which applies to the process too.
+  bool use_proxy_environment = false;  // --use-proxy-environment, likewise.
   // --check-config. It is not in the flag table, so no variable or configuration key can set it and
   // make a service exit successfully instead of serving.
   bool check_config = false;

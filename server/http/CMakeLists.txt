@@ -16,6 +16,8 @@ kvorum_library(kvorum_server_http
     parser.cc
     percent.cc
     port.cc
+    proxy_rules.cc
+    proxy_selector.cc
     resolver.cc
     server.cc
     server_connection.cc

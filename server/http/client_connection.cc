@@ -13,6 +13,7 @@
 #include "base/net/socket_address.h"
 #include "base/strings.h"
 #include "server/http/message_stream.h"
+#include "server/http/proxy_selector.h"
 #include "server/http/socket.h"
 
 namespace kvorum::server::http {
@@ -56,47 +57,9 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     http_.SetOwner(weak_from_this());
     done_ = std::move(done);
     url_ = url;
-    where_ = url.is_unix() ? "dial unix " + url.socket_path()
-                           : "dial tcp " + JoinHostPort(url.hostname(), DialPort(url));
-    if (loop_->finishing()) closed_ = true;
-    if (closed_) {
-      loop_->Post([self = shared_from_this()] { self->Connected(asio::error::operation_aborted); });
-      return;
-    }
-    const StatusOr<uint16_t> port = ParsePort(DialPort(url));
-    if (!port.ok()) {
-      loop_->Post([self = shared_from_this(), why = port.status()] {
-        self->Close();
-        std::exchange(self->done_,
-                      nullptr)(absl::UnavailableError(StrCat("dial tcp: ", why.message())));
-      });
-      return;
-    }
-    port_ = *port;
-    connect_by_ = SystemClock().Now() + timeout;
-    deadline_.After(timeout, [self = shared_from_this()] {
-      self->timed_out_ = true;
-      self->Close();
-    });
-    if (url.is_unix()) {
-      endpoints_ = {asio::local::stream_protocol::endpoint(url.socket_path())};
-      TryNext(asio::error::host_not_found);
-      return;
-    }
-    if (auto literal = LiteralAddresses(url.hostname()); !literal.empty()) {
-      TryAddresses({.error = {}, .addresses = std::move(literal)});
-      return;
-    }
-    looking_up_ = true;
-    options_.resolver->Find(
-        url.hostname(),
-        [weak_loop = std::weak_ptr(loop_), weak = weak_from_this()](const Resolver::Found& found) {
-          const auto loop = weak_loop.lock();
-          if (loop == nullptr) return;
-          loop->Post([weak, found] {
-            if (const auto self = weak.lock()) self->OnFound(found);
-          });
-        });
+    proxy_ = options_.proxies == nullptr ? nullptr : options_.proxies->Select(url);
+    if (proxy_ != nullptr && !proxy_->status.ok()) return FailToDial(proxy_->status.message());
+    Dial(proxy_ == nullptr ? url : proxy_->url, timeout);
   }
 
   void Send(std::shared_ptr<const std::string> bytes, Duration timeout, Done done) override {
@@ -148,6 +111,44 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     return http_.StatusOf(error);
   }
 
+  void Dial(const Url& url, Duration timeout) {
+    where_ = url.is_unix() ? "dial unix " + url.socket_path()
+                           : "dial tcp " + JoinHostPort(url.hostname(), DialPort(url));
+    if (proxy_ != nullptr) where_ = "proxyconnect tcp: " + where_;
+    if (loop_->finishing()) closed_ = true;
+    if (closed_) {
+      loop_->Post([self = shared_from_this()] { self->Connected(asio::error::operation_aborted); });
+      return;
+    }
+    const StatusOr<uint16_t> port = ParsePort(DialPort(url));
+    if (!port.ok()) return FailToDial(port.status().message());
+    port_ = *port;
+    connect_by_ = SystemClock().Now() + timeout;
+    deadline_.After(timeout, [self = shared_from_this()] {
+      self->timed_out_ = true;
+      self->Close();
+    });
+    if (url.is_unix()) {
+      endpoints_ = {asio::local::stream_protocol::endpoint(url.socket_path())};
+      TryNext(asio::error::host_not_found);
+      return;
+    }
+    if (auto literal = LiteralAddresses(url.hostname()); !literal.empty()) {
+      TryAddresses({.error = {}, .addresses = std::move(literal)});
+      return;
+    }
+    looking_up_ = true;
+    options_.resolver->Find(
+        url.hostname(),
+        [weak_loop = std::weak_ptr(loop_), weak = weak_from_this()](const Resolver::Found& found) {
+          const auto loop = weak_loop.lock();
+          if (loop == nullptr) return;
+          loop->Post([weak, found] {
+            if (const auto self = weak.lock()) self->OnFound(found);
+          });
+        });
+  }
+
   void OnFound(const Resolver::Found& found) {
     if (std::exchange(looking_up_, false)) TryAddresses(found);  // Skipped if Close came first.
   }
@@ -184,7 +185,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     }
     http_.socket().async_connect(endpoint, [self = shared_from_this()](error_code error) {
       self->attempt_timer_.Cancel();
-      error ? self->TryNext(error) : self->Connected({});
+      if (error) return self->TryNext(error);
+      self->proxy_ == nullptr ? self->Connected({}) : self->OpenTunnel();
     });
   }
 
@@ -196,9 +198,38 @@ class Connection final : public ClientConnection, public std::enable_shared_from
     return failed;
   }
 
+  // The timeout of Connect covers this exchange with the proxy.
+  void OpenTunnel() {
+    const std::string target = HostHeader(url_);
+    Headers headers;
+    if (!proxy_->authorization.empty())
+      headers.emplace_back("Proxy-Authorization", proxy_->authorization);
+    tunnel_request_ = RequestHead("CONNECT", target, target, headers, BodyFraming());
+    http_.Write({asio::buffer(tunnel_request_)}, kNoTimeout,
+                [self = shared_from_this()](error_code error) {
+                  if (error) return self->Connected(error);
+                  self->http_.ReadHead(kNoTimeout,
+                                       [self](error_code error) { self->OnTunnelResponse(error); });
+                });
+  }
+
+  void OnTunnelResponse(error_code error) {
+    if (error || status() / 100 == 2) return Connected(error);
+    deadline_.Cancel();
+    FailToDial(StrCat("proxy ", proxy_->url.host, " responded to CONNECT ", HostHeader(url_),
+                      " with status ", status()));
+  }
+
+  void FailToDial(absl::string_view reason) {
+    loop_->Post([self = shared_from_this(), error = StrCat("dial tcp: ", reason)] {
+      self->Close();
+      std::exchange(self->done_, nullptr)(absl::UnavailableError(error));
+    });
+  }
+
   void Connected(error_code error) {
     deadline_.Cancel();
-    refused_ = error == asio::error::connection_refused;
+    refused_ = proxy_ == nullptr && error == asio::error::connection_refused;
     Status status = Failed(error);
     if (!error) SetPeerSocketOptions(http_.socket().native_handle());
     if (timed_out_) status = absl::DeadlineExceededError("i/o timeout");
@@ -244,6 +275,8 @@ class Connection final : public ClientConnection, public std::enable_shared_from
   const std::shared_ptr<IoLoop> loop_;  // outlives the sockets
   const DialOptions options_;
   Url url_;
+  const Proxy* proxy_ = nullptr;  // Owned by options_.proxies.
+  std::string tunnel_request_;
   uint16_t port_ = 0;
   std::string where_;
   bool looking_up_ = false;

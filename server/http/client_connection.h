@@ -25,6 +25,8 @@
 
 namespace kvorum::server::http {
 
+class ProxySelector;
+
 // Options that all connections to other members have in common.
 struct DialOptions {
   // Source IP address. If empty, the OS chooses.
@@ -33,6 +35,8 @@ struct DialOptions {
   std::shared_ptr<tls::Context> tls;
   Duration handshake_timeout = std::chrono::seconds(10);
   std::shared_ptr<Resolver> resolver = Resolver::System();
+  // If null, every connection is direct.
+  std::shared_ptr<ProxySelector> proxies;
 };
 
 // Maximum size of the response headers.
@@ -46,8 +50,11 @@ class ClientConnection : public Closable {
 
   // Resolves the host and tries its addresses in turn, all within `timeout`. Each address but the
   // last gets half of the remaining time. A TLS handshake follows, whose errors have Go's texts.
+  //
+  // A proxy is used only as a CONNECT tunnel, even for an http URL. Its own responses, such as 403,
+  // could otherwise not be told from the server's.
   virtual void Connect(const Url& url, Duration timeout, Done done) = 0;
-  // Returns true if Connect failed with "connection refused".
+  // Returns true if Connect failed with "connection refused" from the server, not from a proxy.
   virtual bool refused() const = 0;
   // Writes `bytes` verbatim. `timeout` applies to each partial write.
   virtual void Send(std::shared_ptr<const std::string> bytes, Duration timeout, Done done) = 0;

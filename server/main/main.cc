@@ -35,6 +35,7 @@
 #include "server/discovery/find_cluster.h"
 #include "server/etcdserver/open_member.h"
 #include "server/flags/flags.h"
+#include "server/http/proxy_selector.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/join/settings.h"
 #include "server/main/auto_tls.h"
@@ -145,6 +146,11 @@ api::FrontEndOptions FrontEndOptionsOf(const server::Config& config,
   return options;
 }
 
+std::shared_ptr<server::http::ProxySelector> ProxiesOf(const server::flags::Outcome& flags) {
+  return std::make_shared<server::http::ProxySelector>(server::http::ProxyRules::FromEnvironment(),
+                                                       flags.use_proxy_environment);
+}
+
 // Validates the settings that are parsed outside server/flags. Returns the compaction retention.
 StatusOr<server::CompactionRetention> CheckMemberSettings(const server::Config& config) {
   ASSIGN_OR_RETURN(const server::CompactionRetention retention,
@@ -173,7 +179,7 @@ Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
   }
   RETURN_IF_ERROR(server::PreparePeerTls(&config, server::tls::IfMissing::kSkip));
   RETURN_IF_ERROR(server::PrepareClientTls(&config, server::tls::IfMissing::kSkip));
-  if (const Status peers = server::peer::Transport::Check(config); !peers.ok()) {
+  if (const Status peers = server::peer::Transport::Check(config, *ProxiesOf(flags)); !peers.ok()) {
     return server::tls::WithFlags(peers, config.peer_tls, "peer-");
   }
   ASSIGN_OR_RETURN(
@@ -290,7 +296,8 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   front_options.certificates = [&expiry] { return expiry.Certificates(); };
   // Bind the peer port before the client port, and both before any member data is written.
   ASSIGN_OR_RETURN(const auto peers,
-                   NamingFlags(server::peer::Transport::Listen(config), config.peer_tls, "peer-"));
+                   NamingFlags(server::peer::Transport::Listen(config, ProxiesOf(flags)),
+                               config.peer_tls, "peer-"));
   ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
                    NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
   // Invalid settings must fail the start before any member data is written.

@@ -1,5 +1,7 @@
 #include "server/peer/transport.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -50,11 +52,27 @@ std::vector<Url> Dialable(MemberId id, const Peers::Urls& urls) {
   return {};
 }
 
+// Reports an ignored or unusable proxy for the other members in --initial-cluster. Members that are
+// not listed there are checked when they are dialed.
+Status CheckProxies(const Config& config, http::ProxySelector& proxies) {
+  for (const absl::string_view member : absl::StrSplit(config.initial_cluster, ',')) {
+    const size_t equals = member.find('=');
+    if (equals == absl::string_view::npos || member.substr(0, equals) == config.name) continue;
+    const StatusOr<Url> url = http::ParseEndpointUrl(ToStd(member.substr(equals + 1)));
+    const http::Proxy* const proxy = url.ok() ? proxies.Select(*url) : nullptr;
+    if (proxy != nullptr) RETURN_IF_ERROR(proxy->status);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-StatusOr<std::unique_ptr<Transport>> Transport::Listen(const Config& config) {
+StatusOr<std::unique_ptr<Transport>> Transport::Listen(
+    const Config& config, const std::shared_ptr<http::ProxySelector>& proxies) {
+  RETURN_IF_ERROR(CheckProxies(config, *proxies));
   Options options = {.advertise_urls = config.initial_advertise_peer_urls,
                      .local_address = config.member_local_address};
+  options.proxies = proxies;
   ASSIGN_OR_RETURN(options.tls, tls::Context::New(config.peer_tls));
   LogTls(config);
   ASSIGN_OR_RETURN(std::unique_ptr<http::Port> port,
@@ -67,7 +85,8 @@ StatusOr<std::unique_ptr<Transport>> Transport::Listen(const Config& config) {
   return std::make_unique<Transport>(options, std::move(port));
 }
 
-Status Transport::Check(const Config& config) {
+Status Transport::Check(const Config& config, http::ProxySelector& proxies) {
+  RETURN_IF_ERROR(CheckProxies(config, proxies));
   ASSIGN_OR_RETURN(const std::shared_ptr<tls::Context> context, tls::Context::New(config.peer_tls));
   LogTls(config);
   return http::Port::Check(config.listen_peer_urls, {.tls = context});
@@ -78,7 +97,8 @@ Transport::Transport(const Options& options, std::unique_ptr<http::Port> port)
       port_(std::move(port)),
       context_(options.timing, {.local_address = options.local_address,
                                 .tls = options.tls,
-                                .handshake_timeout = options.timing.handshake_timeout}),
+                                .handshake_timeout = options.timing.handshake_timeout,
+                                .proxies = options.proxies}),
       client_({.dial_timeout = options.timing.dial_timeout, .dial = context_.dial}) {}
 
 Transport::~Transport() { Stop(); }

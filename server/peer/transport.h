@@ -54,6 +54,7 @@
 #include "server/config.h"
 #include "server/http/acceptor.h"
 #include "server/http/port.h"
+#include "server/http/proxy_selector.h"
 #include "server/http/server.h"
 #include "server/peer/duplicate_reports.h"
 #include "server/peer/join_route.h"
@@ -75,15 +76,18 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
     Urls advertise_urls;
     // Source address of outgoing connections. If empty, the OS chooses.
     std::string local_address;
+    // If null, every connection is direct.
+    std::shared_ptr<http::ProxySelector> proxies;
     // TLS context for https and unixs URLs. If null, such URLs can be neither served nor dialed.
     std::shared_ptr<tls::Context> tls;
     Timing timing;
   };
 
   // Loads the TLS files and binds --listen-peer-urls. Fails as Port::Bind does.
-  static StatusOr<std::unique_ptr<Transport>> Listen(const Config& config);
+  static StatusOr<std::unique_ptr<Transport>> Listen(
+      const Config& config, const std::shared_ptr<http::ProxySelector>& proxies);
   // Validates the URLs and TLS files as Listen does, without binding.
-  static Status Check(const Config& config);
+  static Status Check(const Config& config, http::ProxySelector& proxies);
   Transport(const Options& options, std::unique_ptr<http::Port> port);
   ~Transport() override;  // Calls Stop().
 

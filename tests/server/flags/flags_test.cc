@@ -433,6 +433,11 @@ TEST(FlagsTest, ProfilingIsOptIn) {
   EXPECT_FALSE(Start({}).profiles);
 }
 
+TEST(FlagsTest, ProxyVariablesAreOptIn) {
+  EXPECT_FALSE(Start({}, {"HTTP_PROXY=proxy:3128"}).use_proxy_environment);
+  EXPECT_TRUE(Start({"--use-proxy-environment"}).use_proxy_environment);
+}
+
 TEST(FlagsTest, TheConsoleIsOptInAndNeedsTheGateway) {
   EXPECT_FALSE(Start({}).console);
   EXPECT_TRUE(Start({"--enable-console"}).console);

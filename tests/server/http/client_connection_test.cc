@@ -10,7 +10,9 @@
 #include <string>
 
 #include "server/http/listen.h"
+#include "server/http/proxy_selector.h"
 #include "tests/server/peer/raw_http.h"
+#include "tests/testing/captured_log.h"
 #include "tests/testing/expect_ok.h"
 #include "tests/testing/no_more_threads.h"
 
@@ -32,13 +34,23 @@ class ClientConnectionTest : public testing::Test {
     const auto url = http::ParseEndpointUrl("http://" + address);
     const auto connected = std::make_shared<std::promise<Status>>();
     io_.loop().Post([this, url, timeout, connected] {
-      const auto connection = http::ClientConnection::New(&io_.loop(), {.resolver = resolver_});
-      connection->Connect(*url, timeout,
-                          [connected](const Status& status) { connected->set_value(status); });
+      const auto connection =
+          http::ClientConnection::New(&io_.loop(), {.resolver = resolver_, .proxies = proxies_});
+      connection->Connect(*url, timeout, [this, connection, connected](const Status& status) {
+        refused_ = connection->refused();
+        connected->set_value(status);
+      });
     });
     return connected->get_future();
   }
+  void SetProxy(const std::string& value, bool enabled = true) {
+    const http::ProxyRules rules(
+        [&](const std::string& name) { return name == "HTTP_PROXY" ? value : ""; });
+    proxies_ = std::make_shared<http::ProxySelector>(rules, enabled);
+  }
 
+  std::shared_ptr<http::ProxySelector> proxies_;
+  bool refused_ = false;
   const std::shared_ptr<absl::Notification> end_ = std::make_shared<absl::Notification>();
   const std::shared_ptr<http::Resolver> resolver_ = std::make_shared<http::Resolver>(
       [end = end_](const std::string& host) -> http::Resolver::Found {
@@ -117,6 +129,39 @@ TEST_F(ClientConnectionTest, ReadsABodyInLargeChunks) {
   });
   EXPECT_GT(second_chunk.get_future().get(), kBodyBytes / 2);
   io_.Stop();
+}
+
+TEST_F(ClientConnectionTest, AProxyIsUsedAsATunnel) {
+  SetProxy("a:b@" + listener_.address());
+  auto connected = ConnectTo("unresolvable:2380", kWaitTimeout);
+  const auto proxy = listener_.Accept();
+  EXPECT_EQ(proxy->ReadUntil("\r\n\r\n"),
+            "CONNECT unresolvable:2380 HTTP/1.1\r\nHost: unresolvable:2380\r\n"
+            "Proxy-Authorization: Basic YTpi\r\n\r\n");
+  proxy->Send("HTTP/1.0 200 Connection established\r\n\r\n");
+  EXPECT_OK(connected.get());
+}
+
+TEST_F(ClientConnectionTest, FailuresOfAProxyAreNotMistakenForThoseOfTheServer) {
+  SetProxy(listener_.address());
+  auto denied = ConnectTo("peer:2380", kWaitTimeout);
+  const auto proxy = listener_.Accept();
+  proxy->Send("HTTP/1.1 403 Forbidden\r\nContent-Length: 2\r\n\r\nno");
+  EXPECT_EQ(denied.get().message(), "dial tcp: proxy " + listener_.address() +
+                                        " responded to CONNECT peer:2380 with status 403");
+  EXPECT_CODE(kDeadlineExceeded, ConnectTo("peer:2380", std::chrono::milliseconds(50)).get());
+
+  const std::string closed_port = RawListener().address();
+  SetProxy(closed_port);
+  EXPECT_CODE(kUnavailable, ConnectTo("peer:2380", kWaitTimeout).get());
+  EXPECT_FALSE(refused_) << "the peer would be reported as exited";
+}
+
+TEST_F(ClientConnectionTest, AnIgnoredProxyIsReportedOnce) {
+  SetProxy("unresolvable:1", /*enabled=*/false);
+  const auto connect = [this] { EXPECT_OK(Connect("other", kWaitTimeout).get()); };
+  EXPECT_NE(LogOf(connect).find("--use-proxy-environment"), std::string::npos);
+  EXPECT_EQ(LogOf(connect), "");
 }
 
 TEST(DialedUrlTest, TheZoneIsDecodedAndThePortHasADefault) {
