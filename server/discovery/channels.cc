@@ -8,7 +8,6 @@
 #include <grpcpp/security/tls_credentials_options.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <functional>
 #include <limits>
 #include <string_view>
@@ -79,12 +78,6 @@ class ChainVerifier : public grpc::experimental::ExternalCertificateVerifier {
   grpc::experimental::HostNameCertificateVerifier host_names_;
 };
 
-// Returns the CA file, or "" for the system's CAs.
-std::string CaFileOf(const ServiceOptions& options) {
-  const char* const of_grpc = std::getenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
-  return options.trusted_ca_file.empty() && of_grpc != nullptr ? of_grpc : options.trusted_ca_file;
-}
-
 StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const ServiceOptions& options) {
   grpc::experimental::TlsChannelCredentialsOptions settings;
   settings.set_verify_server_certs(false);
@@ -94,7 +87,7 @@ StatusOr<std::shared_ptr<grpc::ChannelCredentials>> TlsCredentials(const Service
     settings.set_certificate_verifier(
         std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
   } else {
-    ASSIGN_OR_RETURN(auto verifier, tls::ServerVerifier::New(CaFileOf(options)));
+    ASSIGN_OR_RETURN(auto verifier, tls::ServerVerifier::New(options.trusted_ca_file));
     // Without a root, gRPC loads its default ones, and fails on a host that has none.
     unused_root = verifier->AnyCaPem();
     settings.set_certificate_verifier(ChainVerifier::Create<ChainVerifier>(std::move(verifier)));

@@ -12,6 +12,11 @@ namespace {
 // The maximum number of CAs with the leaf's own name whose signature is checked.
 constexpr size_t kNamesakesMax = 8;
 
+// Returns the purpose for which a system CA's trust settings may allow or forbid its use.
+int TrustFor(Usage usage) {
+  return usage == Usage::kClientAuth ? X509_TRUST_SSL_CLIENT : X509_TRUST_SSL_SERVER;
+}
+
 bool IsCurrentAndUnderstood(X509* certificate) {
   return (X509_get_extension_flags(certificate) & EXFLAG_CRITICAL) == 0 &&
          X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
@@ -59,6 +64,7 @@ bool IsSignedByNamesake(X509_STORE_CTX* chain, Usage usage) {
            X509* const ca = owner.get();
            return X509_cmp(ca, leaf) != 0 && IsStrong(ca) && IsCurrentAndUnderstood(ca) &&
                   X509_check_ca(ca) != 0 && ConstraintsAllow(ca, leaf) &&
+                  X509_check_trust(ca, TrustFor(usage), 0) != X509_TRUST_REJECTED &&
                   X509_verify(leaf, X509_get0_pubkey(ca)) == 1 && IsAllowedPath({leaf, ca}, usage);
          });
 }
@@ -72,6 +78,7 @@ bool PassesOpenSslRules(X509_STORE_CTX* chain, Usage usage, const std::string& h
   // Any certificate in the CA file is a trust anchor, and the leaf's key usage is ignored.
   X509_VERIFY_PARAM_set_flags(how, X509_V_FLAG_PARTIAL_CHAIN);
   X509_VERIFY_PARAM_set_purpose(how, X509_PURPOSE_ANY);
+  X509_VERIFY_PARAM_set_trust(how, TrustFor(usage));
   if (X509_verify_cert(chain) != 1) {
     return X509_STORE_CTX_get_error(chain) == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT &&
            IsSignedByNamesake(chain, usage);

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include <cstdlib>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,19 @@
 namespace kvorum::server::tls {
 namespace {
 
+// Applies the check of gRPC's own verifier, which also covers the Netscape certificate type.
+// Without it, a client certificate could pass for the host that its common name matches.
+bool IsServerCertificate(X509* leaf) {
+  return X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, /*ca=*/0) == 1;
+}
+
+// Adds the CAs that are configured for all gRPC clients. Like gRPC, ignores an unreadable file.
+void AddGrpcCas(X509_STORE* store) {
+  const char* const file = std::getenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
+  if (file != nullptr) X509_STORE_load_file(store, file);
+  ERR_clear_error();
+}
+
 class ServerVerifierImpl : public ServerVerifier {
  public:
   explicit ServerVerifierImpl(StorePtr trusted) : trusted_(std::move(trusted)) {}
@@ -26,9 +40,9 @@ class ServerVerifierImpl : public ServerVerifier {
     ASSIGN_OR_RETURN(const std::vector<X509Ptr> presented, ParseCertificates(chain_pem));
     const ChainContext chain(trusted_.get(), presented);
     const ChainResult result = VerifyByGoRules(chain.get(), Usage::kServerAuth, host);
-    const bool trusted =
-        result.verdict == Verdict::kTrusted ||
-        (grpc_accepts_host && PassesOpenSslRules(chain.get(), Usage::kServerAuth, /*host=*/""));
+    const bool trusted = result.verdict == Verdict::kTrusted ||
+                         (grpc_accepts_host && IsServerCertificate(presented.front().get()) &&
+                          PassesOpenSslRules(chain.get(), Usage::kServerAuth, /*host=*/""));
     ERR_clear_error();
     return trusted ? absl::OkStatus() : absl::UnauthenticatedError(result.error);
   }
@@ -57,7 +71,10 @@ StatusOr<std::shared_ptr<const ServerVerifier>> ServerVerifier::New(const std::s
     ASSIGN_OR_RETURN(cas, LoadCaBundle(ca_file));
   }
   StorePtr trusted = NewStore(cas);
-  if (ca_file.empty()) AddSystemCas(trusted.get());
+  if (ca_file.empty()) {
+    AddSystemCas(trusted.get());
+    AddGrpcCas(trusted.get());
+  }
   return std::make_shared<const ServerVerifierImpl>(std::move(trusted));
 }
 

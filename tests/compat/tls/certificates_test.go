@@ -138,6 +138,51 @@ func TestKvorumctlReadsPipesAndTheSystemsCAs(t *testing.T) {
 	expectStatus(t, s, p, "SSL_CERT_FILE=$CA", identity)
 	expectStatus(t, s, p, "SSL_CERT_FILE=<(/bin/cat $CA)", identity)
 	expectStatus(t, s, p, "SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/missing:${CA%/*}", identity)
+	expectStatus(t, s, p, "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=$CA", identity)
+	expectStatus(t, s, p, "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=/missing SSL_CERT_FILE=$CA", identity)
+}
+
+// expectOfSocket starts a member on a Unix socket, whose file name kvorumctl takes for the host name,
+// and waits until `kvorumctl status` prints want. The script has the CA file in the variable CA.
+func expectOfSocket(t *testing.T, p pki, variables, flags, want string) {
+	t.Helper()
+	socket := "unixs://" + t.TempDir() + "/m.example.test:0"
+	s := peers.StartKvorumAt(t, peers.Site{
+		Listen: []string{socket}, Flags: []string{"--cert-file=" + p.cert, "--key-file=" + p.key},
+	})
+	script := `CA=$1; ` + variables + ` "$2" status --dial-timeout=1s --endpoints="$3" ` + flags
+	peers.Eventually(t, func() string {
+		output, _ := run(t, "/bin/bash", "-c", script, "-", p.ca, kvorumctlPath(t), socket)
+		if !strings.Contains(output, want) {
+			return "kvorumctl does not print " + want + ":\n" + output
+		}
+		return ""
+	})
+	s.Stop()
+}
+
+// OpenSSL's trust settings follow the certificate. They list the allowed, then the forbidden roles.
+func TestKvorumctlObeysTrustSettings(t *testing.T) {
+	root, member := p256Entity("root"), p256Entity("m")
+	leaf := newDraft(member, root).add(extSAN, false, sequence(dnsName("m.example.test"))).sign()
+	serverAuth := oid(1, 3, 6, 1, 5, 5, 7, 3, 1)
+	for want, roles := range map[string][]byte{" leader │": sequence(serverAuth), "signed by --cacert": tlv(0xa0, serverAuth)} {
+		p := writePKI(t, member.key, nil, [][]byte{leaf})
+		ca := pem.Block{Type: "TRUSTED CERTIFICATE", Bytes: append(newDraft(root, root).asCA().sign(), sequence(roles)...)}
+		if err := os.WriteFile(p.ca, pem.EncodeToMemory(&ca), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		expectOfSocket(t, p, "SSL_CERT_FILE=$CA", "", want)
+	}
+}
+
+func TestKvorumctlRejectsAClientCertificate(t *testing.T) {
+	root, client := p256Entity("root"), p256Entity("m.example.test")
+	leaf := newDraft(client, root)
+	netscapeType, onlyClient := oid(2, 16, 840, 1, 113730, 1, 1), []byte{0x03, 2, 7, 0x80}
+	leaf.extensions = append(leaf.extensions, extension(netscapeType, false, onlyClient))
+	p := writePKI(t, client.key, [][]byte{newDraft(root, root).asCA().sign()}, [][]byte{leaf.sign()})
+	expectOfSocket(t, p, "", "--cacert $CA", "signed by --cacert")
 }
 
 // gRPC matches the common name of a certificate without SANs. That must not let a CA evade its name
@@ -148,18 +193,6 @@ func TestKvorumctlAppliesNameConstraintsToTheCommonName(t *testing.T) {
 		ca := newDraft(root, root).asCA().add(extNameConstraints, true, sequence(tlv(0xa0, sequence(dnsName(permitted)))))
 		member := p256Entity("m.example.test")
 		p := writePKI(t, member.key, [][]byte{ca.sign()}, [][]byte{newDraft(member, root).sign()})
-		// kvorumctl takes the host name of a Unix socket from its file name.
-		socket := "unixs://" + t.TempDir() + "/m.example.test:0"
-		s := peers.StartKvorumAt(t, peers.Site{
-			Listen: []string{socket}, Flags: []string{"--cert-file=" + p.cert, "--key-file=" + p.key},
-		})
-		peers.Eventually(t, func() string {
-			output, _ := run(t, kvorumctlPath(t), "status", "--dial-timeout=1s", "--cacert="+p.ca, "--endpoints="+socket)
-			if !strings.Contains(output, want) {
-				return "the CA permits " + permitted + ":\n" + output
-			}
-			return ""
-		})
-		s.Stop()
+		expectOfSocket(t, p, "", "--cacert $CA", want)
 	}
 }
