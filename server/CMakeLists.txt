@@ -33,6 +33,7 @@ kvorum_library(kvorum_server
     auth/auth_changes.cc
     auth/auth_digest.cc
     auth/auth_store.cc
+    auth/ineffective_grant.cc
     auth/key_ranges.cc
     auth/permission_tree.cc
     auth/permissions.cc

@@ -11,6 +11,7 @@
 #include "base/log/log.h"
 #include "base/threads/cpu_budget.h"
 #include "server/apply/divergence.h"
+#include "server/auth/ineffective_grant.h"
 #include "server/auth/password.h"
 #include "server/conditions.h"
 
@@ -38,6 +39,22 @@ grpc::Status Rejection(server::Divergence divergence) {
 Error AbandonmentOf(UnaryCall& call) {
   if (SystemClock().Now() >= call.deadline()) return Error::kDeadlineExceeded;
   return call.client->reason();
+}
+
+constexpr char kIneffectiveGrant[] =
+    "etcdserver: this grant would not replace the role's permission for the same range, because "
+    "several permissions begin at that key; revoke the permission for this range, then grant it "
+    "again";
+
+// A user without the root role is denied when the entry is applied, and learns nothing here.
+bool WouldKeepAccess(const InternalRaftRequest& request, const server::AuthStore& auth) {
+  if (!request.auth_role_grant_permission().has_perm() ||
+      auth.MayAdminister(server::UserOf(request.header())) != Error::kOk) {
+    return false;
+  }
+  const std::optional<authpb::Role> role =
+      auth.FindRole(request.auth_role_grant_permission().name());
+  return role && server::IsIneffectiveGrant(*role, request.auth_role_grant_permission().perm());
 }
 
 bool IsAlreadyGranted(const etcdserverpb::AuthRoleGrantPermissionRequest& grant,
@@ -217,6 +234,9 @@ Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   }
   const Error known = co_await authenticator().AttachUser(call, request.get());
   if (known != Error::kOk) co_return known;
+  if (WouldKeepAccess(*request, server().auth())) {
+    co_return grpc::Status(grpc::StatusCode::FAILED_PRECONDITION, kIneffectiveGrant);
+  }
   server::Normalize(request.get());
   const server::Divergence divergence =
       server::FindDivergence(*request, server().auth(), server().lessor());

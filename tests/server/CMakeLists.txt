@@ -13,6 +13,7 @@ kvorum_test(server_unit_test PROGRAM server_tests
     apply/trace_log_test.cc
     apply/txn_test.cc
     auth/auth_store_test.cc
+    auth/ineffective_grant_test.cc
     auth/key_ranges_test.cc
     auth/permission_tree_test.cc
     calls/snapshot_pacer_test.cc

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"bytes"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -97,11 +98,17 @@ func (g *generator) password() string {
 
 // Of permissions that begin with the same key the reference keeps the order only in a role of few; so
 // there are few to choose from, and as many are taken away as are given.
-var permittedKeys, permittedEnds = []string{"a", "b", "k/"}, []string{"", "k0", "\x00"}
+var permittedKeys, permittedEnds = []string{"a", unsharedKey, "k/"}, []string{"", "k0", "\x00"}
+
+// Only one range begins at this key, so a grant can always narrow its permission.
+const unsharedKey = "b"
 
 func (g *generator) changeRole() step {
 	name := g.role()
 	key, end := []byte(g.oneOf(permittedKeys...)), []byte(g.oneOf(permittedEnds...))
+	if string(key) == unsharedKey {
+		end = []byte("k0")
+	}
 	switch g.IntN(12) {
 	case 0, 1:
 		return g.call(authCall("RoleAdd", &pb.AuthRoleAddRequest{Name: name}))
@@ -114,6 +121,7 @@ func (g *generator) changeRole() step {
 		if g.chance(10) {
 			r.Perm.Key, r.Perm.RangeEnd = end, key
 		}
+		g.avoidIneffectiveGrant(r)
 		if g.chance(20) {
 			r.Perm = nil
 		}
@@ -121,6 +129,18 @@ func (g *generator) changeRole() step {
 	}
 	r := &pb.AuthRoleRevokePermissionRequest{Role: name, Key: key, RangeEnd: end}
 	return g.call(authCall("RoleRevokePermission", r))
+}
+
+// avoidIneffectiveGrant widens a grant that might not replace an earlier one. kvorum rejects such a
+// grant, whereas etcd reports success; TestMixedIneffectiveGrantIsRejected covers that.
+func (g *generator) avoidIneffectiveGrant(r *pb.AuthRoleGrantPermissionRequest) {
+	for _, held := range g.granted {
+		if held.Name == r.Name && bytes.Equal(held.Perm.Key, r.Perm.Key) &&
+			bytes.Equal(held.Perm.RangeEnd, r.Perm.RangeEnd) && held.Perm.PermType != r.Perm.PermType &&
+			string(r.Perm.Key) != unsharedKey {
+			r.Perm.PermType = authpb.Permission_READWRITE
+		}
+	}
 }
 
 func (g *generator) askForUsers() step {

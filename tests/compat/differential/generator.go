@@ -27,6 +27,7 @@ type generator struct {
 	leases             []int64
 	alarms             map[alarmed]bool
 	watches            [watchSlots][]int64
+	granted            []*pb.AuthRoleGrantPermissionRequest // Includes replaced permissions.
 	memberID           uint64
 	secured            bool // authentication is enabled
 	locks              []*lock.LockResponse

@@ -56,6 +56,19 @@ func TestMixedGrantsThatEtcdReordersAreRejected(t *testing.T) {
 	c.expectEqual("after concurrent grants", c.members...)
 }
 
+func TestMixedIneffectiveGrantIsRejected(t *testing.T) {
+	c, _, kvorum := startBesideEtcd(t)
+	c.must(kvorum, addRole("r"), grantRole("a", "r"), permit("r", authpb.Permission_READWRITE, "/cfg", ""),
+		permit("r", authpb.Permission_READWRITE, "/cfg", "/cfh"))
+	narrow := permit("r", authpb.Permission_READ, "/cfg", "/cfh")
+	c.expectError(kvorum, narrow, "FailedPrecondition: etcdserver: this grant would not replace")
+	c.expectError(kvorum, sentBy("a", narrow), "PermissionDenied")
+	c.must(kvorum, authCall("RoleRevokePermission",
+		&pb.AuthRoleRevokePermissionRequest{Role: "r", Key: []byte("/cfg"), RangeEnd: []byte("/cfh")}), narrow)
+	c.expectError(kvorum, sentBy("a", callOf(put("/cfg/x", "1"))), "PermissionDenied")
+	c.expectEqual("", c.members...)
+}
+
 func TestMixedRequestsThatStopEtcdAreRejected(t *testing.T) {
 	c, _, kvorum := startBesideEtcd(t)
 	c.must(kvorum, callOf(put("b", "1")))

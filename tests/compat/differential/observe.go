@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"bytes"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -52,6 +53,16 @@ func (g *generator) observeCall(c call) {
 		if r.ID < firstLockLease || r.ID >= firstLockLease+lockLeases {
 			g.leases = append(g.leases, r.ID)
 		}
+	case *pb.AuthRoleGrantPermissionRequest:
+		g.granted = append(g.granted, r)
+	case *pb.AuthRoleRevokePermissionRequest:
+		g.granted = slices.DeleteFunc(g.granted, func(held *pb.AuthRoleGrantPermissionRequest) bool {
+			return held.Name == r.Role && bytes.Equal(held.Perm.Key, r.Key) &&
+				bytes.Equal(held.Perm.RangeEnd, r.RangeEnd)
+		})
+	case *pb.AuthRoleDeleteRequest:
+		g.granted = slices.DeleteFunc(g.granted,
+			func(held *pb.AuthRoleGrantPermissionRequest) bool { return held.Name == r.Role })
 	case *pb.AuthEnableRequest:
 		g.secured = true
 	case *pb.AuthDisableRequest:
