@@ -23,6 +23,8 @@ kvorum_library(kvorum_server
     apply/entry_applier.cc
     apply/key_ops.cc
     apply/legacy_request.cc
+    apply/older_entries.cc
+    apply/older_requests.cc
     apply/quota.cc
     apply/range.cc
     apply/request_text.cc
@@ -35,6 +37,7 @@ kvorum_library(kvorum_server
     auth/auth_store.cc
     auth/ineffective_grant.cc
     auth/key_ranges.cc
+    auth/older_checks.cc
     auth/permission_tree.cc
     auth/permissions.cc
     bootstrap/bootstrap.cc
@@ -55,6 +58,7 @@ kvorum_library(kvorum_server
     bootstrap/replicated_state.cc
     bootstrap/restored_directory.cc
     bootstrap/returned_directory.cc
+    bootstrap/snapshot_members.cc
     bootstrap/verify_directory.cc
     calls/check_received_database.cc
     calls/database_snapshot.cc
@@ -93,8 +97,10 @@ kvorum_library(kvorum_server
     jobs/auto_maintenance.cc
     jobs/compaction_runner.cc
     jobs/defragmenter.cc
+    jobs/difference_reporter.cc
     jobs/downgrade_files.cc
     jobs/downgrade_monitor.cc
+    jobs/join_check.cc
     jobs/lease_scheduler.cc
     jobs/maintenance_policy.cc
     jobs/periodic_compactor.cc
@@ -119,12 +125,16 @@ kvorum_library(kvorum_server
     main/memory_lock.cc
     main/release_pages.cc
     main/waiting_port.cc
+    membership/etcd_releases.cc
     membership/initial_cluster.cc
     membership/member_table.cc
     membership/membership.cc
     membership/same_machine.cc
     membership/same_urls.cc
     membership/strict_reconfig.cc
+    membership/v2_data.cc
+    membership/v2_request.cc
+    membership/v2_store.cc
     membership/v2_store_json.cc
     memory_limit.cc
     metrics.cc

@@ -94,12 +94,45 @@ bool CopyKnownFields(std::string_view data, const google::protobuf::Descriptor& 
   return open_groups.empty() && known.SerializeToString(out);
 }
 
+bool MergeScalar(const WireField& field, google::protobuf::Message* message) {
+  google::protobuf::UnknownFieldSet one;
+  one.AddVarint(field.number, field.scalar);
+  std::string bytes;
+  return one.SerializeToString(&bytes) && message->MergeFromString(bytes);
+}
+
+// Merges the output of CopyKnownFields by reflection, which does not require strings to be UTF-8.
+bool MergeWithAnyText(std::string_view data, google::protobuf::Message* message) {
+  const google::protobuf::Reflection& fields = *message->GetReflection();
+  CodedInputStream in = StreamOf(data);
+  for (WireField field; static_cast<size_t>(in.CurrentPosition()) < data.size();) {
+    if (!ReadWireField(data, in, &field)) return false;
+    const auto* const declared = message->GetDescriptor()->FindFieldByNumber(field.number);
+    if (field.type == Wire::WIRETYPE_VARINT) {
+      if (!MergeScalar(field, message)) return false;
+    } else if (declared->message_type() != nullptr) {
+      auto* const nested = declared->is_repeated() ? fields.AddMessage(message, declared)
+                                                   : fields.MutableMessage(message, declared);
+      if (!MergeWithAnyText(field.bytes, nested)) return false;
+    } else if (declared->is_repeated()) {
+      fields.AddString(message, declared, std::string(field.bytes));
+    } else {
+      fields.SetString(message, declared, std::string(field.bytes));
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 bool ParseLogged(std::string_view data, google::protobuf::Message* message) {
   if (ParseDeep(data, message)) return true;
   std::string known;
-  return CopyKnownFields(data, *message->GetDescriptor(), 0, &known) && ParseDeep(known, message);
+  if (!CopyKnownFields(data, *message->GetDescriptor(), 0, &known)) return false;
+  if (ParseDeep(known, message)) return true;
+  // etcd up to 3.6 accepts names of users and roles that are not UTF-8.
+  message->Clear();
+  return MergeWithAnyText(known, message);
 }
 
 }  // namespace kvorum::server

@@ -3,7 +3,8 @@
 //
 // etcd copies the unknown fields of a client's request into the Raft log byte for byte, and Go's
 // decoder accepts encodings that the C++ decoder rejects: lengths and tags padded beyond five
-// bytes, field numbers of 2^29 or more inside a group, and deeper nesting.
+// bytes, field numbers of 2^29 or more inside a group, and deeper nesting. Up to 3.6, it also
+// accepts strings that are not UTF-8.
 
 #include <google/protobuf/message.h>
 

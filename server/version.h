@@ -5,8 +5,9 @@
 namespace kvorum::server {
 
 inline constexpr char kServerVersion[] = "3.7.4";  // The etcd release that kvorum reports.
-// The oldest cluster version that this server can join. It is also the cluster version until all
-// members have reported their versions.
+// The cluster version until all members have reported their versions.
 inline constexpr char kMinClusterVersion[] = "3.0.0";
+// The oldest etcd release with which this server exchanges Raft messages.
+inline constexpr char kOldestPeerVersion[] = "3.5.0";
 
 }  // namespace kvorum::server

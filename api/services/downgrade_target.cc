@@ -56,7 +56,9 @@ std::optional<DowngradeTarget> ParseDowngradeTarget(std::string_view text) {
 grpc::Status CheckDowngrade(const DowngradeTarget& target, std::string_view cluster_version,
                             bool under_way) {
   const std::optional<DowngradeTarget> now = ParseDowngradeTarget(cluster_version);
-  if (!now || target != DowngradeTarget{.major = now->major, .minor = now->minor - 1}) {
+  // etcd 3.5 exits at startup while a downgrade to 3.4 is enabled.
+  if (!now || target != DowngradeTarget{.major = now->major, .minor = now->minor - 1} ||
+      target == DowngradeTarget{.major = 3, .minor = 4}) {
     return {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: invalid downgrade target version"};
   }
   if (under_way) {

@@ -162,7 +162,11 @@ Task<Reply> MaintenanceService::Downgrade(UnaryCall& call) {
       break;
     case etcdserverpb::DowngradeRequest::CANCEL: {
       const Error ended = co_await EndDowngrade(call);
-      status = ToStatus(ended);
+      status = ended == Error::kUnhealthy
+                   ? grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
+                                  "etcdserver: the cluster stays at version 3.5, because a member "
+                                  "runs etcd 3.5 or is unreachable")
+                   : ToStatus(ended);
       break;
     }
     default:
@@ -200,13 +204,23 @@ Task<grpc::Status> MaintenanceService::BeginDowngrade(
   co_return ToStatus(announced);
 }
 
-// Succeeds without effect if no downgrade is in progress. etcd also reports success if it cannot
-// reach a quorum, whereas kvorum returns the error.
+// Without a downgrade in progress, this ends the hold of a cluster at version 3.5
+// (server/jobs/version_monitor.h), and otherwise succeeds without effect. etcd also reports success
+// if it cannot reach a quorum, whereas kvorum returns the error.
 Task<Error> MaintenanceService::EndDowngrade(UnaryCall& call) {
   const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
-  if (current != Error::kOk || server().status().downgrade_target.empty()) co_return current;
-  const std::string none;
-  co_return co_await ProposeDowngrade(call, none);
+  if (current != Error::kOk) co_return current;
+  if (!server().status().downgrade_target.empty()) {
+    const std::string none;
+    co_return co_await ProposeDowngrade(call, none);
+  }
+  if (!server().cluster_version().starts_with("3.5.")) co_return Error::kOk;
+  auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+  request->mutable_cluster_version_set();
+  WaitFor<server::ProposalWaiter> wait(call.loop());
+  wait.caller = CallerOf(call);
+  co_await wait.Until([&] { server().Propose(std::move(request), call.deadline(), &wait); });
+  co_return wait.error;
 }
 
 // An empty target cancels the downgrade in progress.

@@ -3,8 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "base/log/log.h"
-#include "base/metrics/metrics.h"
 #include "server/apply/divergence.h"
 #include "server/auth/permissions.h"
 #include "server/fatal.h"
@@ -13,10 +11,6 @@ namespace kvorum::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
-
-metrics::Counter& divergent_entries_total = metrics::Default().AddCounter(
-    "kvorum_divergent_entries_total",
-    "Total number of applied Raft entries that etcd applies differently.");
 
 Error Change(const InternalRaftRequest& request, AuthStore& auth, mvcc::Batch& rows) {
   if (const Error error = auth.MayAdminister(UserOf(request.header())); error != Error::kOk) {
@@ -49,7 +43,10 @@ Error Change(const InternalRaftRequest& request, AuthStore& auth, mvcc::Batch& r
   Fatal("the entry is not an auth request", {{"kind", FieldNameOf(request)}});
 }
 
-Error Check(const InternalRaftRequest& request, RequestKind kind, const Permissions& user) {
+}  // namespace
+
+Error CheckPermissions(const InternalRaftRequest& request, RequestKind kind,
+                       const Permissions& user) {
   switch (kind) {
     case RequestKind::kPut:
       return user.MayPut(request.put());
@@ -63,20 +60,6 @@ Error Check(const InternalRaftRequest& request, RequestKind kind, const Permissi
       return Error::kOk;
   }
 }
-
-// Returns the user or role that a divergent request concerns, shortened for the server log.
-std::string SubjectOf(const InternalRaftRequest& request) {
-  constexpr size_t kLoggedNameBytes = 256;
-  for (const std::string* name :
-       {&request.auth_role_grant_permission().name(), &request.auth_user_change_password().name(),
-        &request.auth_user_add().name(), &request.auth_role_add().name(),
-        &request.header().username()}) {
-    if (!name->empty()) return name->substr(0, kLoggedNameBytes);
-  }
-  return "";
-}
-
-}  // namespace
 
 ApplyResult AuthApplier::LogIn(const etcdserverpb::InternalAuthenticateRequest& request,
                                Index index) {
@@ -95,11 +78,10 @@ ApplyResult AuthApplier::Apply(const InternalRaftRequest& request, const ApplyCo
   ApplyResult result = divergence == Divergence::kReversedRange ? next_.Apply(request, context)
                                                                 : CheckAndApply(request, context);
   if (revisions() == before) return result;
-  LOG_ERROR("applied an entry that etcd applies differently; any etcd members now differ",
-            {"index", context.index.value()}, {"request", FieldNameOf(request)},
-            {"subject", SubjectOf(request)}, {"reason", Explain(divergence)},
-            {"advice", "see \"Mixed clusters\" in docs/compatibility.md"});
-  divergent_entries_total.Add();
+  ReportDivergentEntries({.index = context.index,
+                          .request = FieldNameOf(request),
+                          .subject = SubjectOfDivergence(request),
+                          .reason = std::string(Explain(divergence))});
   if (on_divergence_) on_divergence_();
   return result;
 }
@@ -114,7 +96,8 @@ ApplyResult AuthApplier::CheckAndApply(const InternalRaftRequest& request,
   }
   if (auth_.enabled()) {
     const AuthInfo user = UserOf(request.header());
-    const Error refused = Check(request, context.kind, Permissions(auth_, lessor_, user));
+    const Error refused =
+        CheckPermissions(request, context.kind, Permissions(auth_, lessor_, user));
     if (refused != Error::kOk) return {.error = refused};
   }
   return next_.Apply(request, context);

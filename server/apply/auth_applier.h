@@ -10,10 +10,15 @@
 
 #include "server/apply/applier.h"
 #include "server/auth/auth_store.h"
+#include "server/auth/permissions.h"
 #include "server/lease/lessor.h"
 #include "server/store_slot.h"
 
 namespace kvorum::server {
+
+// Returns the result of the permission check for a request that changes keys, and otherwise kOk.
+Error CheckPermissions(const etcdserverpb::InternalRaftRequest& request, RequestKind kind,
+                       const Permissions& user);
 
 class AuthApplier : public Applier {
  public:

@@ -7,12 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "base/log/log.h"
+#include "base/metrics/metrics.h"
 #include "mvcc/boltfile/format.h"
 #include "server/auth/permissions.h"
 #include "server/go_sort.h"
 
 namespace kvorum::server {
 namespace {
+
+metrics::Counter& divergent_entries_total = metrics::Default().AddCounter(
+    "kvorum_divergent_entries_total",
+    "Total number of applied Raft entries that etcd applies differently.");
 
 // Every base64 decoder rejects this text.
 constexpr char kInvalidBase64[] = "!";
@@ -175,6 +181,25 @@ bool Normalize(etcdserverpb::InternalRaftRequest* request) {
     return true;
   }
   return false;
+}
+
+std::string SubjectOfDivergence(const etcdserverpb::InternalRaftRequest& request) {
+  constexpr size_t kLoggedNameBytes = 256;
+  for (const std::string* name :
+       {&request.auth_role_grant_permission().name(), &request.auth_user_change_password().name(),
+        &request.auth_user_add().name(), &request.auth_role_add().name(),
+        &request.header().username()}) {
+    if (!name->empty()) return name->substr(0, kLoggedNameBytes);
+  }
+  return "";
+}
+
+void ReportDivergentEntries(const DivergentEntries& report) {
+  LOG_ERROR("applied an entry that etcd applies differently; any etcd members now differ",
+            {"index", report.index.value()}, {"request", report.request},
+            {"subject", report.subject}, {"reason", report.reason},
+            {"advice", "see \"Mixed clusters\" in docs/compatibility.md"});
+  divergent_entries_total.Add(report.entries);
 }
 
 }  // namespace kvorum::server

@@ -4,12 +4,16 @@
 // An entry does not say which program proposed it, and released versions of kvorum replay the same
 // WAL, so the result of applying an entry never changes between kvorum releases. Instead, a request
 // is normalized or rejected before it is proposed, and an entry that arrives anyway is reported.
-// See docs/design/mixed-clusters.md.
+// older_requests.h covers the further differences of etcd 3.4 to 3.6. See
+// docs/design/mixed-clusters.md.
 //
 // These functions may be called on any thread.
 
+#include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "base/types.h"
 #include "proto/raft_internal.pb.h"
 #include "server/auth/auth_store.h"
 #include "server/lease/lessor.h"
@@ -36,5 +40,19 @@ std::string_view Explain(Divergence divergence);
 // and kNameTooLong can remain. Returns true if the request changed. REQUIRES: the header already
 // names the user, if there is one.
 bool Normalize(etcdserverpb::InternalRaftRequest* request);
+
+// Returns the user or role that a divergent request concerns, shortened for the server log.
+std::string SubjectOfDivergence(const etcdserverpb::InternalRaftRequest& request);
+
+// Applied entries that diverge for one reason. The details are those of the first entry.
+struct DivergentEntries {
+  Index index;
+  std::string request;
+  std::string subject;
+  std::string reason;
+  int64_t entries = 1;
+};
+// Logs an error, and counts the entries in kvorum_divergent_entries_total.
+void ReportDivergentEntries(const DivergentEntries& report);
 
 }  // namespace kvorum::server

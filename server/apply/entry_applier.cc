@@ -4,6 +4,7 @@
 
 #include "base/failpoint/failpoint.h"
 #include "server/apply/legacy_request.h"
+#include "server/apply/older_entries.h"
 #include "server/fatal.h"
 #include "server/metrics.h"
 
@@ -15,12 +16,14 @@ namespace {
         {{"index", entry.index.value()}, {"term", entry.term.value()}});
 }
 
-etcdserverpb::InternalRaftRequest RequestOf(const LogEntry& entry) {
+etcdserverpb::InternalRaftRequest RequestOf(const LogEntry& entry, OlderEntries* older) {
+  if (const std::optional<V2Request> v2 = ParseV2Request(entry.data.view())) {
+    if (older != nullptr) older->OnV2Request(*v2);
+    return ConvertV2Request(*v2);
+  }
   etcdserverpb::InternalRaftRequest request;
-  if (ParseLogged(entry.data.view(), &request)) return request;
-  auto legacy = ParseLegacyRequest(entry.data.view());
-  if (!legacy) DieOfGarbage(entry);
-  return *std::move(legacy);
+  if (!ParseLogged(entry.data.view(), &request)) DieOfGarbage(entry);
+  return request;
 }
 
 }  // namespace
@@ -45,7 +48,7 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
     out->terms_started.push_back(entry.term);
     return;
   }
-  const etcdserverpb::InternalRaftRequest request = RequestOf(entry);
+  const etcdserverpb::InternalRaftRequest request = RequestOf(entry, older_);
   if (request.id() == 0 && !request.has_header()) {
     Fatal("Apply, could not find a header", {{"index", entry.index.value()}});
   }
@@ -58,6 +61,9 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
                result.error == Error::kOk || result.error == Error::kCompacted,
                std::chrono::steady_clock::now() - begin);
   if (observer_ != nullptr) observer_->OnApplied(request, result);
+  if (older_ != nullptr && result.error != Error::kOk) {
+    older_->OnRejected(entry.index, request, result.error);
+  }
   if (request.has_compaction() && result.error == Error::kOk) out->compacted = true;
   if (request.has_cluster_version_set()) out->cluster_version_set = true;
   if (result.raise_no_space) out->raise_no_space.push_back(id);
@@ -96,6 +102,7 @@ void EntryApplier::ApplyConfChange(const LogEntry& entry, mvcc::Batch& batch, Ap
           {{"index", entry.index.value()}, {"error", error.status()}});
   }
   if (observer_ != nullptr) observer_->OnApplied(change, *error);
+  if (older_ != nullptr && *error == Error::kOk) older_->OnMemberChanged(entry.index, change);
   if (*error != Error::kOk) change.set_node_id(0);
   if (change.id() != 0) out->results.push_back({.id = change.id(), .error = *error});
   out->conf_changes.push_back({.index = entry.index, .change = std::move(change)});

@@ -2,10 +2,10 @@
 // EntryApplier decodes a Raft entry and dispatches it. An empty entry starts a term, a
 // configuration change goes to Membership, and any other entry is a request for the Applier.
 //
-// Every entry that an etcd 3.6 or 3.7 member can write is applied with the same result as in etcd,
-// as are requests of older releases (legacy_request.h). Like etcd, the process exits on an entry
-// that does not parse, a request without a header, or a request of an unknown kind. Other members
-// may have applied such an entry, so skipping it would make this member diverge.
+// Every entry that an etcd member can write is applied, including v2 requests (legacy_request.h).
+// divergence.h and older_requests.h list where the results differ. Like etcd, the process exits on
+// an entry that does not parse, a request without a header, or a request of an unknown kind. Other
+// members may have applied such an entry, so skipping it would make this member diverge.
 //
 // Runs on the apply stage. Follows etcd server/etcdserver/server.go apply, applyEntryNormal.
 
@@ -22,6 +22,8 @@
 #include "server/wait/wait_list.h"
 
 namespace kvorum::server {
+
+class OlderEntries;
 
 // The work that remains after a batch of entries is committed to the store.
 struct AppliedBatch {
@@ -42,10 +44,14 @@ struct AppliedBatch {
 
 class EntryApplier {
  public:
-  // All must outlive this. `observer` may be null.
+  // All must outlive this. `observer` and `older` may be null.
   EntryApplier(Applier& applier, Membership& membership, const WaitList& wait_list,
-               ApplyObserver* observer = nullptr)
-      : applier_(applier), membership_(membership), wait_list_(wait_list), observer_(observer) {}
+               ApplyObserver* observer = nullptr, OlderEntries* older = nullptr)
+      : applier_(applier),
+        membership_(membership),
+        wait_list_(wait_list),
+        observer_(observer),
+        older_(older) {}
 
   // Applies `entry` to `batch` and the store, and adds the follow-up work to `out`.
   void Apply(const LogEntry& entry, mvcc::Batch& batch, AppliedBatch* out);
@@ -60,6 +66,7 @@ class EntryApplier {
   Membership& membership_;
   const WaitList& wait_list_;
   ApplyObserver* const observer_;
+  OlderEntries* const older_;
 };
 
 }  // namespace kvorum::server

@@ -11,8 +11,8 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/cluster_exists.h"
+#include "server/membership/etcd_releases.h"
 #include "server/membership/initial_cluster.h"
-#include "server/membership/membership.h"
 #include "server/version.h"
 
 namespace kvorum::server {
@@ -151,9 +151,16 @@ Status TakeId(const MemberInfo& member, UrlMatch match, const PlanDeps& deps, Ti
   return absl::OkStatus();
 }
 
-// Returns true if at least one peer reports a cluster version and we support all reported versions.
-bool IsCompatible(const ClusterPlan& plan, const Config& config, Peers& peers) {
-  bool any = false;
+Status Incompatible(std::string_view reason) {
+  return absl::FailedPreconditionError(
+      StrCat("incompatible with current running cluster", reason.empty() ? "" : ": ", reason));
+}
+
+// Fails unless some peer reports a cluster version, and kvorum can share a cluster with every
+// member. The cluster version stands for the members that do not respond.
+Status CheckPeerReleases(const ClusterPlan& plan, const Config& config, Peers& peers) {
+  std::vector<Release> cluster_versions;
+  bool all_known = true;
   for (const MemberInfo& member : plan.members) {
     if (member.id == plan.self) continue;
     const StatusOr<peer::Versions> theirs =
@@ -161,26 +168,32 @@ bool IsCompatible(const ClusterPlan& plan, const Config& config, Peers& peers) {
     if (!theirs.ok()) {
       LOG_WARN("failed to get version", {"remote-member-id", HexId(member.id)},
                {"error", theirs.status()});
+      all_known = false;
       continue;
     }
-    const std::optional<int> version = ParseMinorVersion(theirs->cluster);
-    if (!version) {
+    const std::optional<Release> server = ParseMajorMinor(theirs->server);
+    all_known = all_known && server.has_value();
+    if (const auto reason = server ? RefuseRelease(*server) : std::nullopt) {
+      return Incompatible(
+          StrCat("member ", HexId(member.id), " runs an unsupported release. ", *reason));
+    }
+    if (const std::optional<Release> version = ParseMajorMinor(theirs->cluster)) {
+      cluster_versions.push_back(*version);
+    } else {
       LOG_WARN("failed to parse cluster version of remote member",
                {"remote-member-id", HexId(member.id)},
                {"remote-member-cluster-version", theirs->cluster});
-      continue;
     }
-    const bool too_low = *version < *ParseMinorVersion(kMinClusterVersion);
-    if (too_low || *version > *ParseMinorVersion(kServerVersion)) {
-      LOG_WARN(too_low ? "cluster version of remote member is not compatible; too low"
-                       : "cluster version of remote member is not compatible; too high",
-               {"remote-member-id", HexId(member.id)},
-               {"remote-member-cluster-version", theirs->cluster});
-      return false;
-    }
-    any = true;
   }
-  return any;
+  for (const Release& version : cluster_versions) {
+    // Any release has the minimum version until all its members have been reachable at once.
+    if (version == ParseMajorMinor(kMinClusterVersion)) continue;
+    if (all_known && version < ParseMajorMinor(kServerVersion)) continue;
+    if (const std::optional<std::string> reason = RefuseRelease(version)) {
+      return Incompatible(StrCat("the cluster version is ", version.minor_text(), ". ", *reason));
+    }
+  }
+  return cluster_versions.empty() ? Incompatible("") : absl::OkStatus();
 }
 
 StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
@@ -210,9 +223,7 @@ StatusOr<ClusterPlan> PlanJoin(const Config& config, const PlanDeps& deps) {
   }
   std::sort(plan.members.begin(), plan.members.end(),
             [](const MemberInfo& a, const MemberInfo& b) { return a.id < b.id; });
-  if (!IsCompatible(plan, config, *deps.peers)) {
-    return absl::FailedPreconditionError("incompatible with current running cluster");
-  }
+  RETURN_IF_ERROR(CheckPeerReleases(plan, config, *deps.peers));
   const auto learners = std::count_if(existing->members.begin(), existing->members.end(),
                                       [](const MemberInfo& member) { return member.is_learner; });
   if (learners > config.max_learners) {

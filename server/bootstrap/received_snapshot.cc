@@ -1,13 +1,34 @@
 #include "server/bootstrap/received_snapshot.h"
 
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/import.h"
+#include "server/bootstrap/snapshot_members.h"
 #include "wal/snap/snap_db.h"
+#include "wal/snap/snapshotter.h"
 
 namespace kvorum::server {
+namespace {
+
+// The snapshot's message was saved as a `.snap` file before the WAL recorded it.
+Status ApplySnapFile(Env& env, const DataPaths& paths, mvcc::boltfile::ImportedStore* imported) {
+  const std::string any_term = wal::snap::SnapName(Term(0), imported->position.index);
+  const std::string suffix = any_term.substr(any_term.find('-'));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(paths.snap));
+  for (const std::string& name : names) {
+    if (!name.ends_with(suffix)) continue;
+    ASSIGN_OR_RETURN(const raftpb::Snapshot snapshot,
+                     wal::snap::ReadSnapFile(env, JoinPath(paths.snap, name)));
+    return CorrectMembers(snapshot, imported);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
     Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity, Index index) {
@@ -17,12 +38,17 @@ StatusOr<std::unique_ptr<mvcc::Backend>> InstallReceivedDatabase(
   options.store = {.env = &env, .member_dir = paths.member, .identity = identity};
   options.number = index.value();
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
+  const Status corrected = ApplySnapFile(env, paths, &imported);
   imported.backend.reset();
   if (imported.position.index != index) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     return absl::FailedPreconditionError(StrCat(options.database, " is at index ",
                                                 imported.position.index.value(), ", expected ",
                                                 index.value()));
+  }
+  if (!corrected.ok()) {
+    (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
+    return corrected;
   }
   const Status published = mvcc::PublishStoreDir(env, paths.member, options.number);
   // The file must outlive every step that can fail, because a retry builds the backend again.

@@ -41,6 +41,15 @@ StatusOr<raftpb::ConfState> WriteMembers(const std::vector<raftpb::ConfChange>& 
                                               ", but has no entry that adds this member"));
 }
 
+// A restored cluster has no etcd member to return to, so it must not be held at version 3.5
+// (server/jobs/version_monitor.h). Its first leader decides the version again.
+Status ForgetHeldVersion(mvcc::Backend& backend) {
+  constexpr std::string_view kKey = "clusterVersion";
+  ASSIGN_OR_RETURN(const auto version, backend.Get(mvcc::Bucket::kCluster, kKey));
+  if (version && version->starts_with("3.5.")) backend.batch().Delete(mvcc::Bucket::kCluster, kKey);
+  return absl::OkStatus();
+}
+
 // Writes the same records as `snapshot restore --bump-revision --mark-compacted`.
 void BumpRevision(Revision revision, mvcc::Batch& batch, mvcc::Counters* counters) {
   const std::string key = mvcc::EncodeRowKey({revision});
@@ -57,6 +66,7 @@ Status Adjust(const std::vector<raftpb::ConfChange>& additions, const wal::WalSn
               mvcc::boltfile::ImportedStore* imported) {
   mvcc::Backend& backend = *imported->backend;
   ASSIGN_OR_RETURN(const raftpb::ConfState state, WriteMembers(additions, self, backend));
+  RETURN_IF_ERROR(ForgetHeldVersion(backend));
   mvcc::Counters counters = imported->counters;
   if (changes.clear_alarms) RETURN_IF_ERROR(ClearBucket(backend, mvcc::Bucket::kAlarm));
   if (changes.bump_to) BumpRevision(*changes.bump_to, backend.batch(), &counters);

@@ -7,6 +7,7 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/strings.h"
+#include "server/apply/older_requests.h"
 #include "server/audit/audit_log.h"
 #include "server/membership/same_machine.h"
 #include "server/wait/internal_call.h"
@@ -236,6 +237,7 @@ void MemberCalls::Change(const MemberChange& change, TimePoint deadline, Proposa
 
 void MemberCalls::Propose(const MemberChange& change, TimePoint deadline, ProposalWaiter* waiter) {
   raftpb::ConfChange proposal = ToConfChange(change);
+  KeepLearnerFlag(*deps_.membership, &proposal);
   proposal.set_id(deps_.request_ids->Next());
   // JSON escapes can multiply the size of a URL by six. The default request limit stays below this.
   constexpr size_t kMaxConfChangeBytes = 16 << 20;

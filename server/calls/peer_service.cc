@@ -5,9 +5,12 @@
 #include "base/log/log.h"
 #include "base/metrics/metrics.h"
 #include "base/serialize.h"
+#include "base/strings.h"
 #include "mvcc/boltfile/file_checksum.h"
 #include "server/apply/applier.h"
 #include "server/apply/divergence.h"
+#include "server/apply/legacy_request.h"
+#include "server/apply/older_requests.h"
 #include "server/auth/auth_store.h"
 #include "server/auth/forwarded_credential.h"
 #include "server/caller.h"
@@ -45,6 +48,33 @@ class SnapDbWriter final : public peer::SnapshotReceiver {
   const Index index_;
   const std::unique_ptr<wal::snap::SnapDbReceiver> file_;
 };
+
+// Returns false if no release applies this kind of request differently, which saves parsing it.
+bool NeedsScreening(RequestKind kind, ReplicatedState& state) {
+  switch (kind) {
+    case RequestKind::kAuthChange:
+    case RequestKind::kAuthenticate:
+    case RequestKind::kWithoutEffect:
+      return true;
+    case RequestKind::kTxn:
+      return state.auth().enabled() || state.membership().at_former_release();
+    case RequestKind::kDeleteRange:
+    case RequestKind::kLeaseRevoke:
+      return state.auth().enabled() && state.alarms().Any(etcdserverpb::NOSPACE);
+    default:
+      return false;
+  }
+}
+
+// etcd 3.7 and earlier kvorum releases exit on an entry with a name that is not UTF-8. Of the
+// screened requests, only those about users and roles have names outside the header.
+bool HasInvalidName(const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_txn()) return false;
+  etcdserverpb::InternalRaftRequest known = request;
+  known.DiscardUnknownFields();
+  known.clear_header();
+  return !etcdserverpb::InternalRaftRequest().ParseFromString(SerializeBounded(known));
+}
 
 peer::HashKvResult ToResult(const etcdserverpb::HashKVResponse& response) {
   return {.hash = response.hash(),
@@ -197,7 +227,8 @@ void PeerService::OnMembersReplaced() {
 bool PeerService::DropWhatIsRefused(raft::Message& message) {
   if (message.type != raft::MessageType::kProp) return false;
   const size_t dropped = std::erase_if(message.entries, [](const LogEntry& entry) {
-    return entry.type == EntryType::kNormal && !MayBeLogged(entry.data.view());
+    return entry.type == EntryType::kNormal && !MayBeLogged(entry.data.view()) &&
+           !IsV2RequestWithoutData(entry.data.view());
   });
   if (dropped == 0) return false;
   LOG_WARN("dropped forwarded proposals whose request types this version does not support",
@@ -207,20 +238,34 @@ bool PeerService::DropWhatIsRefused(raft::Message& message) {
 
 // etcd and earlier releases of kvorum forward such requests unchecked.
 bool PeerService::NormalizeForwarded(MemberId from, LogEntry* entry) const {
+  if (entry->type == EntryType::kConfChange) NormalizeMemberChange(entry);
   if (entry->type != EntryType::kNormal) return true;
   const AuthStore& auth = deps_.server->auth();
-  const RequestKind kind = KindOfSerialized(entry->data.view());
-  if (kind != RequestKind::kAuthChange && (kind != RequestKind::kTxn || !auth.enabled())) {
-    return true;
-  }
+  if (!NeedsScreening(KindOfSerialized(entry->data.view()), *deps_.state)) return true;
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(entry->data.view(), &request)) return false;
-  if (Normalize(&request)) entry->data = SharedBytes(SerializeBounded(request));
+  if (!ParseLogged(entry->data.view(), &request) || HasInvalidName(request)) {
+    LOG_WARN("dropped a forwarded proposal that not every release can parse",
+             {"from", HexId(from)});
+    return false;
+  }
+  const bool normalized = Normalize(&request);
+  const Screening older = ScreenForOlderEtcd(&request, *deps_.state);
+  if (normalized || older.rewritten) entry->data = SharedBytes(SerializeBounded(request));
   const Divergence divergence = FindDivergence(request, auth, deps_.server->lessor());
-  if (divergence == Divergence::kNone) return true;
+  if (divergence == Divergence::kNone && older.error == Error::kOk) return true;
   LOG_WARN("dropped a forwarded proposal that etcd and kvorum would apply differently",
-           {"from", HexId(from)}, {"reason", Explain(divergence)});
+           {"from", HexId(from)},
+           {"reason", older.error == Error::kOk
+                          ? std::string(Explain(divergence))
+                          : StrCat("etcd 3.5 ", Explain(ReleaseDifference::kPermissionsInAlarm))});
   return false;
+}
+
+void PeerService::NormalizeMemberChange(LogEntry* entry) const {
+  raftpb::ConfChange change;
+  if (ParseLogged(entry->data.view(), &change) && KeepLearnerFlag(*deps_.membership, &change)) {
+    entry->data = SharedBytes(SerializeBounded(change));
+  }
 }
 
 bool PeerService::Receive(raft::Message message) {

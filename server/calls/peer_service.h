@@ -39,6 +39,8 @@
 
 namespace kvorum::server {
 
+class ReplicatedState;
+
 class PeerService final : public peer::Handler {
  public:
   // All pointers must outlive this object. `peers` is null if there are no peers.
@@ -47,6 +49,7 @@ class PeerService final : public peer::Handler {
     Env* env = nullptr;
     const Clock* clock = nullptr;
     std::string snap_dir;
+    ReplicatedState* state = nullptr;
     Membership* membership = nullptr;
     const StoreSlot* store = nullptr;
     RaftLoop* raft = nullptr;
@@ -120,6 +123,7 @@ class PeerService final : public peer::Handler {
   static bool DropWhatIsRefused(raft::Message& message);
   // Normalizes a forwarded proposal. Returns false if etcd would still apply it differently.
   bool NormalizeForwarded(MemberId from, LogEntry* entry) const;
+  void NormalizeMemberChange(LogEntry* entry) const;
   void SendSnapshot(raft::Message message);
   void SendDatabase(raft::Message message, StatusOr<DatabaseSnapshot> taken);
   void AddPeer(const MemberInfo& member) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -9,6 +9,7 @@
 #include "base/serialize.h"
 #include "server/apply/compaction_claim.h"
 #include "server/apply/divergence.h"
+#include "server/apply/older_requests.h"
 #include "server/audit/audit_log.h"
 
 namespace kvorum::server {
@@ -86,6 +87,8 @@ void Proposer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> reques
     return ResumeOne(waiter, Error::kPermissionDenied);
   }
   Normalize(request.get());
+  const Screening screening = ScreenForOlderEtcd(request.get(), *deps_.state);
+  if (screening.error != Error::kOk) return ResumeOne(waiter, screening.error);
   Submit(*request, kind, deadline, waiter, {.suspend_no_space = exempt});
 }
 

@@ -31,6 +31,8 @@
 
 namespace kvorum::server {
 
+class ReplicatedState;
+
 // New requests are rejected while more than this many committed entries wait to be applied.
 inline constexpr uint64_t kMaxApplyLag = 5000;
 // The corresponding limit for lease revocations under the PriorityRequest feature gate. It is
@@ -60,6 +62,7 @@ class Proposer {
     DiskSpaceGuard* space_guard = nullptr;
     MemoryLimit* memory = nullptr;
     audit::AuditLog* audit_log = nullptr;  // Null without --audit-log.
+    ReplicatedState* state = nullptr;
   };
   explicit Proposer(const Deps& deps) : deps_(deps) {}
 

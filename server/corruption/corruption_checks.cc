@@ -75,7 +75,10 @@ void CorruptionChecks::AddDivergenceCheck() {
       .run_on_pool = [this](auto work) { return deps_.server->RunOnReadPool(std::move(work)); },
       .hash = [this](Revision at, auto* response) { return deps_.server->HashKv(at, response); },
       .has_keys = [this](Revision at) { return HasKeys(*deps_.server, at); },
-      .raise_corrupt = [this] { RaiseCorrupt(deps_.membership->self()); }});
+      .raise_corrupt =
+          [this] {
+            if (!deps_.on_diverged()) RaiseCorrupt(deps_.membership->self());
+          }});
   deps_.timers->Add(*divergence_);
 }
 

@@ -8,6 +8,8 @@
 // Threads: call CheckAtStart and AddJobs before the stages start. The checks run on the `timers`
 // and `maintenance` threads and the read pool.
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "base/status.h"
@@ -46,6 +48,8 @@ class CorruptionChecks {
     ApplyStage* apply = nullptr;
     const DigestRecorder* digests = nullptr;
     Conditions* conditions = nullptr;
+    // Called when the keys have diverged from a peer's. Returns true to prevent the CORRUPT alarm.
+    std::function<bool()> on_diverged;
   };
   explicit CorruptionChecks(const Deps& deps);
 
@@ -55,6 +59,8 @@ class CorruptionChecks {
   void AddJobs();
   // Starts the checks of divergence_checker.h. May be called on any thread after AddJobs.
   void OnDivergentEntry();
+  // Returns the number of those checks that have ended.
+  uint64_t divergence_checks() const { return divergence_ == nullptr ? 0 : divergence_->checks(); }
 
  private:
   void AddPeriodicCheck();

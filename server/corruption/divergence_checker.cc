@@ -62,6 +62,7 @@ bool DivergenceChecker::DiffersFrom(const PeerHash& peer) const {
 }
 
 void DivergenceChecker::EndCheck() {
+  ++checks_;
   checking_.store(false);
   RunSoon();
 }

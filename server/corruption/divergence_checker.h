@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <vector>
 
@@ -47,6 +48,8 @@ class DivergenceChecker final : public Job {
 
   // Starts the checks, or restarts them at the shortest interval.
   void Arm();
+  // Returns the number of checks that have ended. Thread-safe.
+  uint64_t checks() const { return checks_.load(); }
 
   TimePoint Step(TimePoint now) override;
 
@@ -58,6 +61,7 @@ class DivergenceChecker final : public Job {
   const Deps deps_;
   std::atomic<bool> armed_ = false;
   std::atomic<bool> checking_ = false;
+  std::atomic<uint64_t> checks_ = 0;
 
   // Used only by Step.
   Duration interval_ = Duration::zero();  // Zero until the first Arm.

@@ -178,11 +178,13 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       space_guard_(SpaceGuardOptions()),
       proposer_(ProposerDeps()),
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
-      publisher_(config_, identity_.cluster, state_->membership(), proposer_,
-                 [this] {
-                   state_->auth().tokens().InvalidateAll();
-                   if (audit_log_) audit_log_->OnCaughtUp();
-                 }),
+      publisher_(
+          config_, identity_.cluster, state_->membership(), proposer_,
+          [this] { return join_check_.passed(); },
+          [this] {
+            state_->auth().tokens().InvalidateAll();
+            if (audit_log_) audit_log_->OnCaughtUp();
+          }),
       versions_(VersionMonitorDeps()),
       downgrade_files_(DowngradeFilesDeps()),
       delayed_(*deps.clock),

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "server/apply/digest_recorder.h"
+#include "server/apply/older_entries.h"
 #include "server/apply/uber_applier.h"
 #include "server/bootstrap/bootstrap.h"
 #include "server/bootstrap/replicated_state.h"
@@ -31,7 +32,9 @@
 #include "server/health/health_monitor.h"
 #include "server/jobs/compaction_runner.h"
 #include "server/jobs/defragmenter.h"
+#include "server/jobs/difference_reporter.h"
 #include "server/jobs/downgrade_files.h"
+#include "server/jobs/join_check.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
 #include "server/jobs/version_monitor.h"
@@ -210,6 +213,8 @@ class EtcdServer final : public Server {
   PeerService::Deps PeerServiceDeps(std::vector<MemberInfo> remotes);
   LeaderTransfers::Deps LeaderTransfersDeps();
   VersionMonitor::Deps VersionMonitorDeps();
+  JoinCheck::Deps JoinCheckDeps();
+  DifferenceReporter::Deps DifferenceReporterDeps();
   DowngradeFiles::Deps DowngradeFilesDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
   CorruptionChecks::Deps CorruptionChecksDeps();
@@ -271,6 +276,7 @@ class EtcdServer final : public Server {
   RaftLoop raft_;
   LocalSnapshots snapshots_;
   UberApplier applier_;
+  OlderEntries older_entries_{*state_, [this] { differences_.RunSoon(); }};
   ApplyStage apply_;
   WatchShell watch_;
   JobStage timers_;
@@ -284,6 +290,8 @@ class EtcdServer final : public Server {
   Proposer proposer_;
   Publisher publisher_;
   VersionMonitor versions_;
+  JoinCheck join_check_{JoinCheckDeps()};
+  DifferenceReporter differences_{DifferenceReporterDeps()};
   DowngradeFiles downgrade_files_;
   DelayedCalls delayed_;
   LeaseCalls leases_;

@@ -18,6 +18,10 @@ namespace kvorum::server {
 
 void EtcdServer::Propose(std::unique_ptr<etcdserverpb::InternalRaftRequest> request,
                          TimePoint deadline, ProposalWaiter* waiter) {
+  // `downgrade cancel` leaves the version empty, because only the members' versions can decide it.
+  if (request->has_cluster_version_set() && request->cluster_version_set().ver().empty()) {
+    return versions_.EndHold(deadline, waiter);
+  }
   proposer_.Propose(std::move(request), deadline, waiter);
 }
 

@@ -24,7 +24,8 @@ ApplyStage::Options EtcdServer::ApplyOptions() {
           .clock = deps_.clock,
           .expected_duration = config_.warning_apply_duration,
           .observer = audit_log_.get(),
-          .digests = &digests_};
+          .digests = &digests_,
+          .older = &older_entries_};
 }
 
 DiskSpaceGuard::Options EtcdServer::SpaceGuardOptions() {
@@ -84,7 +85,8 @@ Proposer::Deps EtcdServer::ProposerDeps() {
           .apply = &apply_,
           .space_guard = &space_guard_,
           .memory = deps_.memory,
-          .audit_log = audit_log_.get()};
+          .audit_log = audit_log_.get(),
+          .state = state_.get()};
 }
 
 LeaseCalls::Deps EtcdServer::LeaseCallsDeps() {
@@ -120,6 +122,7 @@ PeerService::Deps EtcdServer::PeerServiceDeps(std::vector<MemberInfo> remotes) {
           .env = deps_.env,
           .clock = deps_.clock,
           .snap_dir = DataPaths::Of(config_).snap,
+          .state = state_.get(),
           .membership = &state_->membership(),
           .store = &state_->store(),
           .raft = &raft_,
@@ -160,6 +163,29 @@ VersionMonitor::Deps EtcdServer::VersionMonitorDeps() {
           .peers = deps_.peers};
 }
 
+JoinCheck::Deps EtcdServer::JoinCheckDeps() {
+  return {.joins = deps_.peers != nullptr && config_.initial_cluster_state == "existing",
+          .env = deps_.env,
+          .member_dir = DataPaths::Of(config_).member,
+          .members = VersionMonitorDeps(),
+          .auth = &state_->auth(),
+          .entries = &older_entries_,
+          .catch_up =
+              [this](OnDone done) {
+                ReadIndex(deps_.clock->Now() + config_.request_timeout(),
+                          NewInternalWait(std::move(done)));
+              },
+          .compare_hashes = [this] { corruption_.OnDivergentEntry(); },
+          .comparisons = [this] { return corruption_.divergence_checks(); }};
+}
+
+DifferenceReporter::Deps EtcdServer::DifferenceReporterDeps() {
+  return {.members = VersionMonitorDeps(),
+          .entries = &older_entries_,
+          .conditions = &conditions_,
+          .compare_hashes = [this] { corruption_.OnDivergentEntry(); }};
+}
+
 DowngradeFiles::Deps EtcdServer::DowngradeFilesDeps() {
   return {.env = deps_.env,
           .clock = deps_.clock,
@@ -191,7 +217,8 @@ CorruptionChecks::Deps EtcdServer::CorruptionChecksDeps() {
           .maintenance = &maintenance_,
           .apply = &apply_,
           .digests = &digests_,
-          .conditions = &conditions_};
+          .conditions = &conditions_,
+          .on_diverged = [this] { return join_check_.OnHashMismatch(); }};
 }
 
 Defragmenter::Options EtcdServer::DefragmenterOptions() {

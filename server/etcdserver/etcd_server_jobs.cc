@@ -43,6 +43,7 @@ metrics::Gauge& snapshot_in_progress =
 void EtcdServer::AddJobs() {
   timers_.Add(publisher_);
   timers_.Add(versions_);
+  timers_.Add(differences_);
   const VersionMonitor::Deps of_members{.membership = &state_->membership(),
                                         .raft = &raft_,
                                         .proposer = &proposer_,
@@ -61,6 +62,7 @@ void EtcdServer::AddJobs() {
   const AutoCompactor* const compactor = AddAutoCompaction();
   if (config_.auto_maintenance) AddAutoMaintenance(compactor);
   corruption_.AddJobs();
+  maintenance_.Add(join_check_);
   maintenance_.Add(compactions_);
   maintenance_.Add(defragmenter_);
   maintenance_.Add(downgrade_files_);
@@ -159,6 +161,7 @@ Status EtcdServer::Install(const raft::Snapshot& snapshot) {
   const Index index = snapshot.metadata.index;
   snapshot_in_progress.Set(1);
   if (exchange_.IsNew(index)) {
+    older_entries_.OnSnapshot(snapshot.data.view());
     LOG_INFO("applying snapshot", {"current-applied-index", apply_.applied().value()},
              {"incoming-leader-snapshot-index", index.value()},
              {"incoming-leader-snapshot-term", snapshot.metadata.term.value()});

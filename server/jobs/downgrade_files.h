@@ -1,6 +1,6 @@
 #pragma once
-// DowngradeFiles keeps the data directory usable by etcd of the previous release while the cluster
-// runs at that release's version, that is, during a downgrade to it or an upgrade from it. The WAL
+// DowngradeFiles keeps the data directory usable by etcd 3.5 or 3.6 while the cluster
+// runs at that release's version, that is, during a downgrade to it or a migration from it. The WAL
 // and `.snap` files are always in etcd's format. This job also writes the bbolt file `snap/db` next
 // to the RocksDB backend (server/bootstrap/etcd_database_writer.h).
 //

@@ -7,11 +7,13 @@
 namespace kvorum::server {
 
 Publisher::Publisher(const Config& config, ClusterId cluster, const Membership& membership,
-                     Proposer& proposer, std::function<void()> on_caught_up)
+                     Proposer& proposer, std::function<bool()> may_publish,
+                     std::function<void()> on_caught_up)
     : config_(config),
       cluster_(cluster),
       membership_(membership),
       proposer_(proposer),
+      may_publish_(std::move(may_publish)),
       on_caught_up_(std::move(on_caught_up)) {}
 
 TimePoint Publisher::Step(TimePoint now) {
@@ -21,7 +23,7 @@ TimePoint Publisher::Step(TimePoint now) {
       Set(State::kReady);
     }
     if (state_ == State::kReady || state_ == State::kStopped) return TimePoint::max();
-    if (in_progress_ || state_ == State::kPublished) return now + kInterval;
+    if (in_progress_ || state_ == State::kPublished || !may_publish_()) return now + kInterval;
     in_progress_ = true;
   }
   PublishAttributes();

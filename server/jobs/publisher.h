@@ -26,9 +26,11 @@ class Publisher final : public Job {
   static constexpr Duration kInterval = std::chrono::milliseconds(20);
 
   // All must outlive this. `on_caught_up` is called once, before the member becomes ready, when it
-  // has applied every entry that was committed before it started.
+  // has applied every entry that was committed before it started. Nothing is proposed until
+  // `may_publish` returns true.
   Publisher(const Config& config, ClusterId cluster, const Membership& membership,
-            Proposer& proposer, std::function<void()> on_caught_up);
+            Proposer& proposer, std::function<bool()> may_publish,
+            std::function<void()> on_caught_up);
 
   // Proposes the attributes if necessary, and checks whether the member is ready.
   TimePoint Step(TimePoint now) override;
@@ -49,6 +51,7 @@ class Publisher final : public Job {
   const ClusterId cluster_;
   const Membership& membership_;
   Proposer& proposer_;
+  const std::function<bool()> may_publish_;
   const std::function<void()> on_caught_up_;
 
   mutable absl::Mutex mutex_;

@@ -11,6 +11,8 @@
 namespace kvorum::server {
 namespace {
 
+constexpr int kHeldMinorVersion = 3005;
+
 std::string ClusterVersionOf(int minor_version) {
   return StrCat(minor_version / 1000, ".", minor_version % 1000, ".0");
 }
@@ -58,6 +60,8 @@ std::optional<std::string> DecideClusterVersion(const std::string& current,
   if (!minimum || !now) return std::nullopt;
   if (downgrade.enabled) return Lowered(*now, *minimum, downgrade);
   if (*minimum <= *now) return std::nullopt;
+  // A member that runs 3.6 shows that the operator is upgrading etcd, not trying kvorum.
+  if (*now == kHeldMinorVersion && *minimum > *now + 1) return std::nullopt;
   return ClusterVersionOf(*minimum);
 }
 
@@ -67,6 +71,16 @@ TimePoint VersionMonitor::Step(TimePoint now) {
                  [deps = deps_](const MemberVersions& versions) { Propose(deps, versions); });
   }
   return now + kInterval;
+}
+
+void VersionMonitor::EndHold(TimePoint deadline, ProposalWaiter* waiter) const {
+  QueryMembers(deps_, [proposer = deps_.proposer, deadline, waiter](const MemberVersions& servers) {
+    const std::optional<int> minimum = MinOf(servers);
+    if (!minimum || *minimum <= kHeldMinorVersion) return ResumeOne(waiter, Error::kUnhealthy);
+    auto request = std::make_unique<etcdserverpb::InternalRaftRequest>();
+    request->mutable_cluster_version_set()->set_ver(ClusterVersionOf(*minimum));
+    proposer->Propose(std::move(request), deadline, waiter);
+  });
 }
 
 void VersionMonitor::QueryMembers(const Deps& deps, Done done) {
@@ -116,6 +130,20 @@ void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions) {
       LOG_WARN("failed to update cluster version", {"error", TextOf(error)});
     }
   });
+}
+
+std::optional<MemberVersions> VersionQuery::Poll(const VersionMonitor::Deps& deps) {
+  if (running_ == nullptr) {
+    running_ = std::make_shared<Result>();
+    VersionMonitor::QueryMembers(deps, [result = running_](const MemberVersions& versions) {
+      absl::MutexLock lock(&result->mutex);
+      result->versions = versions;
+    });
+  }
+  const std::shared_ptr<Result> result = running_;
+  absl::MutexLock lock(&result->mutex);
+  if (result->versions) running_.reset();
+  return result->versions;
 }
 
 }  // namespace kvorum::server

@@ -4,6 +4,9 @@
 // if none is set or if all members have been upgraded. While a member is unreachable, an existing
 // version is kept, and a missing one is set to the oldest supported version.
 //
+// A downgrade from 3.7 reaches only 3.6, so leaving 3.5 is irreversible. A cluster at 3.5 therefore
+// stays there after its last etcd member is replaced, until the operator calls EndHold.
+//
 // While a downgrade is enabled, the cluster version is lowered to its target so that members of
 // that release can join. See downgrade_monitor.h for how a downgrade ends.
 //
@@ -17,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
@@ -51,6 +55,10 @@ class VersionMonitor final : public Job {
 
   TimePoint Step(TimePoint now) override;
 
+  // Ends the hold at version 3.5 by proposing the lowest version of any member. Fails with
+  // kUnhealthy if a member runs 3.5 or does not respond. Thread-safe, and works on any member.
+  void EndHold(TimePoint deadline, ProposalWaiter* waiter) const;
+
   // QueryMembers queries the version of every member. `done` receives the results on the thread
   // that delivers the last response, or on the calling thread.
   using Done = std::function<void(const MemberVersions&)>;
@@ -67,6 +75,20 @@ class VersionMonitor final : public Job {
   static void Propose(const Deps& deps, const MemberVersions& versions);
 
   const Deps deps_;
+};
+
+// VersionQuery is QueryMembers for a job that polls. It is used by one thread.
+class VersionQuery {
+ public:
+  // Starts a query unless one is running. Returns the result of each query once.
+  std::optional<MemberVersions> Poll(const VersionMonitor::Deps& deps);
+
+ private:
+  struct Result {
+    absl::Mutex mutex;
+    std::optional<MemberVersions> versions ABSL_GUARDED_BY(mutex);
+  };
+  std::shared_ptr<Result> running_;  // Shared with the query's callback.
 };
 
 }  // namespace kvorum::server

@@ -288,7 +288,9 @@ std::string Membership::cluster_version() const {
 }
 
 bool Membership::at_former_release() const {
-  return ParseMinorVersion(cluster_version()) == *ParseMinorVersion(kServerVersion) - 1;
+  const std::optional<int> version = ParseMinorVersion(cluster_version());
+  return version >= ParseMinorVersion(kOldestPeerVersion) &&
+         version < ParseMinorVersion(kServerVersion);
 }
 
 Downgrade Membership::downgrade() const {

@@ -74,8 +74,8 @@ class Membership {
   std::vector<MemberId> RecentlyRemoved() const;
   // Returns a version such as "3.7.0", or an empty string if none has been decided yet.
   std::string cluster_version() const;
-  // Returns true if the cluster version is the minor release before this server's, so the cluster
-  // may include members of that release.
+  // Returns true if the cluster version is 3.5 or 3.6, so that etcd of that release may be a member
+  // or replace one.
   bool at_former_release() const;
   Downgrade downgrade() const;
   // Returns the schema version, such as "3.7.0", or an empty string if the backend records none.

@@ -52,6 +52,7 @@ class ApplyStage : public Stage {
     Duration expected_duration = std::chrono::milliseconds(100);
     ApplyObserver* observer = nullptr;  // Optional.
     DigestRecorder* digests = nullptr;  // Optional.
+    OlderEntries* older = nullptr;      // Optional.
   };
   // These callbacks run on the stage's thread or on a thread that applies inline. Except for
   // `install`, they must not block.

@@ -89,7 +89,7 @@ tests_outside_share() {
     RecordsOfEachKindOfRequest EveryChangeIsInExactlyOneLog                        # audit
     StockClientsInGo                                                               # clients
     Storm LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot            # cluster
-    RollingMigration                                                               # cluster
+    RollingMigration RollingFromOlderEtcdAndBack                                   # cluster
     ClusterHealsAndGrowsUnderLoad TwoWipedMembersWaitForTheSurvivor                # healing
     OverwritingTenTimesTheQuotaNeedsNoOperator                                     # healing
     BackupRestoresRevisionsAcrossKillsAndOutages                                   # healing

@@ -13,7 +13,6 @@ kvorum_test(server_unit_test PROGRAM server_tests
     apply/trace_log_test.cc
     apply/txn_test.cc
     auth/auth_store_test.cc
-    auth/ineffective_grant_test.cc
     auth/key_ranges_test.cc
     auth/permission_tree_test.cc
     calls/snapshot_pacer_test.cc
@@ -67,6 +66,13 @@ kvorum_test(server_jobs_test PROGRAM server_tests
     jobs/compaction_pace_test.cc
     jobs/downgrade_files_test.cc
     jobs/downgrade_monitor_test.cc
+  DEPS kvorum_server kvorum_testing)
+kvorum_test(older_etcd_test
+  SOURCES
+    auth/ineffective_grant_test.cc
+    membership/etcd_releases_test.cc
+    membership/v2_store_test.cc
+    older_etcd_test.cc
   DEPS kvorum_server kvorum_testing)
 kvorum_test(server_digest_test
   SOURCES

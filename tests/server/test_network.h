@@ -39,6 +39,8 @@ class TestNetwork {
   bool silent = false;
   // These members respond to a digest request as etcd does.
   std::set<MemberId> without_digest;
+  // The server versions that members report instead of their own, by peer URL.
+  std::map<std::string, std::string> releases;
   // Called for each message sent. Returning true drops the message.
   std::function<bool(const raft::Message&)> lose = [](const raft::Message&) { return false; };
   // Notifies member `at` that the process of member `ended` has exited.
@@ -75,7 +77,13 @@ class TestNetwork {
     StatusOr<peer::Versions> QueryVersions(const Urls& urls, Duration) override {
       const Link* const other = network_.Find(urls);
       if (other == nullptr) return absl::UnavailableError("nobody there");
-      return other->handler_->GetVersions();
+      return other->ReportedVersions();
+    }
+    peer::Versions ReportedVersions() const {
+      peer::Versions versions = handler_->GetVersions();
+      const auto release = network_.releases.find(urls_.front());
+      if (release != network_.releases.end()) versions.server = release->second;
+      return versions;
     }
     peer::Response<peer::HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
                                                    Duration) override {
@@ -143,7 +151,7 @@ class TestNetwork {
                             std::function<void(StatusOr<std::string>)> done) override {
       Query(urls, [done](const Link* other) {
         if (other == nullptr) return done(absl::UnavailableError("nobody there"));
-        done(other->handler_->GetVersions().server);
+        done(other->ReportedVersions().server);
       });
     }
     void QuerySpace(const Urls& urls, peer::Completion<peer::SpaceReport> done) override {

@@ -66,10 +66,10 @@ StatusOr<std::unique_ptr<ReplicatedState>> OpenBaseState(const RestoreRequest& r
 
 Status CheckRequestApplies(std::string_view data) {
   etcdserverpb::InternalRaftRequest request;
-  if (!ParseLogged(data, &request)) {
-    std::optional<etcdserverpb::InternalRaftRequest> legacy = ParseLegacyRequest(data);
-    if (!legacy) return absl::FailedPreconditionError("its request cannot be parsed");
+  if (std::optional<etcdserverpb::InternalRaftRequest> legacy = ParseLegacyRequest(data)) {
     request = *std::move(legacy);
+  } else if (!ParseLogged(data, &request)) {
+    return absl::FailedPreconditionError("its request cannot be parsed");
   }
   if (request.id() == 0 && !request.has_header()) {
     return absl::FailedPreconditionError("its request has no header");

@@ -26,6 +26,7 @@ TEST(DowngradeTargetTest, MustBeThePreviousReleaseWithNoDowngradeInProgress) {
   EXPECT_TRUE(CheckDowngrade(to_36, "3.7.0", /*under_way=*/false).ok());
   EXPECT_STATUS(CheckDowngrade(to_36, "3.7.0", /*under_way=*/true), StatusCode::FAILED_PRECONDITION,
                 "etcdserver: cluster has a downgrade job in progress");
+  EXPECT_FALSE(CheckDowngrade({3, 4}, "3.5.0", /*under_way=*/false).ok());
   for (const DowngradeTarget other : {DowngradeTarget{3, 5}, {3, 7}, {3, 8}, {2, 6}, {4, 6}}) {
     EXPECT_STATUS(CheckDowngrade(other, "3.7.0", /*under_way=*/true), StatusCode::INVALID_ARGUMENT,
                   "etcdserver: invalid downgrade target version");

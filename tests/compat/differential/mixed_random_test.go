@@ -25,7 +25,8 @@ type mixedRun struct {
 	g        *generator
 	hazards  []hazard
 	requests int
-	recent   []string // The requests since the last comparison.
+	skip     func(call) bool // Selects requests that are not sent. May be nil.
+	recent   []string        // The requests since the last comparison.
 	results  tally
 }
 
@@ -69,6 +70,9 @@ func (r *mixedRun) send(hazardTargets []*member) {
 		c, hazardous := r.g.ordinaryWrite()
 		if r.g.chance(3) {
 			c, hazardous = r.hazards[r.g.IntN(len(r.hazards))].make(r.g), true
+		}
+		if r.skip != nil && r.skip(c) {
+			continue
 		}
 		m, timeout := r.pick(r.members), stepTimeout
 		if hazardous {

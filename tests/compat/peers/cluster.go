@@ -21,6 +21,11 @@ const (
 	Etcd36Program // the last of its minor release, as the next one
 	Etcd35Program
 	FormerKvorumProgram // a former release of the program under test
+	Etcd34Program       // Debian 12's release. A test that needs it is skipped without it.
+	// These patch releases are built when a test first needs them.
+	Etcd3516Program // Debian 13's release, whose bbolt file has stale member records.
+	Etcd3537Program
+	Etcd368Program // It lacks the permission checks of 3.6.9 and 3.6.11.
 )
 
 func (p Program) binary(t testing.TB) string {
@@ -32,6 +37,14 @@ func (p Program) binary(t testing.TB) string {
 		return Former(t, "3.6")
 	case Etcd35Program:
 		return Former(t, "3.5")
+	case Etcd34Program:
+		return Former(t, "3.4")
+	case Etcd3516Program:
+		return Former(t, "3.5.16")
+	case Etcd3537Program:
+		return Former(t, "3.5.37")
+	case Etcd368Program:
+		return Former(t, "3.6.8")
 	case FormerKvorumProgram:
 		return FormerKvorum(t)
 	}
@@ -41,10 +54,12 @@ func (p Program) binary(t testing.TB) string {
 // clusterVersion is that of a cluster whose oldest member runs the program.
 func (p Program) clusterVersion() string {
 	switch p {
-	case Etcd36Program:
+	case Etcd36Program, Etcd368Program:
 		return "3.6.0"
-	case Etcd35Program:
+	case Etcd35Program, Etcd3516Program, Etcd3537Program:
 		return "3.5.0"
+	case Etcd34Program:
+		return "3.4.0"
 	}
 	return "3.7.0"
 }
@@ -192,6 +207,10 @@ func (c *Cluster) Run(m *Server, program Program) {
 		other.clusterVersion = version
 	}
 }
+
+// ExpectClusterVersion makes the next start wait for this cluster version, instead of the version of
+// the oldest member. Call it after Run.
+func (s *Server) ExpectClusterVersion(version string) { s.clusterVersion = version }
 
 func clusterList(members []*Server) string {
 	var list []string

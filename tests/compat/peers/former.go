@@ -3,14 +3,35 @@ package peers
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
-// Former returns the path of the server of a former release: "3.4", "3.5" or "3.6".
+// patchReleases builds the servers that few tests need, each on its first use.
+var patchReleases = map[string]func() error{
+	"3.5.16": buildOnDemand("3.5.16", "peers/etcd3516"),
+	"3.5.37": buildOnDemand("3.5.37", "peers/etcd3537"),
+	"3.6.8":  buildOnDemand("3.6.8", "peers/etcd368"),
+}
+
+func buildOnDemand(release, module string) func() error {
+	return sync.OnceValue(func() error {
+		return tool{module, "go.etcd.io/etcd/server/v3"}.build("etcd-" + release)
+	})
+}
+
+// Former returns the path of the server of a former release: "3.4", "3.5", "3.6" or a key of
+// patchReleases.
 func Former(t testing.TB, release string) string {
 	t.Helper()
 	if release == "3.4" {
 		return OldEtcd(t)
+	}
+	if build, ok := patchReleases[release]; ok {
+		if err := build(); err != nil {
+			t.Fatal(err)
+		}
+		return ToolPath("etcd-" + release)
 	}
 	return Tool(t, "etcd-"+release)
 }

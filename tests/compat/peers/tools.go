@@ -28,12 +28,19 @@ var tools = map[string]tool{
 	"etcd-3.6":       {"peers/etcd36", "go.etcd.io/etcd/server/v3"},
 }
 
+func (t tool) build(name string) error {
+	cmd := exec.Command("go", "build", "-o", ToolPath(name), t.pkg)
+	cmd.Dir = filepath.Join(moduleDir(), t.module)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("building %s: %w\n%s", name, err, out)
+	}
+	return nil
+}
+
 var buildOnce = sync.OnceValue(func() error {
 	for name, tool := range tools {
-		cmd := exec.Command("go", "build", "-o", ToolPath(name), tool.pkg)
-		cmd.Dir = filepath.Join(moduleDir(), tool.module)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("building %s: %w\n%s", name, err, out)
+		if err := tool.build(name); err != nil {
+			return err
 		}
 	}
 	return nil

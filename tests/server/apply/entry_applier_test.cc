@@ -144,6 +144,11 @@ TEST_F(EntryApplierTest, AppliesV2Requests) {
                 .results.at(0)
                 .error,
             Error::kOk);
+  // These have no path, so they also parse as a put of the empty key.
+  const Revision before = store_->current_revision();
+  for (const char* method : {"QGET", "SYNC"})
+    ApplyEntry(EntryType::kNormal, legacy(method, "", ""));
+  EXPECT_EQ(store_->current_revision(), before);
   EXPECT_THAT(Death(EntryType::kNormal, legacy("PUSH", "/1/key", "")),
               HasSubstr("cannot be parsed"));
 }

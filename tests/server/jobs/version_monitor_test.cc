@@ -19,6 +19,12 @@ TEST(DecideClusterVersionTest, IsTheLowestMemberVersion) {
   EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1", "3.6.4"}), {}), std::nullopt);
 }
 
+TEST(DecideClusterVersionTest, StaysAt35UnlessAMemberRuns36) {
+  EXPECT_EQ(DecideClusterVersion("3.5.0", Of({"3.7.1", "3.7.1"}), {}), std::nullopt);
+  EXPECT_EQ(DecideClusterVersion("3.5.0", Of({"3.7.1", "3.6.4"}), {}), "3.6.0");
+  EXPECT_EQ(DecideClusterVersion("3.4.0", Of({"3.7.1", "3.7.1"}), {}), "3.7.0");
+}
+
 TEST(DecideClusterVersionTest, DropsWithADowngradeAndStaysThere) {
   const Downgrade to_36{.enabled = true, .target_version = "3.6.0"};
   EXPECT_EQ(DecideClusterVersion("3.7.0", Of({"3.7.1", "3.7.1"}), to_36), "3.6.0");

@@ -1,0 +1,85 @@
+#include "server/apply/older_entries.h"
+
+#include "server/apply/applier.h"
+#include "server/apply/divergence.h"
+#include "server/apply/older_requests.h"
+#include "server/membership/v2_store.h"
+
+namespace kvorum::server {
+
+void OlderEntries::OnRejected(Index index, const etcdserverpb::InternalRaftRequest& request,
+                              Error error) {
+  const std::optional<ReleaseDifference> difference = FindReleaseDifference(request, error, state_);
+  if (!difference) return;
+  Add({.difference = *difference,
+       .index = index,
+       .request = FieldNameOf(request),
+       .subject = SubjectOfDivergence(request),
+       .changes_keys = KindOf(request) != RequestKind::kAuthChange});
+}
+
+void OlderEntries::OnMemberChanged(Index index, const raftpb::ConfChange& change) {
+  const Membership& membership = state_.membership();
+  if (change.type() != raftpb::ConfChangeUpdateNode || !membership.at_former_release()) return;
+  const MemberId id(change.node_id());
+  const StatusOr<ConfChangeContext> context = ContextOf(change);
+  if (!context.ok() || context->member.is_learner == membership.IsLearner(id)) return;
+  Add({.difference = ReleaseDifference::kLearnerUpdate,
+       .index = index,
+       .request = "member update",
+       .subject = HexId(id),
+       .changes_keys = false});
+}
+
+void OlderEntries::Add(const Finding& finding) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!first_) first_ = finding;
+    const auto [it, is_new] =
+        pending_.try_emplace(std::pair(finding.difference, finding.changes_keys), finding);
+    if (!is_new) ++it->second.entries;
+  }
+  on_found_();
+}
+
+void OlderEntries::OnV2Request(const V2Request& request) {
+  ChangeV2Data([&request](V2Data& data) { data.Apply(request); });
+}
+
+void OlderEntries::OnSnapshot(std::string_view v2_store) {
+  StatusOr<V2Store> store = ParseV2Store(v2_store);
+  if (store.ok()) ChangeV2Data([&store](V2Data& data) { data = std::move(store->data); });
+}
+
+void OlderEntries::ChangeV2Data(const std::function<void(V2Data&)>& change) {
+  {
+    absl::MutexLock lock(&mutex_);
+    const bool was_empty = v2_data_.empty();
+    change(v2_data_);
+    if (!was_empty || v2_data_.empty()) return;
+  }
+  on_found_();
+}
+
+std::vector<OlderEntries::Finding> OlderEntries::TakeFindings() {
+  absl::MutexLock lock(&mutex_);
+  std::vector<Finding> findings;
+  for (auto& [kind, finding] : pending_) findings.push_back(std::move(finding));
+  pending_.clear();
+  return findings;
+}
+
+std::optional<OlderEntries::Finding> OlderEntries::first_finding() const {
+  absl::MutexLock lock(&mutex_);
+  return first_;
+}
+
+std::optional<std::string> OlderEntries::DescribeV2Data() const {
+  if (ParseMajorMinor(state_.membership().cluster_version()) >= Release{.major = 3, .minor = 6}) {
+    return std::nullopt;
+  }
+  absl::MutexLock lock(&mutex_);
+  return v2_data_.empty() ? std::nullopt : std::optional(v2_data_.Describe());
+}
+
+}  // namespace kvorum::server

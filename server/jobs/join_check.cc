@@ -1,0 +1,125 @@
+#include "server/jobs/join_check.h"
+
+#include <utility>
+
+#include "base/log/log.h"
+#include "base/strings.h"
+#include "server/auth/older_checks.h"
+#include "server/fatal.h"
+#include "server/version.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr char kInterruptedJoin[] =
+    "an earlier start found v2 data or entries that etcd may have applied differently, and ended "
+    "before it had checked them";
+
+bool HasPublishedBefore(const Membership& membership) {
+  const std::optional<MemberInfo> self = membership.Find(membership.self());
+  return self && (!self->name.empty() || !self->client_urls.empty());
+}
+
+[[noreturn]] void ExitAsRefused(const std::string& reason) {
+  Fatal("refusing to join the cluster",
+        {{"error", reason},
+         {"advice",
+          "remove this member from the cluster and delete its data directory before you add it "
+          "again; see docs/older-etcd.md"}});
+}
+
+std::string DescribeMismatch(const std::optional<OlderEntries::Finding>& finding) {
+  const std::string cause = finding ? StrCat(" after entry ", finding->index.value(),
+                                             ", because older etcd ", Explain(finding->difference))
+                                    : "";
+  return StrCat("replaying the Raft log gave this member other keys than a peer has", cause,
+                ". Compare the members with `etcdctl endpoint hashkv --cluster`. If they are "
+                "equal, convert them in place, which does not replay old entries");
+}
+
+}  // namespace
+
+JoinCheck::JoinCheck(Deps deps)
+    : deps_(std::move(deps)),
+      marker_(JoinPath(deps_.member_dir, "REFUSED")),
+      passed_(!deps_.joins || HasPublishedBefore(*deps_.members.membership)) {}
+
+bool JoinCheck::OnHashMismatch() {
+  mismatch_.store(true);
+  return !passed();
+}
+
+TimePoint JoinCheck::Step(TimePoint now) {
+  if (passed()) return TimePoint::max();
+  if (!std::exchange(started_, true)) {
+    const StatusOr<std::string> reason = deps_.env->ReadFile(marker_);
+    if (reason.ok()) ExitAsRefused(reason->empty() ? kInterruptedJoin : *reason);
+  }
+  if (mismatch_.load()) Refuse(DescribeMismatch(deps_.entries->first_finding()));
+  // The version is read first, because the entries before it decide whether there is a finding.
+  const std::string version = deps_.members.membership->cluster_version();
+  const bool suspicious = deps_.entries->first_finding() || deps_.entries->DescribeV2Data();
+  if (suspicious && !marked_) Mark(kInterruptedJoin);
+  if (!suspicious && ParseMinorVersion(version) == ParseMinorVersion(kServerVersion)) return Pass();
+  if (!HasCaughtUp()) return now + kInterval;
+  if (const std::optional<std::string> v2_data = deps_.entries->DescribeV2Data()) {
+    Refuse(StrCat("the cluster has ", *v2_data, ". ", kV2DataRemedy));
+  }
+  if (!releases_checked_) {
+    const std::optional<MemberVersions> versions = versions_.Poll(deps_.members);
+    if (!versions) return now + kInterval;
+    CheckReleases(*versions);
+    releases_checked_ = true;
+  }
+  return HasComparedHashes() && !mismatch_.load() ? Pass() : now + kInterval;
+}
+
+bool JoinCheck::HasCaughtUp() {
+  if (read_->load() == Read::kNone) {
+    read_->store(Read::kPending);
+    deps_.catch_up([read = read_](Error error) {
+      read->store(error == Error::kOk ? Read::kDone : Read::kNone);
+    });
+  }
+  return read_->load() == Read::kDone;
+}
+
+void JoinCheck::CheckReleases(const MemberVersions& versions) {
+  const ClusterUsage usage = UsageOf(*deps_.auth);
+  for (const auto& [id, version] : versions) {
+    const std::optional<Release> release = ParseServerVersion(version.value_or(""));
+    if (!release) continue;
+    if (const auto reason = ForeseeDifference(*release, usage)) Refuse(*reason);
+  }
+}
+
+bool JoinCheck::HasComparedHashes() {
+  if (!deps_.entries->first_finding()) return true;
+  if (!awaited_comparisons_) {
+    // The next comparison to end may have begun before this member had caught up.
+    awaited_comparisons_ = deps_.comparisons() + 2;
+    deps_.compare_hashes();
+  }
+  return deps_.comparisons() >= *awaited_comparisons_;
+}
+
+void JoinCheck::Mark(const std::string& reason) {
+  marked_ = true;
+  Status written = deps_.env->WriteFile(marker_, reason);
+  if (written.ok()) written = deps_.env->SyncDir(deps_.member_dir);
+  if (!written.ok()) LOG_WARN("failed to write the marker file", {"error", written});
+}
+
+void JoinCheck::Refuse(const std::string& reason) {
+  Mark(reason);
+  ExitAsRefused(reason);
+}
+
+// A marker that cannot be removed is ignored once the member has published.
+TimePoint JoinCheck::Pass() {
+  if (marked_) deps_.env->RemoveFile(marker_).IgnoreError();
+  passed_.store(true);
+  return TimePoint::max();
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,230 @@
+// A cluster in which one member reports an older etcd release. tests/compat/cluster has the same
+// cases with real etcd, and those that need entries which only etcd proposes.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/strings.h"
+#include "server/apply/older_requests.h"
+#include "server/auth/older_checks.h"
+#include "tests/server/apply/applier_fixture.h"
+#include "tests/server/cluster_harness.h"
+#include "tests/testing/captured_log.h"
+
+namespace kvorum::server {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr char kOlderReport[] = "applied an entry that etcd applies differently";
+constexpr char kPutOfA[] = "success { request_put { key: 'a' } }";
+
+class OlderEtcdTest : public ::testing::Test {
+ protected:
+  // User u may read and write the key a, and only write the key w.
+  void Start(const std::string& release) {
+    cluster_.network.releases[ClusterHarness::UrlOf(2)] = release;
+    cluster_.OpenAndWaitReady();
+    leader_ = cluster_.leader();
+    // The leader knows only its own true version.
+    const std::string version = release.substr(0, release.rfind('.')) + ".0";
+    if (leader_ == 2) MoveLeaderToFirstMember();
+    ASSERT_EQ(Propose("cluster_version_set { ver: '" + version + "' }"), Error::kOk);
+    for (const char* text :
+         {"auth_user_add { name: 'root' }", "auth_user_grant_role { user: 'root' role: 'root' }",
+          "auth_user_add { name: 'u' }", "auth_role_add { name: 'r' }",
+          "auth_user_grant_role { user: 'u' role: 'r' }",
+          "auth_role_grant_permission { name: 'r' perm { permType: READWRITE key: 'a' } }",
+          "auth_role_grant_permission { name: 'r' perm { permType: WRITE key: 'w' } }",
+          "auth_enable { }"}) {
+      ASSERT_EQ(Propose(text), Error::kOk) << text;
+    }
+  }
+  void MoveLeaderToFirstMember() {
+    TestWait moved;
+    leader().MoveLeader(cluster_.IdOf(0), cluster_.clock.Now() + std::chrono::seconds(9), &moved);
+    ASSERT_TRUE(cluster_.StepUntil([&] { return moved.done(); }));
+    leader_ = 0;
+  }
+  EtcdServer& leader() { return cluster_.at(leader_); }
+  etcdserverpb::InternalRaftRequest Signed(const std::string& user, const std::string& text) {
+    return Request(StrCat("header { username: '", user,
+                          "' auth_revision: ", leader().auth().revision(), " } ", text));
+  }
+  Error Propose(const std::string& text, const std::string& user = "root") {
+    TestCall call;
+    leader().Propose(std::make_unique<etcdserverpb::InternalRaftRequest>(Signed(user, text)),
+                     TimePoint::max(), &call);
+    EXPECT_TRUE(cluster_.StepUntil([&] { return call.done(); }));
+    return call.error;
+  }
+  // Proposes a request that must fail with `expected`, and returns the server log.
+  std::string LogOfFailure(const std::string& text, const std::string& user, Error expected) {
+    return LogOf([&] {
+      EXPECT_EQ(Propose(text, user), expected) << text;
+      cluster_.StepFor(std::chrono::seconds(1));
+    });
+  }
+  // Adds a fourth member as a learner, and starts it.
+  Status Join() {
+    EXPECT_EQ(cluster_.Change(leader_, {.kind = MemberChange::Kind::kAddLearner,
+                                        .id = kLearner,
+                                        .peer_urls = {ClusterHarness::UrlOf(3)}}),
+              Error::kOk);
+    cluster_.StepFor(std::chrono::seconds(1));
+    const std::string members = StrCat(cluster_.nodes[0]->config.initial_cluster, ",",
+                                       ClusterHarness::NameOf(3), "=", ClusterHarness::UrlOf(3));
+    return cluster_.Open(cluster_.AddNode(members, "existing"));
+  }
+  void SetUp() override {
+    cluster_.Configure([](Config* config) { config->strict_reconfig_check = false; });
+  }
+
+  static constexpr MemberId kLearner{0x44};
+  ClusterHarness cluster_{3};
+  size_t leader_ = 0;
+};
+
+TEST_F(OlderEtcdTest, DeniedTxnsAreClassifiedAndRewritten) {
+  Start("3.6.8");
+  const std::string put = kPutOfA;
+  const std::pair<std::string, std::optional<ReleaseDifference>> cases[] = {
+      {"success { request_put { key: 'w' prev_kv: true } }", ReleaseDifference::kPutInTxn},
+      {"failure { request_txn { success { request_put { key: 'w' prev_kv: true } } } }",
+       ReleaseDifference::kPutInTxn},
+      {"success { request_txn { success { request_put { key: 'x' } } } }",
+       ReleaseDifference::kNestedTxn},
+      {put + "failure { request_range { key: 'x' } }", ReleaseDifference::kRangeInTxn},
+      {put + "compare { key: 'x' }", std::nullopt},
+      {"success { request_delete_range { key: 'w' prev_kv: true } }", std::nullopt},
+      {"success { request_txn { compare { key: 'x' } } }", std::nullopt}};
+  ReplicatedState& state = leader().state();
+  for (const auto& [ops, difference] : cases) {
+    const std::string txn = "txn { " + ops + " }";
+    auto request = Signed("u", txn);
+    EXPECT_EQ(FindReleaseDifference(request, Error::kPermissionDenied, state), difference) << ops;
+    EXPECT_EQ(ScreenForOlderEtcd(&request, state).rewritten, difference.has_value()) << ops;
+    EXPECT_EQ(FindReleaseDifference(request, Error::kPermissionDenied, state), std::nullopt) << ops;
+    EXPECT_THAT(LogOfFailure(txn, "u", Error::kPermissionDenied),
+                testing::Not(HasSubstr(kOlderReport)));
+  }
+  EXPECT_EQ(Propose("txn { " + put + " }", "u"), Error::kOk);
+  EXPECT_EQ(UsageOf(state.auth()).write_only_user, "u");
+}
+
+TEST_F(OlderEtcdTest, NothingIsRewrittenAtTheCurrentVersion) {
+  Start("3.7.0");
+  auto request = Signed("u", "txn { success { request_put { key: 'w' prev_kv: true } } }");
+  EXPECT_FALSE(ScreenForOlderEtcd(&request, leader().state()).rewritten);
+  EXPECT_FALSE(FindReleaseDifference(request, Error::kPermissionDenied, leader().state()));
+}
+
+TEST_F(OlderEtcdTest, AnUnreadableRangeIsRewrittenOrReportedWhileEtcdIsAMember) {
+  Start("3.5.16");
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(Propose("put { key: 'a' }"), Error::kOk);
+  ASSERT_EQ(Propose("compaction { revision: 3 }"), Error::kOk);
+  const auto txn = [](int revision) {
+    return StrCat("txn { ", kPutOfA, " success { request_range { key: 'a' revision: ", revision,
+                  " } } }");
+  };
+  EXPECT_THAT(LogOfFailure(txn(2), "root", Error::kCompacted),
+              testing::Not(HasSubstr(kOlderReport)));
+  EXPECT_THAT(LogOfFailure(txn(99), "root", Error::kFutureRevision),
+              testing::AllOf(HasSubstr(kOlderReport), HasSubstr("etcd 3.5.16 checks")));
+  cluster_.network.releases.clear();
+  EXPECT_THAT(LogOfFailure(txn(99), "root", Error::kFutureRevision),
+              testing::Not(HasSubstr(kOlderReport)));
+}
+
+TEST_F(OlderEtcdTest, ADeniedRequestIsNotProposedDuringAnAlarm) {
+  Start("3.5.16");
+  ASSERT_EQ(Propose("alarm { action: ACTIVATE alarm: NOSPACE memberID: 1 }"), Error::kOk);
+  const Index before = leader().applied();
+  EXPECT_EQ(Propose("delete_range { key: 'x' }", "u"), Error::kPermissionDenied);
+  EXPECT_EQ(Propose("auth_disable { }", "u"), Error::kPermissionDenied);
+  EXPECT_EQ(leader().applied(), before);
+  EXPECT_EQ(FindReleaseDifference(Signed("u", "auth_disable { }"), Error::kPermissionDenied,
+                                  leader().state()),
+            ReleaseDifference::kPermissionsInAlarm);
+  EXPECT_EQ(Propose("delete_range { key: 'a' }", "u"), Error::kOk);
+}
+
+TEST_F(OlderEtcdTest, ADifferenceInRolesRaisesACondition) {
+  Start("3.5.8");
+  const std::string grant =
+      "auth_role_grant_permission { name: 'r' perm { key: 'b' range_end: 'a' } }";
+  LogOfFailure(grant, "root", Error::kInvalidAuthManagement);
+  EXPECT_FALSE(leader().conditions().HasAny(ConditionType::kStateDiverged));
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.5.7";
+  LogOfFailure(grant, "root", Error::kInvalidAuthManagement);
+  EXPECT_TRUE(leader().conditions().HasAny(ConditionType::kStateDiverged));
+}
+
+TEST_F(OlderEtcdTest, TheUpdateOfALearnerKeepsItsFlag) {
+  Start("3.6.11");
+  ASSERT_OK(Join());
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  const std::string log = LogOf([&] {
+    EXPECT_EQ(cluster_.Change(leader_, {.kind = MemberChange::Kind::kUpdate,
+                                        .id = kLearner,
+                                        .peer_urls = {ClusterHarness::UrlOf(3)}}),
+              Error::kOk);
+    cluster_.StepFor(std::chrono::seconds(1));
+  });
+  EXPECT_THAT(log, testing::Not(HasSubstr(kOlderReport)));
+
+  // The same change as an etcd leader would append it.
+  raftpb::ConfChange update;
+  update.set_type(raftpb::ConfChangeUpdateNode);
+  update.set_node_id(kLearner.value());
+  update.set_context(EncodeMemberJson({.id = kLearner, .peer_urls = {ClusterHarness::UrlOf(3)}}));
+  OlderEntries entries(leader().state(), [] {});
+  entries.OnMemberChanged(Index(9), update);
+  EXPECT_EQ(entries.first_finding().value().difference, ReleaseDifference::kLearnerUpdate);
+}
+
+TEST_F(OlderEtcdTest, Version35IsHeldUntilTheOperatorEndsIt) {
+  Start("3.5.16");
+  EXPECT_EQ(Propose("cluster_version_set { }"), Error::kUnhealthy);
+  cluster_.network.releases.clear();
+  cluster_.StepFor(3 * VersionMonitor::kInterval);
+  EXPECT_EQ(leader().cluster_version(), "3.5.0");
+  const auto has_database = [&] { return cluster_.nodes[0]->env.Exists("/data/member/snap/db"); };
+  EXPECT_TRUE(cluster_.StepUntil(has_database));
+  cluster_.network.Cut(cluster_.IdOf(2));
+  EXPECT_EQ(Propose("cluster_version_set { }"), Error::kUnhealthy);
+  cluster_.network.Heal(cluster_.IdOf(2));
+  EXPECT_EQ(Propose("cluster_version_set { }"), Error::kOk);
+  EXPECT_EQ(leader().cluster_version(), "3.7.0");
+  EXPECT_TRUE(cluster_.StepUntil([&] { return !has_database(); }));
+}
+
+TEST(OlderEtcdEntryTest, ANameThatIsNotUtf8IsParsed) {
+  authpb::User user;
+  user.set_name("u");
+  user.add_roles("caf\xe9");
+  user.add_roles("r");
+  user.mutable_options()->set_no_password(true);
+  authpb::User parsed;
+  ASSERT_TRUE(ParseLogged(user.SerializeAsString(), &parsed));
+  EXPECT_EQ(parsed.SerializeAsString(), user.SerializeAsString());
+}
+
+TEST_F(OlderEtcdTest, ANewerReleaseIsNotJoined) {
+  Start("3.7.0");
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.8.0";
+  EXPECT_THAT(std::string(Join().message()), HasSubstr("downgrade every member to etcd 3.7"));
+}
+
+TEST_F(OlderEtcdTest, AClusterAt34IsNotJoinedWhileAMemberIsUnreachable) {
+  Start("3.4.23");
+  cluster_.Stop(2);
+  EXPECT_THAT(std::string(Join().message()), HasSubstr("the cluster version is 3.4"));
+}
+
+}  // namespace
+}  // namespace kvorum::server
