@@ -39,7 +39,7 @@ std::optional<int> HeaderMinor(const http::Request& request, std::string_view na
 bool VersionsFit(const http::Request& request) {
   const std::optional<int> server = HeaderMinor(request, "X-Server-Version");
   const std::optional<int> min_cluster = HeaderMinor(request, "X-Min-Cluster-Version");
-  return server && min_cluster && *server >= *MinorOfFullVersion(kMinClusterVersion) &&
+  return server && min_cluster && *server >= *MinorOfFullVersion(kOldestPeerVersion) &&
          *min_cluster <= OwnMinor();
 }
 
@@ -55,7 +55,7 @@ Identity::Identity(MemberId self, ClusterId cluster, const std::vector<std::stri
       incarnation_(IncarnationPrefix(cluster, self) + HexId(NewSystemRandom()->Next())),
       request_headers_{{"X-Server-From", HexId(self)},
                        {"X-Server-Version", kServerVersion},
-                       {"X-Min-Cluster-Version", kMinClusterVersion},
+                       {"X-Min-Cluster-Version", kOldestPeerVersion},
                        {"X-Etcd-Cluster-ID", HexId(cluster)},
                        {kIncarnationHeader, incarnation_}} {
   if (!peer_urls.empty()) {
@@ -100,7 +100,7 @@ std::optional<std::string> Identity::Refusal(const http::Request& request) const
         "failed version compatibility check", {"local-member-id", HexId(self_)},
         {"local-member-cluster-id", HexId(cluster_)},
         {"local-member-server-version", kServerVersion},
-        {"local-member-server-minimum-cluster-version", kMinClusterVersion},
+        {"local-member-server-minimum-cluster-version", kOldestPeerVersion},
         {"remote-peer-server-name", request.HeaderText("X-Server-From")},
         {"remote-peer-server-version", request.HeaderText("X-Server-Version")},
         {"remote-peer-server-minimum-cluster-version", request.HeaderText("X-Min-Cluster-Version")},
@@ -113,7 +113,7 @@ std::optional<std::string> Identity::Refusal(const http::Request& request) const
         "request cluster ID mismatch", {"local-member-id", HexId(self_)},
         {"local-member-cluster-id", HexId(cluster_)},
         {"local-member-server-version", kServerVersion},
-        {"local-member-server-minimum-cluster-version", kMinClusterVersion},
+        {"local-member-server-minimum-cluster-version", kOldestPeerVersion},
         {"remote-peer-server-name", request.HeaderText("X-Server-From")},
         {"remote-peer-server-version", request.HeaderText("X-Server-Version")},
         {"remote-peer-server-minimum-cluster-version", request.HeaderText("X-Min-Cluster-Version")},

@@ -6,6 +6,9 @@
 // and tells a member from a clone of it, and the directory ID. etcd and earlier releases neither
 // send nor read these.
 //
+// etcd 3.4 crashes on kvorum's Raft entries, so no message may pass between them. kvorum rejects
+// its requests, and announces a minimum cluster version for which etcd 3.4 rejects kvorum's.
+//
 // Threads: immutable once the transport has started. Follows etcd rafthttp/util.go, http.go.
 
 #include <cstdint>

@@ -319,7 +319,8 @@ TEST_F(RoutesTest, RejectsIncompatibleVersions) {
     EXPECT_EQ(reply.body, reply.status == 412 ? "incompatible version\n" : "");
     return reply.status;
   };
-  EXPECT_EQ(status_of("3.0.0", "3.0.0"), 204);
+  EXPECT_EQ(status_of("3.5.0", "3.0.0"), 204);
+  EXPECT_EQ(status_of("3.4.45", "3.0.0"), 412);
   EXPECT_EQ(status_of("3.8.0", "3.7.9"), 204);
   EXPECT_EQ(status_of("3.7.0-rc.1", "3.0.0"), 204);
   EXPECT_EQ(status_of("2.3.0", "3.0.0"), 412);
