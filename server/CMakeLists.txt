@@ -37,9 +37,12 @@ kvorum_library(kvorum_server
     auth/auth_store.cc
     auth/ineffective_grant.cc
     auth/key_ranges.cc
+    auth/logged_password.cc
     auth/older_checks.cc
     auth/permission_tree.cc
     auth/permissions.cc
+    bootstrap/applied_snapshot.cc
+    bootstrap/bolt_backend.cc
     bootstrap/bootstrap.cc
     bootstrap/cluster_exists.cc
     bootstrap/cluster_plan.cc
@@ -52,6 +55,7 @@ kvorum_library(kvorum_server
     bootstrap/force_new_cluster.cc
     bootstrap/has_member.cc
     bootstrap/member_directories.cc
+    bootstrap/member_history.cc
     bootstrap/nearby_data.cc
     bootstrap/open_store.cc
     bootstrap/received_snapshot.cc
@@ -59,6 +63,8 @@ kvorum_library(kvorum_server
     bootstrap/restored_directory.cc
     bootstrap/returned_directory.cc
     bootstrap/snapshot_members.cc
+    bootstrap/takeover_plan.cc
+    bootstrap/unapplied_entries.cc
     bootstrap/verify_directory.cc
     calls/check_received_database.cc
     calls/database_snapshot.cc
@@ -123,6 +129,7 @@ kvorum_library(kvorum_server
     join/survey.cc
     main/auto_tls.cc
     main/memory_lock.cc
+    main/preflight.cc
     main/release_pages.cc
     main/waiting_port.cc
     membership/etcd_releases.cc

@@ -5,6 +5,7 @@
 #include "base/failpoint/failpoint.h"
 #include "server/apply/legacy_request.h"
 #include "server/apply/older_entries.h"
+#include "server/auth/logged_password.h"
 #include "server/fatal.h"
 #include "server/metrics.h"
 
@@ -48,7 +49,8 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
     out->terms_started.push_back(entry.term);
     return;
   }
-  const etcdserverpb::InternalRaftRequest request = RequestOf(entry, older_);
+  etcdserverpb::InternalRaftRequest request = RequestOf(entry, older_);
+  if (hashes_passwords_) HashLoggedPassword(&request);
   if (request.id() == 0 && !request.has_header()) {
     Fatal("Apply, could not find a header", {{"index", entry.index.value()}});
   }

@@ -67,6 +67,8 @@ class EntryApplier {
   const WaitList& wait_list_;
   ApplyObserver* const observer_;
   OlderEntries* const older_;
+  // True if the member was converted from etcd 3.4 (server/auth/logged_password.h).
+  const bool hashes_passwords_ = membership_.cluster_version().starts_with("3.4.");
 };
 
 }  // namespace kvorum::server

@@ -1,6 +1,9 @@
 #include "server/bootstrap/bootstrap.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -8,11 +11,13 @@
 #include "base/log/log.h"
 #include "base/serialize.h"
 #include "base/strings.h"
+#include "server/bootstrap/applied_snapshot.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/force_new_cluster.h"
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
+#include "server/bootstrap/takeover_plan.h"
 #include "server/bootstrap/verify_directory.h"
 #include "server/metrics.h"
 #include "wal/inspect.h"
@@ -139,6 +144,30 @@ StatusOr<DirectoryState> VerifyExisting(Env& env, const DataPaths& paths) {
   return VerifyDataDirectory(env, paths);
 }
 
+// Performs only reads, and queries the versions of the peers.
+StatusOr<TakeoverPlan> AcceptTakeover(const Config& config, Env& env, const DataPaths& paths,
+                                      Peers* peers) {
+  ASSIGN_OR_RETURN(TakeoverPlan plan,
+                   PlanTakeover(env, paths, {.max_learners = config.max_learners}));
+  const auto query = [peers](const Peers::Urls& urls, Duration timeout) -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(peer::Versions versions, peers->QueryVersions(urls, timeout));
+    return std::move(versions.server);
+  };
+  if (peers != nullptr) CheckRunningPeers(query, &plan);
+  if (plan.obstacles.empty()) return plan;
+  return absl::FailedPreconditionError(
+      StrCat("cannot migrate the etcd data directory ", paths.data,
+             ", which was not modified: ", absl::StrJoin(plan.obstacles, ". In addition, ")));
+}
+
+// Returns true if the backend's entries were applied by an etcd with other results. A 3.4 cluster
+// keeps its version until all members are converted, so a crash does not lose that knowledge. At
+// 3.5 and 3.6, the running member takes a snapshot in any case (server/jobs/downgrade_files.h).
+bool AppliedByOlderEtcd(const std::optional<TakeoverPlan>& takeover, const Membership& membership) {
+  if (takeover) return takeover->release < Release{.major = 3, .minor = 7};
+  return membership.cluster_version().starts_with("3.4.");
+}
+
 // Applies the entries that the backend lacks before the WAL's last snapshot record, if any.
 Status ReplayMissingEntries(Env& env, const DataPaths& paths, const DirectoryState& state,
                             const CatchUp& catch_up) {
@@ -165,8 +194,9 @@ void ReserveTail(const wal::Options& options, wal::Wal& wal) {
 }
 
 StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& paths,
-                            const wal::WalSnapshot& start, const wal::Options& options,
-                            const PlanDeps& deps, bool fresh) {
+                            wal::WalSnapshot start, const wal::Options& options,
+                            const PlanDeps& deps, bool fresh,
+                            const std::optional<TakeoverPlan>& takeover) {
   Recovered result;
   result.fresh = fresh;
   ASSIGN_OR_RETURN(auto opened, wal::OpenRepairing(env, paths.wal, start, options));
@@ -186,16 +216,21 @@ StatusOr<Recovered> Recover(const Config& config, Env& env, const DataPaths& pat
     }
   }
   result.wal = std::move(opened.wal);
-  result.snapshot_index = start.index;
   result.identity = {.cluster = replay.metadata.cluster, .member = replay.metadata.node};
   ASSIGN_OR_RETURN(result.backend,
-                   OpenMemberStore(env, paths, result.identity, start, replay.entries));
+                   OpenMemberStore(env, paths, result.identity, start, replay.entries,
+                                   takeover ? takeover->members : std::nullopt));
   RETURN_IF_ERROR(result.wal->EnableSyncMarks());
   ReserveTail(options, *result.wal);
   result.membership = std::make_unique<Membership>(replay.metadata.node, config.max_learners);
   RETURN_IF_ERROR(result.membership->Load(*result.backend));
 
   ASSIGN_OR_RETURN(const raft::EntryId store, AppliedTo(*result.backend));
+  if (store.index > start.index && AppliedByOlderEtcd(takeover, *result.membership)) {
+    ASSIGN_OR_RETURN(
+        start, SnapshotAppliedState(env, paths, store, *result.membership, *result.wal, &replay));
+  }
+  result.snapshot_index = start.index;
   if (config.force_new_cluster && !fresh) {
     const ForceDeps force{.self = result.identity.member,
                           .cluster = result.identity.cluster,
@@ -252,13 +287,20 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
     RETURN_IF_ERROR(WithNextStep(verified.status(), paths));
     state = *std::move(verified);
   }
+  std::optional<TakeoverPlan> takeover;
+  if (state.takes_over) {
+    StatusOr<TakeoverPlan> plan = AcceptTakeover(config, env, paths, peers);
+    RETURN_IF_ERROR(WithNextStep(plan.status(), paths));
+    takeover = *std::move(plan);
+  }
   RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
   RETURN_IF_ERROR(WithNextStep(ReplayMissingEntries(env, paths, state, catch_up), paths));
   const wal::Options options = WalOptionsOf(config, clock);
   const PlanDeps deps{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;
   if (fresh) RETURN_IF_ERROR(CreateLog(config, env, paths, options, deps, &remotes));
-  StatusOr<Recovered> recovered = Recover(config, env, paths, state.start, options, deps, fresh);
+  StatusOr<Recovered> recovered =
+      Recover(config, env, paths, state.start, options, deps, fresh, takeover);
   RETURN_IF_ERROR(WithNextStep(recovered.status(), paths));
   recovered->remotes = std::move(remotes);
   return recovered;

@@ -10,16 +10,49 @@
 #include "base/log/log.h"
 #include "base/strings.h"
 #include "server/bootstrap/copy_log.h"
+#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/restored_directory.h"
+#include "server/membership/membership.h"
+#include "server/membership/v2_store.h"
+#include "wal/snap/snap_db.h"
 
 namespace kvorum::server {
 namespace {
 
-constexpr std::string_view kReleases[] = {"3.6.", "3.7."};
+constexpr Release kOldestConvertible{.major = 3, .minor = 4};
+constexpr Release kNewestConvertible{.major = 3, .minor = 7};
 
 // Returns the path that the backup of etcd's files has until it is complete.
 std::string UnfinishedOriginal(const DataPaths& paths) {
   return JoinPath(paths.member, "etcd-original.tmp");
+}
+
+// The received file has the member list of an older release, and `snap/db` could not be kept.
+Status CheckNoPendingSnapshot(Env& env, const DataPaths& paths, Index applied) {
+  ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env, paths));
+  if (own) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(paths.snap));
+  for (const std::string& name : names) {
+    // The names have a fixed width, so they sort by index.
+    if (!name.ends_with(".snap.db") || name <= wal::snap::SnapDbName(applied)) continue;
+    return absl::FailedPreconditionError(StrCat("etcd has received the snapshot ",
+                                                JoinPath(paths.snap, name),
+                                                ", but has not installed it. ", kLetEtcdSnapshot));
+  }
+  return absl::OkStatus();
+}
+
+// Also records the Raft configuration, which the file of etcd 3.4 lacks.
+Status StoreMembers(const MemberTable& members, mvcc::boltfile::ImportedStore* imported) {
+  mvcc::Backend& backend = *imported->backend;
+  RETURN_IF_ERROR(ReplaceMembers(members, backend));
+  mvcc::Counters counters = imported->counters;
+  counters.size_in_use_bytes += backend.TakeSizeDelta();
+  counters.size_bytes = counters.size_in_use_bytes;
+  mvcc::CommitPosition position = imported->position;
+  position.conf_state = EncodeConfStateJson(members.conf_state());
+  RETURN_IF_ERROR(backend.Commit(position, counters));
+  return backend.Flush();
 }
 
 }  // namespace
@@ -41,18 +74,23 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
       kRestoreCutShort));
 }
 
-Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::string& database) {
-  // etcd records the storage version a few seconds after the cluster version.
+StatusOr<Release> CheckRelease(const mvcc::boltfile::DatabaseSummary& head,
+                               const std::string& database) {
+  // etcd records the storage version from 3.6 on, a few seconds after the cluster version.
   const std::string& version =
       head.storage_version.empty() ? head.cluster_version : head.storage_version;
-  for (const std::string_view release : kReleases) {
-    if (version.starts_with(release)) return absl::OkStatus();
+  const std::optional<Release> release = ParseMajorMinor(version);
+  if (release && *release >= kOldestConvertible && *release <= kNewestConvertible) {
+    const Release cluster = ParseMajorMinor(head.cluster_version).value_or(*release);
+    return cluster >= kOldestConvertible ? std::min(cluster, *release) : *release;
   }
+  // A cluster stays at version 3.0 until all of its members have run at the same time.
+  const bool undecided = !release || *release == Release{.major = 3};
   return absl::FailedPreconditionError(StrCat(
-      database, " was written by ", version.empty() ? "an unknown release" : "etcd " + version,
-      "; kvorum can migrate only data directories of etcd 3.6 and 3.7. Upgrade the directory with "
-      "one of those releases first, or restore a snapshot into a new directory. The directory was "
-      "not modified. ",
+      database, " was written by ", undecided ? "an unknown release" : "etcd " + version,
+      "; kvorum can migrate only data directories of etcd 3.4 to 3.7. Run all members on one of "
+      "those releases first, or restore a snapshot into a new directory. The directory was not "
+      "modified. ",
       kRestoreCutShort));
 }
 
@@ -66,8 +104,11 @@ Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
   if (absl::IsInternal(head.status())) return WithContext(head.status(), "cannot read " + database);
   // Later checks report a damaged file. The file of a restored snapshot may have any version.
   if (!head.ok()) return absl::OkStatus();
-  const Status followed = CheckRelease(*head, database);
-  if (followed.ok()) return followed;
+  const StatusOr<Release> release = CheckRelease(*head, database);
+  if (release.ok()) {
+    if (*release >= Release{.major = 3, .minor = 6}) return absl::OkStatus();
+    return CheckNoPendingSnapshot(env, paths, head->position.index);
+  }
   ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env, paths.wal));
   const wal::WalSnapshot start = wal::FurthestSnapshot(records);
   const StatusOr<wal::Replay> log = wal::ReadLog(env, paths.wal, start);
@@ -76,13 +117,13 @@ Status CheckEtcdDirectory(Env& env, const DataPaths& paths) {
                      ReadRestoredMembers(env, paths, start, !log->entries.empty()));
     if (!additions.empty()) return absl::OkStatus();
   }
-  return followed;
+  return release.status();
 }
 
-StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const DataPaths& paths,
-                                                               const mvcc::StoreIdentity& identity,
-                                                               const wal::WalSnapshot& start,
-                                                               std::span<const LogEntry> entries) {
+StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
+    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
+    const std::optional<MemberTable>& members) {
   LOG_INFO("migrating an etcd data directory", {"path", paths.etcd_database()});
   mvcc::boltfile::ImportOptions options;
   options.database = paths.etcd_database();
@@ -94,13 +135,15 @@ StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const D
                    PlaceInLog(options.database, applied, start, entries));
   options.position = {.index = place.index, .term = place.term};
   ASSIGN_OR_RETURN(mvcc::boltfile::ImportedStore imported, mvcc::boltfile::ImportDatabase(options));
+  Status prepared = members ? StoreMembers(*members, &imported) : absl::OkStatus();
   imported.backend.reset();
   const std::string original = UnfinishedOriginal(paths);
-  RETURN_IF_ERROR(env.RemoveAll(original));
-  if (const Status kept = CopyLog(env, paths, JoinPath(original, "member")); !kept.ok()) {
+  if (prepared.ok()) prepared = env.RemoveAll(original);
+  if (prepared.ok()) prepared = CopyLog(env, paths, JoinPath(original, "member"));
+  if (!prepared.ok()) {
     (void)mvcc::RemoveStoreDir(env, paths.member, options.number);
     (void)env.RemoveAll(original);
-    return kept;
+    return prepared;
   }
   RETURN_IF_ERROR(mvcc::PublishStoreDir(env, paths.member, options.number));
   RETURN_IF_ERROR(mvcc::VerifyStoreDir(options.store));

@@ -4,9 +4,8 @@
 // kvorum continues the WAL in place and in the same format, which preserves the member's vote and
 // acknowledged entries. It builds the RocksDB backend from `snap/db`, which reflects the entries up
 // to its consistent index, and applies later entries as after any restart. Members, users, leases,
-// alarms and the revision are therefore preserved. Directories of etcd 3.6 and 3.7 are supported,
-// after a clean stop or a crash. Older ones are refused, because those releases may keep the
-// membership elsewhere.
+// alarms and the revision are therefore preserved. Directories of etcd 3.4 to 3.7 are supported,
+// after a clean stop or a crash, unless takeover_plan.h finds an obstacle.
 //
 // The original state is kept as a data directory on which etcd can start, until the user removes
 // it:
@@ -20,17 +19,20 @@
 // Follows etcd server/etcdserver/bootstrap.go.
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "base/files/env.h"
 #include "base/raft_entry.h"
+#include "base/release.h"
 #include "base/status.h"
 #include "mvcc/backend/backend.h"
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/boltfile/import.h"
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/membership/member_table.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -41,11 +43,20 @@ inline constexpr char kRestoreCutShort[] =
     "If a snapshot restore into this directory was interrupted, restore the snapshot again into a "
     "new directory";
 
-// Returns FailedPrecondition if an unsupported etcd release left the directory. Does not write.
+// The remedy for entries that only etcd can apply. Every start of etcd appends entries, after which
+// it then saves its consistent index and a `.snap` file.
+inline constexpr char kLetEtcdSnapshot[] =
+    "Start etcd again with --snapshot-count=1, wait until the member is healthy, and stop it with "
+    "SIGTERM";
+
+// Returns FailedPrecondition if an unsupported etcd release left the directory, or if etcd 3.5 or
+// older has yet to install a snapshot that it received. Does not write.
 Status CheckEtcdDirectory(Env& env, const DataPaths& paths);
 
-// Performs the same check on a bbolt file whose metadata has already been read.
-Status CheckRelease(const mvcc::boltfile::DatabaseSummary& head, const std::string& database);
+// Returns the oldest minor release that may have run in the cluster of a bbolt file, or
+// FailedPrecondition if it is not supported.
+StatusOr<Release> CheckRelease(const mvcc::boltfile::DatabaseSummary& head,
+                               const std::string& database);
 
 // Finds the last entry that the bbolt file `database` has applied in the WAL, and returns its term
 // and index. `start` is the WAL's last snapshot record, and `entries` are the entries after it.
@@ -56,14 +67,15 @@ StatusOr<raft::EntryId> PlaceInLog(const std::string& database, raft::EntryId ap
                                    std::span<const LogEntry> entries);
 
 // Builds the backend from the bbolt file, makes it current and returns it, flushed. `start` and
-// `entries` are as for PlaceInLog. Takes about 2 us per record.
+// `entries` are as for PlaceInLog. `members`, if set, replaces the file's member list. Takes about
+// 2 us per record.
 //
 // Returns FailedPrecondition if the WAL and the bbolt file do not match, or an error of
 // mvcc::boltfile::ImportDatabase. After an error, etcd can still use the directory.
-StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(Env& env, const DataPaths& paths,
-                                                               const mvcc::StoreIdentity& identity,
-                                                               const wal::WalSnapshot& start,
-                                                               std::span<const LogEntry> entries);
+StatusOr<std::unique_ptr<mvcc::Backend>> TakeOverEtcdDirectory(
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
+    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
+    const std::optional<MemberTable>& members);
 
 // Returns true if a crash has interrupted a migration.
 bool IsTakeoverUnfinished(Env& env, const DataPaths& paths);

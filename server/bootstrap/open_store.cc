@@ -74,10 +74,10 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenCurrent(Env& env, const DataPaths& 
 
 }  // namespace
 
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPaths& paths,
-                                                         const mvcc::StoreIdentity& identity,
-                                                         const wal::WalSnapshot& start,
-                                                         std::span<const LogEntry> entries) {
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
+    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
+    const std::optional<MemberTable>& etcd_members) {
   const mvcc::StoreDirOptions options{
       .env = &env, .member_dir = paths.member, .identity = identity};
   // The WAL refers to no other received snapshot. Removing them frees space for opening the
@@ -99,7 +99,7 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
       if (replaced) {
         backend.reset();
         RETURN_IF_ERROR(MoveStoreAside(env, paths));
-        return TakeOverEtcdDirectory(env, paths, identity, start, entries);
+        return TakeOverEtcdDirectory(env, paths, identity, start, entries, etcd_members);
       }
       RETURN_IF_ERROR(FinishTakeover(env, paths));
       // A bbolt file that kvorum wrote may still be needed. The running member removes it otherwise
@@ -123,7 +123,9 @@ StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPat
   if (has_database) {
     ASSIGN_OR_RETURN(const auto additions,
                      ReadRestoredMembers(env, paths, start, /*continues=*/!entries.empty()));
-    if (additions.empty()) return TakeOverEtcdDirectory(env, paths, identity, start, entries);
+    if (additions.empty()) {
+      return TakeOverEtcdDirectory(env, paths, identity, start, entries, etcd_members);
+    }
     return ImportRestoredDatabase(env, paths, identity, start, additions);
   }
   // The WAL can rebuild the whole state only if it begins at the first entry.

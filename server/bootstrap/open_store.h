@@ -15,6 +15,7 @@
 // Follows etcd server/etcdserver/bootstrap.go bootstrapBackend, recoverSnapshot.
 
 #include <memory>
+#include <optional>
 #include <span>
 
 #include "base/files/env.h"
@@ -24,6 +25,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/membership/member_table.h"
 #include "wal/wal.h"
 
 namespace kvorum::server {
@@ -33,10 +35,11 @@ StatusOr<bool> HasStore(Env& env, const DataPaths& paths);
 // `start` is the snapshot record at which WAL replay begins, and `entries` are the entries after
 // it. Returns FailedPrecondition if there is no backend and the WAL alone cannot rebuild it, or an
 // error of the backend. Blocks during the import if the backend is built from a bbolt file.
-StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(Env& env, const DataPaths& paths,
-                                                         const mvcc::StoreIdentity& identity,
-                                                         const wal::WalSnapshot& start,
-                                                         std::span<const LogEntry> entries);
+// `etcd_members` is passed to TakeOverEtcdDirectory.
+StatusOr<std::unique_ptr<mvcc::Backend>> OpenMemberStore(
+    Env& env, const DataPaths& paths, const mvcc::StoreIdentity& identity,
+    const wal::WalSnapshot& start, std::span<const LogEntry> entries,
+    const std::optional<MemberTable>& etcd_members = std::nullopt);
 
 // Returns the last entry that the backend has applied, with term and index 0 if there is none.
 // Returns DataLoss if the stored values are malformed.

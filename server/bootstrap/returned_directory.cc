@@ -54,7 +54,7 @@ std::string_view EtcdsWords(Index applied, const wal::WalSnapshot& start) {
 
 Status CheckFits(Env& env, const std::string& database, const DatabaseSummary& head, MemberId self,
                  const wal::WalSnapshot& start, std::span<const LogEntry> entries) {
-  RETURN_IF_ERROR(CheckRelease(head, database));
+  RETURN_IF_ERROR(CheckRelease(head, database).status());
   const raft::EntryId applied{.term = head.position.term, .index = head.position.index};
   RETURN_IF_ERROR(PlaceInLog(database, applied, start, entries).status(),
                   EtcdsWords(applied.index, start));

@@ -13,6 +13,7 @@
 #include "mvcc/backend/store_dir.h"
 #include "mvcc/boltfile/import.h"
 #include "server/bootstrap/etcd_directory.h"
+#include "server/bootstrap/etcd_files.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
 #include "server/bootstrap/returned_directory.h"
@@ -122,6 +123,7 @@ class DirectoryVerifier {
 
   // See DirectoryState::missing. REQUIRES: Run has succeeded.
   const std::optional<wal::RetainedEntries>& missing() const { return missing_; }
+  bool takes_over() const { return takes_over_; }
 
  private:
   // Returns nullopt if the received database will replace the backend.
@@ -139,9 +141,9 @@ class DirectoryVerifier {
     const StatusOr<bool> replaced = DatabaseReplacesStore(
         env_, paths_, log_.replay.metadata.node, *applied, log_.start, log_.replay.entries);
     // Disk space is for the start to check, after it has removed temporary files.
-    if (absl::IsResourceExhausted(replaced.status())) return *applied;
+    takes_over_ = absl::IsResourceExhausted(replaced.status()) || replaced.value_or(false);
+    if (takes_over_) return *applied;
     RETURN_IF_ERROR(replaced.status(), DescribeWalEnd(log_));
-    if (*replaced) return *applied;
     RETURN_IF_ERROR(applied->index < log_.start.index
                         ? VerifyOlderBackend(*applied, backend)
                         : CheckWalHasApplied(log_, *applied, backend, paths_));
@@ -224,6 +226,8 @@ class DirectoryVerifier {
       const raft::EntryId applied{.term = head->position.term, .index = head->position.index};
       RETURN_IF_ERROR(PlaceInLog(database, applied, log_.start, log_.replay.entries).status(),
                       DescribeWalEnd(log_));
+      ASSIGN_OR_RETURN(const bool own, HasOwnEtcdDatabase(env_, paths_));
+      takes_over_ = !own;
     }
     return WithContext(mvcc::boltfile::CheckDatabaseRows(env_, database),
                        "cannot read " + database);
@@ -247,6 +251,7 @@ class DirectoryVerifier {
   std::string received_database_;
   bool has_received_ = false;
   bool has_etcd_database_ = false;
+  bool takes_over_ = false;
   std::optional<wal::RetainedEntries> missing_;
 };
 
@@ -265,7 +270,8 @@ StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
                         .last_term = log->last_term(),
                         .applied = applied,
                         .torn_tail = log->torn_tail,
-                        .missing = verifier.missing()};
+                        .missing = verifier.missing(),
+                        .takes_over = verifier.takes_over()};
 }
 
 }  // namespace

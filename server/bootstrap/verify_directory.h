@@ -36,6 +36,8 @@ struct DirectoryState {
   // Set if the backend, or the received snapshot that replaces it, is older than `start`. Startup
   // applies these entries first.
   std::optional<wal::RetainedEntries> missing;
+  // True if startup builds the backend from a bbolt file that etcd has left (takeover_plan.h).
+  bool takes_over = false;
 };
 
 // An error names the file, the cause and the next step. REQUIRES: no server runs on the directory.

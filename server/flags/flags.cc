@@ -38,13 +38,23 @@ Outcome Refuse(Outcome outcome, const std::vector<std::string>& args, const Stat
   return outcome;
 }
 
+// The flags that request a check instead of a server.
+struct CheckFlags {
+  bool config = false;
+  bool preflight = false;
+};
+
 GoFlagSet::Result ReadCommandLine(const std::vector<std::string>& args, FlagValues* values,
-                                  std::vector<LogLine>* warnings, bool* check_config) {
+                                  std::vector<LogLine>* warnings, CheckFlags* checks) {
   GoFlagSet set;
-  set.Add("check-config", /*is_bool=*/true, [check_config](std::string_view text) -> Status {
-    ASSIGN_OR_RETURN(*check_config, ParseGoBool(text));
-    return absl::OkStatus();
-  });
+  const auto add_check = [&set](std::string_view name, bool* requested) {
+    set.Add(name, /*is_bool=*/true, [requested](std::string_view text) -> Status {
+      ASSIGN_OR_RETURN(*requested, ParseGoBool(text));
+      return absl::OkStatus();
+    });
+  };
+  add_check("check-config", &checks->config);
+  add_check("preflight", &checks->preflight);
   const auto add = [&](const FlagDefinition& flag) {
     const Kind kind = flag.kind == Kind::kRenamed ? FindFlag(flag.choices).kind : flag.kind;
     const bool is_bool = kind == Kind::kBool || kind == Kind::kIgnored || kind == Kind::kFeature;
@@ -150,7 +160,7 @@ void WriteLine(const LogLine& line) {
 
 Outcome ReadAllSettings(const std::vector<std::string>& args,
                         const std::vector<std::string>& environment,
-                        const std::string& default_host, bool* check_config) {
+                        const std::string& default_host, CheckFlags* checks) {
   Outcome outcome;
   if (args.size() > 1 && (args[1] == "gateway" || args[1] == "grpc-proxy")) {
     outcome.exit_code = kExitFailure;
@@ -159,7 +169,7 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
   }
   FlagValues values;
   std::vector<LogLine> warnings;
-  const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings, check_config);
+  const GoFlagSet::Result read = ReadCommandLine(args, &values, &warnings, checks);
   if (read.help || !read.error.empty()) {
     // Help that was requested goes entirely to stdout, so that it can be piped.
     if (read.help) {
@@ -197,9 +207,10 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
 
 Outcome ParseFlags(const std::vector<std::string>& args,
                    const std::vector<std::string>& environment, const std::string& default_host) {
-  bool check_config = false;
-  Outcome outcome = ReadAllSettings(args, environment, default_host, &check_config);
-  outcome.check_config = check_config;
+  CheckFlags checks;
+  Outcome outcome = ReadAllSettings(args, environment, default_host, &checks);
+  outcome.check_config = checks.config || checks.preflight;
+  outcome.preflight = checks.preflight;
   return outcome;
 }
 

@@ -55,6 +55,7 @@ struct Outcome {
   // --check-config. It is not in the flag table, so no variable or configuration key can set it and
   // make a service exit successfully instead of serving.
   bool check_config = false;
+  bool preflight = false;  // --preflight, which is such a flag too and also sets `check_config`.
 
   // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
   // one.

@@ -32,6 +32,9 @@ std::string UsageText() {
   kvorum --check-config [flags]
     Validate the flags, variables, configuration file and certificates without starting a server.
 
+  kvorum --preflight [flags]
+    Also check etcd's data directory and peers, and print how this member can migrate to kvorum.
+
   kvorum --version
     Print kvorum's version and commit, and the etcd version that it is compatible with.
 

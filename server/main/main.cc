@@ -47,6 +47,7 @@
 #include "server/main/guard_directories.h"
 #include "server/main/init_daemon.h"
 #include "server/main/memory_lock.h"
+#include "server/main/preflight.h"
 #include "server/main/release_pages.h"
 #include "server/main/signals.h"
 #include "server/main/thread_limit.h"
@@ -214,6 +215,26 @@ int ReportCheck(const server::flags::Outcome& outcome) {
   return EXIT_FAILURE;
 }
 
+// Prints the result of --preflight and returns the exit code.
+int ReportPreflight(const server::flags::Outcome& outcome) {
+  if (!outcome.config) return ReportCheck(outcome);
+  const Status settings = CheckConfig(*outcome.config, outcome);
+  server::PreflightReport report =
+      server::CheckForTakeover(*outcome.config, PosixEnv(), ProxiesOf(outcome));
+  if (!settings.ok()) {
+    report.obstacles.push_back("the configuration is invalid: " +
+                               MaskUrlCredentials(ToStd(settings.message())));
+  }
+  log::Flush();  // Warnings must precede the result.
+  for (const std::string& fact : report.facts) std::puts(fact.c_str());
+  for (const std::string& obstacle : report.obstacles) {
+    std::printf("OBSTACLE: %s\n", obstacle.c_str());
+  }
+  if (!report.obstacles.empty()) return EXIT_FAILURE;
+  std::puts("No obstacle was found.");
+  return EXIT_SUCCESS;
+}
+
 // Lets a supervisor recognize a removed member's directory. The server does not read the file.
 void MarkRemoved(const server::Config& config, Env& env) {
   const std::string member = server::DataPaths::Of(config).member;
@@ -362,6 +383,7 @@ int Main(int argc, char** argv) {
       server::flags::Parse(std::vector<std::string>(argv, argv + argc));
   std::fputs(outcome.out.c_str(), stdout);
   std::fputs(MaskUrlCredentials(outcome.err).c_str(), stderr);
+  if (outcome.preflight) return ReportPreflight(outcome);
   if (outcome.check_config) return ReportCheck(outcome);
   if (!outcome.config) return outcome.exit_code;
   const server::Config& config = *outcome.config;

@@ -116,6 +116,7 @@ kvorum_test(restored_directory_test PROGRAM server_tests
     bootstrap/etcd_directory_test.cc
     bootstrap/restored_directory_test.cc
     bootstrap/returned_directory_test.cc
+    bootstrap/takeover_plan_test.cc
   DEPS kvorum_server kvorum_utl kvorum_testing)
 # Cluster tests on a manual clock. They simulate long periods and are slow on a busy host.
 kvorum_test(server_cluster_test PROGRAM server_tests

@@ -20,6 +20,14 @@ func startEtcd(t *testing.T, release string) *peers.Server {
 	return peers.StartFormer(t, release)
 }
 
+// becomeKvorum makes the next start run kvorum on the directory of a single member of that release.
+func becomeKvorum(s *peers.Server, release string) {
+	s.Becomes(peers.KvorumProgram)
+	if release == "3.5" {
+		s.ExpectClusterVersion("3.5.0")
+	}
+}
+
 // A member goes on where its etcd was stopped, or killed, with all that it had; and etcd does on what
 // is kept of its directory.
 func TestKvorumTakesOverTheDirectoryOfAnEtcd(t *testing.T) {
@@ -27,12 +35,12 @@ func TestKvorumTakesOverTheDirectoryOfAnEtcd(t *testing.T) {
 		"stopped": func(s *peers.Server) { s.Stop() },
 		"killed":  func(s *peers.Server) { s.Kill() },
 	} {
-		for _, release := range []string{"3.6", "3.7"} {
+		for _, release := range []string{"3.4", "3.5", "3.6", "3.7"} {
 			t.Run(release+" "+name, func(t *testing.T) {
 				s := startEtcd(t, release)
 				want, _ := fillAll(t, s, true)
 				end(s)
-				s.Becomes(peers.KvorumProgram)
+				becomeKvorum(s, release)
 				for range 2 {
 					s.Start()
 					sameState(t, want, state(t, s))
@@ -68,32 +76,6 @@ func contentsOf(t testing.TB, dir string) map[string]string {
 	})
 	must(files, err)(t)
 	return files
-}
-
-// The members of an older etcd may be written elsewhere than in its database.
-func TestTheDirectoryOfAnOlderEtcdIsLeftAlone(t *testing.T) {
-	for _, release := range []string{"3.4", "3.5"} {
-		t.Run(release, func(t *testing.T) {
-			s := startEtcd(t, release)
-			fill(t, s, false)
-			s.Stop()
-			before := contentsOf(t, s.DataDir)
-			s.Becomes(peers.KvorumProgram)
-			s.Launch()
-			if code := s.WaitExit(); code != 1 {
-				t.Errorf("ended with %d", code)
-			}
-			if s.LoggedPart("kvorum can migrate only data directories of etcd 3.6 and 3.7") == 0 {
-				t.Error("the log does not say why")
-			}
-			after := contentsOf(t, s.DataDir) // and the file by which servers wait for each other
-			for path, content := range before {
-				if after[path] != content {
-					t.Errorf("%s was changed", path)
-				}
-			}
-		})
-	}
 }
 
 // Etcd goes on as a member that has ended, with the directory that kvorumutl writes of its own, or

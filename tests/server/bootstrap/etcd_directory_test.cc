@@ -159,7 +159,7 @@ TEST_F(EtcdDirectoryTest, AcceptsADatabaseWithoutVersionOrTerm) {
 }
 
 TEST_F(EtcdDirectoryTest, OtherReleasesAreRefusedBeforeAnythingChanges) {
-  for (const char* const version : {"", "3.5.0", "3.8.0"}) {
+  for (const char* const version : {"", "3.0.0", "3.3.0", "3.8.0"}) {
     MemberHarness member;
     Buckets database = Database();
     database["cluster"]["clusterVersion"] = version;
@@ -168,13 +168,13 @@ TEST_F(EtcdDirectoryTest, OtherReleasesAreRefusedBeforeAnythingChanges) {
     const auto before = Files(member.env, kMember);
     const Status refused = member.Open();
     EXPECT_CODE(kFailedPrecondition, refused);
-    EXPECT_THAT(std::string(refused.message()), HasSubstr("directories of etcd 3.6 and 3.7"));
+    EXPECT_THAT(std::string(refused.message()), HasSubstr("directories of etcd 3.4 to 3.7"));
     EXPECT_EQ(Files(member.env, kMember), before);
   }
 }
 
 TEST_F(EtcdDirectoryTest, AnIoErrorDoesNotSkipTheReleaseCheck) {
-  Leave(member_, Database("3.5.0"));
+  Leave(member_, Database("3.8.0"));
   for (int64_t nth = 1; nth <= 4; ++nth) {
     member_.env.Inject({.op = FaultEnv::Op::kInspect, .nth = nth, .path_part = kLeftDatabase});
     ASSERT_FALSE(member_.Open().ok()) << "call " << nth << " failed";

@@ -156,7 +156,7 @@ TEST_F(ReturnedDirectoryTest, ADatabaseOfAnotherReleaseIsRefused) {
   Buckets rows = Rows(member_);
   rows["meta"]["storageVersion"] = "3.8.0";
   Leave(member_, rows);
-  ExpectRefused(Applied(rows), Applied(rows), "directories of etcd 3.6 and 3.7");
+  ExpectRefused(Applied(rows), Applied(rows), "directories of etcd 3.4 to 3.7");
 }
 
 TEST_F(ReturnedDirectoryTest, ADamagedDatabaseIsRefused) {

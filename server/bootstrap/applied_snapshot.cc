@@ -1,0 +1,31 @@
+#include "server/bootstrap/applied_snapshot.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "server/membership/v2_store_json.h"
+#include "wal/snap/snapshotter.h"
+
+namespace kvorum::server {
+
+StatusOr<wal::WalSnapshot> SnapshotAppliedState(Env& env, const DataPaths& paths,
+                                                raft::EntryId applied, const Membership& membership,
+                                                wal::Wal& log, wal::Replay* replay) {
+  const wal::WalSnapshot record{
+      .index = applied.index, .term = applied.term, .conf_state = membership.conf_state()};
+  raftpb::Snapshot snapshot;
+  snapshot.mutable_metadata()->set_index(record.index.value());
+  snapshot.mutable_metadata()->set_term(record.term.value());
+  *snapshot.mutable_metadata()->mutable_conf_state() = *record.conf_state;
+  snapshot.set_data(V2StoreJson(membership));
+  RETURN_IF_ERROR(wal::snap::Snapshotter(env, paths.snap).SaveSnap(snapshot));
+  // A replay ignores a snapshot record above the commit index.
+  replay->hard_state.commit = std::max(replay->hard_state.commit, applied.index);
+  RETURN_IF_ERROR(log.Append(replay->hard_state, {}));
+  RETURN_IF_ERROR(log.SaveSnapshot(record));
+  std::erase_if(replay->entries,
+                [&](const LogEntry& entry) { return entry.index <= record.index; });
+  return record;
+}
+
+}  // namespace kvorum::server

@@ -1,0 +1,175 @@
+#include "server/bootstrap/takeover_plan.h"
+
+#include <algorithm>
+#include <memory>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "base/go/go_quote.h"
+#include "base/strings.h"
+#include "mvcc/boltfile/import.h"
+#include "server/auth/auth_store.h"
+#include "server/auth/older_checks.h"
+#include "server/bootstrap/bolt_backend.h"
+#include "server/bootstrap/etcd_directory.h"
+#include "server/bootstrap/member_history.h"
+#include "server/bootstrap/unapplied_entries.h"
+#include "server/membership/membership.h"
+#include "server/membership/v2_store.h"
+#include "wal/snap/snapshotter.h"
+#include "wal/wal.h"
+
+namespace kvorum::server {
+namespace {
+
+constexpr Duration kPeerVersionTimeout = std::chrono::seconds(1);
+
+class TakeoverPlanner {
+ public:
+  TakeoverPlanner(Env& env, const DataPaths& paths, const TakeoverOptions& options)
+      : env_(env), paths_(paths), options_(options) {}
+
+  StatusOr<TakeoverPlan> Run() && {
+    const std::string path = paths_.etcd_database();
+    ASSIGN_OR_RETURN(const auto head, mvcc::boltfile::ReadDatabaseSummary(env_, path));
+    ASSIGN_OR_RETURN(plan_.release, CheckRelease(head, path));
+    applied_ = head.position.index;
+    // These are read together, because a running etcd soon reuses the pages.
+    ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> database, OpenBoltBackend(env_, path));
+    ASSIGN_OR_RETURN(auto tokens, TokenProvider::New("", Duration::zero(), &SystemClock()));
+    AuthStore auth(std::move(tokens));
+    RETURN_IF_ERROR(auth.Load(*database), path);
+    plan_.usage = UsageOf(auth);
+    Membership stored((MemberId()));
+    RETURN_IF_ERROR(stored.Load(*database), path);
+
+    ASSIGN_OR_RETURN(const auto records, wal::ValidSnapshotEntries(env_, paths_.wal));
+    start_ = wal::FurthestSnapshot(records);
+    ASSIGN_OR_RETURN(log_, wal::ReadLog(env_, paths_.wal, start_));
+    RETURN_IF_ERROR(HasV2Store() ? ReplayV2Store() : ReplayStoredMembers(stored.Table()));
+    if (!options_.running) {
+      ASSIGN_OR_RETURN(const std::optional<AmbiguousEntry> entry,
+                       FindAmbiguousEntry(plan_.release, *database, auth, Unapplied()));
+      if (entry) AddAmbiguous(entry->index, entry->reason);
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  bool HasV2Store() const { return plan_.release < Release{.major = 3, .minor = 6}; }
+
+  size_t AppliedCount() const {
+    if (applied_ <= start_.index) return 0;
+    return std::min<size_t>(applied_ - start_.index, log_.entries.size());
+  }
+  std::span<const LogEntry> Unapplied() const {
+    return std::span<const LogEntry>(log_.entries).subspan(AppliedCount());
+  }
+
+  void AddAmbiguous(Index index, std::string_view reason) {
+    plan_.obstacles.push_back(StrCat("kvorum and etcd may apply WAL entry ", index.value(),
+                                     " differently, because etcd ", plan_.release.minor_text(),
+                                     ", at least in some patch releases, ", reason, ". ",
+                                     kLetEtcdSnapshot));
+  }
+
+  Status ReplayStoredMembers(MemberTable table) {
+    table.max_learners = options_.max_learners;
+    MemberHistory history(std::move(table));
+    return ReplayUnapplied(history);
+  }
+
+  Status ReplayV2Store() {
+    V2Store store;
+    raftpb::ConfState state;
+    if (start_.index > Index(0)) {
+      const std::string path =
+          JoinPath(paths_.snap, wal::snap::SnapName(start_.term, start_.index));
+      const StatusOr<raftpb::Snapshot> snapshot = wal::snap::ReadSnapFile(env_, path);
+      if (absl::IsNotFound(snapshot.status()) || absl::IsDataLoss(snapshot.status())) {
+        plan_.obstacles.push_back(StrCat(path, " holds the member list, but cannot be read: ",
+                                         ToStd(snapshot.status().message()), ". ",
+                                         kLetEtcdSnapshot));
+        return absl::OkStatus();
+      }
+      RETURN_IF_ERROR(snapshot.status());
+      ASSIGN_OR_RETURN(store, ParseV2Store(snapshot->data()));
+      state = snapshot->metadata().conf_state();
+    }
+    CheckV2Data(std::move(store.data));
+    store.table.max_learners = options_.max_learners;
+    MemberHistory history(std::move(store.table));
+    RETURN_IF_ERROR(history.Align(state));
+    for (const LogEntry& entry : std::span(log_.entries).first(AppliedCount())) {
+      RETURN_IF_ERROR(ReplayEntry(entry, history));
+    }
+    plan_.members = history.table();
+    return ReplayUnapplied(history);
+  }
+
+  Status ReplayUnapplied(MemberHistory& history) {
+    for (const LogEntry& entry : Unapplied()) RETURN_IF_ERROR(ReplayEntry(entry, history));
+    for (const auto& [id, member] : history.table().members) {
+      if (id != log_.metadata.node) plan_.peers.push_back(member);
+    }
+    return absl::OkStatus();
+  }
+
+  Status ReplayEntry(const LogEntry& entry, MemberHistory& history) {
+    using Outcome = MemberHistory::Outcome;
+    ASSIGN_OR_RETURN(const Outcome outcome, history.Apply(entry));
+    const bool differs = outcome == Outcome::kAmbiguous ||
+                         (outcome == Outcome::kLearnerUpdated && entry.index > applied_);
+    if (differs && HasDifference(plan_.release, ReleaseDifference::kLearnerUpdate)) {
+      AddAmbiguous(entry.index, Explain(ReleaseDifference::kLearnerUpdate));
+    }
+    return absl::OkStatus();
+  }
+
+  // An entry that is not known to be committed may add data, but may not remove any.
+  void CheckV2Data(V2Data data) {
+    const Index committed = std::max(applied_, log_.hard_state.commit);
+    for (const LogEntry& entry : log_.entries) {
+      if (entry.type != EntryType::kNormal) continue;
+      const std::optional<V2Request> request = ParseV2Request(entry.data.view());
+      if (!request) continue;
+      const bool removes = request->method == "DELETE" || request->method == "SYNC";
+      if (!removes || options_.running || entry.index <= committed) data.Apply(*request);
+    }
+    if (data.empty()) return;
+    plan_.obstacles.push_back(StrCat("the member has ", data.Describe(), ". ", kV2DataRemedy,
+                                     ". If the data is already deleted, the WAL does not show it. ",
+                                     kLetEtcdSnapshot));
+  }
+
+  Env& env_;
+  const DataPaths& paths_;
+  const TakeoverOptions options_;
+  Index applied_;  // The consistent index of the bbolt file.
+  wal::WalSnapshot start_;
+  wal::Replay log_;
+  TakeoverPlan plan_;
+};
+
+}  // namespace
+
+StatusOr<TakeoverPlan> PlanTakeover(Env& env, const DataPaths& paths,
+                                    const TakeoverOptions& options) {
+  return TakeoverPlanner(env, paths, options).Run();
+}
+
+void CheckRunningPeers(const QueryPeerVersion& query, TakeoverPlan* plan) {
+  for (const MemberInfo& peer : plan->peers) {
+    const StatusOr<std::string> version = query(peer.peer_urls, kPeerVersionTimeout);
+    const std::optional<Release> release = ParseServerVersion(version.value_or(""));
+    if (!release) continue;
+    std::optional<std::string> reason = RefuseRelease(*release);
+    if (!reason) reason = ForeseeDifference(*release, plan->usage);
+    if (!reason) continue;
+    plan->obstacles.push_back(StrCat("member ", GoQuote(peer.name), " (", HexId(peer.id),
+                                     ") is running etcd ", release->text(), ": ", *reason));
+  }
+}
+
+}  // namespace kvorum::server

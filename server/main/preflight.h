@@ -1,0 +1,27 @@
+#pragma once
+// --preflight reports by which route an etcd member can move to kvorum, and what prevents that. It
+// writes nothing, so it also works while etcd is running.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/files/env.h"
+#include "server/config.h"
+
+namespace kvorum::server {
+
+namespace http {
+class ProxySelector;
+}
+
+struct PreflightReport {
+  std::vector<std::string> facts;      // Lines of the form "Subject: text".
+  std::vector<std::string> obstacles;  // Each states a cause and its remedy.
+};
+
+// Checks the data directory, the free disk space and the versions of the running peers.
+PreflightReport CheckForTakeover(Config config, Env& env,
+                                 const std::shared_ptr<http::ProxySelector>& proxies);
+
+}  // namespace kvorum::server
