@@ -71,7 +71,14 @@ const endpoints = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2
 
 func startMigration(t testing.TB) *migration {
 	t.Helper()
+	return startMigrationFrom(t, peers.Tool(t, "etcd"))
+}
+
+// startMigrationFrom is startMigration with the given etcd binary.
+func startMigrationFrom(t testing.TB, etcd string) *migration {
+	t.Helper()
 	m := &migration{machines.New(t, 3), t}
+	m.Install("etcd", etcd)
 	prepare := blocks(t, "migrate.md", "Prepare each host")
 	for n := range 3 {
 		number := string(rune('1' + n))

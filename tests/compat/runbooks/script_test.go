@@ -63,6 +63,7 @@ func TestScriptByReplacement(t *testing.T) {
 	peers.FullOnly(t)
 	m := startMigration(t)
 	line := strings.Replace(script(t), "chown -R kvorum: /var/lib/etcd && ", "", 1)
+	line = strings.Replace(line, "--preflight", "--check-config", 1)
 	m.Run(0, forReal(line, "--replace --no-backup m2"))
 	m.Run(0, forReal(line, "--replace --no-backup m1 m3"))
 	m.expectRuns("kvorum")
@@ -112,7 +113,7 @@ func TestScriptStops(t *testing.T) {
 	line := script(t)
 	m.refused(line+" m1 m4", "unknown or repeated member name in 'm1 m4'", "STOPPED. Nothing was changed.")
 	m.refused(strings.Replace(line, "--dry-run", "", 1), "no terminal is available")
-	m.refused(strings.Replace(line, "kvorum --version", "false", 1), "failed with exit status 1", "Nothing was changed.")
+	m.refused(strings.Replace(line, "kvorum --preflight", "false", 1), "failed with exit status 1", "Nothing was changed.")
 
 	// Another hash than m1 has, in the mouth of the last member.
 	lying := `mkdir -p lying

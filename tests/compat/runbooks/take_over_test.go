@@ -36,10 +36,10 @@ func TestTakeOverEtcd(t *testing.T) {
 	}{
 		{
 			name: "Debian's environment file and a drop-in",
-			setup: writeFile("/etc/default/etcd", "ETCD_NAME = m1 \r\nETCD_CORS=http://a,\\\nhttp://b\r\n"+
+			setup: writeFile("/etc/default/etcd", "ETCD_NAME = m1 \r\nETCD_CORS=http://a:80,\\\nhttp://b:80\r\n"+
 				"ETCD_INITIAL_CLUSTER_TOKEN=' a\\b\" '\nDAEMON_ARGS=--snapshot-count 77\n") +
 				writeFile(dropIn, "[Service]\nEnvironment=ETCD_MAX_WALS=7 GOMAXPROCS=3 GOGC=50"),
-			want: []string{"ETCD_CORS=http://a,http://b", `ETCD_INITIAL_CLUSTER_TOKEN=" a\\b\" "`,
+			want: []string{"ETCD_CORS=http://a:80,http://b:80", `ETCD_INITIAL_CLUSTER_TOKEN=" a\\b\" "`,
 				"ETCD_MAX_WALS=7", "ETCD_NAME=m1", "ETCD_SNAPSHOT_COUNT=77", "GOMAXPROCS=3"},
 		},
 		{

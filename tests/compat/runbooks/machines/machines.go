@@ -33,6 +33,15 @@ exec "$MACHINES/enter-$host" "$*"
 [[ $1 == -rpc && $2 == --chown=* && $3 == */ && $4 == *:*/ ]] || exit 2
 tar -C "$3" -c . | "$MACHINES/ssh" "${4%%:*}" "tar -C ${4#*:} -x && chown -R ${2#--chown=} ${4#*:}"
 `
+	systemdRun = `#!/usr/bin/env bash
+# systemd-run --quiet --pipe --property=EnvironmentFile=FILE COMMAND...
+[[ "$1 $2" == "--quiet --pipe" && $3 == --property=EnvironmentFile=* ]] || exit 2
+. "$(dirname "$0")/deploy/lib/environment-file.bash"
+declare -A settings=()
+read_environment_file "${3##*=}" systemd-252 settings
+for name in "${!settings[@]}"; do export "$name=${settings[$name]}"; done
+exec "${@:4}"
+`
 	journalctl = `#!/bin/sh
 [ "$*" = "-u kvorum -o cat" ] && exec cat /var/lib/kvorum.log
 `
@@ -81,6 +90,7 @@ func (m *Machines) install() {
 		m.Install(name, path)
 	}
 	m.write("systemctl", string(systemctl))
+	m.write("systemd-run", systemdRun)
 	m.write("journalctl", journalctl)
 	m.write("ssh", ssh)
 	m.write("rsync", rsync)
