@@ -27,9 +27,9 @@ void ReadV2Number(int field, uint64_t number, V2Request* request) {
   if (field == kV2Recursive) request->recursive = number != 0;
   if (field == kV2Expiration) request->expiration_ns = static_cast<int64_t>(number);
   if (field == kV2Time) request->time_ns = static_cast<int64_t>(number);
-  if (field == kV2PreviousExists || (field == kV2PreviousIndex && number != 0)) {
-    request->conditional = true;
-  }
+  if (field == kV2PreviousIndex && number != 0) request->conditional = true;
+  // etcd ignores this field in a DELETE, but sets it when it removes a user or a role.
+  if (field == kV2PreviousExists && request->method != "DELETE") request->conditional = true;
 }
 
 void ReadV2Text(int field, std::string_view text, V2Request* request) {

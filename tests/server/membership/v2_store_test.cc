@@ -131,6 +131,16 @@ TEST(V2DataTest, NeverCountsTooFewKeys) {
   EXPECT_EQ(keys_after(V2Entry("SYNC", "", "", {{kTime, 10}})), 0u);
 }
 
+TEST(V2DataTest, ARemovedUserIsNotCounted) {
+  constexpr int kPreviousExists = 8;
+  V2Data data;
+  data.Apply(ParseV2Request(V2Entry("PUT", "/2/users/root", "{}", {{kPreviousExists, 0}})).value());
+  EXPECT_EQ(data.counts().users, 1u);
+  data.Apply(
+      ParseV2Request(V2Entry("DELETE", "/2/users/root", "", {{kPreviousExists, 1}})).value());
+  EXPECT_TRUE(data.empty());
+}
+
 TEST(V2RequestTest, IsFoundBareAndWrappedButNotInV3Requests) {
   const std::string bare = V2Entry("PUT", "/1/a", "b");
   const std::string wrapped = std::string("\x12") + static_cast<char>(bare.size()) + bare;
