@@ -228,7 +228,8 @@ Response AuthService::NewResponse() const {
 template <typename Response>
 Task<Reply> AuthService::Log(UnaryCall& call, RaftRequest request) {
   // The entry is applied even if its token was revoked, so a lagging member must catch up first.
-  if (authenticator().enabled()) {
+  // A grant is checked against its role, which a request to another member may just have changed.
+  if (authenticator().enabled() || request->has_auth_role_grant_permission()) {
     const Error current = co_await WaitLinearizable(server(), call.loop(), call.deadline());
     if (current != Error::kOk) co_return current;
   }
