@@ -8,6 +8,17 @@
 #include "server/membership/v2_store.h"
 
 namespace kvorum::server {
+namespace {
+
+// The v2 store has no name for an initial member that has not published its attributes yet.
+void KeepInitialNames(const MemberTable& stored, MemberTable* table) {
+  for (auto& [id, member] : table->members) {
+    const auto found = stored.members.find(id);
+    if (member.name.empty() && found != stored.members.end()) member.name = found->second.name;
+  }
+}
+
+}  // namespace
 
 Status CorrectMembers(const raftpb::Snapshot& snapshot, mvcc::boltfile::ImportedStore* imported) {
   const raftpb::ConfState& state = snapshot.metadata().conf_state();
@@ -19,6 +30,7 @@ Status CorrectMembers(const raftpb::Snapshot& snapshot, mvcc::boltfile::Imported
   const StatusOr<V2Store> v2 = ParseV2Store(snapshot.data());
   const bool from_v2 = v2.ok() && v2->has_authority();
   MemberTable table = from_v2 ? v2->table : before;
+  KeepInitialNames(before, &table);
   if (const Status aligned = AlignWithConfState(state, &table); !aligned.ok()) {
     LOG_ERROR("the members in the snapshot contradict its Raft configuration", {"error", aligned});
   }

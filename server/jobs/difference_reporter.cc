@@ -14,12 +14,15 @@ constexpr char kV2DataSubject[] = "v2-data";
 constexpr char kOlderAuthSubject[] = "older-etcd-auth";
 
 // Returns a name for the release of a member that may have the difference, such as "etcd 3.6.8".
+// An unreachable member counts only if the cluster version indicates an older release.
 std::optional<std::string> AffectedRelease(ReleaseDifference difference,
-                                           const MemberVersions& versions) {
+                                           const MemberVersions& versions,
+                                           const Membership& membership) {
   std::optional<std::string> affected;
   for (const auto& [id, version] : versions) {
     const std::optional<Release> release = ParseServerVersion(version.value_or(""));
     if (!release) {
+      if (!membership.at_former_release()) continue;
       affected = StrCat("member ", HexId(id), " is unreachable, and older etcd");
     } else if (HasDifference(*release, difference)) {
       return StrCat("etcd ", release->text());
@@ -45,7 +48,8 @@ TimePoint DifferenceReporter::Step(TimePoint now) {
 
 void DifferenceReporter::Report(const OlderEntries::Finding& finding,
                                 const MemberVersions& versions) {
-  const std::optional<std::string> release = AffectedRelease(finding.difference, versions);
+  const std::optional<std::string> release =
+      AffectedRelease(finding.difference, versions, *deps_.members.membership);
   if (!release) return;
   const std::string reason = StrCat(*release, " ", Explain(finding.difference));
   ReportDivergentEntries({.index = finding.index,

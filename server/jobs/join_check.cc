@@ -1,5 +1,6 @@
 #include "server/jobs/join_check.h"
 
+#include <string_view>
 #include <utility>
 
 #include "base/log/log.h"
@@ -51,17 +52,34 @@ bool JoinCheck::OnHashMismatch() {
 
 TimePoint JoinCheck::Step(TimePoint now) {
   if (passed()) return TimePoint::max();
-  if (!std::exchange(started_, true)) {
+  if (!started_) {
     const StatusOr<std::string> reason = deps_.env->ReadFile(marker_);
-    if (reason.ok()) ExitAsRefused(reason->empty() ? kInterruptedJoin : *reason);
+    marked_ = reason.ok();
+    // A crash can truncate the marker of an interrupted check.
+    if (marked_ && !std::string_view(kInterruptedJoin).starts_with(*reason)) ExitAsRefused(*reason);
   }
-  if (mismatch_.load()) Refuse(DescribeMismatch(deps_.entries->first_finding()));
+  // After a crash, only the replay of the WAL may show that this member has joined already. It may
+  // be a voter by now, so it must not exit. Either flag implies that the replay has ended.
+  const bool mismatch = mismatch_.load();
+  const bool caught_up = read_->load() == Read::kDone;
+  if (HasPublishedBefore(*deps_.members.membership)) return Pass();
+  if (mismatch) Refuse(DescribeMismatch(deps_.entries->first_finding()));
+  const auto catch_up = [&] { return HasCaughtUp() ? now : now + kInterval; };
   // The version is read first, because the entries before it decide whether there is a finding.
   const std::string version = deps_.members.membership->cluster_version();
+  if (!started_ && marked_) {
+    if (!caught_up) return catch_up();
+    // The hashes replace the findings of the interrupted check, but nothing replaces its v2 data.
+    if (version.starts_with("3.5.")) ExitAsRefused(kInterruptedJoin);
+    awaited_comparisons_ = deps_.comparisons() + 2;
+    deps_.compare_hashes();
+  }
+  started_ = true;
   const bool suspicious = deps_.entries->first_finding() || deps_.entries->DescribeV2Data();
   if (suspicious && !marked_) Mark(kInterruptedJoin);
-  if (!suspicious && ParseMinorVersion(version) == ParseMinorVersion(kServerVersion)) return Pass();
-  if (!HasCaughtUp()) return now + kInterval;
+  const bool at_own_version = ParseMinorVersion(version) == ParseMinorVersion(kServerVersion);
+  if (!suspicious && !awaited_comparisons_ && at_own_version) return Pass();
+  if (!caught_up) return catch_up();
   if (const std::optional<std::string> v2_data = deps_.entries->DescribeV2Data()) {
     Refuse(StrCat("the cluster has ", *v2_data, ". ", kV2DataRemedy));
   }
@@ -94,8 +112,8 @@ void JoinCheck::CheckReleases(const MemberVersions& versions) {
 }
 
 bool JoinCheck::HasComparedHashes() {
-  if (!deps_.entries->first_finding()) return true;
   if (!awaited_comparisons_) {
+    if (!deps_.entries->first_finding()) return true;
     // The next comparison to end may have begun before this member had caught up.
     awaited_comparisons_ = deps_.comparisons() + 2;
     deps_.compare_hashes();

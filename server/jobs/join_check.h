@@ -8,8 +8,9 @@
 //   - it has already diverged while it replayed the Raft log.
 //
 // The evidence is only in memory, and a restarted member does not replay all entries. The file
-// member/REFUSED therefore exists from the first suspicious entry until the check passes, and a
-// member that finds it at startup exits again.
+// member/REFUSED therefore exists from the first suspicious entry until the check passes. A member
+// that finds a refusal in it exits again. After an interrupted check, it exits at cluster version
+// 3.5, and otherwise compares its keys with the peers'.
 //
 // Step runs on the maintenance stage. The other methods are thread-safe.
 

@@ -187,6 +187,27 @@ TEST_F(OlderEtcdTest, TheUpdateOfALearnerKeepsItsFlag) {
   EXPECT_EQ(entries.first_finding().value().difference, ReleaseDifference::kLearnerUpdate);
 }
 
+TEST_F(OlderEtcdTest, AMemberThatHasJoinedIsNotRefusedAfterACrash) {
+  Start("3.6.11");
+  ASSERT_OK(Join());
+  ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  ASSERT_EQ(Propose("put { key: 'a' }"), Error::kOk);
+  cluster_.Crash(3);
+  // A new member would refuse this release, because user u has a write-only permission.
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.6.8";
+  ASSERT_OK(cluster_.Open(3));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+}
+
+TEST_F(OlderEtcdTest, AnInterruptedJoinContinuesInAClusterWithoutV2Store) {
+  Start("3.7.0");
+  ASSERT_OK(Join());
+  constexpr char kMarker[] = "/data/member/REFUSED";
+  ASSERT_OK(cluster_.nodes[3]->env.WriteFile(kMarker, ""));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+  EXPECT_FALSE(cluster_.nodes[3]->env.Exists(kMarker));
+}
+
 TEST_F(OlderEtcdTest, Version35IsHeldUntilTheOperatorEndsIt) {
   Start("3.5.16");
   EXPECT_EQ(Propose("cluster_version_set { }"), Error::kUnhealthy);

@@ -134,6 +134,19 @@ func TestOlderEtcdWithAWriteOnlyUserIsNotJoined(t *testing.T) {
 	c.join(m, ourProgram)
 }
 
+// The backend of a killed member may not show yet that the member has joined.
+func TestVoterBesideOlderEtcdIsNotRefusedAfterAKill(t *testing.T) {
+	peers.FullOnly(t)
+	c, first := startOlder(t, peers.Etcd3516Program)
+	enableAuth(t, first)
+	m := c.NewMember(ourProgram, first)
+	c.join(m, ourProgram)
+	addUser(t, first, "logger", clientv3.PermWrite)
+	m.Kill()
+	m.Start()
+	writeMany(t, m.Client(t), "after/", 3, 10)
+}
+
 func TestOlderEtcdWithADivergentLogIsNotJoined(t *testing.T) {
 	peers.FullOnly(t)
 	c, first := startOlder(t, peers.Etcd3516Program)
