@@ -17,6 +17,7 @@
 #include "server/bootstrap/unapplied_entries.h"
 #include "server/membership/membership.h"
 #include "server/membership/v2_store.h"
+#include "server/parse_logged.h"
 #include "wal/snap/snapshotter.h"
 #include "wal/wal.h"
 
@@ -24,6 +25,7 @@ namespace kvorum::server {
 namespace {
 
 constexpr Duration kPeerVersionTimeout = std::chrono::seconds(1);
+constexpr int64_t kEtcd35MaxLearners = 1;  // It is configurable only from etcd 3.6 on.
 
 class TakeoverPlanner {
  public:
@@ -35,6 +37,7 @@ class TakeoverPlanner {
     ASSIGN_OR_RETURN(const auto head, mvcc::boltfile::ReadDatabaseSummary(env_, path));
     ASSIGN_OR_RETURN(plan_.release, CheckRelease(head, path));
     applied_ = head.position.index;
+    applied_conf_state_ = head.position.conf_state.value_or("");
     // These are read together, because a running etcd soon reuses the pages.
     ASSIGN_OR_RETURN(const std::unique_ptr<mvcc::Backend> database, OpenBoltBackend(env_, path));
     ASSIGN_OR_RETURN(auto tokens, TokenProvider::New("", Duration::zero(), &SystemClock()));
@@ -98,7 +101,7 @@ class TakeoverPlanner {
       state = snapshot->metadata().conf_state();
     }
     CheckV2Data(std::move(store.data));
-    store.table.max_learners = options_.max_learners;
+    ASSIGN_OR_RETURN(store.table.max_learners, PastLearnerLimit(store.table, state));
     MemberHistory history(std::move(store.table));
     RETURN_IF_ERROR(history.Align(state));
     for (const LogEntry& entry : std::span(log_.entries).first(AppliedCount())) {
@@ -108,12 +111,48 @@ class TakeoverPlanner {
     return ReplayUnapplied(history);
   }
 
+  // Returns the learner limit with which the entries after the snapshot were applied. That is
+  // etcd's, unless the result contradicts the bbolt file: kvorum also runs at cluster version 3.5.
+  StatusOr<int64_t> PastLearnerLimit(MemberTable table, const raftpb::ConfState& state) const {
+    if (options_.max_learners == kEtcd35MaxLearners || applied_conf_state_.empty()) {
+      return kEtcd35MaxLearners;
+    }
+    ASSIGN_OR_RETURN(const raftpb::ConfState stored, ParseConfStateJson(applied_conf_state_));
+    table.max_learners = kEtcd35MaxLearners;
+    MemberHistory history(std::move(table));
+    RETURN_IF_ERROR(history.Align(state));
+    for (const LogEntry& entry : std::span(log_.entries).first(AppliedCount())) {
+      RETURN_IF_ERROR(history.Apply(entry).status());
+    }
+    const raftpb::ConfState replayed = history.table().conf_state();
+    const bool agrees = EncodeConfStateJson(replayed) == EncodeConfStateJson(stored);
+    return agrees ? kEtcd35MaxLearners : options_.max_learners;
+  }
+
   Status ReplayUnapplied(MemberHistory& history) {
-    for (const LogEntry& entry : Unapplied()) RETURN_IF_ERROR(ReplayEntry(entry, history));
+    for (const LogEntry& entry : Unapplied()) {
+      if (DependsOnLearnerLimit(entry, history.table())) {
+        AddAmbiguous(entry.index, "permits only one learner, unlike kvorum's --max-learners");
+      }
+      RETURN_IF_ERROR(ReplayEntry(entry, history));
+    }
     for (const auto& [id, member] : history.table().members) {
       if (id != log_.metadata.node) plan_.peers.push_back(member);
     }
     return absl::OkStatus();
+  }
+
+  // Returns true if the entry has different results with etcd's learner limit and with kvorum's.
+  bool DependsOnLearnerLimit(const LogEntry& entry, const MemberTable& etcd_table) const {
+    raftpb::ConfChange change;
+    if (entry.type != EntryType::kConfChange || !ParseLogged(entry.data.view(), &change)) {
+      return false;
+    }
+    const StatusOr<ConfChangeContext> context = ContextOf(change);
+    if (!context.ok()) return false;
+    MemberTable own_table = etcd_table;
+    own_table.max_learners = options_.max_learners;
+    return own_table.Refusal(change, *context) != etcd_table.Refusal(change, *context);
   }
 
   Status ReplayEntry(const LogEntry& entry, MemberHistory& history) {
@@ -146,7 +185,8 @@ class TakeoverPlanner {
   Env& env_;
   const DataPaths& paths_;
   const TakeoverOptions options_;
-  Index applied_;  // The consistent index of the bbolt file.
+  Index applied_;                   // The consistent index of the bbolt file.
+  std::string applied_conf_state_;  // In JSON. etcd 3.4 does not store it.
   wal::WalSnapshot start_;
   wal::Replay log_;
   TakeoverPlan plan_;

@@ -155,6 +155,30 @@ TEST(TakeoverPlanTest, MembersAreReplayedUpToTheConsistentIndex) {
   EXPECT_THAT(plan.peers, ElementsAre(etcd.Member(2), etcd.Member(5)));
 }
 
+TEST(TakeoverPlanTest, MaxLearnersDoesNotAdmitALearnerThatEtcdRejected) {
+  OlderEtcdDirectory etcd("3.5.0");
+  const auto plan = [&etcd] {
+    MemberHarness member;
+    etcd.Write(member);
+    return PlanTakeover(member.env, DataPaths::Of(member.config), {.max_learners = 2}).value();
+  };
+  etcd.Change(raftpb::ConfChangeAddLearnerNode, 2);
+  etcd.Applied();
+  etcd.Change(raftpb::ConfChangeAddLearnerNode, 3);
+  EXPECT_THAT(plan().obstacles, ElementsAre(HasSubstr("permits only one learner")));
+  etcd.Applied();
+  const TakeoverPlan applied = plan();
+  EXPECT_THAT(applied.obstacles, IsEmpty());
+  ASSERT_TRUE(applied.members);
+  EXPECT_THAT(applied.members->conf_state().learners(), ElementsAre(2));
+
+  // kvorum has admitted the second learner while it held the cluster at version 3.5.
+  etcd.buckets["meta"]["confState"] = R"({"voters":[1],"learners":[2,3],"auto_leave":false})";
+  const TakeoverPlan returned = plan();
+  ASSERT_TRUE(returned.members);
+  EXPECT_THAT(returned.members->conf_state().learners(), ElementsAre(2, 3));
+}
+
 TEST(TakeoverPlanTest, PromotionOfAnUpdatedLearnerIsAmbiguous) {
   OlderEtcdDirectory etcd("3.5.0");
   etcd.Change(raftpb::ConfChangeAddLearnerNode, 2);
