@@ -85,4 +85,12 @@ func TestTakeOverEtcd(t *testing.T) {
 		t.Errorf("want the line of the command substitution and the next step: %v\n%s", err, out)
 	}
 	m.Run(1, "diff -r original "+data+"; test ! -s /etc/default/kvorum")
+
+	// After a manual migration, snap/db may be kvorum's own.
+	m.Run(1, reset+writeFile("/etc/default/kvorum", "ETCD_DATA_DIR="+data+"\nETCD_SNAP_DB_ON_STOP=true\n")+
+		"chown -R kvorum: /var/lib/etcd; systemctl start kvorum; etcdctl get kept; systemctl stop kvorum")
+	if out, err := m.Try(1, "take-over-etcd"); err == nil || !strings.Contains(out, "kvorum has already run on") {
+		t.Errorf("want a refusal of kvorum's directory: %v\n%s", err, out)
+	}
+	m.Run(1, "test -f "+data+"/member/snap/db")
 }
