@@ -83,7 +83,7 @@ void VersionMonitor::EndHold(TimePoint deadline, ProposalWaiter* waiter) const {
   });
 }
 
-void VersionMonitor::QueryMembers(const Deps& deps, Done done) {
+void VersionMonitor::QueryMembers(const Deps& deps, const Done& done) {
   auto round = std::make_shared<Round>();
   std::vector<MemberInfo> others;
   {

@@ -62,7 +62,7 @@ class VersionMonitor final : public Job {
   // QueryMembers queries the version of every member. `done` receives the results on the thread
   // that delivers the last response, or on the calling thread.
   using Done = std::function<void(const MemberVersions&)>;
-  static void QueryMembers(const Deps& deps, Done done);
+  static void QueryMembers(const Deps& deps, const Done& done);
 
  private:
   // One query of all members. The pending callbacks own it.
