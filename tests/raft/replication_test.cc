@@ -68,7 +68,7 @@ TEST(ReplicationTest, LeaderSendsAppendsWhileItSyncs) {
   net.Elect(1);
   (void)net.node(1).Propose(SharedBytes("a"));
   net.at(1).Collect();
-  for (Message& m : net.at(1).TakeOutbox()) net.node(m.to.value()).Step(std::move(m));
+  for (const Message& m : net.at(1).TakeOutbox()) net.node(m.to.value()).Step(m);
   for (uint64_t id : {2, 3}) {
     net.at(id).Settle();
     for (Message& m : net.at(id).TakeOutbox()) net.node(1).Step(std::move(m));
@@ -87,7 +87,7 @@ TEST(ReplicationTest, AckIsSentOnceTheEntriesAreDurable) {
   net.Elect(1);
   (void)net.node(1).Propose(SharedBytes("a"));
   net.at(1).Collect();
-  for (Message& m : net.at(1).TakeOutbox()) net.node(m.to.value()).Step(std::move(m));
+  for (const Message& m : net.at(1).TakeOutbox()) net.node(m.to.value()).Step(m);
   net.at(2).Collect();
   EXPECT_TRUE(Sent(&net.at(2), MessageType::kAppResp).empty());
   net.at(2).Sync();
