@@ -240,7 +240,11 @@ func (s *Server) Launch() { s.t.Helper(); s.launch() }
 func (s *Server) WaitReady() { s.t.Helper(); s.waitReady() }
 
 // Pause stops the process as it is, until Resume.
-func (s *Server) Pause() { s.t.Helper(); s.signal(syscall.SIGSTOP) }
+func (s *Server) Pause() {
+	s.t.Helper()
+	s.signal(syscall.SIGSTOP)
+	awaitStopped(s.cmd.Process.Pid)
+}
 
 // Resume lets a paused process go on.
 func (s *Server) Resume() { s.t.Helper(); s.signal(syscall.SIGCONT) }
