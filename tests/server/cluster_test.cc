@@ -173,7 +173,9 @@ TEST(ClusterTest, TimeoutReportsAPreviousLeaderFailure) {
     changes[i] = std::make_unique<TestCall>();
     cluster.at(i).ChangeMember(change, TimePoint::max(), changes[i].get());
   }
-  for (auto& [i, call] : puts) {
+  for (const auto& put : puts) {
+    const size_t i = put.first;
+    const auto& call = put.second;
     ASSERT_TRUE(cluster.StepUntil([&] { return call->done() && changes[i]->done(); }));
     const bool leads = cluster.leader() == i;
     const Error expected = leads ? Error::kTimeoutDueToLeaderFail : Error::kTimeout;
