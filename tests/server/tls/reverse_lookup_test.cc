@@ -30,7 +30,7 @@ std::string AnswerPtrQuery(int fd) {
   auto* const address = reinterpret_cast<sockaddr*>(&client);
   const ssize_t size = recvfrom(fd, query.data(), query.size(), 0, address, &length);
   if (size <= 12) return "";
-  const std::string question = query.substr(12, query.find('\0', 12) + 5 - 12);
+  std::string question = query.substr(12, query.find('\0', 12) + 5 - 12);
   std::string response = query.substr(0, 2) + "\x81\x80\0\1\0\2\0\0\0\0"s + question;
   for (const char* const zone : {"one", "two"}) {
     response += "\xc0\x0c\0\x0c\0\1\0\0\0\0\0\7\1a\3"s + zone + '\0';
