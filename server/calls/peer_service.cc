@@ -66,7 +66,7 @@ bool NeedsScreening(RequestKind kind, ReplicatedState& state) {
   }
 }
 
-// etcd 3.7 and earlier kvorum releases exit on an entry with a name that is not UTF-8. Of the
+// etcd 3.7 and earlier kvorum releases exit on an entry with a name that is not UTF-8. Among the
 // screened requests, only those about users and roles have names outside the header.
 bool HasInvalidName(const etcdserverpb::InternalRaftRequest& request) {
   if (request.has_txn()) return false;

@@ -24,7 +24,7 @@ bool IsCurrentAndUnderstood(X509* certificate) {
 }
 
 bool IsStrong(X509* certificate) {
-  constexpr int kMinBits = 80;  // Of security, as kSecurityLevel requires.
+  constexpr int kMinBits = 80;  // The security bits that kSecurityLevel requires.
   int signature_bits = 0;
   X509_get_signature_info(certificate, nullptr, nullptr, &signature_bits, nullptr);
   EVP_PKEY* const key = X509_get0_pubkey(certificate);

@@ -49,8 +49,8 @@ class Reloader {
   struct Source {
     const char* kind;                // See FileStatus.
     std::vector<std::string> paths;  // Empty if the source is not configured.
-    std::vector<FileStamp> stamps;   // Of the last attempt.
-    Status status;                   // Of the last attempt.
+    std::vector<FileStamp> stamps;   // From the last attempt.
+    Status status;                   // From the last attempt.
     Contents contents;
     size_t broken_blocks = 0;  // The number of malformed PEM blocks beside `contents`.
   };
@@ -58,7 +58,7 @@ class Reloader {
   // The state that handshakes see.
   struct Published {
     Materials materials;
-    std::vector<FileStamp> stamps;  // Of `paths_`, taken before the files were read.
+    std::vector<FileStamp> stamps;  // One per path, taken before the files were read.
     bool retry = false;             // True after an error that can end without a change to a file.
     std::vector<FileStatus> statuses;
   };
@@ -73,7 +73,7 @@ class Reloader {
   void Run() ABSL_LOCKS_EXCLUDED(mutex_);
 
   const std::shared_ptr<const Options> options_;
-  std::vector<std::string> paths_;  // Of all sources. Constant after construction.
+  std::vector<std::string> paths_;  // The files of all sources. Constant after construction.
 
   // These belong to New, and then to the thread that has set `running_`.
   bool started_ = false;  // False during the first load.
