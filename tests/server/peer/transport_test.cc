@@ -621,21 +621,18 @@ TEST(DirectoryIdTest, NoMessageArrivesFromARejectedDirectory) {
   TestMember empty(2);
   real.handler.expected_directory = FakeHandler::kDirectory + 1;
   real.Meet(empty);
-  // The streams have time to connect while these messages are posted and rejected.
-  for (size_t sent = 0; sent < 100; ++sent) {
+  // Messages are repeated, because those on a stream that `real` closes are lost without a report.
+  while (empty.handler.unreachable_count(real.id) < 100 || !empty.handler.directory_rejected) {
     empty.Send(raft::MessageType::kHeartbeat, real, 1);
-    while (empty.handler.unreachable_count(real.id) <= sent) {
-      ASSERT_EQ(real.handler.message_count(), 0U);
-      std::this_thread::yield();
-    }
+    ASSERT_EQ(real.handler.message_count(), 0U);
+    std::this_thread::yield();
   }
-  while (!empty.handler.directory_rejected) std::this_thread::yield();
 
   real.handler.expected_directory = FakeHandler::kDirectory;
-  real.AwaitActive(empty);
-  empty.Send(raft::MessageType::kHeartbeat, real, 1);
-  real.handler.AwaitMessages(1);
-  while (empty.handler.directory_rejected) std::this_thread::yield();
+  while (real.handler.message_count() == 0 || empty.handler.directory_rejected) {
+    empty.Send(raft::MessageType::kHeartbeat, real, 1);
+    std::this_thread::yield();
+  }
 }
 
 }  // namespace
