@@ -55,6 +55,13 @@ TEST(FileStoreTest, KeepsTheContract) {
             perms::owner_read | perms::owner_write);
 }
 
+TEST(FileStoreTest, WritesIntoADirectoryThatADeletionIsRemoving) {
+  const TempDir dir;
+  ASSERT_OK_AND_ASSIGN(const auto store, OpenObjectStore("file://" + dir.path()));
+  PutAndDeleteConcurrently(*store);
+  EXPECT_EQ(Listing(*store, "shared/directory"), "");
+}
+
 TEST(FileStoreTest, MissingRootIsAnErrorAndIsNotCreated) {
   const TempDir dir;
   ASSERT_OK_AND_ASSIGN(const auto store, OpenObjectStore("file://" + dir / "unmounted"));
