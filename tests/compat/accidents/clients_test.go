@@ -189,6 +189,17 @@ func (tr *trial) id(m *member) (id uint64) {
 	return id
 }
 
+// term returns the Raft term of a running member.
+func (tr *trial) term(m *member) (term uint64) {
+	tr.Helper()
+	tr.await("the term of "+m.name, func() error {
+		status, err := m.status()
+		term = status.GetRaftTerm()
+		return err
+	})
+	return term
+}
+
 func (tr *trial) leader() (leader *member) {
 	tr.Helper()
 	tr.await("a leader", func() error {

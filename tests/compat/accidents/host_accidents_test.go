@@ -72,7 +72,7 @@ func shrunkCluster(tr *trial) {
 // suspendedHost stops the victims' clocks and processes for some time, as a VM migration does.
 func suspendedHost(tr *trial) {
 	victims := tr.chooseVictims(theLeader, oneFollower, bothFollowers)
-	tr.signal(syscall.SIGSTOP, victims...)
+	tr.suspend(victims...)
 	tr.expect(tr.outageOf(victims...))
 	tr.signal(syscall.SIGCONT, victims...)
 }

@@ -126,10 +126,20 @@ func (tr *trial) awaitExit(members ...*member) {
 	}
 }
 
+// suspend sends SIGSTOP to the members, and waits until they have stopped.
+func (tr *trial) suspend(members ...*member) {
+	tr.signal(syscall.SIGSTOP, members...)
+	for _, m := range members {
+		if m.running() {
+			peers.AwaitStopped(m.process.Pid)
+		}
+	}
+}
+
 // atOneInstant applies a change to each member while all of them are suspended.
 func (tr *trial) atOneInstant(members []*member, change func(*member)) {
 	tr.Helper()
-	tr.signal(syscall.SIGSTOP, members...)
+	tr.suspend(members...)
 	defer tr.signal(syscall.SIGCONT, members...)
 	for _, m := range members {
 		change(m)

@@ -243,7 +243,7 @@ func (s *Server) WaitReady() { s.t.Helper(); s.waitReady() }
 func (s *Server) Pause() {
 	s.t.Helper()
 	s.signal(syscall.SIGSTOP)
-	awaitStopped(s.cmd.Process.Pid)
+	AwaitStopped(s.cmd.Process.Pid)
 }
 
 // Resume lets a paused process go on.

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// awaitStopped waits until SIGSTOP has reached every thread of a process. On a busy host, the other
+// AwaitStopped waits until SIGSTOP has reached every thread of a process. On a busy host, the other
 // threads keep serving until the one that received the signal is scheduled. The wait is bounded,
 // because a thread that is blocked on a disk does not stop.
-func awaitStopped(pid int) {
+func AwaitStopped(pid int) {
 	runs := func(path string) bool {
 		status, err := os.ReadFile(path)
 		return err == nil && !bytes.Contains(status, []byte("\nState:\tT"))
