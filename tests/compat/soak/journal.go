@@ -43,6 +43,8 @@ type tally struct {
 type outcome struct {
 	Interrupted bool     `json:"interrupted"`
 	Problems    []string `json:"problems"` // Exits of members, alarms and different hashes.
+	// Idle has the values of a last measurement without load. Only a short run takes it.
+	Idle map[string]map[string]float64 `json:"idle,omitempty"`
 }
 
 // journal is the contents of a journal file.
@@ -81,6 +83,9 @@ func readJournal(path string) (*journal, error) {
 }
 
 func (j *journal) last() sample { return j.samples[len(j.samples)-1] }
+
+// isLong returns true if the steady phase has lasted long enough to judge every quantity.
+func (j *journal) isLong() bool { return j.last().Seconds-j.plan.WarmUpSeconds >= longRunSeconds }
 
 // series returns the times and values of a quantity, from the given time on.
 func (j *journal) series(source, key string, fromSeconds float64) (seconds, values []float64) {

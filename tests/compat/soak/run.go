@@ -18,6 +18,8 @@ const (
 	progressInterval = time.Minute
 	// A run that has not met its goals continues for its duration again, plus this time.
 	extraTime = 3 * time.Minute
+	// After the load of a short run, the members have this long to work off their backlogs.
+	recoveryTimeout = 30 * time.Second
 )
 
 // run is a soak test in progress.
@@ -27,7 +29,9 @@ type run struct {
 	cluster    *cluster
 	workload   *workload
 	activities *activities
+	sampler    *sampler
 	journal    *json.Encoder
+	recorded   journal // The plan and the samples that were written to the journal.
 
 	mu       sync.Mutex
 	problems []string
@@ -58,7 +62,9 @@ func soak(t *testing.T, s settings, journalPath string) {
 		t.Fatalf("writing the initial keys: %v", err)
 	}
 
-	r.append(record{Plan: &plan{s.duration.Seconds(), s.warmUp.Seconds(), s.minWriteBytes}})
+	r.sampler = &sampler{cluster: r.cluster, workload: r.workload, previous: map[string]cpuReading{}}
+	r.recorded.plan = plan{s.duration.Seconds(), s.warmUp.Seconds(), s.minWriteBytes}
+	r.append(record{Plan: &r.recorded.plan})
 	r.workload.start(a)
 	startDisconnects(a, s.disconnectInterval)
 	(&operator{cluster: r.cluster, settings: s, runCtx: ctx, onExit: r.reportExit}).start(a)
@@ -68,7 +74,23 @@ func soak(t *testing.T, s settings, journalPath string) {
 	if !r.hasProblems() {
 		r.checkConsistency()
 	}
-	r.append(record{Outcome: &outcome{interrupted.Err() != nil, r.problems}})
+	r.recorded.outcome = &outcome{Interrupted: interrupted.Err() != nil, Problems: r.problems}
+	if !r.hasProblems() && interrupted.Err() == nil && !r.recorded.isLong() {
+		r.awaitRecovery(interrupted)
+	}
+	r.append(record{Outcome: r.recorded.outcome})
+}
+
+// awaitRecovery measures the idle cluster until the run passes, or for at most recoveryTimeout.
+func (r *run) awaitRecovery(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
+	defer cancel()
+	for {
+		r.recorded.outcome.Idle = r.sampler.measure()
+		if _, failures := judge(&r.recorded); len(failures) == 0 || !pause(ctx, r.settings.sampleInterval) {
+			return
+		}
+	}
 }
 
 func (r *run) append(line record) {
@@ -78,13 +100,13 @@ func (r *run) append(line record) {
 }
 
 func (r *run) sampleUntilDone(ctx context.Context) {
-	measurer := &sampler{cluster: r.cluster, workload: r.workload, previous: map[string]cpuReading{}}
 	began, nextProgress := time.Now(), progressInterval
 	for pause(ctx, r.settings.sampleInterval-time.Since(began)%r.settings.sampleInterval) {
 		elapsed := time.Since(began)
 		s := sample{Seconds: elapsed.Seconds(), WrittenBytes: r.workload.writtenBytes.Load(),
-			Values: measurer.measure(), Activities: r.activities.snapshot()}
+			Values: r.sampler.measure(), Activities: r.activities.snapshot()}
 		r.append(record{Sample: &s})
+		r.recorded.samples = append(r.recorded.samples, s)
 		if elapsed >= nextProgress {
 			printProgress(s)
 			nextProgress = elapsed.Truncate(progressInterval) + progressInterval
@@ -101,14 +123,14 @@ func (r *run) sampleUntilDone(ctx context.Context) {
 	}
 }
 
-// goalsMet returns true if enough was written and every activity has succeeded.
+// goalsMet returns true if enough was written and sampled, and every activity has succeeded.
 func (r *run) goalsMet(s sample) bool {
 	for _, count := range s.Activities {
 		if count.Succeeded == 0 {
 			return false
 		}
 	}
-	return s.WrittenBytes >= r.settings.minWriteBytes
+	return s.WrittenBytes >= r.settings.minWriteBytes && hasEnoughSamples(&r.recorded)
 }
 
 func printProgress(s sample) {

@@ -114,7 +114,7 @@ func judge(j *journal) (report string, failures []string) {
 // judgeQuantity returns the cells of the report for one series, and a failure or "".
 func judgeQuantity(j *journal, q quantity, source string) (cells, failure string) {
 	warmUp := j.plan.WarmUpSeconds
-	judged := !q.behavior.needsLongRun || j.last().Seconds-warmUp >= longRunSeconds
+	judged := !q.behavior.needsLongRun || j.isLong()
 	_, values := j.series(source, q.key, warmUp)
 	if len(values) < minPoints {
 		if judged {
@@ -133,12 +133,37 @@ func judgeQuantity(j *journal, q quantity, source string) (cells, failure string
 		verdict = "inconclusive on a busy host"
 	case q.calibrated != "" && !trendOf(calibrated, q.behavior.quantile, q.limit).grows():
 		verdict = "flat after calibration"
+	case recovered(j, q, source, t):
+		verdict = "flat after the load"
 	default:
 		verdict = "GROWS"
 		failure = fmt.Sprintf("grows from %.5g to %.5g", t.first, t.last)
 	}
 	return fmt.Sprintf("%.5g\t%.5g\t%.3g\t%.3g\t%s", t.first, t.last, t.sustained, t.allowed,
 		verdict), failure
+}
+
+// recovered returns true if the quantity fell back within its tolerance once the load had stopped. A
+// backlog on a busy host can last for most of a short run, but unlike a leak it ends with the load.
+func recovered(j *journal, q quantity, source string, t trend) bool {
+	if j.outcome == nil {
+		return false
+	}
+	idle, measured := j.outcome.Idle[source][q.key]
+	return measured && idle <= t.first+t.allowed
+}
+
+// hasEnoughSamples returns true if the quantities that every run judges have enough samples.
+func hasEnoughSamples(j *journal) bool {
+	for _, q := range quantities {
+		for _, source := range q.sources {
+			_, values := j.series(source, q.key, j.plan.WarmUpSeconds)
+			if !q.behavior.needsLongRun && len(values) < minPoints {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // judgeActivity returns a failure, or "" if the activity has worked well enough to age the members.

@@ -79,6 +79,29 @@ func TestVerdictOnSamples(t *testing.T) {
 	}
 }
 
+func TestOnlyABacklogEndsWithTheLoad(t *testing.T) {
+	j := flatJournal()
+	for i, s := range j.samples {
+		s.Values["m1"]["sockets"] += float64(i)
+	}
+	const grows = "Open sockets of m1: grows"
+	for idle, failure := range map[float64]string{100: "", 200: grows} {
+		j.outcome.Idle = map[string]map[string]float64{"m1": {"sockets": idle}}
+		expectFailure(t, j, failure)
+	}
+	j.outcome.Idle = map[string]map[string]float64{"m2": {"sockets": 100}}
+	expectFailure(t, j, grows)
+}
+
+func TestWarmUpSamplesAreNotEnough(t *testing.T) {
+	j := flatJournal()
+	complete := hasEnoughSamples(j)
+	j.samples = j.samples[:30]
+	if early := hasEnoughSamples(j); !complete || early {
+		t.Errorf("got %t for the whole run, and %t for 11 samples after the warm-up", complete, early)
+	}
+}
+
 func TestVerdictOnOutcome(t *testing.T) {
 	j := flatJournal()
 	j.samples = j.samples[:100]
