@@ -69,6 +69,10 @@ systemctl start --no-block etcd
 
 const endpoints = "export ETCDCTL_ENDPOINTS=http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379\n"
 
+// versionDecided waits until the local etcd has a cluster version above 3.0, without which kvorum
+// refuses its directory. A new cluster can lack it for 4 s, as when a member starts after the election.
+var versionDecided = again(`curl --silent --noproxy '*' http://127.0.0.1:2379/version | grep '"etcdcluster":"3\.[1-9]'`)
+
 func startMigration(t testing.TB) *migration {
 	t.Helper()
 	return startMigrationFrom(t, peers.Tool(t, "etcd"))
@@ -86,6 +90,8 @@ func startMigrationFrom(t testing.TB, etcd string) *migration {
 		m.Run(n+1, on(n+1, prepare[0]))
 	}
 	m.Run(0, endpoints+healthy+"etcdctl put kept 1")
+	// The preflight check reads the version from the bbolt file, which a defragmentation commits.
+	m.Each(versionDecided + "etcdctl defrag --command-timeout=60s")
 	return m
 }
 

@@ -63,8 +63,7 @@ func TestTakeOverTheEtcdOfDebian(t *testing.T) {
 			m.Install("take-over-etcd", filepath.Join(peers.SourceRoot(), "deploy", "debian", "take-over-etcd"))
 			const read = "etcdctl get kept; etcdctl member list\n"
 			m.Run(1, "echo ETCD_DATA_DIR=/var/lib/etcd/default >/etc/default/etcd; systemctl start etcd\n"+
-				again("curl --silent --noproxy '*' http://127.0.0.1:2379/version | grep '\"etcdcluster\":\"3.[45]'")+
-				"etcdctl put kept 1")
+				versionDecided+"etcdctl put kept 1")
 			want := m.Run(1, read+"systemctl stop etcd")
 
 			m.Run(1, "printf 'ETCD_PEER_%s_FILE=/missing.pem\\n' CERT KEY >>/etc/default/etcd\n"+

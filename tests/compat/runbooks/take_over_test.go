@@ -25,7 +25,7 @@ func TestTakeOverEtcd(t *testing.T) {
 	m := machines.New(t, 1)
 	m.Install("take-over-etcd", filepath.Join(peers.SourceRoot(), "deploy", "debian", "take-over-etcd"))
 	m.Run(1, "echo ETCD_DATA_DIR="+data+` >/etc/default/etcd
-		systemctl start etcd; etcdctl put kept 1; systemctl stop etcd
+		systemctl start etcd; `+versionDecided+`etcdctl put kept 1; systemctl stop etcd
 		mv `+data+" original")
 	reset := "rm -rf /var/lib/kvorum " + data + " " + unit + "* /etc/default/etcd; : >/etc/default/kvorum\n" +
 		"cp -a original " + data + "\n"
