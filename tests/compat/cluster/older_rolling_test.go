@@ -2,13 +2,17 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"kvorum/tests/compat/peers"
@@ -22,23 +26,33 @@ type olderCluster struct {
 	heldAt string
 }
 
+// attemptTimeout leaves time for several attempts. Raft silently drops a membership change while
+// another is pending, and a leadership transfer to a member that has not applied its promotion.
+const attemptTimeout = 10 * time.Second
+
 // retry calls the leader until the request succeeds. Early releases accept a promotion only there.
-func (c *olderCluster) retry(members []*peers.Server, request func(*clientv3.Client) error) {
+// The error `done`, if it is not nil, means that an earlier attempt has taken effect.
+func (c *olderCluster) retry(members []*peers.Server, done error, request func(context.Context, *clientv3.Client) error) {
 	c.t.Helper()
-	seats := peers.Seats(c.t, members...)
+	seats, failed := peers.Seats(c.t, members...), false
 	peers.Eventually(c.t, func() string {
-		if err := request(peers.LeaderAmong(c.t, seats).Conn); err != nil {
-			return err.Error()
+		leader := peers.LeaderAmong(c.t, seats)
+		ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
+		defer cancel()
+		err := request(ctx, leader.Conn)
+		if err == nil || failed && errors.Is(err, done) {
+			return ""
 		}
-		return ""
+		failed = failed || !errors.Is(err, done)
+		return err.Error()
 	})
 }
 
 func (c *olderCluster) moveLeader(to *peers.Server) {
 	c.t.Helper()
 	target := id(c.t, to)
-	c.retry(c.Members, func(leader *clientv3.Client) error {
-		_, err := leader.MoveLeader(peers.WithTimeout(c.t), target)
+	c.retry(c.Members, nil, func(ctx context.Context, leader *clientv3.Client) error {
+		_, err := leader.MoveLeader(ctx, target)
 		return err
 	})
 }
@@ -53,36 +67,38 @@ func (c *olderCluster) start(m *peers.Server, program peers.Program) {
 }
 
 // addLearner adds a member to the others without starting it, and returns its ID.
-func (c *olderCluster) addLearner(m *peers.Server) (learner uint64) {
+func (c *olderCluster) addLearner(m *peers.Server) uint64 {
 	c.t.Helper()
 	rest := others(c.Members, m)
 	m.JoinsExisting(rest...)
-	c.retry(rest, func(leader *clientv3.Client) error {
-		added, err := leader.MemberAddAsLearner(peers.WithTimeout(c.t), []string{m.PeerURL})
-		if err == nil {
-			learner = added.Member.ID
-		}
+	c.retry(rest, rpctypes.ErrPeerURLExist, func(ctx context.Context, leader *clientv3.Client) error {
+		_, err := leader.MemberAddAsLearner(ctx, []string{m.PeerURL})
 		return err
 	})
 	// A starting member compares its flags with the list of any other member.
-	c.expectSameMembers(rest, len(c.Members))
-	return learner
+	for _, listed := range c.expectSameMembers(rest, len(c.Members)) {
+		if listed.IsLearner && slices.Contains(listed.PeerURLs, m.PeerURL) {
+			return listed.ID
+		}
+	}
+	c.t.Fatalf("%s is not listed as a learner", m.Name)
+	return 0
 }
 
 func (c *olderCluster) join(m *peers.Server, program peers.Program) {
 	c.t.Helper()
 	learner := c.addLearner(m)
 	c.start(m, program)
-	c.retry(others(c.Members, m), func(leader *clientv3.Client) error {
-		_, err := leader.MemberPromote(peers.WithTimeout(c.t), learner)
+	c.retry(others(c.Members, m), rpctypes.ErrMemberNotLearner, func(ctx context.Context, leader *clientv3.Client) error {
+		_, err := leader.MemberPromote(ctx, learner)
 		return err
 	})
 }
 
 func (c *olderCluster) remove(m *peers.Server, old uint64) {
 	c.t.Helper()
-	c.retry(others(c.Members, m), func(leader *clientv3.Client) error {
-		_, err := leader.MemberRemove(peers.WithTimeout(c.t), old)
+	c.retry(others(c.Members, m), rpctypes.ErrMemberNotFound, func(ctx context.Context, leader *clientv3.Client) error {
+		_, err := leader.MemberRemove(ctx, old)
 		return err
 	})
 	m.Kill()
@@ -225,8 +241,8 @@ func (c *olderCluster) prepareReturn() {
 	storage := ""
 	if c.heldAt == "" {
 		c.heldAt, storage = "3.6.0", "3.6.0"
-		c.retry(c.Members, func(leader *clientv3.Client) error {
-			_, err := leader.Downgrade(peers.WithTimeout(c.t), clientv3.DowngradeEnable, "3.6")
+		c.retry(c.Members, rpctypes.ErrDowngradeInProcess, func(ctx context.Context, leader *clientv3.Client) error {
+			_, err := leader.Downgrade(ctx, clientv3.DowngradeEnable, "3.6")
 			return err
 		})
 	}

@@ -36,12 +36,15 @@ func startWithHistory(t *testing.T, program peers.Program, flags ...string) *pee
 	client := c.Members[0].Client(t)
 	removed, err := client.MemberAddAsLearner(peers.WithTimeout(t), []string{"https://127.0.0.1:20381"})
 	must(removed, err)(t)
+	finishMemberChange(t, client)
 	must(client.MemberRemove(peers.WithTimeout(t), removed.Member.ID))(t)
+	finishMemberChange(t, client)
 
 	// The new member validates its --initial-cluster against either peer.
 	third := c.NewMember(program, c.Members...)
 	learner, err := client.MemberAddAsLearner(peers.WithTimeout(t), []string{third.PeerURL})
 	must(learner, err)(t)
+	finishMemberChange(t, client)
 	must(c.Members[1].Client(t).Get(peers.WithTimeout(t), "any"))(t)
 	third.Launch()
 	peers.Eventually(t, func() string {
@@ -52,6 +55,13 @@ func startWithHistory(t *testing.T, program peers.Program, flags ...string) *pee
 	fill(t, c.Members[0], true)
 	enableAuth(t, client)
 	return c
+}
+
+// finishMemberChange commits an entry that changes nothing. Older etcd can respond to a membership
+// change before the leader's Raft has marked it as applied, and until then Raft drops the next change.
+func finishMemberChange(t *testing.T, client *clientv3.Client) {
+	t.Helper()
+	must(client.Delete(peers.WithTimeout(t), "absent"))(t)
 }
 
 func errorText(err error) string {
@@ -201,7 +211,8 @@ func writeInBackground(client *clientv3.Client) func() []string {
 		for i := 0; ctx.Err() == nil; i++ {
 			<-pace.C
 			key := fmt.Sprint("load/", i)
-			call, end := context.WithTimeout(ctx, time.Second)
+			// A cancelled put could still be applied while the members are being compared.
+			call, end := context.WithTimeout(context.Background(), time.Second)
 			if _, err := client.Put(call, key, "1"); err == nil {
 				acknowledged = append(acknowledged, key)
 			}
@@ -263,7 +274,7 @@ func TestOlderClusterIsConvertedInPlaceAndBack(t *testing.T) {
 				expectSameMembers()
 			}
 			acknowledged := stop()
-			// This put follows any that was cancelled in flight.
+			// This put follows any that has timed out.
 			must(cluster.Members[0].Client(t).Put(peers.WithTimeout(t), "last", "1"))(t)
 			want := stateWithMembers(t, cluster.Members[0])
 			for _, m := range cluster.Members[1:] {
