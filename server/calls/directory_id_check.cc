@@ -9,6 +9,9 @@
 namespace kvorum::server {
 namespace {
 
+// A sender that is not in the membership is ignored once this many IDs wait to be recorded.
+constexpr size_t kMaxUnpublishedIds = 64;
+
 std::string RejectionSubject(MemberId by) { return "by " + HexId(by); }
 
 std::string RejectionDetail(MemberId by) {
@@ -44,9 +47,11 @@ bool DirectoryIdCheck::Admits(MemberId member, peer::DirectoryId directory) {
   absl::MutexLock lock(&mutex_);
   const auto recorded = recorded_.find(member);
   if (recorded == recorded_.end()) {
-    if (membership_.Find(member) && unpublished_.insert_or_assign(member, directory).second) {
-      RunSoon();
-    }
+    // A member that joins has connected to its peers before it applies the entries that add them,
+    // and they do not send their IDs again while the streams stay open.
+    const bool keep = unpublished_.size() < kMaxUnpublishedIds || unpublished_.contains(member) ||
+                      membership_.Find(member);
+    if (keep && unpublished_.insert_or_assign(member, directory).second) RunSoon();
     return true;
   }
   const std::string id = HexId(member);
@@ -92,12 +97,15 @@ TimePoint DirectoryIdCheck::Step(TimePoint now) {
     absl::MutexLock lock(&mutex_);
     for (const auto& [id, directory] : std::exchange(unpublished_, {})) {
       const std::optional<MemberInfo> member = membership_.Find(id);
-      if (member) (member->client_urls.empty() ? unpublished_ : recorded_).emplace(id, directory);
+      const bool published = member && !member->client_urls.empty();
+      (published ? recorded_ : unpublished_).emplace(id, directory);
+      // An unknown member needs no polling, because its addition calls RunSoon.
+      if (member && !published) next = now + kPublishInterval;
     }
-    if (!unpublished_.empty()) next = now + kPublishInterval;
     // The membership may still be incomplete while the WAL is replayed, so only a removal counts.
     for (const MemberId id : membership_.Removed()) {
       recorded_.erase(id);
+      unpublished_.erase(id);
       conditions_.Clear(ConditionType::kDirectoryChanged, HexId(id));
       conditions_.Clear(ConditionType::kDirectoryChanged, RejectionSubject(id));
     }

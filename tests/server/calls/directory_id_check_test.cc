@@ -37,9 +37,9 @@ class DirectoryIdCheckTest : public ::testing::Test {
     change.set_context(EncodeMemberJson({.id = id, .peer_urls = {"http://m" + HexId(id) + ":1"}}));
     EXPECT_EQ(membership_.ApplyConfChange(change, batch_).value(), Error::kOk);
   }
-  void Publish() {
+  void Publish(MemberId id = kPeer) {
     membershippb::ClusterMemberAttrSetRequest request;
-    request.set_member_id(kPeer.value());
+    request.set_member_id(id.value());
     request.mutable_member_attributes()->add_client_urls("http://m2:2");
     membership_.ApplyAttributes(request, batch_);
   }
@@ -90,6 +90,27 @@ TEST_F(DirectoryIdCheckTest, APeerMayStartAgainUntilItHasPublished) {
   EXPECT_EQ(check_->Step(TimePoint()), TimePoint() + DirectoryIdCheck::kPublishInterval);
   Record(kReal);
   EXPECT_FALSE(check_->Admits(kPeer, kEmpty));
+}
+
+TEST_F(DirectoryIdCheckTest, RecordsAPeerThatConnectedBeforeItsAdditionWasApplied) {
+  constexpr MemberId kFounder{3};
+  EXPECT_TRUE(check_->Admits(kFounder, kReal));
+  EXPECT_EQ(check_->Step(TimePoint()), TimePoint::max());
+  Change(raftpb::ConfChangeAddNode, kFounder);
+  EXPECT_EQ(check_->Step(TimePoint()), TimePoint() + DirectoryIdCheck::kPublishInterval);
+  Publish(kFounder);
+  check_->Step(TimePoint());
+  Restart(membership_);
+  EXPECT_FALSE(check_->Admits(kFounder, kEmpty));
+}
+
+TEST_F(DirectoryIdCheckTest, KeepsFewUnknownSendersAndStillRecordsMembers) {
+  constexpr MemberId kLast{1000};
+  for (uint64_t id = 3; id <= kLast.value(); ++id) EXPECT_TRUE(check_->Admits(MemberId(id), kReal));
+  Change(raftpb::ConfChangeAddNode, kLast);
+  Publish(kLast);
+  Record(kReal);
+  EXPECT_EQ(ReadDirectoryIds(env_, "/member").value(), (DirectoryIds{{kPeer, kReal}}));
 }
 
 TEST_F(DirectoryIdCheckTest, ForgetsARemovedPeer) {
