@@ -34,16 +34,15 @@ struct SnapshotReceivers::Shared {
         is_peer(std::move(the_is_peer)),
         headers{{"X-Etcd-Cluster-ID", HexId(context->identity.cluster())}} {}
 
-  // Returns null if all workers are busy and no further thread can be started.
-  http::TaskThread* Borrow() {
+  // Fails if all workers are busy and no further thread can be started.
+  StatusOr<http::TaskThread*> Borrow() {
     absl::MutexLock lock(&mutex);
     if (idle.empty() && workers.size() < kMaxIncomingSnapshots) {
-      if (auto started = http::TaskThread::Start("peer-snap-recv"); started.ok()) {
-        workers.push_back(*std::move(started));
-        idle.push_back(workers.back().get());
-      }
+      ASSIGN_OR_RETURN(auto started, http::TaskThread::Start("peer-snap-recv"));
+      workers.push_back(std::move(started));
+      idle.push_back(workers.back().get());
     }
-    if (idle.empty()) return nullptr;
+    if (idle.empty()) return absl::ResourceExhaustedError("too many snapshots at the same time");
     http::TaskThread* const worker = idle.back();
     idle.pop_back();
     return worker;
@@ -155,11 +154,12 @@ class SnapshotReceivers::Reception : public std::enable_shared_from_this<Recepti
              {"remote-snapshot-sender-id", from_}, {"incoming-snapshot-index", index()},
              {"incoming-snapshot-message-size-bytes", message_bytes_},
              {"incoming-snapshot-message-size", HumanBytes(message_bytes_)});
-    worker_ = shared_->Borrow();
-    if (worker_ == nullptr) {
-      SaveFailed(absl::ResourceExhaustedError("too many snapshots at the same time"));
+    const StatusOr<http::TaskThread*> worker = shared_->Borrow();
+    if (!worker.ok()) {
+      SaveFailed(worker.status());
       return;
     }
+    worker_ = *worker;
     meter_ = std::make_unique<SnapshotMeter>(
         kReceive, shared_->is_peer(message_.from) ? from_ : kUnknownSender);
     Block(

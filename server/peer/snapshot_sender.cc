@@ -187,6 +187,8 @@ bool SnapshotSenders::Start(Job job) {
     task.done = true;
   });
   if (!thread.ok()) {
+    LOG_WARN("cannot send a database snapshot", {"remote-peer-id", HexId(task.to)},
+             {"error", thread.status()});
     tasks_.pop_back();
     return false;
   }

@@ -14,6 +14,7 @@
 #include "tests/server/peer/cluster.h"
 #include "tests/server/peer/raw_http.h"
 #include "tests/testing/expect_ok.h"
+#include "tests/testing/no_more_threads.h"
 
 namespace kvorum::server::peer {
 namespace {
@@ -501,6 +502,16 @@ TEST_F(RoutesTest, SnapshotThatCannotBeStoredDoesNotReachRaft) {
   EXPECT_EQ(reply.status, 500);
   EXPECT_EQ(reply.body, "failed to save KV snapshot (no space left on device)\n");
   EXPECT_EQ(member_.handler.message_count(), 0u);
+}
+
+TEST_F(RoutesTest, SnapshotAtTheThreadLimitIsRefusedWithThatReason) {
+  {
+    const NoMoreThreads limit;
+    const RawReply reply = Post("/raft/snapshot", SnapshotBytes(12, "x"), RaftHeaders());
+    EXPECT_EQ(reply.status, 500);
+    EXPECT_NE(reply.body.find("failed to start a thread"), std::string::npos) << reply.body;
+  }
+  EXPECT_EQ(Post("/raft/snapshot", SnapshotBytes(12, "x"), RaftHeaders()).status, 204);
 }
 
 TEST_F(RoutesTest, SnapshotIsNotAcknowledgedIfRaftIsFull) {
