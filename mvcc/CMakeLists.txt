@@ -23,6 +23,7 @@ kvorum_library(kvorum_mvcc
     backend/flush_notifier.cc
     backend/history_files.cc
     backend/history_scan.cc
+    backend/manifest_format.cc
     backend/manifest_guard.cc
     backend/no_space_recovery.cc
     backend/purge_filter.cc
@@ -36,9 +37,12 @@ kvorum_library(kvorum_mvcc
     backend/small_files.cc
     backend/status_convert.cc
     backend/store_dir.cc
+    backend/store_rollback.cc
+    backend/store_version.cc
     backend/torn_manifest.cc
     backend/two_pass_tx.cc
     backend/verify_sst.cc
+    backend/version_view.cc
     boltfile/checker.cc
     boltfile/export.cc
     boltfile/file_checksum.cc

@@ -2,49 +2,21 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <utility>
 
-#include "base/crc32c.h"
 #include "base/log/log.h"
+#include "mvcc/backend/manifest_format.h"
 
 namespace kvorum::mvcc {
 
 namespace {
-
-// RocksDB's log format: a record never crosses a block boundary, and its header holds a masked
-// CRC-32C of the type and the payload (4 bytes), the payload length (2) and the type (1).
-constexpr size_t kManifestBlockBytes = 32 << 10;
-constexpr size_t kManifestHeaderBytes = 7;
-constexpr size_t kManifestLengthOffset = 4;
-constexpr size_t kManifestTypeOffset = 6;
-constexpr uint32_t kManifestCrcMaskDelta = 0xa282ead8;
-constexpr char kManifestFullType = 1;
-constexpr char kManifestFirstType = 2;  // The first fragment of an edit that spans blocks.
 
 // A flush appends a second, short edit about RocksDB's log numbers before it syncs. An edit that
 // adds an SST file is longer than this.
 constexpr size_t kManifestShortEditBytes = 64;
 
 constexpr size_t kManifestSectorBytes = 512;
-
-// Returns the record at `offset`, cut at the end of its block or of `tail`.
-// REQUIRES: `tail` contains the whole header.
-std::string_view ManifestRecordAt(std::string_view tail, size_t offset) {
-  uint16_t length;
-  std::memcpy(&length, tail.data() + offset + kManifestLengthOffset, sizeof(length));
-  const size_t left_in_block = kManifestBlockBytes - offset % kManifestBlockBytes;
-  return tail.substr(offset, std::min(kManifestHeaderBytes + length, left_in_block));
-}
-
-bool IsIntactManifestRecord(std::string_view record) {
-  if (record.size() < kManifestHeaderBytes) return false;
-  uint32_t stored;
-  std::memcpy(&stored, record.data(), sizeof(stored));
-  const uint32_t crc = Crc32c(0, record.substr(kManifestTypeOffset));
-  return stored == (crc >> 15 | crc << 17) + kManifestCrcMaskDelta;
-}
 
 bool LacksASector(std::string_view record, size_t offset) {
   while (!record.empty()) {

@@ -23,6 +23,7 @@ kvorum_test(mvcc_test PROGRAM mvcc_tests
     backend/small_files_test.cc
     backend/status_convert_test.cc
     backend/store_dir_test.cc
+    backend/store_version_test.cc
     backend/torn_manifest_test.cc
     index/key_index_test.cc
     index/tree_index_test.cc
