@@ -54,6 +54,7 @@ kvorum_library(kvorum_server
     bootstrap/etcd_files.cc
     bootstrap/force_new_cluster.cc
     bootstrap/has_member.cc
+    bootstrap/incomplete_backend.cc
     bootstrap/member_directories.cc
     bootstrap/member_history.cc
     bootstrap/nearby_data.cc

@@ -14,6 +14,7 @@
 #include "server/bootstrap/applied_snapshot.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/force_new_cluster.h"
+#include "server/bootstrap/incomplete_backend.h"
 #include "server/bootstrap/nearby_data.h"
 #include "server/bootstrap/open_store.h"
 #include "server/bootstrap/restored_directory.h"
@@ -168,11 +169,15 @@ bool AppliedByOlderEtcd(const std::optional<TakeoverPlan>& takeover, const Membe
   return membership.cluster_version().starts_with("3.4.");
 }
 
-// Applies the entries that the backend lacks before the WAL's last snapshot record, if any.
-Status ReplayMissingEntries(Env& env, const DataPaths& paths, const DirectoryState& state,
-                            const CatchUp& catch_up) {
+// Rolls an incomplete backend back, and applies the entries that the backend lacks before the WAL's
+// last snapshot record, if any.
+Status RepairBackend(Env& env, const DataPaths& paths, const DirectoryState& state,
+                     const CatchUp& catch_up) {
+  if (state.missing && !catch_up) {
+    return absl::FailedPreconditionError("the backend is older than the WAL");
+  }
+  if (state.rollback) RETURN_IF_ERROR(RollBackBackend(env, paths, state.identity, *state.rollback));
   if (!state.missing) return absl::OkStatus();
-  if (!catch_up) return absl::FailedPreconditionError("the backend is older than the WAL");
   const wal::WalSnapshot& after = state.missing->after;
   LOG_WARN(
       "the RocksDB backend is older than the last snapshot in the WAL; replaying the missing "
@@ -294,7 +299,7 @@ StatusOr<Recovered> Bootstrap(const Config& config, Env& env, Clock& clock, Peer
     takeover = *std::move(plan);
   }
   RETURN_IF_ERROR(WithNextStep(PrepareDirectories(env, paths), paths));
-  RETURN_IF_ERROR(WithNextStep(ReplayMissingEntries(env, paths, state, catch_up), paths));
+  RETURN_IF_ERROR(WithNextStep(RepairBackend(env, paths, state, catch_up), paths));
   const wal::Options options = WalOptionsOf(config, clock);
   const PlanDeps deps{.peers = peers, .clock = &clock};
   std::vector<MemberInfo> remotes;

@@ -26,6 +26,9 @@ namespace {
 // A payload that marks a status whose text already ends with a next step.
 constexpr char kHasNextStep[] = "kvorum/has-next-step";
 
+constexpr char kAnotherBackendDirectory[] =
+    "there is another backend directory, which STORE may have to name instead";
+
 Status Advise(const Status& status, std::string_view next_step) {
   if (status.ok() || status.GetPayload(kHasNextStep)) return status;
   Status advised(status.code(), StrCat(ToStd(status.message()), ". ", next_step));
@@ -63,17 +66,20 @@ std::string DescribeWalEnd(const wal::Inspection& log) {
                 " at offset ", log.end_offset);
 }
 
+// REQUIRES: `applied` does not precede the last snapshot record.
+bool WalHasApplied(const wal::Inspection& log, raft::EntryId applied) {
+  // A database received from the leader need not know the term of its last entry.
+  if (applied.index == log.start.index) return true;
+  return applied.index <= log.last_index() &&
+         log.replay.entries[applied.index - log.start.index - 1].term == applied.term;
+}
+
 // A member applies only entries that it has synced. A WAL without the applied entry has therefore
 // lost entries that the member acknowledged, and the member must not vote with the rest.
 // REQUIRES: `applied` does not precede the last snapshot record.
 Status CheckWalHasApplied(const wal::Inspection& log, raft::EntryId applied,
                           const std::string& backend, const DataPaths& paths) {
-  // A database received from the leader need not know the term of its last entry.
-  if (applied.index == log.start.index) return absl::OkStatus();
-  if (applied.index <= log.last_index() &&
-      log.replay.entries[applied.index - log.start.index - 1].term == applied.term) {
-    return absl::OkStatus();
-  }
+  if (WalHasApplied(log, applied)) return absl::OkStatus();
   std::string etcd_text;  // etcd's log message and error, which scripts may search for.
   if (applied.index > log.last_index()) {
     etcd_text =
@@ -123,6 +129,7 @@ class DirectoryVerifier {
 
   // See DirectoryState::missing. REQUIRES: Run has succeeded.
   const std::optional<wal::RetainedEntries>& missing() const { return missing_; }
+  const std::optional<BackendRollback>& rollback() const { return rollback_; }
   bool takes_over() const { return takes_over_; }
 
  private:
@@ -137,7 +144,9 @@ class DirectoryVerifier {
     }
     if (applied.ok()) RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied->index));
     if (has_received_ && (!applied.ok() || applied->index < log_.start.index)) return std::nullopt;
-    RETURN_IF_ERROR(applied.status(), "cannot read " + backend);
+    if (!applied.ok()) {
+      return VerifyUnreadableBackend(dir, WithContext(applied.status(), "cannot read " + backend));
+    }
     const StatusOr<bool> replaced = DatabaseReplacesStore(
         env_, paths_, log_.replay.metadata.node, *applied, log_.start, log_.replay.entries);
     // Disk space is for the start to check, after it has removed temporary files.
@@ -148,6 +157,51 @@ class DirectoryVerifier {
                         ? VerifyOlderBackend(*applied, backend)
                         : CheckWalHasApplied(log_, *applied, backend, paths_));
     return *applied;
+  }
+
+  // Sets rollback_ and returns the same as VerifyBackend, or else fails with `unreadable`.
+  StatusOr<std::optional<raft::EntryId>> VerifyUnreadableBackend(const std::string& dir,
+                                                                 const Status& unreadable) {
+    if (!absl::IsDataLoss(unreadable) && !absl::IsNotFound(unreadable)) return unreadable;
+    // A bbolt file that etcd has written may be newer than any version of the backend.
+    if (has_etcd_database_ && !HasOwnEtcdDatabase(env_, paths_).value_or(false)) return unreadable;
+    StatusOr<std::optional<BackendRollback>> plan = PlanBackendRollback(env_, paths_, dir, log_);
+    if (plan.ok() && !plan->has_value()) return unreadable;
+    const Status continued = plan.ok() ? VerifyRollback(**plan) : plan.status();
+    if (!continued.ok()) {
+      // An I/O error must not be mistaken for damage.
+      return Status(absl::IsInternal(continued) ? continued.code() : unreadable.code(),
+                    StrCat(ToStd(unreadable.message()), "; the backend cannot be rebuilt, because ",
+                           ToStd(continued.message())));
+    }
+    rollback_ = *std::move(plan);
+    if (has_received_) return std::nullopt;
+    return rollback_->applied;
+  }
+
+  // Checks that the WAL continues the result of `rollback` or a received snapshot, and sets
+  // missing_. An error is a clause that says why it does not.
+  Status VerifyRollback(const BackendRollback& rollback) {
+    const raft::EntryId applied = rollback.applied;
+    RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied.index));
+    if (has_received_) return absl::OkStatus();
+    if (rollback.imported && !rollback.store.newest_complete) {
+      return absl::NotFoundError(
+          "it has no complete version, and the WAL may lack the data that it was created with");
+    }
+    ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env_, paths_.member));
+    if (stores.size() != 1) return absl::FailedPreconditionError(kAnotherBackendDirectory);
+    const std::string context = StrCat(
+        "the WAL does not continue its last complete state, at entry ", applied.index.value());
+    if (applied.index >= log_.start.index) {
+      if (WalHasApplied(log_, applied)) return absl::OkStatus();
+      return absl::NotFoundError(context);
+    }
+    StatusOr<wal::RetainedEntries> entries =
+        wal::FindRetainedEntries(env_, paths_.wal, log_.snapshots, applied.index, applied.term);
+    RETURN_IF_ERROR(entries.status(), context);
+    missing_ = *std::move(entries);
+    return absl::OkStatus();
   }
 
   // Sets missing_ to the entries between a backend and the last snapshot record.
@@ -162,8 +216,7 @@ class DirectoryVerifier {
       return absl::OkStatus();
     }
     const std::string reason =
-        entries.ok() ? "there is another backend directory, which STORE may have to name instead"
-                     : std::string(entries.status().message());
+        entries.ok() ? kAnotherBackendDirectory : std::string(entries.status().message());
     // A follower that was installing a snapshot needs the received database to close the gap.
     const Status refusal = Inconsistent(
         StrCat(received_database_, " does not exist, and ", backend, " has applied entry ",
@@ -253,6 +306,7 @@ class DirectoryVerifier {
   bool has_etcd_database_ = false;
   bool takes_over_ = false;
   std::optional<wal::RetainedEntries> missing_;
+  std::optional<BackendRollback> rollback_;
 };
 
 StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
@@ -271,6 +325,7 @@ StatusOr<DirectoryState> VerifyWalAndBackend(Env& env, const DataPaths& paths) {
                         .applied = applied,
                         .torn_tail = log->torn_tail,
                         .missing = verifier.missing(),
+                        .rollback = verifier.rollback(),
                         .takes_over = verifier.takes_over()};
 }
 

@@ -8,6 +8,8 @@
 //
 // A backend that is older than the WAL's last snapshot record is accepted if the segments hold
 // every entry in between. A restore of volume snapshots or a live copy can leave such a directory.
+// A backend that lacks files is accepted if the WAL continues an earlier state of it
+// (incomplete_backend.h).
 //
 // It does not read the data blocks of SST files, whose checksums are verified when they are read,
 // nor `.snap` files, which kvorum writes only for etcd.
@@ -19,6 +21,7 @@
 #include "base/types.h"
 #include "raft/types.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/bootstrap/incomplete_backend.h"
 #include "wal/inspect.h"
 #include "wal/retained_entries.h"
 #include "wal/wal.h"
@@ -36,6 +39,9 @@ struct DirectoryState {
   // Set if the backend, or the received snapshot that replaces it, is older than `start`. Startup
   // applies these entries first.
   std::optional<wal::RetainedEntries> missing;
+  // Set if the backend lacks files. Startup rolls it back before anything else, and `applied` and
+  // `missing` describe the result.
+  std::optional<BackendRollback> rollback;
   // True if startup builds the backend from a bbolt file that etcd has left (takeover_plan.h).
   bool takes_over = false;
 };

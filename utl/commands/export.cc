@@ -72,10 +72,12 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
   Env& env = *context.env;
   ASSIGN_OR_RETURN(const ExportSource source, OpenForExport(env, from, timeout));
   const auto write_member = [&](const std::string& member_dir) -> Status {
+    mvcc::Backend* const backend = source.store ? &source.store->backend() : nullptr;
     RETURN_IF_ERROR(
-        source.missing
-            ? WriteRebasedLog(env, from, source.store->backend(), *source.missing, member_dir)
-            : server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
+        source.missing ? WriteRebasedLog(env, from, backend, *source.missing, member_dir)
+                       : server::CopyLog(env, from, member_dir, server::LogCopyMode::kIndependent));
+    // Without a database, etcd applies the WAL from its first entry.
+    if (!source.store) return absl::OkStatus();
     const std::string snap = JoinPath(member_dir, "snap");
     RETURN_IF_ERROR(
         WriteDatabase(*source.store, JoinPath(snap, "db"), /*with_sum=*/false, context));
@@ -83,10 +85,14 @@ Status Export(const server::DataPaths& from, const std::string& output, Duration
   };
   // An existing directory may be a mount point, which a rename cannot replace.
   if (IsUnusedDirectory(env, output, /*ignored=*/StrCat("member", kPartSuffix))) {
-    return MakeWhole(JoinPath(output, "member"), env, write_member);
+    RETURN_IF_ERROR(MakeWhole(JoinPath(output, "member"), env, write_member));
+  } else {
+    RETURN_IF_ERROR(
+        MakeWhole(wal::WithoutTrailingSlashes(output), env,
+                  [&](const std::string& part) { return write_member(JoinPath(part, "member")); }));
   }
-  return MakeWhole(wal::WithoutTrailingSlashes(output), env,
-                   [&](const std::string& part) { return write_member(JoinPath(part, "member")); });
+  if (!source.warning.empty()) *context.err << "Warning: " << source.warning << "\n";
+  return absl::OkStatus();
 }
 
 Status Save(const server::DataPaths& from, const std::string& output, Duration timeout,

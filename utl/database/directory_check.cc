@@ -28,6 +28,10 @@ constexpr std::string_view kReplaceOrRestore =
     "else restore a backup (see docs/corruption.md)";
 constexpr std::string_view kMoveAway =
     "kvorum does not need this file; move it out of the data directory";
+constexpr std::string_view kStartRebuilds =
+    "Start the member, which rebuilds the backend from an earlier state and the WAL. Check the "
+    "disk "
+    "first, unless this directory is a copy of a running member";
 constexpr std::string_view kCheckAccess =
     "Check the owner and permissions of this path, and the kernel log for disk errors";
 
@@ -196,6 +200,10 @@ class DirectoryChecker {
     }
     // Startup completes an interrupted replacement of the backend by snap/db.
     if (report_.state && !env_.Exists(*dir)) return;
+    if (report_.state && report_.state->rollback) {
+      ReportIncomplete(report_.state->rollback->store);
+      return;
+    }
     StatusOr<std::vector<std::string>> files = mvcc::ListLiveSstFiles(env_, *dir);
     bool intact = files.ok();
     if (!intact) {
@@ -209,6 +217,13 @@ class DirectoryChecker {
       ++report_.sst_files;
     }
     if (intact) Report(*dir, VerifyBackendRecords(env_, *dir));
+  }
+
+  // CheckStartup() has verified the version that the backend returns to.
+  void ReportIncomplete(const mvcc::IncompleteStore& store) {
+    Report(store.file, absl::DataLossError(store.cause), kStartRebuilds);
+    if (!store.newest_complete) return;
+    report_.sst_files = static_cast<int>(store.newest_complete->sst_files.size());
   }
 
   void CheckSnapshotFiles() {

@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/version_view.h"
 #include "mvcc/boltfile/import.h"
 #include "server/bootstrap/returned_directory.h"
 #include "server/bootstrap/verify_directory.h"
@@ -63,16 +64,35 @@ StatusOr<DirectoryLock> LockSource(Env& env, const server::DataPaths& paths, Dur
   return lock;
 }
 
-// Opens the backend, and checks it against the WAL if that is readable.
-StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(
-    Env& env, const server::DataPaths& paths, const StatusOr<WalContents>& wal,
-    const StatusOr<server::DirectoryState>& state) {
-  mvcc::BackendOptions options{.env = &env, .read_only = true};
+// Returns the rollback after which startup would continue with the backend, or null.
+const server::BackendRollback* RollbackOf(const StatusOr<server::DirectoryState>& state) {
+  return state.ok() && state->applied && state->rollback ? &*state->rollback : nullptr;
+}
+
+std::string DescribeIncomplete(const server::BackendRollback& rollback) {
+  return StrCat("the RocksDB backend is incomplete: ", rollback.store.cause);
+}
+
+// Opens the backend or its newest complete version as `source->store`, and checks it against the
+// WAL if that is readable.
+Status OpenSourceStore(Env& env, const server::DataPaths& paths, const StatusOr<WalContents>& wal,
+                       const StatusOr<server::DirectoryState>& state, ExportSource* source) {
+  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+    if (!rollback->store.newest_complete) {
+      return absl::FailedPreconditionError(
+          StrCat(DescribeIncomplete(*rollback),
+                 ". Start kvorum on this directory and stop it, which rebuilds the backend from "
+                 "the WAL, or use `kvorumutl export` to write a data directory for etcd"));
+    }
+    ASSIGN_OR_RETURN(const std::string dir, mvcc::CurrentStoreDir(env, paths.member));
+    source->view = mvcc::NewVersionView(env, dir, *rollback->store.newest_complete);
+  }
+  mvcc::BackendOptions options{.env = source->view ? source->view.get() : &env, .read_only = true};
   std::unique_ptr<mvcc::Backend> backend;
   if (wal.ok()) {
     const wal::Metadata& owner = wal->replay.metadata;
     ASSIGN_OR_RETURN(
-        backend, mvcc::OpenStoreDir({.env = &env,
+        backend, mvcc::OpenStoreDir({.env = options.env,
                                      .member_dir = paths.member,
                                      .identity = {.cluster = owner.cluster, .member = owner.node},
                                      .backend = options}));
@@ -80,12 +100,11 @@ StatusOr<std::unique_ptr<mvcc::Store>> OpenSourceStore(
     ASSIGN_OR_RETURN(options.directory, mvcc::CurrentStoreDir(env, paths.member));
     ASSIGN_OR_RETURN(backend, mvcc::OpenBackend(options));
   }
-  ASSIGN_OR_RETURN(std::unique_ptr<mvcc::Store> store, mvcc::Store::Open(std::move(backend), {}));
-  const mvcc::CommitPosition& applied = store->opened_at();
+  ASSIGN_OR_RETURN(source->store, mvcc::Store::Open(std::move(backend), {}));
+  const mvcc::CommitPosition& applied = source->store->opened_at();
   const bool replayable = state.ok() && state->applied && state->missing;
-  RETURN_IF_ERROR(wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal, replayable)
-                           : CheckNoLaterEtcdDatabase(env, paths, applied.index));
-  return store;
+  return wal.ok() ? CheckBackendIsCurrent(env, paths, applied, *wal, replayable)
+                  : CheckNoLaterEtcdDatabase(env, paths, applied.index);
 }
 
 bool HasSingleVoter(const mvcc::CommitPosition& applied) {
@@ -128,8 +147,12 @@ StatusOr<ExportSource> OpenForExport(Env& env, const server::DataPaths& paths, D
   RETURN_IF_ERROR(state.status());
   const StatusOr<WalContents> wal = ReadWalContents(env, paths.wal);
   RETURN_IF_ERROR(wal.status(), paths.wal);
-  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal, state));
   source.missing = state->missing;
+  if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+    source.warning = DescribeIncomplete(*rollback) + ". The exported WAL has the missing entries.";
+    if (!rollback->store.newest_complete) return source;
+  }
+  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
   return source;
 }
 
@@ -154,10 +177,14 @@ StatusOr<ExportSource> OpenForSnapshot(Env& env, const server::DataPaths& paths,
   const StatusOr<server::DirectoryState> state = server::VerifyDataDirectory(env, paths);
   Status damage = state.status();
   damage.Update(wal.status());
-  ASSIGN_OR_RETURN(source.store, OpenSourceStore(env, paths, wal, state));
+  RETURN_IF_ERROR(OpenSourceStore(env, paths, wal, state, &source));
   const mvcc::CommitPosition& applied = source.store->opened_at();
   if (damage.ok()) {
     ASSIGN_OR_RETURN(source.warning, CheckBackendIsComplete(paths, applied, wal->replay));
+    if (const server::BackendRollback* const rollback = RollbackOf(state)) {
+      source.warning = StrCat(DescribeIncomplete(*rollback), "; saved its newest complete version",
+                              source.warning.empty() ? "." : ", and ", source.warning);
+    }
   } else {
     source.warning =
         StrCat("the snapshot holds only the RocksDB backend, up to index ", applied.index.value(),

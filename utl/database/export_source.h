@@ -18,8 +18,11 @@ namespace kvorum::utl {
 
 struct ExportSource {
   DirectoryLock lock;
-  std::unique_ptr<mvcc::Store> store;  // Opened read-only.
-  // Describes writes that a snapshot of `store` lacks or may lack. Empty if there are none.
+  std::unique_ptr<Env> view;  // Set if `store` is an earlier version of an incomplete backend.
+  // Opened read-only. Null only for an export whose WAL alone holds the whole state.
+  std::unique_ptr<mvcc::Store> store;
+  // Describes writes that a snapshot of `store` lacks or may lack, and files that the backend
+  // lacks. Empty if there are none.
   std::string warning;
   // The entries between `store` and the WAL's last snapshot record, if `store` is older.
   std::optional<wal::RetainedEntries> missing;

@@ -16,7 +16,6 @@ namespace {
 // Writes the snapshot file and the WAL record for the state of `backend`, which is at `position`.
 Status SaveBackendPosition(Env& env, mvcc::Backend& backend, MemberId self,
                            wal::WalSnapshot position, const std::string& snap_dir, wal::Wal& log) {
-  if (position.index == Index(0)) return absl::OkStatus();  // A new WAL has this record.
   server::Membership membership(self);
   RETURN_IF_ERROR(membership.Load(backend));
   position.conf_state = membership.conf_state();
@@ -31,7 +30,7 @@ Status SaveBackendPosition(Env& env, mvcc::Backend& backend, MemberId self,
 
 }  // namespace
 
-Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend& backend,
+Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend* backend,
                        const wal::RetainedEntries& missing, const std::string& member_dir) {
   ASSIGN_OR_RETURN(const WalContents contents, ReadWalContents(env, from.wal));
   const wal::Replay& replay = contents.replay;
@@ -39,8 +38,11 @@ Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend& b
   RETURN_IF_ERROR(CreateDurableDirs(env, snap_dir));
   ASSIGN_OR_RETURN(const std::unique_ptr<wal::Wal> log,
                    wal::Wal::Create(env, JoinPath(member_dir, "wal"), replay.metadata));
-  RETURN_IF_ERROR(
-      SaveBackendPosition(env, backend, replay.metadata.node, missing.after, snap_dir, *log));
+  // A new WAL already has the record for index 0.
+  if (missing.after.index > Index(0)) {
+    RETURN_IF_ERROR(
+        SaveBackendPosition(env, *backend, replay.metadata.node, missing.after, snap_dir, *log));
+  }
   // A batch at a time, because only Append starts a new segment.
   const auto append = [&log](std::span<const LogEntry> batch) { return log->Append({}, batch); };
   RETURN_IF_ERROR(wal::ReadRetainedEntries(env, from.wal, missing, append));

@@ -15,8 +15,9 @@
 namespace kvorum::utl {
 
 // Durably creates `wal` and `snap` in `member_dir` from the WAL of `from`. `missing` are the
-// entries between `backend` and the last snapshot record.
-Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend& backend,
+// entries between `backend` and the last snapshot record. `backend` may be null if they begin at
+// entry 1.
+Status WriteRebasedLog(Env& env, const server::DataPaths& from, mvcc::Backend* backend,
                        const wal::RetainedEntries& missing, const std::string& member_dir);
 
 }  // namespace kvorum::utl

@@ -193,6 +193,7 @@ func (tr *trial) start() outcome {
 		return tr.judgeExit()
 	}
 	result := tr.judgeData(got, hash)
+	tr.judgeRebuild()
 	if tr.restart {
 		// A repair must leave a WAL that accepts writes and can be read again.
 		tr.retry(func(ctx context.Context) error {
@@ -267,6 +268,28 @@ func (tr *trial) judgeData(got state, hash uint32) outcome {
 		}
 	}
 	return lostTail
+}
+
+// judgeRebuild checks that a member which has rebuilt its backend has kept every file of the damaged
+// one, and has named the damaged file in a warning.
+func (tr *trial) judgeRebuild() {
+	t, dir := tr.t, path.Dir(tr.fault.path)
+	kept := filepath.Join(tr.member.dataDir(), dir+".incomplete")
+	if _, err := os.Stat(kept); err != nil {
+		return
+	}
+	t.Log("the member has rebuilt its backend")
+	for name, want := range tr.damaged {
+		if path.Dir(name) != dir {
+			continue
+		}
+		if got, err := readSparse(filepath.Join(kept, path.Base(name))); err != nil || !got.equal(want) {
+			t.Errorf("the member did not keep %s (%v)", name, err)
+		}
+	}
+	if !tr.namesFile(tr.member.logged("warn")) {
+		t.Error("no warning names the damaged file")
+	}
 }
 
 // judgeExit checks the exit of a member: its status, its error message and the state of the directory.

@@ -1,13 +1,15 @@
-// A member whose data volume is an older copy than its WAL volume.
+// A member whose data volume is an older copy than its WAL volume, or a live copy that lacks files.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/strings.h"
+#include "mvcc/backend/store_dir.h"
 #include "server/damage.h"
 #include "server/fatal.h"
 #include "tests/server/cluster_harness.h"
@@ -72,6 +74,45 @@ class OlderBackendTest : public ::testing::Test {
     ASSERT_OK(files().RemoveAll("/data"));
     Copy("/copy", "/data");
     files().SyncEverything();
+  }
+  // Returns the contents of the files in `dir` whose names contain `part`, by name.
+  std::map<std::string, std::string> FilesIn(const std::string& dir, const std::string& part = "") {
+    std::map<std::string, std::string> found;
+    const std::vector<std::string> names = *files().List(dir);
+    for (const std::string& name : names) {
+      if (name.find(part) != std::string::npos)
+        found[name] = *files().ReadFile(JoinPath(dir, name));
+    }
+    return found;
+  }
+  std::string StoreDir() { return *mvcc::CurrentStoreDir(files(), "/data/member"); }
+  void RemoveStoreFiles(const std::string& part) {
+    const auto found = FilesIn(StoreDir(), part);
+    for (const auto& file : found) ASSERT_OK(files().RemoveFile(JoinPath(StoreDir(), file.first)));
+    files().SyncEverything();
+  }
+  // Leaves the SST files of an early moment together with a later MANIFEST and WAL, as rsync does.
+  void MakeLiveCopy() {
+    CopyDataVolume();
+    const auto early = FilesIn(StoreDir(), ".sst");
+    Restart();
+    WritePastASnapshot();
+    cluster_->Stop(self_);
+    RemoveStoreFiles(".sst");
+    for (const auto& [name, bytes] : early) {
+      ASSERT_OK(files().WriteFile(JoinPath(StoreDir(), name), bytes));
+    }
+    files().SyncEverything();
+  }
+  void ExpectRefusedUnchanged(const std::string& reason) {
+    const auto before = FilesIn(StoreDir());
+    const std::vector<std::string> names = *files().List("/data/member");
+    const Status refusal = cluster_->Open(self_);
+    EXPECT_THAT(std::string(refusal.message()),
+                ::testing::ContainsRegex("cannot be rebuilt, because.*" + reason + ".*corruption"));
+    EXPECT_TRUE(IsOwnDamage(refusal)) << "--auto-join would not replace the member";
+    EXPECT_TRUE(FilesIn(StoreDir()) == before);
+    EXPECT_EQ(*files().List("/data/member"), names);
   }
   void ExpectAllKeys() {
     for (int i = 0; i < keys_; ++i) EXPECT_TRUE(cluster_->Get(self_, StrCat("k", i))) << i;
@@ -195,6 +236,76 @@ TEST_F(OlderBackendTest, CopyFromDuringASnapshotInstallContinuesFromTheReceivedF
   RevertDataVolume();
   ASSERT_NO_FATAL_FAILURE(Restart());
   ExpectAllKeys();
+}
+
+TEST_F(OlderBackendTest, LiveCopyContinuesFromAnEarlierVersionAndIsKept) {
+  Start(3);
+  Write(40);
+  MakeLiveCopy();
+  ASSERT_OK_AND_ASSIGN(const auto purged,
+                       wal::PurgeSegments(files(), "/wal", FilesIn("/wal", ".wal").size() - 1));
+  ASSERT_EQ(purged.size(), 1u);
+  const auto before = FilesIn(StoreDir());
+  ASSERT_NO_FATAL_FAILURE(Restart());
+  ExpectAllKeys();
+  EXPECT_EQ(cluster_->HashKv(self_), cluster_->HashKv(cluster_->leader()));
+  EXPECT_TRUE(FilesIn(StoreDir() + ".incomplete") == before);
+}
+
+TEST_F(OlderBackendTest, LiveCopyWithoutAVersionIsRebuiltFromTheFirstEntry) {
+  Start(1);
+  for (const char* const lost : {".sst", "MANIFEST"}) {
+    WritePastASnapshot();
+    const uint32_t hash = cluster_->HashKv(0);
+    cluster_->Stop(0);
+    RemoveStoreFiles(lost);
+    ASSERT_NO_FATAL_FAILURE(Restart());
+    ExpectAllKeys();
+    EXPECT_EQ(cluster_->HashKv(0), hash);
+  }
+  EXPECT_TRUE(files().Exists(StoreDir() + ".incomplete-2"));
+}
+
+TEST_F(OlderBackendTest, LiveCopyIsRefusedIfTheSegmentsArePurged) {
+  Start(1);
+  Write(50);
+  WritePastASnapshot();
+  cluster_->Stop(0);
+  RemoveStoreFiles(".sst");
+  ASSERT_OK(wal::PurgeSegments(files(), "/wal", 2));
+  ExpectRefusedUnchanged("have been purged");
+}
+
+TEST_F(OlderBackendTest, LiveCopyIsRefusedIfItsDataCameFromTheLeaderAsASnapshot) {
+  Start(3);
+  cluster_->Stop(self_);
+  Write(40);
+  Restart();
+  MakeLiveCopy();
+  ASSERT_NO_FATAL_FAILURE(Restart());
+  ExpectAllKeys();
+  cluster_->Stop(self_);
+  RemoveStoreFiles(".sst");
+  ExpectRefusedUnchanged("no complete version");
+}
+
+TEST_F(OlderBackendTest, LiveCopyIsRefusedIfItsWalWasCopiedFirst) {
+  Start(1);
+  cluster_->Stop(0);
+  Copy("/wal", "/early-wal");
+  Restart();
+  WritePastASnapshot();
+  cluster_->Stop(0);
+  ASSERT_OK(files().RemoveAll("/wal"));
+  Copy("/early-wal", "/wal");
+  Copy("/data", "/copy");
+  // Either the snapshot files or the remaining SST files show that the WAL is older.
+  RemoveStoreFiles(".sst");
+  ExpectRefusedUnchanged("the member had reached entry");
+  Copy("/copy", "/data");
+  ASSERT_OK(files().RemoveAll("/data/member/snap"));
+  RemoveStoreFiles("MANIFEST");
+  EXPECT_THAT(StartError(), ::testing::HasSubstr("the member had reached entry"));
 }
 
 }  // namespace

@@ -117,6 +117,29 @@ TEST_F(ExportTest, OlderBackendIsExportedWithTheEntriesThatItLacks) {
               ElementsAre("0000000000000002-0000000000000003.snap", "db"));
 }
 
+TEST_F(ExportTest, IncompleteBackendIsExportedFromItsNewestCompleteVersion) {
+  Write(2, Stage::kApplied, Term(2));
+  Write(3, Stage::kApplied, Term(2));
+  const std::vector<std::string> files = Files(paths_.member + "/store-1", ".sst");
+  ASSERT_OK(PosixEnv().RemoveFile(files.back()));
+  const auto before = TreeState(data_);
+  EXPECT_EQ(RunOurs({"check", data_}), 1);
+  EXPECT_THAT(out(), HasSubstr(files.back() + " is missing\n  Next step: Start the member"));
+  EXPECT_EQ(RunSave(), 1);
+  EXPECT_THAT(err(), HasSubstr("ends at index 3, but the WAL is committed up to index 6"));
+  ASSERT_EQ(RunExport(), 0) << err();
+  EXPECT_THAT(err(), HasSubstr(files.back() + " is missing"));
+  EXPECT_EQ(TreeState(data_), before);
+  EXPECT_EQ(KeysOf(*PosixEnv().ReadFile(out_dir_ + "/member/snap/db")).size(),
+            SmallDatabase().at("key").size() + 2);
+  EXPECT_EQ(wal::Inspect(PosixEnv(), out_dir_ + "/member/wal")->last_index(), Index(6));
+
+  // The restored keys are in no WAL entry.
+  ASSERT_OK(PosixEnv().RemoveAll(out_dir_));
+  ASSERT_OK(PosixEnv().RemoveFile(files.front()));
+  ExpectBothRefuse("No such file or directory");
+}
+
 TEST_F(ExportTest, RefusesABackendThatTheWalCannotContinue) {
   Write(3, Stage::kCommitted);
   ASSERT_OK(Start().wal->SaveSnapshot(
