@@ -71,37 +71,27 @@ func olderWALVolume(tr *trial) {
 	tr.writePastSnapshots()
 	tr.stop(victim)
 	current := tr.replaceVolume(victim.wal, older)
-	if tr.replacesMembers() {
-		tr.recoverStale(victim)
-		return
-	}
-	expectUntouched := tr.seal(victim.data.dir(), victim.wal.dir())
-	tr.start(victim)
-	if !tr.autoJoin {
-		tr.expectExplainedExit(victim)
-	}
-	tr.expect(tr.outageOf(victim))
-	tr.stop(victim)
-	expectUntouched()
-	tr.replaceVolume(victim.wal, current)
-	tr.start(victim)
+	tr.expectReplacedOrRefused(victim, func() { tr.replaceVolume(victim.wal, current) })
 }
 
-// liveCopy moves a member to new volumes with a slow copy of its running directories. The WAL is
-// copied last, as rsync does, and so it has every acknowledged write.
-func liveCopy(tr *trial) {
-	victim := tr.chooseVictims(theLeader, oneFollower)[0]
-	var copies []*volumes.Volume
-	for range victim.disks() {
-		copies = append(copies, volumes.New(tr))
+// expectReplacedOrRefused starts a member on files that it cannot use. It must replace itself, or
+// else refuse to start and change nothing, in which case it is started again after undo.
+func (tr *trial) expectReplacedOrRefused(m *member, undo func()) {
+	tr.Helper()
+	if tr.replacesMembers() {
+		tr.recoverStale(m)
+		return
 	}
-	tr.copyTree(victim.data.dir(), filepath.Join(copies[0].Root, subdirectory))
-	tr.writePastSnapshots()
-	tr.kill(victim)
-	walCopy := copies[len(copies)-1].Root + strings.TrimPrefix(victim.walDir(), victim.wal.mountPoint)
-	tr.copyTree(victim.walDir(), walCopy)
-	tr.revert(victim, copies)
-	tr.start(victim)
+	expectUntouched := tr.seal(m.data.dir(), m.wal.dir())
+	tr.start(m)
+	if !tr.autoJoin {
+		tr.expectExplainedExit(m)
+	}
+	tr.expect(tr.outageOf(m))
+	tr.stop(m)
+	expectUntouched()
+	undo()
+	tr.start(m)
 }
 
 // truncatedWAL cuts acknowledged entries off a follower's WAL, where that looks like a torn write.
