@@ -115,6 +115,14 @@ void DiagnoseQuorum(const ClusterView& view, const Voters& voters, Findings* fin
   }
 }
 
+bool HasChangedDirectory(const ClusterView& view) {
+  return std::ranges::any_of(view.members, [](const Member& member) {
+    return member.state && std::ranges::any_of(member.state->conditions, [](const Condition& c) {
+             return c.type == "directory_changed";
+           });
+  });
+}
+
 Finding Unreachable(const ClusterView& view, const Voters& voters, const Member& member) {
   Finding finding = {
       .code = "member-unreachable",
@@ -131,6 +139,10 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
     finding.remedy =
         "The cluster has a quorum, so some of the unreachable members are running. Add addresses "
         "that work from here to --endpoints, or correct --advertise-client-urls.";
+    return finding;
+  }
+  if (HasChangedDirectory(view)) {
+    finding.remedy += " Do not replace it, because it may hold the only copy of the data.";
     return finding;
   }
   const bool auto_join = UsesAutoJoin(view);

@@ -76,6 +76,15 @@ TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
   EXPECT_THAT(findings_[0].page, HasSubstr("docs/auto-join.md"));
 }
 
+TEST_F(DiagnosisTest, AMissingMemberIsNotToBeReplacedWhileADirectoryHasChanged) {
+  MakeUnreachable(&view_.members[2]);
+  state(0).auto_join = true;
+  state(0).conditions = {{.type = "directory_changed", .members = {view_.members[2].id}}};
+  ASSERT_EQ(Codes(), "directory-changed!! member-unreachable! quorum-at-risk!");
+  EXPECT_THAT(findings_[1].remedy, HasSubstr("Do not replace it"));
+  EXPECT_THAT(findings_[1].remedy, Not(HasSubstr("empty data directory")));
+}
+
 TEST_F(DiagnosisTest, OneMissingMemberOfFiveLeavesTolerance) {
   view_ = HealthyView(5);
   MakeUnreachable(&view_.members[2]);
