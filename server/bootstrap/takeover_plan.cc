@@ -178,8 +178,8 @@ class TakeoverPlanner {
     }
     if (data.empty()) return;
     plan_.obstacles.push_back(StrCat("the member has ", data.Describe(), ". ", kV2DataRemedy,
-                                     ". If the data is already deleted, the WAL does not show it. ",
-                                     kLetEtcdSnapshot));
+                                     ". See docs/preflight.md#delete-v2-data, also if the data is "
+                                     "already deleted"));
   }
 
   Env& env_;
