@@ -49,6 +49,23 @@ std::string_view RouteOf(const TakeoverPlan& plan) {
   return "in place or by replacement, one member at a time (kvorum-migrate)";
 }
 
+// Returns the size of the files in `dir` that the backup of etcd's files must copy, because a hard
+// link cannot cross file systems.
+uint64_t BytesToCopy(Env& env, const DataPaths& paths, const std::string& dir) {
+  const StatusOr<FileInfo> member = env.Stat(paths.member);
+  const StatusOr<FileInfo> source = env.Stat(dir);
+  const StatusOr<std::vector<std::string>> names = env.List(dir);
+  if (!member.ok() || !source.ok() || !names.ok() || source->device == member->device) return 0;
+  uint64_t bytes = 0;
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".wal") && !name.ends_with(".snap") && name != "db") continue;
+    // A running etcd may have purged the file.
+    const StatusOr<FileInfo> file = env.Stat(JoinPath(dir, name));
+    if (file.ok()) bytes += file->size;
+  }
+  return bytes;
+}
+
 void CheckDiskSpace(Env& env, const DataPaths& paths, const TakeoverPlan& plan,
                     PreflightReport* report) {
   const StatusOr<FileInfo> database = env.Stat(paths.etcd_database());
@@ -60,7 +77,8 @@ void CheckDiskSpace(Env& env, const DataPaths& paths, const TakeoverPlan& plan,
   // At cluster version 3.5 and 3.6, the member also keeps a current bbolt file for a rollback, and
   // writes each new one before it removes the last.
   const bool keeps_bolt_file = !NeedsFullStop(plan) && plan.release.minor < 7;
-  const uint64_t needed = database->size * (keeps_bolt_file ? 3 : 1) + kTakeoverWalBytes;
+  const uint64_t needed = database->size * (keeps_bolt_file ? 3 : 1) + kTakeoverWalBytes +
+                          BytesToCopy(env, paths, paths.wal) + BytesToCopy(env, paths, paths.snap);
   const std::string space =
       StrCat("up to ", HumanBytes(needed), " needed, ", HumanBytes(*free_bytes), " free");
   report->facts.push_back("Disk space: " + space);
