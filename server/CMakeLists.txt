@@ -112,6 +112,7 @@ kvorum_library(kvorum_server
     jobs/maintenance_policy.cc
     jobs/periodic_compactor.cc
     jobs/publisher.cc
+    jobs/release_check.cc
     jobs/retention.cc
     jobs/revision_compactor.cc
     jobs/version_monitor.cc

@@ -4,7 +4,7 @@
 // An entry does not say which program proposed it, and released versions of kvorum replay the same
 // WAL, so the result of applying an entry never changes between kvorum releases. Instead, a request
 // is normalized or rejected before it is proposed, and an entry that arrives anyway is reported.
-// older_requests.h covers the further differences of etcd 3.4 to 3.6. See
+// older_requests.h covers the further differences of etcd 3.4 to 3.7.0. See
 // docs/design/mixed-clusters.md.
 //
 // These functions may be called on any thread.

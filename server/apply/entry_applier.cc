@@ -65,6 +65,8 @@ void EntryApplier::ApplyNormal(const LogEntry& entry, mvcc::Batch& batch, Applie
   if (observer_ != nullptr) observer_->OnApplied(request, result);
   if (older_ != nullptr && result.error != Error::kOk) {
     older_->OnRejected(entry.index, request, result.error);
+  } else if (older_ != nullptr && request.has_alarm() && !result.alarms_unchanged) {
+    older_->OnAlarmChanged(request.alarm());
   }
   if (request.has_compaction() && result.error == Error::kOk) out->compacted = true;
   if (request.has_cluster_version_set()) out->cluster_version_set = true;

@@ -3,19 +3,50 @@
 #include "server/apply/applier.h"
 #include "server/apply/divergence.h"
 #include "server/apply/older_requests.h"
+#include "server/apply/quota.h"
+#include "server/auth/older_checks.h"
 #include "server/membership/v2_store.h"
 
 namespace kvorum::server {
 
 void OlderEntries::OnRejected(Index index, const etcdserverpb::InternalRaftRequest& request,
                               Error error) {
-  const std::optional<ReleaseDifference> difference = FindReleaseDifference(request, error, state_);
+  const std::optional<ReleaseDifference> difference =
+      IgnoresAlarm(request, error) ? ReleaseDifference::kOverlappingAlarms
+                                   : FindReleaseDifference(request, error, state_);
   if (!difference) return;
   Add({.difference = *difference,
        .index = index,
        .request = FieldNameOf(request),
        .subject = SubjectOfDivergence(request),
        .changes_keys = KindOf(request) != RequestKind::kAuthChange});
+}
+
+bool OlderEntries::IgnoresAlarm(const etcdserverpb::InternalRaftRequest& request,
+                                Error error) const {
+  if (!enforced_alarm_ || (error != Error::kCorrupt && error != Error::kNoSpace)) return false;
+  const etcdserverpb::AlarmType cause =
+      error == Error::kCorrupt ? etcdserverpb::CORRUPT : etcdserverpb::NOSPACE;
+  if (*enforced_alarm_ == cause || !state_.alarms().Any(cause)) return false;
+  const RequestKind kind = KindOf(request);
+  if (kind == RequestKind::kRange || (kind == RequestKind::kTxn && !HasWrite(request.txn()))) {
+    return false;
+  }
+  const bool needs_space = SpaceCost(request, kind) > 0 && !HasOnlyNestedPuts(request.txn());
+  if (*enforced_alarm_ == etcdserverpb::NOSPACE && needs_space) return false;
+  const std::optional<Release> version = ParseMajorMinor(state_.membership().cluster_version());
+  return !version || HasDifference(*version, ReleaseDifference::kOverlappingAlarms);
+}
+
+// etcd 3.5 replaces its applier when the first alarm of a type is raised or the last is disarmed.
+void OlderEntries::OnAlarmChanged(const etcdserverpb::AlarmRequest& request) {
+  if (request.alarm() != etcdserverpb::NOSPACE && request.alarm() != etcdserverpb::CORRUPT) return;
+  const size_t active = state_.alarms().Get(request.alarm()).size();
+  if (active == 0) {
+    enforced_alarm_ = etcdserverpb::NONE;
+  } else if (active == 1 && request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
+    enforced_alarm_ = request.alarm();
+  }
 }
 
 void OlderEntries::OnMemberChanged(Index index, const raftpb::ConfChange& change) {
@@ -47,6 +78,7 @@ void OlderEntries::OnV2Request(const V2Request& request) {
 }
 
 void OlderEntries::OnSnapshot(std::string_view v2_store) {
+  enforced_alarm_.reset();
   StatusOr<V2Store> store = ParseV2Store(v2_store);
   if (store.ok()) ChangeV2Data([&store](V2Data& data) { data = std::move(store->data); });
 }

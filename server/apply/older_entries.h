@@ -44,6 +44,8 @@ class OlderEntries {
       : state_(state), on_found_(std::move(on_found)) {}
 
   void OnRejected(Index index, const etcdserverpb::InternalRaftRequest& request, Error error);
+  // Reports a request that has raised or disarmed an alarm.
+  void OnAlarmChanged(const etcdserverpb::AlarmRequest& request);
   void OnMemberChanged(Index index, const raftpb::ConfChange& change);
   void OnV2Request(const V2Request& request);
   // Reports a snapshot from the leader, with the JSON of its v2 store.
@@ -58,11 +60,16 @@ class OlderEntries {
   std::optional<std::string> DescribeV2Data() const;
 
  private:
+  // Returns true if an alarm that etcd 3.5 no longer enforces has rejected `request`.
+  bool IgnoresAlarm(const etcdserverpb::InternalRaftRequest& request, Error error) const;
   void Add(const Finding& finding);
   void ChangeV2Data(const std::function<void(V2Data&)>& change);
 
   ReplicatedState& state_;
   const std::function<void()> on_found_;
+  // The only alarm type that etcd 3.5 enforces, or nullopt if it enforces all active alarms, as it
+  // does after a start or a snapshot. Used only by the apply stage.
+  std::optional<etcdserverpb::AlarmType> enforced_alarm_;
 
   mutable absl::Mutex mutex_;
   std::map<std::pair<ReleaseDifference, bool>, Finding> pending_ ABSL_GUARDED_BY(mutex_);

@@ -80,10 +80,26 @@ bool NestCompactedRanges(const StoreSlot& store, etcdserverpb::TxnRequest* txn) 
   return nested;
 }
 
+// Returns true if kvorum rejects `txn` for the NOSPACE alarm, and some older release does not.
+bool EvadesNoSpaceAlarm(const etcdserverpb::TxnRequest& txn, const AlarmStore& alarms) {
+  return HasOnlyNestedPuts(txn) && alarms.Any(etcdserverpb::NOSPACE) &&
+         !alarms.Any(etcdserverpb::CORRUPT);
+}
+
+// Every release rejects a top-level put during the NOSPACE alarm. If the alarm is disarmed first,
+// this put still fails on every member, because the empty key does not exist.
+void ReplaceWithFailingPut(etcdserverpb::TxnRequest* txn) {
+  txn->Clear();
+  txn->add_success()->mutable_request_put()->set_ignore_value(true);
+}
+
 }  // namespace
 
 std::optional<ReleaseDifference> FindReleaseDifference(
     const etcdserverpb::InternalRaftRequest& request, Error error, ReplicatedState& state) {
+  if (error == Error::kNoSpace && EvadesNoSpaceAlarm(request.txn(), state.alarms())) {
+    return ReleaseDifference::kNestedPutInAlarm;
+  }
   if (error == Error::kOk || error == Error::kNoSpace || error == Error::kCorrupt ||
       !ClusterMayHave(ReleaseDifference::kRangeInTxn, state.membership())) {
     return std::nullopt;
@@ -109,6 +125,10 @@ std::optional<ReleaseDifference> FindReleaseDifference(
 
 Screening ScreenForOlderEtcd(etcdserverpb::InternalRaftRequest* request, ReplicatedState& state) {
   const etcdserverpb::TxnRequest& txn = request->txn();
+  if (EvadesNoSpaceAlarm(txn, state.alarms()) && state.membership().at_former_release()) {
+    ReplaceWithFailingPut(request->mutable_txn());
+    return {.rewritten = true};
+  }
   const bool affected = state.auth().enabled() ||
                         std::ranges::any_of(txn.success(), ReadsAtRevision) ||
                         std::ranges::any_of(txn.failure(), ReadsAtRevision);

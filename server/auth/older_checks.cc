@@ -39,6 +39,14 @@ bool HasWriteOnlyRange(const AuthStore& auth, const std::string& name) {
   return false;
 }
 
+bool HasPutOp(const etcdserverpb::TxnRequest& txn, bool at_any_depth) {
+  const auto puts = [at_any_depth](const etcdserverpb::RequestOp& op) {
+    return op.has_request_put() ||
+           (at_any_depth && op.has_request_txn() && HasPutOp(op.request_txn(), at_any_depth));
+  };
+  return std::ranges::any_of(txn.success(), puts) || std::ranges::any_of(txn.failure(), puts);
+}
+
 }  // namespace
 
 std::optional<ReleaseDifference> OlderEtcdPermits(const etcdserverpb::TxnRequest& txn,
@@ -60,6 +68,10 @@ bool HasWrite(const etcdserverpb::TxnRequest& txn) {
            (op.has_request_txn() && HasWrite(op.request_txn()));
   };
   return std::ranges::any_of(txn.success(), writes) || std::ranges::any_of(txn.failure(), writes);
+}
+
+bool HasOnlyNestedPuts(const etcdserverpb::TxnRequest& txn) {
+  return !HasPutOp(txn, /*at_any_depth=*/false) && HasPutOp(txn, /*at_any_depth=*/true);
 }
 
 ClusterUsage UsageOf(const AuthStore& auth) {

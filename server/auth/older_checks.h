@@ -21,6 +21,9 @@ std::optional<ReleaseDifference> OlderEtcdPermits(const etcdserverpb::TxnRequest
 // Returns true if a branch of `txn` has a put or a delete, at any depth.
 bool HasWrite(const etcdserverpb::TxnRequest& txn);
 
+// Returns true if `txn` has puts, and all of them are in nested txns.
+bool HasOnlyNestedPuts(const etcdserverpb::TxnRequest& txn);
+
 ClusterUsage UsageOf(const AuthStore& auth);
 
 }  // namespace kvorum::server

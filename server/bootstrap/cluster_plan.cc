@@ -112,6 +112,37 @@ bool WasStartedBefore(const ClusterPlan& plan, const Config& config, Peers* peer
   });
 }
 
+Status Incompatible(std::string_view reason) {
+  return absl::FailedPreconditionError(
+      StrCat("incompatible with current running cluster", reason.empty() ? "" : ": ", reason));
+}
+
+// Fails if `member`, which has reported `versions`, cannot share a cluster with kvorum.
+Status CheckMemberRelease(const MemberInfo& member, const peer::Versions& versions) {
+  const std::optional<Release> server = ParseMajorMinor(versions.server);
+  const std::optional<std::string> reason = server ? RefuseRelease(*server) : std::nullopt;
+  if (!reason) return absl::OkStatus();
+  return Incompatible(
+      StrCat("member ", HexId(member.id), " runs an unsupported release. ", *reason));
+}
+
+// Fails if a running member has seen this member run (see WasStartedBefore), or runs an unsupported
+// release. server/jobs/release_check.h checks the releases of members that start later.
+Status CheckRunningFounders(const ClusterPlan& plan, Peers* peers) {
+  if (peers == nullptr) return absl::OkStatus();
+  for (const MemberInfo& member : plan.members) {
+    if (member.id == plan.self) continue;
+    const StatusOr<Peers::Cluster> found =
+        peers->QueryMembers(member.peer_urls, kBootstrapTimeout, Peers::Silence::kExpected);
+    if (!found.ok()) continue;
+    if (HasPublished(*found, plan.self)) return DataIsGone(plan.self);
+    const StatusOr<peer::Versions> versions =
+        peers->QueryVersions(member.peer_urls, kBootstrapTimeout);
+    if (versions.ok()) RETURN_IF_ERROR(CheckMemberRelease(member, *versions));
+  }
+  return absl::OkStatus();
+}
+
 StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanDeps& deps) {
   if (config.cluster_exists) return FoundingRefused(config);
   ASSIGN_OR_RETURN(const InitialCluster cluster, ParseWithSelf(config));
@@ -124,7 +155,7 @@ StatusOr<ClusterPlan> PlanNew(const Config& config, const PlanDeps& deps) {
     if (member.name == config.name) plan.self = member.id;
   }
   plan.cluster = ComputeClusterId(std::move(ids));
-  if (WasStartedBefore(plan, config, deps.peers)) return DataIsGone(plan.self);
+  RETURN_IF_ERROR(CheckRunningFounders(plan, deps.peers));
   return plan;
 }
 
@@ -151,11 +182,6 @@ Status TakeId(const MemberInfo& member, UrlMatch match, const PlanDeps& deps, Ti
   return absl::OkStatus();
 }
 
-Status Incompatible(std::string_view reason) {
-  return absl::FailedPreconditionError(
-      StrCat("incompatible with current running cluster", reason.empty() ? "" : ": ", reason));
-}
-
 // Fails unless some peer reports a cluster version, and kvorum can share a cluster with every
 // member. The cluster version stands for the members that do not respond.
 Status CheckPeerReleases(const ClusterPlan& plan, const Config& config, Peers& peers) {
@@ -171,12 +197,8 @@ Status CheckPeerReleases(const ClusterPlan& plan, const Config& config, Peers& p
       all_known = false;
       continue;
     }
-    const std::optional<Release> server = ParseMajorMinor(theirs->server);
-    all_known = all_known && server.has_value();
-    if (const auto reason = server ? RefuseRelease(*server) : std::nullopt) {
-      return Incompatible(
-          StrCat("member ", HexId(member.id), " runs an unsupported release. ", *reason));
-    }
+    all_known = all_known && ParseMajorMinor(theirs->server).has_value();
+    RETURN_IF_ERROR(CheckMemberRelease(member, *theirs));
     if (const std::optional<Release> version = ParseMajorMinor(theirs->cluster)) {
       cluster_versions.push_back(*version);
     } else {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/serialize.h"
 #include "mvcc/key_value_view.h"
 #include "server/auth/older_checks.h"
 #include "server/auth/permissions.h"
@@ -82,8 +83,11 @@ class RequestJudge {
   // Loads the alarms, and the keys of the leases whose permissions `entries` depend on.
   Status Load(mvcc::Backend& database, std::span<const LogEntry> entries) {
     const auto alarms = database.NewIterator(mvcc::Bucket::kAlarm);
+    for (; alarms->Valid(); alarms->Next()) {
+      etcdserverpb::AlarmMember alarm;
+      if (ParseMessage(alarms->key(), &alarm)) alarms_.insert(alarm.alarm());
+    }
     RETURN_IF_ERROR(alarms->status());
-    alarm_ = alarms->Valid();
     for (const LogEntry& entry : entries) {
       const std::optional<InternalRaftRequest> request = V3RequestOf(entry);
       if (!request || !IsRestricted(*request)) continue;
@@ -126,12 +130,20 @@ class RequestJudge {
       return ReleaseDifference::kEmptyPermissionRange;
     }
     const bool writes = HasWrite(request.txn());
-    if (alarm_ && auth_enabled_ &&
+    const bool changes_keys =
+        writes || request.has_put() || request.has_delete_range() || request.has_lease_revoke();
+    if (!alarms_.empty() && auth_enabled_ &&
         HasDifference(release_, ReleaseDifference::kPermissionsInAlarm) &&
-        (writes || request.has_put() || request.has_delete_range() || request.has_lease_revoke() ||
-         ChangesPermissions(request))) {
+        (changes_keys || ChangesPermissions(request))) {
       return ReleaseDifference::kPermissionsInAlarm;
     }
+    const bool no_space = alarms_.contains(etcdserverpb::NOSPACE);
+    if (no_space && alarms_.contains(etcdserverpb::CORRUPT) &&
+        HasDifference(release_, ReleaseDifference::kOverlappingAlarms) &&
+        (changes_keys || request.has_lease_grant() || request.has_compaction())) {
+      return ReleaseDifference::kOverlappingAlarms;
+    }
+    if (no_space && HasOnlyNestedPuts(request.txn())) return ReleaseDifference::kNestedPutInAlarm;
     if (!writes) return std::nullopt;
     // The revision may be compacted, or in the future.
     if (AnyTopLevelOp(request.txn(),
@@ -162,7 +174,9 @@ class RequestJudge {
     any_write_ |= request.has_put() || request.has_txn() || request.has_delete_range() ||
                   request.has_lease_grant() || request.has_lease_revoke() ||
                   request.has_compaction();
-    alarm_ |= request.alarm().action() == etcdserverpb::AlarmRequest::ACTIVATE;
+    if (request.alarm().action() == etcdserverpb::AlarmRequest::ACTIVATE) {
+      alarms_.insert(request.alarm().alarm());
+    }
     auth_changed_ |= ChangesPermissions(request) || (request.has_auth_enable() && !auth_enabled_);
     auth_enabled_ |= request.has_auth_enable();
   }
@@ -172,7 +186,7 @@ class RequestJudge {
   Lessor lessor_{&SystemClock(), {}};
   bool auth_enabled_;
   bool auth_changed_ = false;  // True if `auth_` is out of date.
-  bool alarm_ = false;
+  std::set<etcdserverpb::AlarmType> alarms_;
   bool any_write_ = false;
   std::set<int64_t> used_leases_;
 };

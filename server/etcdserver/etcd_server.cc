@@ -180,7 +180,7 @@ EtcdServer::EtcdServer(const Config& config, const Dependencies& deps, Recovered
       // Entries have no timestamp, so the token of a replayed login may have expired long ago.
       publisher_(
           config_, identity_.cluster, state_->membership(), proposer_,
-          [this] { return join_check_.passed(); },
+          [this] { return join_check_.passed() && release_check_.passed(); },
           [this] {
             state_->auth().tokens().InvalidateAll();
             if (audit_log_) audit_log_->OnCaughtUp();

@@ -37,6 +37,7 @@
 #include "server/jobs/join_check.h"
 #include "server/jobs/lease_scheduler.h"
 #include "server/jobs/publisher.h"
+#include "server/jobs/release_check.h"
 #include "server/jobs/version_monitor.h"
 #include "server/server.h"
 #include "server/stages/apply_stage.h"
@@ -214,6 +215,7 @@ class EtcdServer final : public Server {
   LeaderTransfers::Deps LeaderTransfersDeps();
   VersionMonitor::Deps VersionMonitorDeps();
   JoinCheck::Deps JoinCheckDeps();
+  ReleaseCheck::Deps ReleaseCheckDeps();
   DifferenceReporter::Deps DifferenceReporterDeps();
   DowngradeFiles::Deps DowngradeFilesDeps();
   LeaseScheduler::Deps LeaseSchedulerDeps();
@@ -291,6 +293,7 @@ class EtcdServer final : public Server {
   Publisher publisher_;
   VersionMonitor versions_;
   JoinCheck join_check_{JoinCheckDeps()};
+  ReleaseCheck release_check_{ReleaseCheckDeps()};
   DifferenceReporter differences_{DifferenceReporterDeps()};
   DowngradeFiles downgrade_files_;
   DelayedCalls delayed_;

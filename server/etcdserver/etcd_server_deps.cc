@@ -9,6 +9,7 @@
 #include "server/audit/audit_log.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/membership/initial_cluster.h"
 
 namespace kvorum::server {
 
@@ -177,6 +178,15 @@ JoinCheck::Deps EtcdServer::JoinCheckDeps() {
               },
           .compare_hashes = [this] { corruption_.OnDivergentEntry(); },
           .comparisons = [this] { return corruption_.divergence_checks(); }};
+}
+
+ReleaseCheck::Deps EtcdServer::ReleaseCheckDeps() {
+  const bool joins = config_.initial_cluster_state == "existing";
+  const StatusOr<InitialCluster> listed = ParseInitialCluster(config_.initial_cluster);
+  return {.alone = deps_.peers == nullptr || (!joins && listed.ok() && listed->size() == 1),
+          .joins = joins,
+          .members = VersionMonitorDeps(),
+          .has_joined = [this] { return join_check_.passed(); }};
 }
 
 DifferenceReporter::Deps EtcdServer::DifferenceReporterDeps() {

@@ -41,6 +41,7 @@ metrics::Gauge& snapshot_in_progress =
 }  // namespace
 
 void EtcdServer::AddJobs() {
+  timers_.Add(release_check_);
   timers_.Add(publisher_);
   timers_.Add(versions_);
   timers_.Add(differences_);

@@ -6,6 +6,7 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/membership/etcd_releases.h"
 #include "server/version.h"
 
 namespace kvorum::server {
@@ -65,6 +66,29 @@ std::optional<std::string> DecideClusterVersion(const std::string& current,
   return ClusterVersionOf(*minimum);
 }
 
+std::optional<std::string> FindReleaseObstacle(const std::string& current,
+                                               const MemberVersions& servers) {
+  const std::optional<int> oldest = ParseMinorVersion(kOldestPeerVersion);
+  std::optional<MemberId> unreachable;
+  bool has_oldest = false;
+  for (const auto& [id, version] : servers) {
+    const std::optional<Release> release = ParseServerVersion(version.value_or(""));
+    if (!release) {
+      unreachable = id;
+    } else if (const std::optional<std::string> reason = RefuseRelease(*release)) {
+      return StrCat("member ", HexId(id), " runs an unsupported release. ", *reason);
+    } else {
+      has_oldest |= ParseMinorVersion(release->text()) == oldest;
+    }
+  }
+  // Only etcd 3.5 can both accept kvorum's entries and share a cluster with etcd 3.4.
+  if (!unreachable || !has_oldest || ParseMinorVersion(current) >= oldest) return std::nullopt;
+  return StrCat("member ", HexId(*unreachable),
+                " is unreachable and may run etcd 3.4, which would crash on this member's Raft "
+                "entries. Start that member with etcd 3.5 or later, or remove it; see "
+                "docs/older-etcd.md");
+}
+
 TimePoint VersionMonitor::Step(TimePoint now) {
   if (deps_.raft->is_leader()) {
     QueryMembers(deps_,
@@ -116,6 +140,11 @@ void VersionMonitor::Propose(const Deps& deps, const MemberVersions& versions) {
   const std::optional<std::string> wanted =
       DecideClusterVersion(current, versions, deps.membership->downgrade());
   if (!wanted) return;
+  // etcd 3.4 panics on this entry too. ReleaseCheck logs the obstacle.
+  if (ParseMinorVersion(current) < ParseMinorVersion(kOldestPeerVersion) &&
+      FindReleaseObstacle(current, versions)) {
+    return;
+  }
   if (current.empty()) {
     LOG_INFO("setting up initial cluster version using v3 API", {"cluster-version", *wanted});
   } else {

@@ -40,6 +40,11 @@ std::optional<std::string> DecideClusterVersion(const std::string& current,
                                                 const MemberVersions& servers,
                                                 const Downgrade& downgrade);
 
+// Returns the reason and the remedy if a member runs a release with which kvorum cannot share a
+// cluster, or if an unreachable member may run etcd 3.4 and could receive kvorum's entries.
+std::optional<std::string> FindReleaseObstacle(const std::string& current,
+                                               const MemberVersions& servers);
+
 class VersionMonitor final : public Job {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(4);

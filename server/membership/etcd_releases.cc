@@ -16,35 +16,43 @@ constexpr int kFirstListedMinor = 4;
 
 struct DifferenceRow {
   ReleaseDifference difference;
-  std::array<int, 3> fixed_in;  // The first patch of 3.4, 3.5 and 3.6 known to be without it.
+  std::array<int, 4> fixed_in;  // The first patch of 3.4, 3.5, 3.6 and 3.7 known to be without it.
   std::string_view text;
 };
 
 constexpr DifferenceRow kDifferenceRows[] = {
-    {ReleaseDifference::kNestedTxn, {42, 28, 9}, "does not check the permissions of a nested txn"},
+    {ReleaseDifference::kNestedTxn,
+     {42, 28, 9, 0},
+     "does not check the permissions of a nested txn"},
     {ReleaseDifference::kPutInTxn,
-     {44, 30, 11},
+     {44, 30, 11, 0},
      "does not check the permissions for prev_kv and the lease of a put in a txn"},
     {ReleaseDifference::kRangeInTxn,
-     {kNeverFixed, kNeverFixed, kNeverFixed},
+     {kNeverFixed, kNeverFixed, kNeverFixed, 0},
      "checks the permission and the revision of a range in a txn only on the member that received "
      "the txn"},
     {ReleaseDifference::kPermissionsInAlarm,
-     {kNeverFixed, 37, 0},
+     {kNeverFixed, 37, 0, 0},
      "does not check permissions while an alarm is active"},
     {ReleaseDifference::kEmptyPermissionRange,
-     {25, 8, 0},
+     {25, 8, 0, 0},
      "grants a permission whose range is empty"},
     {ReleaseDifference::kLearnerUpdate,
-     {kNeverFixed, 31, 12},
+     {kNeverFixed, 31, 12, 0},
      "lists a learner as a voter after `member update`, and then refuses to promote it"},
+    {ReleaseDifference::kNestedPutInAlarm,
+     {kNeverFixed, 33, 14, 1},
+     "applies the puts of a nested txn while the NOSPACE alarm is active"},
+    {ReleaseDifference::kOverlappingAlarms,
+     {kNeverFixed, kNeverFixed, 0, 0},
+     "stops enforcing an alarm when an alarm of the other type is raised or disarmed"},
 };
 
 const DifferenceRow& FindDifferenceRow(ReleaseDifference difference) {
   return *std::ranges::find(kDifferenceRows, difference, &DifferenceRow::difference);
 }
 
-// REQUIRES: `release` is of 3.4, 3.5 or 3.6.
+// REQUIRES: `release` is of 3.4 to 3.7.
 Release FirstWithout(ReleaseDifference difference, const Release& release) {
   const auto column = static_cast<size_t>(release.minor - kFirstListedMinor);
   return {.major = 3,
@@ -53,7 +61,7 @@ Release FirstWithout(ReleaseDifference difference, const Release& release) {
 }
 
 bool IsListed(const Release& release) {
-  return release.major == 3 && release.minor >= kFirstListedMinor && release.minor <= 6;
+  return release.major == 3 && release.minor >= kFirstListedMinor && release.minor <= 7;
 }
 
 }  // namespace

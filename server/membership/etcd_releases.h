@@ -1,5 +1,5 @@
 #pragma once
-// The entries that older etcd releases apply differently from etcd 3.7 and kvorum, and the patch
+// The entries that older etcd releases apply differently from etcd 3.7.4 and kvorum, and the patch
 // releases in which each difference ended. docs/design/mixed-clusters.md describes the table.
 //
 // In nearly every case, kvorum rejects an entry that the older release applies.
@@ -21,6 +21,8 @@ enum class ReleaseDifference {
   kPermissionsInAlarm,    // No permission is checked after an alarm was raised.
   kEmptyPermissionRange,  // A permission with an empty range can be granted.
   kLearnerUpdate,         // `member update` lists a learner as a voter.
+  kNestedPutInAlarm,      // The NOSPACE alarm does not reject a put in a nested txn.
+  kOverlappingAlarms,     // Of two active alarm types, at most the later one is enforced.
 };
 
 // Parses a server version such as "3.5.16" or "3.6.0-rc.1", including the patch number.

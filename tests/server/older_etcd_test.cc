@@ -22,13 +22,18 @@ using ::testing::HasSubstr;
 
 constexpr char kOlderReport[] = "applied an entry that etcd applies differently";
 constexpr char kPutOfA[] = "success { request_put { key: 'a' } }";
+constexpr char kNestedPutOfA[] =
+    "txn { success { request_txn { success { request_put { key: 'a' } } } } }";
 
 class OlderEtcdTest : public ::testing::Test {
  protected:
   // User u may read and write the key a, and only write the key w.
   void Start(const std::string& release) {
-    cluster_.network.releases[ClusterHarness::UrlOf(2)] = release;
+    // Founders do not start beside an unsupported release.
+    const bool supported = !RefuseRelease(ParseServerVersion(release).value());
+    cluster_.network.releases[ClusterHarness::UrlOf(2)] = supported ? release : "3.5.0";
     cluster_.OpenAndWaitReady();
+    cluster_.network.releases[ClusterHarness::UrlOf(2)] = release;
     leader_ = cluster_.leader();
     // The leader knows only its own true version.
     const std::string version = release.substr(0, release.rfind('.')) + ".0";
@@ -68,6 +73,20 @@ class OlderEtcdTest : public ::testing::Test {
       EXPECT_EQ(Propose(text, user), expected) << text;
       cluster_.StepFor(std::chrono::seconds(1));
     });
+  }
+  void SetAlarm(const std::string& action, const std::string& type) {
+    ASSERT_EQ(Propose(StrCat("alarm { action: ", action, " alarm: ", type, " memberID: 1 }")),
+              Error::kOk);
+  }
+  // Steps the first two members for a while, and returns the server log. Neither may propose.
+  std::string LogOfWaitingFounders() {
+    std::string log = LogOf([&] { cluster_.StepFor(std::chrono::seconds(10)); });
+    for (const size_t node : {size_t{0}, size_t{1}}) {
+      const Membership& membership = cluster_.at(node).state().membership();
+      EXPECT_THAT(membership.Find(membership.self()).value().client_urls, testing::IsEmpty());
+      EXPECT_EQ(membership.cluster_version(), "");
+    }
+    return log;
   }
   // Adds a fourth member as a learner, and starts it.
   Status Join() {
@@ -153,6 +172,53 @@ TEST_F(OlderEtcdTest, ADeniedRequestIsNotProposedDuringAnAlarm) {
   EXPECT_EQ(Propose("delete_range { key: 'a' }", "u"), Error::kOk);
 }
 
+TEST_F(OlderEtcdTest, ANestedPutIsReplacedDuringTheNoSpaceAlarm) {
+  Start("3.6.13");
+  auto request = Signed("u", kNestedPutOfA);
+  EXPECT_FALSE(ScreenForOlderEtcd(&request, leader().state()).rewritten);
+  SetAlarm("ACTIVATE", "NOSPACE");
+  EXPECT_THAT(LogOfFailure(kNestedPutOfA, "u", Error::kNoSpace),
+              testing::Not(HasSubstr(kOlderReport)));
+  EXPECT_EQ(Propose("txn { success { request_txn { success { request_delete_range { key: 'a' } } "
+                    "} } }"),
+            Error::kOk);
+
+  // The replacement has a top-level put, which also fails if the alarm is disarmed first.
+  ASSERT_TRUE(ScreenForOlderEtcd(&request, leader().state()).rewritten);
+  ASSERT_TRUE(request.txn().success(0).has_request_put());
+  SetAlarm("DEACTIVATE", "NOSPACE");
+  EXPECT_EQ(Propose("txn { " + request.txn().ShortDebugString() + " }"), Error::kKeyNotFound);
+}
+
+TEST_F(OlderEtcdTest, ANestedPutDuringTheNoSpaceAlarmIsReportedBeside370) {
+  Start("3.7.0");
+  SetAlarm("ACTIVATE", "NOSPACE");
+  EXPECT_THAT(LogOfFailure(kNestedPutOfA, "u", Error::kNoSpace),
+              HasSubstr("etcd 3.7.0 applies the puts of a nested txn"));
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.7.1";
+  EXPECT_THAT(LogOfFailure(kNestedPutOfA, "u", Error::kNoSpace),
+              testing::Not(HasSubstr(kOlderReport)));
+}
+
+TEST_F(OlderEtcdTest, AnAlarmThatEtcd35NoLongerEnforcesIsReported) {
+  Start("3.5.37");
+  const auto reported = [&](const std::string& text, Error error) {
+    return LogOfFailure(text, "root", error).find("stops enforcing an alarm") != std::string::npos;
+  };
+  const std::string put = "put { key: 'a' }";
+  const std::string erase = "delete_range { key: 'a' }";
+  SetAlarm("ACTIVATE", "CORRUPT");
+  EXPECT_FALSE(reported(erase, Error::kCorrupt));
+  SetAlarm("ACTIVATE", "NOSPACE");
+  EXPECT_FALSE(reported(put, Error::kCorrupt));
+  EXPECT_TRUE(reported(erase, Error::kCorrupt));
+  SetAlarm("DEACTIVATE", "CORRUPT");
+  EXPECT_TRUE(reported(put, Error::kNoSpace));
+  SetAlarm("DEACTIVATE", "NOSPACE");
+  SetAlarm("ACTIVATE", "NOSPACE");
+  EXPECT_FALSE(reported(put, Error::kNoSpace));
+}
+
 TEST_F(OlderEtcdTest, ADifferenceInRolesRaisesACondition) {
   Start("3.5.8");
   const std::string grant =
@@ -233,6 +299,39 @@ TEST(OlderEtcdEntryTest, ANameThatIsNotUtf8IsParsed) {
   authpb::User parsed;
   ASSERT_TRUE(ParseLogged(user.SerializeAsString(), &parsed));
   EXPECT_EQ(parsed.SerializeAsString(), user.SerializeAsString());
+}
+
+TEST_F(OlderEtcdTest, AFounderDoesNotStartBesideAnUnsupportedRelease) {
+  ASSERT_OK(cluster_.Open(2));
+  cluster_.StepFor(std::chrono::seconds(1));
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.4.23";
+  EXPECT_THAT(std::string(cluster_.Open(0).message()), HasSubstr("convert them in place"));
+  cluster_.network.releases[ClusterHarness::UrlOf(2)] = "3.8.0";
+  EXPECT_THAT(std::string(cluster_.Open(0).message()), HasSubstr("downgrade every member"));
+}
+
+TEST_F(OlderEtcdTest, AFounderProposesNothingWhileAMemberMayBeUnsupported) {
+  ASSERT_OK(cluster_.Open(0));
+  ASSERT_OK(cluster_.Open(1));
+  // Each of the two members finds that the other runs `release`.
+  const auto log_beside = [&](const std::string& release) {
+    cluster_.network.releases = {{ClusterHarness::UrlOf(0), release},
+                                 {ClusterHarness::UrlOf(1), release}};
+    return LogOfWaitingFounders();
+  };
+  EXPECT_THAT(log_beside("3.4.23"), HasSubstr("convert them in place"));
+  EXPECT_NE(cluster_.leader(), kNobody);
+  EXPECT_THAT(log_beside("3.8.0"), HasSubstr("downgrade every member"));
+  EXPECT_THAT(log_beside("3.5.16"), HasSubstr("is unreachable and may run etcd 3.4"));
+  ASSERT_OK(cluster_.Open(2));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
+}
+
+TEST_F(OlderEtcdTest, AFounderDoesNotWaitForAnUnreachableMemberWithoutEtcd35) {
+  cluster_.network.releases[ClusterHarness::UrlOf(1)] = "3.6.8";
+  ASSERT_OK(cluster_.Open(0));
+  ASSERT_OK(cluster_.Open(1));
+  EXPECT_TRUE(cluster_.StepUntil([&] { return cluster_.AllReady(); }));
 }
 
 TEST_F(OlderEtcdTest, ANewerReleaseIsNotJoined) {

@@ -165,6 +165,51 @@ func TestEtcd34IsNotJoined(t *testing.T) {
 	writeMany(t, first.Client(t), "after/", 3, 10)
 }
 
+// An etcd 3.5 leader would replicate kvorum's first entry to the 3.4 member, which would panic.
+func TestEtcd34IsNotHarmedByAFoundingMember(t *testing.T) {
+	peers.FullOnly(t)
+	if peers.OriginalUnderTest(t) {
+		t.Skip("needs both programs")
+	}
+	t.Parallel()
+	c := peers.NewClusterAt(t, func(int) peers.Site { return peers.Site{} },
+		programs{peers.Etcd3516Program, ourProgram, peers.Etcd34Program})
+	relay, m, oldest := c.Members[0], c.Members[1], c.Members[2]
+	awaitLog := func(text string) {
+		t.Helper()
+		peers.Eventually(t, func() string {
+			if m.LoggedPart(text) == 0 {
+				return fmt.Sprintf("%s has not logged %q", m.Name, text)
+			}
+			return ""
+		})
+	}
+	const route = "Stop all members and convert them in place"
+	relay.Launch()
+	m.Launch()
+	awaitLog("is unreachable and may run etcd 3.4")
+	oldest.Launch()
+	awaitLog(route)
+
+	// etcd 3.4 applies all earlier entries before this write.
+	m.Kill()
+	client := oldest.Client(t)
+	peers.Eventually(t, func() string {
+		if _, err := client.Put(peers.WithTimeout(t), "after", ""); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+
+	// A first start beside a running 3.4 member fails at once.
+	m.AddFlags("--data-dir=" + t.TempDir())
+	before := m.LoggedPart(route)
+	m.Launch()
+	if code := m.WaitExit(); code != 1 || m.LoggedPart(route) == before {
+		t.Fatalf("exit code %d without %q", code, route)
+	}
+}
+
 func TestDowngradeCancelEndsTheHoldAt35(t *testing.T) {
 	c, first := startOlder(t, peers.Etcd3516Program)
 	m := c.NewMember(ourProgram, first)

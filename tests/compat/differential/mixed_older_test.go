@@ -105,6 +105,10 @@ func TestOlderEtcdRejectsWhatKvorumProposesOrForwards(t *testing.T) {
 		c.must(kvorum, alarmCall(pb.AlarmRequest_ACTIVATE, 1, pb.AlarmType_NOSPACE))
 		c.expectError(kvorum, sentBy("a", callOf(&pb.DeleteRangeRequest{Key: []byte("leased")})), "PermissionDenied")
 		c.expectEqual("after a denied delete during an alarm", c.members...)
+		for _, m := range c.members {
+			c.expectError(m, sentBy("a", txnOf(nested(putOp(&pb.PutRequest{Key: []byte("w")})))), "space exceeded")
+		}
+		c.expectEqual("after a nested put during an alarm", c.members...)
 		if kvorum.Logged(divergenceMessage) > 0 {
 			t.Errorf("kvorum reported %s", kvorum.LastLine(divergenceMessage))
 		}

@@ -209,6 +209,21 @@ TEST(TakeoverPlanTest, V2DataInTheWalIsRefusedUntilItsDeletionIsCommitted) {
   EXPECT_THAT(etcd.Plan().obstacles, IsEmpty());
 }
 
+TEST(TakeoverPlanTest, AWriteIsAmbiguousAfterAlarmsOfBothTypes) {
+  const auto obstacles = [](const std::string& version) {
+    OlderEtcdDirectory etcd(version);
+    const auto stored =
+        OlderEtcdDirectory::Parse<etcdserverpb::AlarmMember>("memberID: 1 alarm: CORRUPT");
+    etcd.buckets["alarm"][stored.SerializeAsString()] = "";
+    etcd.Applied();
+    etcd.Request("alarm { action: ACTIVATE alarm: NOSPACE }");
+    etcd.Request("delete_range { key: 'a' }");
+    return etcd.Plan().obstacles;
+  };
+  EXPECT_THAT(obstacles("3.5.0"), ElementsAre(HasSubstr("stops enforcing an alarm")));
+  EXPECT_THAT(obstacles("3.6.0"), IsEmpty());
+}
+
 TEST(TakeoverPlanTest, UnappliedEntriesMustHaveTheSameResultInAllReleases) {
   const auto txn = [](const std::string& op) { return "txn { success { " + op + " } }"; };
   const std::string blind_put = txn("request_put { key: 'w' prev_kv: true }");
@@ -235,6 +250,8 @@ TEST(TakeoverPlanTest, UnappliedEntriesMustHaveTheSameResultInAllReleases) {
        "456"},
       {"", "auth_role_grant_permission { name: 'app' perm { key: 'b' range_end: 'a' } }", "45"},
       {alarm, "delete_range { key: 'other' }", "45"},
+      {alarm, txn("request_txn { success { request_put { key: 'rw' } } }"), "4567"},
+      {alarm, txn("request_put { key: 'rw' }"), "45"},
       {"put { key: 'a' }", disarm, "4"},
       {"put { key: 'a' lease: 8 }", "lease_grant { ID: 8 TTL: 60 }", "4"},
       {"put { key: 'a' lease: 5 }", "lease_grant { ID: 8 TTL: 60 }", ""},

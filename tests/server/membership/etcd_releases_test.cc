@@ -20,6 +20,14 @@ TEST(EtcdReleasesTest, DifferencesEndWithTheirPatchRelease) {
   EXPECT_FALSE(has("3.7.0-rc.0", ReleaseDifference::kRangeInTxn));
   EXPECT_FALSE(has("3.6.0", ReleaseDifference::kPermissionsInAlarm));
   EXPECT_TRUE(has("3.3.27", ReleaseDifference::kLearnerUpdate));
+  for (const char* const version : {"3.4.45", "3.5.32", "3.6.13", "3.7.0"}) {
+    EXPECT_TRUE(has(version, ReleaseDifference::kNestedPutInAlarm)) << version;
+  }
+  for (const char* const version : {"3.5.33", "3.6.14", "3.7.1"}) {
+    EXPECT_FALSE(has(version, ReleaseDifference::kNestedPutInAlarm)) << version;
+  }
+  EXPECT_TRUE(has("3.5.37", ReleaseDifference::kOverlappingAlarms));
+  EXPECT_FALSE(has("3.6.0", ReleaseDifference::kOverlappingAlarms));
 }
 
 TEST(EtcdReleasesTest, AWriteOnlyUserNeedsAPatchedRelease) {
