@@ -2,9 +2,11 @@
 
 #include <absl/cleanup/cleanup.h>
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/files/copy_file.h"
@@ -14,9 +16,12 @@ namespace kvorum::mvcc {
 
 namespace {
 
+constexpr char kRollbackTempName[] = "rollback.tmp";
+constexpr char kKeptStoreSuffix[] = ".incomplete";
+
 // Holds an unfinished copy or the new empty store, and never the only copy of a file.
 std::string RollbackScratchDir(const std::string& member_dir) {
-  return JoinPath(member_dir, "rollback.tmp");
+  return JoinPath(member_dir, kRollbackTempName);
 }
 
 Status KeepStoreFile(Env& env, const std::string& from, const std::string& to) {
@@ -27,9 +32,38 @@ Status KeepStoreFile(Env& env, const std::string& from, const std::string& to) {
   return CopyFile(env, *file, info.size, to);
 }
 
+// Returns true if KeepStoreFile has nothing to add. Returns false if a file is unreadable.
+bool IsStoreFileKept(Env& env, const std::string& from, const std::string& to) {
+  const StatusOr<FileInfo> file = env.Stat(from);
+  if (file.ok() && file->is_directory) return true;
+  const StatusOr<FileInfo> copy = env.Stat(to);
+  if (!file.ok() || !copy.ok() || copy->is_symlink || file->size != copy->size) return false;
+  if (file->inode != 0 && file->inode == copy->inode && file->device == copy->device) return true;
+  const StatusOr<std::string> bytes = env.ReadFile(from);
+  return bytes.ok() && bytes == env.ReadFile(to);
+}
+
+// Returns the directory in which an earlier rollback has kept all files of `dir`, if there is one.
+StatusOr<std::optional<std::string>> FindKeptStore(Env& env, const std::string& member_dir,
+                                                   const std::string& dir) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(dir));
+  ASSIGN_OR_RETURN(const std::vector<std::string> siblings, env.List(member_dir));
+  for (const std::string& sibling : siblings) {
+    std::string kept = JoinPath(member_dir, sibling);
+    if (!kept.starts_with(dir + kKeptStoreSuffix)) continue;
+    const StatusOr<FileInfo> info = env.Stat(kept);
+    const auto is_kept = [&](const std::string& name) {
+      return name == kRollbackTempName ||
+             IsStoreFileKept(env, JoinPath(dir, name), JoinPath(kept, name));
+    };
+    if (info.ok() && !info->is_symlink && std::ranges::all_of(names, is_kept)) return kept;
+  }
+  return std::nullopt;
+}
+
 Status ReplaceStoreFile(Env& env, const std::string& dir, const std::string& name,
                         std::string_view bytes) {
-  const std::string temp = JoinPath(dir, "rollback.tmp");
+  const std::string temp = JoinPath(dir, kRollbackTempName);
   RETURN_IF_ERROR(env.WriteFile(temp, bytes));
   RETURN_IF_ERROR(env.Rename(temp, JoinPath(dir, name)));
   return env.SyncDir(dir);
@@ -83,9 +117,15 @@ Status InstallEmptyStore(StoreDirOptions options, const std::string& dir) {
 
 StatusOr<std::string> KeepIncompleteStore(Env& env, const std::string& member_dir) {
   ASSIGN_OR_RETURN(const std::string dir, CurrentStoreDir(env, member_dir));
-  ASSIGN_OR_RETURN(std::string kept, UnusedPath(env, dir + ".incomplete", "-"));
   const std::string scratch = RollbackScratchDir(member_dir);
   RETURN_IF_ERROR(env.RemoveAll(scratch));
+  // A rollback that fails at every start must not fill the disk with copies.
+  ASSIGN_OR_RETURN(std::optional<std::string> earlier, FindKeptStore(env, member_dir, dir));
+  if (earlier) {
+    RETURN_IF_ERROR(env.SyncDir(member_dir));
+    return *std::move(earlier);
+  }
+  ASSIGN_OR_RETURN(std::string kept, UnusedPath(env, dir + kKeptStoreSuffix, "-"));
   RETURN_IF_ERROR(env.CreateDir(scratch));
   const absl::Cleanup remove = [&] { env.RemoveAll(scratch).IgnoreError(); };
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env.List(dir));

@@ -42,20 +42,23 @@ StatusOr<bool> MayBeImported(Env& env, const DataPaths& paths, const std::string
   return !wal::ParseSyncMark({frame.data(), bytes}).has_value();
 }
 
-StatusOr<Index> HighestSnapFileIndex(Env& env, const DataPaths& paths) {
+// Returns the highest term and the highest index in the names of the `.snap` files.
+StatusOr<raft::EntryId> HighestInSnapFiles(Env& env, const DataPaths& paths) {
   constexpr size_t kDigits = 16;
   const StatusOr<std::vector<std::string>> names = env.List(paths.snap);
-  if (absl::IsNotFound(names.status())) return Index(0);
+  if (absl::IsNotFound(names.status())) return raft::EntryId{};
   RETURN_IF_ERROR(names.status());
-  uint64_t highest = 0;
+  raft::EntryId highest = {};
   for (const std::string& name : *names) {
+    uint64_t term = 0;
     uint64_t index = 0;
-    if (wal::IsNumberedName(name, ".snap") &&
+    if (wal::IsNumberedName(name, ".snap") && absl::SimpleHexAtoi(name.substr(0, kDigits), &term) &&
         absl::SimpleHexAtoi(name.substr(kDigits + 1, kDigits), &index)) {
-      highest = std::max(highest, index);
+      highest = {.term = std::max(highest.term, Term(term)),
+                 .index = std::max(highest.index, Index(index))};
     }
   }
-  return Index(highest);
+  return highest;
 }
 
 // The backend's applied index normally proves that the WAL has lost no entries, and a rollback
@@ -67,12 +70,20 @@ Status CheckWalIsNotOlder(Env& env, const DataPaths& paths, const std::string& d
     return absl::FailedPreconditionError("the WAL has no entry from a leader");
   }
   ASSIGN_OR_RETURN(const Index flushed, mvcc::HighestIndexInSstFiles(env, dir));
-  ASSIGN_OR_RETURN(const Index snapshot, HighestSnapFileIndex(env, paths));
-  const Index reached = std::max(flushed, snapshot);
-  if (reached <= log.last_index()) return absl::OkStatus();
-  return absl::FailedPreconditionError(StrCat("the WAL ends with entry ", log.last_index().value(),
-                                              ", although the member had reached entry ",
-                                              reached.value()));
+  ASSIGN_OR_RETURN(const raft::EntryId snapshot, HighestInSnapFiles(env, paths));
+  const Index reached = std::max(flushed, snapshot.index);
+  if (reached > log.last_index()) {
+    return absl::FailedPreconditionError(
+        StrCat("the WAL ends with entry ", log.last_index().value(),
+               ", although the member had reached entry ", reached.value()));
+  }
+  // An older WAL can be the longer one, if a later leader has overwritten its last entries.
+  if (snapshot.term > log.last_term()) {
+    return absl::FailedPreconditionError(StrCat("the WAL ends in term ", log.last_term().value(),
+                                                ", although the member had reached term ",
+                                                snapshot.term.value()));
+  }
+  return absl::OkStatus();
 }
 
 // Returns the last entry that `version` has applied.

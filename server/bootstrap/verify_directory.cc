@@ -11,6 +11,7 @@
 
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/store_version.h"
 #include "mvcc/boltfile/import.h"
 #include "server/bootstrap/etcd_directory.h"
 #include "server/bootstrap/etcd_files.h"
@@ -119,6 +120,7 @@ class DirectoryVerifier {
     if (!dir.ok()) RETURN_IF_ERROR(FindEarlierReceivedDatabase(Index(0)));
     if (has_received_) {
       RETURN_IF_ERROR(VerifyReceivedDatabase());
+      RETURN_IF_ERROR(VerifyReplacedBackends());
     } else if (has_etcd_database_) {
       RETURN_IF_ERROR(VerifyEtcdDatabase());
     } else {
@@ -142,7 +144,15 @@ class DirectoryVerifier {
                     StrCat("Check that --data-dir and --wal-dir (", paths_.wal,
                            ") belong to the same member"));
     }
-    if (applied.ok()) RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied->index));
+    if (applied.ok()) {
+      readable_backend_ = dir;
+      RETURN_IF_ERROR(FindEarlierReceivedDatabase(applied->index));
+    } else if (has_received_ && absl::IsInternal(applied.status())) {
+      // An I/O error that also hides the SST files leaves no proof that the backend is obsolete.
+      if (absl::IsInternal(mvcc::HighestIndexInSstFiles(env_, dir).status())) {
+        return WithContext(applied.status(), "cannot read " + backend);
+      }
+    }
     if (has_received_ && (!applied.ok() || applied->index < log_.start.index)) return std::nullopt;
     if (!applied.ok()) {
       return VerifyUnreadableBackend(dir, WithContext(applied.status(), "cannot read " + backend));
@@ -269,6 +279,25 @@ class DirectoryVerifier {
                         paths_);
   }
 
+  // The start deletes every backend directory for the received database. If the WAL is an older
+  // copy, one that was not opened may hold the only copy of later entries.
+  Status VerifyReplacedBackends() {
+    ASSIGN_OR_RETURN(const auto stores, mvcc::ListStoreDirs(env_, paths_.member));
+    for (const std::string& name : stores) {
+      const std::string dir = JoinPath(paths_.member, name);
+      if (dir == readable_backend_) continue;
+      // The remains of an interrupted build or removal may be unreadable.
+      const Index flushed = mvcc::HighestIndexInSstFiles(env_, dir).value_or(Index(0));
+      if (flushed <= log_.last_index()) continue;
+      return MarkOlderCopy(Inconsistent(
+          StrCat(DescribeWalEnd(log_), " and lacks entry ", flushed.value(),
+                 ", which the RocksDB backend ", dir, " has applied, so ", received_database_,
+                 " cannot replace that backend: the WAL is damaged or is an older copy"),
+          paths_));
+    }
+    return absl::OkStatus();
+  }
+
   Status VerifyEtcdDatabase() {
     const std::string database = paths_.etcd_database();
     ASSIGN_OR_RETURN(const auto restored_members,
@@ -302,6 +331,7 @@ class DirectoryVerifier {
   const DataPaths& paths_;
   const wal::Inspection& log_;
   std::string received_database_;
+  std::string readable_backend_;  // Empty unless the backend that STORE names could be opened.
   bool has_received_ = false;
   bool has_etcd_database_ = false;
   bool takes_over_ = false;

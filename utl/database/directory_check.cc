@@ -30,8 +30,7 @@ constexpr std::string_view kMoveAway =
     "kvorum does not need this file; move it out of the data directory";
 constexpr std::string_view kStartRebuilds =
     "Start the member, which rebuilds the backend from an earlier state and the WAL. Check the "
-    "disk "
-    "first, unless this directory is a copy of a running member";
+    "disk first, unless this directory is a copy of a running member";
 constexpr std::string_view kCheckAccess =
     "Check the owner and permissions of this path, and the kernel log for disk errors";
 

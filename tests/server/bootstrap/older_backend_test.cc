@@ -104,6 +104,18 @@ class OlderBackendTest : public ::testing::Test {
     }
     files().SyncEverything();
   }
+  // Leaves a received snapshot, at which the WAL ends.
+  void CrashBeforeASnapshotInstall() {
+    struct Exit {};
+    cluster_->Stop(self_);
+    Write(40);
+    ASSERT_OK(cluster_->Open(self_));
+    files().Inject({.op = FaultEnv::Op::kCreateDir, .path_part = "/member/store-"});
+    SetFatalHandlerForTest([](std::string_view) { throw Exit(); });
+    EXPECT_THROW(cluster_->StepUntil([&] { return cluster_->AllReady(); }), Exit);
+    SetFatalHandlerForTest({});
+    cluster_->Crash(self_);
+  }
   void ExpectRefusedUnchanged(const std::string& reason) {
     const auto before = FilesIn(StoreDir());
     const std::vector<std::string> names = *files().List("/data/member");
@@ -220,16 +232,8 @@ TEST_F(OlderBackendTest, IsRefusedIfTheLeaderHasSentASnapshotSince) {
 }
 
 TEST_F(OlderBackendTest, CopyFromDuringASnapshotInstallContinuesFromTheReceivedFile) {
-  struct Exit {};
   Start(3);
-  cluster_->Stop(self_);
-  Write(40);
-  ASSERT_OK(cluster_->Open(self_));
-  files().Inject({.op = FaultEnv::Op::kCreateDir, .path_part = "/member/store-"});
-  SetFatalHandlerForTest([](std::string_view) { throw Exit(); });
-  EXPECT_THROW(cluster_->StepUntil([&] { return cluster_->AllReady(); }), Exit);
-  SetFatalHandlerForTest({});
-  cluster_->Crash(self_);
+  CrashBeforeASnapshotInstall();
   Copy("/data", "/copy");
   Restart();
   WritePastASnapshot();
@@ -306,6 +310,62 @@ TEST_F(OlderBackendTest, LiveCopyIsRefusedIfItsWalWasCopiedFirst) {
   ASSERT_OK(files().RemoveAll("/data/member/snap"));
   RemoveStoreFiles("MANIFEST");
   EXPECT_THAT(StartError(), ::testing::HasSubstr("the member had reached entry"));
+}
+
+TEST_F(OlderBackendTest, LiveCopyIsRefusedIfItsWalLacksALaterTerm) {
+  Start(1);
+  cluster_->Stop(0);
+  RemoveStoreFiles(".sst");
+  ASSERT_OK(files().WriteFile("/data/member/snap/0000000000000009-0000000000000005.snap", ""));
+  ExpectRefusedUnchanged("the member had reached term 9");
+}
+
+TEST_F(OlderBackendTest, ReceivedSnapshotDoesNotReplaceABackendThatIsNewerThanTheWal) {
+  Start(3);
+  CrashBeforeASnapshotInstall();
+  Copy("/wal", "/early-wal");
+  Copy("/data/member/snap", "/early-snap");
+  Restart();
+  WritePastASnapshot();
+  cluster_->Stop(self_);
+  ASSERT_OK(files().RemoveAll("/wal"));
+  Copy("/early-wal", "/wal");
+  Copy("/early-snap", "/data/member/snap");
+  RemoveStoreFiles("MANIFEST");
+  const std::string store = StoreDir();
+  const auto before = FilesIn(store);
+
+  EXPECT_THAT(StartError(), ::testing::HasSubstr("cannot replace that backend"));
+  EXPECT_TRUE(IsOwnDamage(cluster_->Open(self_))) << "--auto-join would not replace the member";
+  files().Inject({.op = FaultEnv::Op::kOpen, .and_all_after = true, .path_part = store + "/"});
+  EXPECT_THAT(StartError(), ::testing::HasSubstr("injected fault"));
+  files().ClearFaults();
+  ASSERT_OK(files().RemoveFile("/data/member/STORE"));
+  EXPECT_THAT(StartError(), ::testing::HasSubstr("cannot replace that backend"));
+  EXPECT_TRUE(FilesIn(store) == before);
+}
+
+TEST_F(OlderBackendTest, ReceivedSnapshotReplacesAnUnreadableOlderBackend) {
+  Start(3);
+  CrashBeforeASnapshotInstall();
+  RemoveStoreFiles("MANIFEST");
+  ASSERT_NO_FATAL_FAILURE(Restart());
+  ExpectAllKeys();
+}
+
+TEST_F(OlderBackendTest, RollbackThatFailsAtEveryStartKeepsOneCopy) {
+  Start(1);
+  MakeLiveCopy();
+  const auto before = FilesIn(StoreDir());
+  files().Inject(
+      {.op = FaultEnv::Op::kWrite, .and_all_after = true, .path_part = StoreDir() + "/"});
+  for (int i = 0; i < 3; ++i)
+    EXPECT_THAT(StartError(), ::testing::HasSubstr("failed to roll back"));
+  files().ClearFaults();
+  ASSERT_NO_FATAL_FAILURE(Restart());
+  ExpectAllKeys();
+  EXPECT_TRUE(FilesIn(StoreDir() + ".incomplete") == before);
+  EXPECT_FALSE(files().Exists(StoreDir() + ".incomplete-2"));
 }
 
 }  // namespace
