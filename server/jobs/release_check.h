@@ -26,10 +26,10 @@ class ReleaseCheck final : public Job {
   static constexpr Duration kRetryInterval = std::chrono::seconds(2);
 
   struct Deps {
-    bool alone =
-        false;  // If true, the member founds a single-member cluster, and the check passes.
-    bool joins =
-        false;  // If true, the releases of the reachable members were checked at bootstrap.
+    // If true, the member founds a single-member cluster, and the check passes.
+    bool alone = false;
+    // If true, the releases of the reachable members were checked at bootstrap.
+    bool joins = false;
     VersionMonitor::Deps members;
     // Returns false while a joining member's membership may be outdated.
     std::function<bool()> has_joined;
