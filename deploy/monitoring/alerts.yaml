@@ -134,6 +134,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has replaced itself because its files were damaged"
           description: "Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md."
+      - alert: kvorumBackendRebuilt
+        expr: kvorum_incomplete_backends > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rebuilt its backend because a file was missing or cut short"
+          description: "Check its disk and delete member/store-N.incomplete. See docs/corruption.md."
       - alert: kvorumBackupBehind # The maximum, because an isolated member sees no new writes.
         expr: max by (job) (kvorum_backup_age_seconds) > 60
         for: 5m

@@ -216,6 +216,19 @@ tests:
             exp_annotations:
               summary: b has replaced itself because its files were damaged
               description: Check its disk and delete the damaged copy, which blocks another repair. See docs/auto-join.md.
+  - name: a rebuilt backend whose former files are kept, and one whose files were deleted
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_incomplete_backends{instance="a"}', values: 1x20}
+      - {series: 'kvorum_incomplete_backends{instance="b"}', values: 1x8 0x11}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: kvorumBackendRebuilt
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: a has rebuilt its backend because a file was missing or cut short
+              description: Check its disk and delete member/store-N.incomplete. See docs/corruption.md.
   - name: an audit log that fails for a few minutes, and a healthy one
     interval: 1m
     input_series:

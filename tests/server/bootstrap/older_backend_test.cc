@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "mvcc/backend/store_dir.h"
+#include "mvcc/backend/store_rollback.h"
 #include "server/damage.h"
 #include "server/fatal.h"
 #include "tests/server/cluster_harness.h"
@@ -268,6 +269,10 @@ TEST_F(OlderBackendTest, LiveCopyWithoutAVersionIsRebuiltFromTheFirstEntry) {
     EXPECT_EQ(cluster_->HashKv(0), hash);
   }
   EXPECT_TRUE(files().Exists(StoreDir() + ".incomplete-2"));
+  const std::string member = StoreDir().substr(0, StoreDir().rfind('/'));
+  EXPECT_EQ(mvcc::CountKeptStores(files(), member).value_or(0), 2u);
+  ASSERT_OK(files().RemoveAll(StoreDir() + ".incomplete"));
+  EXPECT_EQ(mvcc::CountKeptStores(files(), member).value_or(0), 1u);
 }
 
 TEST_F(OlderBackendTest, LiveCopyIsRefusedIfTheSegmentsArePurged) {
