@@ -25,7 +25,7 @@ extern "C" int sched_getaffinity(pid_t, size_t size, cpu_set_t* mask) noexcept {
   return 0;
 }
 
-// std::ifstream calls this.
+// std::ifstream calls this on Debian 12.
 extern "C" FILE* fopen64(const char* path, const char* mode) {
   static const auto real =
       reinterpret_cast<FILE* (*)(const char*, const char*)>(dlsym(RTLD_NEXT, "fopen64"));
@@ -35,3 +35,6 @@ extern "C" FILE* fopen64(const char* path, const char* mode) {
   if (!replaced || proc == nullptr) return real(path, mode);
   return real(std::string(proc).append(name.substr(name.rfind('/'))).c_str(), mode);
 }
+
+// std::ifstream calls this on Debian 13.
+extern "C" FILE* fopen(const char* path, const char* mode) { return fopen64(path, mode); }
