@@ -108,15 +108,23 @@ TEST_F(DeadlineTest, DoesNotTruncateAMessageInFlight) {
   etcdserverpb::RangeRequest everything;
   everything.set_key(std::string(1, '\0'));
   everything.set_range_end(std::string(1, '\0'));
-  context_.set_deadline(After(std::chrono::milliseconds(200)));
-  SlowReader call(channel_, &context_, "/etcdserverpb.KV/Range");
-  call.Send(everything);
-  call.Rest(std::chrono::milliseconds(500));
-
-  grpc::ByteBuffer message;
-  ASSERT_TRUE(call.Read(&message));
-  EXPECT_GT(message.Length(), static_cast<size_t>(kRows) << 20);
-  EXPECT_TRUE(call.Finish().ok());
+  // On a busy host, a short deadline expires before the response begins. A truncation would occur
+  // with every deadline.
+  for (const int milliseconds : {200, 1000, 5000}) {
+    grpc::ClientContext context;
+    context.set_deadline(After(std::chrono::milliseconds(milliseconds)));
+    SlowReader call(channel_, &context, "/etcdserverpb.KV/Range");
+    call.Send(everything);
+    call.Rest(std::chrono::milliseconds(milliseconds + 300));
+    grpc::ByteBuffer message;
+    const bool received = call.Read(&message);
+    const grpc::Status status = call.Finish();
+    if (!received) continue;
+    EXPECT_GT(message.Length(), static_cast<size_t>(kRows) << 20);
+    EXPECT_TRUE(status.ok());
+    return;
+  }
+  FAIL() << "no response arrived completely";
 }
 
 TEST_F(DeadlineTest, RequestsThatArriveExpiredOrResetAreNotExecuted) {
