@@ -27,6 +27,15 @@ func readsAhead(c call, revision int64) bool {
 		func(op *pb.RequestOp) bool { return op.GetRequestRange().GetRevision() > revision })
 }
 
+// hasUnknownSortTarget reports whether a txn has such a range at any depth. etcd 3.5.16 panics when
+// it receives one from a client, with or without kvorum. Later releases and kvorum reject it.
+func hasUnknownSortTarget(txn *pb.TxnRequest) bool {
+	return slices.ContainsFunc(slices.Concat(txn.GetSuccess(), txn.GetFailure()), func(op *pb.RequestOp) bool {
+		_, known := pb.RangeRequest_SortTarget_name[int32(op.GetRequestRange().GetSortTarget())]
+		return !known || hasUnknownSortTarget(op.GetRequestTxn())
+	})
+}
+
 // While kvorum leads, members stay equal whichever of them receives an ordinary request. While etcd
 // leads, kvorum reports every difference.
 func TestOlderEtcdStaysEqualOrIsReported(t *testing.T) {
@@ -36,7 +45,11 @@ func TestOlderEtcdStaysEqualOrIsReported(t *testing.T) {
 		forEachMixedRun(t, programs, func(r *mixedRun) {
 			current := r.running(peers.KvorumProgram)
 			batches := max(r.requests/compareEvery, 1)
-			r.skip = func(c call) bool { return readsAhead(c, r.g.revision) }
+			crashesEtcd := func(c call) bool {
+				txn, _ := c.request.(*pb.TxnRequest)
+				return older == peers.Etcd3516Program && hasUnknownSortTarget(txn)
+			}
+			r.skip = func(c call) bool { return crashesEtcd(c) || readsAhead(c, r.g.revision) }
 			for batch := 1; batch <= batches; batch++ {
 				r.makeLeader(current[0])
 				r.send(current)
@@ -49,7 +62,7 @@ func TestOlderEtcdStaysEqualOrIsReported(t *testing.T) {
 			if n := current[0].Logged(divergenceMessage); n > 0 {
 				r.t.Fatalf("%d divergent entries were proposed: %s", n, current[0].LastLine(divergenceMessage))
 			}
-			r.skip = nil
+			r.skip = crashesEtcd
 			r.makeLeader(r.members[0])
 			for range batches {
 				r.send(current)
