@@ -4,7 +4,7 @@
 #   kvorum_proto_grpc  service stubs and skeletons, on gRPC
 set(message_protos
     activity audit auth backup console election etcdserver health http kv kvorum lease lease_keys
-    lock membership otlp raft raft_internal record rpc snap usage version)
+    lock membership otlp raft raft_internal record relay rpc snap traffic usage version)
 set(service_protos election health lock otlp rpc)
 
 set(generated_dir ${CMAKE_BINARY_DIR}/generated)

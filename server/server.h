@@ -67,6 +67,7 @@ class Membership;
 class Peers;
 class PrefixQuotas;
 class TxnReceipt;
+struct BackupStatus;
 struct Caller;
 namespace audit {
 class AuditLog;
@@ -145,16 +146,6 @@ struct MemberChange {
   std::string token;  // The caller's auth token, in case the request is forwarded to the leader.
 };
 
-// The continuous backup, as far as one member knows it.
-struct BackupStatus {
-  bool uploading = false;  // False if the member only monitors the uploads of another member.
-  std::string timeline;    // Empty until the member has found or started its timeline.
-  Revision revision;       // The latest revision that is known to be in the backup.
-  // The age of the oldest write that is not known to be restorable, or zero if there is none.
-  Duration age{0};
-  std::string error;  // The last failure, unless the operation has succeeded since.
-};
-
 // The state that Maintenance.Status and Diagnostics.Describe report, read without consensus.
 struct ServerStatus {
   int64_t db_size_bytes = 0;
@@ -171,7 +162,7 @@ struct ServerStatus {
   // The last measurement of free disk space, by the part names of stages/disk_usage.h.
   std::map<std::string, uint64_t> disk_free_bytes;
   std::map<std::string, uint64_t> disk_free_inodes;  // Omits file systems without a limit.
-  std::optional<BackupStatus> backup;                // Set if the member runs with --backup-url.
+  std::shared_ptr<const BackupStatus> backup;        // Null without --backup-url.
 };
 
 // Exports a point-in-time view of this member's state as a bbolt file, in chunks and with bounded

@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "base/utf8.h"
 #include "proto/kvorum.pb.h"
+#include "server/backup_status.h"
 #include "server/calls/prefix_quotas.h"
 #include "server/conditions.h"
 #include "server/jobs/auto_compactor.h"

@@ -15,6 +15,7 @@
 #include "base/metrics/metrics.h"
 #include "server/backup/format/names.h"
 #include "server/backup/upload/apply_history.h"
+#include "server/backup_status.h"
 #include "server/server.h"
 
 namespace kvorum::server::backup {
