@@ -8,6 +8,7 @@
 # and they go to `go test`, for instance -run TestHistory. A leading "-share I/N" runs the core of our
 # tests and one of N parts of the others. The binary under test is $KVORUM_BIN, default
 # build/release/kvorum.
+# A leading "-package DIR" runs only the tests of that folder.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
@@ -161,6 +162,9 @@ elif [[ ${1:-} == accidents ]]; then
   go_tests -timeout 0 -run TestAccidents ./accidents -trials 300 "${@:2}"
 elif [[ ${1:-} == helm ]]; then
   helm_tests
+elif [[ ${1:-} == -package ]]; then
+  [[ -d ${2:-} ]] || fail "-package expects a folder of tests/compat, such as cluster"
+  go_tests "${@:3}" "./$2"
 elif [[ ${1:-} == -share ]]; then
   [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) ||
     fail "-share expects I/N with 1 <= I <= N, such as 2/3"

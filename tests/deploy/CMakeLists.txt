@@ -22,7 +22,8 @@ endif()
 
 find_program(KVORUM_PYTHON python3)
 if(KVORUM_PYTHON)
-  add_test(NAME lint_cpp_test
-    COMMAND ${KVORUM_PYTHON} -B ${PROJECT_SOURCE_DIR}/.ci/lint_cpp_test.py)
-  set_tests_properties(lint_cpp_test PROPERTIES TIMEOUT 300 LABELS e2e)
+  foreach(test lint_cpp_test release_check_test)
+    add_test(NAME ${test} COMMAND ${KVORUM_PYTHON} -B ${PROJECT_SOURCE_DIR}/.ci/${test}.py)
+    set_tests_properties(${test} PROPERTIES TIMEOUT 300 LABELS e2e)
+  endforeach()
 endif()
