@@ -28,6 +28,8 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.uber.org/zap"
+
+	"kvorum/tests/compat/peers"
 )
 
 // Each case is a handshake that fails, or does not. It is tried between two ends of etcd's
@@ -299,7 +301,7 @@ func startTLSEcho(t *testing.T, args ...string) (func() string, func() string) {
 	}
 	binary := filepath.Join(build, "tests/server/tls/tls_echo")
 	if _, err := os.Stat(binary); err != nil {
-		t.Skipf("%s is not built", binary)
+		peers.Missing(t, binary)
 	}
 	cmd := exec.Command(binary, args...)
 	cmd.Stderr = os.Stderr

@@ -10,6 +10,7 @@
 
 #include "base/build_info.h"
 #include "base/strings.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::console {
 namespace {
@@ -20,7 +21,7 @@ using server::http::Reply;
 class SiteTest : public testing::Test {
  protected:
   void SetUp() override {
-    if (!CheckAvailable().ok()) GTEST_SKIP() << CheckAvailable();
+    if (!CheckAvailable().ok()) KVORUM_MISSING_TOOL(CheckAvailable());
   }
   Reply Send(const std::string& method, const std::string& path, const Headers& headers = {}) {
     return site_.Handle({.method = method, .path = path, .headers = headers}, "{}", urls_);

@@ -9,6 +9,7 @@
 
 #include "tests/e2e/process.h"
 #include "tests/e2e/units.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -87,7 +88,7 @@ TEST_F(InstallTest, TheBackupScriptFindsItsParserAndItsSettings) {
 }
 
 TEST_F(InstallTest, SystemdAcceptsTheUnits) {
-  if (!Has("systemd-analyze")) GTEST_SKIP() << "no systemd-analyze";
+  if (!Has("systemd-analyze")) KVORUM_MISSING_TOOL("systemd-analyze");
   for (const std::string unit :
        {"kvorum.service", "kvorum-backup.service", "kvorum-backup.timer"}) {
     const CommandResult result =

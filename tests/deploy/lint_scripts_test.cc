@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "tests/e2e/process.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -36,7 +37,7 @@ class LintScriptsTest : public ::testing::Test {
 };
 
 TEST_F(LintScriptsTest, ChecksOnlyNewShellFiles) {
-  if (Shell("command -v shellcheck").exit_code != 0) GTEST_SKIP() << "no shellcheck";
+  if (Shell("command -v shellcheck").exit_code != 0) KVORUM_MISSING_TOOL("shellcheck");
   Write("old", "#!/bin/sh\nrm $1\n");
   EXPECT_EQ(Lint().exit_code, 0);
   Write("new", "#!/usr/bin/env bash\nrm $1\n");
@@ -44,7 +45,8 @@ TEST_F(LintScriptsTest, ChecksOnlyNewShellFiles) {
 }
 
 TEST_F(LintScriptsTest, ChecksOnlyNewPythonFiles) {
-  if (Shell("command -v mypy && command -v flake8").exit_code != 0) GTEST_SKIP() << "no linters";
+  if (Shell("command -v mypy && command -v flake8").exit_code != 0)
+    KVORUM_MISSING_TOOL("mypy and flake8");
   Write("old", "#!/usr/bin/env python3\nimport os\n");
   EXPECT_EQ(Lint().exit_code, 0);
   Write("style.py", "unformatted=1\n");
@@ -56,7 +58,7 @@ TEST_F(LintScriptsTest, ChecksOnlyNewPythonFiles) {
 }
 
 TEST_F(LintScriptsTest, ChecksOnlyNewGoFiles) {
-  if (Shell("PATH=$PATH:/usr/local/go/bin command -v go").exit_code != 0) GTEST_SKIP() << "no Go";
+  if (Shell("PATH=$PATH:/usr/local/go/bin command -v go").exit_code != 0) KVORUM_MISSING_TOOL("Go");
   Write("go/go.mod", "module example\n");
   Write("go/old.go", "package a\nfunc old(x int) { x = x }\n");
   Write("go/new.go", "package a\n");

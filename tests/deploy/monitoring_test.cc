@@ -17,6 +17,7 @@
 #include "server/conditions.h"
 #include "server/flags/yaml.h"
 #include "tests/e2e/cluster.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -235,7 +236,7 @@ class PromtoolTest : public ::testing::Test {
     } else if (RunCommand({"sh", "-c", "command -v promtool"}).exit_code == 0) {
       promtool_ = "promtool";
     } else {
-      GTEST_SKIP() << "no promtool: ./dev test unpacks it";
+      KVORUM_MISSING_TOOL("promtool, which ./dev test unpacks");
     }
   }
   void ExpectPasses(const std::vector<std::string>& args) const {

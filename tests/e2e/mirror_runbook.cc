@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "tests/e2e/runbook.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -23,7 +24,7 @@ class MirrorRunbook : public Runbook {
  protected:
   void SetUp() override {
     if (!std::filesystem::exists(OldEtcd())) {
-      GTEST_SKIP() << "no etcd 3.4 at " << OldEtcd() << ": ./dev test puts it there";
+      KVORUM_MISSING_TOOL(OldEtcd() + ", which ./dev test unpacks");
     }
     source_at_ = "127.0.0.1:" + std::to_string(FreePort());
     const std::string peer = "http://127.0.0.1:" + std::to_string(FreePort());

@@ -13,6 +13,7 @@
 #include <sstream>
 
 #include "tests/e2e/process.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::e2e {
 namespace {
@@ -168,7 +169,7 @@ TEST_F(UnitsTest, PackagedUnitWithItsEnvironmentFile) {
 
 TEST_F(UnitsTest, PackagedUnitStartsTheMountsOfTheConfiguredDirectories) {
   if (RunCommand({"sh", "-c", "command -v systemd-escape"}).exit_code != 0) {
-    GTEST_SKIP() << "no systemd-escape";
+    KVORUM_MISSING_TOOL("systemd-escape");
   }
   std::string command =
       ReadUnit(ReadFile(KVORUM_SOURCE_DIR "/deploy/systemd/kvorum.service")).exec_start_pre;

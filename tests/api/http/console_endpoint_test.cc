@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "tests/api/front_end_fixture.h"
 #include "tests/api/http/raw_client.h"
+#include "tests/testing/missing_tool.h"
 
 namespace kvorum::api {
 namespace {
@@ -21,7 +22,7 @@ using ::testing::StartsWith;
 class ConsoleEndpointTest : public FrontEndTest {
  protected:
   void SetUp() override {
-    if (!console::CheckAvailable().ok()) GTEST_SKIP() << console::CheckAvailable();
+    if (!console::CheckAvailable().ok()) KVORUM_MISSING_TOOL(console::CheckAvailable());
     options_.console = true;
   }
 

@@ -45,7 +45,7 @@ func OldEtcd(t testing.TB) string {
 		path = filepath.Join(SourceRoot(), "build", "etcd-3.4", "usr", "bin", "etcd")
 	}
 	if _, err := os.Stat(path); err != nil {
-		t.Skipf("no etcd 3.4 (./dev compat unpacks Debian's): %v", err)
+		Missing(t, path+", which ./dev compat unpacks")
 	}
 	return path
 }

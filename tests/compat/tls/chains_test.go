@@ -64,7 +64,7 @@ func verifyInKvorum(t *testing.T, cases []chainCase) []string {
 	t.Helper()
 	binary := filepath.Join(filepath.Dir(peers.Kvorum(t)), "tests/server/tls/chain_verdicts")
 	if _, err := os.Stat(binary); err != nil {
-		t.Skipf("%s is not built", binary)
+		peers.Missing(t, binary)
 	}
 	var input strings.Builder
 	for _, c := range cases {

@@ -7,6 +7,7 @@
 #include "tests/e2e/process.h"
 #include "tests/server/backup/store/contract.h"
 #include "tests/server/backup/store/variables.h"
+#include "tests/testing/missing_tool.h"
 #include "tests/testing/temp_dir.h"
 
 namespace kvorum::server::backup {
@@ -22,8 +23,7 @@ class MinioTest : public ::testing::Test {
  protected:
   void SetUp() override {
     if (!PosixEnv().Exists(kMinio)) {
-      ASSERT_EQ(std::getenv("CI"), nullptr) << kMinio << " is missing";
-      GTEST_SKIP() << "Run tests/compat/backup/get-minio build/minio, which needs micromamba.";
+      KVORUM_MISSING_TOOL("MinIO, which ./dev test installs with micromamba");
     }
     address_ = StrCat("127.0.0.1:", e2e::FreePort());
     minio_ = std::make_unique<e2e::Process>(
