@@ -88,7 +88,8 @@ diagnosis::Member ConvertMember(const SurveyedMember& surveyed, ClusterId cluste
   for (const kvorumpb::EndpointFailure& failure : surveyed.failures()) {
     member.failures.push_back({.endpoint = failure.endpoint(),
                                .cause = failure.cause(),
-                               .leaderless = failure.leaderless()});
+                               .leaderless = failure.leaderless(),
+                               .running = failure.running()});
   }
   return member;
 }

@@ -18,6 +18,7 @@ Role RoleOf(const Member& member) {
   if (!member.state) {
     // A member publishes its name and client URLs when it first starts.
     if (member.name.empty() && member.client_urls.empty()) return Role::kUnstarted;
+    if (std::ranges::any_of(member.failures, &Failure::running)) return Role::kRunning;
     const bool responded = std::ranges::any_of(member.failures, &Failure::leaderless);
     return responded ? Role::kLeaderless : Role::kUnreachable;
   }
@@ -36,6 +37,8 @@ const char* RoleName(Role role) {
       return "learner";
     case Role::kLeaderless:
       return "leaderless";
+    case Role::kRunning:
+      return "running";
     case Role::kUnreachable:
       return "unreachable";
     case Role::kUnstarted:

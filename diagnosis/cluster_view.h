@@ -91,6 +91,8 @@ struct Failure {
   std::string cause;
   // The endpoint responded that it has no leader, and could therefore not authenticate the user.
   bool leaderless = false;
+  // The member responded to a relayed request, but without its state, for example as it runs etcd.
+  bool running = false;
 };
 
 struct Member {
@@ -129,7 +131,8 @@ struct ClusterView {
 // A member whose LagOf exceeds this counts as lagging.
 inline constexpr uint64_t kLagEntriesMax = 5000;
 
-enum class Role { kLeader, kFollower, kLearner, kLeaderless, kUnreachable, kUnstarted };
+// kRunning is the role of a member that responds, but whose state is unknown.
+enum class Role { kLeader, kFollower, kLearner, kLeaderless, kRunning, kUnreachable, kUnstarted };
 
 Role RoleOf(const Member& member);
 // Returns, for example, "leader".

@@ -17,9 +17,10 @@ constexpr char kReplacePage[] = "docs/replace-member.md#the-cluster-still-has-a-
 struct Voters {
   size_t total = 0;
   size_t responding = 0;
-  size_t serving = 0;  // Those that completed a linearizable read, which proves a quorum.
-  size_t working = 0;  // Those of them that can also write to their disks.
-  size_t faulty = 0;   // Those that report a disk fault.
+  size_t untested = 0;  // Those that respond without their state. They are assumed to work.
+  size_t serving = 0;   // Those that completed a linearizable read, which proves a quorum.
+  size_t working = 0;   // Those of them that can also write to their disks.
+  size_t faulty = 0;    // Those that report a disk fault.
 
   size_t quorum() const { return total / 2 + 1; }
 };
@@ -32,6 +33,11 @@ Voters CountVoters(const ClusterView& view) {
     ++voters.total;
     if (role == Role::kUnreachable || role == Role::kUnstarted) continue;
     ++voters.responding;
+    if (role == Role::kRunning) {
+      ++voters.untested;
+      ++voters.working;
+      continue;
+    }
     if (HasDiskFault(member)) ++voters.faulty;
     if (role == Role::kLeaderless || !member.state->read_error.empty()) continue;
     ++voters.serving;
@@ -42,7 +48,7 @@ Voters CountVoters(const ClusterView& view) {
 
 // Learners serve no linearizable reads. Their leader counts only if no voter could be tested.
 bool HasQuorum(const ClusterView& view, const Voters& voters) {
-  if (voters.responding > 0) return voters.serving > 0;
+  if (voters.responding > voters.untested) return voters.serving > 0;
   return std::ranges::any_of(view.members,
                              [](const Member& member) { return RoleOf(member) == Role::kLearner; });
 }
@@ -153,6 +159,19 @@ Finding Unreachable(const ClusterView& view, const Voters& voters, const Member&
   return finding;
 }
 
+Finding WithoutDetails(const Member& member) {
+  const auto failure = std::ranges::find_if(member.failures, &Failure::running);
+  return {.severity = Severity::kNotice,
+          .code = "member-incomplete",
+          .members = {member.id},
+          .summary = StrCat("Member ", NameOf(member),
+                            " is running, but was not examined: ", failure->cause, "."),
+          .remedy =
+              "To examine it, run `kvorumctl status` or `kvorumctl console` on a host that "
+              "can reach its client URL.",
+          .page = kFindingMembersPage};
+}
+
 Finding Unstarted(const Member& member) {
   return {
       .code = "member-unstarted",
@@ -260,6 +279,8 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
     const Role role = RoleOf(member);
     if (role == Role::kUnstarted) {
       findings->push_back(Unstarted(member));
+    } else if (role == Role::kRunning) {
+      findings->push_back(WithoutDetails(member));
     } else if (role == Role::kUnreachable) {
       findings->push_back(Unreachable(view, voters, member));
     } else if (HasQuorum(view, voters) && !HasDiskFault(member)) {

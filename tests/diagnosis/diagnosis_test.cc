@@ -63,6 +63,20 @@ TEST_F(DiagnosisTest, HealthyClustersHaveNoFinding) {
   }
 }
 
+TEST_F(DiagnosisTest, AMemberThatRespondsWithoutItsStateRaisesNoAlarm) {
+  for (const int i : {0, 1}) {
+    MakeUnreachable(&view_.members[i]);
+    view_.members[i].failures.push_back({.cause = "it runs etcd", .running = true});
+  }
+  ASSERT_EQ(Codes(), "member-incomplete member-incomplete");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("m1 is running, but was not examined: it runs etcd"));
+
+  MakeUnreachable(&view_.members[1]);
+  EXPECT_EQ(Codes(), "member-unreachable! quorum-at-risk! member-incomplete");
+  view_.members[2].state->leader = MemberId();
+  EXPECT_EQ(Codes(), "no-quorum!! member-unreachable! member-incomplete");
+}
+
 TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
   MakeUnreachable(&view_.members[2]);
   ASSERT_EQ(Codes(), "member-unreachable! quorum-at-risk!");
