@@ -1,6 +1,6 @@
 # The web console: the application in web/, and the routes that serve it. Start with site.h.
 kvorum_library(kvorum_console
-  SOURCES diagnose_request.cc origins.cc site.cc
+  SOURCES diagnose_request.cc site.cc
   DEPS
     kvorum_base kvorum_build_info kvorum_console_files kvorum_diagnosis kvorum_proto
     kvorum_server_http kvorum_server_protojson absl::strings)

@@ -1,18 +1,14 @@
 #include "console/site.h"
 
-#include <absl/strings/str_join.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "base/build_info.h"
-#include "base/crc32c.h"
 #include "base/json_string.h"
 #include "base/strings.h"
 #include "console/diagnose_request.h"
 #include "console/files.h"
-#include "console/origins.h"
 #include "diagnosis/diagnosis.h"
 #include "diagnosis/json_report.h"
 #include "server/http/accept_encoding.h"
@@ -27,23 +23,6 @@ using server::http::TextReply;
 
 constexpr std::string_view kPageFile = "index.html";
 constexpr std::string_view kConfigPath = "/ui/config";
-
-std::string PolicyFor(const std::vector<std::string>& origins) {
-  return StrCat(
-      "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'",
-      origins.empty() ? "" : " ", absl::StrJoin(origins, " "),
-      "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-      "require-trusted-types-for 'script'; trusted-types 'none'");
-}
-
-Headers SecurityHeadersFor(const std::vector<std::string>& origins) {
-  return {{"Content-Security-Policy", PolicyFor(origins)},
-          {"X-Frame-Options", "DENY"},
-          {"X-Content-Type-Options", "nosniff"},
-          {"Referrer-Policy", "no-referrer"},
-          {"Cross-Origin-Opener-Policy", "same-origin"},
-          {"Cross-Origin-Resource-Policy", "same-origin"}};
-}
 
 Reply WrongMethod(const char* allowed) {
   Reply reply = TextReply(405, "Method Not Allowed");
@@ -63,13 +42,15 @@ Reply JsonError(int http_status, const Status& error) {
                                           GoJsonString(ToStd(error.message())), "}"));
 }
 
-Reply ConfigReply(Host host, const std::vector<std::string>& origins) {
-  const std::string list = absl::StrJoin(
-      origins, ",", [](std::string* out, const std::string& text) { *out += GoJsonString(text); });
-  return UncachedJson(
-      server::http::kOk,
-      StrCat(R"({"host":")", host == Host::kMember ? "member" : "proxy", R"(","version":)",
-             GoJsonString(kKvorumVersion), R"(,"origins":[)", list, "]}"));
+// IDs are strings, as in the JSON gateway, because JavaScript rounds numbers above 2^53.
+Reply ConfigReply(const std::optional<HostMember>& member) {
+  std::string json = StrCat(R"({"host":")", member ? "member" : "proxy", R"(","version":)",
+                            GoJsonString(kKvorumVersion));
+  if (member) {
+    StrAppend(&json, R"(,"cluster_id":")", member->cluster.value(), R"(","member_id":")",
+              member->id.value(), "\"");
+  }
+  return UncachedJson(server::http::kOk, json + "}");
 }
 
 Reply DiagnoseReply(std::string_view body, WallTime now) {
@@ -102,13 +83,9 @@ const char* MediaTypeOf(std::string_view name) {
   return "application/octet-stream";
 }
 
-Reply FileReply(const Request& request, const EmbeddedFile& file,
-                const std::vector<std::string>& origins) {
+Reply FileReply(const Request& request, const EmbeddedFile& file) {
   const bool gzip = server::http::PrefersGzip(request.HeaderText("Accept-Encoding"));
-  // The page's tag covers its policy, because not every cache updates it from a 304 response.
-  const std::string policy_hash =
-      file.name == kPageFile ? StrCat("-", absl::Hex(Crc32c(0, PolicyFor(origins)))) : "";
-  const std::string tag = StrCat("\"", file.hash, policy_hash, gzip ? "-gzip" : "", "\"");
+  const std::string tag = StrCat("\"", file.hash, gzip ? "-gzip" : "", "\"");
   Reply reply = {
       .headers = {{"ETag", tag}, {"Cache-Control", "no-cache"}, {"Vary", "Accept-Encoding"}}};
   if (request.HeaderText("If-None-Match").find(tag) != std::string::npos) {
@@ -122,14 +99,15 @@ Reply FileReply(const Request& request, const EmbeddedFile& file,
 }
 
 // Serves every path but kDiagnosePath.
-Reply ResourceReply(const Request& request, Host host, const std::vector<std::string>& origins) {
+Reply ResourceReply(const Request& request, const std::optional<HostMember>& member) {
   if (request.path + "/" == kPathPrefix) {
-    return {.status = 307, .headers = {{"Location", std::string(kPathPrefix)}}};
+    // The location is relative, because a proxy may serve the site under another path.
+    return {.status = 307, .headers = {{"Location", std::string(kPathPrefix.substr(1))}}};
   }
   const EmbeddedFile* const file = FindFile(request.path);
   if (file == nullptr && request.path != kConfigPath) return TextReply(404, "404 page not found");
   if (request.method != "GET" && request.method != "HEAD") return WrongMethod("GET, HEAD");
-  return file != nullptr ? FileReply(request, *file, origins) : ConfigReply(host, origins);
+  return file != nullptr ? FileReply(request, *file) : ConfigReply(member);
 }
 
 }  // namespace
@@ -141,22 +119,30 @@ Status CheckAvailable() {
       "missing; see docs/design/building.md");
 }
 
-Headers SecurityHeaders() { return SecurityHeadersFor({}); }
+Headers SecurityHeaders() {
+  return {{"Content-Security-Policy",
+           "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+           "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+           "require-trusted-types-for 'script'; trusted-types 'none'"},
+          {"X-Frame-Options", "DENY"},
+          {"X-Content-Type-Options", "nosniff"},
+          {"Referrer-Policy", "no-referrer"},
+          {"Cross-Origin-Opener-Policy", "same-origin"},
+          {"Cross-Origin-Resource-Policy", "same-origin"}};
+}
 
 bool NeedsBody(const Request& request) {
   return request.path == kDiagnosePath && request.method == "POST";
 }
 
-Reply Site::Handle(const Request& request, std::string_view body,
-                   const std::vector<std::string>& member_urls) const {
-  const std::vector<std::string> origins = OriginsOf(member_urls);
+Reply Site::Handle(const Request& request, std::string_view body) const {
   Reply reply;
   if (request.path == kDiagnosePath) {
     reply = NeedsBody(request) ? DiagnoseReply(body, clock_->WallNow()) : WrongMethod("POST");
   } else {
-    reply = ResourceReply(request, host_, origins);
+    reply = ResourceReply(request, member_);
   }
-  for (auto& header : SecurityHeadersFor(origins)) {
+  for (auto& header : SecurityHeaders()) {
     if (server::http::FindHeader(reply.headers, header.first) != nullptr) continue;
     reply.headers.push_back(std::move(header));
   }

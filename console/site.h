@@ -3,23 +3,24 @@
 // and `kvorumctl console` both use it.
 //
 //   GET /ui/ and its files   The application in console/web/, which the build embeds.
-//   GET /ui/config           The kind of host, its version, and the origins that the page may call.
+//   GET /ui/config           The kind of host and its version. A member adds its cluster ID and ID.
 //   POST /ui/diagnose        The report of `kvorumctl status -w json` for the members' responses in
 //                            the request (diagnose_request.h). It reads no state of the host.
 //
 // No route requires a login or has privileges: the page calls the public API as its user. Every
-// response has the headers of SecurityHeaders. The host must not add a cookie, adds CORS headers
-// only on kDiagnosePath, and checks the Host header itself.
+// response has the headers of SecurityHeaders. The host must add neither a cookie nor CORS
+// headers, and checks the Host header itself.
 //
 // Threads: all functions are thread-safe.
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "base/types.h"
 #include "server/http/message.h"
 
 namespace kvorum::console {
@@ -40,22 +41,26 @@ server::http::Headers SecurityHeaders();
 // and all others take microseconds.
 bool NeedsBody(const server::http::Request& request);
 
-enum class Host { kMember, kProxy };
+// The member that serves the page.
+struct HostMember {
+  ClusterId cluster;
+  MemberId id;
+};
 
 class Site {
  public:
-  // `clock` must outlive this object.
-  explicit Site(Host host, const Clock* clock = &SystemClock()) : host_(host), clock_(clock) {}
+  // `member` is nullopt for `kvorumctl console`. `clock` must outlive this object.
+  explicit Site(std::optional<HostMember> member = std::nullopt,
+                const Clock* clock = &SystemClock())
+      : member_(member), clock_(clock) {}
 
-  // Returns the response to any request: "/ui" redirects, and an unknown path gives 404. The page
-  // may call the origins of `member_urls` besides its own. These URLs are untrusted, and those that
-  // are not plain http or https URLs are ignored. As for any Reply, the transport omits the body of
-  // the response to HEAD.
-  server::http::Reply Handle(const server::http::Request& request, std::string_view body = {},
-                             const std::vector<std::string>& member_urls = {}) const;
+  // Returns the response to any request: "/ui" redirects, and an unknown path gives 404. As for any
+  // Reply, the transport omits the body of the response to HEAD.
+  server::http::Reply Handle(const server::http::Request& request,
+                             std::string_view body = {}) const;
 
  private:
-  const Host host_;
+  const std::optional<HostMember> member_;
   const Clock* const clock_;
 };
 

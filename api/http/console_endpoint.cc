@@ -28,19 +28,20 @@ std::string BrowsableAddress(const std::string& address) {
 
 }  // namespace
 
-ConsoleEndpoint::ConsoleEndpoint(server::Server* server) : server_(*server) { thread_.Start(1); }
+ConsoleEndpoint::ConsoleEndpoint(server::Server* server)
+    : site_(console::HostMember{server->cluster_id(), server->member_id()}) {
+  thread_.Start(1);
+}
 
 void ConsoleEndpoint::Mount(HttpRouter* router, EventLoop* loop) {
   const auto handle = [this, loop](std::shared_ptr<http::Exchange> exchange) {
     if (console::NeedsBody(exchange->request())) {
       ServeWithBody(std::move(exchange), loop);
     } else {
-      Respond(*exchange, site_.Handle(exchange->request(), {}, MemberUrls()));
+      Respond(*exchange, site_.Handle(exchange->request()));
     }
   };
-  // A page whose own member has failed uses the diagnosis of another member.
-  router->MountSameOrigin(std::string(console::kPathPrefix), handle,
-                          /*cors_path=*/std::string(console::kDiagnosePath));
+  router->MountSameOrigin(std::string(console::kPathPrefix), handle);
 }
 
 Detached ConsoleEndpoint::ServeWithBody(std::shared_ptr<http::Exchange> exchange, EventLoop* loop) {
@@ -93,14 +94,6 @@ std::shared_ptr<const void> ConsoleEndpoint::Charge(const std::string& host, siz
     if (held->by_host[host] == 0) held->by_host.erase(host);
   };
   return {held_.get(), release};
-}
-
-std::vector<std::string> ConsoleEndpoint::MemberUrls() const {
-  std::vector<std::string> urls;
-  for (const server::MemberInfo& member : server_.Members()) {
-    urls.insert(urls.end(), member.client_urls.begin(), member.client_urls.end());
-  }
-  return urls;
 }
 
 void LogConsoleUrls(const std::vector<Endpoint>& endpoints,

@@ -33,7 +33,6 @@ class ConsoleEndpoint {
   static constexpr size_t kMaxHeldBytesPerHost = 8 << 20;
   static constexpr size_t kMaxHeldBytes = 32 << 20;
 
-  // `server` must outlive this object.
   explicit ConsoleEndpoint(server::Server* server);
 
   // `router` handles the requests of `loop`, which must finish before this object is destroyed.
@@ -51,10 +50,8 @@ class ConsoleEndpoint {
   void Respond(http::Exchange& exchange, http::Reply reply);
   // Counts `bytes` until the result is released. Returns null if they exceed a limit.
   std::shared_ptr<const void> Charge(const std::string& host, size_t bytes);
-  std::vector<std::string> MemberUrls() const;
 
-  server::Server& server_;
-  const console::Site site_{console::Host::kMember};
+  const console::Site site_;
   // Shared, because a connection can release its response after this object is destroyed.
   const std::shared_ptr<HeldBytes> held_ = std::make_shared<HeldBytes>();
   KeyedLock hosts_;  // Admits one request of each host to the thread.

@@ -127,13 +127,11 @@ const HttpRouter::ExchangeHandler* HttpRouter::FindMount(std::string_view path) 
   return nullptr;
 }
 
-void HttpRouter::MountSameOrigin(std::string prefix, ExchangeHandler handler,
-                                 std::string cors_path) {
-  same_origin_mounts_.emplace(std::move(prefix),
-                              SameOriginMount{std::move(handler), std::move(cors_path)});
+void HttpRouter::MountSameOrigin(std::string prefix, ExchangeHandler handler) {
+  same_origin_mounts_.emplace(std::move(prefix), std::move(handler));
 }
 
-const HttpRouter::SameOriginMount* HttpRouter::FindSameOriginMount(const std::string& path) const {
+const HttpRouter::ExchangeHandler* HttpRouter::FindSameOriginMount(const std::string& path) const {
   for (const auto& [prefix, mount] : same_origin_mounts_) {
     if (path.starts_with(prefix) || path + "/" == prefix) return &mount;
   }
@@ -162,17 +160,16 @@ void HttpRouter::Handle(std::shared_ptr<http::Exchange> exchange) const {
     exchange->Respond(http::TextReply(421, refusal));
     return;
   }
-  const SameOriginMount* const same_origin = FindSameOriginMount(request.path);
-  if (policy_ && (same_origin == nullptr || request.path == same_origin->cors_path)) {
+  if (const ExchangeHandler* const same_origin = FindSameOriginMount(request.path)) {
+    (*same_origin)(std::move(exchange));
+    return;
+  }
+  if (policy_) {
     exchange->AddHeaders(policy_->CorsHeaders(request));
     if (request.method == "OPTIONS") {
       exchange->Respond(http::Reply());
       return;
     }
-  }
-  if (same_origin != nullptr) {
-    same_origin->handler(std::move(exchange));
-    return;
   }
   const std::string path = Renamed(request.path);
   if (const std::string canonical = Canonical(path); canonical != path) {

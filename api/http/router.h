@@ -51,21 +51,15 @@ class HttpRouter {
   void Mount(std::string prefix, ExchangeHandler handler);
   // Like Mount, for pages that other sites may not read. The responses have no CORS headers, and
   // the handler also receives OPTIONS, uncleaned paths, and `prefix` without its final slash.
-  // `cors_path` is one path under `prefix` that follows the CORS policy, as with Mount.
-  void MountSameOrigin(std::string prefix, ExchangeHandler handler, std::string cors_path);
+  void MountSameOrigin(std::string prefix, ExchangeHandler handler);
   // Makes `old_prefix` an alias of `prefix`. Handlers see the path as it was sent.
   void Rename(std::string old_prefix, std::string prefix);
   // Thread-safe once set up.
   void Handle(std::shared_ptr<http::Exchange> exchange) const;
 
  private:
-  struct SameOriginMount {
-    ExchangeHandler handler;
-    std::string cors_path;
-  };
-
   const ExchangeHandler* FindMount(std::string_view path) const;
-  const SameOriginMount* FindSameOriginMount(const std::string& path) const;
+  const ExchangeHandler* FindSameOriginMount(const std::string& path) const;
   std::string Renamed(const std::string& path) const;
   // Returns the path to redirect to, or `path` itself. Like Go, the router redirects to the cleaned
   // path, and adds the missing trailing slash to a mounted prefix.
@@ -73,7 +67,7 @@ class HttpRouter {
 
   const std::optional<AccessPolicy> policy_;
   std::map<std::string, ExchangeHandler, std::less<>> mounts_;
-  std::map<std::string, SameOriginMount> same_origin_mounts_;
+  std::map<std::string, ExchangeHandler> same_origin_mounts_;
   std::map<std::string, std::string> renamed_;
   std::map<std::string, Handler, std::less<>> handlers_;
 };

@@ -69,7 +69,7 @@ class Router {
   Endpoints& endpoints_;
   RpcRelay& rpcs_;
   HttpRelay& gets_;
-  const kvorum::console::Site site_{kvorum::console::Host::kProxy};
+  const kvorum::console::Site site_;
   Sessions sessions_;
   RequestTable requests_;
   server::http::BodyReader bodies_;

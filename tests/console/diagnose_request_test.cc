@@ -20,7 +20,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 server::http::Reply Post(const std::string& body) {
-  return Site(Host::kMember).Handle({.method = "POST", .path = "/ui/diagnose"}, body);
+  return Site().Handle({.method = "POST", .path = "/ui/diagnose"}, body);
 }
 
 std::string RequestOf(const std::vector<std::string>& members) {

@@ -24,15 +24,14 @@ class SiteTest : public testing::Test {
     if (!CheckAvailable().ok()) KVORUM_MISSING_TOOL(CheckAvailable());
   }
   Reply Send(const std::string& method, const std::string& path, const Headers& headers = {}) {
-    return site_.Handle({.method = method, .path = path, .headers = headers}, "{}", urls_);
+    return site_.Handle({.method = method, .path = path, .headers = headers}, "{}");
   }
   static std::string HeaderOf(const Reply& reply, const char* name) {
     const std::string* const value = server::http::FindHeader(reply.headers, name);
     return value == nullptr ? "" : *value;
   }
 
-  const Site site_{Host::kProxy};
-  std::vector<std::string> urls_;
+  const Site site_;
 };
 
 std::string Decompress(std::string compressed, size_t size) {
@@ -68,13 +67,11 @@ TEST_F(SiteTest, ServesEachFilePlainAndCompressed) {
   }
 }
 
-TEST_F(SiteTest, ACachedPageIsValidUntilItsPolicyChanges) {
+TEST_F(SiteTest, ACachedPageIsValidByItsTag) {
   const Headers cached = {{"If-None-Match", "\"x\", W/" + HeaderOf(Send("GET", "/ui/"), "ETag")}};
   EXPECT_EQ(Send("GET", "/ui/", cached).status, 304);
   EXPECT_EQ(Send("GET", "/ui/", cached).body, "");
   EXPECT_EQ(Send("GET", "/ui/console.js", cached).status, 200);
-  urls_ = {"http://new-member:2379"};
-  EXPECT_EQ(Send("GET", "/ui/", cached).status, 200);
 }
 
 TEST_F(SiteTest, OnlyExactPathsExist) {
@@ -84,8 +81,11 @@ TEST_F(SiteTest, OnlyExactPathsExist) {
            "/ui/inputs.json", "/ui/index.html", std::string("/ui/console.js\0x", 16)}) {
     EXPECT_EQ(Send("GET", path).status, 404) << path;
   }
+}
+
+TEST_F(SiteTest, TheRedirectKeepsThePathOfAProxy) {
   EXPECT_EQ(Send("GET", "/ui").status, 307);
-  EXPECT_EQ(HeaderOf(Send("GET", "/ui"), "Location"), "/ui/");
+  EXPECT_EQ(HeaderOf(Send("GET", "/ui"), "Location"), "ui/");
 }
 
 TEST_F(SiteTest, RejectsOtherMethods) {
@@ -99,13 +99,12 @@ TEST_F(SiteTest, RejectsOtherMethods) {
 }
 
 TEST_F(SiteTest, EveryResponseHasTheSecurityHeaders) {
-  urls_ = {"http://a:1; script-src *", "http://b:2"};
   for (const char* const method : {"GET", "POST"}) {
     for (const char* const path : {"/ui", "/ui/", "/ui/config", "/ui/diagnose", "/ui/missing"}) {
       const Reply reply = Send(method, path);
       EXPECT_EQ(HeaderOf(reply, "Content-Security-Policy"),
                 "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-                "connect-src 'self' http://b:2; base-uri 'none'; form-action 'none'; "
+                "connect-src 'self'; base-uri 'none'; form-action 'none'; "
                 "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'");
       EXPECT_EQ(HeaderOf(reply, "X-Frame-Options"), "DENY");
       EXPECT_EQ(HeaderOf(reply, "X-Content-Type-Options"), "nosniff");
@@ -116,10 +115,13 @@ TEST_F(SiteTest, EveryResponseHasTheSecurityHeaders) {
   }
 }
 
-TEST_F(SiteTest, TheConfigNamesTheHostAndTheOrigins) {
-  urls_ = {"http://a:1", "unix://x", "https://b"};
-  EXPECT_EQ(Send("GET", "/ui/config").body, StrCat(R"({"host":"proxy","version":")", kKvorumVersion,
-                                                   R"(","origins":["http://a:1","https://b"]})"));
+TEST_F(SiteTest, TheConfigNamesTheHost) {
+  EXPECT_EQ(Send("GET", "/ui/config").body,
+            StrCat(R"({"host":"proxy","version":")", kKvorumVersion, R"("})"));
+  const Site member(HostMember{ClusterId(UINT64_MAX), MemberId(7)});
+  EXPECT_EQ(member.Handle({.method = "GET", .path = "/ui/config"}).body,
+            StrCat(R"({"host":"member","version":")", kKvorumVersion,
+                   R"(","cluster_id":"18446744073709551615","member_id":"7"})"));
 }
 
 }  // namespace

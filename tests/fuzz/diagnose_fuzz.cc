@@ -4,7 +4,7 @@
 #include "tests/fuzz/target.h"
 
 KVORUM_FUZZ(bytes) {
-  const kvorum::console::Site site(kvorum::console::Host::kMember);
+  const kvorum::console::Site site;
   const int status = site.Handle({.method = "POST", .path = "/ui/diagnose"}, bytes).status;
   CHECK(status == 200 || status == 400 || status == 413) << status;
 }

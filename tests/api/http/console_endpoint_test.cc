@@ -55,8 +55,9 @@ TEST_F(ConsoleEndpointTest, IsAbsentByDefault) {
 
 TEST_F(ConsoleEndpointTest, OtherSitesCannotReadItsResponses) {
   StartFrontEnd();
-  for (const char* const line : {"GET /ui", "GET /ui/", "GET /ui/config", "OPTIONS /ui/config",
-                                 "POST /ui/diagnose/../config", "GET /ui/../version"}) {
+  for (const char* const line :
+       {"GET /ui", "GET /ui/", "GET /ui/config", "OPTIONS /ui/config", "OPTIONS /ui/diagnose",
+        "POST /ui/diagnose", "POST /ui/diagnose/../config", "GET /ui/../version"}) {
     const std::string response = Fetch(line, "Origin: http://other.example\r\n");
     EXPECT_THAT(response, Not(HasSubstr("Access-Control-"))) << line;
     EXPECT_THAT(response, HasSubstr("frame-ancestors 'none'")) << line;
@@ -65,22 +66,14 @@ TEST_F(ConsoleEndpointTest, OtherSitesCannotReadItsResponses) {
   EXPECT_THAT(Fetch("GET /uix"), Not(HasSubstr("frame-ancestors")));
 }
 
-TEST_F(ConsoleEndpointTest, TheDiagnosisFollowsTheCorsPolicy) {
-  options_.cors_origins = {"http://member:2379"};
+TEST_F(ConsoleEndpointTest, ThePageMayCallOnlyItsOwnOrigin) {
+  server_.members = {{.client_urls = {"http://a:2379"}}};
   StartFrontEnd();
-  for (const char* const line : {"OPTIONS /ui/diagnose", "POST /ui/diagnose"}) {
-    EXPECT_THAT(Fetch(line, "Origin: http://member:2379\r\n"),
-                HasSubstr("Access-Control-Allow-Origin: http://member:2379\r\n"));
-    EXPECT_THAT(Fetch(line, "Origin: http://other.example\r\n"), Not(HasSubstr("Access-Control-")));
-  }
-}
-
-TEST_F(ConsoleEndpointTest, ThePageMayCallTheMembers) {
-  server_.members = {{.client_urls = {"http://a:2379", "unix://socket"}},
-                     {.client_urls = {"http://b:1; script-src *", "https://b:2379"}}};
-  StartFrontEnd();
-  EXPECT_THAT(Fetch("GET /ui/"), HasSubstr("connect-src 'self' http://a:2379 https://b:2379; "));
-  EXPECT_THAT(Fetch("GET /ui/config"), HasSubstr(R"({"host":"member",)"));
+  EXPECT_THAT(Fetch("GET /ui/"), HasSubstr("connect-src 'self'; "));
+  const std::string config = Fetch("GET /ui/config");
+  EXPECT_THAT(config, HasSubstr(R"({"host":"member",)"));
+  EXPECT_THAT(config, HasSubstr(StrCat(R"("member_id":")", server_.member_id().value(), "\"")));
+  EXPECT_THAT(config, Not(HasSubstr("a:2379")));
 }
 
 TEST_F(ConsoleEndpointTest, HeadAndNotModifiedHaveNoBody) {
