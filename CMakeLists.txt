@@ -131,6 +131,7 @@ kvorum_sources(kvorum server/main/main.cc server/main/backup_target.cc
   server/main/certificate_files.cc server/main/check_config.cc server/main/cpu_report.cc
   server/main/guard_directories.cc server/main/init_daemon.cc server/main/signals.cc)
 target_link_libraries(kvorum PRIVATE
+  kvorum_api_relay kvorum_api_traffic
   kvorum_api kvorum_backup_bootstrap kvorum_backup_format kvorum_backup_store kvorum_server
   kvorum_server_discovery kvorum_server_flags kvorum_thread_limit)
 if(NOT KVORUM_SANITIZE)  # the sanitizers bring their own allocator

@@ -124,3 +124,20 @@ else()
 endif()
 
 kvorum_allow_own_types(kvorum_api)
+
+# The services that server/main adds to the front end.
+kvorum_library(kvorum_api_relay
+  SOURCES
+    relay/member_environment.cc
+    relay/methods.cc
+    relay/protocol.cc
+    relay/receiver.cc
+    relay/relay.cc
+    relay/relay_service.cc
+    relay/sender.cc
+  DEPS kvorum_api kvorum_server_peer)
+kvorum_allow_own_types(kvorum_api_relay)
+
+kvorum_library(kvorum_api_traffic
+  SOURCES traffic/history.cc traffic/traffic_service.cc
+  DEPS kvorum_api)

@@ -61,6 +61,14 @@ inline constexpr size_t kMaxEventLoops = 32;
 // Returns the member's certificates. It runs on any event loop and must not block.
 using CertificateSource = std::function<std::vector<server::tls::CertificateInUse>()>;
 
+class LocalCaller;
+class Service;
+struct ServiceContext;
+// Creates a gRPC service, once, before the first RPC. `services` starts in-process RPCs on the
+// event loop ServiceContext::shared_loop, from the return of Start until Shutdown.
+using ServiceFactory =
+    std::function<std::unique_ptr<Service>(const ServiceContext& context, LocalCaller* services)>;
+
 struct FrontEndOptions {
   // At least one of "http://host:port" (port 0 picks a free one), "unix://path", or their TLS
   // variants https and unixs. An address given both with and without TLS gets one listener.
@@ -109,6 +117,8 @@ struct FrontEndOptions {
   std::vector<metrics::Collector> collectors;
   // Optional. Diagnostics.Describe reports these certificates.
   CertificateSource certificates;
+  // Services in addition to those in services/.
+  std::vector<ServiceFactory> services;
 };
 
 class FrontEnd {

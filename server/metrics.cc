@@ -5,6 +5,7 @@
 #include <string>
 
 #include "mvcc/store/metrics.h"
+#include "server/write_latency.h"
 
 namespace kvorum::server {
 namespace {
@@ -33,6 +34,16 @@ class ByOperation {
     histogram->Observe(took);
   }
 
+  // Adds the bucket counts of both outcomes to `*sums`.
+  void AddCounts(Operation operation, std::vector<uint64_t>* sums) const {
+    for (const auto& slot : slots_[static_cast<size_t>(operation)]) {
+      const metrics::Histogram* const histogram = slot.load(std::memory_order_acquire);
+      if (histogram == nullptr) continue;
+      const std::vector<uint64_t> counts = histogram->Counts();
+      for (size_t i = 0; i < counts.size(); ++i) (*sums)[i] += counts[i];
+    }
+  }
+
  private:
   const Make make_;
   std::array<std::array<std::atomic<metrics::Histogram*>, 2>, kOperations> slots_{};
@@ -41,7 +52,7 @@ class ByOperation {
 constinit ByOperation requests([](const char* operation, const char* success) -> auto& {
   return metrics::Default().AddHistogram("etcd_server_request_duration_seconds",
                                          "Response latency distribution in seconds for each type.",
-                                         metrics::ExponentialBounds(.001, 2, 14),
+                                         WriteLatencyBounds(),
                                          {{"type", operation}, {"success", success}});
 });
 
@@ -63,6 +74,16 @@ constinit ByOperation ranges([](const char*, const char* success) -> auto& {
 
 void ObserveRequest(Operation operation, bool success, Duration took) {
   requests.Observe(operation, success, took);
+}
+
+std::vector<double> WriteLatencyBounds() { return metrics::ExponentialBounds(.001, 2, 14); }
+
+std::vector<uint64_t> WriteLatencyCounts() {
+  std::vector<uint64_t> counts(WriteLatencyBounds().size() + 1);
+  for (const Operation operation : {Operation::kPut, Operation::kDeleteRange, Operation::kTxn}) {
+    requests.AddCounts(operation, &counts);
+  }
+  return counts;
 }
 
 void ObserveApply(Operation operation, bool success, Duration took) {

@@ -89,6 +89,10 @@ class GrpcFrontImpl final : public GrpcFront {
     settings.keepalive_timeout = options.keepalive_timeout;
     for (ServiceLoop& rpcs : rpcs_)
       parts_.emplace_back(&rpcs, &context_, settings, options.stall_timeout);
+    for (const ServiceFactory& factory : options.services) {
+      added_services_.push_back(factory(context_, &parts_.front()));
+      added_services_.back()->AddTo(&routes_);
+    }
   }
 
   GrpcLoop& loop(size_t index) override { return parts_[index]; }
@@ -172,6 +176,7 @@ class GrpcFrontImpl final : public GrpcFront {
   const std::vector<Service*> services_ = {
       &kv_,    &watch_, &lease_,    &cluster_, &maintenance_, &health_,   &auth_,
       &audit_, &lock_,  &election_, &usage_,   &diagnostics_, &activity_, &lease_keys_};
+  std::vector<std::unique_ptr<Service>> added_services_;
   Routes routes_;
   std::deque<GrpcLoop> parts_;  // One for each event loop.
   bool drained_ = false;

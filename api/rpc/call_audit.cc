@@ -110,6 +110,9 @@ void CallAudit::OnEnd(const grpc::Status& status, const ByteBuffer& request) {
   } else if (ParseAsRaftRequest(StrCat(service_, ".", method_), request, &parsed)) {
     subject = server::audit::SubjectOf(parsed).value_or(server::audit::Subject());
   }
+  if (const std::optional<MemberId> member = context_.client->relayed_by) {
+    server::audit::AppendNameField(&subject.fields, "relayed_by", HexId(*member));
+  }
   server_.audit_log()->RecordDenial(*caller, result, std::move(subject));
 }
 

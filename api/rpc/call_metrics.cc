@@ -102,6 +102,12 @@ void MethodMetrics::OnHandled(grpc::StatusCode code, TimePoint began) const {
   if (seconds_ != nullptr) seconds_->Observe(std::chrono::steady_clock::now() - began);
 }
 
+uint64_t MethodMetrics::handled() const {
+  uint64_t sum = 0;
+  for (const metrics::Counter* const counter : handled_) sum += counter->value();
+  return sum;
+}
+
 void AddCallMetrics(bool extensive) {
   with_durations = extensive;
   for (const char* const service : kServices) {

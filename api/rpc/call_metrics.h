@@ -34,6 +34,8 @@ class MethodMetrics {
   void OnSent(size_t message_bytes) const;
   // Counts a finished RPC. `began` is the result of Begin.
   void OnHandled(grpc::StatusCode code, TimePoint began) const;
+  // Returns the number of finished RPCs, with any status.
+  uint64_t handled() const;
 
  private:
   static constexpr size_t kCodes = 17;

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/types.h"
 #include "server/tls/session.h"
 
 namespace kvorum::api {
@@ -24,6 +25,8 @@ struct ClientIdentity {
   // The local address that the client connected to. Empty on a Unix socket.
   std::string server_ip;
   uint16_t server_port = 0;
+  // The member that the client is connected to, if that member has relayed the RPC.
+  std::optional<MemberId> relayed_by;
 };
 
 class CallContext {

@@ -151,7 +151,8 @@ Status Connection::Call(const std::string& method, const MessageLite& request,
   }
   const auto code = static_cast<absl::StatusCode>(status.error_code());
   const std::string message = status.error_message();
-  if (message.starts_with("etcdserver: ")) return {code, message};
+  if (message.starts_with("etcdserver: ") || message.starts_with("kvorum: "))
+    return {code, message};
   if (code == absl::StatusCode::kDeadlineExceeded || code == absl::StatusCode::kCancelled) {
     return absl::DeadlineExceededError("no response within the command timeout");
   }

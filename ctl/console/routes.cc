@@ -10,7 +10,9 @@
 #include "proto/http.pb.h"
 #include "proto/kvorum.pb.h"
 #include "proto/lease_keys.pb.h"
+#include "proto/relay.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/traffic.pb.h"
 #include "proto/usage.pb.h"
 
 namespace kvorum::ctl::console {
@@ -54,6 +56,8 @@ RpcRoutes MakeRpcRoutes() {
   AddRoute<kvorumpb::UsageRequest>("Usage", "Measure", kSlow, &routes);
   AddRoute<kvorumpb::ActivityRequest>("Activity", "Sample", kSlow, &routes);
   AddRoute<kvorumpb::AuditSearchRequest>("Audit", "Search", kSlow, &routes);
+  AddRoute<kvorumpb::TrafficRequest>("Traffic", "History", kOrdinary, &routes);
+  AddRoute<kvorumpb::RelayRequest>("Relay", "Ask", kSlow, &routes);
   return routes;
 }
 

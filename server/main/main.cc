@@ -15,6 +15,8 @@
 #include <vector>
 
 #include "api/api.h"
+#include "api/relay/relay.h"
+#include "api/traffic/traffic_service.h"
 #include "base/build_info.h"
 #include "base/clock.h"
 #include "base/files/descriptor_limit.h"
@@ -280,11 +282,13 @@ void RecordDamageBeforeExit(const server::Config& config, Env* env) {
 
 // Serves clients once the member is ready, and returns like Serve. A member that loses a directory
 // before then serves them too, so that its data can be saved.
-StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front,
+StatusOr<int> ServeClients(server::Server& member, api::FrontEnd& front, api::relay::Relay& relay,
                            const server::DirectoryGuard& guard, StopSignals& signals) {
   const bool ready = member.WaitReady();
   if (!ready && !guard.lost()) return 0;
   RETURN_IF_ERROR(front.Start(&member));
+  relay.Start();
+  const absl::Cleanup stop_relay = [&relay] { relay.Stop(); };
   signals.SetReady();
   if (ready) {
     LOG_INFO("ready to serve client requests");
@@ -319,6 +323,8 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   ASSIGN_OR_RETURN(const auto peers,
                    NamingFlags(server::peer::Transport::Listen(config, ProxiesOf(flags)),
                                config.peer_tls, "peer-"));
+  api::relay::Relay relay(peers.get());
+  front_options.services = {relay.NewService(), api::traffic::NewTrafficService};
   ASSIGN_OR_RETURN(std::unique_ptr<api::FrontEnd> front,
                    NamingFlags(api::FrontEnd::Listen(front_options), config.client_tls, ""));
   // Invalid settings must fail the start before any member data is written.
@@ -361,7 +367,7 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   server::Server& member = *opened;
   member.Start();
   front->ServeMetrics(&member);
-  StatusOr<int> signal = ServeClients(member, *front, *guard, signals);
+  StatusOr<int> signal = ServeClients(member, *front, relay, *guard, signals);
   LOG_INFO("closing etcd server", {"name", config.name}, {"data-dir", config.data_dir});
   front->Shutdown(config.request_timeout());
   if (!guard->Stop()) server::ExitFenced(*opened, signal);

@@ -131,7 +131,15 @@ void Transport::CreateAcceptor() {
   accepting_ = true;
 }
 
+void Transport::Mount(std::string prefix, http::Server::Handle handler) {
+  CHECK(accept_thread_ == nullptr) << "the transport is already serving";
+  mounts_.emplace(std::move(prefix), std::move(handler));
+}
+
 void Transport::Dispatch(const std::shared_ptr<http::Exchange>& exchange) {
+  for (const auto& [prefix, handler] : mounts_) {
+    if (exchange->request().path.starts_with(prefix)) return handler(exchange);
+  }
   if (join_route_->Handle(exchange)) return;
   routes_ == nullptr ? join_route_->Reject(exchange) : routes_->Handle(exchange);
 }

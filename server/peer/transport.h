@@ -93,6 +93,13 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
 
   const std::vector<std::string>& addresses() const { return port_->addresses(); }
 
+  // Passes the requests under the path `prefix` to `handler`, which runs on the accept thread and
+  // must not block. Their senders are not checked. Call it before ServeJoins and Start.
+  void Mount(std::string prefix, http::Server::Handle handler);
+  // These return the settings for further connections to peers.
+  const http::DialOptions& dial_options() const { return context_.dial; }
+  Duration dial_timeout() const { return context_.timing.dial_timeout; }
+
   StatusOr<Cluster> QueryMembers(const Urls& urls, Duration timeout, Silence silence) override;
   StatusOr<Versions> QueryVersions(const Urls& urls, Duration timeout) override;
   Response<HashKvResult> QueryHashKv(const Urls& urls, Revision revision,
@@ -154,6 +161,7 @@ class Transport final : public Peers, public JoinPort, private PeerRegistry {
   DuplicateReports duplicates_{&context_};
   std::unique_ptr<Routes> routes_;  // Null until Start.
   std::unique_ptr<JoinRoute> join_route_;
+  std::map<std::string, http::Server::Handle> mounts_;  // By path prefix.
   std::unique_ptr<http::Server> server_;
   std::unique_ptr<http::Acceptor> acceptor_;
   SnapshotSenders senders_{&context_};

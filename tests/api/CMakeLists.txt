@@ -109,3 +109,8 @@ kvorum_test(api_http_test PROGRAM api_tests
     http/http_server_test.cc
     http/profiles_test.cc
   DEPS kvorum_api_testing)
+
+# tests/compat/kvorumctl runs both services in real clusters.
+kvorum_test(api_relay_test
+  SOURCES relay/relay_test.cc traffic/history_test.cc
+  DEPS kvorum_api_relay kvorum_api_traffic)

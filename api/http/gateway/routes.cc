@@ -8,7 +8,9 @@
 #include "proto/kvorum.pb.h"
 #include "proto/lease_keys.pb.h"
 #include "proto/lock.pb.h"
+#include "proto/relay.pb.h"
 #include "proto/rpc.pb.h"
+#include "proto/traffic.pb.h"
 #include "proto/usage.pb.h"
 
 namespace kvorum::api {
@@ -49,6 +51,8 @@ GatewayRoutes MakeGatewayRoutes() {
   AddAll(kvorumpb::ActivityRequest::descriptor()->file(), &routes);
   AddAll(kvorumpb::AuditSearchRequest::descriptor()->file(), &routes);
   AddAll(kvorumpb::LeaseKeysRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::RelayRequest::descriptor()->file(), &routes);
+  AddAll(kvorumpb::TrafficRequest::descriptor()->file(), &routes);
   return routes;
 }
 
