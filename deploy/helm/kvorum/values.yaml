@@ -14,6 +14,20 @@ diagnosticMode:
   # A change restarts no pod. See "Recover from quorum loss" in docs/helm.md.
   enabled: false
 
+# A parent chart shares these values with its subcharts. Other keys under "global" are ignored.
+global:
+  # Replaces image.registry, unless image.repository includes a registry.
+  imageRegistry: ""
+  # These Secrets are added to image.pullSecrets.
+  imagePullSecrets: []
+  # The first of these two is the default of persistence.storageClass in a new installation.
+  storageClass: ""
+  defaultStorageClass: ""
+  compatibility:
+    openshift:
+      # force leaves the user and group IDs to OpenShift, and auto does so if it detects OpenShift.
+      adaptSecurityContext: disabled
+
 image:
   # The image is in no public registry. Push it to yours, or import it on the nodes.
   registry: ""
@@ -79,8 +93,8 @@ certManager:
   # This is longer than the 30 days at which a member starts to warn.
   renewBefore: 960h
 
-# periodic keeps the history of a duration, and revision keeps a number of revisions. A retention of
-# 0 disables compaction, which is right if the client is a Kubernetes API server.
+# periodic keeps the history of a duration, and revision requires a number of revisions. A retention
+# of 0 disables compaction, which is right if the client is a Kubernetes API server.
 autoCompactionMode: periodic
 autoCompactionRetention: 1h
 # The backend quota. The volume needs twice this size, plus 2.5 GiB for the WAL.
@@ -95,8 +109,10 @@ extraVolumeMounts: []
 persistence:
   # With false, a member loses its data whenever its pod is deleted.
   enabled: true
-  # "" selects the default StorageClass, and "-" selects volumes without a class.
+  # "" selects the global class, or else the default StorageClass. "-" selects volumes without a class.
   storageClass: ""
+  # Keeps the default StorageClass despite a global class. See "Argo CD" in docs/helm.md.
+  ignoreGlobalStorageClass: false
   accessModes: [ReadWriteOnce]
   size: 8Gi
   annotations: {}
@@ -117,6 +133,12 @@ backup:
     # A Secret with a credentials file in AWS's format. A change needs no restart.
     existingSecret: ""
     credentialsFilename: credentials
+    # A role that the pods assume with a token of their ServiceAccount, instead of static keys. It is
+    # not needed if a webhook provides the credentials, as with IRSA or EKS Pod Identity.
+    roleArn: ""
+    tokenAudience: sts.amazonaws.com
+    # The STS that exchanges the token. The default is the endpoint above, or else AWS's STS.
+    stsEndpoint: ""
     # A Secret with the endpoint's CA bundle, if the image does not trust that CA.
     existingCASecret: ""
     caFilename: ca.crt
@@ -124,6 +146,28 @@ backup:
     # A Secret with the key file. Keep a copy elsewhere: no restore is possible without it.
     existingSecret: ""
     keyFilename: keys
+  # The HTTP proxy for S3 and STS. Peers and the cluster's Services are always reached directly.
+  proxy:
+    # http://HOST:PORT
+    url: ""
+    # A Secret with the URL, for a proxy that requires a password.
+    existingSecret: ""
+    existingSecretKey: url
+    # Further hosts, domains and networks that are reached directly.
+    noProxy: []
+  # A CronJob that restores the backup into scratch space, and records the result for the members.
+  drill:
+    enabled: true
+    schedule: "17 3 * * *"
+    timeoutSeconds: 21600
+    # A volume source with space for twice the database. {} is an emptyDir on the node's disk.
+    scratchVolume: {}
+    # {} selects the members' CPU and memory.
+    resources: {}
+    # {} selects the members' node affinity, and prefers their nodes if the pod mounts a claim.
+    affinity: {}
+    podLabels: {}
+    podAnnotations: {}
   # What the pods do if none of them has data and a backup exists: refuse waits, restore restores the
   # backup, and empty starts without data. A change of this value or of those under "restore"
   # restarts no pod.
@@ -161,12 +205,28 @@ topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-serviceAccountName: ""
 terminationGracePeriodSeconds: 90
 commonLabels: {}
 podLabels: {}
 podAnnotations: {}
 
+# The account of the members and the restore drill. The default is the namespace's default account.
+serviceAccount:
+  # null means true if a name, annotations or labels are given. With false, "name" must exist.
+  create: null
+  # A created account has the StatefulSet's name by default.
+  name: ""
+  # For example eks.amazonaws.com/role-arn.
+  annotations: {}
+  labels: {}
+  # The chart needs no token for the Kubernetes API, and neither does IRSA.
+  automountServiceAccountToken: false
+# The same setting for the pods. null selects the value above.
+automountServiceAccountToken: null
+# A short form of serviceAccount.name with serviceAccount.create=false.
+serviceAccountName: ""
+
+# In both contexts, "enabled: false" removes all fields.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

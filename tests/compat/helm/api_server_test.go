@@ -88,28 +88,32 @@ func TestWithAPIServer(t *testing.T) {
 		subtest(name, func(t *testing.T, n namespace) {
 			manifest, err := template(t, values, "--namespace", n.name)
 			check(t, err)
-			// A pod that violates the Pod Security Standard causes a warning.
-			n.must(manifest, "kubectl", "create", "--dry-run=server", "--validate=strict",
-				"--warnings-as-errors", "--filename=-")
+			n.validate(manifest)
 		})
 	}
 	subtest("secrets", testSecretsSurvive)
+	subtest("reissue", testRollbackAcrossAReissue)
+	subtest("released", testUpgradeFromTheReleasedChart)
+	subtest("class", testInstallationKeepsTheGlobalStorageClass)
+	subtest("keys", testSecretsOfBitnamisChart)
 	subtest("addresses", testAddressesCannotChange)
 	subtest("recovery", testValuesOfTheDisasterRecovery)
 	subtest("bootstrap", testReinstallationBootstrapsOnlyWithoutVolumes)
 }
 
+// secrets returns the data of the release's Secrets by name.
+func (n namespace) secrets() map[string]string {
+	data := map[string]string{}
+	for _, secret := range n.get("secrets", "--selector=app.kubernetes.io/name=kvorum").at("items").items() {
+		data[secret.at("metadata", "name").text()] = secret.at("data").text()
+	}
+	return data
+}
+
 func testSecretsSurvive(t *testing.T, n namespace) {
 	const auth = "--set=auth.rbac.create=true"
-	secrets := func() map[string]string {
-		data := map[string]string{}
-		for _, secret := range n.get("secrets", "--selector=app.kubernetes.io/name=kvorum").at("items").items() {
-			data[secret.at("metadata", "name").text()] = secret.at("data").text()
-		}
-		return data
-	}
 	check(t, n.upgrade(noHooks, auth))
-	want := secrets()
+	want := n.secrets()
 	expectEqual(t, "number of Secrets", len(want), 6)
 
 	check(t, n.upgrade(noHooks, replicas(5)))
@@ -120,17 +124,59 @@ func testSecretsSurvive(t *testing.T, n namespace) {
 	check(t, err)
 	_, err = n.try(manifest, "kubectl", "apply", "--filename=-")
 	expectError(t, err, "immutable")
+	for name := range want {
+		expectError(t, err, `Secret "`+name+`" is invalid`)
+	}
 	expectError(t, n.upgrade(noHooks, "--set=auth.rbac.rootPassword=other"), "user passwd root")
 	const newName = "--set=auth.client.extraDnsNames={store.test}"
 	expectError(t, n.upgrade(noHooks, newName), "delete the Secret")
-	expectEqual(t, "Secrets", secrets(), want)
+	expectEqual(t, "Secrets", n.secrets(), want)
 
 	n.kubectl("delete", "secret", "kvorum-server-tls")
 	check(t, n.upgrade(noHooks, newName))
-	got := secrets()
+	got := n.secrets()
 	for name := range want {
 		expectEqual(t, name+" was reissued", got[name] != want[name], name == "kvorum-server-tls")
 	}
+}
+
+// runBlock runs a shell block of the docs. No controller exists that could run hooks or restart pods.
+func (n namespace) runBlock(block string) {
+	n.t.Helper()
+	const tools = `helm() { "$HELM" "$@" --namespace "$NAMESPACE" --no-hooks; }
+kubectl() { [ "$1" = rollout ] || "$KUBECTL" "$@" --namespace "$NAMESPACE"; }
+`
+	cmd := exec.Command("bash", "-c", tools+block)
+	cmd.Dir = peers.SourceRoot()
+	cmd.Env = []string{"KUBECONFIG=" + n.kubeconfig, "HOME=" + n.t.TempDir(), "NAMESPACE=" + n.name,
+		"HELM=" + peers.KubernetesTool(n.t, "helm"), "KUBECTL=" + peers.KubernetesTool(n.t, "kubectl")}
+	_, err := output(cmd)
+	check(n.t, err)
+}
+
+func testRollbackAcrossAReissue(t *testing.T, n namespace) {
+	blocks := shellBlocks(t, "Reissue a certificate")
+	reissue, rollBack := blocks[0], blocks[1]
+	check(t, n.upgrade(noHooks, "--set=auth.peer.secureTransport=false,auth.rbac.create=true"))
+	first := n.secrets()
+
+	n.runBlock(reissue)
+	for name, data := range n.secrets() {
+		expectEqual(t, name+" was reissued", data != first[name], name == "kvorum-server-tls")
+	}
+	expectText(t, n.must("", "helm", "get", "notes", "kvorum"), "delete secret kvorum-server-tls\n")
+
+	// The procedure must also work after a plain rollback has failed.
+	_, err := n.try("", "helm", "rollback", "kvorum", "1", noHooks)
+	expectError(t, err, `Secret "kvorum-server-tls" is invalid`)
+	n.runBlock(rollBack)
+	expectEqual(t, "Secrets after the rollback", n.secrets(), first)
+	expectEqual(t, "immutable", n.get("secret/kvorum-server-tls").at("immutable").Value, true)
+
+	notes, err := n.upgradeTo(chart, noHooks)
+	check(t, err)
+	expectEqual(t, "an upgrade reports a reissue", strings.Contains(notes, "delete secret"), false)
+	expectEqual(t, "Secrets after the next upgrade", n.secrets(), first)
 }
 
 func testAddressesCannotChange(t *testing.T, n namespace) {

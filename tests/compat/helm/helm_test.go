@@ -53,6 +53,13 @@ func expectError(t testing.TB, err error, text string) {
 	}
 }
 
+func expectText(t testing.TB, got, text string) {
+	t.Helper()
+	if !strings.Contains(got, text) {
+		t.Errorf("got %q, want a text with %q", got, text)
+	}
+}
+
 func expectEqual(t testing.TB, what string, got, want any) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -66,9 +73,8 @@ type node struct{ Value any }
 // at follows map keys and list indexes.
 func (n node) at(path ...string) node {
 	for _, step := range path {
-		fields, _ := n.Value.(map[string]any)
 		items := n.items()
-		n = node{fields[step]}
+		n = node{n.fields()[step]}
 		if i, err := strconv.Atoi(step); err == nil && i < len(items) {
 			n = items[i]
 		}
@@ -82,6 +88,11 @@ func (n node) items() (items []node) {
 		items = append(items, node{item})
 	}
 	return items
+}
+
+func (n node) fields() map[string]any {
+	fields, _ := n.Value.(map[string]any)
+	return fields
 }
 
 // text returns a string as it is, nil as "", and other values as JSON.
@@ -98,8 +109,15 @@ func (n node) decoded() string {
 	return string(data)
 }
 
-// pod returns the pod specification of a StatefulSet or a Job.
-func (n node) pod() node { return n.at("spec", "template", "spec") }
+// podTemplate returns the pod template of a StatefulSet, a Job or a CronJob.
+func (n node) podTemplate() node {
+	if job := n.at("spec", "jobTemplate"); job.Value != nil {
+		n = job
+	}
+	return n.at("spec", "template")
+}
+
+func (n node) pod() node { return n.podTemplate().at("spec") }
 
 func (n node) container() node { return n.pod().at("containers", "0") }
 
@@ -107,6 +125,14 @@ func parse(t testing.TB, document string) (n node) {
 	t.Helper()
 	check(t, yaml.UnmarshalStrict([]byte(document), &n.Value))
 	return n
+}
+
+// chartFile parses a YAML or JSON file of the chart.
+func chartFile(t testing.TB, name string) node {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(chart, name))
+	check(t, err)
+	return parse(t, string(content))
 }
 
 // objects maps "Kind/name" to an object.
@@ -135,6 +161,16 @@ func render(t testing.TB, values string, args ...string) objects {
 	manifest, err := template(t, values, args...)
 	check(t, err)
 	return parseObjects(t, manifest)
+}
+
+// expectRejections checks that the error for each set of values contains its text.
+func expectRejections(t *testing.T, texts map[string]string) {
+	t.Helper()
+	for values, text := range texts {
+		if _, err := template(t, values, certManager); err == nil || !strings.Contains(err.Error(), text) {
+			t.Errorf("%s: got the error %v, want one with %q", values, err, text)
+		}
+	}
 }
 
 func replicas(count int) string { return "--set=replicaCount=" + strconv.Itoa(count) }
@@ -177,10 +213,32 @@ func (n namespace) get(args ...string) node {
 	return parse(n.t, n.kubectl(append([]string{"get", "--output=json"}, args...)...))
 }
 
+// validate has the API server check objects. A violation of the Pod Security Standard is a warning.
+func (n namespace) validate(manifest string) {
+	n.t.Helper()
+	n.must(manifest, "kubectl", "create", "--dry-run=server", "--validate=strict", "--warnings-as-errors",
+		`--output=go-template={{""}}`, "--filename=-")
+}
+
 // upgrade installs the release, or upgrades it and keeps its values.
 func (n namespace) upgrade(args ...string) error {
 	n.t.Helper()
-	command := []string{"upgrade", "--install", "--reuse-values", "kvorum", chart}
-	_, err := n.try("", "helm", append(command, args...)...)
+	_, err := n.upgradeTo(chart, args...)
 	return err
+}
+
+// upgradeTo is upgrade with any chart. It returns Helm's output, which includes the notes.
+func (n namespace) upgradeTo(chart string, args ...string) (string, error) {
+	n.t.Helper()
+	return n.try("", "helm", append([]string{"upgrade", "--install", "--reuse-values", "kvorum", chart}, args...)...)
+}
+
+func toJSON(t testing.TB, value any) string {
+	t.Helper()
+	if n, ok := value.(node); ok {
+		value = n.Value
+	}
+	encoded, err := json.Marshal(value)
+	check(t, err)
+	return string(encoded)
 }

@@ -4,11 +4,9 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -136,7 +134,7 @@ func TestBadValuesAreRejected(t *testing.T) {
 	t.Parallel()
 	for values, text := range map[string]string{
 		`replicaCount: -1`:                  "/replicaCount",
-		`replicas: 5`:                       "'replicas' not allowed",
+		`replicaCont: 5`:                    "'replicaCont' not allowed",
 		`auth: {rbac: {rootPassword: 1e3}}`: "/auth/rbac/rootPassword",
 		`image: {tag: 1.10}`:                "/image/tag",
 		`memoryLimitPercent: 100`:           "/memoryLimitPercent",
@@ -264,10 +262,18 @@ func TestAlertsAreTheProjectsForOneRelease(t *testing.T) {
 	}
 
 	// The ServiceMonitor selects only the headless Service, or members would be counted twice.
-	selector := all["ServiceMonitor/kvorum"].at("spec", "selector", "matchLabels").Value.(map[string]any)
+	selector := all["ServiceMonitor/kvorum"].at("spec", "selector", "matchLabels")
 	for name, selected := range map[string]bool{"kvorum": false, "kvorum-headless": true} {
-		labels := all["Service/"+name].at("metadata", "labels")
-		differs := func(key string) bool { return labels.at(key).Value != selector[key] }
-		expectEqual(t, name, !slices.ContainsFunc(slices.Collect(maps.Keys(selector)), differs), selected)
+		expectEqual(t, name, selects(selector, all["Service/"+name]), selected)
 	}
+}
+
+// selects reports whether an object or a pod template has all of the labels.
+func selects(labels, object node) bool {
+	for key, value := range labels.fields() {
+		if object.at("metadata", "labels", key).Value != value {
+			return false
+		}
+	}
+	return true
 }

@@ -10,18 +10,18 @@ app.kubernetes.io/name: {{ default .Chart.Name .Values.nameOverride | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
-{{/* Selects the members' pods, but not those of the hooks. */}}
+{{/* Selects the members' pods, but not those of the hooks or the restore drill. */}}
 {{- define "kvorum.selectorLabels" -}}
 {{ include "kvorum.instanceLabels" . }}
 app.kubernetes.io/component: member
 {{- end -}}
 
-{{/* The metadata of an object. Takes a dict of root, and optionally suffix, labels and annotations. */}}
+{{/* The metadata of an object. Takes a dict of root, and optionally name or suffix, labels and annotations. */}}
 {{- define "kvorum.metadata" -}}
 {{- $labels := include "kvorum.instanceLabels" .root | fromYaml -}}
 {{- $_ := set $labels "app.kubernetes.io/managed-by" .root.Release.Service -}}
 {{- $_ = set $labels "helm.sh/chart" (printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace "+" "_") -}}
-name: {{ print (include "kvorum.fullname" .root) (default "" .suffix) | quote }}
+name: {{ default (print (include "kvorum.fullname" .root) (default "" .suffix)) .name | quote }}
 namespace: {{ .root.Release.Namespace | quote }}
 labels: {{- merge $labels (default dict .labels) .root.Values.commonLabels | toYaml | nindent 2 }}
 {{- with .annotations }}
@@ -83,11 +83,32 @@ it, but no volume, needs a new value. Without `lookup`, the value never changes.
 {{- end -}}
 {{- end -}}
 
+{{/* An empty existingSecretPasswordKey has the meaning that it has in Bitnami's chart. */}}
 {{- define "kvorum.passwordSecret" -}}
 {{- with .Values.auth.rbac -}}
 name: {{ default (print (include "kvorum.fullname" $) "-root-password") .existingSecret | quote }}
-key: {{ empty .existingSecret | ternary "password" .existingSecretPasswordKey | quote }}
+key: {{ empty .existingSecret | ternary "password" (default "etcd-root-password" .existingSecretPasswordKey) | quote }}
 {{- end -}}
+{{- end -}}
+
+{{/* Prints "true" if the chart creates the members' ServiceAccount. */}}
+{{- define "kvorum.createsServiceAccount" -}}
+{{- with .Values.serviceAccount -}}
+{{- if kindIs "bool" .create | ternary .create (or .name .annotations .labels) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Prints nothing for the namespace's default ServiceAccount. */}}
+{{- define "kvorum.serviceAccountName" -}}
+{{- $created := empty (include "kvorum.createsServiceAccount" .) | ternary "" (include "kvorum.fullname" .) -}}
+{{- or (.Values.serviceAccount).name .Values.serviceAccountName $created -}}
+{{- end -}}
+
+{{/* Converts a quantity such as 512Mi or 200m to a number. Prints nothing for other notations. */}}
+{{- define "kvorum.quantity" -}}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 -}}
+{{- $number := regexFind "^[0-9.]+" (toString .) -}}
+{{- with get $units (trimPrefix $number (toString .)) }}{{ mulf $number . }}{{ end -}}
 {{- end -}}
 
 {{/* Escapes a string for a container's command or variable, where Kubernetes expands $(NAME) and $$. */}}

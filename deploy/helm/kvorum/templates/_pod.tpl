@@ -1,30 +1,34 @@
-{{/* The parts that the members' pods and the hooks' pods share. */}}
+{{/* The parts that the pods of the members, the hooks and the restore drill share. */}}
 
 {{- define "kvorum.podSettings" -}}
-automountServiceAccountToken: false
+{{- $token := .Values.automountServiceAccountToken -}}
+automountServiceAccountToken: {{ kindIs "bool" $token | ternary $token (.Values.serviceAccount).automountServiceAccountToken | default false }}
 enableServiceLinks: false
-securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- range $key := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
+securityContext: {{- include "kvorum.securityContext" (list . .Values.podSecurityContext) | nindent 2 }}
+{{- with include "kvorum.serviceAccountName" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- range $key := list "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
-{{- with .Values.image.pullSecrets }}
-imagePullSecrets:
-  {{- range . }}
-  - name: {{ quote . }}
-  {{- end }}
+{{- with include "kvorum.pullSecrets" . | fromYamlArray }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
 {{- define "kvorum.containerSettings" -}}
-{{- with .Values.image -}}
-{{- $version := empty .digest | ternary (print ":" .tag) (print "@" .digest) -}}
-image: {{ print (list .registry .repository | compact | join "/") $version | quote }}
-imagePullPolicy: {{ .pullPolicy }}
-{{- end }}
-securityContext: {{- toYaml .Values.containerSecurityContext | nindent 2 }}
+image: {{ include "kvorum.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{- include "kvorum.securityContext" (list . .Values.containerSecurityContext) | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError
+{{- end -}}
+
+{{/* The mode of a Secret's files: 0440, or 0444 if no fsGroup gives the container access to them. */}}
+{{- define "kvorum.secretMode" -}}
+{{- $context := include "kvorum.securityContext" (list . .Values.podSecurityContext) | fromYaml -}}
+{{- if or (not (kindIs "invalid" $context.fsGroup)) (include "kvorum.openShift" .) }}288{{ else }}292{{ end -}}
 {{- end -}}
 
 {{/* A command that runs a script of files/. Takes a dict of root and file. */}}
@@ -93,10 +97,10 @@ ETCDCTL_PASSWORD: {secretKeyRef: {{ toJson $password }}}
   secret:
     secretName: {{ include "kvorum.tlsSecret" . | quote }}
     optional: {{ .optional }}
-    defaultMode: 288 # 0440
+    defaultMode: {{ include "kvorum.secretMode" .root }}
     {{- if $port.existingSecret }}
     items:
-      - {key: {{ quote $port.caFilename }}, path: ca.crt}
+      - {key: {{ default "ca.crt" $port.caFilename | quote }}, path: ca.crt}
       - {key: {{ quote $port.certFilename }}, path: tls.crt}
       - {key: {{ quote $port.certKeyFilename }}, path: tls.key}
     {{- end }}

@@ -16,9 +16,9 @@ ETCD_ADVERTISE_CLIENT_URLS: {{ $clientURL }}
 ETCD_LISTEN_CLIENT_URLS: {{ $client.secureTransport | ternary "https" "http" }}://0.0.0.0:2379
 ETCD_LISTEN_PEER_URLS: {{ $peer.secureTransport | ternary "https" "http" }}://0.0.0.0:2380
 ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
-ETCD_AUTO_COMPACTION_MODE: {{ .Values.autoCompactionMode }}
+ETCD_AUTO_COMPACTION_MODE: {{ default "periodic" .Values.autoCompactionMode }}
 {{- $retention := .Values.autoCompactionRetention }}
-ETCD_AUTO_COMPACTION_RETENTION: {{ kindIs "string" $retention | ternary $retention (int64 $retention) | quote }}
+ETCD_AUTO_COMPACTION_RETENTION: {{ kindIs "string" $retention | ternary $retention (int64 $retention) | default 0 | quote }}
 ETCD_QUOTA_BACKEND_BYTES: {{ int64 .Values.quotaBackendBytes | quote }}
 ETCD_LOG_LEVEL: {{ .Values.logLevel }}
 {{- if $client.secureTransport }}

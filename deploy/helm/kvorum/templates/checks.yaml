@@ -15,7 +15,7 @@
   {{- if and .peer.allowedCN (not .peer.existingSecret) }}
     {{- fail "auth.peer.allowedCN requires auth.peer.existingSecret" }}
   {{- end }}
-  {{- if and .peer.existingSecret (eq .peer.existingSecret .client.existingSecret) (eq .peer.caFilename .client.caFilename) (not .peer.allowedCN) }}
+  {{- if and .peer.existingSecret (eq .peer.existingSecret .client.existingSecret) (eq (default "ca.crt" .peer.caFilename) (default "ca.crt" .client.caFilename)) (not .peer.allowedCN) }}
     {{- fail "clients and peers have the same CA, so any client could join the cluster; use another auth.peer.existingSecret, or set auth.peer.allowedCN" }}
   {{- end }}
 {{- end }}
@@ -36,6 +36,39 @@
   {{- if and (hasPrefix "file:" .url) (not .existingClaim) (not $.Values.extraVolumeMounts) }}
     {{- fail "a backup.url of the form file:///DIR requires backup.existingClaim, or a shared volume in extraVolumeMounts" }}
   {{- end }}
+  {{- if and .s3.roleArn .s3.existingSecret }}
+    {{- fail "set only one of backup.s3.roleArn and backup.s3.existingSecret" }}
+  {{- end }}
+  {{- if and (.proxy).url (.proxy).existingSecret }}
+    {{- fail "set only one of backup.proxy.url and backup.proxy.existingSecret" }}
+  {{- end }}
+{{- end }}
+
+{{- with .Values.serviceAccount }}
+  {{- $creates := include "kvorum.createsServiceAccount" $ }}
+  {{- if and $.Values.serviceAccountName (or .name $creates) }}
+    {{- fail "serviceAccountName names an existing account; remove it to use the values under serviceAccount" }}
+  {{- end }}
+  {{- if and (or .annotations .labels) (not $creates) }}
+    {{- fail "serviceAccount.annotations and serviceAccount.labels require serviceAccount.create; the chart does not change an existing account" }}
+  {{- end }}
+{{- end }}
+
+{{- /* In revision mode, the server counts each nanosecond of a duration as a revision, as etcd does. */}}
+{{- $settings := include "kvorum.memberVariables" . | fromYaml }}
+{{- range .Values.extraEnvVars }}{{ $_ := set $settings .name (default "" .value) }}{{ end }}
+{{- $retention := $settings.ETCD_AUTO_COMPACTION_RETENTION }}
+{{- if and (eq $settings.ETCD_AUTO_COMPACTION_MODE "revision") (regexMatch "^[0-9.a-z]*[1-9][0-9.]*[a-z]" $retention) }}
+  {{- fail (printf "the compaction mode revision needs a number of revisions, but the retention is the duration %s, so nothing would be compacted; set autoCompactionRetention to a number such as 10000, or use the mode periodic" $retention) }}
+{{- end }}
+
+{{- /* Other charts have no default resources, so a values file may set only one side. */}}
+{{- range $resource, $request := (.Values.resources).requests }}
+  {{- $limit := get (default dict $.Values.resources.limits) $resource }}
+  {{- $maximum := include "kvorum.quantity" $limit | float64 }}
+  {{- if and $maximum (gt (include "kvorum.quantity" $request | float64) $maximum) }}
+    {{- fail (printf "resources.requests.%s (%v) exceeds resources.limits.%s (%v); Helm merges your values with the chart's defaults, so set both" $resource $request $resource $limit) }}
+  {{- end }}
 {{- end }}
 
 {{- range .Values.extraEnvVars }}
@@ -43,6 +76,8 @@
     {{- fail "extraEnvVars cannot set ETCD_FORCE_NEW_CLUSTER, because each pod would become a cluster of its own; see \"Recover from quorum loss\" in docs/helm.md" }}
   {{- else if eq .name "ETCD_WAL_DIR" }}
     {{- fail "extraEnvVars cannot set ETCD_WAL_DIR, because a pod has one persistent volume, and its data directory is moved and restored as a whole" }}
+  {{- else if and (eq .name "NO_PROXY") (or ($.Values.backup.proxy).url ($.Values.backup.proxy).existingSecret) }}
+    {{- fail "extraEnvVars cannot set NO_PROXY with backup.proxy, because peers would use the proxy; use backup.proxy.noProxy" }}
   {{- end }}
 {{- end }}
 

@@ -28,7 +28,7 @@ data:
 {{- $certificate := "" }}
 {{- with lookup "v1" "Secret" $.Release.Namespace (print $name $suffix) }}
   {{- if or (ne (dig "metadata" "annotations" "kvorum/names" "" .) $names) (ne (get .data "ca.crt") (b64enc $ca.Cert)) }}
-    {{- fail (printf "the certificate in the Secret %s has other names or another CA than this release needs; to reissue it, delete the Secret, repeat this command and restart the pods" .metadata.name) }}
+    {{- fail (printf "the certificate in the Secret %s has other names or another CA than this release needs; to reissue it, delete the Secret, repeat this command and restart the pods; see \"Reissue a certificate\" in docs/helm.md" .metadata.name) }}
   {{- end }}
   {{- $certificate = buildCustomCert (get .data "tls.crt") (get .data "tls.key") }}
 {{- else }}

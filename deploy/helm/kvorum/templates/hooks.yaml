@@ -35,13 +35,19 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      {{- include "kvorum.podSettings" $root | nindent 6 }}
+      {{- $settings := set (include "kvorum.podSettings" $root | fromYaml) "automountServiceAccountToken" false }}
+      {{- if include "kvorum.createsServiceAccount" $root }}
+        {{- $_ = set $settings "serviceAccountName" (print $name "-hook") }}
+      {{- end }}
+      {{- toYaml $settings | nindent 6 }}
       restartPolicy: Never
       # The shell is process 1 and ignores SIGTERM. It can be killed safely at any point.
       terminationGracePeriodSeconds: 1
       containers:
         - name: hook
           {{- include "kvorum.containerSettings" $root | nindent 10 }}
+          # Only the image's own user can enter the image's working directory.
+          workingDir: /
           command: {{- include "kvorum.script" (dict "root" $root "file" "hook.sh") | nindent 12 }}
           env: {{- include "kvorum.env" $variables | trim | nindent 12 }}
           resources: {{- toYaml (default dict $root.Values.hooks.resources) | nindent 12 }}
@@ -65,6 +71,15 @@ kind: ConfigMap
 metadata: {{- include "kvorum.metadata" (dict "root" . "suffix" "-target" "annotations" $annotations) | nindent 2 }}
 data:
   replicas: {{ int .Values.replicaCount | quote }}
+{{- if include "kvorum.createsServiceAccount" . }}
+---
+# The members' account may not exist yet when a hook runs, and a hook needs none of its roles.
+apiVersion: v1
+kind: ServiceAccount
+{{- $annotations = dict "helm.sh/hook" (print $before ",post-install," $after) "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+metadata: {{- include "kvorum.metadata" (dict "root" . "suffix" "-hook" "annotations" $annotations) | nindent 2 }}
+automountServiceAccountToken: false
+{{- end }}
 ---
 {{- include "kvorum.hookJob" (dict "root" . "suffix" "-pre-upgrade" "phase" "before" "events" $before) }}
 ---

@@ -4,7 +4,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {{- include "kvorum.metadata" (dict "root" .) | nindent 2 }}
 spec:
-  maxUnavailable: {{ min .Values.pdb.maxUnavailable $tolerated }}
+  maxUnavailable: {{ min (toString .Values.pdb.maxUnavailable | default 1) $tolerated }}
   selector:
     matchLabels: {{- include "kvorum.selectorLabels" . | nindent 6 }}
 {{- end }}

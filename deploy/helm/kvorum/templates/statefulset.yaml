@@ -24,7 +24,7 @@ spec:
       {{- end }}
     spec:
       {{- include "kvorum.podSettings" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ default 90 .Values.terminationGracePeriodSeconds | int }}
       {{- if .Values.affinity }}
       affinity: {{- toYaml .Values.affinity | nindent 8 }}
       {{- else if .Values.podAntiAffinityPreset }}
@@ -63,13 +63,13 @@ spec:
             {{- else }}
             httpGet: {path: /livez, port: metrics}
             {{- end }}
-            {{- toYaml .Values.startupProbe | nindent 12 }}
+            {{- omit .Values.startupProbe "enabled" "successThreshold" | toYaml | nindent 12 }}
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
-            {{- toYaml .Values.livenessProbe | nindent 12 }}
+            {{- omit .Values.livenessProbe "enabled" "successThreshold" | toYaml | nindent 12 }}
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
-            {{- toYaml .Values.readinessProbe | nindent 12 }}
+            {{- omit .Values.readinessProbe "enabled" "successThreshold" | toYaml | nindent 12 }}
           resources: {{- toYaml (default dict .Values.resources) | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/etcd}
@@ -111,7 +111,7 @@ spec:
         {{- end }}
       spec:
         accessModes: {{ toJson .accessModes }}
-        {{- with .storageClass }}
+        {{- with include "kvorum.storageClass" $ }}
         storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
         resources:
