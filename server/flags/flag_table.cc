@@ -104,8 +104,8 @@ constexpr FlagDefinition kFlags[] = {
     {kClustering, "initial-cluster-token", kString, "etcd-cluster", kUsed,
      "Token that gives a new cluster a unique ID, even if it reuses another cluster's URLs."},
     {kClustering, "use-proxy-environment", kBool, "false", kUsed,
-     "kvorum only: connect to peers through the proxy in HTTP_PROXY or HTTPS_PROXY, unless "
-     "NO_PROXY excludes them. etcd always does that."},
+     "kvorum only: connect to peers and to S3 through the proxy in HTTP_PROXY or HTTPS_PROXY, "
+     "unless NO_PROXY excludes them. etcd always does that for peers."},
     {kClustering, "cluster-exists", kBool, "false", kUsed,
      "kvorum only: never create a cluster, not even from a backup. A member without data may only "
      "join one. Set it after the first start, in case a volume is not mounted."},

@@ -1,5 +1,7 @@
 #include "server/main/backup_bootstrap.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -126,6 +128,12 @@ StatusOr<join::RestoredFile> BackupBootstrap::Restore(const std::string& dir,
   request.on_warning = [](const std::string& warning) {
     LOG_WARN("the restore found a problem in the backup", {"detail", warning});
   };
+  const auto log_retry = [](const Status& error) {
+    LOG_WARN("the restore cannot read the backup; will retry", {"error", error});
+  };
+  target_.store->SetRetryPolicy(
+      {.timeout = backup::kRestoreRetryTimeout, .on_first_retry = log_retry});
+  const absl::Cleanup reset_policy = [this] { target_.store->SetRetryPolicy({}); };
   ASSIGN_OR_RETURN(const backup::Restored restored, backup::Restore(request));
   const int64_t revision = restored.revision.value();
   file.origin =

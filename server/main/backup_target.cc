@@ -7,7 +7,6 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "server/backup/format/names.h"
-#include "server/backup/store/open_store.h"
 #include "server/tls/files.h"
 
 namespace kvorum::server {
@@ -21,7 +20,8 @@ StatusOr<backup::KeyRing> LoadBackupKeys(const std::string& path) {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options) {
+StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
+                                                           const backup::StoreAccess& access) {
   if (options.url.empty()) return nullptr;
   const std::string& timeline = options.bootstrap.timeline;
   if (!timeline.empty() && timeline != backup::Options::Bootstrap::kLatestTimeline &&
@@ -32,11 +32,17 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   }
   auto target = std::make_unique<backup::Target>();
   target->schedule = options.schedule;
-  auto store = backup::OpenObjectStore(options.url);
+  auto store = backup::OpenObjectStore(options.url, access);
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);
   if (options.key_file.empty()) return target;
   StatusOr<backup::KeyRing> keys = LoadBackupKeys(options.key_file);
+  if (!keys.ok() && access.defer_local_errors) {
+    // Without its keys, the member must neither read nor write the backup.
+    target->store = backup::NewDisabledStore(absl::FailedPreconditionError(StrCat(
+        "--backup-key-file: ", keys.status().message(), "; fix the file and restart this member")));
+    return target;
+  }
   RETURN_IF_ERROR(keys.status(), "--backup-key-file");
   target->keys = *std::move(keys);
   return target;

@@ -4,13 +4,15 @@
 #include <memory>
 
 #include "base/status.h"
+#include "server/backup/store/open_store.h"
 #include "server/backup/target.h"
 #include "server/backup_config.h"
 
 namespace kvorum::server {
 
 // Returns null without --backup-url. It reads only local files, so an unreachable target is not an
-// error.
-StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options);
+// error. With `access.defer_local_errors`, an unusable key file only disables the backup.
+StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
+                                                           const backup::StoreAccess& access);
 
 }  // namespace kvorum::server

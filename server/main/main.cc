@@ -32,6 +32,7 @@
 #include "server/auth/token_provider.h"
 #include "server/bootstrap/cluster_exists.h"
 #include "server/bootstrap/data_lock.h"
+#include "server/bootstrap/has_member.h"
 #include "server/bootstrap/member_directories.h"
 #include "server/damage.h"
 #include "server/discovery/find_cluster.h"
@@ -192,7 +193,7 @@ Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
   if (!config.socket_reuse_port) RETURN_IF_ERROR(server::CheckAddressConflicts(urls));
   RETURN_IF_ERROR(CheckMemberSettings(config).status());
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
-  RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup).status());
+  RETURN_IF_ERROR(server::OpenBackupTarget(flags.backup, {}).status());
   RETURN_IF_ERROR(server::CheckAuditLogPath(config.audit.path));
   RETURN_IF_ERROR(server::CheckCertificateDates(server::PortCertificateFiles(config)));
   server::WarnOfCertificateDifferences(config);
@@ -330,7 +331,11 @@ StatusOr<int> Serve(server::Config config, const server::flags::Outcome& flags,
   // Invalid settings must fail the start before any member data is written.
   ASSIGN_OR_RETURN(const server::CompactionRetention retention, CheckMemberSettings(config));
   RETURN_IF_ERROR(server::join::CheckSettings(config, discovery));
-  ASSIGN_OR_RETURN(const auto backup_target, server::OpenBackupTarget(backup));
+  // A secret that is missing for a moment must not keep a member with data out of its cluster.
+  const server::backup::StoreAccess access = {
+      .use_proxy_environment = flags.use_proxy_environment,
+      .defer_local_errors = !backup.url.empty() && server::HasMember(config, PosixEnv())};
+  ASSIGN_OR_RETURN(const auto backup_target, server::OpenBackupTarget(backup, access));
   LogStart(config, retention);
   server::ReportCpuBudget();
   server::LogQuota(config.quota_backend_bytes);

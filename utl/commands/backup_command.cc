@@ -243,7 +243,11 @@ cli::Command WithBackupFlags(cli::Command command) {
        {.name = "backup-key-file", .help = "Alias of --key-file"},
        {.name = "key-file", .help = "File with the keys of an encrypted backup; list ignores it"},
        {.name = "timeline",
-        .help = "Timeline to use, or latest; verify and restore require it if there are several"}});
+        .help = "Timeline to use, or latest; verify and restore require it if there are several"},
+       {.name = "use-proxy-environment",
+        .kind = cli::FlagKind::kBool,
+        .initial = "false",
+        .help = "Connect to S3 and STS through the proxy in HTTPS_PROXY or HTTP_PROXY"}});
   return command;
 }
 

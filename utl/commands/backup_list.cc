@@ -11,7 +11,6 @@
 #include "server/backup/catalog/catalog.h"
 #include "server/backup/restore/missing_entries.h"
 #include "server/backup/restore/reporting.h"
-#include "server/backup/store/open_store.h"
 #include "utl/commands/backup_session.h"
 
 namespace kvorum::utl {
@@ -31,8 +30,9 @@ struct ListedTimeline {
   std::vector<ListedChain> chains;
 };
 
-StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocation) {
-  ASSIGN_OR_RETURN(const auto store, server::backup::OpenObjectStore(invocation.args[0]));
+StatusOr<std::vector<ListedTimeline>> ListBackup(const cli::Invocation& invocation,
+                                                 const cli::CommandContext& context) {
+  ASSIGN_OR_RETURN(const auto store, OpenBackupStore(invocation, context));
   ASSIGN_OR_RETURN(const auto names, SelectTimelines(*store, invocation.flags.Text("timeline")));
   std::vector<ListedTimeline> timelines;
   for (const std::string& name : names) {
@@ -119,7 +119,7 @@ cli::Ending RunBackupList(const cli::Invocation& invocation, const cli::CommandC
   if (format != "simple" && format != "table" && format != "json") {
     return {.code = cli::kExitBadFeature, .error = "unsupported output format"};
   }
-  const StatusOr<std::vector<ListedTimeline>> timelines = ListBackup(invocation);
+  const StatusOr<std::vector<ListedTimeline>> timelines = ListBackup(invocation, context);
   if (!timelines.ok()) return cli::ErrorEnding(timelines.status());
   if (format == "json") {
     *context.out << ListAsJson(*timelines);

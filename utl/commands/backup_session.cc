@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/go/go_duration.h"
 #include "base/go/go_quote.h"
 #include "base/random.h"
 #include "base/strings.h"
@@ -53,6 +54,21 @@ StatusOr<server::backup::KeyRing> LoadKeysOrPipe(Env& env, const std::string& pa
 
 }  // namespace
 
+StatusOr<std::unique_ptr<server::backup::ObjectStore>> OpenBackupStore(
+    const cli::Invocation& invocation, const cli::CommandContext& context) {
+  using server::backup::kRestoreRetryTimeout;
+  ASSIGN_OR_RETURN(auto store,
+                   server::backup::OpenObjectStore(
+                       invocation.args[0],
+                       {.use_proxy_environment = invocation.flags.Bool("use-proxy-environment")}));
+  const auto warn = [&context](const Status& error) {
+    *context.err << StrCat("Warning: ", error.message(), "; retrying each request for up to ",
+                           FormatGoDuration(kRestoreRetryTimeout), "\n");
+  };
+  store->SetRetryPolicy({.timeout = kRestoreRetryTimeout, .on_first_retry = warn});
+  return store;
+}
+
 StatusOr<std::vector<std::string>> SelectTimelines(server::backup::ObjectStore& store,
                                                    const std::string& wanted) {
   ASSIGN_OR_RETURN(std::vector<std::string> timelines, server::backup::ListTimelines(store));
@@ -94,7 +110,7 @@ Status BackupSession::ChooseTimeline() {
 
 Status BackupSession::Open(const std::string& default_parent) {
   RETURN_IF_ERROR(LoadKeys());
-  ASSIGN_OR_RETURN(store_, server::backup::OpenObjectStore(invocation_.args[0]));
+  ASSIGN_OR_RETURN(store_, OpenBackupStore(invocation_, context_));
   interrupts_.emplace([this] { store_->Cancel(); });
   RETURN_IF_ERROR(ChooseTimeline());
   const std::string& parent = invocation_.flags.Text("work-dir");

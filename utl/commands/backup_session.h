@@ -15,6 +15,11 @@
 
 namespace kvorum::utl {
 
+// Opens the backup at the command's URL, with the retries of an offline tool. `context` must
+// outlive the store.
+StatusOr<std::unique_ptr<server::backup::ObjectStore>> OpenBackupStore(
+    const cli::Invocation& invocation, const cli::CommandContext& context);
+
 // Returns the timelines of a backup, oldest first, or only `wanted` unless that is empty. Returns
 // NotFound, with the names of the others, if `wanted` does not exist.
 StatusOr<std::vector<std::string>> SelectTimelines(server::backup::ObjectStore& store,

@@ -1,16 +1,18 @@
 #pragma once
-// The credentials for S3 come from the AWS_* variables or from a shared credentials file. No
-// metadata service or token service is ever contacted.
+// The credentials for S3, and the parts that their providers share. The provider is chosen in
+// credential_chain.h, and credential_source.h keeps its credentials fresh.
+//
+// No error contains a secret access key, a token, or a response that may hold one.
 
-#include <absl/base/thread_annotations.h>
-#include <absl/synchronization/mutex.h>
-
-#include <memory>
+#include <functional>
+#include <map>
+#include <optional>
 #include <string>
-#include <utility>
+#include <string_view>
 
+#include "base/clock.h"
 #include "base/status.h"
-#include "server/backup/store/store_url.h"
+#include "server/backup/store/cancellation.h"
 
 namespace kvorum::server::backup {
 
@@ -22,25 +24,32 @@ struct Credentials {
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 
-// Thread-safe.
-class CredentialSource {
- public:
-  // Uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN if they are set. Otherwise
-  // uses the profile AWS_PROFILE or "default" in AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials.
-  static StatusOr<std::unique_ptr<CredentialSource>> Open(const GetVariable& variable);
-
-  // `file` is empty if the credentials never change.
-  explicit CredentialSource(Credentials initial, std::string file = "", std::string profile = "")
-      : file_(std::move(file)), profile_(std::move(profile)), current_(std::move(initial)) {}
-
-  // Reads the file again. Returns the previous credentials while it is missing or incomplete.
-  Credentials Get();
-
- private:
-  const std::string file_;
-  const std::string profile_;
-  absl::Mutex mutex_;
-  Credentials current_ ABSL_GUARDED_BY(mutex_);
+struct IssuedCredentials {
+  Credentials credentials;
+  std::optional<Duration> lifetime;  // The time until they expire, if they do.
 };
+
+struct CredentialProvider {
+  // Blocks for a bounded time. Returns Unavailable or DeadlineExceeded if a retry may succeed.
+  std::function<StatusOr<IssuedCredentials>(Cancellation&)> fetch;
+  bool is_static = false;  // True if `fetch` only returns keys from a file or from variables.
+};
+
+// Returns InvalidArgument if a key is missing, or if the credentials do not fit in HTTP headers.
+Status CheckCredentials(const Credentials& credentials);
+
+// Validates credentials from a service or a process. `expiration` is an RFC 3339 time after `now`,
+// or empty if they do not expire.
+StatusOr<IssuedCredentials> WithExpiration(Credentials credentials, const std::string& expiration,
+                                           WallTime now);
+
+// Reads a file or a pipe of up to 1 MiB that contains secrets.
+StatusOr<std::string> ReadSecretFile(const std::string& path);
+// Returns the token in a file, without surrounding white space. An empty file is an error.
+StatusOr<std::string> ReadTokenFile(const std::string& path);
+
+// Returns the strings and numbers at the top level of a JSON object, by their names in lower case.
+// Returns nullopt if `text` is not one JSON object.
+std::optional<std::map<std::string, std::string>> ParseJsonFields(std::string_view text);
 
 }  // namespace kvorum::server::backup

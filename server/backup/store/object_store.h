@@ -14,6 +14,7 @@
 // A store is thread-safe. Its readers and writers are not, and must not outlive it.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -49,6 +50,17 @@ struct ListedObject {
   friend bool operator==(const ListedObject&, const ListedObject&) = default;
 };
 
+// Extends the few quick retries of each call, for a caller that cannot resume after an error.
+struct RetryPolicy {
+  // Transient failures of one request are retried for this long, if the target has ever responded.
+  Duration timeout{0};
+  // If set, this is called once, on any thread, when the quick retries have not sufficed.
+  std::function<void(const Status&)> on_first_retry;
+};
+
+// The timeout of the RetryPolicy for restores and offline tools.
+inline constexpr Duration kRestoreRetryTimeout = std::chrono::minutes(5);
+
 class ObjectStore {
  public:
   virtual ~ObjectStore() = default;
@@ -68,6 +80,11 @@ class ObjectStore {
   virtual Status Delete(const std::string& name) = 0;
   // Frees the space of writers that began before `before` and whose process died.
   virtual Status DeleteAbandonedUploads(WallTime before) = 0;
+
+  virtual void SetRetryPolicy(const RetryPolicy& /*policy*/) {}
+  // Returns the error of the last attempt to obtain credentials, without blocking. Other calls
+  // succeed in spite of it while the previous credentials are valid.
+  virtual Status CredentialError() { return absl::OkStatus(); }
 
   // Makes all current and later calls fail promptly, even if the target does not respond.
   virtual void Cancel() = 0;

@@ -9,8 +9,19 @@
 
 namespace kvorum::server::backup {
 
+struct StoreAccess {
+  bool use_proxy_environment = false;
+  // If true, missing credentials or a missing CA bundle fail the store's calls until they are
+  // fixed, instead of failing to open it.
+  bool defer_local_errors = false;
+};
+
 // Validates `url` and the local files and variables that it needs. It does not contact the target,
 // so a member starts while its target is down.
-StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url);
+StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url,
+                                                       const StoreAccess& access = {});
+
+// Returns a store whose calls all fail with the message of `error`.
+std::unique_ptr<ObjectStore> NewDisabledStore(const Status& error);
 
 }  // namespace kvorum::server::backup

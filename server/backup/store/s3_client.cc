@@ -1,21 +1,38 @@
 #include "server/backup/store/s3_client.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/random.h"
 #include "base/strings.h"
 #include "server/backup/store/blocking_client.h"
+#include "server/backup/store/credential_chain.h"
 #include "server/backup/store/s3_error.h"
 #include "server/backup/store/signature.h"
-#include "server/tls/context.h"
+#include "server/http/proxy_rules.h"
 
 namespace kvorum::server::backup {
 namespace {
 
-constexpr Duration kS3DialTimeout = std::chrono::seconds(10);
 constexpr Duration kS3CleanupTimeout = std::chrono::seconds(1);
 // An upload gets one more second of request timeout for each of these units.
 constexpr size_t kSlowestUploadBytesPerSecond = 64 << 10;
+// An upload gets one more second before its early retry for each of these units.
+constexpr size_t kUsualUploadBytesPerSecond = 1 << 20;
+// A broken download is retried with a quarter of its range, down to this size.
+constexpr size_t kMinRetriedRangeBytes = 64 << 10;
+constexpr char kSseHeader[] = "x-amz-server-side-encryption";
+constexpr char kSseKeyHeader[] = "x-amz-server-side-encryption-aws-kms-key-id";
+
+ConnectionOptions ConnectionOptionsOf(const S3Location& location, const GetVariable& variable,
+                                      const S3Options& options) {
+  return {.ca_file = location.ca_file,
+          .stall_timeout = options.stall_timeout,
+          .proxy_rules = std::make_shared<const http::ProxyRules>(
+              [&](const std::string& name) { return variable(name.c_str()); }),
+          .use_proxy = options.use_proxy_environment,
+          .resolver = options.resolver};
+}
 
 }  // namespace
 
@@ -24,66 +41,112 @@ struct S3Client::Digests {
   std::string md5;  // Empty if the header is omitted.
 };
 
-StatusOr<std::unique_ptr<S3Client>> S3Client::New(const S3Location& location,
-                                                  std::unique_ptr<CredentialSource> credentials,
-                                                  const S3Options& options) {
-  http::Client::Options http_options = {.dial_timeout = kS3DialTimeout,
-                                        .io_timeout = options.stall_timeout};
-  if (options.resolver != nullptr) http_options.dial.resolver = options.resolver;
-  if (location.endpoint.is_secure()) {
-    StatusOr<std::shared_ptr<tls::Context>> context =
-        tls::Context::New({.trusted_ca_file = location.ca_file});
-    RETURN_IF_ERROR(context.status(), "loading the CA bundle for S3");
-    RETURN_IF_ERROR((*context)->ForClient().status(), "loading the CA bundle for S3");
-    http_options.dial.tls = *std::move(context);
-  }
-  ASSIGN_OR_RETURN(auto http, BlockingClient::New(location.endpoint, std::move(http_options)));
-  return std::unique_ptr<S3Client>(
-      new S3Client(location, std::move(credentials), options, std::move(http)));
-}
+struct S3Client::Timeouts {
+  Duration headers;  // From the end of the request to the response headers.
+  Duration total;
+};
 
-S3Client::S3Client(S3Location location, std::unique_ptr<CredentialSource> credentials,
-                   S3Options options, std::unique_ptr<BlockingClient> http)
+S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options options)
     : location_(std::move(location)),
-      credentials_(std::move(credentials)),
       options_(std::move(options)),
-      http_(std::move(http)) {}
+      connection_(ConnectionOptionsOf(location_, variable, options_)),
+      choose_provider_([settings = CredentialSettings{variable, location_.region, connection_}] {
+        return ChooseCredentialProvider(settings);
+      }),
+      credentials_(choose_provider_) {}
 
 S3Client::~S3Client() = default;
 
-void S3Client::Cancel() { http_->Cancel(); }
+Status S3Client::CheckLocalSettings() {
+  if (const Status status = choose_provider_().status(); !status.ok()) {
+    return absl::FailedPreconditionError(StrCat("no S3 credentials: ", status.message()));
+  }
+  return Http().status();
+}
 
-Status S3Client::CheckCancelled() { return http_->Pause(Duration::zero()); }
+void S3Client::SetRetryPolicy(RetryPolicy policy) {
+  absl::MutexLock lock(&mutex_);
+  policy_ = std::move(policy);
+}
+
+void S3Client::Cancel() {
+  cancellation_.Cancel();
+  credentials_.Cancel();
+}
 
 std::string S3Client::Describe(std::string_view name) const {
   return StrCat("s3://", location_.bucket, "/", location_.prefix, name);
 }
 
-StatusOr<S3Response> S3Client::Send(const S3Request& request) {
+StatusOr<S3Response> S3Client::Send(S3Request request) {
   Digests digests = {.sha256 = HexSha256(request.body)};
   // Without MD5, as in FIPS mode, the signed SHA-256 still protects the body.
   if (request.method == "PUT" || !request.body.empty()) {
     digests.md5 = ContentMd5(request.body).value_or("");
   }
-  const TimePoint last_start = SystemClock().Now() + options_.request_timeout;
+  const TimePoint start = SystemClock().Now();
   Duration backoff = options_.first_backoff;
-  for (int attempt = 1;; ++attempt, backoff *= 2) {
-    const Credentials credentials = credentials_->Get();
-    StatusOr<S3Response> response = Attempt(request, digests, credentials);
+  for (int attempt = 1;; ++attempt, backoff = std::min(2 * backoff, options_.max_backoff)) {
+    const StatusOr<Credentials> credentials = credentials_.Get();
+    StatusOr<S3Response> response =
+        credentials.ok() ? Attempt(request, digests, *credentials, attempt) : credentials.status();
+    if (response.ok() || request.is_cleanup) return response;
     const Status& status = response.status();
     const bool retriable = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-                           (absl::IsUnauthenticated(status) && credentials_->Get() != credentials);
-    if (!retriable || request.is_cleanup || attempt >= options_.attempts ||
-        SystemClock().Now() >= last_start) {
-      return response;
-    }
+                           (absl::IsUnauthenticated(status) && credentials_.Replace(*credentials));
+    RETURN_IF_ERROR(cancellation_.status());
+    if (!retriable || !MayRetry(status, attempt, SystemClock().Now() - start)) return response;
     const Duration jitter(NewSystemRandom()->Uniform(backoff.count() / 2 + 1));
-    RETURN_IF_ERROR(http_->Pause(backoff - jitter));
+    RETURN_IF_ERROR(cancellation_.Pause(backoff - jitter));
   }
 }
 
-StatusOr<S3Response> S3Client::Attempt(const S3Request& request, const Digests& digests,
-                                       const Credentials& credentials) {
+bool S3Client::MayRetry(const Status& error, int attempt, Duration elapsed) {
+  if (attempt < options_.attempts && elapsed < options_.request_timeout) return true;
+  std::function<void(const Status&)> on_retry;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!endpoint_found_ || elapsed >= policy_.timeout) return false;
+    on_retry = std::exchange(policy_.on_first_retry, nullptr);
+  }
+  if (on_retry) on_retry(error);
+  return true;
+}
+
+StatusOr<BlockingClient*> S3Client::Http() {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (http_ != nullptr) return http_.get();
+  }
+  ASSIGN_OR_RETURN(auto http, BlockingClient::New(location_.endpoint, connection_, cancellation_));
+  absl::MutexLock lock(&mutex_);
+  if (http_ == nullptr) http_ = std::move(http);
+  return http_.get();
+}
+
+S3Client::Timeouts S3Client::TimeoutsOf(const S3Request& request, int attempt) {
+  const auto upload_time = [&](size_t bytes_per_second) {
+    return std::chrono::seconds(request.body.size() / bytes_per_second);
+  };
+  if (request.is_cleanup) return {.headers = kS3CleanupTimeout, .total = kS3CleanupTimeout};
+  Timeouts timeouts = {
+      .headers = options_.stall_timeout,
+      .total = options_.request_timeout + upload_time(kSlowestUploadBytesPerSecond)};
+  // Repeating a POST would start a second upload, or race with the completion of this upload.
+  if (request.method == "POST" || attempt >= options_.attempts) return timeouts;
+
+  // A retry on another connection usually overtakes a request that is much slower than the others.
+  absl::MutexLock lock(&mutex_);
+  Duration early =
+      std::max(options_.first_timeout + upload_time(kUsualUploadBytesPerSecond), 3 * latency_);
+  for (int i = 1; i < attempt && early < timeouts.total; ++i) early *= 4;
+  Duration& limit = request.method == "GET" ? timeouts.headers : timeouts.total;
+  limit = std::min(limit, early);
+  return timeouts;
+}
+
+std::string S3Client::Serialize(const S3Request& request, const Digests& digests,
+                                const Credentials& credentials) const {
   SignableRequest signable = {.method = request.method,
                               .path = location_.path_style ? "/" + location_.bucket : "",
                               .query = request.query,
@@ -91,8 +154,17 @@ StatusOr<S3Response> S3Client::Attempt(const S3Request& request, const Digests& 
                               .payload_sha256 = digests.sha256};
   if (!request.name.empty()) StrAppend(&signable.path, "/", location_.prefix, request.name);
   if (signable.path.empty()) signable.path = "/";
-  if (!request.range.empty()) signable.headers["range"] = request.range;
+  if (const auto& range = request.range) {
+    signable.headers["range"] =
+        StrCat("bytes=", range->offset, "-", range->offset + range->bytes - 1);
+  }
   if (!digests.md5.empty()) signable.headers["content-md5"] = digests.md5;
+  if (request.creates_object && !location_.sse.empty()) {
+    signable.headers[kSseHeader] = location_.sse;
+    if (!location_.sse_kms_key_id.empty()) {
+      signable.headers[kSseKeyHeader] = location_.sse_kms_key_id;
+    }
+  }
   SignRequest(credentials, location_.region, SystemClock().WallNow(), &signable);
 
   signable.headers.erase("host");  // RequestHead writes it.
@@ -102,21 +174,45 @@ StatusOr<S3Response> S3Client::Attempt(const S3Request& request, const Digests& 
   std::string bytes = http::RequestHead(request.method, signable.Target(), location_.host_header,
                                         headers, {.bytes = request.body.size()});
   bytes.append(request.body);
+  return bytes;
+}
 
-  const Duration timeout =
-      request.is_cleanup
-          ? kS3CleanupTimeout
-          : options_.request_timeout +
-                std::chrono::seconds(request.body.size() / kSlowestUploadBytesPerSecond);
-  S3Response response;
-  ASSIGN_OR_RETURN(response.reply,
-                   http_->Send({.request = std::make_shared<const std::string>(std::move(bytes)),
-                                .response_timeout = options_.stall_timeout,
-                                .max_body_bytes = request.max_response_bytes},
-                               timeout, request.is_cleanup));
-  if (response.reply.status / 100 != 2) {
-    return S3ResponseError(response.reply, credentials.session_token);
+StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digests,
+                                       const Credentials& credentials, int attempt) {
+  ASSIGN_OR_RETURN(BlockingClient* const http, Http());
+  const Timeouts timeouts = TimeoutsOf(request, attempt);
+  const TimePoint start = SystemClock().Now();
+  StatusOr<http::Reply> reply = http->Send(
+      {.request = std::make_shared<const std::string>(Serialize(request, digests, credentials)),
+       .response_timeout = timeouts.headers,
+       .max_body_bytes = request.max_response_bytes},
+      timeouts.total, request.is_cleanup);
+  if (!reply.ok()) {
+    if (auto& range = request.range; range && range->bytes > kMinRetriedRangeBytes) {
+      range->bytes = std::max(range->bytes / 4, kMinRetriedRangeBytes);
+    }
+    return reply.status();
   }
+  const Duration latency = SystemClock().Now() - start;
+  const bool overloaded = reply->status == 429 || reply->status >= 500;
+  StatusOr<S3Response> response = Interpret(request, *std::move(reply), credentials);
+  absl::MutexLock lock(&mutex_);
+  endpoint_found_ |= response.ok() || overloaded;
+  if (response.ok()) latency_ = std::max(latency, latency_ * 3 / 4);
+  return response;
+}
+
+StatusOr<S3Response> S3Client::Interpret(const S3Request& request, http::Reply reply,
+                                         const Credentials& credentials) const {
+  if (reply.status / 100 != 2) return S3ResponseError(reply, credentials.session_token);
+  // Some services ignore headers that they do not implement.
+  if (request.creates_object && request.method == "PUT" && !location_.sse.empty() &&
+      http::FindHeader(reply.headers, kSseHeader) == nullptr) {
+    return absl::FailedPreconditionError(
+        "the service stored the object without confirming server-side encryption; remove sse from "
+        "the backup URL, and encrypt with --backup-key-file");
+  }
+  S3Response response = {.reply = std::move(reply)};
   if (request.result_element.empty()) return response;
   response.result = ParseXml(response.reply.body).value_or(XmlElement());
   if (response.result.name == request.result_element) return response;

@@ -1,14 +1,25 @@
 #pragma once
 // S3Client sends signed requests to one bucket, and retries transient failures. Thread-safe.
+//
+// Every request may arrive more than once, which is harmless because a name always has the same
+// contents.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/clock.h"
 #include "base/status.h"
-#include "server/backup/store/credentials.h"
+#include "server/backup/store/cancellation.h"
+#include "server/backup/store/connection_options.h"
+#include "server/backup/store/credential_source.h"
 #include "server/backup/store/s3_store.h"
 #include "server/backup/store/store_url.h"
 #include "server/backup/store/xml.h"
@@ -19,14 +30,22 @@ namespace kvorum::server::backup {
 class BlockingClient;
 
 struct S3Request {
+  struct Range {
+    uint64_t offset = 0;
+    size_t bytes = 0;
+  };
+
   std::string method;
   std::string name;  // The object's name under the prefix, or empty for the bucket itself.
   std::map<std::string, std::string> query;
-  std::string range;  // The value of the Range header, if any.
+  // After a broken download, the retry requests fewer bytes from the same offset.
+  std::optional<Range> range;
   std::string_view body;
   // If set, the response must be an XML document with this root element.
   std::string_view result_element;
   size_t max_response_bytes = 8 << 20;
+  // Adds the headers for server-side encryption. S3 accepts them only when an upload begins.
+  bool creates_object = false;
   // A cleanup request is sent once with a short timeout, even after Cancel.
   bool is_cleanup = false;
 };
@@ -38,32 +57,56 @@ struct S3Response {
 
 class S3Client {
  public:
-  static StatusOr<std::unique_ptr<S3Client>> New(const S3Location& location,
-                                                 std::unique_ptr<CredentialSource> credentials,
-                                                 const S3Options& options);
+  // Reads no file and uses no network.
+  S3Client(S3Location location, const GetVariable& variable, S3Options options);
   ~S3Client();
 
+  // Returns an error if the credentials are not configured or a local file is unusable.
+  Status CheckLocalSettings();
   // Returns a successful response, or an error as described in s3_error.h.
-  StatusOr<S3Response> Send(const S3Request& request);
-  void Cancel();
-  Status CheckCancelled();
+  StatusOr<S3Response> Send(S3Request request);
 
+  // These implement the methods of ObjectStore.
+  void SetRetryPolicy(RetryPolicy policy);
+  Status CredentialError() { return credentials_.error(); }
+  void Cancel();
+
+  Status CheckCancelled() const { return cancellation_.status(); }
   const std::string& prefix() const { return location_.prefix; }
   // Returns "s3://BUCKET/PREFIX/NAME", for messages.
   std::string Describe(std::string_view name) const;
 
  private:
   struct Digests;
+  struct Timeouts;
 
-  S3Client(S3Location location, std::unique_ptr<CredentialSource> credentials, S3Options options,
-           std::unique_ptr<BlockingClient> http);
-  StatusOr<S3Response> Attempt(const S3Request& request, const Digests& digests,
-                               const Credentials& credentials);
+  // Creates the client on first use, so that a CA bundle may appear after the start.
+  StatusOr<BlockingClient*> Http();
+  Timeouts TimeoutsOf(const S3Request& request, int attempt);
+  std::string Serialize(const S3Request& request, const Digests& digests,
+                        const Credentials& credentials) const;
+  // Sends `request` once, and prepares it for a retry.
+  StatusOr<S3Response> Attempt(S3Request& request, const Digests& digests,
+                               const Credentials& credentials, int attempt);
+  StatusOr<S3Response> Interpret(const S3Request& request, http::Reply reply,
+                                 const Credentials& credentials) const;
+  // Returns true if another attempt may follow, `elapsed` after the start of the first.
+  bool MayRetry(const Status& error, int attempt, Duration elapsed);
 
   const S3Location location_;
-  const std::unique_ptr<CredentialSource> credentials_;
   const S3Options options_;
-  const std::unique_ptr<BlockingClient> http_;
+  const ConnectionOptions connection_;
+  const CredentialSource::ChooseProvider choose_provider_;
+  CredentialSource credentials_;
+  Cancellation cancellation_;
+
+  absl::Mutex mutex_;
+  std::unique_ptr<BlockingClient> http_ ABSL_GUARDED_BY(mutex_);
+  RetryPolicy policy_ ABSL_GUARDED_BY(mutex_);
+  // True once the endpoint has served or throttled a request, which shows that its URL is right.
+  bool endpoint_found_ ABSL_GUARDED_BY(mutex_) = false;
+  // The duration of the slowest recent request. It decays with each faster request.
+  Duration latency_ ABSL_GUARDED_BY(mutex_){0};
 };
 
 }  // namespace kvorum::server::backup

@@ -29,6 +29,12 @@ constexpr S3ErrorKind kS3ErrorKinds[] = {
     {"SignatureDoesNotMatch", StatusCode::kUnauthenticated, kCheckCredentials},
     {"InvalidToken", StatusCode::kUnauthenticated, kCheckCredentials},
     {"ExpiredToken", StatusCode::kUnauthenticated, "; renew the S3 credentials"},
+    {"TokenRefreshRequired", StatusCode::kUnauthenticated, "; renew the S3 credentials"},
+    {"InvalidObjectState", StatusCode::kFailedPrecondition,
+     "; the object is archived, so restore it to a readable storage class, and exclude the backup "
+     "from archiving (docs/s3.md)"},
+    {"KMS.ThrottlingException", StatusCode::kUnavailable, ""},
+    {"ThrottlingException", StatusCode::kUnavailable, ""},
     {"AccessDenied", StatusCode::kPermissionDenied, "; check the permissions on the bucket"},
     {"RequestTimeTooSkewed", StatusCode::kFailedPrecondition, "; correct this host's clock"},
     {"AuthorizationHeaderMalformed", StatusCode::kFailedPrecondition, kCheckRegion},
@@ -41,6 +47,9 @@ constexpr S3ErrorKind kS3ErrorKinds[] = {
 S3ErrorKind KindOfS3Error(int status, std::string_view s3_code) {
   for (const S3ErrorKind& kind : kS3ErrorKinds) {
     if (kind.s3_code == s3_code) return kind;
+  }
+  if (s3_code.starts_with("KMS.") && status / 100 == 4) {
+    return {"", StatusCode::kFailedPrecondition, "; check the KMS key and its policy"};
   }
   if (status / 100 == 3) {
     return {"", StatusCode::kFailedPrecondition,

@@ -81,6 +81,8 @@ class S3Store final : public ObjectStore {
         "aborting the old multipart uploads in " + client_->Describe(""));
   }
 
+  void SetRetryPolicy(const RetryPolicy& policy) override { client_->SetRetryPolicy(policy); }
+  Status CredentialError() override { return client_->CredentialError(); }
   void Cancel() override { client_->Cancel(); }
 
  private:
@@ -156,8 +158,8 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url,
                                                    const GetVariable& variable,
                                                    const S3Options& options) {
   ASSIGN_OR_RETURN(const S3Location location, ParseS3Url(url, variable));
-  ASSIGN_OR_RETURN(auto credentials, CredentialSource::Open(variable));
-  ASSIGN_OR_RETURN(auto client, S3Client::New(location, std::move(credentials), options));
+  auto client = std::make_unique<S3Client>(location, variable, options);
+  if (!options.defer_local_errors) RETURN_IF_ERROR(client->CheckLocalSettings());
   return std::make_unique<S3Store>(std::move(client), options);
 }
 

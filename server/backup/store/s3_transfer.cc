@@ -31,7 +31,7 @@ StatusOr<S3Range> GetS3Range(S3Client& client, const std::string& name, uint64_t
   StatusOr<S3Response> response =
       client.Send({.method = "GET",
                    .name = name,
-                   .range = StrCat("bytes=", offset, "-", offset + size - 1),
+                   .range = S3Request::Range{.offset = offset, .bytes = size},
                    .max_response_bytes = kMaxUnrangedBytes});
   if (absl::IsOutOfRange(response.status()) && offset == 0) return S3Range();
   RETURN_IF_ERROR(response.status());
@@ -58,7 +58,10 @@ StatusOr<S3Range> GetS3Range(S3Client& client, const std::string& name, uint64_t
 class S3Reader final : public ObjectReader {
  public:
   S3Reader(S3Client& client, std::string name, size_t range_bytes)
-      : client_(client), name_(std::move(name)), range_bytes_(range_bytes) {}
+      : client_(client),
+        name_(std::move(name)),
+        max_range_bytes_(range_bytes),
+        range_bytes_(range_bytes) {}
 
   StatusOr<std::string> Read(size_t size) override {
     RETURN_IF_ERROR(client_.CheckCancelled());
@@ -86,12 +89,16 @@ class S3Reader final : public ObjectReader {
     buffer_ = std::move(range.bytes);
     unread_ = buffer_;
     offset_ += buffer_.size();
+    // After a broken download has shortened a range, the following ranges grow gradually.
+    range_bytes_ = std::clamp<size_t>(buffer_.size() * 5 / 4 + 1, max_range_bytes_ / 128 + 1,
+                                      max_range_bytes_);
     return absl::OkStatus();
   }
 
   S3Client& client_;
   const std::string name_;
-  const size_t range_bytes_;
+  const size_t max_range_bytes_;
+  size_t range_bytes_;
   std::optional<uint64_t> object_bytes_;  // Known after the first response.
   uint64_t offset_ = 0;                   // The position after buffer_.
   std::string buffer_;
@@ -128,7 +135,9 @@ class S3Writer final : public ObjectWriter {
 
   Status Commit() override {
     if (upload_id_.empty()) {
-      return Annotate(client_.Send({.method = "PUT", .name = name_, .body = buffer_}).status());
+      return Annotate(
+          client_.Send({.method = "PUT", .name = name_, .body = buffer_, .creates_object = true})
+              .status());
     }
     RETURN_IF_ERROR(Annotate(UploadPart()));
     RETURN_IF_ERROR(Annotate(Complete()));
@@ -148,7 +157,8 @@ class S3Writer final : public ObjectWriter {
                      client_.Send({.method = "POST",
                                    .name = name_,
                                    .query = {{"uploads", ""}},
-                                   .result_element = "InitiateMultipartUploadResult"}));
+                                   .result_element = "InitiateMultipartUploadResult",
+                                   .creates_object = true}));
     upload_id_ = response.result.Text("UploadId");
     if (upload_id_.empty()) return absl::InternalError("the response has no UploadId");
     return absl::OkStatus();
@@ -165,6 +175,7 @@ class S3Writer final : public ObjectWriter {
                       .name = name_,
                       .query = {{"partNumber", StrCat(parts_)}, {"uploadId", upload_id_}},
                       .body = buffer_}));
+    // The ETag is opaque. With a KMS key it is not the MD5 of the part.
     const std::string* const etag = http::FindHeader(response.reply.headers, "ETag");
     if (etag == nullptr || etag->size() > kMaxEtagBytes) {
       return absl::InternalError("the response has no valid ETag");

@@ -16,6 +16,16 @@
 namespace kvorum::server::backup {
 namespace {
 
+std::string HmacSha256(std::string_view key, std::string_view message) {
+  std::string mac(Sha256::kSize, '\0');
+  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+             reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+             reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr);
+  return mac;
+}
+
+}  // namespace
+
 std::string AwsEncode(std::string_view text, bool keep_slashes) {
   std::string encoded;
   for (const char c : text) {
@@ -29,24 +39,14 @@ std::string AwsEncode(std::string_view text, bool keep_slashes) {
   return encoded;
 }
 
-std::string CanonicalQuery(const std::map<std::string, std::string>& query) {
+std::string EncodeQuery(const std::map<std::string, std::string>& query) {
   std::map<std::string, std::string> encoded;
   for (const auto& [name, value] : query) encoded[AwsEncode(name, false)] = AwsEncode(value, false);
   return absl::StrJoin(encoded, "&", absl::PairFormatter("="));
 }
 
-std::string HmacSha256(std::string_view key, std::string_view message) {
-  std::string mac(Sha256::kSize, '\0');
-  CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-             reinterpret_cast<const unsigned char*>(message.data()), message.size(),
-             reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr);
-  return mac;
-}
-
-}  // namespace
-
 std::string SignableRequest::Target() const {
-  return StrCat(AwsEncode(path, true), query.empty() ? "" : "?", CanonicalQuery(query));
+  return StrCat(AwsEncode(path, true), query.empty() ? "" : "?", EncodeQuery(query));
 }
 
 void SignRequest(const Credentials& credentials, std::string_view region, WallTime now,
@@ -67,8 +67,8 @@ void SignRequest(const Credentials& credentials, std::string_view region, WallTi
     StrAppend(&names, names.empty() ? "" : ";", name);
   }
   const std::string canonical =
-      absl::StrJoin({request->method, AwsEncode(request->path, true),
-                     CanonicalQuery(request->query), headers, names, request->payload_sha256},
+      absl::StrJoin({request->method, AwsEncode(request->path, true), EncodeQuery(request->query),
+                     headers, names, request->payload_sha256},
                     "\n");
 
   const std::string scope = StrCat(date, "/", region, "/s3/aws4_request");

@@ -11,6 +11,11 @@
 
 namespace kvorum::server::backup {
 
+// Percent-encodes all bytes but letters, digits and "-._~".
+std::string AwsEncode(std::string_view text, bool keep_slashes);
+// Returns the canonical form of a query, which is also a valid body of a form.
+std::string EncodeQuery(const std::map<std::string, std::string>& query);
+
 struct SignableRequest {
   // Returns the encoded path and query for the request line.
   std::string Target() const;

@@ -1,7 +1,6 @@
 #include "server/backup/store/store_url.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
@@ -10,18 +9,13 @@
 
 #include "base/net/ip_address.h"
 #include "base/strings.h"
+#include "server/backup/store/service_url.h"
 #include "server/http/percent.h"
 
 namespace kvorum::server::backup {
 namespace {
 
 constexpr size_t kMaxS3PrefixBytes = 512;
-
-bool IsAlphanumericOr(std::string_view text, std::string_view others) {
-  return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    return absl::ascii_isalnum(c) || others.find(c) != std::string_view::npos;
-  });
-}
 
 // Returns the decoded text, or "" if it has an invalid escape or a control character.
 std::string DecodeUrlText(std::string_view text) {
@@ -36,10 +30,11 @@ StatusOr<std::map<std::string, std::string>> ParseS3Parameters(std::string_view 
   for (const absl::string_view field : absl::StrSplit(ToAbsl(query), '&', absl::SkipEmpty())) {
     const std::pair<std::string, std::string> pair = absl::StrSplit(field, absl::MaxSplits('=', 1));
     const std::string& name = pair.first;
-    if (name != "endpoint" && name != "region" && name != "style" && name != "ca-file") {
+    if (name != "endpoint" && name != "region" && name != "style" && name != "ca-file" &&
+        name != "sse" && name != "sse-kms-key-id") {
       return absl::InvalidArgumentError(
-          "the S3 URL has an unknown parameter; use endpoint, region, style or ca-file, and put "
-          "credentials in the AWS_* variables");
+          "the S3 URL has an unknown parameter; use endpoint, region, style, ca-file, sse or "
+          "sse-kms-key-id, and put credentials in the AWS_* variables");
     }
     const std::string value = DecodeUrlText(pair.second);
     if (value.empty() || !parameters.emplace(name, value).second) {
@@ -66,21 +61,10 @@ StatusOr<std::string> ParseS3Prefix(std::string_view path) {
 // Sets the endpoint, host header and style of `location`. `style` may be empty.
 Status SetS3Endpoint(std::string text, const std::string& style, S3Location* location) {
   const bool custom = !text.empty();
-  if (!custom) {
-    text = StrCat("https://s3.", location->region, ".amazonaws.com",
-                  location->region.starts_with("cn-") ? ".cn" : "");
-  }
+  if (!custom) text = AwsEndpoint("s3", location->region);
   while (text.ends_with('/')) text.pop_back();
-  const Url url = ParseUrl(text).value_or(Url());
-  const std::string default_port = url.is_secure() ? "443" : "80";
-  const std::string port = url.port().empty() ? default_port : url.port();
-  std::string host = url.hostname();
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  const bool is_ip = CanonicalIp(host).has_value();
-  int number = 0;
-  if ((url.scheme != "http" && url.scheme != "https") || !url.path.empty() ||
-      text.find_first_of("@?#") != std::string::npos || !(is_ip || IsAlphanumericOr(host, "-._")) ||
-      !absl::SimpleAtoi(port, &number) || number < 1 || number > 65535) {
+  std::optional<ServiceUrl> url = ParseServiceUrl(text);
+  if (!url || url->target != "/") {
     return absl::InvalidArgumentError(
         "the S3 endpoint must be http://HOST[:PORT] or https://HOST[:PORT]");
   }
@@ -92,14 +76,31 @@ Status SetS3Endpoint(std::string text, const std::string& style, S3Location* loc
                             location->bucket == absl::AsciiStrToLower(location->bucket);
   location->path_style = style.empty() ? custom || !is_dns_label : style == "path";
   if (!location->path_style) {
-    if (is_ip) {
+    if (CanonicalIp(url->host).has_value()) {
       return absl::InvalidArgumentError("style=virtual-host needs an endpoint with a DNS name");
     }
-    host = StrCat(location->bucket, ".", host);
+    url = ParseServiceUrl(
+        StrCat(url->endpoint.scheme, "://", location->bucket, ".", url->host_header));
+    if (!url) return absl::InvalidArgumentError("the bucket's name is not valid in a host name");
   }
-  if (host.find(':') != std::string::npos) host = StrCat("[", host, "]");
-  location->host_header = port == default_port ? host : StrCat(host, ":", port);
-  ASSIGN_OR_RETURN(location->endpoint, ParseUrl(StrCat(url.scheme, "://", host, ":", port)));
+  location->host_header = url->host_header;
+  location->endpoint = url->endpoint;
+  return absl::OkStatus();
+}
+
+Status CheckS3Encryption(const S3Location& location) {
+  const bool uses_kms = location.sse == "aws:kms" || location.sse == "aws:kms:dsse";
+  if (!location.sse.empty() && location.sse != "AES256" && !uses_kms) {
+    return absl::InvalidArgumentError("sse in the S3 URL must be AES256, aws:kms or aws:kms:dsse");
+  }
+  if (!location.sse_kms_key_id.empty() && !uses_kms) {
+    return absl::InvalidArgumentError(
+        "sse-kms-key-id in the S3 URL needs sse=aws:kms or sse=aws:kms:dsse");
+  }
+  if (!std::ranges::all_of(location.sse_kms_key_id,
+                           [](char c) { return absl::ascii_isgraph(c); })) {
+    return absl::InvalidArgumentError("sse-kms-key-id in the S3 URL has an invalid character");
+  }
   return absl::OkStatus();
 }
 
@@ -141,6 +142,9 @@ StatusOr<S3Location> ParseS3Url(std::string_view url, const GetVariable& variabl
   if (has_ca_parameter && !location.endpoint.is_secure()) {
     return absl::InvalidArgumentError("ca-file in the S3 URL needs an https endpoint");
   }
+  location.sse = parameters["sse"];
+  location.sse_kms_key_id = parameters["sse-kms-key-id"];
+  RETURN_IF_ERROR(CheckS3Encryption(location));
   return location;
 }
 

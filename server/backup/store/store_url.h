@@ -22,13 +22,15 @@ struct S3Location {
   std::string prefix;  // Empty, or ends with a slash.
   std::string region;
   bool path_style = false;
-  Url endpoint;             // In virtual-host style, the host name begins with the bucket.
-  std::string host_header;  // The endpoint's host, and its port unless that is the default.
-  std::string ca_file;      // If empty, the system's CA bundle is used.
+  Url endpoint;                // In virtual-host style, the host name begins with the bucket.
+  std::string host_header;     // The endpoint's host, and its port unless that is the default.
+  std::string ca_file;         // If empty, the system's CA bundle is used.
+  std::string sse;             // The server-side encryption, or empty for the bucket's default.
+  std::string sse_kms_key_id;  // If empty, the service chooses the key.
 };
 
-// Parses s3://BUCKET/PREFIX?endpoint=URL&region=REGION&style=path|virtual-host&ca-file=FILE. The
-// standard AWS_* variables supply the defaults of the parameters.
+// Parses s3://BUCKET/PREFIX?PARAMETERS, which docs/s3.md describes. The standard AWS_* variables
+// supply the defaults of the parameters.
 StatusOr<S3Location> ParseS3Url(std::string_view url, const GetVariable& variable);
 
 }  // namespace kvorum::server::backup

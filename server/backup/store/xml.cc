@@ -49,12 +49,15 @@ struct XmlTreeBuilder {
 
 }  // namespace
 
-std::string XmlElement::Text(std::string_view child) const {
+const XmlElement& XmlElement::Child(std::string_view child) const {
+  static const auto* const none = new XmlElement;
   for (const XmlElement& element : children) {
-    if (element.name == child) return element.text;
+    if (element.name == child) return element;
   }
-  return "";
+  return *none;
 }
+
+std::string XmlElement::Text(std::string_view child) const { return Child(child).text; }
 
 StatusOr<XmlElement> ParseXml(std::string_view document) {
   // A server may send white space to keep the connection alive during a slow operation.

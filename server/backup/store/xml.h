@@ -10,6 +10,8 @@
 namespace kvorum::server::backup {
 
 struct XmlElement {
+  // Returns the first child named `child`, or an empty element if there is none.
+  const XmlElement& Child(std::string_view child) const;
   // Returns the text of the first child named `child`, or "" if there is none.
   std::string Text(std::string_view child) const;
 

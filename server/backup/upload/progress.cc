@@ -72,7 +72,8 @@ void Progress::Report(Activity activity, const Status& status) {
     if (!status.ok()) ++failures_;
   }
   if (!changed) return;
-  const char* const part = activity == Activity::kSegments ? "segments" : "base snapshots";
+  constexpr std::array kParts = {"segments", "base snapshots", "credentials"};
+  const char* const part = kParts[static_cast<size_t>(activity)];
   if (status.ok()) {
     LOG_INFO("the backup has recovered", {"part", part});
   } else {
@@ -94,11 +95,12 @@ BackupStatus Progress::status() const {
   std::optional<TimePoint> since = history_.FirstWriteAfter(timeline().end());
   absl::MutexLock lock(&mutex_);
   if (unprotected_since_) since = unprotected_since_;
+  const auto error = std::ranges::find_if(errors_, [](const auto& text) { return !text.empty(); });
   return {.uploading = uploading_,
           .timeline = timeline_.name,
           .revision = restorable_,
           .age = since ? clock_.Now() - *since : Duration::zero(),
-          .error = errors_[0].empty() ? errors_[1] : errors_[0]};
+          .error = error == errors_.end() ? "" : *error};
 }
 
 void Progress::CollectMetrics(metrics::Samples* samples) const {

@@ -35,7 +35,7 @@ struct TimelineState {
 
 class Progress {
  public:
-  enum class Activity { kSegments, kBases };
+  enum class Activity { kSegments, kBases, kCredentials };
 
   // Both must outlive this.
   Progress(const Clock& clock, const ApplyHistory& history) : clock_(clock), history_(history) {}
@@ -74,7 +74,7 @@ class Progress {
   // While the timeline needs a base snapshot, the time of the oldest write that is not restorable.
   std::optional<TimePoint> unprotected_since_ ABSL_GUARDED_BY(mutex_);
   bool uploading_ ABSL_GUARDED_BY(mutex_) = false;
-  std::array<std::string, 2> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
+  std::array<std::string, 3> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
   uint64_t failures_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t gaps_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t uploaded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

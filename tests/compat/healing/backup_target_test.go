@@ -39,9 +39,9 @@ func newDirectoryTarget(t *testing.T) backupTarget {
 	}
 }
 
-// newMinioTarget starts MinIO on loopback. It cannot download the program, because the tests run in
-// a network namespace.
-func newMinioTarget(t *testing.T) backupTarget {
+// newMinioTarget starts MinIO on loopback, with the further variables in `env`. It cannot download
+// the program, because the tests run in a network namespace.
+func newMinioTarget(t *testing.T, env ...string) backupTarget {
 	program := filepath.Join(peers.SourceRoot(), "build", "minio", "bin", "minio")
 	if _, err := os.Stat(program); err != nil {
 		peers.Missing(t, "MinIO: tests/compat/backup/get-minio build/minio")
@@ -64,6 +64,7 @@ func newMinioTarget(t *testing.T) backupTarget {
 			"HOME=" + home, "MINIO_ROOT_USER=" + s3User, "MINIO_ROOT_PASSWORD=" + s3Password,
 			"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_CI_CD=on",
 		}
+		cmd.Env = append(cmd.Env, env...)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		must(t, cmd.Start())
 		running = cmd

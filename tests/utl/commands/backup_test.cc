@@ -196,6 +196,7 @@ TEST_F(BackupCommandTest, SignalCancelsTheRestoreAndRemovesItsFiles) {
   cli::Invocation invocation{.args = {url_}};
   invocation.flags.Define({.name = "key-file", .initial = key_file_});
   invocation.flags.Define({.name = "allow-unencrypted", .initial = "false"});
+  invocation.flags.Define({.name = "use-proxy-environment", .initial = "false"});
   for (const char* name : {"backup-key-file", "timeline", "work-dir"}) {
     invocation.flags.Define({.name = name});
   }

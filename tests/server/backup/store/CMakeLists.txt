@@ -1,7 +1,13 @@
 kvorum_test(backup_store_test
   SOURCES
-    credentials_test.cc
+    aws_profile_test.cc
+    child_process_test.cc
+    credential_cache_test.cc
+    credential_chain_test.cc
+    credential_process_test.cc
+    credential_source_test.cc
     file_store_test.cc
+    role_credentials_test.cc
     s3_store_test.cc
     signature_test.cc
     store_url_test.cc

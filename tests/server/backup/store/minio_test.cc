@@ -32,25 +32,25 @@ class MinioTest : public ::testing::Test {
         std::vector<std::string>{
             StrCat("MINIO_ROOT_USER=", kMinioUser), StrCat("MINIO_ROOT_PASSWORD=", kMinioPassword),
             "MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
-            "MINIO_SITE_REGION=us-east-1", "MINIO_CI_CD=on", "HOME=" + dir_.path()});
+            "MINIO_SITE_REGION=us-east-1", "MINIO_CI_CD=on", "HOME=" + dir_.path(),
+            "MINIO_KMS_SECRET_KEY=test-key:" + std::string(43, 'A') + "="});
     ASSERT_TRUE(minio_->WaitForOutput("API:", std::chrono::minutes(2))) << minio_->output();
 
     ASSERT_OK_AND_ASSIGN(const S3Location location, ParseS3Url(UrlOf("bucket"), Variables()));
-    ASSERT_OK_AND_ASSIGN(
-        client_,
-        S3Client::New(location,
-                      std::make_unique<CredentialSource>(Credentials{kMinioUser, kMinioPassword}),
-                      {.attempts = 10}));
+    client_ =
+        std::make_unique<S3Client>(location, Login(kMinioPassword), S3Options{.attempts = 10});
     ASSERT_OK(client_->Send({.method = "PUT"}));  // Creates the bucket.
   }
 
   std::string UrlOf(const std::string& path) const {
     return StrCat("s3://", path, "?endpoint=http://", address_);
   }
+  static GetVariable Login(const std::string& password) {
+    return Variables({{"AWS_ACCESS_KEY_ID", kMinioUser}, {"AWS_SECRET_ACCESS_KEY", password}});
+  }
   static std::unique_ptr<ObjectStore> Open(const std::string& url,
                                            const std::string& password = kMinioPassword) {
-    return *OpenS3Store(
-        url, Variables({{"AWS_ACCESS_KEY_ID", kMinioUser}, {"AWS_SECRET_ACCESS_KEY", password}}));
+    return *OpenS3Store(url, Login(password));
   }
 
   const TempDir dir_;
@@ -62,6 +62,28 @@ class MinioTest : public ::testing::Test {
 TEST_F(MinioTest, KeepsTheContract) {
   CheckContract(*Open(UrlOf("bucket")));
   CheckContract(*Open(UrlOf("bucket/a%20prefix+with=signs/%C3%A4")));
+}
+
+TEST_F(MinioTest, EncryptsSingleAndMultipartUploads) {
+  const auto header_of = [&](const std::string& name, const char* header) -> std::string {
+    const auto response = client_->Send(
+        {.method = "GET", .name = name, .range = S3Request::Range{.offset = 0, .bytes = 1}});
+    if (!response.ok()) return response.status().ToString();
+    const std::string* const value = http::FindHeader(response->reply.headers, header);
+    return value == nullptr ? "" : *value;
+  };
+  ASSERT_OK(PutObject(*Open(UrlOf("bucket") + "&sse=AES256"), "aes", "x"));
+  EXPECT_EQ(header_of("aes", "x-amz-server-side-encryption"), "AES256");
+
+  const auto kms = Open(UrlOf("bucket") + "&sse=aws:kms&sse-kms-key-id=test-key");
+  for (const size_t size : {1, 9 << 20}) {
+    const std::string name = StrCat("kms-", size);
+    const std::string bytes(size, 'x');
+    ASSERT_OK(PutObject(*kms, name, bytes));
+    EXPECT_TRUE(GetObject(*Open(UrlOf("bucket")), name).value_or("") == bytes);
+    EXPECT_THAT(header_of(name, "x-amz-server-side-encryption-aws-kms-key-id"),
+                HasSubstr("test-key"));
+  }
 }
 
 TEST_F(MinioTest, ListsMoreThanOnePage) {

@@ -32,11 +32,7 @@ class S3StoreTest : public ::testing::Test {
  protected:
   // Every host name resolves to loopback.
   StatusOr<std::unique_ptr<ObjectStore>> Open(const std::string& parameters) {
-    return OpenS3Store("s3://bucket/p?" + parameters,
-                       Variables({{"AWS_ACCESS_KEY_ID", "id"},
-                                  {"AWS_SECRET_ACCESS_KEY", "secret"},
-                                  {"AWS_SESSION_TOKEN", "TOKEN"}}),
-                       options_);
+    return OpenS3Store("s3://bucket/p?" + parameters, Variables(variables_), options_);
   }
   void Reopen() { store_ = *Open("endpoint=http://" + server_.address()); }
   void SetUp() override { Reopen(); }
@@ -56,8 +52,13 @@ class S3StoreTest : public ::testing::Test {
     for (int i = 0; i < parts; ++i) server_.Add(200, "", {{"ETag", "\"e\""}});
   }
 
+  std::map<std::string, std::string> variables_ = {{"AWS_ACCESS_KEY_ID", "id"},
+                                                   {"AWS_SECRET_ACCESS_KEY", "secret"},
+                                                   {"AWS_SESSION_TOKEN", "TOKEN"}};
   S3Options options_ = {
       .first_backoff = std::chrono::milliseconds(1),
+      .max_backoff = std::chrono::milliseconds(1),
+      .first_timeout = std::chrono::hours(1),
       .min_part_bytes = 4,
       .range_bytes = 4,
       .resolver = std::make_shared<http::Resolver>([](const std::string&) {
@@ -81,6 +82,142 @@ TEST_F(S3StoreTest, RetriesTransientErrorsUpToALimit) {
   for (int i = 0; i < 5; ++i) server_.Add(500);
   EXPECT_CODE(kUnavailable, store_->Delete("a"));
   EXPECT_EQ(Requests().size(), 4);
+}
+
+TEST_F(S3StoreTest, RetryPolicyOutlastsThrottling) {
+  int warnings = 0;
+  store_->SetRetryPolicy(
+      {.timeout = std::chrono::hours(1), .on_first_retry = [&](const Status&) { ++warnings; }});
+  for (int i = 0; i < 20; ++i) server_.Add(503, ErrorXml("SlowDown"));
+  server_.Add(200, "abc");
+  EXPECT_EQ(GetObject(*store_, "a").value_or(""), "abc");
+  EXPECT_EQ(warnings, 1);
+
+  server_.Add(403, ErrorXml("AccessDenied"));
+  EXPECT_CODE(kPermissionDenied, GetObject(*store_, "a"));
+  store_->SetRetryPolicy({.timeout = std::chrono::nanoseconds(1)});
+  for (int i = 0; i < 4; ++i) server_.Add(503, ErrorXml("SlowDown"));
+  EXPECT_CODE(kUnavailable, GetObject(*store_, "a"));
+}
+
+TEST_F(S3StoreTest, RetryPolicyDoesNotWaitForAWrongEndpoint) {
+  store_->SetRetryPolicy({.timeout = std::chrono::hours(1)});
+  for (int i = 0; i < 4; ++i) server_.Add(200, "<html/>");
+  EXPECT_CODE(kUnavailable, store_->List("", ""));
+}
+
+TEST_F(S3StoreTest, BrokenDownloadResumesWithShorterRanges) {
+  constexpr size_t kRange = 1 << 20;
+  options_.range_bytes = kRange;
+  Reopen();
+  const auto add_range = [&](size_t first, size_t size) {
+    server_.Add(206, std::string(size, 'x'),
+                {{"Content-Range", StrCat("bytes ", first, "-", first + size - 1, "/1310721")}});
+  };
+  add_range(0, kRange);
+  server_.AddDisconnect();
+  add_range(kRange, kRange / 4);
+  add_range(kRange + kRange / 4, 1);
+  EXPECT_EQ(GetObject(*store_, "a").value_or("").size(), 1310721);
+  const auto received = server_.Take();
+  ASSERT_EQ(received.size(), 4);
+  EXPECT_EQ(received[1].HeaderText("Range"), "bytes=1048576-2097151");
+  EXPECT_EQ(received[2].HeaderText("Range"), "bytes=1048576-1310719");
+  EXPECT_EQ(received[3].HeaderText("Range"), "bytes=1310720-1638400");
+}
+
+TEST_F(S3StoreTest, HungRequestIsRetriedEarly) {
+  options_.attempts = 20;
+  options_.first_timeout = std::chrono::milliseconds(20);
+  options_.stall_timeout = options_.request_timeout = std::chrono::hours(1);
+  for (const bool upload : {true, false}) {
+    ScriptedServer server;
+    ASSERT_OK_AND_ASSIGN(const auto store, Open("endpoint=http://" + server.address()));
+    auto result = std::async(std::launch::async, [&] {
+      return upload ? PutObject(*store, "a", "x") : store->List("", "").status();
+    });
+    server.WaitForStall();
+    for (int i = 0; i < options_.attempts; ++i) server.Add(200, PageXml(""));
+    EXPECT_OK(result.get());
+  }
+}
+
+TEST_F(S3StoreTest, RequestsEncryptionOnlyWhenAnUploadBegins) {
+  ASSERT_OK_AND_ASSIGN(store_,
+                       Open("sse=aws:kms&sse-kms-key-id=k&endpoint=http://" + server_.address()));
+  server_.Add(200, "", {{"x-amz-server-side-encryption", "aws:kms"}});
+  EXPECT_OK(PutObject(*store_, "a", "0"));
+  AddUploadStart(2);
+  server_.Add(200, "<CompleteMultipartUploadResult/>");
+  EXPECT_OK(PutObject(*store_, "b", "01234"));
+  std::vector<std::string> headers;
+  for (const auto& one : server_.Take()) {
+    headers.push_back(one.HeaderText("x-amz-server-side-encryption") +
+                      one.HeaderText("x-amz-server-side-encryption-aws-kms-key-id"));
+  }
+  EXPECT_THAT(headers, ElementsAre("aws:kmsk", "aws:kmsk", "", "", ""));
+
+  server_.Add(200);
+  EXPECT_THAT(PutObject(*store_, "c", "0").ToString(), HasSubstr("without confirming"));
+}
+
+TEST_F(S3StoreTest, ExplainsArchivedObjectsAndKmsErrors) {
+  server_.Add(403, ErrorXml("InvalidObjectState"));
+  EXPECT_THAT(GetObject(*store_, "a").status().ToString(), HasSubstr("the object is archived"));
+  server_.Add(400, ErrorXml("KMS.ThrottlingException"));
+  server_.Add(400, ErrorXml("KMS.DisabledException"));
+  EXPECT_THAT(PutObject(*store_, "a", "x").ToString(), HasSubstr("check the KMS key"));
+}
+
+TEST_F(S3StoreTest, UsesAProxyOnlyOnRequest) {
+  const std::string host = "s3.test" + server_.address().substr(server_.address().find(':'));
+  const auto list = [&] { return Listing(**Open("endpoint=http://" + host), ""); };
+  variables_["HTTP_PROXY"] = server_.address();
+  for (int i = 0; i < 4; ++i) server_.AddDisconnect();
+  EXPECT_THAT(list(), HasSubstr("HTTP_PROXY is ignored without --use-proxy-environment"));
+  EXPECT_EQ(server_.Take().at(0).method, "GET");
+
+  options_.use_proxy_environment = true;
+  for (int i = 0; i < 4; ++i) server_.Add(403);
+  EXPECT_THAT(list(), HasSubstr("responded to CONNECT " + host));
+}
+
+TEST_F(S3StoreTest, DeferredLocalErrorsFailCallsUntilTheyAreFixed) {
+  const TempDir dir;
+  variables_ = {{"AWS_SHARED_CREDENTIALS_FILE", dir / "credentials"}, {"HOME", dir.path()}};
+  const std::string parameters = "endpoint=http://" + server_.address();
+  EXPECT_CODE(kFailedPrecondition, Open(parameters));
+  options_.defer_local_errors = true;
+  ASSERT_OK_AND_ASSIGN(store_, Open(parameters));
+  // NotFound would mean that the object does not exist.
+  EXPECT_CODE(kFailedPrecondition, GetObject(*store_, "a"));
+  EXPECT_CODE(kFailedPrecondition, store_->Delete("a"));
+  EXPECT_THAT(store_->CredentialError().ToString(), HasSubstr(dir / "credentials"));
+
+  ASSERT_OK(PosixEnv().WriteFile(dir / "credentials",
+                                 "[default]\naws_access_key_id=a\naws_secret_access_key=b"));
+  while (!store_->CredentialError().ok()) Notification().WaitFor(std::chrono::milliseconds(5));
+  server_.Add(204);
+  EXPECT_OK(store_->Delete("a"));
+
+  ASSERT_OK_AND_ASSIGN(store_,
+                       Open("endpoint=https://" + server_.address() + "&ca-file=" + dir / "ca"));
+  EXPECT_CODE(kFailedPrecondition, GetObject(*store_, "a"));
+}
+
+TEST_F(S3StoreTest, ExpiredTokenIsReplacedAtOnce) {
+  ScriptedServer agent;
+  for (const char* id : {"old", "new"}) {
+    agent.Add(200, StrCat(R"({"SecretAccessKey":"s","Token":"t","AccessKeyId":")", id, R"("})"));
+  }
+  const TempDir home;
+  variables_ = {{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://" + agent.address()},
+                {"HOME", home.path()}};
+  Reopen();
+  server_.Add(400, ErrorXml("ExpiredToken"));
+  server_.Add(204);
+  EXPECT_OK(store_->Delete("a"));
+  EXPECT_THAT(server_.Take().at(1).HeaderText("Authorization"), HasSubstr("Credential=new/"));
 }
 
 TEST_F(S3StoreTest, ExplainsPermanentErrorsWithoutRetrying) {

@@ -47,6 +47,8 @@ class ScriptedServer {
     absl::MutexLock lock(&mutex_);
     script_.push_back({status, std::move(headers), std::move(body)});
   }
+  // Adds a response in the middle of whose body all connections close.
+  void AddDisconnect() { Add(kDisconnect); }
   // Returns the requests since the previous call.
   std::vector<Received> Take() {
     absl::MutexLock lock(&mutex_);
@@ -55,6 +57,8 @@ class ScriptedServer {
   void WaitForStall() { stalled_.Wait(); }
 
  private:
+  static constexpr int kDisconnect = 0;
+
   void Handle(const std::shared_ptr<http::Exchange>& exchange) {
     bodies_.Read(exchange, 1 << 20, [this, exchange](const StatusOr<std::string>& body) {
       absl::MutexLock lock(&mutex_);
@@ -63,7 +67,15 @@ class ScriptedServer {
         unanswered_.push_back(exchange);
         return stalled_.Notify();
       }
-      exchange->Respond(std::move(script_.front()));
+      if (script_.front().status == kDisconnect) {
+        exchange->StartResponse(http::kOk, {});
+        exchange->Write("x", [this, exchange](const Status&) {
+          server_.CloseAll();
+          exchange->End();
+        });
+      } else {
+        exchange->Respond(std::move(script_.front()));
+      }
       script_.pop_front();
     });
   }

@@ -28,6 +28,14 @@ TEST(StoreUrlTest, ChoosesTheEndpointAndStyle) {
             "https://b.s3.test:443 b.s3.test us-east-1 / /ca");
 }
 
+TEST(StoreUrlTest, ParsesServerSideEncryption) {
+  ASSERT_OK_AND_ASSIGN(
+      const S3Location location,
+      ParseS3Url("s3://b?sse=aws:kms:dsse&sse-kms-key-id=arn:aws:kms:r:1:alias%2Fa", Variables()));
+  EXPECT_EQ(location.sse, "aws:kms:dsse");
+  EXPECT_EQ(location.sse_kms_key_id, "arn:aws:kms:r:1:alias/a");
+}
+
 TEST(StoreUrlTest, ParametersOverrideVariables) {
   const GetVariable variable = Variables({{"AWS_ENDPOINT_URL", "https://general"},
                                           {"AWS_ENDPOINT_URL_S3", "https://s3"},
@@ -54,6 +62,10 @@ TEST(StoreUrlTest, RejectsInvalidUrlsWithoutQuotingThem) {
                           "s3://b?region=a/SECRET",
                           "s3://b?region=a&region=b",
                           "s3://b?style=SECRET",
+                          "s3://b?sse=SECRET",
+                          "s3://b?sse-kms-key-id=SECRET",
+                          "s3://b?sse=AES256&sse-kms-key-id=SECRET",
+                          "s3://b?sse=aws:kms&sse-kms-key-id=a%20SECRET",
                           "s3://b?style=virtual-host&endpoint=http://127.0.0.1",
                           "s3://b?endpoint=http://h&ca-file=/ca",
                           "s3://b/a//b",
