@@ -130,7 +130,9 @@ class WatchSession {
         // Other streams get a turn before the permission check. Nothing may suspend between that
         // check and Create, because EndForbidden runs only once per auth change.
         if (authenticator_.enabled()) co_await call_.loop().Switch();
-        if (authenticator_.enabled()) {
+        if (create.start_revision < Revision(0)) {
+          // Create refuses this watch for every user, so it is neither a read nor a denial.
+        } else if (authenticator_.enabled()) {
           co_await Admit(&create);
         } else {
           predates_auth_ = true;
