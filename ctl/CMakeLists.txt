@@ -2,9 +2,11 @@
 kvorum_library(kvorum_ctl
   SOURCES
     client/client.cc
+    client/cluster_check.cc
     client/connection.cc
     client/connection_errors.cc
     client/environment.cc
+    client/member_route.cc
     client/options.cc
     client/password_prompt.cc
     client/session.cc

@@ -172,6 +172,18 @@ Finding WithoutDetails(const Member& member) {
           .page = kFindingMembersPage};
 }
 
+Finding OnlyRelayed(const Member& member) {
+  return {.severity = Severity::kNotice,
+          .code = "member-relayed",
+          .members = {member.id},
+          .summary = StrCat("Member ", NameOf(member), " responds only through another member (",
+                            FailuresText(member.failures), ")."),
+          .remedy =
+              "If clients on this host should reach it, correct its --advertise-client-urls or "
+              "the network.",
+          .page = kFindingMembersPage};
+}
+
 Finding Unstarted(const Member& member) {
   return {
       .code = "member-unstarted",
@@ -286,6 +298,7 @@ void DiagnoseAvailability(const ClusterView& view, Findings* findings) {
     } else if (HasQuorum(view, voters) && !HasDiskFault(member)) {
       DiagnoseProgress(view, member, findings);
     }
+    if (member.state && !member.failures.empty()) findings->push_back(OnlyRelayed(member));
   }
   DiagnoseQuorum(view, voters, findings);
   DiagnoseEndpoints(view, findings);

@@ -17,6 +17,19 @@ constexpr Duration kDialPollInterval = std::chrono::milliseconds(5);
 // A second attempt gets past one stalled member. More would only delay the result.
 constexpr int kLoginTimeoutsMax = 2;
 
+// With `retry`, it also waits while all connections have failed.
+void AwaitDialing(const Connections& connections, TimePoint deadline, bool retry) {
+  while (SystemClock().Now() < deadline) {
+    std::set<Connection::State> states;
+    for (const auto& connection : connections) {
+      if (connection->error().ok()) states.insert(connection->Poll());
+    }
+    const bool all_failed = states == std::set{Connection::State::kFailed};
+    if (!states.contains(Connection::State::kConnecting) && !(retry && all_failed)) break;
+    server::discovery::PollConnections(kDialPollInterval);
+  }
+}
+
 }  // namespace
 
 Client::Client(ClientOptions options)
@@ -35,19 +48,32 @@ Connections Client::Connect() const {
     if (!seen.insert(Canonical(endpoint)).second) continue;
     connections.push_back(std::make_unique<Connection>(endpoint, options_));
   }
-  Dial(connections, /*retry=*/true);
+  const Duration timeout = options_.service.dial_timeout;
+  AwaitDialing(connections, SystemClock().Now() + timeout, /*retry=*/true);
+  for (const auto& connection : connections) connection->FinishDialing(timeout);
   return connections;
 }
 
-Connections Client::ConnectAdvertised(const std::vector<std::string>& urls) const {
+Connections Client::Open(const std::vector<std::string>& urls) const {
   Connections connections;
   for (const std::string& url : urls) {
     connections.push_back(std::make_unique<Connection>(url, options_));
     const Status allowed = token_.empty() ? absl::OkStatus() : CheckMaySendToken(url);
     if (!allowed.ok()) connections.back()->Close(allowed);
   }
-  Dial(connections, /*retry=*/false);
   return connections;
+}
+
+Connections Client::TakeDialed(Connections* connections, TimePoint deadline) const {
+  AwaitDialing(*connections, deadline, /*retry=*/false);
+  Connections dialed;
+  for (std::unique_ptr<Connection>& connection : *connections) {
+    if (connection->Poll() == Connection::State::kConnecting) continue;
+    connection->FinishDialing(options_.service.dial_timeout);
+    dialed.push_back(std::move(connection));
+  }
+  std::erase(*connections, nullptr);
+  return dialed;
 }
 
 Status Client::CheckMaySendToken(const std::string& url) const {
@@ -56,21 +82,6 @@ Status Client::CheckMaySendToken(const std::string& url) const {
   if (!tls_only || UsesTls(url)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "not contacted, because the login token would be sent without TLS");
-}
-
-void Client::Dial(const Connections& connections, bool retry) const {
-  const Duration timeout = options_.service.dial_timeout;
-  const TimePoint deadline = SystemClock().Now() + timeout;
-  while (SystemClock().Now() < deadline) {
-    std::set<Connection::State> states;
-    for (const auto& connection : connections) {
-      if (connection->error().ok()) states.insert(connection->Poll());
-    }
-    const bool all_failed = states == std::set{Connection::State::kFailed};
-    if (!states.contains(Connection::State::kConnecting) && !(retry && all_failed)) break;
-    server::discovery::PollConnections(kDialPollInterval);
-  }
-  for (const auto& connection : connections) connection->FinishDialing(timeout);
 }
 
 Status Client::LogIn(const Connections& connections) {

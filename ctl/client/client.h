@@ -23,9 +23,12 @@ class Client {
   // Connects to the user's endpoints concurrently, for at most the dial timeout, and returns one
   // connection for each; see Connection::error. It retries refused connections until one succeeds.
   Connections Connect() const;
-  // The same for URLs that members advertise, without retries. While there is a token, a URL that
-  // fails CheckMaySendToken is not dialed.
-  Connections ConnectAdvertised(const std::vector<std::string>& urls) const;
+  // Returns one connection for each URL, without dialing. While there is a token, a URL that fails
+  // CheckMaySendToken gets a closed connection.
+  Connections Open(const std::vector<std::string>& urls) const;
+  // Dials until each connection is ready or has failed, or until `deadline`. Returns those, and
+  // leaves the others in `*connections`.
+  Connections TakeDialed(Connections* connections, TimePoint deadline) const;
   // Returns FailedPrecondition if the user's endpoints all have TLS and `url` does not, because a
   // token or password would then be exposed.
   Status CheckMaySendToken(const std::string& url) const;
@@ -49,7 +52,6 @@ class Client {
   std::string UrlOf(const std::string& endpoint) const;
 
  private:
-  void Dial(const Connections& connections, bool retry) const;
   bool UsesTls(const std::string& endpoint) const;
 
   const ClientOptions options_;

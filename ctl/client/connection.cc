@@ -56,6 +56,8 @@ StatusOr<std::shared_ptr<grpc::Channel>> OpenEndpoint(const std::string& endpoin
   arguments.SetMaxSendMessageSize(options.max_request_bytes);
   arguments.SetMaxReceiveMessageSize(options.max_response_bytes);
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kResolveIntervalMs);
+  // Otherwise channels to one endpoint share a socket, which a load balancer sends to one member.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return server::discovery::OpenChannel(endpoint, service, arguments);
 }
 

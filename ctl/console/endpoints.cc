@@ -24,8 +24,9 @@ void Endpoints::Learn(const etcdserverpb::MemberListResponse& list) {
       const std::string url = client_.UrlOf(advertised);
       if (entries_.size() >= given_.size() + kMaxAdvertisedUrls && !entries_.contains(url))
         continue;
-      TimePoint& listed_at = entries_[url].listed_at;
-      listed_at = std::max(listed_at, now);
+      Entry& entry = entries_[url];
+      entry.listed_at = std::max(entry.listed_at, now);
+      entry.is_learner = member.islearner();
     }
   }
   std::erase_if(entries_,
@@ -48,6 +49,14 @@ std::vector<std::string> Endpoints::Verified() {
     if (entry.in_cluster) urls.push_back(url);
   }
   return urls;
+}
+
+std::optional<ClusterCheck> Endpoints::CheckFor(const std::string& url) {
+  if (std::ranges::count(given_, url) > 0) return std::nullopt;
+  absl::MutexLock lock(&mutex_);
+  const auto found = entries_.find(url);
+  return ClusterCheck{.cluster = ClusterId(cluster_id_),
+                      .expects_learner = found != entries_.end() && found->second.is_learner};
 }
 
 StatusOr<std::shared_ptr<Connection>> Endpoints::Find(const std::string& url) {

@@ -15,12 +15,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/status.h"
 #include "ctl/client/client.h"
+#include "ctl/client/cluster_check.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl::console {
@@ -44,6 +46,8 @@ class Endpoints {
   bool Verify(const Connection& connection, const etcdserverpb::ResponseHeader& header);
   // Returns the URLs of the verified endpoints, beginning with given().
   std::vector<std::string> Verified();
+  // Returns the check that `url` must pass, without a deadline, or nullopt for a user's endpoint.
+  std::optional<ClusterCheck> CheckFor(const std::string& url);
 
   // Returns the connection for any spelling of a known URL, and PermissionDenied for other URLs.
   // It is dialed when it is first used, and its endpoint() is the result of Client::UrlOf.
@@ -53,6 +57,7 @@ class Endpoints {
   struct Entry {
     TimePoint listed_at;      // TimePoint::max() for the user's endpoints.
     bool in_cluster = false;  // The advertised URL's latest response had this cluster's ID.
+    bool is_learner = false;  // A learner advertises the URL.
     std::shared_ptr<Connection> connection;
   };
 

@@ -14,13 +14,6 @@ StatusOr<std::string> Login::Token(const RequestToken& request_token) {
   {
     absl::MutexLock lock(&mutex_);
     if (token_) return *token_;
-  }
-  return Renew(request_token);
-}
-
-StatusOr<std::string> Login::Renew(const RequestToken& request_token) {
-  {
-    absl::MutexLock lock(&mutex_);
     if (clock_->Now() < paused_until_) return rejection_;
   }
   StatusOr<std::string> token = request_token();

@@ -40,8 +40,6 @@ class Login {
   // Returns the current token, and calls `request_token` first if there is none. Returns
   // Unauthenticated if the password is no longer valid.
   StatusOr<std::string> Token(const RequestToken& request_token);
-  // Calls `request_token` even if there is a token, and keeps that token if the login fails.
-  StatusOr<std::string> Renew(const RequestToken& request_token);
   // Discards `rejected`, unless another request has already replaced it.
   void Discard(const std::string& rejected);
 

@@ -110,7 +110,7 @@ Status Router::ServeRpc(const ExchangePtr& exchange, const RpcRoute& route,
                         const std::shared_ptr<Connection>& connection, const std::string& session) {
   ASSIGN_OR_RETURN(const CallHeaders headers, ReadCallHeaders(exchange->request()));
   const bool is_watch = route.kind == RpcRoute::Kind::kWatch;
-  const char* const speed = route.kind == RpcRoute::Kind::kSlow ? "slow " : "fast ";
+  const char* const speed = route.is_slow() ? "slow " : "fast ";
   ASSIGN_OR_RETURN(const EntryPtr entry,
                    Admit(exchange, is_watch ? "watches" : speed + connection->endpoint(), session));
   RunWithBody(exchange, options_.max_json_bytes,

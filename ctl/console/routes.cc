@@ -57,7 +57,7 @@ RpcRoutes MakeRpcRoutes() {
   AddRoute<kvorumpb::ActivityRequest>("Activity", "Sample", kSlow, &routes);
   AddRoute<kvorumpb::AuditSearchRequest>("Audit", "Search", kSlow, &routes);
   AddRoute<kvorumpb::TrafficRequest>("Traffic", "History", kOrdinary, &routes);
-  AddRoute<kvorumpb::RelayRequest>("Relay", "Ask", kSlow, &routes);
+  AddRoute<kvorumpb::RelayRequest>("Relay", "Ask", kRelayed, &routes);
   return routes;
 }
 

@@ -14,9 +14,14 @@ struct RpcRoute {
     kOrdinary,
     kSlow,        // It samples or scans, and may last much longer than the command timeout.
     kDiagnostic,  // It is tried without a token if a login fails, as it does without a quorum.
+    kRelayed,     // It is both slow and diagnostic.
     kLogin,       // It carries a password and no token.
     kWatch,
   };
+
+  bool is_slow() const { return kind == Kind::kSlow || kind == Kind::kRelayed; }
+  bool is_diagnostic() const { return kind == Kind::kDiagnostic || kind == Kind::kRelayed; }
+
   Kind kind;
   std::string method;  // "/etcdserverpb.KV/Range"
   // The prototypes of the messages.

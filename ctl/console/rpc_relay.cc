@@ -7,6 +7,7 @@
 #include "base/go/go_duration.h"
 #include "base/strings.h"
 #include "base/threads/notification.h"
+#include "ctl/client/cluster_check.h"
 #include "ctl/client/connection_errors.h"
 #include "proto/rpc.pb.h"
 
@@ -126,11 +127,6 @@ Status RpcRelay::Run(const RpcCall& call, const Attempt& attempt) {
   if (!call.headers.token.empty()) return RunWithToken(call, call.headers.token, attempt);
   Status status = RunWithLogin(call, attempt);
   if (!client_.HasPassword() || !IsTokenRejection(ToStd(status.message()))) return status;
-  // Another cluster rejects every token. The token is kept until it has been replaced, because no
-  // login is possible without a quorum.
-  if (!IsVerified(call.connection)) {
-    RETURN_IF_ERROR(login_.Renew([&] { return LogIn(call); }).status());
-  }
   return RunWithLogin(call, attempt);
 }
 
@@ -138,12 +134,11 @@ Status RpcRelay::RunWithLogin(const RpcCall& call, const Attempt& attempt) {
   const StatusOr<std::string> token = login_.Token([&] { return LogIn(call); });
   if (token.ok()) {
     Status status = RunWithToken(call, *token, attempt);
-    const bool rejected = client_.HasPassword() && IsTokenRejection(ToStd(status.message()));
-    if (rejected && IsVerified(call.connection)) login_.Discard(*token);
+    if (client_.HasPassword() && IsTokenRejection(ToStd(status.message()))) login_.Discard(*token);
     return status;
   }
   // Without a token, a member would act for the user in the client certificate instead of --user.
-  if (call.route.kind != RpcRoute::Kind::kDiagnostic || !IsNoLeader(token.status())) {
+  if (!call.route.is_diagnostic() || !IsNoLeader(token.status())) {
     return token.status();
   }
   const Status status = RunWithToken(call, "", attempt);
@@ -154,8 +149,9 @@ Status RpcRelay::RunWithToken(const RpcCall& call, const std::string& token,
                               const Attempt& attempt) const {
   if (!token.empty()) RETURN_IF_ERROR(CheckMaySendSecret(call.connection));
   RETURN_IF_ERROR(AwaitConnection(call));
+  if (!token.empty() || !call.route.is_diagnostic()) RETURN_IF_ERROR(Verify(call, call.connection));
   Duration timeout = client_.options().service.request_timeout;
-  if (call.route.kind == RpcRoute::Kind::kSlow) timeout += kSlowRpcAllowance;
+  if (call.route.is_slow()) timeout += kSlowRpcAllowance;
   return attempt({.deadline = SystemClock().Now() + call.headers.timeout.value_or(timeout),
                   .token = token,
                   .require_leader = call.headers.require_leader,
@@ -174,6 +170,8 @@ StatusOr<std::string> RpcRelay::LogIn(const RpcCall& call) {
   for (const std::string& url : urls) {
     ASSIGN_OR_RETURN(const std::shared_ptr<Connection> connection, endpoints_.Find(url));
     if (!CheckMaySendSecret(*connection).ok()) continue;
+    token = absl::UnavailableError("no endpoint of this cluster can be reached");
+    if (!Verify(call, *connection).ok()) continue;
     token = client_.RequestToken(*connection, &call.cancellation);
     const bool is_learner = ToStd(token.status().message()).ends_with("not supported for learner");
     if (!is_learner && !IsUnreachable(token.status())) break;
@@ -200,8 +198,14 @@ Status RpcRelay::AwaitConnection(const RpcCall& call) const {
   return absl::OkStatus();  // If the connection has failed, the RPC reports the cause.
 }
 
-bool RpcRelay::IsVerified(const Connection& connection) const {
-  return std::ranges::count(endpoints_.Verified(), connection.endpoint()) > 0;
+// The check precedes every RPC, because gRPC reconnects unnoticed, possibly to another server.
+Status RpcRelay::Verify(const RpcCall& call, Connection& connection) const {
+  std::optional<ClusterCheck> check = endpoints_.CheckFor(connection.endpoint());
+  if (!check) return absl::OkStatus();
+  const Duration timeout = client_.options().service.request_timeout;
+  check->deadline = SystemClock().Now() + call.headers.timeout.value_or(timeout);
+  check->cancellation = &call.cancellation;
+  return CheckCluster(connection, *check);
 }
 
 // The page shows a refused endpoint as unreachable, as `kvorumctl status` does.

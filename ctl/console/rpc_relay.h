@@ -4,7 +4,8 @@
 //
 // An RPC carries the token of a login in the browser if there is one, and otherwise that of the
 // command line. If a member rejects the latter, the relay logs in and repeats the RPC once, which
-// is safe because a rejected RPC has no effect.
+// is safe because a rejected RPC has no effect. An advertised URL receives a password, a token or
+// any RPC that is not diagnostic only after it has named this cluster.
 //
 // Thread-safe. The methods block until the RPC completes or is cancelled.
 
@@ -60,7 +61,8 @@ class RpcRelay {
   StatusOr<std::string> LogIn(const RpcCall& call);
   // Waits for a connection that is being established, for at most the dial timeout.
   Status AwaitConnection(const RpcCall& call) const;
-  bool IsVerified(const Connection& connection) const;
+  // Returns an error if `connection` is to an advertised URL that leads to another cluster.
+  Status Verify(const RpcCall& call, Connection& connection) const;
   Status CheckMaySendSecret(const Connection& connection) const;
 
   const Client& client_;

@@ -1,32 +1,41 @@
 #include "ctl/status/member_links.h"
 
+#include <absl/strings/str_join.h>
+
 #include <utility>
 
 #include "base/strings.h"
 #include "ctl/status/survey.h"
 
 namespace kvorum::ctl {
+namespace {
+
+Status NoRouteError(const diagnosis::Member& member) {
+  if (member.failures.empty()) return absl::UnavailableError("it has no usable client URL");
+  const std::string causes =
+      absl::StrJoin(member.failures, "; ", [](std::string* out, const diagnosis::Failure& failure) {
+        StrAppend(out, failure.endpoint, ": ", failure.cause);
+      });
+  return RoleOf(member) == diagnosis::Role::kRunning ? absl::FailedPreconditionError(causes)
+                                                     : absl::UnavailableError(causes);
+}
+
+}  // namespace
 
 StatusOr<std::vector<MemberLink>> LinkMembers(Client& client) {
-  ASSIGN_OR_RETURN(const diagnosis::ClusterView view, SurveyCluster(client));
+  MemberRoutes routes;
+  ASSIGN_OR_RETURN(const diagnosis::ClusterView view, SurveyCluster(client, &routes));
   if (view.members.empty()) return absl::UnavailableError("etcdserver: no leader");
   if (!view.list_error.empty()) {
     return absl::UnavailableError(StrCat("cannot list the members: ", view.list_error));
   }
-  std::vector<std::string> endpoints;
-  for (const diagnosis::Member& member : view.members) {
-    if (member.state) endpoints.push_back(member.endpoint);
-  }
-  Connections connections = client.ConnectAdvertised(endpoints);
-  auto next = connections.begin();
   std::vector<MemberLink> links;
   for (const diagnosis::Member& member : view.members) {
     if (member.state) {
-      links.push_back({member.id, NameOf(member), std::move(*next++)});
+      links.push_back(
+          {member.id, NameOf(member), std::make_unique<MemberRoute>(routes.at(member.id))});
     } else if (RoleOf(member) != diagnosis::Role::kUnstarted) {
-      const std::string cause =
-          member.failures.empty() ? "it has no usable client URL" : member.failures.front().cause;
-      links.push_back({member.id, NameOf(member), absl::UnavailableError(cause)});
+      links.push_back({member.id, NameOf(member), NoRouteError(member)});
     }
   }
   return links;

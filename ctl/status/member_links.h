@@ -1,5 +1,5 @@
 #pragma once
-// Connects to every member, for commands that combine the local data of all members.
+// Finds a route to every member, for commands that combine the local data of all members.
 
 #include <memory>
 #include <string>
@@ -8,22 +8,21 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "ctl/client/client.h"
+#include "ctl/client/member_route.h"
 
 namespace kvorum::ctl {
 
 struct MemberLink {
   MemberId id;
   std::string name;  // As NameOf returns it.
-  StatusOr<std::unique_ptr<Connection>> connection;
+  // The error is FailedPrecondition if the member is running, but no route to it is possible.
+  StatusOr<std::unique_ptr<MemberRoute>> route;
 
-  // Like Connection::Call, but fails if the response is from another member.
-  template <typename Response>
-  Status Call(const std::string& method, const google::protobuf::MessageLite& request,
-              Response* response, const CallOptions& options) const {
-    RETURN_IF_ERROR(connection.status());
-    RETURN_IF_ERROR((*connection)->Call(method, request, response, options));
-    if (MemberId(response->header().member_id()) == id) return absl::OkStatus();
-    return absl::UnavailableError("its endpoint leads to another member");
+  // See MemberRoute::Call.
+  Status Call(const std::string& method, const google::protobuf::Message& request,
+              google::protobuf::Message* response, const CallOptions& options) const {
+    RETURN_IF_ERROR(route.status());
+    return (*route)->Call(method, request, response, options);
   }
 };
 

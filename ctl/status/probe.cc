@@ -31,54 +31,55 @@ void IdentifyWithoutDescribe(Connection& connection, const CallOptions& call, Me
   state->program = knows_service ? Program::kKvorum : Program::kEtcd;
 }
 
-Status TestLinearizableRead(Connection& connection, CallOptions call) {
+Status TestLinearizableRead(MemberRoute& route, CallOptions call) {
   call.require_leader = true;
   etcdserverpb::MemberListRequest request;
   request.set_linearizable(true);
   etcdserverpb::MemberListResponse response;
-  Status status = connection.Call(kMemberListMethod, request, &response, call);
+  Status status = route.Call(kMemberListMethod, request, &response, call);
   if (status.message() != "etcdserver: leader changed") return status;
-  return connection.Call(kMemberListMethod, request, &response, call);
+  return route.Call(kMemberListMethod, request, &response, call);
 }
 
 }  // namespace
 
-StatusOr<MemberState> ReadMemberState(Connection& connection, const CallOptions& call) {
+StatusOr<MemberState> ReadMemberState(MemberRoute& route, const CallOptions& call) {
   const etcdserverpb::StatusRequest request;
   etcdserverpb::StatusResponse response;
   CallOptions with_leader = call;
   with_leader.require_leader = true;
-  const Status status = connection.Call(kStatusMethod, request, &response, with_leader);
+  const Status status = route.Call(kStatusMethod, request, &response, with_leader);
   if (status.ok()) return diagnosis::StateOf(response);
-  if (IsNoLeader(status) && connection.Call(kStatusMethod, request, &response, call).ok()) {
+  if (IsNoLeader(status) && route.Call(kStatusMethod, request, &response, call).ok()) {
     return diagnosis::StateOf(response);
   }
   return status;
 }
 
-void CompleteMemberState(Connection& connection, const CallOptions& call, MemberState* state) {
+void CompleteMemberState(MemberRoute& route, const CallOptions& call, MemberState* state) {
   kvorumpb::DescribeResponse response;
-  const Status status =
-      connection.Call(kDescribeMethod, kvorumpb::DescribeRequest(), &response, call);
+  const Status status = route.Call(kDescribeMethod, kvorumpb::DescribeRequest(), &response, call);
+  Connection* const direct = route.direct();
   if (status.ok()) {
     AddDescription(response, state);
-  } else if (absl::IsUnimplemented(status)) {
-    IdentifyWithoutDescribe(connection, call, state);
+  } else if (absl::IsUnimplemented(status) && direct != nullptr) {
+    IdentifyWithoutDescribe(*direct, call, state);
   } else {
     state->describe_error = std::string(status.message());
   }
-  if (const auto& served = connection.server_certificate(); served && !status.ok()) {
+  const auto served = direct != nullptr ? direct->server_certificate() : std::nullopt;
+  if (served && !status.ok()) {
     AddServedCertificate(served->subject, served->not_before, served->not_after, state);
   }
   if (!state->is_learner && state->leader != MemberId()) {
-    state->read_error = std::string(TestLinearizableRead(connection, call).message());
+    state->read_error = std::string(TestLinearizableRead(route, call).message());
   }
 }
 
-StatusOr<std::vector<Member>> ReadMemberList(Connection& connection, const CallOptions& call) {
+StatusOr<std::vector<Member>> ReadMemberList(MemberRoute& route, const CallOptions& call) {
   etcdserverpb::MemberListResponse response;
   RETURN_IF_ERROR(
-      connection.Call(kMemberListMethod, etcdserverpb::MemberListRequest(), &response, call));
+      route.Call(kMemberListMethod, etcdserverpb::MemberListRequest(), &response, call));
   std::vector<Member> members;
   for (const etcdserverpb::Member& member : response.members()) {
     members.push_back(diagnosis::MemberOf(member));

@@ -13,8 +13,10 @@ namespace {
 constexpr Duration kSurveyInterval = std::chrono::seconds(60);
 constexpr Duration kReconnectInterval = std::chrono::seconds(5);
 
+// A member that is running without reporting its activity is not lost.
 bool IsLost(const MemberSample& sample) {
-  return !sample.status.ok() && !absl::IsUnimplemented(sample.status);
+  return !sample.status.ok() && !absl::IsUnimplemented(sample.status) &&
+         !absl::IsFailedPrecondition(sample.status);
 }
 
 }  // namespace

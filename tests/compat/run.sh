@@ -98,6 +98,7 @@ tests_outside_share() {
     IsolationFromAStuckClient                                                      # isolation
     AnswersAreAlike                                                                # kubernetes
     MixedClusterFromHealthyToQuorumLoss RestoreKeysModes 'Console\w+'              # kvorumctl
+    'Relay(CompletesEach|GivesNothing)\w+'                                         # kvorumctl
     AbandonedAttemptsNeverReleaseAHeldLock WaiterFailsAsSoonAsItsKeyIsGone         # locks
     TakeOverEtcd                                                                   # runbooks
     WalkThrough GeneratedChainsGetTheVerdictOfGo                                   # tls

@@ -77,6 +77,12 @@ TEST_F(DiagnosisTest, AMemberThatRespondsWithoutItsStateRaisesNoAlarm) {
   EXPECT_EQ(Codes(), "no-quorum!! member-unreachable! member-incomplete");
 }
 
+TEST_F(DiagnosisTest, AFailedUrlOfARelayedMemberIsANotice) {
+  view_.members[1].failures.push_back({.endpoint = "http://m2:2379", .cause = "refused"});
+  ASSERT_EQ(Codes(), "member-relayed");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("another member (http://m2:2379: refused)"));
+}
+
 TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
   MakeUnreachable(&view_.members[2]);
   ASSERT_EQ(Codes(), "member-unreachable! quorum-at-risk!");

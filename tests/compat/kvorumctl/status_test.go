@@ -86,7 +86,7 @@ func TestLearnerWithAuthentication(t *testing.T) {
 	awaitStatus(t, "voter unstarted: member-unstarted", endpoints(voter))
 	learner.Launch()
 	awaitStatus(t, "voter learner: learner", endpoints(voter))
-	awaitStatus(t, "learner: members-unknown learner", endpoints(learner))
+	awaitStatus(t, "voter learner: learner", endpoints(learner))
 
 	// A learner rejects logins, but accepts the token of another member.
 	enableAuth(t, voter)
@@ -106,8 +106,7 @@ func TestWrongAdvertisedURLsAndForeignEndpoints(t *testing.T) {
 	m[2].AddFlags("--advertise-client-urls=" + other.URL())
 	c.Start()
 
-	r := awaitStatus(t, "voter unreachable unreachable: member-unreachable member-unreachable",
-		endpoints(m[0]))
+	r := awaitStatus(t, "voter voter voter: member-relayed member-relayed", endpoints(m[0]))
 	r.expectSummary(t, "this URL leads to member "+r.Members[0].ID)
 	r.expectSummary(t, "this URL leads to another cluster")
 	awaitStatus(t, "voter voter voter:", endpoints(m...))
@@ -199,7 +198,7 @@ func TestTokenIsNotSentToAnAdvertisedURLWithoutTLS(t *testing.T) {
 	flags := append(tlsFlags(ca), endpoints(m[0]), "--user=root:se:cret")
 	awaitStatus(t, "voter voter: even-voters", flags...)
 	enableAuth(t, m[0])
-	awaitStatus(t, "voter unreachable: member-unreachable even-voters", flags...).
+	awaitStatus(t, "voter voter: even-voters member-relayed", flags...).
 		expectSummary(t, "would be sent without TLS")
 	awaitStatus(t, "voter voter: even-voters", append(flags, endpoints(m[1]))...)
 }

@@ -24,7 +24,8 @@ using ::testing::HasSubstr;
 // A member on a loopback port. It accepts only the token that it returns for a login.
 class RelayedMember final : public pb::Auth::Service,
                             public pb::Cluster::Service,
-                            public pb::Maintenance::Service {
+                            public pb::Maintenance::Service,
+                            public pb::Watch::Service {
  public:
   RelayedMember(uint64_t cluster, std::vector<std::string> advertised)
       : cluster_(cluster), advertised_(std::move(advertised)) {
@@ -33,12 +34,14 @@ class RelayedMember final : public pb::Auth::Service,
     builder.RegisterService(static_cast<pb::Auth::Service*>(this));
     builder.RegisterService(static_cast<pb::Cluster::Service*>(this));
     builder.RegisterService(static_cast<pb::Maintenance::Service*>(this));
+    builder.RegisterService(static_cast<pb::Watch::Service*>(this));
     server_ = builder.BuildAndStart();
   }
   ~RelayedMember() override { Stop(); }
 
   std::string url() const { return StrCat("http://127.0.0.1:", port_); }
   int logins() const { return logins_; }
+  int tokens() const { return tokens_; }
   void ExpireToken() { ++token_generation_; }
   void LoseQuorum() { has_quorum_ = false; }
   void Stop() { server_->Shutdown(); }
@@ -46,9 +49,10 @@ class RelayedMember final : public pb::Auth::Service,
  private:
   std::string Token() const { return StrCat(cluster_, ".", token_generation_.load()); }
 
-  grpc::Status Authorize(const grpc::ServerContext& context, pb::ResponseHeader* header) const {
+  grpc::Status Authorize(const grpc::ServerContext& context, pb::ResponseHeader* header) {
     header->set_cluster_id(cluster_);
     const auto token = context.client_metadata().find("token");
+    if (token != context.client_metadata().end()) ++tokens_;
     if (token != context.client_metadata().end() && token->second == Token()) return {};
     return {grpc::StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token"};
   }
@@ -77,10 +81,19 @@ class RelayedMember final : public pb::Auth::Service,
                       pb::StatusResponse* response) override {
     return Authorize(*context, response->mutable_header());
   }
+  grpc::Status Watch(
+      grpc::ServerContext* context,
+      grpc::ServerReaderWriter<pb::WatchResponse, pb::WatchRequest>* stream) override {
+    pb::WatchResponse response;
+    response.set_canceled(!Authorize(*context, response.mutable_header()).ok());
+    stream->Write(response);
+    return {};
+  }
 
   const uint64_t cluster_;
   const std::vector<std::string> advertised_;
   std::atomic<int> logins_ = 0;
+  std::atomic<int> tokens_ = 0;  // The number of RPCs that carried a token.
   std::atomic<int> token_generation_ = 0;
   std::atomic<bool> has_quorum_ = true;
   int port_ = 0;
@@ -121,12 +134,14 @@ class RpcRelayTest : public ::testing::Test {
   RpcRelay relay_{client_, endpoints_, std::nullopt};
 };
 
-TEST_F(RpcRelayTest, AnotherClusterNeverReceivesThePassword) {
-  EXPECT_EQ(RequestStatus(foreign_), 401);
-  EXPECT_EQ(Call(foreign_, "/v3/cluster/member/list").status, 200);
+TEST_F(RpcRelayTest, AnotherClusterNeverReceivesThePasswordOrAToken) {
+  for (const char* const path : {"/v3/maintenance/status", "/v3/auth/authenticate", "/v3/kv/txn"}) {
+    EXPECT_THAT(Call(foreign_, path).body, HasSubstr("leads to another cluster")) << path;
+  }
   given_.Stop();
   EXPECT_NE(RequestStatus(foreign_), 200);
   EXPECT_EQ(foreign_.logins(), 0);
+  EXPECT_EQ(foreign_.tokens(), 0);
 }
 
 TEST_F(RpcRelayTest, KeepsATokenThatOnlyAnotherClusterRejects) {
@@ -136,7 +151,12 @@ TEST_F(RpcRelayTest, KeepsATokenThatOnlyAnotherClusterRejects) {
 }
 
 TEST_F(RpcRelayTest, IgnoresTheMemberListOfAnotherCluster) {
-  EXPECT_EQ(Call(foreign_, "/v3/cluster/member/list").status, 200);
+  RpcRelay anonymous(client_, endpoints_, "");
+  Cancellation cancellation;
+  const RpcCall call = {.route = *FindRpcRoute("/v3/cluster/member/list"),
+                        .connection = *endpoints_.Find(foreign_.url()).value(),
+                        .cancellation = cancellation};
+  EXPECT_EQ(anonymous.Call(call).status, 200);
   EXPECT_FALSE(endpoints_.Find(kForeignPeer).ok());
 }
 
