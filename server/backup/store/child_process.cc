@@ -24,7 +24,7 @@ namespace {
 // The interval between checks for the child's exit and for cancellation. The end of the output does
 // not show the exit, because the child may have passed its pipe on to a daemon.
 constexpr int kChildPollMilliseconds = 20;
-constexpr Duration kChildReapTimeout = std::chrono::seconds(1);
+constexpr Duration kChildReapTimeout = std::chrono::seconds(5);
 
 Status ChildStartError(int error) {
   return absl::FailedPreconditionError("cannot be started: " +
