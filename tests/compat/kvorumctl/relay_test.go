@@ -131,7 +131,8 @@ func TestRelayCompletesEachCommandThroughOneEndpoint(t *testing.T) {
 				log := string(check(os.ReadFile(auditLog(m[1])))(t))
 				for line := range strings.Lines(log) {
 					if strings.Contains(line, `"user":"guest","address":"127.0.0.1:`) &&
-						strings.Contains(line, fmt.Sprintf(`"permission denied","relayed_by":"%x"`, relaying)) {
+						strings.Contains(line, `"result":"permission denied"`) &&
+						strings.Contains(line, fmt.Sprintf(`"relayed_by":"%x"`, relaying)) {
 						return ""
 					}
 				}
