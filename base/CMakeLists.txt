@@ -10,6 +10,7 @@ kvorum_library(kvorum_base
     files/pinned_env.cc
     files/unsynced_env.cc
     files/unused_path.cc
+    go/escape_controls.cc
     go/go_duration.cc
     go/go_errno.cc
     go/go_quote.cc
@@ -29,6 +30,7 @@ kvorum_library(kvorum_base
     log/log_journal.cc
     log/log_rotation.cc
     log/log_sink.cc
+    log/shared_stream.cc
     metrics/metrics.cc
     metrics/metrics_text.cc
     metrics/process_metrics.cc

@@ -6,6 +6,7 @@ kvorum_library(kvorum_cli
     complete.cc
     completion_scripts.cc
     console_log.cc
+    display_width.cc
     output.cc
     printable.cc
     program.cc

@@ -95,6 +95,7 @@ class FlagParser {
   // Parses the first shorthand flag in `letters`, and returns the unconsumed letters.
   std::string_view TakeLetter(std::string_view letters);
   void Set(const FlagSpec& flag, std::string_view text);
+  void WarnOfDoubts(const FlagSpec& flag, std::string_view text);
   // Consumes and returns the next word, or returns nullopt if there is none.
   std::optional<std::string_view> NextWord();
   void Fail(std::string text) { result_.error = std::move(text); }
@@ -182,7 +183,25 @@ std::string_view FlagParser::TakeLetter(std::string_view letters) {
   return "";
 }
 
+// Only a command's own string flags select keys or name files. Scripts repeat the others on
+// purpose, to override a default.
+void FlagParser::WarnOfDoubts(const FlagSpec& flag, std::string_view text) {
+  if (flag.kind != FlagKind::kString || !absl::c_linear_search(LocalFlags(path_), &flag)) return;
+  if (result_.values.changed(flag.name) && result_.values.Text(flag.name) != text) {
+    result_.warnings.push_back(
+        StrCat("--", flag.name, " is given more than once, and only the last value counts"));
+  }
+  const bool is_destination = flag.directory || flag.name == "output";
+  const size_t scheme_end = text.find("://");
+  const bool is_url = scheme_end != std::string_view::npos && scheme_end + 1 == text.find('/');
+  if (is_destination && (is_url || text.starts_with("~/"))) {
+    result_.warnings.push_back(StrCat("--", flag.name, " takes a local path, so ", GoQuote(text),
+                                      " is relative to the current directory"));
+  }
+}
+
 void FlagParser::Set(const FlagSpec& flag, std::string_view text) {
+  WarnOfDoubts(flag, text);
   const Status status = result_.values.Set(flag, text);
   if (status.ok()) return;
   const std::string name =

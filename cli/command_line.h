@@ -24,7 +24,8 @@ Found FindCommand(const Command& root, const std::vector<std::string>& words);
 struct ParsedFlags {
   FlagValues values;
   std::vector<std::string> args;
-  std::string error;  // Set if parsing stopped at an error.
+  std::vector<std::string> warnings;  // About values that are valid but probably not meant.
+  std::string error;                  // Set if parsing stopped at an error.
 };
 ParsedFlags ParseFlags(const CommandPath& path, const std::vector<std::string>& words);
 

@@ -2,8 +2,10 @@
 
 #include <ctime>
 
+#include "base/go/escape_controls.h"
 #include "base/log/log_format.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 
 namespace kvorum::cli {
 namespace {
@@ -27,7 +29,7 @@ std::string TimeText(WallTime time) {
 void ConsoleLog::Write(std::string_view level, std::string_view message, log::Fields fields,
                        const log::Location& where) {
   out_ << TimeText(clock_.WallNow()) << "\t" << level << "\t" << log::Caller(where.file, where.line)
-       << "\t" << message;
+       << "\t" << EscapeControls(MaskUrlCredentials(message));
   if (fields.size() > 0) out_ << "\t" << log::FormatFields(fields);
   out_ << "\n";
 }

@@ -10,8 +10,10 @@ namespace kvorum::cli {
 // such as \n and \x1b.
 std::string Printable(std::string_view text);
 
-// Like Printable, for a table cell: returns "-" for an empty text, and replaces the middle of a
-// long one with "...".
+// Like Printable, for a table cell, in which different texts must look different. Returns "-" for
+// an empty text. Above 80 bytes, it replaces the middle with "..." and appends a checksum.
 std::string PrintableCell(std::string_view text);
+// Like PrintableCell, for a key that readers may need to copy. It shortens only above 320 bytes.
+std::string PrintableName(std::string_view text);
 
 }  // namespace kvorum::cli

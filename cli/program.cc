@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/go/escape_controls.h"
+#include "base/url_credentials.h"
 #include "cli/command_line.h"
 #include "cli/complete.h"
 #include "cli/usage.h"
@@ -48,14 +50,19 @@ Command CompletionCommand() {
           .run = PrintCompletion};
 }
 
+// Messages quote arguments, files and servers.
+std::string SafeMessage(std::string_view text) {
+  return EscapeControls(MaskUrlCredentials(text), "\n\t");
+}
+
 int EndWith(const Ending& ending, const CommandContext& context) {
-  if (!ending.error.empty()) *context.err << "Error: " << ending.error << "\n";
+  if (!ending.error.empty()) *context.err << "Error: " << SafeMessage(ending.error) << "\n";
   return ending.code;
 }
 
 // Reports a usage error as etcdutl does: the error, the usage text, and the error again.
 int Misused(const CommandPath& path, const std::string& error, const CommandContext& context) {
-  *context.err << "Error: " << error << "\n" << UsageText(path) << "\n";
+  *context.err << "Error: " << SafeMessage(error) << "\n" << UsageText(path) << "\n";
   return EndWith({.code = kExitError, .error = error}, context);
 }
 
@@ -71,6 +78,9 @@ int Execute(const Found& found, const CommandContext& context) {
       .path = found.path, .flags = std::move(parsed.values), .args = std::move(parsed.args)};
   if (const std::string error = CheckArguments(invocation); !error.empty()) {
     return Misused(found.path, error, context);
+  }
+  for (const std::string& warning : parsed.warnings) {
+    *context.err << "Warning: " << SafeMessage(warning) << "\n";
   }
   return EndWith(command.run(invocation, context), context);
 }
@@ -93,7 +103,8 @@ int RunProgram(const Command& root, const std::vector<std::string>& words,
   if (IsCompletionRequest(rest)) return Complete(root, rest, context);
   const Found found = FindCommand(root, rest);
   if (found.error.empty()) return Execute(found, context);
-  *context.err << "Error: " << found.error << "\nRun '" << root.name << " --help' for usage.\n";
+  *context.err << "Error: " << SafeMessage(found.error) << "\nRun '" << root.name
+               << " --help' for usage.\n";
   return EndWith({.code = kExitError, .error = found.error}, context);
 }
 

@@ -53,7 +53,7 @@ struct Figures {
 void AddPrefixRows(const PrefixUsage& usage, const std::string& indent, uint64_t whole,
                    std::vector<TableRow>* rows) {
   Figures rest(usage);
-  const std::string name = usage.prefix().empty() ? "(all keys)" : PrintableCell(usage.prefix());
+  const std::string name = usage.prefix().empty() ? "(all keys)" : PrintableName(usage.prefix());
   rows->push_back(rest.Row(indent + name, whole));
   for (const PrefixUsage& child : usage.children()) {
     AddPrefixRows(child, indent + "  ", whole, rows);
@@ -71,7 +71,10 @@ std::string RankingText(const std::string& title, const KeyRanking& keys) {
   if (keys.empty()) return "";
   std::vector<TableRow> rows;
   for (const kvorumpb::KeyUsage& key : keys) {
-    rows.push_back({PrintableCell(key.key()), StrCat(key.revisions()),
+    // The response has only the beginning of a very long key, which others may share.
+    const std::string rank =
+        key.truncated() ? StrCat(" (truncated, rank ", rows.size() + 1, ")") : "";
+    rows.push_back({PrintableName(key.key()) + rank, StrCat(key.revisions()),
                     key.live_bytes() == 0 ? "deleted" : HumanBytes(key.live_bytes()),
                     HumanBytes(key.history_bytes())});
   }
@@ -82,7 +85,7 @@ std::string QuotasText(const kvorumpb::UsageResponse& usage) {
   if (usage.quotas().empty()) return "";
   std::vector<TableRow> rows;
   for (const kvorumpb::QuotaUsage& quota : usage.quotas()) {
-    rows.push_back({PrintableCell(quota.prefix()), HumanBytes(quota.used_bytes()),
+    rows.push_back({PrintableName(quota.prefix()), HumanBytes(quota.used_bytes()),
                     HumanBytes(quota.limit_bytes()),
                     Percent(quota.used_bytes(), quota.limit_bytes())});
   }

@@ -6,15 +6,10 @@
 #include <string_view>
 
 #include "base/strings.h"
+#include "cli/display_width.h"
 
 namespace kvorum::cli {
 namespace {
-
-// Returns the number of characters, which is the number of bytes that do not continue one.
-size_t Width(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(
-      text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
 
 std::string Repeat(std::string_view chunk, size_t n) {
   std::string text;
@@ -34,7 +29,7 @@ std::string Rule(const std::vector<size_t>& widths, std::string_view begin,
 }
 
 std::string Centred(const std::string& text, size_t width) {
-  const size_t blanks = width - Width(text);
+  const size_t blanks = width - DisplayWidth(text);
   return StrCat(std::string(blanks / 2, ' '), text, std::string(blanks - blanks / 2, ' '));
 }
 
@@ -45,8 +40,8 @@ std::string TableText(const TableRow& titles, const std::vector<TableRow>& rows,
   std::vector<size_t> widths;
   std::string header;
   for (size_t i = 0; i < titles.size(); ++i) {
-    size_t width = Width(titles[i]);
-    for (const TableRow& row : rows) width = std::max(width, Width(row[i]));
+    size_t width = DisplayWidth(titles[i]);
+    for (const TableRow& row : rows) width = std::max(width, DisplayWidth(row[i]));
     StrAppend(&header, "│ ", Centred(absl::AsciiStrToUpper(titles[i]), width), " ");
     widths.push_back(width);
   }
@@ -54,7 +49,7 @@ std::string TableText(const TableRow& titles, const std::vector<TableRow>& rows,
       StrCat(Rule(widths, "┌", "┬", "┐"), header, "│\n", Rule(widths, "├", "┼", "┤"));
   for (const TableRow& row : rows) {
     for (size_t i = 0; i < widths.size(); ++i) {
-      const std::string padding(widths[i] - Width(row[i]), ' ');
+      const std::string padding(widths[i] - DisplayWidth(row[i]), ' ');
       StrAppend(&text, "│ ", i < left_aligned_columns ? row[i] + padding : padding + row[i], " ");
     }
     text += "│\n";

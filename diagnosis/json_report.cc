@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/url_credentials.h"
 #include "diagnosis/time_text.h"
 
 namespace kvorum::diagnosis {
@@ -99,7 +100,9 @@ std::string StatusJson(const ClusterView& view, const Findings& findings) {
                {"findings", Json::array()}};
   for (const Member& member : view.members) json["members"].push_back(MemberJson(member, view));
   for (const Finding& finding : findings) json["findings"].push_back(FindingJson(finding));
-  return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace) + "\n";
+  return MaskUrlCredentials(
+             json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace)) +
+         "\n";
 }
 
 }  // namespace kvorum::diagnosis

@@ -12,6 +12,8 @@ namespace {
 // characters. This covers many of Unicode's unprintable characters, but not all.
 bool Prints(uint32_t code) {
   if (code < 0x20 || (code >= 0x7f && code <= 0xa0) || code == 0xad) return false;
+  if (code == 0x61c || code == 0x1680 || code == 0x180e || code == 0x3000) return false;
+  if ((code >= 0xfff9 && code <= 0xfffb) || (code >= 0xe0000 && code <= 0xe007f)) return false;
   if (code >= 0x2000 && code <= 0x200f) return false;
   if ((code >= 0x2028 && code <= 0x202f) || (code >= 0x205f && code <= 0x206f)) return false;
   return !(code >= 0xe000 && code <= 0xf8ff) && code != 0xfeff && (code & 0xfffe) != 0xfffe;

@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/go/escape_controls.h"
 #include "base/go/go_duration.h"
 #include "base/json_string.h"
 #include "base/strings.h"
@@ -162,7 +163,7 @@ std::string FormatPayload(LineFormat format, std::string_view msg, Fields fields
     for (const Field& field : fields) AppendField(&payload, field.key, field.value);
     if (!stack.empty()) AppendField(&payload, "stacktrace", stack);
   } else {
-    payload = MaskUrlCredentials(msg);
+    payload = EscapeControls(MaskUrlCredentials(msg));
     if (fields.size() > 0) StrAppend(&payload, "\t", FormatFields(fields));
     if (!stack.empty()) StrAppend(&payload, "\n", stack);
   }

@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/log/log_descriptor.h"
+#include "base/log/shared_stream.h"
 
 namespace kvorum::log {
 namespace {
@@ -53,7 +54,7 @@ class DescriptorOutput final : public Output {
 
  private:
   Status WriteLine(const spdlog::details::log_msg&, std::string_view line) override {
-    return WriteAll(fd_, line);
+    return WriteWholeLines(fd_, line);
   }
 
   const int fd_;

@@ -120,6 +120,10 @@ cli::Ending RunRestoreKeys(const OnlineInvocation& online) {
   StatusOr<Plan> plan = ReadAndCompare(flags, *online.context.env, cluster);
   if (!plan.ok()) return cli::ErrorEnding(plan.status());
 
+  if (plan->differences.empty() && plan->unchanged == 0) {
+    *online.context.err << "Warning: no key has this prefix, in the source or now. --prefix takes "
+                           "one literal prefix, without wildcards.\n";
+  }
   std::ostream& out = *online.context.out;
   const bool json = online.format == OutputFormat::kJson;
   const bool dry_run = flags.Bool("dry-run");

@@ -9,6 +9,7 @@
 
 #include "base/go/human_bytes.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "cli/printable.h"
 #include "cli/table.h"
 #include "diagnosis/time_text.h"
@@ -56,7 +57,7 @@ cli::TableRow RowOf(const Member& member, const ClusterView& view) {
                        state ? FreeDiskCell(*state) : kUnknownCell,
                        alarms.empty() ? "none" : absl::StrJoin(alarms, ", "),
                        state ? ExpiryCell(*state, view.now) : kUnknownCell};
-  for (std::string& cell : row) cell = cli::Printable(cell);
+  for (std::string& cell : row) cell = cli::Printable(MaskUrlCredentials(cell));
   return row;
 }
 
@@ -97,7 +98,8 @@ std::string StatusText(const ClusterView& view, const diagnosis::Findings& findi
               "\n  See ", finding.page, "\n\n");
   }
   return StrCat(
-      text, view.id == ClusterId() ? "The cluster" : "Cluster " + HexId(view.id),
+      MaskUrlCredentials(text),
+      view.id == ClusterId() ? "The cluster" : "Cluster " + HexId(view.id),
       WorstOf(findings) == diagnosis::Severity::kNotice ? " is healthy.\n" : " needs attention.\n");
 }
 

@@ -33,7 +33,7 @@ TEST(JsonStringTest, GoEscapesHtmlAndLineSeparators) {
 
 TEST(JsonStringTest, ZapHasNoShortEscapesForBackspaceAndFormFeed) {
   EXPECT_EQ(QuotedIn(JsonDialect::kZap, "\b\f\xff"), R"("\u0008\u000c\ufffd")");
-  EXPECT_EQ(QuotedIn(JsonDialect::kZap, "<&>\u2028"), "\"<&>\u2028\"");
+  EXPECT_EQ(QuotedIn(JsonDialect::kZap, "<&>\u2028"), R"("<&>\u2028")");
 }
 
 TEST(JsonStringTest, ProtobufWritesTheReplacementCharacterUnescaped) {

@@ -18,3 +18,4 @@ kvorum_test(utl_test
     database/log_version_test.cc
     database/rewrite_test.cc
   DEPS kvorum_utl kvorum_testing)
+kvorum_test(terminal_text_test SOURCES cli/terminal_text_test.cc DEPS kvorum_cli)
