@@ -50,6 +50,7 @@ kvorum_library(kvorum_api
     rpc/await_server.cc
     rpc/call.cc
     rpc/call_audit.cc
+    rpc/denied_target.cc
     rpc/call_metrics.cc
     rpc/client_evictor.cc
     rpc/eviction.cc

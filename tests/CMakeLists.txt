@@ -35,7 +35,6 @@ kvorum_test(usage_test
     mvcc/usage/prefix_counters_test.cc
     mvcc/usage/usage_report_test.cc
     server/calls/prefix_quotas_test.cc
-    server/flags/prefix_quota_flag_test.cc
     utl/commands/usage_command_test.cc
     utl/database/file_usage_test.cc
   DEPS kvorum_utl kvorum_testing)

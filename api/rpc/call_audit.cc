@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "api/rpc/denied_target.h"
 #include "base/strings.h"
 #include "server/audit/audit_log.h"
 #include "server/audit/key_filter.h"
@@ -18,13 +19,11 @@ constexpr std::string_view kLoginMethod = "Authenticate";
 
 // Parses the request of an RPC into the field of `*parsed` that has its type. Returns false if
 // there is no such field, or the request is malformed.
-bool ParseAsRaftRequest(const std::string& full_method, const ByteBuffer& request,
+bool ParseAsRaftRequest(const google::protobuf::MethodDescriptor& method, const ByteBuffer& request,
                         etcdserverpb::InternalRaftRequest* parsed) {
-  const google::protobuf::MethodDescriptor* const method =
-      google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(full_method);
   const google::protobuf::Descriptor& type = *etcdserverpb::InternalRaftRequest::descriptor();
-  for (int i = 0; method != nullptr && i < type.field_count(); ++i) {
-    if (type.field(i)->message_type() != method->input_type()) continue;
+  for (int i = 0; i < type.field_count(); ++i) {
+    if (type.field(i)->message_type() != method.input_type()) continue;
     return Decode(request, parsed->GetReflection()->MutableMessage(parsed, type.field(i))).ok();
   }
   return false;
@@ -107,8 +106,13 @@ void CallAudit::OnEnd(const grpc::Status& status, const ByteBuffer& request) {
     subject.ops.push_back({.kind = kind, .key = key_, .range_end = range_end_});
   } else if (lease_ != 0) {
     server::audit::AppendLeaseField(&subject.fields, lease_);
-  } else if (ParseAsRaftRequest(StrCat(service_, ".", method_), request, &parsed)) {
-    subject = server::audit::SubjectOf(parsed).value_or(server::audit::Subject());
+  } else if (const auto* const method =
+                 google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(
+                     StrCat(service_, ".", method_))) {
+    subject.fields = DeniedTargetFields(*method, request);
+    if (subject.fields.empty() && ParseAsRaftRequest(*method, request, &parsed)) {
+      subject = server::audit::SubjectOf(parsed).value_or(server::audit::Subject());
+    }
   }
   if (const std::optional<MemberId> member = context_.client->relayed_by) {
     server::audit::AppendNameField(&subject.fields, "relayed_by", HexId(*member));

@@ -18,12 +18,17 @@ Task<Reply> AuditService::Search(UnaryCall& call) {
   kvorumpb::AuditSearchRequest request;
   const grpc::Status parsed = call.Parse(&request);
   if (!parsed.ok()) co_return parsed;
-  if (request.key().empty()) co_return server::Error::kEmptyKey;
+  if (request.key().empty() && !request.prefix()) co_return server::Error::kEmptyKey;
   if (request.limit() < 0 || request.min_revision() < 0 || request.max_revision() < 0) {
     co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                            "etcdserver: the limit and the revisions must not be negative");
   }
+  if (request.since_unix_micros() < 0 || request.until_unix_micros() < 0) {
+    co_return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
+                           "etcdserver: the times must not be negative");
+  }
   kvorumpb::AuditSearchResponse response;
+  response.set_supports_filters(true);
   interceptors().FillHeader(response.mutable_header());
   if (server().audit_log() == nullptr) co_return response;
   server::Error error = co_await EnterPool(searches_);

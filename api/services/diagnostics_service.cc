@@ -9,11 +9,13 @@
 
 #include "base/build_info.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "base/utf8.h"
 #include "proto/kvorum.pb.h"
 #include "server/backup_status.h"
 #include "server/calls/prefix_quotas.h"
 #include "server/conditions.h"
+#include "server/flags/doubts.h"
 #include "server/jobs/auto_compactor.h"
 #include "server/tls/reload_status.h"
 
@@ -74,6 +76,15 @@ void DescribeTlsFailures(kvorumpb::DescribeResponse* response) {
   }
 }
 
+void DescribeIneffectiveSettings(kvorumpb::DescribeResponse* response) {
+  for (const server::flags::Doubt& doubt : server::flags::IneffectiveSettings()) {
+    kvorumpb::Condition* const out = response->add_conditions();
+    out->set_type("setting_ineffective");
+    out->set_subject(doubt.flag);
+    out->set_detail(Utf8OrEscaped(MaskUrlCredentials(doubt.text)));
+  }
+}
+
 void DescribeQuotas(const server::PrefixQuotas& quotas, kvorumpb::DescribeResponse* response) {
   std::vector<server::PrefixQuotas::Use> uses = quotas.Uses();
   std::ranges::stable_sort(uses, std::greater(), [](const server::PrefixQuotas::Use& use) {
@@ -123,6 +134,7 @@ Task<Reply> DiagnosticsService::Describe(UnaryCall& call) {
     DescribeCondition(condition, response.add_conditions());
   }
   DescribeTlsFailures(&response);
+  DescribeIneffectiveSettings(&response);
   const Duration uptime = std::chrono::steady_clock::now() - started_;
   response.set_uptime_milliseconds(std::max<int64_t>(uptime / std::chrono::milliseconds(1), 1));
   if (const server::PrefixQuotas* const quotas = server().prefix_quotas()) {

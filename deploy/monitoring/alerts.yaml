@@ -247,6 +247,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} accepts no writes, because its audit log is strict and cannot be written"
           description: "Run kvorumctl status. See docs/health.md."
+      - alert: kvorumSettingIneffective
+        expr: kvorum_ineffective_settings > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A setting of {{ $labels.instance }} leaves a protection without effect"
+          description: "Run kvorumctl status. See docs/configuration.md."
       - alert: kvorumAlarmActive
         expr: max by (job, alarm_type) (etcd_debugging_server_alarms{job=~".*(etcd|kvorum).*"}) == 1
         for: 1m

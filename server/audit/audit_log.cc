@@ -9,6 +9,7 @@
 #include "server/audit/key_filter.h"
 #include "server/audit/search.h"
 #include "server/audit/subject.h"
+#include "server/flags/audit_destination.h"
 
 namespace kvorum::server::audit {
 namespace {
@@ -72,8 +73,11 @@ AuditLog::AuditLog(const Config& config, Deps deps)
       applied_revision_(deps_.revision()) {}
 
 StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const Config& config, Deps deps) {
-  const auto found =
-      FindStartupGap(*deps.env, config.audit.path, deps.committed, deps.clock->WallNow());
+  const bool to_stream = flags::AuditStreamOf(config.audit.path).has_value();
+  StatusOr<std::optional<StartupGap>> found = std::optional<StartupGap>();
+  if (!to_stream) {
+    found = FindStartupGap(*deps.env, config.audit.path, deps.committed, deps.clock->WallNow());
+  }
   if (!found.ok()) return CannotOpen(found.status());
   Subject start;
   AppendNameField(&start.fields, "name", config.name);
@@ -89,7 +93,8 @@ StatusOr<std::unique_ptr<AuditLog>> AuditLog::Open(const Config& config, Deps de
   if (*found) audit->writer_.AddGap((*found)->reason, (*found)->gap);
   audit->writer_.Append(audit->NewRecord("start", nullptr, 0, std::move(start)));
   const Status written = audit->writer_.WriteQueued(/*sync=*/true);
-  if (!written.ok() && !absl::IsResourceExhausted(written)) return CannotOpen(written);
+  if (!written.ok() && !to_stream && !absl::IsResourceExhausted(written))
+    return CannotOpen(written);
   return audit;
 }
 
@@ -250,12 +255,14 @@ void AuditLog::RecordBackup(const Caller* caller, Revision revision) {
 Status AuditLog::Search(const kvorumpb::AuditSearchRequest& request,
                         kvorumpb::AuditSearchResponse* response) {
   const Clock& clock = *deps_.clock;
-  if (request.cursor().empty()) writer_.AwaitWritten(clock.Now() + kSearchTime);
   response->set_enabled(true);
-  response->set_excluded(IsExcluded(options_, request.key()));
+  Gaps unwritten;
+  if (request.cursor().empty() && !flags::AuditStreamOf(options_.path)) {
+    unwritten = writer_.AwaitWritten(clock.Now() + kSearchTime);
+  }
   const TimePoint deadline = clock.Now() + kSearchTime;
   const auto expired = [&] { return clock.Now() >= deadline; };
-  return SearchFiles(*deps_.env, options_.path, request, expired, response);
+  return SearchLog(*deps_.env, options_, unwritten, request, expired, response);
 }
 
 }  // namespace kvorum::server::audit

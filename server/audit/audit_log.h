@@ -47,7 +47,7 @@ class AuditLog final : public ApplyObserver {
   using Proceed = std::function<bool(Error)>;
 
   // Records the start, and a gap if the last run left one. Fails if the file cannot be written,
-  // unless the reason is a full disk.
+  // unless the reason is a full disk. The reader of a stream cannot fail the start.
   static StatusOr<std::unique_ptr<AuditLog>> Open(const Config& config, Deps deps);
   // Records a clean stop. REQUIRES: all stages have stopped, including the writer.
   void Close(Index committed);

@@ -10,6 +10,13 @@
 #include "base/strings.h"
 
 namespace kvorum::server::audit {
+namespace {
+
+std::string LinkFields(uint64_t number, uint64_t bytes) {
+  return StrCat(",\"", kPreviousFileField, "\":", number, ",\"", kPreviousBytesField, "\":", bytes);
+}
+
+}  // namespace
 
 std::string RotatedPath(const std::string& path, uint64_t number) {
   return StrCat(path, ".", absl::Dec(number, absl::kZeroPad6));
@@ -41,10 +48,15 @@ Status LogFile::Open() {
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, env_.Open(path, OpenMode::kCreate));
   RETURN_IF_ERROR(file->TryLock());
   RETURN_IF_ERROR(env_.SyncDir(ParentDir(path)));
-  ASSIGN_OR_RETURN(size_, file->Size());
+  ASSIGN_OR_RETURN(const FileInfo opened, env_.Stat(path));
+  inode_ = opened.inode;
+  size_ = opened.size;
   char last = '\n';
   if (size_ > 0) RETURN_IF_ERROR(file->ReadAt(size_ - 1, std::span(&last, 1)).status());
-  if (last != '\n') RETURN_IF_ERROR(file->WriteAt(size_++, "\n"));
+  if (last != '\n') {
+    RETURN_IF_ERROR(file->WriteAt(size_, "\n"));
+    ++size_;
+  }
   RETURN_IF_ERROR(file->SyncData());  // A killed process may have left unsynced lines.
   file_ = std::move(file);
   return absl::OkStatus();
@@ -64,6 +76,7 @@ Status LogFile::Rotate() {
   ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, ListFileNumbers(env_, options_.path));
   RETURN_IF_ERROR(Close());
   RETURN_IF_ERROR(env_.Rename(options_.path, RotatedPath(options_.path, numbers.back())));
+  link_ = LinkFields(numbers.back(), std::exchange(size_, 0));
   for (size_t i = 0; options_.max_files > 0 && numbers.size() - i > options_.max_files; ++i) {
     const Status removed = env_.RemoveFile(RotatedPath(options_.path, numbers[i]));
     if (!removed.ok()) LOG_WARN("failed to remove a rotated audit log", {"error", removed});
@@ -83,18 +96,45 @@ Status LogFile::Write(std::string_view bytes) {
   return absl::OkStatus();
 }
 
-Status LogFile::Append(std::string_view lines) {
-  if (file_ != nullptr) {
-    const StatusOr<FileInfo> info = env_.Stat(options_.path);
-    if (!info.ok() || info->size != size_) RETURN_IF_ERROR(Close());
+Status LogFile::WriteWithLink(std::string_view lines) {
+  if (link_.empty()) {
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, ListFileNumbers(env_, options_.path));
+    if (numbers.size() == 1) return Write(lines);
+    const uint64_t previous = numbers[numbers.size() - 2];
+    ASSIGN_OR_RETURN(const FileInfo info, env_.Stat(RotatedPath(options_.path, previous)));
+    link_ = LinkFields(previous, info.size);
   }
+  const size_t end = lines.find("}\n");
+  if (end == std::string_view::npos) return Write(lines);
+  RETURN_IF_ERROR(Write(StrCat(lines.substr(0, end), link_, "}\n")));
+  return Write(lines.substr(end + 2));
+}
+
+StatusOr<bool> LogFile::CheckForLoss() {
+  if (file_ == nullptr && size_ == 0) return false;
+  const StatusOr<FileInfo> info = env_.Stat(options_.path);
+  if (!info.ok() && !absl::IsNotFound(info.status())) return info.status();
+  const bool same_file = info.ok() && info->inode == inode_;
+  if (same_file && info->size == size_) return false;
+  const bool lost = size_ > 0 && (!same_file || info->size < size_);
+  const Status closed = Close();
+  if (!lost) {
+    RETURN_IF_ERROR(closed);
+    return false;
+  }
+  size_ = 0;
+  return true;
+}
+
+Status LogFile::Append(std::string_view lines) {
   if (file_ == nullptr) RETURN_IF_ERROR(Open());
   if (size_ > 0 && size_ + lines.size() > options_.max_bytes) RETURN_IF_ERROR(Rotate());
   const uint64_t start = size_;
-  const Status written = Write(lines);
+  const Status written = start == 0 ? WriteWithLink(lines) : Write(lines);
   if (!written.ok()) {
     // If the truncation fails too, the next Open terminates the partial line.
     file_->Truncate(start).IgnoreError();
+    size_ = start;
     Close().IgnoreError();
   }
   return written;

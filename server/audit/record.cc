@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/control_character.h"
 #include "base/json_string.h"
 #include "base/strings.h"
 #include "base/utf8.h"
@@ -15,22 +16,14 @@ namespace {
 
 constexpr size_t kTypicalLineBytes = 320;
 
-// Returns true for characters that control a terminal, end a line or reorder the text around them.
-bool IsControl(uint32_t code) {
-  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || code == 0x61c || code == 0x200e ||
-         code == 0x200f || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
-}
-
 bool IsPrintable(std::string_view text) {
   while (!text.empty()) {
     const Rune rune = DecodeRune(text);
-    if (!rune.valid || IsControl(rune.code)) return false;
+    if (!rune.valid || IsControlCharacter(rune.code)) return false;
     text.remove_prefix(rune.bytes);
   }
   return true;
 }
-
-bool NeedsNoEscape(char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }
 
 std::string_view NameOf(KeyOp::Kind kind) {
   if (kind == KeyOp::Kind::kPut) return "put";

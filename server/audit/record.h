@@ -6,6 +6,7 @@
 // matches only a field, never the inside of a string.
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,6 +56,9 @@ struct Gap {
   uint64_t records = 0;       // 0 if unknown.
 };
 
+// Gaps by their reason, which is a string literal.
+using Gaps = std::map<std::string_view, Gap>;
+
 // A record continues on another line once its line has reached this size.
 inline constexpr size_t kLineTargetBytes = 256 << 10;
 
@@ -62,6 +66,8 @@ inline constexpr size_t kLineTargetBytes = 256 << 10;
 std::vector<std::string> EncodeRecord(const Record& record);
 std::string EncodeGap(std::string_view reason, const Gap& gap);
 
+// Returns true for the ASCII characters that a JSON string contains verbatim.
+inline bool NeedsNoEscape(char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }
 // Appends `,"NAME":"BYTES"` if `bytes` is printable UTF-8, and otherwise `,"NAME_base64":"..."`.
 void AppendBytesField(std::string* out, std::string_view name, std::string_view bytes);
 // Like AppendBytesField, for at most kMaxNameBytes. A longer name gets `,"NAME_truncated":true`.

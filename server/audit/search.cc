@@ -1,130 +1,253 @@
 #include "server/audit/search.h"
 
-#include <absl/strings/escaping.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
+#include <absl/time/time.h>
 
 #include <algorithm>
 #include <utility>
 
-#include <nlohmann/json.hpp>
-
 #include "base/strings.h"
 #include "base/utf8.h"
-#include "mvcc/mvcc.h"
-#include "server/audit/record.h"
+#include "mvcc/prefix_end.h"
+#include "server/audit/change_filter.h"
+#include "server/audit/key_filter.h"
+#include "server/audit/lost_records.h"
 #include "server/audit/reverse_reader.h"
+#include "server/flags/audit_destination.h"
 
 namespace kvorum::server::audit {
 namespace {
 
-using kvorumpb::AuditChange;
+using kvorumpb::AuditGap;
 
 constexpr int64_t kMaxChanges = 1000;
 constexpr int kMaxGaps = 1000;
 constexpr size_t kMaxResponseBytes = 1 << 20;
+// A search by time reads this far beyond its beginning, in case the clock was set back.
+constexpr int64_t kClockStepMicros = 60'000'000;
+constexpr int64_t kYear9999Micros = 253'370'764'800'000'000;
 
-std::string TextField(const nlohmann::json& object, const std::string& name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+int64_t MicrosOf(WallTime time) { return time.time_since_epoch() / std::chrono::microseconds(1); }
+
+// Returns 0 if `text` is not a time.
+int64_t MicrosOf(std::string_view text) {
+  absl::Time time;
+  return absl::ParseTime(absl::RFC3339_full, ToAbsl(text), &time, nullptr)
+             ? absl::ToUnixMicros(time)
+             : 0;
 }
 
-// Reverses AppendBytesField.
-std::string BytesField(const nlohmann::json& object, const std::string& name) {
-  std::string bytes = TextField(object, name);
-  if (bytes.empty()) absl::Base64Unescape(TextField(object, name + "_base64"), &bytes);
-  return bytes;
+// Returns a text that compares with the times of records as the times do.
+std::string TimeBound(int64_t unix_micros) {
+  return absl::FormatTime(
+      "%Y-%m-%dT%H:%M:%E6SZ",
+      absl::FromUnixMicros(std::clamp<int64_t>(unix_micros, 0, kYear9999Micros)),
+      absl::UTCTimeZone());
 }
 
-int64_t LeaseField(const nlohmann::json& object) {
-  uint64_t lease = 0;
-  return absl::SimpleHexAtoi(TextField(object, "lease"), &lease) ? static_cast<int64_t>(lease) : 0;
-}
+// The state that a search carries from one response to the next.
+struct SearchCursor {
+  LogPosition end;       // The end of the next line to visit.
+  uint64_t skip = 0;     // The number of changes of that line that were returned already.
+  int64_t revision = 0;  // The revision and the time of the oldest record visited, if any.
+  std::string time;
+  int64_t startup_micros = -1;  // The time and the last revision of the oldest startup gap seen.
+  int64_t startup_revision = 0;
 
-int64_t UnixMicros(std::string_view line, std::string_view name) {
-  return PeekTime(line, name).value_or(WallTime()).time_since_epoch() /
-         std::chrono::microseconds(1);
-}
-
-StatusOr<LogPosition> ParseCursor(const std::string& cursor) {
-  LogPosition position;
-  if (cursor.empty()) return position;
-  const std::pair<std::string, std::string> parts = absl::StrSplit(cursor, absl::MaxSplits(':', 1));
-  if (!absl::SimpleAtoi(parts.first, &position.file) ||
-      !absl::SimpleAtoi(parts.second, &position.offset)) {
-    return absl::InvalidArgumentError("invalid cursor");
+  std::string Encode() const {
+    return StrCat(end.file, ":", end.offset, ":", skip, ":", revision, ":", startup_micros, ":",
+                  startup_revision, ":", time);
   }
-  return position;
+};
+
+StatusOr<SearchCursor> ParseCursor(const std::string& text) {
+  SearchCursor cursor;
+  if (text.empty()) return cursor;
+  const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 6));
+  // The cursors of earlier releases have only the position.
+  bool valid = parts.size() >= 2 && absl::SimpleAtoi(parts[0], &cursor.end.file) &&
+               absl::SimpleAtoi(parts[1], &cursor.end.offset);
+  if (valid && parts.size() > 2) {
+    valid = parts.size() == 7 && absl::SimpleAtoi(parts[2], &cursor.skip) &&
+            absl::SimpleAtoi(parts[3], &cursor.revision) &&
+            absl::SimpleAtoi(parts[4], &cursor.startup_micros) &&
+            absl::SimpleAtoi(parts[5], &cursor.startup_revision);
+    cursor.time = parts.back();
+  }
+  if (!valid) return absl::InvalidArgumentError("invalid cursor");
+  return cursor;
 }
 
-// Returns how `op` of `record` has changed `key`, or nullopt if it has not.
-std::optional<AuditChange> ChangeOf(const nlohmann::json& record, const nlohmann::json& op,
-                                    std::string_view key) {
-  const std::string begin = BytesField(op, "key");
-  const std::string end = BytesField(op, "range_end");
-  if (!mvcc::KeyRange{.key = begin, .end = end}.Contains(key)) return std::nullopt;
-  AuditChange change;
-  change.set_user(BytesField(record, "user"));
-  change.set_certificate_name(BytesField(record, "certificate"));
-  change.set_address(TextField(record, "address"));
-  change.set_method(TextField(record, "method"));
-  if (TextField(op, "op") == "put") {
-    change.set_kind(AuditChange::PUT);
-    change.set_lease(LeaseField(op));
-  } else if (record.contains("lease")) {
-    const bool expired = change.method() == "LeaseExpire";
-    change.set_kind(expired ? AuditChange::LEASE_EXPIRE : AuditChange::LEASE_REVOKE);
-    change.set_lease(LeaseField(record));
-  } else if (end.empty()) {
-    change.set_kind(AuditChange::DELETE);
-  } else {
-    change.set_kind(AuditChange::DELETE_RANGE);
-    change.set_range_key(begin);
-    change.set_range_end(end);
-  }
-  return change;
+AuditGap GapMessage(std::string_view reason, const Gap& gap) {
+  AuditGap message;
+  message.set_reason(std::string(reason));
+  message.set_from_unix_micros(MicrosOf(gap.from));
+  message.set_to_unix_micros(MicrosOf(gap.to));
+  message.set_first_revision(gap.first_revision.value());
+  message.set_last_revision(gap.last_revision.value());
+  return message;
+}
+
+// Returns a gap without times that begins at the first revision, and may have no end.
+AuditGap GapFromTheStart(std::string_view reason, int64_t last_revision = 0) {
+  AuditGap gap;
+  gap.set_reason(std::string(reason));
+  gap.set_first_revision(1);
+  gap.set_last_revision(last_revision);
+  return gap;
 }
 
 // Builds one response from lines that arrive newest first.
-class KeySearch {
+class LogSearch {
  public:
-  KeySearch(const kvorumpb::AuditSearchRequest& request, kvorumpb::AuditSearchResponse* response)
-      : request_(request),
+  LogSearch(Env& env, const AuditOptions& options, const kvorumpb::AuditSearchRequest& request,
+            SearchCursor cursor, kvorumpb::AuditSearchResponse* response)
+      : env_(env),
+        options_(options),
+        request_(request),
+        filter_(request),
         limit_(request.limit() > 0 ? std::min(request.limit(), kMaxChanges) : kMaxChanges),
         max_revision_(request.max_revision() > 0 ? request.max_revision() : INT64_MAX),
-        response_(*response) {
-    AppendBytesField(&key_field_, "key", request.key());
+        since_(TimeBound(request.since_unix_micros())),
+        until_(
+            TimeBound(request.until_unix_micros() > 0 ? request.until_unix_micros() : INT64_MAX)),
+        oldest_time_(TimeBound(request.since_unix_micros() - kClockStepMicros)),
+        cursor_(std::move(cursor)),
+        response_(*response) {}
+
+  Status Run(const std::function<bool()>& expired) {
+    ASSIGN_OR_RETURN(ReverseReader reader, ReverseReader::Open(env_, options_.path, cursor_.end));
+    for (bool first = true;; first = false) {
+      ASSIGN_OR_RETURN(const std::string_view line, reader.Next());
+      const LogPosition start = reader.position();
+      const LogPosition end = {.file = start.file, .offset = start.offset + line.size()};
+      if (first && cursor_.revision != 0) CheckResumesAt(end);
+      if (line.empty()) break;
+      cursor_.end = end;
+      if (!first && (full() || expired())) return Pause();
+      // The newest line may be incomplete because it is being written.
+      if (first && request_.cursor().empty() && !line.ends_with('\n')) continue;
+      if (!Visit(line, start)) return absl::OkStatus();
+      if (cursor_.skip > 0) return Pause();
+      if (start.offset > 0) continue;
+      ASSIGN_OR_RETURN(const std::optional<LogPosition> loss,
+                       FindLossBeforeFile(env_, options_, start.file, line));
+      if (loss) AddLossAfter(*loss, kFileLost);
+    }
+    VisitBeginning();
+    return absl::OkStatus();
   }
 
-  // Returns false if this line and all older ones precede the requested revisions.
-  bool Visit(std::string_view line) {
-    if (!IsIntact(line)) return true;
+  // Adds a gap that the writer has determined.
+  void AddRecordedGap(AuditGap gap) {
+    if (gap.reason() == "crash" || gap.reason() == "restart") {
+      // A startup gap is written twice, the second time with its end. If the member stops before
+      // that, the end of the next startup gap applies.
+      if (std::exchange(cursor_.startup_micros, gap.to_unix_micros()) == gap.to_unix_micros()) {
+        return;
+      }
+      if (gap.last_revision() == 0) gap.set_last_revision(cursor_.startup_revision);
+      cursor_.startup_revision = gap.last_revision();
+    }
+    if (cursor_.revision == 0) cursor_.revision = gap.last_revision();
+    AddGap(std::move(gap));
+  }
+
+ private:
+  Status Pause() {
+    response_.set_next_cursor(cursor_.Encode());
+    return absl::OkStatus();
+  }
+
+  // The file may have been moved or truncated since the previous response.
+  void CheckResumesAt(LogPosition end) {
+    if (request_.cursor().empty()) return;
+    if (end.file == cursor_.end.file && end.offset == cursor_.end.offset) return;
+    cursor_.skip = 0;
+    AddLossAfter({.file = cursor_.end.file, .offset = 0}, kFileLost);
+  }
+
+  // Returns false if this line and all older ones precede the requested revisions or times.
+  bool Visit(std::string_view line, LogPosition start) {
+    const uint64_t skip = std::exchange(cursor_.skip, 0);
+    if (!IsIntact(line)) {
+      if (line != "\n" && !std::exchange(after_gap_, true)) AddLossAfter(start, "damaged");
+      return true;
+    }
     const std::string_view type = PeekText(line, "type");
-    if (type == "gap") AddGap(line);
-    if (type == "gap" || type == "backup") return true;  // These lack the current revision.
-    const int64_t revision = PeekNumber(line, "revision");
-    oldest_revision_ = revision;
+    after_gap_ = type == "gap";
+    if (after_gap_) VisitGap(line);
+    if (!HasCurrentRevision(type)) return true;
+    cursor_.revision = PeekNumber(line, "revision");
+    cursor_.time = PeekText(line, "time");
+    if (request_.since_unix_micros() > 0 && cursor_.time < oldest_time_) return false;
     if (type != "change") return true;
-    if (revision < request_.min_revision()) return false;
-    // Parsing is much slower than these searches.
-    if (revision <= max_revision_ && (line.find(key_field_) != std::string_view::npos ||
-                                      line.find(R"(,"deleted":)") != std::string_view::npos)) {
-      AddChange(line, revision);
+    if (cursor_.revision < request_.min_revision()) return false;
+    if (cursor_.revision <= max_revision_ && cursor_.time >= since_ && cursor_.time <= until_) {
+      AddChanges(line, skip);
     }
     return true;
   }
 
+  void VisitGap(std::string_view line) {
+    if (!IsUtf8(line)) return;
+    AuditGap gap;
+    gap.set_reason(std::string(PeekText(line, "reason")));
+    gap.set_from_unix_micros(MicrosOf(PeekText(line, "from")));
+    gap.set_to_unix_micros(MicrosOf(PeekText(line, "to")));
+    gap.set_first_revision(PeekNumber(line, "first_revision"));
+    gap.set_last_revision(PeekNumber(line, "last_revision"));
+    AddRecordedGap(std::move(gap));
+  }
+
   // Reports the revisions before the oldest record as a gap. Each member's log begins at a
   // different revision, so a client would otherwise take the union of the logs as complete.
+  // Without a record, the end is unknown: the files were removed, or could never be written.
   void VisitBeginning() {
-    // Without a record, the end is unknown: the files were removed, or could never be written.
-    if (oldest_revision_ != 0 && oldest_revision_ < std::max<int64_t>(request_.min_revision(), 2)) {
+    if (cursor_.revision == 1 || (!cursor_.time.empty() && cursor_.time < since_)) return;
+    AddGap(GapFromTheStart("before the log", cursor_.revision));
+  }
+
+  // Leaves `cursor_.skip` positive if the response has no capacity for all changes of the line.
+  void AddChanges(std::string_view line, uint64_t skip) {
+    const ChangeFilter::Selection selection = filter_.Select(line);
+    for (uint64_t i = skip; i < selection.operations.size(); ++i) {
+      if (i > skip && full()) {
+        cursor_.skip = i;
+        return;
+      }
+      kvorumpb::AuditChange& change = *response_.add_changes();
+      change = selection.client;
+      change.MergeFrom(selection.operations[i]);
+      change.set_revision(cursor_.revision);
+      change.set_time_unix_micros(MicrosOf(cursor_.time));
+      bytes_ += change.ByteSizeLong();
+    }
+  }
+
+  // Adds a gap from the last record before `position` to the oldest record visited.
+  void AddLossAfter(LogPosition position, std::string_view reason) {
+    Gap lost = GapAfterLastRecord(env_, options_.path, position);
+    lost.to = WallTime();
+    AuditGap gap = GapMessage(reason, lost);
+    gap.set_to_unix_micros(MicrosOf(cursor_.time));
+    if (cursor_.revision != 0) {
+      gap.set_last_revision(std::max(cursor_.revision, gap.first_revision()));
+    }
+    AddGap(std::move(gap));
+  }
+
+  void AddGap(AuditGap gap) {
+    const auto precedes = [](int64_t end, int64_t begin) { return end != 0 && end < begin; };
+    if (gap.first_revision() > max_revision_ ||
+        precedes(gap.last_revision(), request_.min_revision()) ||
+        precedes(gap.to_unix_micros(), request_.since_unix_micros()) ||
+        precedes(request_.until_unix_micros(), gap.from_unix_micros())) {
       return;
     }
-    kvorumpb::AuditGap* const gap = response_.add_gaps();
-    gap->set_reason("before the log");
-    gap->set_first_revision(1);
-    gap->set_last_revision(oldest_revision_);
+    bytes_ += gap.ByteSizeLong();
+    *response_.add_gaps() = std::move(gap);
   }
 
   bool full() const {
@@ -132,74 +255,46 @@ class KeySearch {
            bytes_ >= kMaxResponseBytes;
   }
 
- private:
-  void AddChange(std::string_view line, int64_t revision) {
-    const auto record = nlohmann::json::parse(line, nullptr, /*allow_exceptions=*/false);
-    const auto ops = record.find("keys");
-    if (ops == record.end() || !ops->is_array()) return;
-    // Of several deletes in one txn, the first has removed the key.
-    std::optional<AuditChange> found;
-    for (const nlohmann::json& op : *ops) {
-      std::optional<AuditChange> change = ChangeOf(record, op, request_.key());
-      if (change &&
-          (!found || found->kind() == AuditChange::PUT || change->kind() == AuditChange::PUT)) {
-        found = std::move(change);
-      }
-    }
-    if (!found) return;
-    found->set_revision(revision);
-    found->set_time_unix_micros(UnixMicros(line, "time"));
-    bytes_ += found->ByteSizeLong();
-    *response_.add_changes() = *std::move(found);
-  }
-
-  void AddGap(std::string_view line) {
-    if (!IsUtf8(line)) return;
-    kvorumpb::AuditGap gap;
-    gap.set_reason(std::string(PeekText(line, "reason")));
-    gap.set_from_unix_micros(UnixMicros(line, "from"));
-    gap.set_to_unix_micros(UnixMicros(line, "to"));
-    gap.set_first_revision(PeekNumber(line, "first_revision"));
-    gap.set_last_revision(PeekNumber(line, "last_revision"));
-    // A startup gap is written twice, the second time with its end.
-    if (gap.reason() == "crash" || gap.reason() == "restart") {
-      if (std::exchange(startup_micros_, gap.to_unix_micros()) == gap.to_unix_micros()) return;
-    }
-    if (gap.first_revision() > max_revision_) return;
-    if (gap.last_revision() != 0 && gap.last_revision() < request_.min_revision()) return;
-    bytes_ += gap.ByteSizeLong();
-    *response_.add_gaps() = std::move(gap);
-  }
-
+  Env& env_;
+  const AuditOptions& options_;
   const kvorumpb::AuditSearchRequest& request_;
+  const ChangeFilter filter_;
   const int64_t limit_;
   const int64_t max_revision_;
+  const std::string since_;
+  const std::string until_;
+  const std::string oldest_time_;
+  SearchCursor cursor_;
   kvorumpb::AuditSearchResponse& response_;
-  std::string key_field_;
   size_t bytes_ = 0;
-  int64_t oldest_revision_ = 0;
-  int64_t startup_micros_ = -1;  // The end of the last startup gap seen.
+  bool after_gap_ = false;  // Set if the previous line was a gap or has caused one.
 };
+
+void ReportExclusions(const AuditOptions& options, const kvorumpb::AuditSearchRequest& request,
+                      kvorumpb::AuditSearchResponse* response) {
+  const std::string& key = request.key();
+  response->set_excluded(IsExcluded(options, key, request.prefix() ? mvcc::PrefixEnd(key) : ""));
+  if (response->excluded() || !request.prefix() || !request.cursor().empty()) return;
+  const auto is_under_key = [&key](const std::string& prefix) { return prefix.starts_with(key); };
+  if (std::ranges::any_of(options.exclude_prefixes, is_under_key)) {
+    *response->add_gaps() = GapFromTheStart("excluded keys");
+  }
+}
 
 }  // namespace
 
-Status SearchFiles(Env& env, const std::string& path, const kvorumpb::AuditSearchRequest& request,
-                   const std::function<bool()>& expired, kvorumpb::AuditSearchResponse* response) {
-  ASSIGN_OR_RETURN(const LogPosition end, ParseCursor(request.cursor()));
-  ASSIGN_OR_RETURN(ReverseReader reader, ReverseReader::Open(env, path, end));
-  KeySearch search(request, response);
-  for (bool first = true;; first = false) {
-    const LogPosition position = reader.position();
-    ASSIGN_OR_RETURN(const std::string_view line, reader.Next());
-    if (line.empty()) break;
-    if (!first && (search.full() || expired())) {
-      response->set_next_cursor(StrCat(position.file, ":", position.offset));
-      return absl::OkStatus();
-    }
-    if (!search.Visit(line)) return absl::OkStatus();
+Status SearchLog(Env& env, const AuditOptions& options, const Gaps& unwritten,
+                 const kvorumpb::AuditSearchRequest& request, const std::function<bool()>& expired,
+                 kvorumpb::AuditSearchResponse* response) {
+  ASSIGN_OR_RETURN(SearchCursor cursor, ParseCursor(request.cursor()));
+  if (flags::AuditStreamOf(options.path)) {
+    *response->add_gaps() = GapFromTheStart("output stream");
+    return absl::OkStatus();
   }
-  search.VisitBeginning();
-  return absl::OkStatus();
+  ReportExclusions(options, request, response);
+  LogSearch search(env, options, request, std::move(cursor), response);
+  for (const auto& [reason, gap] : unwritten) search.AddRecordedGap(GapMessage(reason, gap));
+  return search.Run(expired);
 }
 
 }  // namespace kvorum::server::audit

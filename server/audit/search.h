@@ -1,18 +1,23 @@
 #pragma once
-// Searches the audit log's files for the changes of one key; see proto/audit.proto.
+// Searches the audit log's files for the changes of a key or a prefix; see proto/audit.proto.
+//
+// Every change that the log may have lost lies within a gap of the response. Besides the recorded
+// gaps, the search reports damaged lines, and files that are missing or have the wrong size.
 
 #include <functional>
-#include <string>
 
 #include "base/files/env.h"
 #include "proto/audit.pb.h"
+#include "server/audit/record.h"
+#include "server/config.h"
 
 namespace kvorum::server::audit {
 
-// Fills in the changes, the gaps and the next cursor. It reads at least one line, and stops when
-// `expired` returns true or the response has reached its limit or 1 MiB. Damaged lines are skipped.
-// Returns InvalidArgument for a malformed cursor.
-Status SearchFiles(Env& env, const std::string& path, const kvorumpb::AuditSearchRequest& request,
-                   const std::function<bool()>& expired, kvorumpb::AuditSearchResponse* response);
+// Fills in `excluded`, the changes, the gaps and the next cursor. `unwritten` are the gaps that the
+// files do not show yet. It reads at least one line, and stops when `expired` returns true or the
+// response has reached its limit or 1 MiB. Returns InvalidArgument for a malformed cursor.
+Status SearchLog(Env& env, const AuditOptions& options, const Gaps& unwritten,
+                 const kvorumpb::AuditSearchRequest& request, const std::function<bool()>& expired,
+                 kvorumpb::AuditSearchResponse* response);
 
 }  // namespace kvorum::server::audit

@@ -5,18 +5,30 @@
 
 #include "base/log/log.h"
 #include "base/strings.h"
+#include "server/audit/lost_records.h"
+#include "server/flags/audit_destination.h"
 
 namespace kvorum::server::audit {
 namespace {
 
 constexpr std::string_view kLineStart = R"({"time":")";
 constexpr std::string_view kOverflow = "overflow";
+constexpr std::string_view kNotWritten = "not written yet";
 
 std::string GapLine(WallTime now, std::string_view reason, const Gap& gap) {
   return StrCat(kLineStart, FormatRecordTime(now), "\"", EncodeGap(reason, gap));
 }
 
+void MergeIfAny(std::string_view reason, const Gap& gap, Gaps* gaps) {
+  if (gap.from <= gap.to) (*gaps)[reason].Merge(gap);
+}
+
 }  // namespace
+
+Writer::Writer(Env& env, const Clock& clock, const AuditOptions& options, size_t queue_bytes)
+    : env_(env), clock_(clock), options_(options), queue_bytes_(queue_bytes), file_(env, options) {
+  if (const std::optional<int> fd = flags::AuditStreamOf(options.path)) stream_.emplace(*fd);
+}
 
 void Writer::Append(const Record& record, Priority priority) {
   const std::vector<std::string> lines = EncodeRecord(record);
@@ -77,12 +89,18 @@ void Writer::AddGap(std::string_view reason, const Gap& gap) {
   WriteBy(TimePoint::min());
 }
 
-void Writer::AwaitWritten(TimePoint deadline) {
+Gaps Writer::AwaitWritten(TimePoint deadline) {
   absl::MutexLock lock(&mutex_);
   const uint64_t batch = batches_begun_ + 1;
   WriteBy(TimePoint::min());
   while (batches_ended_ < batch && written_.WaitUntil(mutex_, deadline)) {
   }
+  Gaps gaps = writing_;
+  for (const auto& [reason, gap] : queued_.gaps) gaps[reason].Merge(gap);
+  MergeIfAny(kOverflow, queued_.overflow, &gaps);
+  MergeIfAny(kNotWritten, queued_.span, &gaps);
+  if (batches_ended_ >= batch) gaps.erase(kNotWritten);  // These records follow the call.
+  return gaps;
 }
 
 void Writer::Wake() {
@@ -111,25 +129,59 @@ Status Writer::WriteQueued(bool sync) {
     batch = std::exchange(queued_, {});
     write_at_ = TimePoint::max();
     ++batches_begun_;
+    writing_ = batch.gaps;
+    MergeIfAny(kOverflow, batch.overflow, &writing_);
+    MergeIfAny(kNotWritten, batch.span, &writing_);
   }
   Gap lost;
   const bool overflowed = batch.overflow.records > 0;
   if (overflowed) batch.lines += GapLine(clock_.WallNow(), kOverflow, batch.overflow);
-  const bool has_gap = overflowed || !batch.gaps.empty();
   activity_.Begin();
-  const Status status = Write(batch, sync || has_gap || !batch.waiters.empty(), &lost);
+  const Status status = Write(batch, sync || overflowed || !batch.waiters.empty(), &lost);
   activity_.End();
   Account(batch, status, lost);
   for (const OnDurable& done : batch.waiters) done(status.ok());
   return status;
 }
 
-Status Writer::Write(const Batch& batch, bool sync, Gap* lost) {
+Status Writer::CheckFile(Gaps* gaps) {
+  ASSIGN_OR_RETURN(const bool lost, file_.CheckForLoss());
+  if (!lost) return absl::OkStatus();
+  LOG_WARN("the audit log was moved, deleted or truncated; continuing after a gap",
+           {"path", options_.path});
+  const StatusOr<std::vector<uint64_t>> numbers = ListFileNumbers(env_, options_.path);
+  Gap gap = GapAfterLastRecord(env_, options_.path,
+                               {.file = numbers.ok() ? numbers->back() : 0, .offset = 0});
+  gap.to = clock_.WallNow();
+  gap.last_revision = std::max(newest_revision_, gap.first_revision);
+  (*gaps)[kFileLost].Merge(gap);
+  absl::MutexLock lock(&mutex_);
+  writing_[kFileLost].Merge(gap);
+  return absl::OkStatus();
+}
+
+Status Writer::Write(Batch& batch, bool sync, Gap* lost) {
+  const Status checked = stream_ ? absl::OkStatus() : CheckFile(&batch.gaps);
+  sync |= !batch.gaps.empty();
+  newest_revision_ =
+      std::max({newest_revision_, batch.span.last_revision, batch.overflow.last_revision});
+  for (const auto& [reason, gap] : batch.gaps) {
+    newest_revision_ = std::max({newest_revision_, gap.first_revision, gap.last_revision});
+  }
   std::string with_gaps;
   for (const auto& [reason, gap] : batch.gaps) with_gaps += GapLine(clock_.WallNow(), reason, gap);
   const std::string& lines = with_gaps.empty() ? batch.lines : with_gaps.append(batch.lines);
-  const Status appended = lines.empty() ? absl::OkStatus() : file_.Append(lines);
-  if (!lines.empty() && appended.ok()) activity_.OnWritten();
+  // Without lines, a failed check matters only if it has failed to sync earlier ones.
+  Status appended = lines.empty() && unsynced_.records == 0 ? absl::OkStatus() : checked;
+  if (!lines.empty() && appended.ok()) {
+    appended = stream_ ? stream_->Append(lines) : file_.Append(lines);
+  }
+  if (!lines.empty() && appended.ok()) {
+    activity_.OnWritten();
+    absl::MutexLock lock(&mutex_);
+    writing_.clear();
+  }
+  if (stream_ && appended.ok()) return appended;
   unsynced_.Merge(batch.span);
   if (appended.ok() && !sync) {
     sync_at_ = std::min(sync_at_, clock_.Now() + kSyncInterval);
@@ -154,6 +206,7 @@ void Writer::Account(const Batch& batch, const Status& status, const Gap& lost) 
   if (wrote || !status.ok()) errors_.last = status;
   if (!status.ok()) ++errors_.count;
   ++batches_ended_;
+  writing_.clear();
   written_.SignalAll();
   if (status.ok()) {
     records_total_ += batch.span.records + batch.waiters.size();
@@ -165,8 +218,8 @@ void Writer::Account(const Batch& batch, const Status& status, const Gap& lost) 
   lost_total_ += lost.records;
   rejected_total_ += batch.waiters.size();
   for (const auto& [reason, gap] : batch.gaps) queued_.gaps[reason].Merge(gap);
-  if (batch.overflow.records > 0) queued_.gaps[kOverflow].Merge(batch.overflow);
-  if (lost.from <= lost.to) queued_.gaps["write error"].Merge(lost);
+  MergeIfAny(kOverflow, batch.overflow, &queued_.gaps);
+  MergeIfAny("write error", lost, &queued_.gaps);
   WriteBy(clock_.Now() + kSyncInterval);
 }
 

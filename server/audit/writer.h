@@ -10,7 +10,7 @@
 #include <absl/synchronization/mutex.h>
 
 #include <functional>
-#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +18,7 @@
 #include "base/metrics/metrics.h"
 #include "base/threads/cond_var.h"
 #include "server/audit/log_file.h"
+#include "server/audit/log_stream.h"
 #include "server/audit/record.h"
 #include "server/io_activity.h"
 #include "server/stages/stage.h"
@@ -37,8 +38,7 @@ class Writer final : public Stage {
   using OnDurable = std::function<void(bool durable)>;
 
   // The first three arguments must outlive this object.
-  Writer(Env& env, const Clock& clock, const AuditOptions& options, size_t queue_bytes)
-      : clock_(clock), queue_bytes_(queue_bytes), file_(env, options) {}
+  Writer(Env& env, const Clock& clock, const AuditOptions& options, size_t queue_bytes);
 
   void Append(const Record& record, Priority priority = Priority::kHigh);
   // Syncs `record` without delay, and then calls `done`, which holds `held_bytes` of memory.
@@ -48,7 +48,8 @@ class Writer final : public Stage {
   // `reason` must be a string literal.
   void AddGap(std::string_view reason, const Gap& gap);
   // Blocks until the records that are queued now have been written or lost, or until `deadline`.
-  void AwaitWritten(TimePoint deadline);
+  // Returns the gaps that the files do not show yet, including records that still wait.
+  Gaps AwaitWritten(TimePoint deadline);
 
   // Writes the queued gaps and records as one batch. `sync` forces a sync.
   Status WriteQueued(bool sync);
@@ -69,7 +70,7 @@ class Writer final : public Stage {
     size_t cost = 0;
     Gap span;  // The gap that the loss of `lines` would leave.
     std::vector<OnDurable> waiters;
-    std::map<std::string_view, Gap> gaps;  // By reason. They are written before `lines`.
+    Gaps gaps;  // They are written before `lines`.
     // The records that found the queue full. Their gap follows `lines`, which are all older,
     // because a search ends at the first change that precedes its revisions.
     Gap overflow;
@@ -79,15 +80,21 @@ class Writer final : public Stage {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteBy(TimePoint due) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Writes the batch. On failure, sets `*lost` to the records that may be lost.
-  Status Write(const Batch& batch, bool sync, Gap* lost);
+  Status Write(Batch& batch, bool sync, Gap* lost);
+  // Adds a gap to `gaps` if another process has taken records away from the current file.
+  Status CheckFile(Gaps* gaps);
   void Account(const Batch& batch, const Status& status, const Gap& lost);
 
+  Env& env_;
   const Clock& clock_;
+  const AuditOptions& options_;
   const size_t queue_bytes_;
   IoActivity activity_;
 
   // Accessed only by the stage.
   LogFile file_;
+  std::optional<LogStream> stream_;  // If set, it takes the place of the file.
+  Revision newest_revision_;         // The highest revision of a record or a gap so far.
   Gap unsynced_;
   bool failing_ = false;
   TimePoint sync_at_ = TimePoint::max();
@@ -96,6 +103,8 @@ class Writer final : public Stage {
   CondVar work_;
   CondVar written_;
   Batch queued_ ABSL_GUARDED_BY(mutex_);
+  // The gaps and the extent of the batch that is being written, until a search can read it.
+  Gaps writing_ ABSL_GUARDED_BY(mutex_);
   TimePoint write_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t batches_begun_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -6,6 +6,7 @@
 #include "server/audit/audit_log.h"
 #include "server/backup/upload/service.h"
 #include "server/etcdserver/etcd_server.h"
+#include "server/flags/doubts.h"
 #include "server/health/health_metrics.h"
 #include "server/version.h"
 #include "server/wait/write_steps.h"
@@ -72,6 +73,9 @@ void EtcdServer::CollectMetrics(metrics::Samples* samples) {
     samples->AddGauge("kvorum_audit_strict", "1 if the member runs with --audit-log-strict.",
                       Flag(config_.audit.strict));
   }
+  samples->AddGauge("kvorum_ineffective_settings",
+                    "The number of settings that leave a protection without effect.",
+                    static_cast<double>(flags::IneffectiveSettings().size()));
   CollectHealth(conditions_, identity_.member, Members(), samples);
   samples->AddGauge("etcd_server_has_leader",
                     "Whether or not a leader exists. 1 is existence, 0 is not.",

@@ -2,12 +2,15 @@ kvorum_library(kvorum_server_flags
   SOURCES
     audit_options.cc
     backup_options.cc
+    byte_size.cc
     config_file.cc
     config_keys.cc
     config_settings.cc
     config_value.cc
     default_host.cc
     discovery_options.cc
+    doubt_rules.cc
+    doubts.cc
     feature_gates.cc
     flag_table.cc
     flag_value.cc

@@ -1,11 +1,16 @@
 #pragma once
 // Validates the --audit-log* flags and converts them to AuditOptions.
 
+#include <string_view>
+
 #include "base/status.h"
 #include "server/config.h"
 #include "server/flags/flag_values.h"
 
 namespace kvorum::server::flags {
+
+// Returns true for a value such as "syslog://host".
+bool BeginsWithUrlScheme(std::string_view path);
 
 Status ValidateAudit(const FlagValues& values);
 

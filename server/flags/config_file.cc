@@ -106,6 +106,9 @@ Status TakeFile(const std::string& path, FlagValues* values, ConfigFileResult* r
                              "the configuration file has unknown keys, which are ignored",
                              {{"path", path}, {"keys", settings.unknown_keys}}});
   }
+  for (const FlagDefinition& flag : AllFlags()) {
+    if (yaml->repeated_keys.contains(std::string(flag.name))) values->NoteRepetition(flag);
+  }
   for (const RemovedFlag* flag : settings.removed_features) {
     result->lines.push_back(IgnoredSettingWarning(*flag, StrCat("the key ", flag->name)));
   }

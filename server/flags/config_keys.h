@@ -13,12 +13,14 @@ enum class KeyType {
   kText,
   kCommaText,  // In etcd, a string of comma-separated elements.
   kGates,      // Like kCommaText, with elements of the form name=true.
+  kQuotas,     // Like kCommaText, with elements of the form prefix=size.
   kList,
   kNames,  // A list whose elements may contain commas.
   kBoolean,
   kInt64,
   kUint64,
   kUint32,
+  kBytes,         // A number of bytes, which may have a unit.
   kNanoseconds,   // The flag's value is a duration.
   kMilliseconds,  // The flag's value is an integer.
   kSeconds,       // The flag's value is an integer.

@@ -4,6 +4,7 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_value.h"
 #include "base/strings.h"
+#include "server/flags/byte_size.h"
 
 namespace kvorum::server::flags {
 namespace {
@@ -59,11 +61,13 @@ std::string FlagSyntax(const Json& value) {
   return value.is_string() ? value.get<std::string>() : value.dump();
 }
 
-std::optional<std::string> GatesValue(const Json& value, const Json& as_written) {
+std::optional<std::string> PairsValue(const Json& value, const Json& as_written) {
   if (!value.is_object()) return CommaValue(value, as_written);
-  Strings gates;
-  for (const auto& [name, on] : value.items()) gates.push_back(StrCat(name, "=", FlagSyntax(on)));
-  return absl::StrJoin(gates, ",");
+  Strings pairs;
+  for (const auto& [name, part] : value.items()) {
+    pairs.push_back(StrCat(name, "=", FlagSyntax(part)));
+  }
+  return absl::StrJoin(pairs, ",");
 }
 
 std::optional<std::string> BooleanValue(const Json& value) {
@@ -76,6 +80,12 @@ template <typename Integer>
 std::optional<std::string> IntegerValue(const StatusOr<Integer>& number) {
   if (!number.ok()) return std::nullopt;
   return std::to_string(*number);
+}
+
+std::optional<std::string> BytesValue(const Json& value) {
+  const StatusOr<uint64_t> bytes = ParseGoUint(FlagSyntax(value));
+  if (bytes.ok()) return std::to_string(std::min<uint64_t>(*bytes, INT64_MAX));
+  return IntegerValue(ParseByteSize(FlagSyntax(value)));
 }
 
 // A quoted number without a unit is rejected, because it is unlikely to mean nanoseconds.
@@ -104,7 +114,8 @@ std::optional<ConfigValue> Convert(KeyType type, const Json& value, const Json& 
     case KeyType::kCommaText:
       return CommaValue(value, as_written);
     case KeyType::kGates:
-      return GatesValue(value, as_written);
+    case KeyType::kQuotas:
+      return PairsValue(value, as_written);
     case KeyType::kList:
     case KeyType::kNames:
       return ListValue(type, value, as_written);
@@ -116,6 +127,8 @@ std::optional<ConfigValue> Convert(KeyType type, const Json& value, const Json& 
       return IntegerValue(ParseGoUint(FlagSyntax(value)));
     case KeyType::kUint32:
       return IntegerValue(ParseGoUint32(FlagSyntax(value)));
+    case KeyType::kBytes:
+      return BytesValue(value);
     case KeyType::kNanoseconds:
       return NanosecondsValue(value);
     case KeyType::kMilliseconds:
@@ -137,6 +150,10 @@ std::string_view ExpectedForm(KeyType type) {
       return "a list of strings or a comma-separated string";
     case KeyType::kGates:
       return "a string such as \"Name=true,Other=false\"";
+    case KeyType::kQuotas:
+      return "a string, a list of strings or a mapping, with entries such as /a/=500MB";
+    case KeyType::kBytes:
+      return "a number of bytes, optionally with a unit such as MB, GB, MiB or GiB";
     case KeyType::kNames:
       return "a list of strings such as [\"a\", \"b\"]";
     case KeyType::kBoolean:

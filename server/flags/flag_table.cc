@@ -57,7 +57,7 @@ constexpr FlagDefinition kFlags[] = {
     {kMember, "memory-mlock", kBool, "false", kUsed,
      "Lock the server's memory to prevent swapping. Requires LimitMEMLOCK=infinity."},
     {kMember, "memory-limit-bytes", kInt, "0", kUsed,
-     "kvorum only: memory limit in bytes, near which requests are rejected; 0 is unlimited."},
+     "kvorum only: memory limit, such as 2GiB, near which requests are rejected; 0 is unlimited."},
     {kMember, "snap-db-on-stop", kBool, "false", kUsed,
      "kvorum only: write member/snap/db at shutdown, so that etcd can use the data directory."},
     {kMember, "quota-backend-bytes", kInt, "0", kUsed,
@@ -276,8 +276,8 @@ constexpr FlagDefinition kFlags[] = {
      "Log rotation settings: maxsize in megabytes, maxage in days, and maxbackups in files."},
 
     {kAudit, "audit-log", kString, "", kUsed,
-     "kvorum only: file that records changes, backups and denied requests as JSON lines. Set it on "
-     "all members."},
+     "kvorum only: file, or /dev/stdout, that records changes, backups and denied requests as JSON "
+     "lines. Set it on all members."},
     {kAudit, "audit-log-strict", kBool, "false", kUsed,
      "kvorum only: sync a record of each change before proposing it, and reject the request if "
      "that fails."},
@@ -286,7 +286,7 @@ constexpr FlagDefinition kFlags[] = {
     {kAudit, "audit-log-read-prefixes", kString, "", kUsed,
      "kvorum only: comma-separated key prefixes whose reads and watches are recorded too."},
     {kAudit, "audit-log-max-bytes", kUint, "104857600", kUsed,
-     "kvorum only: size at which the audit log is rotated."},
+     "kvorum only: size, such as 100MiB, at which the audit log is rotated."},
     {kAudit, "audit-log-max-files", kUint, "10", kUsed,
      "kvorum only: number of rotated audit log files to keep; 0 keeps all."},
 

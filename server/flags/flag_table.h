@@ -56,6 +56,9 @@ std::span<const FlagDefinition> AllFlags();
 // REQUIRES: `name` is in AllFlags().
 const FlagDefinition& FindFlag(std::string_view name);
 
+// Returns true for a flag that etcd lacks.
+inline bool IsOwnFlag(const FlagDefinition& flag) { return flag.help.starts_with("kvorum only"); }
+
 // Returns the flags that etcd 3.6 accepts and 3.7 rejects. They are not in AllFlags().
 std::span<const FlagDefinition> OldFlags();
 

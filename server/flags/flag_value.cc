@@ -11,6 +11,8 @@
 #include "base/go/go_duration.h"
 #include "base/go/go_value.h"
 #include "base/go/urls.h"
+#include "base/strings.h"
+#include "server/flags/byte_size.h"
 #include "server/flags/feature_gates.h"
 #include "server/flags/flag_table.h"
 
@@ -65,10 +67,8 @@ std::string CanonicalStrings(std::string_view text) {
   return absl::StrJoin(std::set<std::string>(chunks.begin(), chunks.end()), ",");
 }
 
-}  // namespace
-
-StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view before,
-                                std::string_view text) {
+StatusOr<std::string> CanonicalInEtcd(const FlagDefinition& flag, std::string_view before,
+                                      std::string_view text) {
   switch (flag.kind) {
     case Kind::kString:
       return std::string(text);
@@ -109,6 +109,24 @@ StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view bef
       break;
   }
   return absl::InternalError("unknown flag type");
+}
+
+}  // namespace
+
+// kvorum's own flags accept etcd's syntax first, and explain the errors that it only names.
+StatusOr<std::string> Canonical(const FlagDefinition& flag, std::string_view before,
+                                std::string_view text) {
+  StatusOr<std::string> value = CanonicalInEtcd(flag, before, text);
+  if (value.ok() || !IsOwnFlag(flag)) return value;
+  if (flag.name.ends_with("-bytes")) return Decimal(ParseByteSize(text));
+  std::string expected = "a whole number without a unit";
+  if (flag.kind == Kind::kUint) expected = "a whole number without a sign or a unit";
+  if (flag.kind == Kind::kBool) expected = "true or false";
+  if (flag.kind == Kind::kChoice) expected = StrCat("one of ", flag.choices);
+  if (flag.kind == Kind::kDuration) {
+    expected = "a duration with the unit s, m or h, such as 168h for 7 days";
+  }
+  return absl::InvalidArgumentError(StrCat(value.status().message(), ": expected ", expected));
 }
 
 }  // namespace kvorum::server::flags

@@ -99,7 +99,11 @@ Status FlagValues::Set(const FlagDefinition& flag, std::string_view text) {
     RETURN_IF_ERROR(Set(FindFlag("feature-gates"), gate));
   } else {
     std::string& value = values_[flag.name];
-    ASSIGN_OR_RETURN(value, Canonical(flag, value, text));
+    ASSIGN_OR_RETURN(std::string canonical, Canonical(flag, value, text));
+    if (IsSet(flag.name) && !value.empty() && value != canonical) {
+      replaced_.emplace_back(flag.name, value);
+    }
+    value = std::move(canonical);
   }
   set_.insert(flag.name);
   return absl::OkStatus();

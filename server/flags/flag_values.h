@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -37,6 +38,12 @@ class FlagValues {
   // Returns true if the flag was set on the command line, by a variable or in a file.
   bool IsSet(std::string_view flag) const { return set_.contains(flag); }
 
+  // The flags that a repetition has changed, each with the value that it has lost, or with "" if
+  // that is unknown.
+  using Replaced = std::vector<std::pair<std::string_view, std::string>>;
+  const Replaced& replaced() const { return replaced_; }
+  void NoteRepetition(const FlagDefinition& flag) { replaced_.emplace_back(flag.name, ""); }
+
   // These return the canonical value. REQUIRES: the flag is in the table and has the matching kind.
   const std::string& Text(std::string_view flag) const { return values_.find(flag)->second; }
   bool Bool(std::string_view flag) const { return Text(flag) == "true"; }
@@ -49,6 +56,7 @@ class FlagValues {
   std::map<std::string_view, std::string> values_;
   std::map<std::string_view, std::vector<std::string>> lists_;  // The values set by PutList.
   std::set<std::string_view> set_;
+  Replaced replaced_;
 };
 
 // Returns an error if a flag with this prefix differs from its default. The default itself is

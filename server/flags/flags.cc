@@ -8,6 +8,7 @@
 #include "server/flags/config_file.h"
 #include "server/flags/default_host.h"
 #include "server/flags/discovery_options.h"
+#include "server/flags/doubt_rules.h"
 #include "server/flags/flag_values.h"
 #include "server/flags/go_flag.h"
 #include "server/flags/help.h"
@@ -84,7 +85,7 @@ std::string ConfigFilePath(const FlagValues& values, const std::vector<std::stri
 
 // Runs the checks that apply to both files and flags, and builds the Config.
 Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<std::string>& args,
-                 const std::string& default_host) {
+                 const std::vector<std::string>& environment, const std::string& default_host) {
   if (const Status status = ValidateLogging(values); !status.ok()) {
     return Refuse(std::move(outcome), args, status);
   }
@@ -99,6 +100,8 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
     return Refuse(std::move(outcome), args, status);
   }
   outcome.config = MakeConfig(values, &outcome.lines);
+  DoubtValues(values, &outcome.doubts);
+  DoubtVariableNames(environment, values, &outcome.doubts);
   outcome.discovery = DiscoveryOptions(values, &outcome.lines);
   outcome.backup = BackupOptions(values);
   outcome.profiles = values.Bool("enable-pprof");
@@ -112,7 +115,9 @@ Outcome Conclude(Outcome outcome, const FlagValues& values, const std::vector<st
 // Flags and variables are ignored, except for the peer connection timeouts. Those have no key in
 // the file, and etcd still reads them from the command line.
 Outcome StartFromFile(const std::string& path, const FlagValues& flags,
-                      const std::vector<std::string>& args, const std::string& default_host) {
+                      const std::vector<std::string>& args,
+                      const std::vector<std::string>& environment,
+                      const std::string& default_host) {
   FlagValues values;
   for (const std::string_view flag : {"raft-read-timeout", "raft-write-timeout"}) {
     values.Put(flag, flags.Text(flag));
@@ -126,11 +131,12 @@ Outcome StartFromFile(const std::string& path, const FlagValues& flags,
     return outcome;
   }
   outcome.lines = std::move(file.lines);
-  outcome = Conclude(std::move(outcome), values, args, default_host);
+  outcome = Conclude(std::move(outcome), values, args, environment, default_host);
   if (!outcome.config) {
     outcome.log.reset();  // etcd reports an invalid file with its default logger.
     return outcome;
   }
+  DoubtSettingsBesideFile(flags, environment, values, &outcome.doubts);
   outcome.lines.insert(
       outcome.lines.begin(),
       {log::Level::kInfo,
@@ -189,7 +195,7 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
     return outcome;
   }
   if (const std::string path = ConfigFilePath(values, environment); !path.empty()) {
-    return StartFromFile(path, values, args, default_host);
+    return StartFromFile(path, values, args, environment, default_host);
   }
 
   EnvironmentResult variables = ReadEnvironment(environment, &values);
@@ -200,7 +206,7 @@ Outcome ReadAllSettings(const std::vector<std::string>& args,
   }
   if (!variables.status.ok()) return Refuse(std::move(outcome), args, variables.status);
   outcome.lines = std::move(warnings);
-  return Conclude(std::move(outcome), values, args, default_host);
+  return Conclude(std::move(outcome), values, args, environment, default_host);
 }
 
 }  // namespace
@@ -237,6 +243,10 @@ Outcome Parse(const std::vector<std::string>& args) {
     }
   }
   write(outcome.lines);
+  SetProcessDoubts(outcome.doubts);
+  for (const Doubt& doubt : outcome.doubts) {
+    if (!outcome.preflight) LOG_WARN("a setting is doubtful", {"reason", doubt.text});
+  }
   if (!outcome.config) log::Flush();  // The log must precede the caller's output.
   return outcome;
 }

@@ -28,6 +28,7 @@
 #include "server/backup_config.h"
 #include "server/config.h"
 #include "server/discovery_config.h"
+#include "server/flags/doubts.h"
 
 namespace kvorum::server::flags {
 
@@ -56,6 +57,9 @@ struct Outcome {
   // make a service exit successfully instead of serving.
   bool check_config = false;
   bool preflight = false;  // --preflight, which is such a flag too and also sets `check_config`.
+
+  // Valid if `config` is set. Parse logs them, except with --preflight, whose report has them.
+  Doubts doubts;
 
   // Parse logs `early_lines` with the default logger, as etcd does, and `lines` with the configured
   // one.

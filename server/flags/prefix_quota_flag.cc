@@ -4,15 +4,14 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "base/utf8.h"
+#include "server/flags/byte_size.h"
 
 namespace kvorum::server::flags {
 namespace {
@@ -21,22 +20,6 @@ namespace {
 constexpr size_t kMaxPrefixQuotas = 1024;
 constexpr size_t kMaxQuotaPrefixBytes = 256;
 
-constexpr std::pair<std::string_view, int64_t> kQuotaUnits[] = {
-    {"", 1},          {"kB", 1'000},    {"MB", 1'000'000}, {"GB", 1'000'000'000},
-    {"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}};
-
-std::optional<int64_t> ParseQuotaBytes(std::string_view text) {
-  int64_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || number <= 0) return std::nullopt;
-  for (const auto& [unit, bytes] : kQuotaUnits) {
-    if (text.substr(rest - text.data()) == unit && number <= INT64_MAX / bytes) {
-      return number * bytes;
-    }
-  }
-  return std::nullopt;
-}
-
 StatusOr<PrefixQuota> ParseQuotaEntry(std::string_view entry) {
   const auto invalid = [entry](std::string_view reason) {
     return absl::InvalidArgumentError(
@@ -44,20 +27,18 @@ StatusOr<PrefixQuota> ParseQuotaEntry(std::string_view entry) {
   };
   const size_t equals = entry.rfind('=');
   if (equals == std::string_view::npos || equals == 0) return invalid("expected PREFIX=BYTES");
-  const std::string_view prefix = entry.substr(0, equals);
+  const std::string_view prefix =
+      ToStd(absl::StripAsciiWhitespace(ToAbsl(entry.substr(0, equals))));
   // A prefix is a metric label, which must be UTF-8.
   if (prefix.size() > kMaxQuotaPrefixBytes || !IsUtf8(prefix)) {
     return invalid(StrCat("the prefix must be UTF-8 of at most ", kMaxQuotaPrefixBytes, " bytes"));
   }
-  // "/a/=1, /b/=2" would otherwise leave /b/ without a quota.
-  if (absl::ascii_isspace(prefix.front()) || absl::ascii_isspace(prefix.back())) {
-    return invalid("the prefix must not begin or end with whitespace");
+  const StatusOr<int64_t> bytes = ParseByteSize(entry.substr(equals + 1));
+  if (!bytes.ok()) {
+    const bool is_list = entry.find(';') != std::string_view::npos;
+    return invalid(is_list ? "separate the entries with commas" : ToStd(bytes.status().message()));
   }
-  const std::optional<int64_t> bytes = ParseQuotaBytes(entry.substr(equals + 1));
-  if (!bytes) {
-    return invalid(
-        "the size must be a positive integer, optionally followed by kB, MB, GB, KiB, MiB or GiB");
-  }
+  if (*bytes == 0) return invalid("the size must be positive");
   return PrefixQuota{.prefix = std::string(prefix), .bytes = *bytes};
 }
 
@@ -65,12 +46,13 @@ StatusOr<PrefixQuota> ParseQuotaEntry(std::string_view entry) {
 
 StatusOr<std::vector<PrefixQuota>> ParsePrefixQuotas(std::string_view text) {
   std::vector<PrefixQuota> quotas;
-  for (const absl::string_view entry : absl::StrSplit(ToAbsl(text), ',', absl::SkipEmpty())) {
+  for (const absl::string_view entry :
+       absl::StrSplit(ToAbsl(text), absl::ByAnyChar(",\n"), absl::SkipWhitespace())) {
     if (quotas.size() == kMaxPrefixQuotas) {
       return absl::InvalidArgumentError(
           StrCat("--prefix-quota has more than ", kMaxPrefixQuotas, " entries"));
     }
-    ASSIGN_OR_RETURN(PrefixQuota quota, ParseQuotaEntry(ToStd(entry)));
+    ASSIGN_OR_RETURN(PrefixQuota quota, ParseQuotaEntry(ToStd(absl::StripAsciiWhitespace(entry))));
     quotas.push_back(std::move(quota));
   }
   std::ranges::sort(quotas, {}, &PrefixQuota::prefix);

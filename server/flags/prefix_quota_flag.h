@@ -9,8 +9,8 @@
 
 namespace kvorum::server::flags {
 
-// Parses "PREFIX=BYTES,..." and returns the quotas sorted by prefix. Returns InvalidArgument with a
-// message that names the flag and the invalid entry.
+// Parses entries "PREFIX=BYTES" between commas or line breaks, and returns the quotas sorted by
+// prefix. Returns InvalidArgument with a message that names the flag and the invalid entry.
 StatusOr<std::vector<PrefixQuota>> ParsePrefixQuotas(std::string_view text);
 
 }  // namespace kvorum::server::flags

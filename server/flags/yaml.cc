@@ -79,6 +79,7 @@ class JsonBuilder {
   explicit JsonBuilder(Scalars scalars) : scalars_(scalars) {}
 
   Json Take() { return std::move(root_); }
+  const std::set<std::string>& repeated_keys() const { return repeated_keys_; }
 
   Status Add(const yaml_event_t& event) {
     switch (event.type) {
@@ -182,7 +183,9 @@ class JsonBuilder {
     if (is_key) return SetKey(node.json, &parent);
     const std::string key = *std::exchange(parent.key, std::nullopt);
     if (std::exchange(parent.merges, false)) return Merge(node.json, &parent.node.json);
-    parent.node.json[key] = std::move(node.json);
+    Json& value = parent.node.json[key];
+    if (open_.size() == 1 && !value.is_null() && value != node.json) repeated_keys_.insert(key);
+    value = std::move(node.json);
     return absl::OkStatus();
   }
 
@@ -210,6 +213,7 @@ class JsonBuilder {
 
   const Scalars scalars_;
   Json root_;
+  std::set<std::string> repeated_keys_;
   std::vector<OpenNode> open_;
   std::map<std::string, Node> anchored_;
   size_t copied_nodes_ = 0;
@@ -230,6 +234,7 @@ StatusOr<Yaml> ParseYaml(std::string_view text) {
     RETURN_IF_ERROR(as_written.Add(*event));
   }
   yaml.json = builder.Take();
+  yaml.repeated_keys = builder.repeated_keys();
   yaml.as_written = as_written.Take();
   const StatusOr<const yaml_event_t*> behind = events.Next();
   yaml.more = !behind.ok() || (*behind)->type != YAML_STREAM_END_EVENT;

@@ -7,6 +7,8 @@
 // position. Memory use is bounded by the size of the input, a nesting limit of 500 levels, and a
 // limit on alias expansion.
 
+#include <set>
+#include <string>
 #include <string_view>
 
 #include <nlohmann/json.hpp>
@@ -19,6 +21,7 @@ struct Yaml {
   nlohmann::json json;  // Null if the text has only comments.
   // The same tree with each number and boolean as the string that the file has ("0123", "yes").
   nlohmann::json as_written;
+  std::set<std::string> repeated_keys;  // The top-level keys that have lost an earlier value.
   bool more = false;  // True if more input follows the first document. That input is ignored.
 };
 

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "server/audit/writer.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/flags/audit_destination.h"
 #include "server/health/disk_probe.h"
 #include "server/health/stall_detector.h"
 
@@ -99,7 +100,7 @@ void HealthMonitor::AddAuditDisk() {
 
 void HealthMonitor::Start(JobStage& timers) {
   AddDataDisks();
-  if (deps_.audit != nullptr) AddAuditDisk();
+  if (deps_.audit != nullptr && !flags::AuditStreamOf(deps_.config->audit.path)) AddAuditDisk();
   for (const std::unique_ptr<Disk>& disk : disks_) disk->Start();
   if (audit_disk_) audit_disk_->Start();
   timers.Add(*this);
@@ -116,9 +117,9 @@ TimePoint HealthMonitor::Step(TimePoint now) {
     CheckStall(*disk);
     CheckFailure(*disk);
   }
-  if (audit_disk_) {
+  if (deps_.audit != nullptr) {
     const audit::Writer::Errors errors = deps_.audit->errors();
-    audit_check_.Sample({.stalled = audit_disk_->SampleStall(),
+    audit_check_.Sample({.stalled = audit_disk_ && audit_disk_->SampleStall(),
                          .free_bytes = audit_free_bytes_.load(),
                          .out_of_inodes = audit_out_of_inodes_.load(),
                          .error = errors.last,

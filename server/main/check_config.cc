@@ -13,6 +13,7 @@
 #include "server/bootstrap/cluster_plan.h"
 #include "server/bootstrap/data_paths.h"
 #include "server/discovery/find_cluster.h"
+#include "server/flags/audit_destination.h"
 #include "server/main/certificate_files.h"
 #include "server/tls/differences.h"
 #include "wal/wal.h"
@@ -77,7 +78,7 @@ void WarnOfCertificateDifferences(const Config& config) {
 }
 
 Status CheckAuditLogPath(const std::string& path) {
-  if (path.empty()) return absl::OkStatus();
+  if (path.empty() || flags::AuditStreamOf(path)) return absl::OkStatus();
   struct stat file = {};
   const Status status = lstat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode)
                             ? absl::InvalidArgumentError(StrCat(path, " is not a regular file"))

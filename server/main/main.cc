@@ -22,6 +22,7 @@
 #include "base/files/descriptor_limit.h"
 #include "base/files/env.h"
 #include "base/files/unsynced_env.h"
+#include "base/go/escape_controls.h"
 #include "base/log/crash_handler.h"
 #include "base/log/log.h"
 #include "base/log/log_setup.h"
@@ -200,6 +201,10 @@ Status CheckConfig(server::Config config, const server::flags::Outcome& flags) {
   return server::CheckBootstrapSettings(config, discovery);
 }
 
+std::string ForTerminal(std::string_view text) {
+  return EscapeControls(MaskUrlCredentials(text), "\n\t");
+}
+
 // Prints the result of --check-config and returns the exit code.
 int ReportCheck(const server::flags::Outcome& outcome) {
   if (!outcome.config) {
@@ -214,7 +219,7 @@ int ReportCheck(const server::flags::Outcome& outcome) {
     return EXIT_SUCCESS;
   }
   std::fprintf(stderr, "The configuration is invalid: %s\n",
-               MaskUrlCredentials(ToStd(status.message())).c_str());
+               ForTerminal(ToStd(status.message())).c_str());
   return EXIT_FAILURE;
 }
 
@@ -229,10 +234,12 @@ int ReportPreflight(const server::flags::Outcome& outcome) {
                                MaskUrlCredentials(ToStd(settings.message())));
   }
   log::Flush();  // Warnings must precede the result.
-  for (const std::string& fact : report.facts) std::puts(fact.c_str());
-  for (const std::string& obstacle : report.obstacles) {
-    std::printf("OBSTACLE: %s\n", obstacle.c_str());
-  }
+  const auto print = [](const char* label, const std::string& text) {
+    std::printf("%s%s\n", label, ForTerminal(text).c_str());
+  };
+  for (const std::string& fact : report.facts) print("", fact);
+  for (const server::flags::Doubt& doubt : outcome.doubts) print("WARNING: ", doubt.text);
+  for (const std::string& obstacle : report.obstacles) print("OBSTACLE: ", obstacle);
   if (!report.obstacles.empty()) return EXIT_FAILURE;
   std::puts("No obstacle was found.");
   return EXIT_SUCCESS;
@@ -393,7 +400,7 @@ int Main(int argc, char** argv) {
   const server::flags::Outcome outcome =
       server::flags::Parse(std::vector<std::string>(argv, argv + argc));
   std::fputs(outcome.out.c_str(), stdout);
-  std::fputs(MaskUrlCredentials(outcome.err).c_str(), stderr);
+  std::fputs(ForTerminal(outcome.err).c_str(), stderr);
   if (outcome.preflight) return ReportPreflight(outcome);
   if (outcome.check_config) return ReportCheck(outcome);
   if (!outcome.config) return outcome.exit_code;

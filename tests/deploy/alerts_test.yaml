@@ -151,6 +151,19 @@ tests:
             exp_annotations:
               summary: The certificate CN=c in --peer-cert-file of c has expired or expires within 7 days
               description: TLS handshakes fail with an expired certificate. See docs/tls.md.
+  - name: a setting without effect
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_ineffective_settings{instance="a"}', values: 1x10}
+      - {series: 'kvorum_ineffective_settings{instance="b"}', values: 0x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: kvorumSettingIneffective
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: A setting of a leaves a protection without effect
+              description: Run kvorumctl status. See docs/configuration.md.
   - name: TLS files that stay unusable, and a key pair during a rotation
     interval: 1m
     input_series:

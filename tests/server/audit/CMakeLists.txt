@@ -2,6 +2,8 @@ kvorum_test(server_audit_test
   SOURCES
     ../flags/audit_options_test.cc
     audit_log_test.cc
+    log_stream_test.cc
+    lost_records_test.cc
     pending_proposals_test.cc
     record_test.cc
     search_test.cc

@@ -13,8 +13,8 @@ class AuditSearchTest : public LogFixture {
   // Returns the revisions in the next response, and advances the cursor.
   std::vector<int64_t> Next(bool expired = false) {
     response_.Clear();
-    EXPECT_OK(SearchFiles(
-        env_, kLogPath, request_, [expired] { return expired; }, &response_));
+    EXPECT_OK(SearchLog(
+        env_, options_, {}, request_, [expired] { return expired; }, &response_));
     request_.set_cursor(response_.next_cursor());
     std::vector<int64_t> revisions;
     for (const AuditChange& change : response_.changes()) revisions.push_back(change.revision());
@@ -63,6 +63,55 @@ TEST_F(AuditSearchTest, FindsEachKindOfChangeOfABinaryKey) {
   EXPECT_THAT(Next(), ElementsAre(6, 4, 3));
 }
 
+TEST_F(AuditSearchTest, APrefixFindsKeysLeasesAndOverlappingRanges) {
+  const auto remove = [this](int64_t revision, std::string_view begin, std::string_view end) {
+    Record record = PutRecord("", revision);
+    record.subject.ops = {
+        {.kind = KeyOp::Kind::kDelete, .key = begin, .range_end = end, .deleted = 1}};
+    ASSERT_OK(Write(record));
+  };
+  ASSERT_OK(Write(PutRecord("/é/\xff", 2)));
+  ASSERT_OK(Write(PutRecord("/éa", 3)));
+  remove(4, "/", "0");
+  remove(5, "/é/b", "/é/c");
+  remove(6, "/a", "/é/");
+  Record expiry = {.type = "change", .revision = Revision(7), .subject = {.method = "LeaseExpire"}};
+  AppendLeaseField(&expiry.subject.fields, 1);
+  for (const char* key : {"/é/1", "/x", "/é/2", "/é/3"}) {
+    expiry.subject.ops.push_back({.kind = KeyOp::Kind::kDelete, .key = key});
+  }
+  ASSERT_OK(Write(expiry));
+  request_.set_key("/é/");
+  request_.set_prefix(true);
+  request_.set_limit(2);
+  EXPECT_THAT(Next(), ElementsAre(7, 7));
+  ASSERT_THAT(Next(), ElementsAre(7, 5));
+  EXPECT_EQ(response_.changes(0).key(), "/é/3");
+  EXPECT_EQ(response_.changes(0).kind(), AuditChange::LEASE_EXPIRE);
+  EXPECT_THAT(Next(), ElementsAre(4, 2));
+  options_.exclude_prefixes = {"/é/x/"};
+  Next();
+  EXPECT_EQ(response_.gaps(0).reason(), "excluded keys");
+}
+
+TEST_F(AuditSearchTest, FiltersByTimeAndByUserOrCertificate) {
+  const Caller callers[] = {{.user = "al"}, {.user = "alice"}, {.certificate_name = "al"}};
+  const int64_t start = clock_.WallNow().time_since_epoch() / std::chrono::microseconds(1);
+  for (int i = 0; i < 6; ++i) {
+    Record record = PutRecord("k", 2 + i);
+    record.caller = &callers[i % 3];
+    ASSERT_OK(Write(record));
+    clock_.Advance(std::chrono::seconds(1));
+  }
+  request_.set_key("k");
+  request_.set_since_unix_micros(start + 1'000'000);
+  request_.set_until_unix_micros(start + 4'000'000);
+  EXPECT_THAT(Next(), ElementsAre(6, 5, 4, 3));
+  EXPECT_EQ(response_.gaps_size(), 0);
+  request_.set_user("al");
+  EXPECT_THAT(Next(), ElementsAre(5, 4));
+}
+
 TEST_F(AuditSearchTest, ACursorSurvivesRotation) {
   options_.max_bytes = 400;
   for (int revision = 1; revision <= 8; ++revision) ASSERT_OK(Write(PutRecord("k", revision)));
@@ -87,7 +136,7 @@ TEST_F(AuditSearchTest, SkipsDamagedLinesAndReadsLongOnes) {
   request_.set_key(key);
   EXPECT_THAT(Next(), ElementsAre(3, 2));
   request_.set_cursor("../x");
-  EXPECT_TRUE(absl::IsInvalidArgument(SearchFiles(env_, kLogPath, request_, {}, &response_)));
+  EXPECT_TRUE(absl::IsInvalidArgument(SearchLog(env_, options_, {}, request_, {}, &response_)));
 }
 
 TEST_F(AuditSearchTest, ReportsTheOverflowThatLostTheRequestedRevision) {

@@ -10,3 +10,6 @@ kvorum_test(flags_test PROGRAM server_tests
   DEPS kvorum_server_flags kvorum_testing)
 target_compile_definitions(server_tests PRIVATE FLAGS_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}")
 kvorum_test(backup_options_test SOURCES backup_options_test.cc DEPS kvorum_server_flags)
+kvorum_test(own_settings_test
+  SOURCES doubt_rules_test.cc prefix_quota_flag_test.cc
+  DEPS kvorum_server_flags kvorum_testing)

@@ -39,7 +39,7 @@ TEST(AuditOptionsTest, RejectsSettingsThatWouldLoseRecords) {
   EXPECT_TRUE(ParseFlags({"kvorum", "--audit-log=/a"}, {}).config);
   EXPECT_FALSE(ParseFlags({"kvorum", "--audit-log-strict"}, {}).config);
   for (const char* flag :
-       {"--audit-log=stdout", "--audit-log=/a/", "--log-outputs=/a", "--audit-log-max-bytes=100",
+       {"--audit-log=udp://a", "--audit-log=/a/", "--log-outputs=/a", "--audit-log-max-bytes=100",
         "--audit-log-exclude-prefixes=/x/,", "--audit-log-exclude-prefixes=/x/ ,/y/",
         "--audit-log-read-prefixes=/x/, /y/"}) {
     EXPECT_FALSE(ParseFlags({"kvorum", "--audit-log=/a", flag}, {}).config) << flag;

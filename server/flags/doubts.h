@@ -1,0 +1,24 @@
+#pragma once
+// Doubts about kvorum's own settings: values that are valid, but probably do not do what their
+// author meant. They keep their meaning, so that an upgrade cannot stop a member, and are reported
+// in the server log, by --check-config and by --preflight. Those that leave a protection without
+// effect also appear in `kvorumctl status`, a metric and an alert.
+
+#include <string>
+#include <vector>
+
+namespace kvorum::server::flags {
+
+struct Doubt {
+  std::string flag;
+  std::string text;          // Sentences that give the cause and the remedy.
+  bool ineffective = false;  // Set if a quota, the audit log or the backup does not do its job.
+};
+using Doubts = std::vector<Doubt>;
+
+// Sets the doubts about the settings of this process. Call it before any other thread reads them.
+void SetProcessDoubts(const Doubts& doubts);
+// Returns those of them that are `ineffective`.
+const Doubts& IneffectiveSettings();
+
+}  // namespace kvorum::server::flags
