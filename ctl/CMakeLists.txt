@@ -21,9 +21,12 @@ kvorum_library(kvorum_ctl
     ctl.cc
     history/audit_search.cc
     history/join.cc
+    history/prefix_join.cc
     history/remote_key.cc
     history/report.cc
     history/revisions.cc
+    history/time_bounds.cc
+    history/undo.cc
     restore/apply.cc
     restore/cluster.cc
     restore/plan.cc

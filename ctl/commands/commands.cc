@@ -75,7 +75,8 @@ cli::Command KvorumctlCommands(const Host& host) {
        .run = Online(RunConsole, host)},
       {.name = "history",
        .use = "history <key>",
-       .summary = "Shows the changes of a key, with their times and users from the audit logs",
+       .summary =
+           "Shows the changes of a key or a prefix, with times and users from the audit logs",
        .flags = HistoryFlags(),
        .exact_args = 1,
        .run = Online(RunHistory, host)},

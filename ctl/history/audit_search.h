@@ -1,8 +1,9 @@
 #pragma once
-// Searches one member's audit log for the changes of a key.
+// Searches one member's audit log for the changes of a key or a prefix.
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -16,6 +17,8 @@ enum class AuditState {
   kDisabled,  // The member runs without --audit-log, or is etcd or an older release.
   kExcluded,  // The member does not log this key.
   kDenied,    // The user lacks the root role.
+  kStreamed,  // The member writes its log to standard output or standard error.
+  kTooOld,    // The member's release cannot search by prefix.
   kFailed,
 };
 
@@ -29,12 +32,19 @@ struct MemberAudit {
   std::vector<kvorumpb::AuditGap> gaps;
 };
 
-// Runs Audit.Search. It must fail after some deadline, which bounds the number of pages.
+// The reasons of the gaps whose records were never meant to be there.
+inline constexpr std::string_view kBeforeTheLog = "before the log";
+inline constexpr std::string_view kExcludedKeys = "excluded keys";
+
+// Returns false for a range delete that may have found none of the requested keys.
+bool IsCertain(const std::string& key, bool prefix, const kvorumpb::AuditChange& change);
+
+// Runs Audit.Search, with a timeout for each page.
 using SearchRpc =
     std::function<Status(const kvorumpb::AuditSearchRequest&, kvorumpb::AuditSearchResponse*)>;
 
-// Reads pages until the log ends or `request.limit()` changes are found. Range deletes do not count
-// towards that limit, because they may not have affected the key. Leaves `id` and `name` unset.
+// Reads pages until the log ends or `request.limit()` changes are found. Only certain changes count
+// towards that limit. Filters by time and user if the member cannot. Leaves `id` and `name` unset.
 MemberAudit SearchAuditLog(const SearchRpc& search, kvorumpb::AuditSearchRequest request);
 
 }  // namespace kvorum::ctl::history

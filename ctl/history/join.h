@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "ctl/history/audit_search.h"
+#include "ctl/history/query.h"
 #include "ctl/history/revisions.h"
 
 namespace kvorum::ctl::history {
@@ -27,19 +28,43 @@ struct Change {
   std::string member;  // The member that logged `audit`.
 };
 
+// Returns the key of a change under a prefix, or "" for a range delete.
+const std::string& KeyOf(const Change& change);
+
+struct Undo {
+  int64_t revision = 0;
+  std::string command;  // Printable, and quoted for a shell.
+};
+
 struct History {
+  Query query;
   Revisions revisions;
   std::vector<Change> changes;  // Newest first.
   bool more = false;            // Older changes were left out because of the limit.
+  bool cut_revision = false;    // Some of those belong to the oldest listed revision.
   // Each member keeps only the gaps that can hide a change or its author.
   std::vector<MemberAudit> members;
-  Status members_error;  // Why `members` is empty, if it is.
+  Status members_error;                // Why `members` is empty, if it is.
+  std::vector<Undo> undos;             // Newest first.
+  bool has_compacted_deletes = false;  // A listed delete has no undo because of a compaction.
 };
 
 // Returns the `limit` newest changes. The inputs must have been read with a higher limit.
 History Join(Revisions revisions, std::vector<MemberAudit> members, size_t limit);
 
-// Returns true if a part of the history could not be read.
+// Keeps the `limit` newest changes of `history`, and adds `members` with the gaps that matter.
+void ApplyLimit(std::vector<MemberAudit> members, size_t limit, History* history);
+
+// Returns true if a change from `first` to `last`, inclusive, could be missing from the records.
+bool MayBeUnlogged(const std::vector<MemberAudit>& members, int64_t first, int64_t last);
+
+// Returns true if the list may lack a change because of the gap, or because of the member's state.
+// Changes that the cluster is not configured to keep count only if the query asks for their time
+// or user.
+bool HidesChanges(const kvorumpb::AuditGap& gap, const History& history);
+bool HidesChanges(const MemberAudit& member, const History& history);
+
+// Returns true if a part of the history could not be read, or is lost.
 bool HasFailure(const History& history);
 
 }  // namespace kvorum::ctl::history

@@ -2,7 +2,9 @@
 
 #include <chrono>
 #include <memory>
+#include <utility>
 
+#include "mvcc/prefix_end.h"
 #include "proto/rpc.pb.h"
 
 namespace kvorum::ctl::history {
@@ -20,9 +22,21 @@ KeyRevision RevisionOf(const mvccpb::KeyValue& kv, bool deleted) {
           .lease = kv.lease()};
 }
 
+void AddEvent(const mvccpb::Event& event, bool is_prefix, std::deque<KeyRevision>* newest) {
+  KeyRevision change = RevisionOf(event.kv(), event.type() == mvccpb::Event::DELETE);
+  if (is_prefix) change.key = event.kv().key();
+  if (change.deleted && !newest->empty() && newest->front().deleted &&
+      newest->front().revision == change.revision) {
+    newest->front().key = CommonPrefix(newest->front().key, change.key);
+    ++newest->front().keys;
+  } else {
+    newest->push_front(std::move(change));
+  }
+}
+
 // Adds the events of `response` up to the revision `last`. Returns true if the replay is complete.
 StatusOr<bool> AddEvents(const etcdserverpb::WatchResponse& response, int64_t last, size_t limit,
-                         KeySource::Events* events) {
+                         bool is_prefix, KeySource::Events* events) {
   if (response.compact_revision() > 0) {
     *events = {.compact_revision = response.compact_revision()};
     return true;
@@ -32,15 +46,16 @@ StatusOr<bool> AddEvents(const etcdserverpb::WatchResponse& response, int64_t la
   }
   for (const mvccpb::Event& event : response.events()) {
     if (event.kv().mod_revision() > last) return true;
-    events->newest.push_front(RevisionOf(event.kv(), event.type() == mvccpb::Event::DELETE));
+    AddEvent(event, is_prefix, &events->newest);
     if (events->newest.size() > limit) events->newest.pop_back();
   }
   const bool is_progress = !response.created() && response.events().empty();
-  const bool deletion_follows = !events->newest.empty() && !events->newest.front().deleted;
+  const bool deletion_follows =
+      !is_prefix && !events->newest.empty() && !events->newest.front().deleted;
   return is_progress && response.header().revision() >= last && !deletion_follows;
 }
 
-Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit,
+Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit, bool is_prefix,
                   KeySource::Events* events) {
   etcdserverpb::WatchRequest progress;
   progress.mutable_progress_request();
@@ -52,7 +67,7 @@ Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit,
       watch.Write(progress);
       continue;
     }
-    ASSIGN_OR_RETURN(const bool complete, AddEvents(response, last, limit, events));
+    ASSIGN_OR_RETURN(const bool complete, AddEvents(response, last, limit, is_prefix, events));
     if (complete) return absl::OkStatus();
   }
   // Session would retry after DeadlineExceeded, and make the other members scan too.
@@ -61,9 +76,17 @@ Status ReadEvents(Stream& watch, TimePoint deadline, int64_t last, size_t limit,
 
 }  // namespace
 
+// etcd's API has no empty key, and selects all keys with two zero bytes.
+RemoteKey::RemoteKey(Session& session, const Query& query)
+    : session_(session),
+      key_(query.key.empty() ? std::string(1, '\0') : query.key),
+      range_end_(query.prefix ? mvcc::PrefixEnd(query.key) : "") {}
+
 StatusOr<KeySource::State> RemoteKey::Get(int64_t revision) {
   etcdserverpb::RangeRequest request;
   request.set_key(key_);
+  request.set_range_end(range_end_);
+  request.set_limit(1);
   request.set_revision(revision);
   etcdserverpb::RangeResponse response;
   const Status status = session_.Call("/etcdserverpb.KV/Range", request, &response);
@@ -79,6 +102,7 @@ StatusOr<KeySource::State> RemoteKey::Get(int64_t revision) {
 StatusOr<KeySource::Events> RemoteKey::Replay(int64_t first, int64_t last, size_t limit) {
   etcdserverpb::WatchRequest request;
   request.mutable_create_request()->set_key(key_);
+  request.mutable_create_request()->set_range_end(range_end_);
   request.mutable_create_request()->set_start_revision(first);
   request.mutable_create_request()->set_fragment(true);
   Events events;
@@ -87,7 +111,7 @@ StatusOr<KeySource::Events> RemoteKey::Replay(int64_t first, int64_t last, size_
     ASSIGN_OR_RETURN(const std::unique_ptr<Stream> watch,
                      connection.OpenStream("/etcdserverpb.Watch/Watch", call));
     watch->Write(request);
-    return ReadEvents(*watch, call.deadline, last, limit, &events);
+    return ReadEvents(*watch, call.deadline, last, limit, !range_end_.empty(), &events);
   };
   RETURN_IF_ERROR(session_.Run(attempt));
   return events;

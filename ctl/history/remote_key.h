@@ -2,9 +2,9 @@
 // RemoteKey implements KeySource with the Range and Watch RPCs.
 
 #include <string>
-#include <utility>
 
 #include "ctl/client/session.h"
+#include "ctl/history/query.h"
 #include "ctl/history/revisions.h"
 
 namespace kvorum::ctl::history {
@@ -12,7 +12,7 @@ namespace kvorum::ctl::history {
 class RemoteKey final : public KeySource {
  public:
   // `session` must be open, and must outlive this object.
-  RemoteKey(Session& session, std::string key) : session_(session), key_(std::move(key)) {}
+  RemoteKey(Session& session, const Query& query);
 
   StatusOr<State> Get(int64_t revision) override;
   // Fails if the replay takes longer than the command timeout.
@@ -21,6 +21,7 @@ class RemoteKey final : public KeySource {
  private:
   Session& session_;
   const std::string key_;
+  const std::string range_end_;  // Empty for a single key.
 };
 
 }  // namespace kvorum::ctl::history

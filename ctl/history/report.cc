@@ -10,6 +10,7 @@
 
 #include "base/go/human_bytes.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "cli/printable.h"
 #include "cli/table.h"
 
@@ -20,6 +21,7 @@ using Json = nlohmann::ordered_json;
 using kvorumpb::AuditChange;
 
 constexpr size_t kListedGapsMax = 3;  // For each member.
+constexpr size_t kListedUndosMax = 5;
 
 std::string TimeText(int64_t unix_micros) {
   return absl::FormatTime("%E4Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMicros(unix_micros),
@@ -51,32 +53,43 @@ bool IsRangeDelete(const Change& change) {
   return change.audit && change.audit->kind() == AuditChange::DELETE_RANGE;
 }
 
-std::string DetailsText(const Change& change) {
+std::string KeyText(const Change& change) {
+  const bool several = change.stored && change.stored->keys > 1;
+  if (!several) return cli::PrintableName(KeyOf(change));
+  return StrCat(change.stored->keys, " keys under ", cli::PrintableName(KeyOf(change)));
+}
+
+std::string DetailsText(const Change& change, bool is_prefix) {
   std::vector<std::string> parts;
   if (change.stored && !change.deleted) {
     parts.push_back(StrCat("version ", change.stored->version));
     parts.push_back(HumanBytes(static_cast<uint64_t>(change.stored->value_bytes)));
   }
   if (IsRangeDelete(change)) {
-    parts.push_back(StrCat("[", cli::PrintableCell(change.audit->range_key()), ", ",
-                           cli::PrintableCell(change.audit->range_end()), ")"));
+    parts.push_back(StrCat("[", cli::PrintableName(change.audit->range_key()), ", ",
+                           cli::PrintableName(change.audit->range_end()), ")"));
   }
   if (const std::string lease = LeaseText(change); !lease.empty()) {
     parts.push_back("lease " + lease);
   }
-  if (change.unconfirmed) parts.emplace_back("if the key existed");
+  if (change.unconfirmed)
+    parts.emplace_back(is_prefix ? "if such keys existed" : "if the key existed");
   return parts.empty() ? "-" : absl::StrJoin(parts, ", ");
 }
 
-std::string ChangesTable(const std::vector<Change>& changes) {
-  if (changes.empty()) return "No changes of this key were found.\n";
+std::string ChangesTable(const std::vector<Change>& changes, bool is_prefix) {
+  if (changes.empty()) {
+    return StrCat("No changes ", is_prefix ? "under this prefix" : "of this key", " were found.\n");
+  }
   cli::TableRow titles = {"revision", "change", "details"};
+  if (is_prefix) titles.insert(titles.end() - 1, "key");
   if (std::ranges::any_of(changes, [](const Change& change) { return change.audit.has_value(); })) {
     titles.insert(titles.end(), {"time", "user", "certificate", "address"});
   }
   std::vector<cli::TableRow> rows;
   for (const Change& change : changes) {
-    cli::TableRow row = {StrCat(change.revision), KindName(change), DetailsText(change)};
+    cli::TableRow row = {StrCat(change.revision), KindName(change), DetailsText(change, is_prefix)};
+    if (is_prefix) row.insert(row.end() - 1, KeyText(change));
     if (const auto& audit = change.audit) {
       row.insert(row.end(), {TimeText(audit->time_unix_micros()), cli::PrintableCell(audit->user()),
                              cli::PrintableCell(audit->certificate_name()),
@@ -88,8 +101,55 @@ std::string ChangesTable(const std::vector<Change>& changes) {
   return cli::TableText(titles, rows, titles.size());
 }
 
+std::string GapText(const kvorumpb::AuditGap& gap) {
+  const std::string end =
+      gap.last_revision() == 0 ? " and later" : StrCat(" to ", gap.last_revision());
+  return StrCat(gap.first_revision(), end, " (", gap.reason(), ")");
+}
+
+// Returns sentences about the members' states and gaps: those that can hide a change if `hiding` is
+// set, and otherwise the rest.
+std::vector<std::string> MemberSentences(const History& history, bool hiding) {
+  std::vector<std::string> sentences;
+  const auto add = [&](AuditState state, std::string_view sentence) {
+    std::vector<std::string> names;
+    for (const MemberAudit& member : history.members) {
+      if (member.state == state && HidesChanges(member, history) == hiding) {
+        names.push_back(member.name);
+      }
+    }
+    if (names.empty()) return;
+    sentences.push_back(StrCat(sentence, names.size() == 1 ? "member " : "members ",
+                               absl::StrJoin(names, ", "), "."));
+  };
+  add(AuditState::kDisabled, "Times and users need kvorum's --audit-log, which is not set on ");
+  add(AuditState::kExcluded, StrCat("This ", history.query.prefix ? "prefix" : "key",
+                                    " is excluded from the audit log on "));
+  add(AuditState::kDenied, "Only the root role may read times and users from ");
+  add(AuditState::kStreamed,
+      "An audit log on standard output cannot be searched. Times, users and compacted changes are "
+      "only in the collected output of ");
+  add(AuditState::kTooOld,
+      "An older release cannot filter its audit log by prefix. Search single keys, or upgrade ");
+  for (const MemberAudit& member : history.members) {
+    std::vector<std::string> gaps;
+    for (const kvorumpb::AuditGap& gap : member.gaps) {
+      if (HidesChanges(gap, history) == hiding) gaps.push_back(GapText(gap));
+    }
+    if (gaps.empty()) continue;
+    if (gaps.size() > kListedGapsMax) {
+      gaps[kListedGapsMax] = StrCat("and ", gaps.size() - kListedGapsMax, " more");
+      gaps.resize(kListedGapsMax + 1);
+    }
+    sentences.push_back(StrCat("The audit log of member ", member.name, " may lack revisions ",
+                               absl::StrJoin(gaps, ", "),
+                               hiding ? ", so changes may be missing from this list." : "."));
+  }
+  return sentences;
+}
+
 std::vector<std::string> Warnings(const History& history) {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = MemberSentences(history, /*hiding=*/true);
   if (!history.revisions.error.ok()) {
     warnings.push_back(StrCat("Revisions before ", history.revisions.first,
                               " could not be read: ", history.revisions.error.message()));
@@ -102,50 +162,53 @@ std::vector<std::string> Warnings(const History& history) {
     warnings.push_back(StrCat("The audit log of member ", member.name, " could not be searched",
                               member.changes.empty() ? ": " : " to its end: ", member.error));
   }
+  for (std::string& warning : warnings) warning = MaskUrlCredentials(warning);
   return warnings;
 }
 
-std::string GapsNotice(const MemberAudit& member) {
-  std::vector<std::string> gaps;
-  for (const kvorumpb::AuditGap& gap : member.gaps) {
-    if (gaps.size() == kListedGapsMax) {
-      gaps.push_back(StrCat("and ", member.gaps.size() - kListedGapsMax, " more"));
-      break;
-    }
-    const std::string end =
-        gap.last_revision() == 0 ? " and later" : StrCat(" to ", gap.last_revision());
-    gaps.push_back(StrCat(gap.first_revision(), end, " (", gap.reason(), ")"));
-  }
-  return StrCat("The audit log of member ", member.name, " may lack revisions ",
-                absl::StrJoin(gaps, ", "), ".");
-}
-
 std::vector<std::string> Notices(const History& history) {
+  const Query& query = history.query;
   std::vector<std::string> notices;
-  if (history.more) {
+  if (query.since_unix_micros != 0 || query.until_unix_micros != 0) {
+    notices.push_back(StrCat(
+        "The period searched is from ",
+        query.since_unix_micros == 0 ? "the oldest record" : TimeText(query.since_unix_micros),
+        " to ", query.until_unix_micros == 0 ? "now" : TimeText(query.until_unix_micros), "."));
+  }
+  if (!query.prefix && std::ranges::all_of(history.changes, &Change::unconfirmed)) {
+    notices.emplace_back("To search all keys that begin with this one, add --prefix.");
+  }
+  if (history.cut_revision) {
+    notices.push_back(StrCat("There are more changes, also at revision ",
+                             history.changes.back().revision, ". Raise --limit."));
+  } else if (history.more) {
     notices.push_back(StrCat("There are older changes. Raise --limit, or continue with --rev ",
                              history.changes.back().revision - 1, "."));
   }
   if (history.revisions.compacted) {
-    notices.push_back(StrCat("This key's changes before revision ", history.revisions.first,
+    notices.push_back(StrCat(query.prefix ? "The" : "This key's", " changes before revision ",
+                             history.revisions.first,
                              " are compacted, so only audit logs can show them."));
   }
-  const auto add = [&](AuditState state, std::string_view sentence) {
-    std::vector<std::string> names;
-    for (const MemberAudit& member : history.members) {
-      if (member.state == state) names.push_back(member.name);
-    }
-    if (names.empty()) return;
-    notices.push_back(StrCat(sentence, names.size() == 1 ? "member " : "members ",
-                             absl::StrJoin(names, ", "), "."));
-  };
-  add(AuditState::kDisabled, "Times and users need kvorum's --audit-log, which is not set on ");
-  add(AuditState::kExcluded, "This key is excluded from the audit log on ");
-  add(AuditState::kDenied, "Only the root role may read times and users from ");
-  for (const MemberAudit& member : history.members) {
-    if (!member.gaps.empty()) notices.push_back(GapsNotice(member));
+  for (std::string& sentence : MemberSentences(history, /*hiding=*/false)) {
+    notices.push_back(std::move(sentence));
+  }
+  if (history.has_compacted_deletes) {
+    notices.emplace_back(
+        "A delete whose previous revision is compacted can be undone only from a backup, with "
+        "`kvorumctl restore-keys --from-snapshot`.");
   }
   return notices;
+}
+
+std::string UndoText(const std::vector<Undo>& undos) {
+  std::string text;
+  for (size_t i = 0; i < std::min(undos.size(), kListedUndosMax); ++i) {
+    StrAppend(&text, "To undo the delete at revision ", undos[i].revision, ", run:\n  ",
+              undos[i].command, "\n");
+  }
+  if (undos.size() > kListedUndosMax) text += "-w json gives the commands for older deletes.\n";
+  return text;
 }
 
 Json TextOrNull(const std::string& text) { return text.empty() ? Json() : Json(text); }
@@ -166,15 +229,25 @@ Json AuditJson(const Change& change) {
   return json;
 }
 
-Json ChangeJson(const Change& change) {
+Json TimeOrNull(int64_t unix_micros) {
+  return unix_micros == 0 ? Json() : Json(TimeText(unix_micros));
+}
+
+Json ChangeJson(const Change& change, bool is_prefix) {
   const bool has_value = change.stored && !change.deleted;
-  return {{"revision", change.revision},
-          {"change", KindName(change)},
-          {"unconfirmed", change.unconfirmed},
-          {"version", has_value ? Json(change.stored->version) : Json()},
-          {"valueSize", has_value ? Json(change.stored->value_bytes) : Json()},
-          {"lease", TextOrNull(LeaseText(change))},
-          {"audit", AuditJson(change)}};
+  Json json = {{"revision", change.revision},
+               {"change", KindName(change)},
+               {"unconfirmed", change.unconfirmed},
+               {"version", has_value ? Json(change.stored->version) : Json()},
+               {"valueSize", has_value ? Json(change.stored->value_bytes) : Json()},
+               {"lease", TextOrNull(LeaseText(change))},
+               {"audit", AuditJson(change)}};
+  if (is_prefix && !IsRangeDelete(change)) {
+    json["key"] = absl::Base64Escape(KeyOf(change));
+    json["keyText"] = cli::Printable(KeyOf(change));
+    json["keys"] = change.stored ? change.stored->keys : 1;
+  }
+  return json;
 }
 
 const char* StateName(AuditState state) {
@@ -187,6 +260,10 @@ const char* StateName(AuditState state) {
       return "excluded";
     case AuditState::kDenied:
       return "denied";
+    case AuditState::kStreamed:
+      return "streamed";
+    case AuditState::kTooOld:
+      return "too-old";
     case AuditState::kFailed:
       break;
   }
@@ -204,34 +281,45 @@ Json MemberJson(const MemberAudit& member) {
   return {{"id", HexId(member.id)},
           {"name", member.name},
           {"auditLog", StateName(member.state)},
-          {"error", TextOrNull(member.error)},
+          {"error", TextOrNull(MaskUrlCredentials(member.error))},
           {"gaps", gaps}};
 }
 
 }  // namespace
 
 std::string HistoryText(const History& history) {
-  std::string text = ChangesTable(history.changes);
+  std::string text = ChangesTable(history.changes, history.query.prefix);
   for (const std::string& line : Warnings(history)) {
     StrAppend(&text, "WARNING: ", cli::Printable(line), "\n");
   }
   for (const std::string& line : Notices(history)) {
     StrAppend(&text, "NOTICE: ", cli::Printable(line), "\n");
   }
-  return text;
+  return text + UndoText(history.undos);
 }
 
-std::string HistoryJson(const std::string& key, const History& history) {
+std::string HistoryJson(const History& history) {
+  const Query& query = history.query;
+  const std::string& key = query.key;
   const Revisions& revisions = history.revisions;
   Json json = {{"key", absl::Base64Escape(key)},
                {"keyText", cli::Printable(key)},
+               {"prefix", query.prefix},
+               {"since", TimeOrNull(query.since_unix_micros)},
+               {"until", TimeOrNull(query.until_unix_micros)},
                {"revision", revisions.last},
                {"compactedBefore", revisions.compacted ? Json(revisions.first) : Json()},
                {"more", history.more},
                {"changes", Json::array()},
                {"members", Json::array()},
+               {"undo", Json::array()},
                {"warnings", Warnings(history)}};
-  for (const Change& change : history.changes) json["changes"].push_back(ChangeJson(change));
+  for (const Change& change : history.changes) {
+    json["changes"].push_back(ChangeJson(change, query.prefix));
+  }
+  for (const Undo& undo : history.undos) {
+    json["undo"].push_back({{"revision", undo.revision}, {"command", undo.command}});
+  }
   for (const MemberAudit& member : history.members) json["members"].push_back(MemberJson(member));
   return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace) + "\n";
 }

@@ -8,6 +8,6 @@
 namespace kvorum::ctl::history {
 
 std::string HistoryText(const History& history);
-std::string HistoryJson(const std::string& key, const History& history);
+std::string HistoryJson(const History& history);
 
 }  // namespace kvorum::ctl::history

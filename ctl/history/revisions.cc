@@ -1,5 +1,7 @@
 #include "ctl/history/revisions.h"
 
+#include <algorithm>
+
 namespace kvorum::ctl::history {
 namespace {
 
@@ -47,6 +49,10 @@ Status AddOlder(KeySource& source, KeySource::State state, size_t limit, Revisio
 }
 
 }  // namespace
+
+std::string CommonPrefix(std::string_view a, std::string_view b) {
+  return {a.begin(), std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first};
+}
 
 StatusOr<Revisions> ReadRevisions(KeySource& source, int64_t last, size_t limit) {
   ASSIGN_OR_RETURN(const KeySource::State state, source.Get(last));

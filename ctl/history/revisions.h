@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -21,17 +23,23 @@ struct KeyRevision {
   int64_t version = 0;
   int64_t value_bytes = 0;
   int64_t lease = 0;
+  // These are set for a prefix. One element stands for consecutive deletions of one revision, and
+  // `key` is then the common prefix of their `keys`.
+  std::string key = {};
+  int64_t keys = 1;
 
   bool operator==(const KeyRevision&) const = default;
 };
 
-// The RPCs for one key. Tests replace them. An error is final.
+std::string CommonPrefix(std::string_view a, std::string_view b);
+
+// The RPCs for one key or prefix. Tests replace them. An error is final.
 class KeySource {
  public:
   struct State {
-    bool compacted = false;        // If set, the other fields are unknown.
-    int64_t current_revision = 0;  // The revision of the cluster.
-    std::optional<KeyRevision> key;
+    bool compacted = false;          // If set, the other fields are unknown.
+    int64_t current_revision = 0;    // The revision of the cluster.
+    std::optional<KeyRevision> key;  // For a prefix, its first key.
   };
   struct Events {
     int64_t compact_revision = 0;    // If positive, the replay must start there or later.
@@ -41,8 +49,8 @@ class KeySource {
   virtual ~KeySource() = default;
   // Reads the key at `revision`, or at the current revision if that is 0.
   virtual StatusOr<State> Get(int64_t revision) = 0;
-  // Returns the `limit` newest changes from `first` to `last`, inclusive. REQUIRES: the key does
-  // not exist at `last`.
+  // Returns the `limit` newest changes from `first` to `last`, inclusive. REQUIRES: a single key
+  // does not exist at `last`.
   virtual StatusOr<Events> Replay(int64_t first, int64_t last, size_t limit) = 0;
 };
 

@@ -87,6 +87,7 @@ tests_outside_share() {
     locks runbooks tls usage utl connection_*_test.go)
   local core_tests=(
     SampleCountsEachKindOfRequestExactly HistoryJoinsTheAuditLogsOfAllMembers      # activity
+    HistoryOfAPrefixByTimeAndUser HistoryNamesTheRecordsThatLogrotateHasTaken      # activity
     RecordsOfEachKindOfRequest EveryChangeIsInExactlyOneLog                        # audit
     StockClientsInGo                                                               # clients
     Storm LeaderKilled LeaderCutFromTheRest FollowerCatchesUpBySnapshot            # cluster

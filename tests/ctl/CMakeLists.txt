@@ -9,7 +9,7 @@ kvorum_test(ctl_test
 
 # tests/compat/activity runs these commands against real clusters.
 kvorum_test(ctl_activity_test
-  SOURCES history/history_test.cc top/top_test.cc
+  SOURCES history/history_test.cc history/time_bounds_test.cc top/top_test.cc
   DEPS kvorum_ctl)
 
 # tests/compat/kvorumctl runs the command against real clusters.

@@ -6,7 +6,9 @@
 
 #include "base/strings.h"
 #include "ctl/history/join.h"
+#include "ctl/history/prefix_join.h"
 #include "ctl/history/report.h"
+#include "ctl/history/undo.h"
 
 namespace kvorum::ctl::history {
 namespace {
@@ -151,6 +153,59 @@ TEST(HistoryTest, SearchPagesPastRangeDeletes) {
   EXPECT_EQ(partial.changes.size(), 5u);
 }
 
+TEST(HistoryTest, OnlyLostRecordsThatCanHideAChangeAreAFailure) {
+  MemberAudit member;
+  kvorumpb::AuditGap& gap = member.gaps.emplace_back();
+  gap.set_reason("write error");
+  gap.set_first_revision(7);
+  gap.set_last_revision(8);
+  EXPECT_TRUE(history::HasFailure(Join({.first = 9, .compacted = true}, {member}, 9)));
+  const History stored = Join({.first = 1, .changes = {{.revision = 7}}}, {member}, 9);
+  EXPECT_FALSE(history::HasFailure(stored));
+  EXPECT_NE(HistoryText(stored).find("NOTICE: The audit log"), std::string::npos);
+  gap.set_reason(std::string(kBeforeTheLog));
+  EXPECT_FALSE(history::HasFailure(Join({.first = 9, .compacted = true}, {member}, 9)));
+}
+
+TEST(HistoryTest, AnOlderMemberIsFilteredHereButCannotSearchAPrefix) {
+  const SearchRpc search = [](const auto&, kvorumpb::AuditSearchResponse* page) {
+    page->set_enabled(true);
+    *page->add_changes() = Record(3, AuditChange::PUT, "bob");
+    *page->add_changes() = Record(2, AuditChange::PUT, "alice");
+    return absl::OkStatus();
+  };
+  kvorumpb::AuditSearchRequest request;
+  request.set_user("alice");
+  FakeKey key;
+  Query query = {.key = "k", .user = "alice"};
+  EXPECT_EQ(Outline(JoinFromAudit(query, key, 9, {SearchAuditLog(search, request)}, 9)), "2+alice");
+  request.set_prefix(query.prefix = true);
+  const History history = JoinFromAudit(query, key, 9, {SearchAuditLog(search, request)}, 9);
+  EXPECT_TRUE(history::HasFailure(history));
+  EXPECT_NE(HistoryText(history).find("WARNING: An older release"), std::string::npos);
+}
+
+TEST(HistoryTest, AnUndoCoversItsRangeAndNeedsTheRevisionBeforeIt) {
+  const auto range = [](int64_t revision, const std::string& begin, const std::string& end) {
+    Change change = {.revision = revision, .deleted = true};
+    change.audit = Record(revision, AuditChange::DELETE_RANGE);
+    change.audit->set_range_key(begin);
+    change.audit->set_range_end(end);
+    return change;
+  };
+  History history = {.changes = {range(9, "/a/", "/a0"), range(8, "/a/b", "/a/x"),
+                                 range(7, "/a", std::string(1, '\0')), range(6, "/a", "/b")}};
+  FakeKey key;
+  key.compacted = 6;
+  AddUndoCommands(key, {"--cacert=my ca"}, &history);
+  ASSERT_EQ(history.undos.size(), 3u);
+  const std::string start = "kvorumctl restore-keys --prefix ";
+  EXPECT_EQ(history.undos[0].command, start + "/a/ --from-revision 8 '--cacert=my ca'");
+  EXPECT_TRUE(history.undos[1].command.starts_with(start + "/a/ --from-revision 7"));
+  EXPECT_TRUE(history.undos[2].command.starts_with(start + "'' --from-revision 6"));
+  EXPECT_TRUE(history.has_compacted_deletes);
+}
+
 TEST(HistoryTest, NamesStayText) {
   const std::string name = "\x1b[2J\xff";
   AuditChange record = Record(3, AuditChange::DELETE_RANGE, name);
@@ -158,8 +213,9 @@ TEST(HistoryTest, NamesStayText) {
   record.set_range_key(name);
   const MemberAudit member = {
       .name = name, .state = AuditState::kFailed, .error = name, .changes = {record}};
-  const History history = Join({.first = 9}, {member}, 9);
-  const std::string output = HistoryText(history) + HistoryJson(name, history);
+  History history = Join({.first = 9}, {member}, 9);
+  history.query.key = name;
+  const std::string output = HistoryText(history) + HistoryJson(history);
   EXPECT_EQ(output.find_first_of("\x1b\xff"), std::string::npos);
 }
 
