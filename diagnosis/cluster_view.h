@@ -32,7 +32,12 @@ struct BackupState {
   bool uploading = false;
   std::string timeline;  // Empty until the member has found or started its timeline.
   Revision revision;
-  int64_t age_milliseconds = 0;  // The age of the oldest write that may not be restorable.
+  int64_t age_milliseconds = 0;         // The age of the oldest write that may not be restorable.
+  int64_t time_ahead_milliseconds = 0;  // These five are the fields of kvorumpb.Backup.
+  std::string key_problem;
+  std::string vanished_timeline;
+  std::string forked_timeline;
+  std::string newer_timeline;
   std::string error;
 };
 

@@ -12,15 +12,89 @@ namespace kvorum::diagnosis {
 namespace {
 
 constexpr int64_t kMaxBackupAgeMilliseconds = 60'000;
+constexpr int64_t kMaxBackupTimeAheadMilliseconds = 3'600'000;
 constexpr char kBackupBehindPage[] = "docs/continuous-backup.md#when-the-backup-is-behind";
 
-void DiagnoseBackupErrors(const ClusterView& view, Findings* findings) {
-  std::map<std::string, std::vector<MemberId>> errors;
+// Groups the members by a text in their backup state, and omits those in which it is empty.
+std::map<std::string, std::vector<MemberId>> MembersByBackupText(const ClusterView& view,
+                                                                 std::string BackupState::*field) {
+  std::map<std::string, std::vector<MemberId>> groups;
   for (const Member& member : view.members) {
-    if (!member.state || !member.state->backup || member.state->backup->error.empty()) continue;
-    errors[QuotedText(member.state->backup->error)].push_back(member.id);
+    if (!member.state || !member.state->backup) continue;
+    const BackupState& backup = *member.state->backup;
+    // A refusal to upload is also an error, for the sake of older clients.
+    if (field == &BackupState::error && backup.error == backup.key_problem) continue;
+    if (!(backup.*field).empty()) groups[QuotedText(backup.*field)].push_back(member.id);
   }
-  for (const auto& [error, ids] : errors) {
+  return groups;
+}
+
+void DiagnoseBackupKeys(const ClusterView& view, Findings* findings) {
+  for (const auto& [problem, ids] : MembersByBackupText(view, &BackupState::key_problem)) {
+    findings->push_back(
+        {.code = "backup-key-mismatch",
+         .members = ids,
+         .summary =
+             StrCat("The backup keys do not match on ", MembersText(view, ids), ": ", problem, "."),
+         .remedy = "Give every member the same --backup-key-file, and restart those whose file "
+                   "has changed. A member that lacks the backup's key uploads nothing.",
+         .page = "docs/continuous-backup.md#encryption"});
+  }
+}
+
+void DiagnoseBackupTimelines(const ClusterView& view, Findings* findings) {
+  constexpr char kPage[] = "docs/continuous-backup.md#when-a-timeline-is-lost-or-shared";
+  constexpr char kAcknowledge[] =
+      " Then delete the directory v1/TIMELINE/notice of the current timeline from the target.";
+  for (const auto& [name, ids] : MembersByBackupText(view, &BackupState::vanished_timeline)) {
+    findings->push_back(
+        {.code = "backup-timeline-vanished",
+         .members = ids,
+         .summary = StrCat("The backup's timeline ", name, " has vanished from the target of ",
+                           MembersText(view, ids), "."),
+         .remedy = StrCat("Check that the target is mounted, that --backup-url is right, and that "
+                          "no lifecycle rule deletes objects.",
+                          kAcknowledge),
+         .page = kPage});
+  }
+  for (const auto& [name, ids] : MembersByBackupText(view, &BackupState::forked_timeline)) {
+    findings->push_back(
+        {.code = "backup-timeline-forked",
+         .members = ids,
+         .summary = StrCat("The backup's timeline ", name,
+                           " has writes that this cluster lacks, so the cluster has left it."),
+         .remedy = StrCat("Either a copy of the cluster has used the same --backup-url, or this "
+                          "cluster was reverted and has lost those writes. Stop any copy.",
+                          kAcknowledge),
+         .page = kPage});
+  }
+  for (const auto& [name, ids] : MembersByBackupText(view, &BackupState::newer_timeline)) {
+    findings->push_back(
+        {.code = "backup-target-shared",
+         .members = ids,
+         .summary = StrCat("Another cluster has started the newer timeline ", name,
+                           " in the backup's target, so the latest timeline is not this one's."),
+         .remedy = "Give the other cluster its own --backup-url, and move its timeline out of the "
+                   "target. Until then, restore only by the name of a timeline.",
+         .page = kPage});
+  }
+}
+
+void DiagnoseBackupClock(const Member& reporter, Findings* findings) {
+  const int64_t ahead = reporter.state->backup->time_ahead_milliseconds;
+  if (ahead <= kMaxBackupTimeAheadMilliseconds) return;
+  findings->push_back(
+      {.code = "backup-time-ahead",
+       .members = {reporter.id},
+       .summary = StrCat("The times in the backup are ", AgeText(ahead), " ahead of member ",
+                         NameOf(reporter), ", so new writes can be restored only by revision."),
+       .remedy = "Correct the member's clock. If it is right, an earlier clock was ahead: move the "
+                 "timeline out of the target, and the cluster starts a new one.",
+       .page = "docs/continuous-backup.md#clocks"});
+}
+
+void DiagnoseBackupErrors(const ClusterView& view, Findings* findings) {
+  for (const auto& [error, ids] : MembersByBackupText(view, &BackupState::error)) {
     findings->push_back(
         {.code = "backup-failing",
          .members = ids,
@@ -79,6 +153,9 @@ void DiagnoseBackup(const ClusterView& view, Findings* findings) {
          .page = kBackupBehindPage});
   }
   DiagnoseBackupErrors(view, findings);
+  DiagnoseBackupKeys(view, findings);
+  DiagnoseBackupTimelines(view, findings);
+  DiagnoseBackupClock(*reporter, findings);
   DiagnoseBackupSettings(view, findings);
 }
 

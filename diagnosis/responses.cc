@@ -80,6 +80,11 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
                      .timeline = backup.timeline(),
                      .revision = Revision(backup.revision()),
                      .age_milliseconds = std::max<int64_t>(backup.age_milliseconds(), 0),
+                     .time_ahead_milliseconds = backup.time_ahead_milliseconds(),
+                     .key_problem = backup.key_problem(),
+                     .vanished_timeline = backup.vanished_timeline(),
+                     .forked_timeline = backup.forked_timeline(),
+                     .newer_timeline = backup.newer_timeline(),
                      .error = backup.error()};
   }
   for (const kvorumpb::Disk& disk : response.disks()) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 
@@ -43,6 +44,7 @@ struct Options {
 
   std::string url;       // Empty if there is no continuous backup.
   std::string key_file;  // Empty if the backup is not encrypted.
+  std::vector<std::string> retired_keys;
   Schedule schedule;
   Bootstrap bootstrap;
 };

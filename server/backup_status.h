@@ -8,6 +8,16 @@
 
 namespace kvorum::server {
 
+// The faults that a member has found in the target. An empty field means that there is none.
+struct BackupProblems {
+  std::string key;  // The member lacks the backup's key, or another uploads without encryption.
+  std::string vanished_timeline;  // An earlier timeline that has disappeared.
+  std::string forked_timeline;    // An earlier timeline that another history has continued.
+  std::string newer_timeline;     // A timeline of another history that began after this one.
+
+  friend bool operator==(const BackupProblems&, const BackupProblems&) = default;
+};
+
 // The continuous backup, as far as one member knows it.
 struct BackupStatus {
   bool uploading = false;  // False if the member only monitors the uploads of another member.
@@ -15,6 +25,8 @@ struct BackupStatus {
   Revision revision;       // The latest revision that is known to be in the backup.
   // The age of the oldest write that is not known to be restorable, or zero if there is none.
   Duration age{0};
+  Duration time_ahead{0};  // How far the time of the newest segment is ahead of the clock.
+  BackupProblems problems;
   std::string error;  // The last failure, unless the operation has succeeded since.
 };
 

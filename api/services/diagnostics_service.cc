@@ -41,6 +41,11 @@ void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* 
 void DescribeBackup(const server::BackupStatus& status, kvorumpb::Backup* out) {
   out->set_uploading(status.uploading);
   out->set_timeline(status.timeline);
+  out->set_key_problem(status.problems.key);
+  out->set_vanished_timeline(status.problems.vanished_timeline);
+  out->set_forked_timeline(status.problems.forked_timeline);
+  out->set_newer_timeline(status.problems.newer_timeline);
+  out->set_time_ahead_milliseconds(status.time_ahead / std::chrono::milliseconds(1));
   out->set_revision(status.revision.value());
   out->set_age_milliseconds(std::chrono::floor<std::chrono::milliseconds>(status.age).count());
   out->set_error(Utf8OrEscaped(status.error));

@@ -169,6 +169,41 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.job }} has a gap, whose revisions cannot be restored"
           description: "kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md."
+      - alert: kvorumBackupKeyMismatch
+        expr: kvorum_backup_key_mismatch > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup keys of {{ $labels.instance }} do not match its backup"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupTimelineVanished
+        expr: max by (job) (kvorum_backup_timeline_vanished) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup timeline of {{ $labels.job }} has vanished from its target"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupTimelineForked
+        expr: max by (job) (kvorum_backup_timeline_forked) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup timeline of {{ $labels.job }} has writes that the cluster lacks"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupTargetShared
+        expr: max by (job) (kvorum_backup_target_shared) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another cluster has a newer timeline in the backup target of {{ $labels.job }}"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupTimeAhead
+        expr: kvorum_backup_time_ahead_seconds > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The times in the backup are ahead of the clock of {{ $labels.instance }}"
+          description: "Run kvorumctl status. See docs/continuous-backup.md."
       - alert: kvorumAuditRecordsLost
         expr: increase(kvorum_audit_lost_records_total[15m]) > 0
         for: 1m

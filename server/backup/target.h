@@ -12,6 +12,8 @@
 // docs/design/backup.md gives the reasons for the design.
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "server/backup/format/keys.h"
 #include "server/backup/store/object_store.h"
@@ -24,6 +26,7 @@ struct Target {
   std::unique_ptr<ObjectStore> store;
   KeyRing keys;
   Schedule schedule;
+  std::vector<std::string> retired_keys;  // The IDs of keys that the backup may continue without.
 };
 
 }  // namespace kvorum::server::backup

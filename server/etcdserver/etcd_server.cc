@@ -290,7 +290,9 @@ ApplyStage::Output EtcdServer::ApplyOutput() {
       .on_term_started = [this](Term term) { OnTermStarted(term); },
       .on_term_changed =
           [this](Index index, Term term) {
-            if (backup_) backup_->history().OnTermChanged(index, term);
+            if (!backup_) return;
+            const bool leads = raft_.is_leader() && raft_.term() == term;
+            backup_->history().OnTermChanged(index, term, leads);
           },
       .on_compaction = [this] { compactions_.RunSoon(); },
       .install = [this](const raft::SnapshotPtr& snapshot) { return Install(*snapshot); },

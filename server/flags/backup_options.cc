@@ -1,7 +1,10 @@
 #include "server/flags/backup_options.h"
 
+#include <absl/strings/str_split.h>
+
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/go/go_duration.h"
 #include "base/go/go_quote.h"
@@ -27,6 +30,22 @@ Status ValidateBackupDuration(const FlagValues& values, std::string_view flag, b
                         "between 1s and 100 years (set to ", values.Text(flag), ")"));
 }
 
+std::vector<std::string> RetiredBackupKeys(const FlagValues& values) {
+  return absl::StrSplit(values.Text("backup-retired-keys"), ',', absl::SkipEmpty());
+}
+
+// The error does not quote the value, which may be a secret key that was passed by mistake.
+Status ValidateRetiredBackupKeys(const FlagValues& values) {
+  constexpr size_t kKeyIdDigits = 16;
+  for (const std::string& id : RetiredBackupKeys(values)) {
+    if (id.size() != kKeyIdDigits || id.find_first_not_of("0123456789abcdef") != id.npos) {
+      return Invalid(
+          "--backup-retired-keys must be key IDs of 16 hex digits, as `kvorumctl status` shows");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Status ValidateBackup(const FlagValues& values) {
@@ -39,6 +58,7 @@ Status ValidateBackup(const FlagValues& values) {
   if (values.Text("backup-url").empty()) return RequireDefaults(values, "backup-", "--backup-url");
   RETURN_IF_ERROR(ValidateBackupDuration(values, "backup-retention", /*may_be_zero=*/true));
   RETURN_IF_ERROR(ValidateBackupDuration(values, "backup-base-interval", /*may_be_zero=*/false));
+  RETURN_IF_ERROR(ValidateRetiredBackupKeys(values));
   if (mode != "refuse" && !values.Bool("auto-join")) {
     return Invalid(
         "--backup-bootstrap requires --auto-join; without it, restore the data directories with "
@@ -60,6 +80,7 @@ backup::Options BackupOptions(const FlagValues& values) {
   return {
       .url = values.Text("backup-url"),
       .key_file = values.Text("backup-key-file"),
+      .retired_keys = RetiredBackupKeys(values),
       .schedule = {.retention = BackupDuration(values, "backup-retention"),
                    .base_interval = BackupDuration(values, "backup-base-interval")},
       .bootstrap = {.mode = mode == "restore" ? Mode::kRestore

@@ -172,6 +172,9 @@ constexpr FlagDefinition kFlags[] = {
      "all members."},
     {kBackup, "backup-key-file", kString, "", kUsed,
      "kvorum only: file with the keys that encrypt the backup. If empty, it is not encrypted."},
+    {kBackup, "backup-retired-keys", kString, "", kUsed,
+     "kvorum only: comma-separated IDs of keys that the backup may continue without. Required to "
+     "turn encryption off or to replace a lost key."},
     {kBackup, "backup-retention", kDuration, "168h", kUsed,
      "kvorum only: how far back the backup can be restored; 0 keeps everything."},
     {kBackup, "backup-base-interval", kDuration, "6h", kUsed,

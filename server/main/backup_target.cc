@@ -32,6 +32,7 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   }
   auto target = std::make_unique<backup::Target>();
   target->schedule = options.schedule;
+  target->retired_keys = options.retired_keys;
   auto store = backup::OpenObjectStore(options.url, access);
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);

@@ -307,6 +307,52 @@ tests:
               summary: The backup of a has a gap, whose revisions cannot be restored
               description: kvorumutl backup list shows the restorable ranges. See docs/continuous-backup.md.
       - {eval_time: 70m, alertname: kvorumBackupGap}
+  - name: faults of a backup that last, and a key rotation that is over soon
+    interval: 1m
+    input_series:
+      - {series: 'kvorum_backup_key_mismatch{job="a", instance="a"}', values: 1x10}
+      - {series: 'kvorum_backup_timeline_vanished{job="a", instance="a"}', values: 1x10}
+      - {series: 'kvorum_backup_timeline_forked{job="a", instance="a"}', values: 1x10}
+      - {series: 'kvorum_backup_target_shared{job="a", instance="a"}', values: 1x10}
+      - {series: 'kvorum_backup_time_ahead_seconds{job="a", instance="a"}', values: 7200x10}
+      - {series: 'kvorum_backup_key_mismatch{job="b", instance="b"}', values: 0x6 1x3}
+      - {series: 'kvorum_backup_time_ahead_seconds{job="b", instance="b"}', values: 30x10}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: kvorumBackupKeyMismatch
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: a}
+            exp_annotations:
+              summary: The backup keys of a do not match its backup
+              description: Run kvorumctl status. See docs/continuous-backup.md.
+      - eval_time: 10m
+        alertname: kvorumBackupTimelineVanished
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: A backup timeline of a has vanished from its target
+              description: Run kvorumctl status. See docs/continuous-backup.md.
+      - eval_time: 10m
+        alertname: kvorumBackupTimelineForked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: A backup timeline of a has writes that the cluster lacks
+              description: Run kvorumctl status. See docs/continuous-backup.md.
+      - eval_time: 10m
+        alertname: kvorumBackupTargetShared
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a}
+            exp_annotations:
+              summary: Another cluster has a newer timeline in the backup target of a
+              description: Run kvorumctl status. See docs/continuous-backup.md.
+      - eval_time: 10m
+        alertname: kvorumBackupTimeAhead
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: a}
+            exp_annotations:
+              summary: The times in the backup are ahead of the clock of a
+              description: Run kvorumctl status. See docs/continuous-backup.md.
   - name: a prefix is close to its quota
     interval: 1m
     input_series:

@@ -356,6 +356,22 @@ TEST_F(DiagnosisTest, ABackupThatIsBehindOrFailing) {
   EXPECT_LT(findings_[0].summary.size(), 600u);
 }
 
+TEST_F(DiagnosisTest, ACurrentBackupWithProblemsIsNotHealthy) {
+  const auto codes_with = [this](const BackupState& backup) {
+    for (size_t i = 0; i < 3; ++i) state(i).backup = {.timeline = "t"};
+    state(0).backup = backup;
+    return Codes();
+  };
+  EXPECT_EQ(codes_with({.key_problem = "no key", .error = "no key"}), "backup-key-mismatch!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("member m1: no key"));
+  EXPECT_EQ(codes_with({.vanished_timeline = "old"}), "backup-timeline-vanished!");
+  EXPECT_EQ(codes_with({.forked_timeline = "old"}), "backup-timeline-forked!");
+  EXPECT_EQ(codes_with({.newer_timeline = "new"}), "backup-target-shared!");
+  EXPECT_EQ(codes_with({.uploading = true, .time_ahead_milliseconds = 3'600'000}), "");
+  EXPECT_EQ(codes_with({.uploading = true, .time_ahead_milliseconds = 3'600'001}),
+            "backup-time-ahead!");
+}
+
 TEST_F(DiagnosisTest, AnIsolatedMemberDoesNotHideTheBackupAge) {
   state(0).backup = {.uploading = true, .age_milliseconds = 90'000};
   state(1).backup = state(2).backup = {.uploading = true, .age_milliseconds = 90'000};

@@ -150,6 +150,29 @@ StatusOr<std::vector<GapName>> ListGaps(ObjectStore& store, const std::string& t
   return ListNames<GapName>(store, GapDirectory(timeline));
 }
 
+StatusOr<std::vector<TimeDoubtName>> ListTimeDoubts(ObjectStore& store,
+                                                    const std::string& timeline) {
+  return ListNames<TimeDoubtName>(store, TimeDoubtDirectory(timeline));
+}
+
+StatusOr<std::vector<BaseName>> ListAnchors(ObjectStore& store, const std::string& timeline) {
+  return ListNames<BaseName>(store, AnchorDirectory(timeline));
+}
+
+StatusOr<std::vector<NoticeName>> ListNotices(ObjectStore& store, const std::string& timeline) {
+  return ListNames<NoticeName>(store, NoticeDirectory(timeline));
+}
+
+StatusOr<std::vector<SegmentName>> ListSegmentsNear(ObjectStore& store, const std::string& timeline,
+                                                    Index from, Index to) {
+  std::vector<SegmentName> all;
+  for (Index block = BlockOf(from); block <= to; block = block + kBlockEntries) {
+    ASSIGN_OR_RETURN(const auto segments, ListBlock(store, timeline, block, from));
+    all.insert(all.end(), segments.begin(), segments.end());
+  }
+  return all;
+}
+
 StatusOr<std::vector<SegmentName>> ListNewestSegments(ObjectStore& store,
                                                       const std::string& timeline, Index from,
                                                       size_t limit) {

@@ -23,12 +23,23 @@ StatusOr<std::vector<BaseName>> ListBases(ObjectStore& store, const std::string&
 StatusOr<std::vector<CheckpointName>> ListCheckpoints(ObjectStore& store,
                                                       const std::string& timeline);
 StatusOr<std::vector<GapName>> ListGaps(ObjectStore& store, const std::string& timeline);
+StatusOr<std::vector<TimeDoubtName>> ListTimeDoubts(ObjectStore& store,
+                                                    const std::string& timeline);
+// Returns the base snapshots that have an anchor, including those whose upload failed.
+StatusOr<std::vector<BaseName>> ListAnchors(ObjectStore& store, const std::string& timeline);
+// Returns the notices in no particular order.
+StatusOr<std::vector<NoticeName>> ListNotices(ObjectStore& store, const std::string& timeline);
 
 // Returns the segments whose last index is at least `from`, ordered by it, or only the newest
 // `limit` of them. With a recent `from` it needs two short listings.
 StatusOr<std::vector<SegmentName>> ListNewestSegments(ObjectStore& store,
                                                       const std::string& timeline, Index from,
                                                       size_t limit);
+
+// Returns the segments whose last index is at least `from`, up to the end of the block of `to`. It
+// needs one listing for each block.
+StatusOr<std::vector<SegmentName>> ListSegmentsNear(ObjectStore& store, const std::string& timeline,
+                                                    Index from, Index to);
 
 // Iterates over the segments whose last index is at least `from`, ordered by their first index.
 class SegmentCursor {

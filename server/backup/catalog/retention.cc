@@ -41,6 +41,23 @@ class RetentionRun {
     for (const GapName& gap : gaps_) {
       if (gap.last <= oldest.index) RETURN_IF_ERROR(DeleteIfExpired(gap));
     }
+    return DeleteAnnotationsBefore(oldest);
+  }
+
+  // Deletes the anchors and time doubts that no restore from `oldest` or later needs.
+  Status DeleteAnnotationsBefore(const BaseName& oldest) {
+    ASSIGN_OR_RETURN(const std::vector<BaseName> anchored, ListAnchors(store_, timeline_));
+    for (const BaseName& base : anchored) {
+      if (base.index < oldest.index && Expired(base)) {
+        RETURN_IF_ERROR(Delete(base.AnchorPath(timeline_)));
+      }
+    }
+    ASSIGN_OR_RETURN(const std::vector<TimeDoubtName> doubts, ListTimeDoubts(store_, timeline_));
+    for (const TimeDoubtName& doubt : doubts) {
+      if (doubt.end() < std::min(oldest.time, cutoff_)) {
+        RETURN_IF_ERROR(Delete(doubt.Path(timeline_)));
+      }
+    }
     return absl::OkStatus();
   }
 
@@ -121,8 +138,12 @@ class RetentionRun {
 
   template <typename Name>
   Status DeleteIfExpired(const Name& name) {
-    if (!Expired(name) || Exhausted()) return absl::OkStatus();
-    RETURN_IF_ERROR(store_.Delete(name.Path(timeline_)));
+    return Expired(name) ? Delete(name.Path(timeline_)) : absl::OkStatus();
+  }
+
+  Status Delete(const std::string& path) {
+    if (Exhausted()) return absl::OkStatus();
+    RETURN_IF_ERROR(store_.Delete(path));
     ++deleted_;
     return absl::OkStatus();
   }

@@ -408,10 +408,15 @@ StatusOr<std::string> ReadObject(ObjectStore& store, const KeyRing& keys, const 
   }
 }
 
-StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path) {
+StatusOr<std::string> ReadKeyId(ObjectStore& store, const std::string& path) {
   ASSIGN_OR_RETURN(StoredObject object, StoredObject::Open(store, path));
   ASSIGN_OR_RETURN(const EnvelopeHeader header, object.ReadHeader());
-  return keys.keys.empty() ? header.key_id.empty() : header.key_id == keys.keys.front().id;
+  return header.key_id;
+}
+
+StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path) {
+  ASSIGN_OR_RETURN(const std::string id, ReadKeyId(store, path));
+  return keys.keys.empty() ? id.empty() : id == keys.keys.front().id;
 }
 
 }  // namespace kvorum::server::backup

@@ -49,6 +49,8 @@ StatusOr<uint64_t> WriteObject(ObjectStore& store, const KeyRing& keys, const st
 StatusOr<std::string> ReadObject(ObjectStore& store, const KeyRing& keys, const std::string& path,
                                  uint64_t max_bytes);
 
+// Returns the ID of the object's key, or "" if it is not encrypted. It reads only the header.
+StatusOr<std::string> ReadKeyId(ObjectStore& store, const std::string& path);
 // Returns true if the object is encrypted with the ring's first key, or if neither has a key. It
 // reads only the header.
 StatusOr<bool> UsesCurrentKey(ObjectStore& store, const KeyRing& keys, const std::string& path);

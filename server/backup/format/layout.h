@@ -21,6 +21,9 @@ std::optional<uint32_t> ParseLayoutDirectory(std::string_view name);
 std::string BaseDirectory(std::string_view timeline);
 std::string CheckpointDirectory(std::string_view timeline);
 std::string GapDirectory(std::string_view timeline);
+std::string AnchorDirectory(std::string_view timeline);
+std::string NoticeDirectory(std::string_view timeline);
+std::string TimeDoubtDirectory(std::string_view timeline);
 // The log directory holds one directory per block, which is named after the block's first index.
 std::string LogDirectory(std::string_view timeline);
 std::string BlockDirectory(std::string_view timeline, Index block);

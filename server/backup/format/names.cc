@@ -17,6 +17,9 @@ namespace {
 constexpr size_t kNumberDigits = 16;
 constexpr uint64_t kMaxPosition = std::numeric_limits<int64_t>::max() - 1;
 constexpr absl::CivilSecond kEpoch(1970, 1, 1, 0, 0, 0);
+// In the order of NoticeName::Kind.
+constexpr std::array<std::string_view, 3> kNoticePrefixes = {"vanished-", "forked-", "shared-"};
+constexpr size_t kTimelineNameSize = std::string_view("20261228T012014Z-9f3c02ab").size();
 
 std::string JoinNumbers(std::initializer_list<uint64_t> numbers) {
   std::string name;
@@ -85,6 +88,18 @@ std::string GapDirectory(std::string_view timeline) {
   return StrCat(kLayoutDirectory, "/", timeline, "/gap");
 }
 
+std::string AnchorDirectory(std::string_view timeline) {
+  return StrCat(kLayoutDirectory, "/", timeline, "/anchor");
+}
+
+std::string NoticeDirectory(std::string_view timeline) {
+  return StrCat(kLayoutDirectory, "/", timeline, "/notice");
+}
+
+std::string TimeDoubtDirectory(std::string_view timeline) {
+  return StrCat(kLayoutDirectory, "/", timeline, "/time");
+}
+
 std::string LogDirectory(std::string_view timeline) {
   return StrCat(kLayoutDirectory, "/", timeline, "/log");
 }
@@ -113,7 +128,7 @@ std::string NewTimelineName(Timestamp started, uint32_t random) {
 }
 
 std::optional<Timestamp> TimelineStart(std::string_view timeline) {
-  if (timeline.size() != std::string_view("20261228T012014Z-9f3c02ab").size()) return std::nullopt;
+  if (timeline.size() != kTimelineNameSize) return std::nullopt;
   const auto field = [&](size_t at, size_t digits) {
     return LeadingNumber(timeline.substr(at, digits), 10);
   };
@@ -131,6 +146,10 @@ std::string BaseName::Path(std::string_view timeline) const {
   return StrCat(BaseDirectory(timeline), "/",
                 JoinNumbers({index.value(), NumberOf(revision), NumberOf(time),
                              upload.member.value(), upload.random}));
+}
+
+std::string BaseName::AnchorPath(std::string_view timeline) const {
+  return AnchorDirectory(timeline) + Path(timeline).substr(BaseDirectory(timeline).size());
 }
 
 std::optional<BaseName> BaseName::Parse(std::string_view name) {
@@ -186,6 +205,49 @@ std::optional<GapName> GapName::Parse(std::string_view name) {
   const auto [last, first, time, member, random] = *numbers;
   if (!IsIndexRange(first, last) || !IsTimestamp(time)) return std::nullopt;
   return GapName{Index(first), Index(last), ToTimestamp(time), {MemberId(member), random}};
+}
+
+std::string TimeDoubtName::Path(std::string_view timeline) const {
+  return StrCat(TimeDoubtDirectory(timeline), "/",
+                JoinNumbers({NumberOf(latest), NumberOf(earliest), static_cast<uint64_t>(kind),
+                             first.value(), upload.member.value(), upload.random}));
+}
+
+std::optional<TimeDoubtName> TimeDoubtName::Parse(std::string_view name) {
+  const auto numbers = SplitNumbers<6>(name);
+  if (!numbers) return std::nullopt;
+  const auto [latest, earliest, kind, first, member, random] = *numbers;
+  if (!IsTimestamp(latest) || earliest > latest || first > kMaxPosition ||
+      kind > static_cast<uint64_t>(Kind::kStepForward)) {
+    return std::nullopt;
+  }
+  return TimeDoubtName{static_cast<Kind>(kind),
+                       ToTimestamp(earliest),
+                       ToTimestamp(latest),
+                       Index(first),
+                       {MemberId(member), random}};
+}
+
+std::string NoticeName::Path(std::string_view timeline) const {
+  return StrCat(NoticeDirectory(timeline), "/", kNoticePrefixes[static_cast<size_t>(kind)], other,
+                "-", JoinNumbers({NumberOf(time), upload.member.value(), upload.random}));
+}
+
+std::optional<NoticeName> NoticeName::Parse(std::string_view name) {
+  const auto prefix = std::ranges::find_if(
+      kNoticePrefixes, [&](std::string_view text) { return name.starts_with(text); });
+  if (prefix == kNoticePrefixes.end()) return std::nullopt;
+  name.remove_prefix(prefix->size());
+  const std::string_view other = name.substr(0, kTimelineNameSize);
+  if (!TimelineStart(other) || !name.substr(other.size()).starts_with('-')) return std::nullopt;
+  const auto numbers = SplitNumbers<3>(name.substr(other.size() + 1));
+  if (!numbers) return std::nullopt;
+  const auto [time, member, random] = *numbers;
+  if (!IsTimestamp(time)) return std::nullopt;
+  return NoticeName{static_cast<Kind>(prefix - kNoticePrefixes.begin()),
+                    std::string(other),
+                    ToTimestamp(time),
+                    {MemberId(member), random}};
 }
 
 }  // namespace kvorum::server::backup

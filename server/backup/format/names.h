@@ -6,6 +6,9 @@
 //   v1/TIMELINE/log/BLOCK/LAST-FIRST-REVISION-TIME-REQUEST-UPLOAD
 //   v1/TIMELINE/hash/REVISION-TIME-UPLOAD
 //   v1/TIMELINE/gap/LAST-FIRST-TIME-UPLOAD
+//   v1/TIMELINE/anchor/INDEX-REVISION-TIME-UPLOAD
+//   v1/TIMELINE/time/LATEST-EARLIEST-KIND-FIRST-UPLOAD
+//   v1/TIMELINE/notice/KIND-OTHER-TIME-UPLOAD
 //
 // The Parse functions take the last component, and return nullopt unless Path would produce it.
 // They also reject an index or a revision to which 1 cannot be added in an int64_t.
@@ -33,6 +36,9 @@ constexpr Timestamp ClampTimestamp(Timestamp value) {
   return std::clamp(value, Timestamp(), kMaxTimestamp);
 }
 
+// A recorded time counts as exact if it is wrong by at most this much.
+inline constexpr std::chrono::milliseconds kTimeTolerance = std::chrono::seconds(1);
+
 // Segments are grouped into directories by their last index, which bounds the size of a listing.
 inline constexpr uint64_t kBlockEntries = 16384;
 inline constexpr uint64_t kMaxSegmentEntries = kBlockEntries;
@@ -58,6 +64,7 @@ struct BaseName {
   UploadId upload;
 
   std::string Path(std::string_view timeline) const;
+  std::string AnchorPath(std::string_view timeline) const;
   static std::optional<BaseName> Parse(std::string_view name);
   friend bool operator==(const BaseName&, const BaseName&) = default;
 };
@@ -100,6 +107,46 @@ struct GapName {
   std::string Path(std::string_view timeline) const;
   static std::optional<GapName> Parse(std::string_view name);
   friend bool operator==(const GapName&, const GapName&) = default;
+};
+
+// An empty object which states that the recorded times from `earliest` to `latest` are unreliable.
+struct TimeDoubtName {
+  enum class Kind {
+    kLate,         // Entries from `first` on were committed at unknown times in that range.
+    kStepBack,     // The uploader's clock went from `latest` to `earliest`.
+    kStepForward,  // The uploader's clock went from `earliest` to `latest`.
+  };
+
+  Kind kind = Kind::kLate;
+  Timestamp earliest;
+  Timestamp latest;
+  Index first;  // 0 for a step.
+  UploadId upload;
+
+  // Returns the end of the doubtful times. After a step back, the entries keep the time `latest`
+  // until the clock has caught up, although that much more time passes.
+  Timestamp end() const { return kind == Kind::kStepBack ? latest + (latest - earliest) : latest; }
+  std::string Path(std::string_view timeline) const;
+  static std::optional<TimeDoubtName> Parse(std::string_view name);
+  friend bool operator==(const TimeDoubtName&, const TimeDoubtName&) = default;
+};
+
+// An empty object by which a cluster reports a fault that concerns the timeline `other`.
+struct NoticeName {
+  enum class Kind {
+    kVanished,  // The cluster used `other`, which has disappeared.
+    kForked,    // The cluster used `other`, which another history has continued.
+    kShared,    // The cluster was still running after another history had started `other`.
+  };
+
+  Kind kind = Kind::kVanished;
+  std::string other;
+  Timestamp time;
+  UploadId upload;
+
+  std::string Path(std::string_view timeline) const;
+  static std::optional<NoticeName> Parse(std::string_view name);
+  friend bool operator==(const NoticeName&, const NoticeName&) = default;
 };
 
 }  // namespace kvorum::server::backup

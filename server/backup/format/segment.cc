@@ -21,6 +21,7 @@ constexpr uint64_t kTypeTag = wire::Tag(2, wire::kVarint);
 constexpr uint64_t kDataTag = wire::Tag(3, wire::kBytes);
 constexpr uint64_t kTimeTag = wire::Tag(4, wire::kVarint);
 constexpr uint64_t kSettingsTag = wire::Tag(5, wire::kBytes);
+constexpr uint64_t kPreviousTag = wire::Tag(6, wire::kBytes);
 constexpr uint64_t kMinLeaseTtlTag = wire::Tag(1, wire::kVarint);
 constexpr uint64_t kMaxLearnersTag = wire::Tag(2, wire::kVarint);
 
@@ -35,6 +36,14 @@ std::string EncodeSettingsField(const ApplySettings& settings) {
   std::string field;
   AppendVarint(&field, kSettingsTag);
   AppendVarint(&field, message.size());
+  return field + message;
+}
+
+// Returns the field Entry.previous, including its tag.
+std::string EncodePreviousField(const Anchor& anchor) {
+  const std::string message = anchor.Encode();
+  std::string field;
+  wire::AppendNonZero(&field, kPreviousTag, message.size());
   return field + message;
 }
 
@@ -111,12 +120,14 @@ class SegmentDecoder {
     uint64_t millis = 0;
     std::string_view data;
     std::optional<std::string_view> settings;
+    std::optional<Anchor> anchor;
     const bool valid = wire::ForEachField(message, [&](const wire::Field& field) {
       if (field.tag == kTermTag) term = field.number;
       if (field.tag == kTypeTag) type = field.number;
       if (field.tag == kDataTag) data = field.bytes;
       if (field.tag == kTimeTag) millis = field.number;
       if (field.tag == kSettingsTag) settings = field.bytes;
+      if (field.tag == kPreviousTag && entries_.empty()) anchor = Anchor::Decode(field.bytes);
     });
     if (!valid || (settings && !DecodeSettings(*settings, &settings_))) {
       return Invalid(StrCat("entry ", index.value(), " is malformed"));
@@ -132,7 +143,8 @@ class SegmentDecoder {
     entries_.push_back(
         {{static_cast<EntryType>(type), Term(term), index, SharedBytes(std::string(data))},
          at,
-         settings_});
+         settings_,
+         anchor});
     return absl::OkStatus();
   }
 
@@ -174,19 +186,19 @@ std::string EncodeSegment(std::span<const TimedEntry> entries) {
     const Timestamp at = std::max(previous, ClampTimestamp(timed.time));
     const uint64_t millis = at == previous ? 0 : at.time_since_epoch().count();
     previous = at;
-    const std::string settings_field =
-        timed.settings == settings ? "" : EncodeSettingsField(timed.settings);
+    std::string rare_fields = timed.settings == settings ? "" : EncodeSettingsField(timed.settings);
+    if (timed.previous) rare_fields += EncodePreviousField(*timed.previous);
     settings = timed.settings;
     AppendVarint(&out, kEntryTag);
     AppendVarint(&out, NonZeroBytes(entry.term.value()) + NonZeroBytes(type) +
                            NonZeroBytes(entry.data.size()) + entry.data.size() +
-                           NonZeroBytes(millis) + settings_field.size());
+                           NonZeroBytes(millis) + rare_fields.size());
     wire::AppendNonZero(&out, kTermTag, entry.term.value());
     wire::AppendNonZero(&out, kTypeTag, type);
     wire::AppendNonZero(&out, kDataTag, entry.data.size());
     out.append(entry.data.view());
     wire::AppendNonZero(&out, kTimeTag, millis);
-    out.append(settings_field);
+    out.append(rare_fields);
   }
   return out;
 }

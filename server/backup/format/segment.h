@@ -2,6 +2,7 @@
 // The contents of a segment: committed Raft entries without secrets, each with a time.
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 
 #include "base/raft_entry.h"
 #include "base/status.h"
+#include "server/backup/format/anchor.h"
 #include "server/backup/format/keys.h"
 #include "server/backup/format/names.h"
 #include "server/backup/store/object_store.h"
@@ -28,6 +30,7 @@ struct TimedEntry {
   LogEntry entry;
   Timestamp time;  // A time by which the uploading member had applied the entry.
   ApplySettings settings;
+  std::optional<Anchor> previous;  // Only in the first entry: the anchor of the index before it.
 };
 
 // The largest encoded segment that can be read. It exceeds the largest entry, which has 2 GiB.

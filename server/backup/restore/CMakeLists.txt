@@ -10,6 +10,7 @@ kvorum_library(kvorum_backup_restore
     restore.cc
     segment_reader.cc
     snapshot_output.cc
+    time_doubts.cc
     verify.cc
   DEPS
     kvorum_backup_catalog kvorum_backup_format kvorum_server kvorum_mvcc kvorum_proto kvorum_base

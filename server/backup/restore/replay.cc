@@ -11,12 +11,23 @@ namespace {
 
 constexpr uint64_t kEntriesPerProgressReport = 256;
 
-// Fails if a segment holds the last entry of the base snapshot with another term.
-Status CheckLogMatchesBase(const std::string& base, MergedLog& log, const Replica& replica) {
+// Fails if the segments contradict the base snapshot, from which `replica` was just loaded.
+Status CheckLogMatchesBase(const RestoreRequest& request, const ReplayPlan& plan, MergedLog& log,
+                           const Replica& replica) {
+  const std::string base = plan.base.Path(request.timeline);
   ASSIGN_OR_RETURN(const MergedLog::Entry* const last, log.Find(replica.index()));
-  if (last == nullptr || last->entry.term == replica.term()) return absl::OkStatus();
-  return absl::DataLossError(StrCat("conflicting objects: ", base, " and ", *last->object,
-                                    " differ in the term of entry ", replica.index().value()));
+  if (last != nullptr && last->entry.term != replica.term()) {
+    return absl::DataLossError(StrCat("conflicting objects: ", base, " and ", *last->object,
+                                      " differ in the term of entry ", replica.index().value()));
+  }
+  // Earlier releases let the time of a base snapshot follow a clock that stepped back.
+  if (last != nullptr && plan.point.time && last->time > *plan.point.time + kTimeTolerance) {
+    return absl::FailedPreconditionError(
+        StrCat("the state at ", TimestampText(*plan.point.time), " is uncertain, because ", base,
+               " is dated before its last entry: revisions 2 to ", plan.base.revision.value(),
+               " may be before or after that time; choose one with --to-revision"));
+  }
+  return log.JoinBase(plan.base);
 }
 
 // Returns the entry after the replica's last. If its segment is damaged, the error says how far the
@@ -34,9 +45,10 @@ StatusOr<const MergedLog::Entry*> NextEntry(MergedLog& log, const Replica& repli
 StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan, MergedLog& log,
                           HashChecker& hashes, Replica& replica) {
   const mvcc::Store& store = replica.store();
-  RETURN_IF_ERROR(CheckLogMatchesBase(plan.base.Path(request.timeline), log, replica));
+  RETURN_IF_ERROR(CheckLogMatchesBase(request, plan, log, replica));
   RETURN_IF_ERROR(hashes.Check(store));
   Timestamp time = plan.base.time;
+  std::optional<Timestamp> next_time;
   while (replica.index() < plan.last && store.current_revision() != plan.point.revision) {
     if (const uint64_t done = replica.index() - plan.base.index;
         done % kEntriesPerProgressReport == 0) {
@@ -51,7 +63,10 @@ StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan,
       return absl::NotFoundError(StrCat("the segment with entry ", index.value(), " of timeline ",
                                         request.timeline, " was deleted during the replay"));
     }
-    if (plan.point.time && next->time > *plan.point.time) break;
+    if (plan.point.time && next->time > *plan.point.time) {
+      next_time = next->time;
+      break;
+    }
     RETURN_IF_ERROR(replica.Apply(next->entry, next->settings),
                     StrCat("cannot apply entry ", index.value(), " of ", *next->object));
     time = std::max(time, next->time);
@@ -63,7 +78,8 @@ StatusOr<Restored> Replay(const RestoreRequest& request, const ReplayPlan& plan,
                   .index = replica.index(),
                   .revision = store.current_revision(),
                   .time = time,
-                  .hashes_checked = hashes.checked()};
+                  .hashes_checked = hashes.checked(),
+                  .next_time = next_time};
 }
 
 Status InWorkDirectory(const RestoreRequest& request, const std::function<Status()>& work) {

@@ -8,10 +8,12 @@
 
 #include "base/strings.h"
 #include "server/backup/catalog/catalog.h"
+#include "server/backup/restore/latest_timeline.h"
 #include "server/backup/restore/missing_entries.h"
 #include "server/backup/restore/replay.h"
 #include "server/backup/restore/reporting.h"
 #include "server/backup/restore/snapshot_output.h"
+#include "server/backup/restore/time_doubts.h"
 
 namespace kvorum::server::backup {
 namespace {
@@ -174,12 +176,14 @@ StatusOr<Restored> Restore(const RestoreRequest& request) {
   if (point.revision ? point.time || point.index : point.time && point.index) {
     return absl::InvalidArgumentError("a restore point has at most one revision, time or index");
   }
+  RETURN_IF_ERROR(WarnIfForked(request));
   Restored restored;
   RETURN_IF_ERROR(InWorkDirectory(request, [&]() -> Status {
     SnapshotOutput output(request);
     if (!request.output.empty()) RETURN_IF_ERROR(output.Create());
     PointRestorer restorer(request);
     ASSIGN_OR_RETURN(restored, restorer.Run());
+    if (point.time) RETURN_IF_ERROR(CheckTimeIsCertain(request, restored));
     return request.output.empty() ? absl::OkStatus() : output.Write(restorer.store());
   }));
   return restored;

@@ -6,6 +6,8 @@
 // A missing, modified or conflicting object fails the restore with an error that names it, unless
 // another segment or an older base snapshot replaces an unreadable one. The result never silently
 // stops short of the requested point: OutOfRange means that the backup does not hold the point.
+// A restore also fails if two objects belong to different histories, or if the recorded times do
+// not determine the state at the requested time.
 //
 // Memory use is that of a member's key index and caches, and a few segments. All functions block,
 // and start no thread unless `parallel_reads` is set.
@@ -77,6 +79,7 @@ struct Restored {
   Revision revision;
   Timestamp time;
   uint64_t hashes_checked = 0;
+  std::optional<Timestamp> next_time;  // The time of the entry at which a restore by time stopped.
 };
 
 StatusOr<Restored> Restore(const RestoreRequest& request);

@@ -1,6 +1,6 @@
 #pragma once
-// BaseUploader does the slow work of the uploading member. It takes base snapshots, records hashes,
-// checks that the newest chain is whole, and applies the retention.
+// BaseUploader does the slow work of the uploading member. It takes base snapshots, and runs the
+// Housekeeper between them.
 //
 // It pauses as long as it works, and blocks on the target, so it needs a stage of its own.
 
@@ -11,6 +11,8 @@
 
 #include "base/random.h"
 #include "server/backup/format/envelope.h"
+#include "server/backup/upload/committed_log.h"
+#include "server/backup/upload/housekeeper.h"
 #include "server/backup/upload/member.h"
 #include "server/backup/upload/progress.h"
 #include "server/stages/job_stage.h"
@@ -21,7 +23,7 @@ class BaseUploader : public Job {
  public:
   // The references must outlive this.
   BaseUploader(const LocalMember& member, const ApplyHistory& history, Progress& progress,
-               std::unique_ptr<Random> random);
+               const Timekeeper& timekeeper, std::unique_ptr<Random> random);
 
   TimePoint Step(TimePoint now) override;
   // Makes the next step the last one. Thread-safe.
@@ -39,16 +41,11 @@ class BaseUploader : public Job {
 
   // Returns true if more work is due.
   StatusOr<bool> Work(TimePoint now);
-  bool BaseIsDue(const TimelineState& timeline) const;
+  bool BaseIsDue(TimePoint now, const TimelineState& timeline) const;
   // Returns true while the transfer waits for the segments up to its index.
   bool AwaitsSegments(TimePoint now) const;
   Status ContinueTransfer(TimePoint now);
-  Status RecordHash(const std::string& timeline);
-  Status CheckChain(const TimelineState& timeline);
-  // Returns true if more objects have expired.
-  StatusOr<bool> DeleteExpired();
-  // Suspends deletions if the wall clock has jumped forward since the last call.
-  void DetectClockJump();
+  Status UploadAnchor(const std::string& timeline, const BaseName& base);
   UploadId NewUploadId() { return {member_.id, random_->Next()}; }
 
   const LocalMember& member_;
@@ -56,16 +53,11 @@ class BaseUploader : public Job {
   const ApplyHistory& history_;
   Progress& progress_;
   const std::unique_ptr<Random> random_;
+  CommittedLog log_;
+  Housekeeper housekeeper_;
 
   std::optional<Transfer> transfer_;
-  bool base_wanted_ = false;  // The newest base snapshot is missing or has another key.
-  bool hash_wanted_ = false;
-  bool deletion_wanted_ = false;
-  Revision hashed_;
-  TimePoint next_hash_ = TimePoint::min();
-  TimePoint next_audit_ = TimePoint::min();
-  std::optional<Duration> wall_offset_;  // The wall clock minus the monotonic clock.
-  TimePoint no_deletions_until_ = TimePoint::min();
+  std::optional<TimePoint> uploaded_at_;  // When this process last uploaded a base snapshot.
   Duration backoff_{0};
   std::atomic<bool> stopped_ = false;
 };

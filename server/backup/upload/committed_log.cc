@@ -74,6 +74,17 @@ StatusOr<std::optional<Index>> CommittedLog::FirstAvailable(Index from) {
   return run ? std::optional(std::max(from, run->first)) : std::nullopt;
 }
 
+StatusOr<std::optional<Anchor>> CommittedLog::AnchorAt(Index index) {
+  // Only the empty entries of elections lack a request, and each read may scan a WAL segment.
+  constexpr int kMaxReads = 8;
+  for (int reads = 0; reads < kMaxReads && index > Index(0); ++reads, index = index - 1) {
+    ASSIGN_OR_RETURN(const std::vector<LogEntry> entries, Read(index, index, 1));
+    if (entries.empty()) break;
+    if (RequestIdOf(entries.front()) != 0) return Anchor::Of(entries.front());
+  }
+  return std::nullopt;
+}
+
 StatusOr<std::optional<TermRun>> CommittedLog::RunFrom(Index index) {
   if (index > start_) return history_.RunFrom(index);
   if (!earlier_runs_) {

@@ -30,6 +30,9 @@ class CommittedLog {
   StatusOr<std::vector<LogEntry>> Read(Index first, Index last, uint64_t max_bytes);
   // Returns the first index at or after `from` that this member has, or nullopt if there is none.
   StatusOr<std::optional<Index>> FirstAvailable(Index from);
+  // Returns nullopt if this member does not have the anchor of `index`, or it is far back.
+  // REQUIRES: `index` is applied.
+  StatusOr<std::optional<Anchor>> AnchorAt(Index index);
   // Closes the open WAL segment, whose space could not be freed otherwise.
   void Close() { reader_.reset(); }
 

@@ -5,8 +5,10 @@
 #include <memory>
 
 #include "base/files/env.h"
+#include "base/strings.h"
 #include "server/backup/target.h"
 #include "server/bootstrap/data_paths.h"
+#include "server/error_text.h"
 #include "server/server.h"
 
 namespace kvorum::server::backup {
@@ -37,5 +39,11 @@ struct LocalMember {
   // Hashes the keys at the current revision.
   std::function<Error(etcdserverpb::HashKVResponse*)> hash;
 };
+
+// Converts the result of an export or a hash.
+inline Status FromDatabaseError(Error error) {
+  if (error == Error::kOk) return absl::OkStatus();
+  return absl::UnavailableError(StrCat("reading the database: ", TextOf(error)));
+}
 
 }  // namespace kvorum::server::backup

@@ -1,6 +1,7 @@
 #include "server/backup/upload/progress.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/log/log.h"
 
@@ -40,6 +41,47 @@ void Progress::ForgetBase(const BaseName& base) {
   restorable_ = Revision(0);
 }
 
+void Progress::SetUnprotectedSince(TimePoint since) {
+  absl::MutexLock lock(&mutex_);
+  unprotected_since_ = since;
+}
+
+void Progress::ReportConflict(const std::string& timeline) {
+  absl::MutexLock lock(&mutex_);
+  conflicting_timeline_ = timeline;
+}
+
+std::string Progress::conflicting_timeline() const {
+  absl::MutexLock lock(&mutex_);
+  return conflicting_timeline_;
+}
+
+void Progress::SetProblems(const BackupProblems& problems) {
+  BackupProblems before;
+  {
+    absl::MutexLock lock(&mutex_);
+    before = std::exchange(problems_, problems);
+  }
+  const auto is_new = [&](std::string BackupProblems::*field) {
+    return !(problems.*field).empty() && problems.*field != before.*field;
+  };
+  if (is_new(&BackupProblems::key)) {
+    LOG_WARN("the keys of the backup do not match", {"detail", problems.key});
+  }
+  if (is_new(&BackupProblems::vanished_timeline)) {
+    LOG_WARN("a timeline of the backup has vanished from the target",
+             {"timeline", problems.vanished_timeline});
+  }
+  if (is_new(&BackupProblems::forked_timeline)) {
+    LOG_WARN("a timeline of the backup has entries that this cluster lacks, so it was left",
+             {"timeline", problems.forked_timeline});
+  }
+  if (is_new(&BackupProblems::newer_timeline)) {
+    LOG_WARN("another cluster has started a newer timeline in the backup target",
+             {"timeline", problems.newer_timeline});
+  }
+}
+
 Index Progress::base_in_progress() const {
   absl::MutexLock lock(&mutex_);
   return base_in_progress_;
@@ -72,13 +114,22 @@ void Progress::Report(Activity activity, const Status& status) {
     if (!status.ok()) ++failures_;
   }
   if (!changed) return;
-  constexpr std::array kParts = {"segments", "base snapshots", "credentials"};
+  constexpr std::array kParts = {"segments", "base snapshots", "credentials",
+                                 "audit",    "hashes",         "retention"};
   const char* const part = kParts[static_cast<size_t>(activity)];
+  const bool upload = activity < Activity::kAudit;
   if (status.ok()) {
-    LOG_INFO("the backup has recovered", {"part", part});
+    LOG_INFO(upload ? "the backup has recovered" : "the backup's housekeeping has recovered",
+             {"part", part});
   } else {
-    LOG_WARN("the backup failed; will retry", {"part", part}, {"error", status});
+    LOG_WARN(upload ? "the backup failed; will retry" : "the backup's housekeeping failed",
+             {"part", part}, {"error", status});
   }
+}
+
+void Progress::Dismiss(Activity activity) {
+  absl::MutexLock lock(&mutex_);
+  errors_[static_cast<size_t>(activity)].clear();
 }
 
 void Progress::CountUpload(uint64_t bytes) {
@@ -96,10 +147,13 @@ BackupStatus Progress::status() const {
   absl::MutexLock lock(&mutex_);
   if (unprotected_since_) since = unprotected_since_;
   const auto error = std::ranges::find_if(errors_, [](const auto& text) { return !text.empty(); });
+  const Timestamp time = TimestampNow(clock_);
   return {.uploading = uploading_,
           .timeline = timeline_.name,
           .revision = restorable_,
           .age = since ? clock_.Now() - *since : Duration::zero(),
+          .time_ahead = timeline_.tip ? std::max(timeline_.tip->time, time) - time : Duration(0),
+          .problems = problems_,
           .error = error == errors_.end() ? "" : *error};
 }
 
@@ -113,6 +167,21 @@ void Progress::CollectMetrics(metrics::Samples* samples) const {
                     now.uploading ? 1 : 0);
   samples->AddGauge("kvorum_backup_revision", "The latest revision that is known to be restorable.",
                     static_cast<double>(now.revision.value()));
+  samples->AddGauge("kvorum_backup_key_mismatch",
+                    "1 if this member lacks the backup's key or finds it unencrypted, else 0.",
+                    now.problems.key.empty() ? 0 : 1);
+  samples->AddGauge("kvorum_backup_timeline_vanished",
+                    "1 if the cluster's previous timeline has vanished from the target, else 0.",
+                    now.problems.vanished_timeline.empty() ? 0 : 1);
+  samples->AddGauge("kvorum_backup_timeline_forked",
+                    "1 if another history has continued the cluster's previous timeline, else 0.",
+                    now.problems.forked_timeline.empty() ? 0 : 1);
+  samples->AddGauge("kvorum_backup_target_shared",
+                    "1 if another cluster has a newer timeline in the target, else 0.",
+                    now.problems.newer_timeline.empty() ? 0 : 1);
+  samples->AddGauge("kvorum_backup_time_ahead_seconds",
+                    "How far the time of the newest segment is ahead of this member's clock.",
+                    Seconds(now.time_ahead).count());
   absl::MutexLock lock(&mutex_);
   samples->AddGauge("kvorum_backup_last_base_timestamp_seconds",
                     "The time of the newest base snapshot, or 0 if none is known.",

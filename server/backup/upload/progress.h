@@ -1,5 +1,5 @@
 #pragma once
-// Progress is what a member knows of its timeline. The two upload jobs share it, and the status and
+// Progress is what a member knows of its timeline. The upload jobs share it, and the status and
 // the metrics report it.
 //
 // Thread-safe.
@@ -35,7 +35,7 @@ struct TimelineState {
 
 class Progress {
  public:
-  enum class Activity { kSegments, kBases, kCredentials };
+  enum class Activity { kSegments, kBases, kCredentials, kAudit, kHashes, kRetention };
 
   // Both must outlive this.
   Progress(const Clock& clock, const ApplyHistory& history) : clock_(clock), history_(history) {}
@@ -47,6 +47,15 @@ class Progress {
   // Records that `base` has disappeared from the target.
   void ForgetBase(const BaseName& base);
 
+  // Records that a write from before the restart, at `since`, may not be restorable.
+  void SetUnprotectedSince(TimePoint since);
+
+  // The audit reports a timeline whose segments conflict, and SegmentUploader leaves it.
+  void ReportConflict(const std::string& timeline);
+  std::string conflicting_timeline() const;
+  // Replaces the problems, and logs those that are new.
+  void SetProblems(const BackupProblems& problems);
+
   // Segments normally end at a write. They must also reach each base snapshot, which may follow
   // the empty entries of elections.
   Index base_in_progress() const;
@@ -57,6 +66,8 @@ class Progress {
 
   // Records the outcome of a step, and logs a new failure or the recovery.
   void Report(Activity activity, const Status& status);
+  // Forgets the failure of an activity that this member no longer performs.
+  void Dismiss(Activity activity);
   void CountUpload(uint64_t bytes);
   void CountGap();
 
@@ -74,7 +85,9 @@ class Progress {
   // While the timeline needs a base snapshot, the time of the oldest write that is not restorable.
   std::optional<TimePoint> unprotected_since_ ABSL_GUARDED_BY(mutex_);
   bool uploading_ ABSL_GUARDED_BY(mutex_) = false;
-  std::array<std::string, 3> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
+  std::string conflicting_timeline_ ABSL_GUARDED_BY(mutex_);
+  BackupProblems problems_ ABSL_GUARDED_BY(mutex_);
+  std::array<std::string, 6> errors_ ABSL_GUARDED_BY(mutex_);  // By Activity.
   uint64_t failures_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t gaps_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t uploaded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

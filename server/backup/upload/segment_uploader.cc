@@ -17,7 +17,7 @@ namespace {
 constexpr uint64_t kRecentEntries = 64;
 // The leader retries within this many segment intervals, which bounds the loss after an outage.
 constexpr int kMaxLeaderBackoff = 3;
-// Without writes, the leader skips this many checks of the target in a row.
+// Without writes, a member that does not upload skips this many checks of the target in a row.
 constexpr int kSkippedIdleChecks = 5;
 
 // Ends the segment at a request if it has one, because timelines are recognized by that.
@@ -38,6 +38,12 @@ StatusOr<Index> FirstUnfilled(ObjectStore& store, const std::string& timeline, c
   return next;
 }
 
+bool HasNotice(const std::vector<NoticeName>& notices, const NoticeName& wanted) {
+  return std::ranges::any_of(notices, [&](const NoticeName& notice) {
+    return notice.kind == wanted.kind && notice.other == wanted.other;
+  });
+}
+
 }  // namespace
 
 SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& history,
@@ -48,7 +54,10 @@ SegmentUploader::SegmentUploader(const LocalMember& member, ApplyHistory& histor
       progress_(progress),
       random_(std::move(random)),
       log_(*member.env, member.paths.wal, history, member.start, member.start_term),
-      finder_(member, history, log_) {}
+      matcher_(member, history, log_),
+      finder_(member, matcher_),
+      keys_(member),
+      doubts_(member, history, *random_) {}
 
 TimePoint SegmentUploader::Step(TimePoint now) {
   const bool finishing = finishing_;
@@ -85,14 +94,14 @@ StatusOr<bool> SegmentUploader::Work(TimePoint now, bool leads) {
   // Under a leader that is not ready yet, the other members already accept writes.
   if (!leads && !member_.ready()) return false;
   TimelineState timeline = progress_.timeline();
-  const bool failed = backoff_ > Duration::zero();
-  const bool overdue = leads && now >= next_check_ + kSkippedIdleChecks * schedule_.check_interval;
-  if (LastToUpload(timeline) <= timeline.end() && !timeline.NeedsBase() && open_gaps_.empty() &&
-      leads == progress_.uploading() && !failed && !overdue) {
-    return false;
+  if (IsIdle(now, leads, timeline)) return false;
+  bool check = now >= next_check_ || backoff_ > Duration::zero() ||
+               (progress_.uploading() && timeline.name.empty());
+  if (!check && progress_.uploading()) {
+    ASSIGN_OR_RETURN(const bool known, EndsAsKnown(timeline));
+    check = !known;
   }
-  const bool check =
-      now >= next_check_ || failed || (progress_.uploading() && timeline.name.empty());
+  unconfirmed_ = false;
   if (check) {
     RETURN_IF_ERROR(Check(leads));
     next_check_ = member_.clock->Now() + schedule_.check_interval;
@@ -115,29 +124,63 @@ Index SegmentUploader::LastToUpload(const TimelineState& timeline) const {
   return std::max(history_.last_write(), std::min(base, history_.applied()));
 }
 
-Status SegmentUploader::Check(bool leads) {
-  const TimelineState before = progress_.timeline();
-  const bool uploading = progress_.uploading();
-  const Index known = std::min(checked_last_, before.last());
-  ASSIGN_OR_RETURN(auto found, finder_.Find(known, /*verify=*/false));
-  const bool same = (found ? found->timeline : "") == before.name;
-  const Index last = found ? found->newest.back().last : Index(0);
-  const bool stalled = was_ahead_ && same && last <= checked_last_;
-  const bool upload =
-      leads || (uploading ? !(found && ShouldYield(found->newest, known)) : stalled);
-  // A member appends to the segments of another only after it has compared them with its WAL.
-  if (upload && same && found && (!uploading || found->newest.back().upload.member != member_.id)) {
-    ASSIGN_OR_RETURN(found, finder_.Find(known, /*verify=*/true));
-  }
+bool SegmentUploader::IsIdle(TimePoint now, bool leads, const TimelineState& timeline) const {
+  const int skipped = leads || has_problems_ ? 0 : kSkippedIdleChecks;
+  return now < next_check_ + skipped * schedule_.check_interval &&
+         LastToUpload(timeline) <= timeline.end() && !timeline.NeedsBase() && open_gaps_.empty() &&
+         leads == progress_.uploading() && backoff_ == Duration::zero() && !unconfirmed_;
+}
 
+StatusOr<bool> SegmentUploader::EndsAsKnown(const TimelineState& timeline) {
+  ASSIGN_OR_RETURN(const auto listed,
+                   ListSegmentsNear(*member_.target->store, timeline.name,
+                                    std::min(checked_last_, timeline.last()), timeline.last() + 1));
+  return !listed.empty() && listed.back().last == timeline.last() &&
+         std::ranges::all_of(listed, [this](const auto& name) { return matcher_.Trusts(name); });
+}
+
+Status SegmentUploader::Check(bool leads) {
+  const Index known = std::min(checked_last_, progress_.timeline().last());
+  finder_.Reject(progress_.conflicting_timeline());
+  std::optional<Found> found;
+  bool upload = false;
+  // A member appends to a timeline only after it has compared the newest objects with its WAL.
+  for (bool confirmed = false; !confirmed;) {
+    ASSIGN_OR_RETURN(found, finder_.Find(known));
+    upload = ShouldUpload(leads, found, known);
+    if (!upload || !found) break;
+    ASSIGN_OR_RETURN(confirmed, finder_.Confirm(*found));
+  }
+  ASSIGN_OR_RETURN(const KeyGuard::Verdict keys, keys_.Check(found, finder_.newest_listed()));
+  upload = upload && keys.refusal.empty();
+  Adopt(found);
+  if (upload != progress_.uploading()) {
+    LOG_INFO(upload ? "started to upload the backup" : "another member uploads the backup");
+  }
+  progress_.SetUploading(upload);
+  const bool exposed = keys.refusal.empty() && keys.unencrypted && !upload;
+  ReportProblems(found, exposed ? "another member uploads without encryption" : keys.refusal);
+  if (!keys.refusal.empty()) return absl::FailedPreconditionError(keys.refusal);
+  const std::optional<NoticeName>& notice = finder_.notice();
+  if (!upload || !found || !notice || HasNotice(found->notices, *notice)) return absl::OkStatus();
+  return UploadNotice(found->timeline, *notice);
+}
+
+bool SegmentUploader::ShouldUpload(bool leads, const std::optional<Found>& found,
+                                   Index known) const {
+  if (leads) return true;
+  if (progress_.uploading()) return !(found && ShouldYield(found->newest, known));
+  const bool same = (found ? found->timeline : "") == progress_.timeline().name;
+  return was_ahead_ && same && (found ? found->newest.back().last : Index(0)) <= checked_last_;
+}
+
+void SegmentUploader::Adopt(const std::optional<Found>& found) {
+  const TimelineState before = progress_.timeline();
   TimelineState learned;
   std::vector<GapName> gaps;
   if (found) {
-    ObjectStore& store = *member_.target->store;
-    learned = {.name = found->timeline, .tip = found->newest.back()};
-    ASSIGN_OR_RETURN(const auto bases, ListBases(store, learned.name));
-    ASSIGN_OR_RETURN(gaps, ListGaps(store, learned.name));
-    if (!bases.empty()) learned.base = bases.back();
+    learned = {.name = found->timeline, .tip = found->newest.back(), .base = found->base};
+    gaps = found->gaps;
     if (!gaps.empty()) learned.last_missing = gaps.back().last;
     if (learned.name != before.name) {
       LOG_INFO("found the timeline of the backup", {"timeline", learned.name});
@@ -146,29 +189,57 @@ Status SegmentUploader::Check(bool leads) {
     pending_.reset();
     start_wanted_since_.reset();
   }
-  NoteLostBase(before, learned);
+  NoteLostObjects(before, found && found->broken, &learned);
   if (learned.name != before.name) open_gaps_.clear();
   for (const GapName& gap : gaps) {
     if (std::ranges::count(listed_gaps_, gap) == 0) open_gaps_.push_back(gap);
   }
   listed_gaps_ = std::move(gaps);
   progress_.Learn(learned, /*may_switch=*/true);
-  progress_.SetUploading(upload);
-  if (upload != uploading) {
-    LOG_INFO(upload ? "started to upload the backup" : "another member uploads the backup");
-  }
   checked_last_ = learned.last();
   was_ahead_ = history_.last_write() > learned.end();
   history_.Forget(checked_last_);
-  return absl::OkStatus();
 }
 
-void SegmentUploader::NoteLostBase(const TimelineState& before, const TimelineState& listed) {
-  if (!before.base || (!listed.name.empty() && listed.name != before.name)) return;
-  if (listed.base && listed.base->index >= before.base->index) return;
+void SegmentUploader::NoteLostObjects(const TimelineState& before, bool broken,
+                                      TimelineState* learned) {
+  const std::optional<NoticeName>& notice = finder_.notice();
+  const bool vanished = notice && notice->kind == NoticeName::Kind::kVanished;
+  if (learned->name != before.name && !vanished) return;
+  const bool base = before.base && (!learned->base || learned->base->index < before.base->index);
+  const bool tip = learned->last() < before.last() && before.last_missing < before.last();
+  if (!base && !tip && !broken) return;
   LOG_WARN("objects of the backup have disappeared or were replaced", {"timeline", before.name});
   progress_.CountGap();
-  progress_.ForgetBase(*before.base);
+  if (base) progress_.ForgetBase(*before.base);
+  if ((tip || broken) && !vanished) {
+    learned->last_missing = std::max(learned->end(), before.last());
+  }
+}
+
+void SegmentUploader::ReportProblems(const std::optional<Found>& found,
+                                     const std::string& key_problem) {
+  using Kind = NoticeName::Kind;
+  BackupProblems problems{.key = key_problem};
+  const auto report = [&problems](const NoticeName& notice) {
+    if (notice.kind == Kind::kVanished) problems.vanished_timeline = notice.other;
+    if (notice.kind == Kind::kForked) problems.forked_timeline = notice.other;
+  };
+  if (found) std::ranges::for_each(found->notices, report);
+  if (const std::optional<NoticeName>& notice = finder_.notice()) {
+    report(*notice);
+    // Unlike the others, this problem ends with its cause, and not with its notice.
+    if (notice->kind == Kind::kShared) problems.newer_timeline = notice->other;
+  }
+  has_problems_ = problems != BackupProblems();
+  progress_.SetProblems(problems);
+}
+
+Status SegmentUploader::UploadNotice(const std::string& timeline, NoticeName notice) {
+  notice.time = TimestampNow(*member_.clock);
+  notice.upload = NewUploadId();
+  const Target& target = *member_.target;
+  return WriteObject(*target.store, target.keys, notice.Path(timeline), "").status();
 }
 
 bool SegmentUploader::ShouldYield(const std::vector<SegmentName>& newest, Index known) const {
@@ -188,7 +259,8 @@ StatusOr<bool> SegmentUploader::FillGap(const std::string& timeline) {
   ASSIGN_OR_RETURN(gap.first, FirstUnfilled(*member_.target->store, timeline, gap));
   std::optional<SegmentName> segment;
   if (gap.first <= gap.last) {
-    ASSIGN_OR_RETURN(segment, Upload(timeline, gap.first, gap.last, Timestamp(), gap.time));
+    ASSIGN_OR_RETURN(
+        segment, Upload(timeline, gap.first, gap.last, {.latest = gap.time, .needs_anchor = true}));
   }
   if (segment && segment->last < gap.last) {
     gap.first = segment->last + 1;
@@ -239,9 +311,14 @@ StatusOr<bool> SegmentUploader::StartTimeline() {
     if (!start) return absl::UnavailableError("the newest entries are not readable in the WAL");
     pending_ = {.name = finder_.NewName(static_cast<uint32_t>(random_->Next())), .first = *start};
   }
+  // The notice comes first, so that no member can find the timeline without it.
+  if (finder_.notice() && !pending_->has_notice) {
+    RETURN_IF_ERROR(UploadNotice(pending_->name, *finder_.notice()));
+    pending_->has_notice = true;
+  }
   const PendingTimeline timeline = *pending_;
   ASSIGN_OR_RETURN(const auto segment, Upload(timeline.name, timeline.first, timeline.first,
-                                              Timestamp(), Timestamp::max()));
+                                              {.starts_timeline = true}));
   pending_.reset();
   if (!segment) return absl::UnavailableError("the timeline's first entry has left the WAL");
   LOG_INFO("started a timeline of the backup", {"timeline", timeline.name});
@@ -260,9 +337,12 @@ StatusOr<bool> SegmentUploader::StartTimeline() {
 StatusOr<bool> SegmentUploader::Continue(const TimelineState& timeline, bool checked) {
   const Index first = timeline.end() + 1;
   const Index last = LastToUpload(timeline);
+  RETURN_IF_ERROR(doubts_.RecordSteps(timeline.name));
   if (first > last) return false;
-  ASSIGN_OR_RETURN(const auto segment,
-                   Upload(timeline.name, first, last, timeline.tip->time, Timestamp::max()));
+  const Placement placement{
+      .after = timeline.tip,
+      .needs_anchor = first == timeline.last() + 1 && !matcher_.Trusts(*timeline.tip)};
+  ASSIGN_OR_RETURN(const auto segment, Upload(timeline.name, first, last, placement));
   if (segment) {
     progress_.Learn({.name = timeline.name, .tip = segment});
     return segment->last < last;
@@ -299,7 +379,15 @@ Status SegmentUploader::SkipMissingEntries(const TimelineState& timeline) {
 
 StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& timeline,
                                                              Index first, Index last,
-                                                             Timestamp earliest, Timestamp latest) {
+                                                             const Placement& placement) {
+  if (first - 1 != anchored_) {
+    ASSIGN_OR_RETURN(anchor_, log_.AnchorAt(first - 1));
+    anchored_ = first - 1;
+  }
+  if (placement.needs_anchor && !anchor_ && first > Index(1)) {
+    ASSIGN_OR_RETURN(const std::vector<LogEntry> previous, log_.Read(first - 1, first - 1, 1));
+    if (previous.empty()) return std::nullopt;
+  }
   last = std::min(last, first + (kMaxSegmentEntries - 1));
   ASSIGN_OR_RETURN(std::vector<LogEntry> read, log_.Read(first, last, schedule_.segment_bytes));
   if (read.empty()) return std::nullopt;
@@ -309,9 +397,14 @@ StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& 
   const ApplySettings settings = ApplySettingsOf(*member_.config);
   for (LogEntry& entry : read) entries.push_back({.entry = std::move(entry), .settings = settings});
   history_.SetTimes(entries);
-  for (TimedEntry& timed : entries) {
-    earliest = timed.time = std::clamp(timed.time, earliest, latest);
+  for (TimedEntry& timed : entries) timed.time = std::min(timed.time, placement.latest);
+  // No time before the first base snapshot of a timeline is restorable.
+  if (!placement.starts_timeline) {
+    RETURN_IF_ERROR(doubts_.RecordFor(timeline, entries, placement.after));
   }
+  Timestamp time = placement.after ? placement.after->time : Timestamp();
+  for (TimedEntry& timed : entries) time = timed.time = std::max(timed.time, time);
+  entries.front().previous = anchor_;
   const LogEntry& end = entries.back().entry;
   const SegmentName name{.first = first,
                          .last = end.index,
@@ -320,9 +413,14 @@ StatusOr<std::optional<SegmentName>> SegmentUploader::Upload(const std::string& 
                          .request = RequestIdOf(end),
                          .upload = NewUploadId()};
   const Target& target = *member_.target;
+  matcher_.Trust(name);
   ASSIGN_OR_RETURN(const uint64_t bytes, WriteObject(*target.store, target.keys,
                                                      name.Path(timeline), EncodeSegment(entries)));
   progress_.CountUpload(bytes);
+  keys_.OnUploaded(name.Path(timeline));
+  unconfirmed_ = true;
+  anchored_ = end.index;
+  if (name.request != 0) anchor_ = Anchor::Of(end);
   return name;
 }
 

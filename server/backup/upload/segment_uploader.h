@@ -6,6 +6,9 @@
 // without a backup, and stops when it sees uploads of the leader or of a member with a lower ID.
 // Concurrent uploaders only waste space, since their segments hold the same committed entries.
 //
+// The uploader lists the end of its timeline before each segment and after the last one. If it
+// finds an object of another history, such as a clone's, it starts a new timeline with a notice.
+//
 // Every member fills the recorded gaps for which it still has the entries.
 //
 // The job blocks on the target and on the disk, so it needs a stage of its own.
@@ -20,6 +23,8 @@
 #include "base/random.h"
 #include "base/threads/notification.h"
 #include "server/backup/upload/committed_log.h"
+#include "server/backup/upload/doubt_recorder.h"
+#include "server/backup/upload/key_guard.h"
 #include "server/backup/upload/member.h"
 #include "server/backup/upload/progress.h"
 #include "server/backup/upload/timeline_finder.h"
@@ -43,7 +48,17 @@ class SegmentUploader : public Job {
   struct PendingTimeline {
     std::string name;
     Index first;
+    bool has_notice = false;
   };
+  // Where the entries of a segment belong, which decides their times.
+  struct Placement {
+    std::optional<SegmentName> after;     // The newest segment, if they extend the timeline.
+    Timestamp latest = Timestamp::max();  // The time of the gap record, if they fill a gap.
+    bool starts_timeline = false;
+    // Whether they follow a segment that this process has not compared with its WAL.
+    bool needs_anchor = false;
+  };
+  using Found = TimelineFinder::Found;
 
   // These return true if work remains that should be done without a pause.
   StatusOr<bool> Work(TimePoint now, bool leads);
@@ -55,20 +70,29 @@ class SegmentUploader : public Job {
 
   // Returns the last entry that the timeline should have.
   Index LastToUpload(const TimelineState& timeline) const;
-  // Lists the target, and updates the timeline and this member's role.
+  bool IsIdle(TimePoint now, bool leads, const TimelineState& timeline) const;
+  // Returns true if the timeline still ends with its known segments, and has no others.
+  StatusOr<bool> EndsAsKnown(const TimelineState& timeline);
+  // Lists the target, and updates the timeline and this member's role. Fails if the member lacks
+  // the backup's key.
   Status Check(bool leads);
-  // Reports a base snapshot of `before` that a new listing should have shown.
-  void NoteLostBase(const TimelineState& before, const TimelineState& listed);
+  bool ShouldUpload(bool leads, const std::optional<Found>& found, Index known) const;
+  // Makes `found` the member's timeline.
+  void Adopt(const std::optional<Found>& found);
+  // Reports the objects of `before` that the listing `learned` should have shown.
+  void NoteLostObjects(const TimelineState& before, bool broken, TimelineState* learned);
+  void ReportProblems(const std::optional<Found>& found, const std::string& key_problem);
+  Status UploadNotice(const std::string& timeline, NoticeName notice);
   bool MayStartTimeline();
   bool ShouldYield(const std::vector<SegmentName>& newest, Index known) const;
   Status SkipMissingEntries(const TimelineState& timeline);
   // Returns where to begin when earlier entries do not matter, at `from` or later. That is the last
   // request if possible, so that the first segment identifies this member's present history.
   StatusOr<std::optional<Index>> RecentStart(Index from);
-  // Uploads one segment that starts at `first`, with its times clamped to [earliest, latest].
-  // Returns nullopt if this member does not have `first`.
+  // Uploads one segment that starts at `first`. Returns nullopt if this member does not have it,
+  // or cannot prove that it continues the previous segment.
   StatusOr<std::optional<SegmentName>> Upload(const std::string& timeline, Index first, Index last,
-                                              Timestamp earliest, Timestamp latest);
+                                              const Placement& placement);
   UploadId NewUploadId() { return {member_.id, random_->Next()}; }
 
   const LocalMember& member_;
@@ -77,13 +101,21 @@ class SegmentUploader : public Job {
   Progress& progress_;
   const std::unique_ptr<Random> random_;
   CommittedLog log_;
+  HistoryMatcher matcher_;
   TimelineFinder finder_;
+  KeyGuard keys_;
+  DoubtRecorder doubts_;
 
   bool led_ = false;  // Whether the member was the leader in the last step.
   TimePoint next_check_ = TimePoint::min();
   // The end of the timeline at the last check, and whether this member was ahead of it then.
   Index checked_last_;
   bool was_ahead_ = false;
+  bool has_problems_ = false;
+  bool unconfirmed_ = false;  // Whether a segment was uploaded since the last listing.
+  // The last uploaded entry and its anchor, which saves a scan of the WAL for the next segment.
+  Index anchored_;
+  std::optional<Anchor> anchor_;
   std::optional<TimePoint> start_wanted_since_;
   std::optional<PendingTimeline> pending_;
   std::vector<GapName> listed_gaps_;

@@ -8,15 +8,19 @@ Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>
     : member_(std::move(member)),
       history_(*member_.clock, member_.start, member_.start_term),
       progress_(*member_.clock, history_),
+      timekeeper_(member_, history_, progress_),
       segments_(member_, history_, progress_, new_random()),
-      bases_(member_, history_, progress_, new_random()),
+      bases_(member_, history_, progress_, timekeeper_, new_random()),
+      clock_stage_(*member_.clock),
       segment_stage_(*member_.clock),
       base_stage_(*member_.clock) {
+  clock_stage_.Add(timekeeper_);
   segment_stage_.Add(segments_);
   base_stage_.Add(bases_);
 }
 
 void Service::Start() {
+  clock_thread_.emplace(clock_stage_, "backup-clock");
   segment_thread_.emplace(segment_stage_, "backup-log");
   base_thread_.emplace(base_stage_, "backup-base");
 }
@@ -27,6 +31,8 @@ void Service::Stop() {
   segments_.Finish(member_.clock->Now() + kStopTimeout);
   member_.target->store->Cancel();
   bases_.RunSoon();
+  clock_thread_.reset();
+  timekeeper_.Finish();
   segment_thread_.reset();
   base_thread_.reset();
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Service is the continuous backup of a running member. It runs SegmentUploader and BaseUploader on
-// one thread each.
+// Service is the continuous backup of a running member. It runs SegmentUploader, BaseUploader and
+// Timekeeper on one thread each.
 //
 // The member never waits for it, except briefly at shutdown. The apply stage only updates the
 // history, and the entries are read back from the WAL.
@@ -35,10 +35,13 @@ class Service {
   const LocalMember member_;
   ApplyHistory history_;
   Progress progress_;
+  Timekeeper timekeeper_;
   SegmentUploader segments_;
   BaseUploader bases_;
+  JobStage clock_stage_;
   JobStage segment_stage_;
   JobStage base_stage_;
+  std::optional<StageThread> clock_thread_;
   std::optional<StageThread> segment_thread_;
   std::optional<StageThread> base_thread_;
 };

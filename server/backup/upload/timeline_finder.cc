@@ -3,10 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log/log.h"
-#include "base/strings.h"
 #include "server/backup/catalog/catalog.h"
-#include "server/error_text.h"
 
 namespace kvorum::server::backup {
 namespace {
@@ -16,66 +13,120 @@ constexpr char kTimelineFile[] = "BACKUP";
 constexpr char kStartNewTimeline[] = "new";
 constexpr size_t kListedSegments = 64;
 
-// Returns false after a failure, which must not stop the backup of a member whose disk is full.
-bool SaveTimeline(Env& env, const DataPaths& paths, const std::string& text) {
-  const std::string path = JoinPath(paths.member, kTimelineFile);
-  Status status = env.WriteFile(path + ".tmp", text);
-  if (status.ok()) status = env.Rename(path + ".tmp", path);
-  if (status.ok()) status = env.SyncDir(paths.member);
-  if (!status.ok()) LOG_WARN("failed to record the timeline of the backup", {"error", status});
-  return status.ok();
+// REQUIRES: found.newest has all segments that end at or after `known`.
+bool HasLostSegments(const TimelineFinder::Found& found, Index known) {
+  Index end = std::max({known - 1, found.base ? found.base->index : Index(0),
+                        found.gaps.empty() ? Index(0) : found.gaps.back().last});
+  std::vector<SegmentName> segments = found.newest;
+  std::ranges::sort(segments, {}, &SegmentName::first);
+  for (const SegmentName& segment : segments) {
+    if (segment.first > end + 1) return true;
+    end = std::max(end, segment.last);
+  }
+  return false;
 }
 
 }  // namespace
 
 void LeaveTimeline(Env& env, const DataPaths& paths, bool has_backup) {
-  if (has_backup || env.Exists(JoinPath(paths.member, kTimelineFile))) {
-    SaveTimeline(env, paths, kStartNewTimeline);
-  }
+  MemberFile file(env, paths, kTimelineFile);
+  if (has_backup || file.Exists()) file.Write(kStartNewTimeline);
 }
 
-StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known, bool verify) {
+TimelineFinder::TimelineFinder(const LocalMember& member, HistoryMatcher& matcher)
+    : member_(member), matcher_(matcher), file_(*member.env, member.paths, kTimelineFile) {}
+
+StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known) {
+  using Kind = NoticeName::Kind;
   if (!remembered_) RETURN_IF_ERROR(Load());
   ObjectStore& store = *member_.target->store;
   ASSIGN_OR_RETURN(const std::vector<std::string> timelines, ListTimelines(store));
   newest_listed_ = timelines.empty() ? "" : timelines.back();
   undecided_ = false;
+  notice_.reset();
   if (forked()) return std::nullopt;
-  for (auto name = timelines.rbegin(); name != timelines.rend() && *name >= *remembered_; ++name) {
-    if (rejected_.contains(*name)) continue;
+  bool superseded = false;  // Whether a newer timeline may be this cluster's.
+  // Older timelines count only if the remembered one has vanished, as when a mount has returned.
+  for (auto name = timelines.rbegin(); name != timelines.rend(); ++name) {
     const bool remembered = *name == remembered_;
-    ASSIGN_OR_RETURN(auto newest, ListNewestSegments(store, *name, remembered ? known : Index(0),
-                                                     kListedSegments));
-    if (newest.empty()) continue;  // The timeline is new, or its newest segments were deleted.
-    if (verify || *name != matched_) {
-      ASSIGN_OR_RETURN(const Match match, Compare(newest));
-      if (match == Match::kNo) rejected_.insert(*name);
-      if (match == Match::kUnknown && !remembered) undecided_ = true;
-      if (match == Match::kNo || (match == Match::kUnknown && !remembered)) continue;
+    Match match = Match::kNo;
+    std::vector<SegmentName> newest;
+    if (!rejected_.contains(*name)) {
+      ASSIGN_OR_RETURN(
+          newest, ListNewestSegments(store, *name, remembered ? known : Index(0), kListedSegments));
+      if (newest.empty()) continue;  // The timeline is new, or its newest segments were deleted.
+      ASSIGN_OR_RETURN(match, Compare(*name, newest));
     }
-    matched_ = *name;
-    return Found{*name, std::move(newest)};
+    if (match == Match::kNo && remembered) {
+      notice_ = {.kind = Kind::kForked, .other = *name};
+      return std::nullopt;
+    }
+    if (match == Match::kNo) {
+      if (!notice_) notice_ = {.kind = Kind::kShared, .other = *name};
+    } else if (match == Match::kYes || remembered) {
+      matched_ = *name;
+      ASSIGN_OR_RETURN(Found found, Describe(*name, std::move(newest)));
+      found.broken = remembered && known > Index(0) && found.newest.size() < kListedSegments &&
+                     HasLostSegments(found, known);
+      return found;
+    } else {
+      undecided_ = true;
+      superseded |= *name > *remembered_;
+    }
+  }
+  notice_.reset();
+  if (!remembered_->empty() && !superseded) {
+    notice_ = {.kind = Kind::kVanished, .other = *remembered_};
   }
   return std::nullopt;
 }
 
-StatusOr<TimelineFinder::Match> TimelineFinder::Compare(const std::vector<SegmentName>& newest) {
-  // Only committed entries are uploaded, so after a read index this member has applied them all.
-  if (newest.back().last > history_.applied()) RETURN_IF_ERROR(CatchUp());
-  if (newest.back().last > history_.applied()) return Match::kNo;
-  const auto anchor = std::find_if(newest.rbegin(), newest.rend(),
-                                   [](const SegmentName& name) { return name.request != 0; });
-  if (anchor == newest.rend()) return Match::kUnknown;
-  ASSIGN_OR_RETURN(const auto own, log_.Read(anchor->last, anchor->last, 1));
-  if (own.empty()) return Match::kUnknown;
-  return RequestIdOf(own.front()) == anchor->request ? Match::kYes : Match::kNo;
+StatusOr<TimelineFinder::Match> TimelineFinder::Compare(const std::string& timeline,
+                                                        const std::vector<SegmentName>& newest) {
+  if (timeline == matched_) return Match::kYes;
+  ASSIGN_OR_RETURN(const Match match, matcher_.CompareSegments(timeline, newest));
+  if (match == Match::kNo) Reject(timeline);
+  if (match != Match::kYes || timeline <= *remembered_) return match;
+  ASSIGN_OR_RETURN(const bool avoided, WasStartedToAvoidUs(timeline, newest.back().last));
+  return avoided ? Match::kNo : Match::kYes;
 }
 
-Status TimelineFinder::CatchUp() {
-  const Error error = member_.catch_up();
-  if (error == Error::kOk) return absl::OkStatus();
-  if (error == Error::kStopped) return absl::CancelledError("the member is stopping");
-  return absl::UnavailableError(StrCat("comparing the backup with the Raft log: ", TextOf(error)));
+StatusOr<bool> TimelineFinder::WasStartedToAvoidUs(const std::string& timeline, Index last) {
+  if (remembered_->empty() || rejected_.contains(*remembered_)) return false;
+  ObjectStore& store = *member_.target->store;
+  ASSIGN_OR_RETURN(const std::vector<NoticeName> notices, ListNotices(store, timeline));
+  const auto has_left = [this](const NoticeName& notice) {
+    return notice.kind == NoticeName::Kind::kForked && notice.other == remembered_;
+  };
+  if (std::ranges::none_of(notices, has_left)) return false;
+  ASSIGN_OR_RETURN(const auto later, ListNewestSegments(store, *remembered_, last + 1, 1));
+  if (later.empty()) return false;
+  ASSIGN_OR_RETURN(const Match match, matcher_.CompareSegments(*remembered_, later));
+  return match == Match::kYes;
+}
+
+StatusOr<TimelineFinder::Found> TimelineFinder::Describe(const std::string& timeline,
+                                                         std::vector<SegmentName> newest) {
+  ObjectStore& store = *member_.target->store;
+  Found found{.timeline = timeline, .newest = std::move(newest)};
+  ASSIGN_OR_RETURN(const std::vector<BaseName> bases, ListBases(store, timeline));
+  if (!bases.empty()) found.base = bases.back();
+  ASSIGN_OR_RETURN(found.gaps, ListGaps(store, timeline));
+  ASSIGN_OR_RETURN(found.notices, ListNotices(store, timeline));
+  return found;
+}
+
+StatusOr<bool> TimelineFinder::Confirm(const Found& found) {
+  ASSIGN_OR_RETURN(Match match, matcher_.CompareSegments(found.timeline, found.newest));
+  if (match != Match::kNo && found.base) {
+    ASSIGN_OR_RETURN(match, matcher_.CompareBase(found.timeline, *found.base));
+  }
+  bool own = match != Match::kNo;
+  if (own && !found.gaps.empty()) {
+    ASSIGN_OR_RETURN(own, matcher_.IsCommitted(found.gaps.back().last));
+  }
+  if (!own) Reject(found.timeline);
+  return own;
 }
 
 std::string TimelineFinder::NewName(uint32_t random) const {
@@ -92,7 +143,7 @@ bool TimelineFinder::forked() const { return remembered_ == kStartNewTimeline; }
 void TimelineFinder::Remember(const std::string& timeline) {
   if (remembered_ == timeline && !unsaved_) return;
   remembered_ = matched_ = timeline;
-  unsaved_ = !SaveTimeline(*member_.env, member_.paths, timeline);
+  unsaved_ = !file_.Write(timeline);
 }
 
 Status TimelineFinder::Load() {
@@ -100,10 +151,8 @@ Status TimelineFinder::Load() {
     remembered_ = kStartNewTimeline;
     return absl::OkStatus();
   }
-  const StatusOr<std::string> text =
-      member_.env->ReadFile(JoinPath(member_.paths.member, kTimelineFile));
-  if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
-  remembered_ = text.ok() && (*text == kStartNewTimeline || TimelineStart(*text)) ? *text : "";
+  ASSIGN_OR_RETURN(const std::string text, file_.Read());
+  remembered_ = text == kStartNewTimeline || TimelineStart(text) ? text : "";
   return absl::OkStatus();
 }
 

@@ -50,6 +50,13 @@ TEST(BackupOptionsTest, TheDefaultsAreThoseOfTheSchedule) {
   EXPECT_EQ(options.bootstrap.mode, Mode::kRefuse);
 }
 
+TEST(BackupOptionsTest, RetiredKeysAreAListOfIds) {
+  EXPECT_TRUE(ParseBackupFlags({kUrl}).backup.retired_keys.empty());
+  EXPECT_EQ(ParseBackupFlags({kUrl, "--backup-retired-keys=0123456789abcdef,ffffffffffffffff"})
+                .backup.retired_keys,
+            (std::vector<std::string>{"0123456789abcdef", "ffffffffffffffff"}));
+}
+
 TEST(BackupOptionsTest, FlagsVariablesAndKeysAreEquivalent) {
   const std::vector<Outcome> outcomes = {
       ParseBackupFlags({"--auto-join", "--backup-url=s3://b/p", "--backup-key-file=/k",
@@ -93,6 +100,7 @@ TEST(BackupOptionsTest, InvalidCombinationsAreRejected) {
       {ParseBackupFlags({kUrl, "--auto-join", restore, "--backup-restore-bump-revision=-1"}),
        ">=0"},
       {ParseBackupFlags({kUrl, "--backup-retention=-1h"}), "--backup-retention must be 0, or"},
+      {ParseBackupFlags({kUrl, "--backup-retired-keys=all"}), "must be key IDs of 16 hex digits"},
       {ParseBackupFlags({kUrl, "--backup-base-interval=0"}), "--backup-base-interval must be"},
       {ParseBackupFile("backup-url: file:///b\nbackup-retention: 7\n"), "(set to 7ns)"},
       {ParseBackupFile("backup-url: file:///b\nbackup-bootstrap: always\n"), "always"}};

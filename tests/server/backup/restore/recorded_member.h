@@ -55,6 +55,9 @@ class RecordedMember {
   // Tests may change the entries before they upload them.
   TimedEntry& entry(uint64_t index) { return log_.at(index - 1); }
 
+  // Earlier releases record no anchors.
+  void set_records_anchors(bool records) { records_anchors_ = records; }
+
   // Applies an InternalRaftRequest in text format.
   void Apply(const std::string& text) {
     etcdserverpb::InternalRaftRequest request;
@@ -107,7 +110,12 @@ class RecordedMember {
   }
 
   // These return the path of the new object.
-  std::string UploadBase() { return Upload(NextBaseName().Path(timeline_), Export()); }
+  std::string UploadBase() {
+    const BaseName name = NextBaseName();
+    const std::optional<Anchor> anchor = AnchorAt(index());
+    if (anchor) Upload(name.AnchorPath(timeline_), anchor->Encode());
+    return Upload(name.Path(timeline_), Export());
+  }
   std::string UploadSegment(uint64_t first, uint64_t last, int64_t revision_lag = 0) {
     const SegmentName name{.first = Index(first),
                            .last = Index(last),
@@ -115,8 +123,9 @@ class RecordedMember {
                            .time = entry(last).time,
                            .request = RequestIdOf(entry(last).entry),
                            .upload = NextUpload()};
-    return Upload(name.Path(timeline_),
-                  EncodeSegment(std::span(log_).subspan(first - 1, last - first + 1)));
+    std::vector<TimedEntry> entries(log_.begin() + first - 1, log_.begin() + last);
+    entries.front().previous = AnchorAt(first - 1);
+    return Upload(name.Path(timeline_), EncodeSegment(entries));
   }
   backuppb::Checkpoint Hash(int64_t revision = 0) const {
     const mvcc::HashKvResult result = store_->HashKv(Revision(revision)).value();
@@ -144,6 +153,11 @@ class RecordedMember {
  private:
   UploadId NextUpload() { return {.member = MemberId(1), .random = ++uploads_}; }
 
+  std::optional<Anchor> AnchorAt(uint64_t at) {
+    while (at > 0 && RequestIdOf(entry(at).entry) == 0) --at;
+    if (at == 0 || !records_anchors_) return std::nullopt;
+    return Anchor::Of(entry(at).entry);
+  }
   void Commit() {
     CHECK_OK(
         store_->Commit({.index = Index(index()),
@@ -173,8 +187,9 @@ class RecordedMember {
   WaitList waiters_;
   Term term_{1};
   std::vector<TimedEntry> log_;
-  std::vector<Revision> revisions_;  // The revision after each entry.
-  uint64_t uploads_ = 0;
+  std::vector<Revision> revisions_;     // The revision after each entry.
+  static inline uint64_t uploads_ = 0;  // Shared, so that a clone uses other names.
+  bool records_anchors_ = true;
 };
 
 }  // namespace kvorum::server::backup

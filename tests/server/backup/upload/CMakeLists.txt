@@ -3,6 +3,10 @@ kvorum_test(backup_upload_test
     apply_history_test.cc
     base_uploader_test.cc
     committed_log_test.cc
+    history_matcher_test.cc
+    housekeeper_test.cc
+    key_guard_test.cc
     segment_uploader_test.cc
+    timekeeper_test.cc
     timeline_finder_test.cc
   DEPS kvorum_server kvorum_testing)

@@ -65,25 +65,42 @@ TEST_F(BaseUploaderTest, AMemberThatIsBehindAGapTakesNoBase) {
   EXPECT_EQ(Bases(), 1u);
 }
 
-TEST_F(BaseUploaderTest, ALostSegmentCausesANewBase) {
+TEST_F(BaseUploaderTest, TheAuditFindsAnOlderLostSegment) {
   RunSeconds(5, all_);
+  RunSeconds(10);
   const auto newest = ListNewestSegments(store_, Timelines()[0], Index(0), 3).value();
   ASSERT_OK(store_.Delete(newest[0].Path(Timelines()[0])));
   WriteAfterHours(1);
   EXPECT_EQ(Chains(), "10-12 16-17");
 }
 
-TEST_F(BaseUploaderTest, AnEmptiedTargetGetsABaseAtTheNextCheck) {
+TEST_F(BaseUploaderTest, AnEmptiedTargetGetsABaseWithTheNextWrite) {
   RunSeconds(2, all_);
   for (const auto& [name, bytes] : bucket_->Objects()) ASSERT_OK(store_.Delete(name));
   RunSeconds(10, all_);
-  EXPECT_EQ(Chains(), "19-22");
+  EXPECT_EQ(Chains(), "13-22");
 }
 
-TEST_F(BaseUploaderTest, AnIdleClusterNoticesAnEmptiedTargetWithinAMinute) {
+TEST_F(BaseUploaderTest, AnIdleClusterNoticesAnEmptiedTargetAtTheNextCheck) {
   for (const auto& [name, bytes] : bucket_->Objects()) ASSERT_OK(store_.Delete(name));
-  RunSeconds(60);
+  RunSeconds(10);
   EXPECT_EQ(Chains(), "10-10");
+}
+
+TEST_F(BaseUploaderTest, ALostNewestSegmentCausesANewBase) {
+  RunSeconds(5, all_);
+  const auto newest = ListNewestSegments(store_, Timelines()[0], Index(0), 1).value();
+  ASSERT_OK(store_.Delete(newest[0].Path(Timelines()[0])));
+  RunSeconds(3, all_);
+  EXPECT_EQ(ListChains(store_, Timelines()[0])->back().last, Index(18));
+}
+
+TEST_F(BaseUploaderTest, ARecentLossCausesANewBaseAtTheNextCheck) {
+  RunSeconds(5, all_);
+  const auto newest = ListNewestSegments(store_, Timelines()[0], Index(0), 3).value();
+  ASSERT_OK(store_.Delete(newest[0].Path(Timelines()[0])));
+  RunSeconds(10);
+  EXPECT_EQ(Chains(), "10-12 15-15");
 }
 
 TEST_F(BaseUploaderTest, ANewKeyCausesOneBase) {
@@ -116,15 +133,6 @@ TEST_F(BaseUploaderTest, BasesThatAreAlwaysDueDoNotPreventDeletions) {
   fails_ = nullptr;
   EXPECT_GT(uploaded, 20u);
   EXPECT_LT(Bases(), uploaded / 2);
-}
-
-TEST_F(BaseUploaderTest, AClockJumpSuspendsDeletionsForADay) {
-  WriteAfterHours(6);
-  clock_.JumpWall(std::chrono::hours(365 * 24));
-  WriteAfterHours(1);
-  EXPECT_EQ(Chains(), "10-14");
-  WriteAfterHours(24);
-  EXPECT_EQ(Chains(), "11-16");
 }
 
 TEST_F(BaseUploaderTest, ABaseWithAFutureTimeDoesNotPreventTheNext) {

@@ -122,10 +122,23 @@ TEST_F(SegmentUploaderTest, ABaseAfterASnapshotLeavesNothingPending) {
   EXPECT_EQ(b_.status().age, Duration(0));
 }
 
+TEST_F(SegmentUploaderTest, AMemberThatCannotCompareTheNewestSegmentLeavesAGap) {
+  Write({&a_}, 5);
+  RunSeconds(1);
+  c_.jobs.reset();
+  a_.jobs.reset();
+  b_.InstallSnapshotOf(a_);
+  Elect({&b_}, b_);
+  RunSeconds(3, {&b_});
+  EXPECT_EQ(Chains(), "10-15 17-19");
+}
+
 TEST_F(SegmentUploaderTest, EntriesThatAnotherMemberUploadedAreNoGap) {
   a_.leader = b_.id;
   Elect({&b_, &c_}, b_);
+  std::unique_ptr<UploadJobs> paused = std::move(a_.jobs);
   RunSeconds(3, {&b_, &c_});
+  a_.jobs = std::move(paused);
   ASSERT_TRUE(a_.status().uploading);
   a_.InstallSnapshotOf(b_);
   RunSeconds(3, all_);

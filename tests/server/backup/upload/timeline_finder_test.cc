@@ -119,6 +119,42 @@ TEST_F(TimelineFinderTest, LostResponsesLeaveNoStrayTimelines) {
   EXPECT_EQ(Chains(), "10-10 | 20-20");
 }
 
+TEST_F(TimelineFinderTest, AVanishedTimelineIsReportedUntilItsNoticeIsDeleted) {
+  BackUpTenEntries();
+  const std::string vanished = Timelines()[0];
+  DeleteObjects(vanished);
+  for (int start = 0; start < 2; ++start) {
+    for (UploadMember* const member : all_) Restart(*member);
+    RunSeconds(30, all_);
+    for (const UploadMember* const member : all_) {
+      EXPECT_EQ(member->status().problems.vanished_timeline, vanished);
+    }
+  }
+  EXPECT_EQ(Chains(), "11-70");
+  DeleteObjects("/notice/");
+  RunSeconds(11);
+  for (const UploadMember* const member : all_) {
+    EXPECT_EQ(member->status().problems, BackupProblems());
+  }
+}
+
+TEST_F(TimelineFinderTest, TheClusterReturnsToATimelineThatIsMountedAgain) {
+  BackUpTenEntries();
+  auto hidden = bucket_->Objects();
+  DeleteObjects("v1/");
+  RunSeconds(15, all_);
+  ASSERT_NE(a_.status().problems.vanished_timeline, "");
+  {
+    absl::MutexLock lock(&bucket_->mutex);
+    bucket_->objects.swap(hidden);
+  }
+  RunSeconds(15, all_);
+  EXPECT_EQ(Chains(), "10-40");
+  for (const UploadMember* const member : all_) {
+    EXPECT_EQ(member->status().problems, BackupProblems());
+  }
+}
+
 TEST_F(TimelineFinderTest, AForkOfAMemberThatNeverHadABackupWritesNoFile) {
   LeaveTimeline(a_.disk.env, a_.disk.paths, /*has_backup=*/false);
   EXPECT_FALSE(a_.disk.env.Exists("/member/BACKUP"));

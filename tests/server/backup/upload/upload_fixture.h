@@ -23,10 +23,10 @@
 
 namespace kvorum::server::backup {
 
-inline LogEntry RequestEntry(Index index, Term term, uint64_t request_id) {
+inline LogEntry RequestEntry(Index index, Term term, uint64_t request_id, char key = 'k') {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_header()->set_id(request_id);
-  request.mutable_put()->set_key(std::string(200, 'k'));
+  request.mutable_put()->set_key(std::string(200, key));
   return {.term = term, .index = index, .data = SharedBytes(SerializeBounded(request))};
 }
 
@@ -80,9 +80,11 @@ struct UploadJobs {
       : member(std::move(local)),
         history(*member.clock, member.start, member.start_term),
         progress(*member.clock, history),
+        timekeeper(member, history, progress),
         segments(member, history, progress, NewSeededRandom(2 * seed)),
-        bases(member, history, progress, NewSeededRandom(2 * seed + 1)),
+        bases(member, history, progress, timekeeper, NewSeededRandom(2 * seed + 1)),
         stage(*member.clock) {
+    stage.Add(timekeeper);
     stage.Add(segments);
     stage.Add(bases);
   }
@@ -90,6 +92,7 @@ struct UploadJobs {
   const LocalMember member;
   ApplyHistory history;
   Progress progress;
+  Timekeeper timekeeper;
   SegmentUploader segments;
   BaseUploader bases;
   JobStage stage;
@@ -98,7 +101,8 @@ struct UploadJobs {
 struct UploadMember {
   void Apply(const LogEntry& entry) {
     disk.Append(entry);
-    if (jobs && entry.term != term) jobs->history.OnTermChanged(entry.index, entry.term);
+    if (jobs && entry.term != term)
+      jobs->history.OnTermChanged(entry.index, entry.term, leader == id);
     applied = entry.index;
     term = entry.term;
     if (!entry.data.empty()) revision = RevisionAfter(applied);
@@ -179,8 +183,8 @@ class UploadFixture : public ::testing::Test {
   static void Elect(const Members& members, const UploadMember& leader) {
     const LogEntry entry{.term = leader.term + 1, .index = leader.applied + 1};
     for (UploadMember* const member : members) {
-      member->Apply(entry);
       member->leader = leader.id;
+      member->Apply(entry);
     }
   }
 
@@ -203,6 +207,13 @@ class UploadFixture : public ::testing::Test {
   }
   void SetOutage(bool outage) {
     fails_ = [outage](Call, const std::string&) { return outage; };
+  }
+
+  // Deletes the objects whose paths contain `part`.
+  void DeleteObjects(const std::string& part) {
+    absl::MutexLock lock(&bucket_->mutex);
+    std::erase_if(bucket_->objects,
+                  [&](const auto& object) { return object.first.find(part) != part.npos; });
   }
 
   std::vector<std::string> Timelines() { return ListTimelines(store_).value(); }
