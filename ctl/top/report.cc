@@ -11,6 +11,7 @@
 
 #include "base/go/human_bytes.h"
 #include "base/strings.h"
+#include "base/url_credentials.h"
 #include "cli/printable.h"
 #include "cli/table.h"
 #include "diagnosis/time_text.h"
@@ -80,7 +81,7 @@ Json WithRates(Json object, const Rates& rates) {
 Json MemberJson(const MemberRates& member) {
   Json json = {{"id", HexId(member.id)}, {"name", member.name}, {"error", nullptr}};
   if (member.status.ok()) return WithRates(std::move(json), member.rates);
-  json["error"] = std::string(member.status.message());
+  json["error"] = MaskUrlCredentials(ToStd(member.status.message()));
   return json;
 }
 
@@ -107,8 +108,8 @@ std::string RatesText(const ClusterRates& cluster, WallTime time) {
     if (member.status.ok()) {
       ++included;
     } else {
-      StrAppend(&notes, "WARNING: Member ", cli::Printable(member.name),
-                " is not included: ", cli::Printable(ToStd(member.status.message())), "\n");
+      StrAppend(&notes, "WARNING: Member ", cli::Printable(member.name), " is not included: ",
+                cli::Printable(MaskUrlCredentials(ToStd(member.status.message()))), "\n");
     }
   }
   if (cluster.approximate) {
