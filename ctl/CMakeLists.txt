@@ -1,6 +1,7 @@
 # The online tool, kvorumctl. It must not link the server or RocksDB. Start with ctl.h.
 kvorum_library(kvorum_ctl
   SOURCES
+    client/balancer.cc
     client/client.cc
     client/cluster_check.cc
     client/connection.cc

@@ -98,6 +98,8 @@ struct Failure {
   bool leaderless = false;
   // The member responded to a relayed request, but without its state, for example as it runs etcd.
   bool running = false;
+  // No tunnel explains the failure, so clients on the observer's host fail too.
+  bool affects_clients = false;
 };
 
 struct Member {
@@ -110,6 +112,7 @@ struct Member {
   std::optional<MemberState> state;
   std::string endpoint;
   std::vector<Failure> failures;
+  bool is_relayed = false;  // Another member, at `endpoint`, has relayed the state.
 };
 
 // An endpoint of the user's that is served by something other than a member of the cluster.

@@ -173,7 +173,8 @@ Finding WithoutDetails(const Member& member) {
 }
 
 Finding OnlyRelayed(const Member& member) {
-  return {.severity = Severity::kNotice,
+  const bool affects_clients = std::ranges::any_of(member.failures, &Failure::affects_clients);
+  return {.severity = affects_clients ? Severity::kWarning : Severity::kNotice,
           .code = "member-relayed",
           .members = {member.id},
           .summary = StrCat("Member ", NameOf(member), " responds only through another member (",

@@ -6,7 +6,10 @@
 #include <set>
 #include <utility>
 
+#include "base/go/urls.h"
+#include "base/net/ip_address.h"
 #include "base/strings.h"
+#include "ctl/client/balancer.h"
 #include "proto/rpc.pb.h"
 #include "server/discovery/channels.h"
 
@@ -43,6 +46,10 @@ Client::Client(ClientOptions options)
 
 Connections Client::Connect() const {
   Connections connections;
+  if (options_.service.endpoints.size() == 1) {
+    connections.push_back(ConnectToBestBackend(options_.service.endpoints.front(), options_));
+    return connections;
+  }
   std::set<std::string> seen;
   for (const std::string& endpoint : options_.service.endpoints) {
     if (!seen.insert(Canonical(endpoint)).second) continue;
@@ -140,6 +147,15 @@ std::string Client::UrlOf(const std::string& endpoint) const {
     return StrCat("unix", separator, address.substr(address.find(':') + 1));
   }
   return StrCat("http", separator, address.substr(address.find("///") + 3));
+}
+
+bool Client::IsLocal(const std::string& endpoint) const {
+  const std::string address = server::discovery::TargetOf(endpoint, options_.service).address;
+  if (address.starts_with("unix:")) return true;
+  const StatusOr<HostPort> parts = SplitHostPort(address.substr(address.find("///") + 3));
+  if (!parts.ok()) return false;
+  const std::string host = CanonicalIp(parts->host).value_or("");
+  return parts->host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
 bool Client::UsesTls(const std::string& endpoint) const {

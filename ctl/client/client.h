@@ -22,6 +22,7 @@ class Client {
 
   // Connects to the user's endpoints concurrently, for at most the dial timeout, and returns one
   // connection for each; see Connection::error. It retries refused connections until one succeeds.
+  // A single endpoint is treated as a possible load balancer (balancer.h).
   Connections Connect() const;
   // Returns one connection for each URL, without dialing. While there is a token, a URL that fails
   // CheckMaySendToken gets a closed connection.
@@ -50,6 +51,8 @@ class Client {
   std::string Canonical(const std::string& endpoint) const;
   // Returns `endpoint` as a URL whose scheme shows whether it is dialed with TLS.
   std::string UrlOf(const std::string& endpoint) const;
+  // Returns true for a loopback address or a Unix socket, either of which may be a tunnel.
+  bool IsLocal(const std::string& endpoint) const;
 
  private:
   bool UsesTls(const std::string& endpoint) const;

@@ -55,6 +55,7 @@ Status MemberRoute::CallRelayed(const Message& request, Message* response,
   relay_options.require_leader = false;
 
   Status failure = absl::NotFoundError("no endpoint relays requests");
+  bool has_cause = false;  // A relaying member has reported `failure`.
   for (auto relay = relays_.begin(); relay != relays_.end(); ++relay) {
     kvorumpb::RelayResponse relayed;
     const Status status = (*relay)->Call("/kvorumpb.Relay/Ask", outer, &relayed, relay_options);
@@ -67,9 +68,14 @@ Status MemberRoute::CallRelayed(const Message& request, Message* response,
     if (absl::ConsumePrefix(&cause, "kvorum: relay: ")) {
       // Unimplemented would tell the caller that the member lacks the method itself.
       const bool running = absl::IsUnimplemented(status) || absl::IsFailedPrecondition(status);
-      return running ? absl::FailedPreconditionError(cause) : absl::UnavailableError(cause);
+      if (running) return absl::FailedPreconditionError(cause);
+      // The relaying member itself may be the one that is cut off.
+      if (!has_cause) failure = absl::UnavailableError(cause);
+      has_cause = true;
+      continue;
     }
     if (absl::IsUnimplemented(status)) continue;
+    if (has_cause && (IsConnectionFailure(status) || absl::IsDeadlineExceeded(status))) continue;
     if (!IsConnectionFailure(status)) return status;
     failure = status;
   }

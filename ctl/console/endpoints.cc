@@ -1,7 +1,9 @@
 #include "ctl/console/endpoints.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "ctl/client/balancer.h"
 #include "ctl/console/limits.h"
 
 namespace kvorum::ctl::console {
@@ -13,6 +15,13 @@ Endpoints::Endpoints(const Client& client, const Clock* clock)
     const std::string url = client_.UrlOf(endpoint);
     if (entries_.emplace(url, Entry{.listed_at = TimePoint::max()}).second) given_.push_back(url);
   }
+}
+
+void Endpoints::SelectBackend() {
+  if (given_.size() != 1) return;
+  std::shared_ptr<Connection> connection = ConnectToBestBackend(given_.front(), options_);
+  absl::MutexLock lock(&mutex_);
+  entries_.at(given_.front()).connection = std::move(connection);
 }
 
 void Endpoints::Learn(const etcdserverpb::MemberListResponse& list) {

@@ -40,6 +40,9 @@ class Endpoints {
   // Returns the user's endpoints as URLs, in their order and without duplicates.
   const std::vector<std::string>& given() const { return given_; }
 
+  // Connects to the user's endpoint if there is only one, because it may be a load balancer
+  // (ctl/client/balancer.h). Blocks for at most the dial timeout.
+  void SelectBackend();
   // Records the cluster ID and the client URLs of a verified endpoint's member list.
   void Learn(const etcdserverpb::MemberListResponse& list);
   // Records the header of a response from `connection`. Returns true if its endpoint is verified.

@@ -49,6 +49,7 @@ class RunningProxy final : public Proxy {
         router_(std::move(options), endpoints_, rpcs_, gets_),
         server_([this](const auto& exchange) { router_.Handle(exchange); }, kServerOptions),
         acceptor_(io_.shared_loop(), &server_, {}) {
+    endpoints_.SelectBackend();
     endpoints_.Learn(contact.members);
   }
   ~RunningProxy() override {

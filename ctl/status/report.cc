@@ -3,6 +3,7 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
 #include <cmath>
 #include <optional>
 #include <vector>
@@ -79,6 +80,28 @@ std::string BackupParagraph(const ClusterView& view) {
   return cli::Printable(line) + ".\n\n";
 }
 
+// Returns a paragraph about the members that were reached through the relay, or nothing.
+std::string RelayParagraph(const ClusterView& view) {
+  std::vector<std::string> names;
+  for (const Member& member : view.members) {
+    if (member.is_relayed && member.failures.empty()) names.push_back(NameOf(member));
+  }
+  if (names.empty()) return "";
+  return StrCat("Relayed: the client URLs of ", cli::Printable(absl::StrJoin(names, ", ")),
+                " were not verified from this host.\n\n");
+}
+
+// Returns the rest of the sentence that begins with the cluster's name.
+std::string VerdictOf(const ClusterView& view, const diagnosis::Findings& findings) {
+  if (WorstOf(findings) != diagnosis::Severity::kNotice) return " needs attention.\n";
+  const auto unexamined = std::ranges::count_if(view.members, [](const Member& member) {
+    return RoleOf(member) == diagnosis::Role::kRunning;
+  });
+  if (unexamined == 0) return " is healthy.\n";
+  return StrCat(" has no known problem, but ", unexamined, " of its ", view.members.size(),
+                " members ", unexamined == 1 ? "was" : "were", " not examined.\n");
+}
+
 }  // namespace
 
 std::string StatusText(const ClusterView& view, const diagnosis::Findings& findings) {
@@ -90,17 +113,16 @@ std::string StatusText(const ClusterView& view, const diagnosis::Findings& findi
     text = cli::TableText({"name", "ID", "program", "role", "lag", "DB size / quota", "free disk",
                            "alarms", "cert expiry"},
                           rows);
-    StrAppend(&text, "\n", BackupParagraph(view));
+    StrAppend(&text, "\n", RelayParagraph(view), BackupParagraph(view));
   }
   for (const diagnosis::Finding& finding : findings) {
     StrAppend(&text, absl::AsciiStrToUpper(SeverityName(finding.severity)), ": ",
               cli::Printable(finding.summary), "\n  Remedy: ", cli::Printable(finding.remedy),
               "\n  See ", finding.page, "\n\n");
   }
-  return StrCat(
-      MaskUrlCredentials(text),
-      view.id == ClusterId() ? "The cluster" : "Cluster " + HexId(view.id),
-      WorstOf(findings) == diagnosis::Severity::kNotice ? " is healthy.\n" : " needs attention.\n");
+  return StrCat(MaskUrlCredentials(text),
+                view.id == ClusterId() ? "The cluster" : "Cluster " + HexId(view.id),
+                VerdictOf(view, findings));
 }
 
 }  // namespace kvorum::ctl

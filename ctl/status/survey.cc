@@ -81,6 +81,10 @@ class Survey {
   // Returns true if a member has responded at its advertised URL, unless all members advertise that
   // URL. This host is then an ordinary client, for which all advertised URLs should work.
   bool ReachesAdvertisedUrls() const;
+  // Like ReachesAdvertisedUrls, but ignores the user's local endpoints, because a tunnel may
+  // forward the very port that one member advertises.
+  bool ReachesAdvertisedUrlsWithoutTunnel() const;
+  bool IsAtOwnUrl(const Contact& contact, const std::vector<Member>& members) const;
   void AddResponses(Member* member) const;
   void AddGivenEndpoints(ClusterView* view) const;
   Failure FailureOf(const Contact& contact) const;
@@ -343,15 +347,26 @@ Status Survey::RelayStatusOf(MemberId id) const {
 
 bool Survey::ReachesAdvertisedUrls() const {
   const std::vector<Member> members = Members();
+  return std::ranges::any_of(contacts_,
+                             [&](const Contact& contact) { return IsAtOwnUrl(contact, members); });
+}
+
+bool Survey::ReachesAdvertisedUrlsWithoutTunnel() const {
+  const std::vector<Member> members = Members();
   return std::ranges::any_of(contacts_, [&](const Contact& contact) {
-    if (!InCluster(contact)) return false;
-    const auto advertises = [&](const Member& member) {
-      return Advertises(member, *contact.connection);
-    };
-    const auto member = std::ranges::find(members, contact.state->id, &Member::id);
-    return member != members.end() && advertises(*member) &&
-           !std::ranges::all_of(members, advertises);
+    return IsAtOwnUrl(contact, members) && (contact.origin == Contact::Origin::kAdvertised ||
+                                            !client_.IsLocal(contact.connection->endpoint()));
   });
+}
+
+bool Survey::IsAtOwnUrl(const Contact& contact, const std::vector<Member>& members) const {
+  if (!InCluster(contact)) return false;
+  const auto advertises = [&](const Member& member) {
+    return Advertises(member, *contact.connection);
+  };
+  const auto member = std::ranges::find(members, contact.state->id, &Member::id);
+  return member != members.end() && advertises(*member) &&
+         !std::ranges::all_of(members, advertises);
 }
 
 void Survey::AddResponses(Member* member) const {
@@ -363,13 +378,17 @@ void Survey::AddResponses(Member* member) const {
   if (was_measured && status.ok()) {
     member->state = *measured->second.state;
     member->endpoint = measured->second.route.endpoint();
+    member->is_relayed = measured->second.route.direct() == nullptr;
     if (direct != nullptr || !urls_should_work) return;
   }
   for (const Contact& contact : contacts_) {
     const bool leads_to_member = InCluster(contact) && contact.state->id == member->id;
     if (contact.origin != Contact::Origin::kRedialed && !leads_to_member &&
         Advertises(*member, *contact.connection)) {
-      member->failures.push_back(FailureOf(contact));
+      Failure failure = FailureOf(contact);
+      const bool given_in_vain = contact.origin == Contact::Origin::kGiven && !contact.state.ok();
+      failure.affects_clients = given_in_vain || ReachesAdvertisedUrlsWithoutTunnel();
+      member->failures.push_back(std::move(failure));
     }
   }
   if (status.ok() || absl::IsNotFound(status)) return;

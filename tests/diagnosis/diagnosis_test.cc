@@ -83,6 +83,11 @@ TEST_F(DiagnosisTest, AFailedUrlOfARelayedMemberIsANotice) {
   EXPECT_THAT(findings_[0].summary, HasSubstr("another member (http://m2:2379: refused)"));
 }
 
+TEST_F(DiagnosisTest, AFailedUrlThatNoTunnelExplainsIsAWarning) {
+  view_.members[1].failures.push_back({.cause = "refused", .affects_clients = true});
+  EXPECT_EQ(Codes(), "member-relayed!");
+}
+
 TEST_F(DiagnosisTest, OneMissingMemberOfThreeLeavesNoTolerance) {
   MakeUnreachable(&view_.members[2]);
   ASSERT_EQ(Codes(), "member-unreachable! quorum-at-risk!");

@@ -22,17 +22,33 @@ type forwarder struct {
 // forward sends the connections to the members in a random order, in which each member occurs once
 // before any occurs again. With one member, it is a forwarded port.
 func forward(t *testing.T, members ...*peers.Server) *forwarder {
+	return balance(t, func() []string {
+		var addrs []string
+		for _, i := range rand.Perm(len(members)) {
+			addrs = append(addrs, members[i].Addr)
+		}
+		return addrs
+	})
+}
+
+// roundRobin sends the connections to `addrs` in turn, beginning with the first.
+func roundRobin(t *testing.T, addrs ...string) *forwarder {
+	return balance(t, func() []string { return addrs })
+}
+
+// balance sends one connection to each address of `round`, and then calls it again.
+func balance(t *testing.T, round func() []string) *forwarder {
 	listener := check(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { listener.Close() })
 	f := &forwarder{addr: listener.Addr().String()}
 	go func() {
 		for {
-			for _, i := range rand.Perm(len(members)) {
+			for _, addr := range round() {
 				client, err := listener.Accept()
 				if err != nil {
 					return
 				}
-				go f.serve(client, members[i].Addr)
+				go f.serve(client, addr)
 			}
 		}
 	}()

@@ -37,6 +37,20 @@ TEST(ReportTest, RowsShowWhatIsKnown) {
                               "│m3│a3│-│unreachable│-│-│-│NOSPACE│-│\n"));
 }
 
+TEST(ReportTest, TheReportNamesWhatWasNotExamined) {
+  ClusterView view = HealthyView();
+  EXPECT_THAT(StatusText(view, Diagnose(view)), ::testing::Not(HasSubstr("Relayed")));
+  view.members[1].is_relayed = true;
+  EXPECT_THAT(StatusText(view, Diagnose(view)),
+              ::testing::EndsWith("Relayed: the client URLs of m2 were not verified from this "
+                                  "host.\n\nCluster c1 is healthy.\n"));
+  MakeUnreachable(&view.members[2]);
+  view.members[2].failures.push_back({.cause = "it runs etcd", .running = true});
+  EXPECT_THAT(StatusText(view, Diagnose(view)),
+              ::testing::EndsWith("c1 has no known problem, but 1 of its 3 members was not "
+                                  "examined.\n"));
+}
+
 TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {
   ClusterView view = HealthyView();
   EXPECT_THAT(StatusText(view, {}), ::testing::Not(HasSubstr("Backup")));
