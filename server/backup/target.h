@@ -24,7 +24,7 @@ namespace kvorum::server::backup {
 // Where and how one process writes its backup.
 struct Target {
   std::unique_ptr<ObjectStore> store;
-  KeyRing keys;
+  KeyRing keys;  // May be loaded late. Use it only after a listing of `store` has succeeded.
   Schedule schedule;
   std::vector<std::string> retired_keys;  // The IDs of keys that the backup may continue without.
 };

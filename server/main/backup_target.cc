@@ -7,6 +7,7 @@
 #include "base/go/go_quote.h"
 #include "base/strings.h"
 #include "server/backup/format/names.h"
+#include "server/backup/store/gated_store.h"
 #include "server/tls/files.h"
 
 namespace kvorum::server {
@@ -37,15 +38,17 @@ StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options
   RETURN_IF_ERROR(store.status(), "--backup-url");
   target->store = *std::move(store);
   if (options.key_file.empty()) return target;
-  StatusOr<backup::KeyRing> keys = LoadBackupKeys(options.key_file);
-  if (!keys.ok() && access.defer_local_errors) {
+  const auto load_keys = [path = options.key_file, keys = &target->keys]() -> Status {
+    StatusOr<backup::KeyRing> loaded = LoadBackupKeys(path);
+    RETURN_IF_ERROR(loaded.status(), "--backup-key-file");
+    *keys = *std::move(loaded);
+    return absl::OkStatus();
+  };
+  if (const Status status = load_keys(); !status.ok()) {
+    if (!access.defer_local_errors) return status;
     // Without its keys, the member must neither read nor write the backup.
-    target->store = backup::NewDisabledStore(absl::FailedPreconditionError(StrCat(
-        "--backup-key-file: ", keys.status().message(), "; fix the file and restart this member")));
-    return target;
+    target->store = backup::NewGatedStore(std::move(target->store), load_keys);
   }
-  RETURN_IF_ERROR(keys.status(), "--backup-key-file");
-  target->keys = *std::move(keys);
   return target;
 }
 

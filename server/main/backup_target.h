@@ -11,7 +11,7 @@
 namespace kvorum::server {
 
 // Returns null without --backup-url. It reads only local files, so an unreachable target is not an
-// error. With `access.defer_local_errors`, an unusable key file only disables the backup.
+// error. With `access.defer_local_errors`, an unusable key file only suspends the backup.
 StatusOr<std::unique_ptr<backup::Target>> OpenBackupTarget(const backup::Options& options,
                                                            const backup::StoreAccess& access);
 

@@ -13,6 +13,7 @@ kvorum_library(kvorum_backup_store
     credentials.cc
     detached_threads.cc
     file_store.cc
+    gated_store.cc
     object_directory.cc
     object_name.cc
     open_store.cc
@@ -20,6 +21,7 @@ kvorum_library(kvorum_backup_store
     s3_client.cc
     s3_error.cc
     s3_store.cc
+    s3_timeouts.cc
     s3_transfer.cc
     service_url.cc
     signature.cc

@@ -34,6 +34,7 @@ class CredentialChain {
     ChainStep step = FromKeys({variable_("AWS_ACCESS_KEY_ID"), variable_("AWS_SECRET_ACCESS_KEY"),
                                variable_("AWS_SESSION_TOKEN")},
                               "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    if (!step) step = FromCredentialsFile();
     if (!step) {
       step = FromWebIdentity({variable_("AWS_WEB_IDENTITY_TOKEN_FILE"), variable_("AWS_ROLE_ARN"),
                               variable_("AWS_ROLE_SESSION_NAME")});
@@ -65,18 +66,33 @@ class CredentialChain {
     return NewWebIdentityProvider(identity, *sts, settings_.connection);
   }
 
-  ChainStep FromProfile() {
+  std::string ProfileName() const {
     const std::string named = variable_("AWS_PROFILE");
-    const std::string name = named.empty() ? "default" : named;
-    const std::string origin = "profile " + GoQuote(name);
-    const auto from_keys = [&](AwsProfile& profile) {
-      return FromKeys({profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                       profile["aws_session_token"]},
-                      origin);
-    };
-    AwsProfile profile = ReadProfile(AwsFile::kCredentials, name);
-    if (ChainStep keys = from_keys(profile)) return keys;
-    AwsProfile config = ReadProfile(AwsFile::kConfig, name);
+    return named.empty() ? "default" : named;
+  }
+
+  ChainStep FromKeysOf(AwsProfile& profile) const {
+    return FromKeys({profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                     profile["aws_session_token"]},
+                    "profile " + GoQuote(ProfileName()));
+  }
+
+  ChainStep FromCredentialsFile() {
+    StatusOr<AwsProfile> profile = ReadProfile(AwsFile::kCredentials);
+    if (profile.ok()) {
+      file_profile_ = *std::move(profile);
+      return FromKeysOf(file_profile_);
+    }
+    // A file that is being replaced must not select another identity.
+    const std::string named = variable_("AWS_SHARED_CREDENTIALS_FILE");
+    if (named.empty() || named == "/dev/null") return std::nullopt;
+    return WithContext(profile.status(), "AWS_SHARED_CREDENTIALS_FILE");
+  }
+
+  ChainStep FromProfile() {
+    const std::string origin = "profile " + GoQuote(ProfileName());
+    AwsProfile config = ReadProfile(AwsFile::kConfig).value_or(AwsProfile());
+    AwsProfile profile = file_profile_;
     profile.insert(config.begin(), config.end());  // The credentials file has precedence.
     if (ChainStep role = FromWebIdentity({profile["web_identity_token_file"], profile["role_arn"],
                                           profile["role_session_name"]})) {
@@ -92,13 +108,14 @@ class CredentialChain {
     if (const std::string& command = profile["credential_process"]; !command.empty()) {
       return NewProcessProvider(command);
     }
-    if (ChainStep keys = from_keys(config)) return keys;
-    if (named.empty() || found_profile_) return std::nullopt;
+    if (ChainStep keys = FromKeysOf(config)) return keys;
+    if (variable_("AWS_PROFILE").empty() || found_profile_) return std::nullopt;
     return absl::FailedPreconditionError(absl::StrJoin(notes_, "; "));
   }
 
-  // Returns no settings if the file is unreadable or lacks the profile.
-  AwsProfile ReadProfile(AwsFile file, const std::string& name) {
+  // Returns an error if the file is unreadable or empty, and no settings if it lacks the profile.
+  StatusOr<AwsProfile> ReadProfile(AwsFile file) {
+    const std::string name = ProfileName();
     const bool is_config = file == AwsFile::kConfig;
     const std::string named =
         variable_(is_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
@@ -108,7 +125,7 @@ class CredentialChain {
     if (!text.ok()) {
       const bool optional = is_config && named.empty() && absl::IsNotFound(text.status());
       if (!optional) notes_.emplace_back(text.status().message());
-      return {};
+      return text.status();
     }
     const std::optional<AwsProfile> profile = ParseAwsProfile(*text, file, name);
     found_profile_ |= profile.has_value();
@@ -128,6 +145,7 @@ class CredentialChain {
   const GetVariable variable_;
   std::vector<std::string> notes_;  // The reasons why the files have supplied no credentials.
   bool found_profile_ = false;
+  AwsProfile file_profile_;  // The profile's settings in the credentials file.
 };
 
 }  // namespace

@@ -1,12 +1,15 @@
 #pragma once
-// Chooses the provider of the S3 credentials. As in the AWS SDKs, the first that is configured
-// wins, and its failure does not select the next:
+// Chooses the provider of the S3 credentials. The first that is configured wins, and its failure
+// does not select the next:
 //
 //   1. AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
-//   2. AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN.
-//   3. The profile AWS_PROFILE or "default": keys in the credentials file, a web identity,
-//      credential_process, or keys in the config file.
-//   4. Container credentials.
+//   2. The keys of the profile AWS_PROFILE or "default" in the credentials file.
+//   3. AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN.
+//   4. The profile's web identity, its credential_process, or its keys in the config file.
+//   5. Container credentials.
+//
+// The AWS SDK for Go swaps 2 and 3. A webhook may inject the variables of 3 for another purpose,
+// and must not change the identity of a deployment that was set up with a file.
 //
 // The SDKs end with the instance metadata service. kvorum never contacts it, because no setting
 // would have named it.

@@ -82,8 +82,8 @@ class ObjectStore {
   virtual Status DeleteAbandonedUploads(WallTime before) = 0;
 
   virtual void SetRetryPolicy(const RetryPolicy& /*policy*/) {}
-  // Returns the error of the last attempt to obtain credentials, without blocking. Other calls
-  // succeed in spite of it while the previous credentials are valid.
+  // Returns an error that other calls may not show, without using the network: a failed refresh of
+  // credentials that are still valid, or server-side encryption that the target has ignored.
   virtual Status CredentialError() { return absl::OkStatus(); }
 
   // Makes all current and later calls fail promptly, even if the target does not respond.

@@ -10,27 +10,6 @@
 namespace kvorum::server::backup {
 namespace {
 
-class DisabledStore final : public ObjectStore {
- public:
-  explicit DisabledStore(const Status& error)
-      : error_(absl::FailedPreconditionError(error.message())) {}
-
-  StatusOr<std::unique_ptr<ObjectWriter>> NewWriter(const std::string&, uint64_t) override {
-    return error_;
-  }
-  StatusOr<std::unique_ptr<ObjectReader>> NewReader(const std::string&) override { return error_; }
-  StatusOr<std::vector<ListedObject>> List(const std::string&, const std::string&) override {
-    return error_;
-  }
-  Status Delete(const std::string&) override { return error_; }
-  Status DeleteAbandonedUploads(WallTime) override { return error_; }
-  Status CredentialError() override { return error_; }
-  void Cancel() override {}
-
- private:
-  const Status error_;
-};
-
 std::string EnvironmentVariable(const char* name) {
   const char* const value = std::getenv(name);
   return value != nullptr ? value : "";
@@ -50,10 +29,6 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url,
                         .defer_local_errors = access.defer_local_errors});
   }
   return absl::InvalidArgumentError("a backup URL must be file:///DIR or s3://BUCKET/PREFIX");
-}
-
-std::unique_ptr<ObjectStore> NewDisabledStore(const Status& error) {
-  return std::make_unique<DisabledStore>(error);
 }
 
 }  // namespace kvorum::server::backup

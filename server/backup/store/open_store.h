@@ -21,7 +21,4 @@ struct StoreAccess {
 StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& url,
                                                        const StoreAccess& access = {});
 
-// Returns a store whose calls all fail with the message of `error`.
-std::unique_ptr<ObjectStore> NewDisabledStore(const Status& error);
-
 }  // namespace kvorum::server::backup

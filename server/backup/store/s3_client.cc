@@ -14,11 +14,6 @@
 namespace kvorum::server::backup {
 namespace {
 
-constexpr Duration kS3CleanupTimeout = std::chrono::seconds(1);
-// An upload gets one more second of request timeout for each of these units.
-constexpr size_t kSlowestUploadBytesPerSecond = 64 << 10;
-// An upload gets one more second before its early retry for each of these units.
-constexpr size_t kUsualUploadBytesPerSecond = 1 << 20;
 // A broken download is retried with a quarter of its range, down to this size.
 constexpr size_t kMinRetriedRangeBytes = 64 << 10;
 constexpr char kSseHeader[] = "x-amz-server-side-encryption";
@@ -34,16 +29,19 @@ ConnectionOptions ConnectionOptionsOf(const S3Location& location, const GetVaria
           .resolver = options.resolver};
 }
 
+// Some services ignore headers that they do not implement.
+Status CheckEncryptionConfirmed(const http::Reply& reply) {
+  if (http::FindHeader(reply.headers, kSseHeader) != nullptr) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the service stored an object without confirming server-side encryption; remove sse from the "
+      "backup URL, and encrypt with --backup-key-file");
+}
+
 }  // namespace
 
 struct S3Client::Digests {
   std::string sha256;
   std::string md5;  // Empty if the header is omitted.
-};
-
-struct S3Client::Timeouts {
-  Duration headers;  // From the end of the request to the response headers.
-  Duration total;
 };
 
 S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options options)
@@ -53,7 +51,8 @@ S3Client::S3Client(S3Location location, const GetVariable& variable, S3Options o
       choose_provider_([settings = CredentialSettings{variable, location_.region, connection_}] {
         return ChooseCredentialProvider(settings);
       }),
-      credentials_(choose_provider_) {}
+      credentials_(choose_provider_),
+      timeouts_(options_) {}
 
 S3Client::~S3Client() = default;
 
@@ -67,6 +66,12 @@ Status S3Client::CheckLocalSettings() {
 void S3Client::SetRetryPolicy(RetryPolicy policy) {
   absl::MutexLock lock(&mutex_);
   policy_ = std::move(policy);
+}
+
+Status S3Client::CredentialError() {
+  RETURN_IF_ERROR(credentials_.error());
+  absl::MutexLock lock(&mutex_);
+  return encryption_error_;
 }
 
 void S3Client::Cancel() {
@@ -124,25 +129,9 @@ StatusOr<BlockingClient*> S3Client::Http() {
   return http_.get();
 }
 
-S3Client::Timeouts S3Client::TimeoutsOf(const S3Request& request, int attempt) {
-  const auto upload_time = [&](size_t bytes_per_second) {
-    return std::chrono::seconds(request.body.size() / bytes_per_second);
-  };
-  if (request.is_cleanup) return {.headers = kS3CleanupTimeout, .total = kS3CleanupTimeout};
-  Timeouts timeouts = {
-      .headers = options_.stall_timeout,
-      .total = options_.request_timeout + upload_time(kSlowestUploadBytesPerSecond)};
-  // Repeating a POST would start a second upload, or race with the completion of this upload.
-  if (request.method == "POST" || attempt >= options_.attempts) return timeouts;
-
-  // A retry on another connection usually overtakes a request that is much slower than the others.
+S3Timeouts::Limits S3Client::TimeoutsOf(const S3Request& request, int attempt) {
   absl::MutexLock lock(&mutex_);
-  Duration early =
-      std::max(options_.first_timeout + upload_time(kUsualUploadBytesPerSecond), 3 * latency_);
-  for (int i = 1; i < attempt && early < timeouts.total; ++i) early *= 4;
-  Duration& limit = request.method == "GET" ? timeouts.headers : timeouts.total;
-  limit = std::min(limit, early);
-  return timeouts;
+  return timeouts_.Of(request, attempt);
 }
 
 std::string S3Client::Serialize(const S3Request& request, const Digests& digests,
@@ -180,7 +169,7 @@ std::string S3Client::Serialize(const S3Request& request, const Digests& digests
 StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digests,
                                        const Credentials& credentials, int attempt) {
   ASSIGN_OR_RETURN(BlockingClient* const http, Http());
-  const Timeouts timeouts = TimeoutsOf(request, attempt);
+  const S3Timeouts::Limits timeouts = TimeoutsOf(request, attempt);
   const TimePoint start = SystemClock().Now();
   StatusOr<http::Reply> reply = http->Send(
       {.request = std::make_shared<const std::string>(Serialize(request, digests, credentials)),
@@ -198,20 +187,18 @@ StatusOr<S3Response> S3Client::Attempt(S3Request& request, const Digests& digest
   StatusOr<S3Response> response = Interpret(request, *std::move(reply), credentials);
   absl::MutexLock lock(&mutex_);
   endpoint_found_ |= response.ok() || overloaded;
-  if (response.ok()) latency_ = std::max(latency, latency_ * 3 / 4);
+  RETURN_IF_ERROR(response.status());
+  timeouts_.Record(request.body.size(), latency);
+  if (request.creates_object && request.method == "PUT" && !location_.sse.empty()) {
+    encryption_error_ = CheckEncryptionConfirmed(response->reply);
+    RETURN_IF_ERROR(encryption_error_);
+  }
   return response;
 }
 
 StatusOr<S3Response> S3Client::Interpret(const S3Request& request, http::Reply reply,
                                          const Credentials& credentials) const {
   if (reply.status / 100 != 2) return S3ResponseError(reply, credentials.session_token);
-  // Some services ignore headers that they do not implement.
-  if (request.creates_object && request.method == "PUT" && !location_.sse.empty() &&
-      http::FindHeader(reply.headers, kSseHeader) == nullptr) {
-    return absl::FailedPreconditionError(
-        "the service stored the object without confirming server-side encryption; remove sse from "
-        "the backup URL, and encrypt with --backup-key-file");
-  }
   S3Response response = {.reply = std::move(reply)};
   if (request.result_element.empty()) return response;
   response.result = ParseXml(response.reply.body).value_or(XmlElement());

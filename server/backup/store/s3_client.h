@@ -21,6 +21,7 @@
 #include "server/backup/store/connection_options.h"
 #include "server/backup/store/credential_source.h"
 #include "server/backup/store/s3_store.h"
+#include "server/backup/store/s3_timeouts.h"
 #include "server/backup/store/store_url.h"
 #include "server/backup/store/xml.h"
 #include "server/http/message.h"
@@ -68,7 +69,7 @@ class S3Client {
 
   // These implement the methods of ObjectStore.
   void SetRetryPolicy(RetryPolicy policy);
-  Status CredentialError() { return credentials_.error(); }
+  Status CredentialError();
   void Cancel();
 
   Status CheckCancelled() const { return cancellation_.status(); }
@@ -78,11 +79,10 @@ class S3Client {
 
  private:
   struct Digests;
-  struct Timeouts;
 
   // Creates the client on first use, so that a CA bundle may appear after the start.
   StatusOr<BlockingClient*> Http();
-  Timeouts TimeoutsOf(const S3Request& request, int attempt);
+  S3Timeouts::Limits TimeoutsOf(const S3Request& request, int attempt);
   std::string Serialize(const S3Request& request, const Digests& digests,
                         const Credentials& credentials) const;
   // Sends `request` once, and prepares it for a retry.
@@ -105,8 +105,10 @@ class S3Client {
   RetryPolicy policy_ ABSL_GUARDED_BY(mutex_);
   // True once the endpoint has served or throttled a request, which shows that its URL is right.
   bool endpoint_found_ ABSL_GUARDED_BY(mutex_) = false;
-  // The duration of the slowest recent request. It decays with each faster request.
-  Duration latency_ ABSL_GUARDED_BY(mutex_){0};
+  S3Timeouts timeouts_ ABSL_GUARDED_BY(mutex_);
+  // Set if the last PUT did not confirm its encryption. The PUT's own error is soon forgotten,
+  // because the uploader then finds the object in a listing.
+  Status encryption_error_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::server::backup

@@ -28,6 +28,7 @@ constexpr S3ErrorKind kS3ErrorKinds[] = {
     {"InvalidAccessKeyId", StatusCode::kUnauthenticated, kCheckCredentials},
     {"SignatureDoesNotMatch", StatusCode::kUnauthenticated, kCheckCredentials},
     {"InvalidToken", StatusCode::kUnauthenticated, kCheckCredentials},
+    {"InvalidTokenId", StatusCode::kUnauthenticated, kCheckCredentials},  // MinIO's name.
     {"ExpiredToken", StatusCode::kUnauthenticated, "; renew the S3 credentials"},
     {"TokenRefreshRequired", StatusCode::kUnauthenticated, "; renew the S3 credentials"},
     {"InvalidObjectState", StatusCode::kFailedPrecondition,

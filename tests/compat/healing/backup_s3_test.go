@@ -202,6 +202,11 @@ func TestS3CredentialsAndFaults(t *testing.T) {
 		if uploaded := m.metric("kvorum_backup_uploaded_bytes_total"); uploaded != 0 {
 			t.Errorf("the member has uploaded %v bytes without its key", uploaded)
 		}
+		replaceFile(t, keyFile, strings.Repeat("1", 64))
+		m.putBackedUp("key", "3")
+		m.awaitStatusText("--backup-key-file", false)
+		// With a key file, verify rejects unencrypted objects.
+		verifyBackup(t, onlyVariables(t, staticKeys...), backupURL(t, "http://"+minio), "--all", "--key-file="+keyFile)
 	})
 
 	run("FailingAndHungCredentialProcess", func(t *testing.T) {

@@ -7,8 +7,10 @@ kvorum_test(backup_store_test
     credential_process_test.cc
     credential_source_test.cc
     file_store_test.cc
+    gated_store_test.cc
     role_credentials_test.cc
     s3_store_test.cc
+    s3_timeouts_test.cc
     signature_test.cc
     store_url_test.cc
     xml_test.cc

@@ -58,8 +58,6 @@ TEST_F(CredentialChainTest, EachSourceOverridesTheLaterOnes) {
   server_.Add(403);
   EXPECT_THAT(Chosen(), HasSubstr("AssumeRoleWithWebIdentity"));
   EXPECT_THAT(server_.Take().back().body, HasSubstr("RoleArn=of-profile&RoleSessionName=kvorum-"));
-  Write(".aws/credentials", "[default]\n" + Keys("file"));
-  EXPECT_EQ(Chosen(), "file");
 
   variables_["AWS_WEB_IDENTITY_TOKEN_FILE"] = home_ / "token";
   EXPECT_THAT(Chosen(), HasSubstr("needs AWS_ROLE_ARN"));
@@ -67,6 +65,10 @@ TEST_F(CredentialChainTest, EachSourceOverridesTheLaterOnes) {
   server_.Add(403);
   EXPECT_THAT(Chosen(), HasSubstr("AssumeRoleWithWebIdentity"));
   EXPECT_THAT(server_.Take().back().body, HasSubstr("RoleArn=of-variable&RoleSessionName=n&"));
+
+  Write(".aws/credentials", "[default]\n" + Keys("file"));
+  server_.Add(403);  // Fails the test instead of stalling it if STS is contacted.
+  EXPECT_EQ(Chosen(), "file");
 
   variables_["AWS_ACCESS_KEY_ID"] = "variable\n";
   EXPECT_THAT(Chosen(), HasSubstr("the secret access key is missing"));
@@ -84,6 +86,17 @@ TEST_F(CredentialChainTest, VariablesNameTheFilesAndTheProfile) {
   EXPECT_EQ(Chosen(), "b");
   variables_["AWS_PROFILE"] = "third";
   EXPECT_EQ(Chosen(), "c");
+}
+
+TEST_F(CredentialChainTest, UnusableNamedFileNeverSelectsAnotherIdentity) {
+  variables_.insert({{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://" + server_.address()},
+                     {"AWS_SHARED_CREDENTIALS_FILE", home_ / "credentials"}});
+  server_.Add(200, R"({"AccessKeyId": "container", "SecretAccessKey": "s"})");
+  ASSERT_THAT(Chosen(), HasSubstr("AWS_SHARED_CREDENTIALS_FILE"));
+  Write("credentials", "");
+  ASSERT_THAT(Chosen(), HasSubstr("is empty"));
+  variables_["AWS_SHARED_CREDENTIALS_FILE"] = "/dev/null";
+  EXPECT_EQ(Chosen(), "container");
 }
 
 TEST_F(CredentialChainTest, UnusableProfileNeverSelectsAnotherIdentity) {

@@ -159,6 +159,19 @@ TEST_F(S3StoreTest, RequestsEncryptionOnlyWhenAnUploadBegins) {
 
   server_.Add(200);
   EXPECT_THAT(PutObject(*store_, "c", "0").ToString(), HasSubstr("without confirming"));
+  server_.Add(204);
+  EXPECT_OK(store_->Delete("c"));
+  EXPECT_THAT(store_->CredentialError().ToString(), HasSubstr("without confirming"));
+  server_.Add(200, "", {{"x-amz-server-side-encryption", "aws:kms"}});
+  EXPECT_OK(PutObject(*store_, "d", "0"));
+  EXPECT_OK(store_->CredentialError());
+}
+
+TEST_F(S3StoreTest, RecognizesARejectedSessionToken) {
+  for (const char* code : {"InvalidToken", "InvalidTokenId"}) {
+    server_.Add(403, ErrorXml(code));
+    EXPECT_CODE(kUnauthenticated, store_->Delete("a"));
+  }
 }
 
 TEST_F(S3StoreTest, ExplainsArchivedObjectsAndKmsErrors) {
