@@ -141,6 +141,7 @@ func TestValuesOfOtherCharts(t *testing.T) {
 	expectEqual(t, "objects", render(t, `
 auth: {rbac: {allowNoneAuthentication: true}, client: {useAutoTLS: false, caFilename: ""}}
 service: {port: 2379}
+persistence: {storageClass: null}
 podSecurityContext: {enabled: true}
 containerSecurityContext: {enabled: true}
 livenessProbe: {enabled: true, successThreshold: 1}
