@@ -51,20 +51,38 @@ Status Session::Call(const std::string& method, const google::protobuf::MessageL
   return Run(attempt, ambiguous);
 }
 
+Status Session::RenewLogin(const std::string& rejected) {
+  RETURN_IF_ERROR(login_refusal_);
+  if (client_.NewCallOptions().token != rejected) return absl::OkStatus();
+  Status login = client_.LogIn(connections_);
+  if (absl::IsInvalidArgument(login)) login_refusal_ = login;
+  return login;
+}
+
 Status Session::Run(const Attempt& attempt, bool* ambiguous) {
   const TimePoint end = SystemClock().Now() + retry_period_;
   while (true) {
-    CallOptions options = client_.NewCallOptions();
+    CallOptions options;
+    size_t endpoint = 0;
+    {
+      absl::MutexLock lock(&mutex_);
+      options = client_.NewCallOptions();
+      endpoint = current_;
+    }
     options.require_leader = true;
-    Status status = attempt(*connections_[current_], options);
+    Status status = attempt(*connections_[endpoint], options);
     if (NeedsLogin(status)) {
-      const Status login = client_.LogIn(connections_);
+      absl::MutexLock lock(&mutex_);
+      // Other threads may have spent the retry period on logins that timed out.
+      if (SystemClock().Now() >= end) return status;
+      const Status login = RenewLogin(options.token);
       if (absl::IsInvalidArgument(login)) return WithContext(login, "cannot log in again");
       // The token came from the command line, so there is no way to renew it.
       if (login.ok() && client_.NewCallOptions().token == options.token) return status;
     } else if (IsAmbiguous(status) || WasTurnedAway(status)) {
       if (ambiguous != nullptr && IsAmbiguous(status)) *ambiguous = true;
-      current_ = (current_ + 1) % connections_.size();
+      absl::MutexLock lock(&mutex_);
+      if (current_ == endpoint) current_ = (endpoint + 1) % connections_.size();
     } else {
       return status;
     }

@@ -1,6 +1,9 @@
 #pragma once
 // Session runs the RPCs of a long command, and survives leader changes and the loss of members.
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <cstddef>
 #include <functional>
 #include <string>
@@ -12,7 +15,7 @@
 
 namespace kvorum::ctl {
 
-// One thread at a time may use a session.
+// After Open, several threads may run RPCs at the same time. They share the endpoint and the login.
 class Session {
  public:
   // Long enough for several elections, or for a member to restart.
@@ -35,10 +38,15 @@ class Session {
   Status Run(const Attempt& attempt, bool* ambiguous = nullptr);
 
  private:
+  // Logs in again, unless another thread has already replaced the token `rejected`.
+  Status RenewLogin(const std::string& rejected) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
   Client& client_;
   Duration retry_period_;
   Connections connections_;
-  size_t current_ = 0;
+  absl::Mutex mutex_;  // Also guards the token of `client_`.
+  size_t current_ ABSL_GUARDED_BY(mutex_) = 0;
+  Status login_refusal_ ABSL_GUARDED_BY(mutex_);  // A wrong password is sent only once.
 };
 
 }  // namespace kvorum::ctl

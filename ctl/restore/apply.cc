@@ -1,58 +1,51 @@
 #include "ctl/restore/apply.h"
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
 #include <algorithm>
 #include <map>
 #include <span>
 #include <vector>
 
+#include "ctl/client/concurrently.h"
+
 namespace kvorum::ctl::restore {
 namespace {
 
-// These fit the defaults of --max-txn-ops and --max-request-bytes.
-constexpr size_t kBatchKeysMax = 128;
-constexpr size_t kBatchBytesMax = 1 << 20;
+constexpr size_t kConcurrentWritesMax = 64;
+// Each request must finish within the command timeout, also when all of them share a slow link.
+constexpr size_t kBytesInFlightMax = 2 << 20;
 
-using Batch = std::vector<Difference*>;
-
-Batch PendingOf(Plan* plan) {
-  Batch pending;
+std::vector<Difference*> PendingOf(Plan* plan) {
+  std::vector<Difference*> pending;
   for (Difference& difference : plan->differences) {
     if (difference.state == State::kPending) pending.push_back(&difference);
   }
   return pending;
 }
 
-Status CheckLeases(Cluster& cluster, const Batch& batch) {
-  std::map<int64_t, bool> alive;
-  for (Difference* difference : batch) {
-    if (difference->lease == 0) continue;
-    const auto [lease, is_new] = alive.try_emplace(difference->lease);
-    if (is_new) {
-      ASSIGN_OR_RETURN(lease->second, cluster.IsLeaseAlive(lease->first));
-    }
-    if (!lease->second) difference->state = State::kLeaseExpired;
-  }
-  return absl::OkStatus();
+// The key appears in the guard, the write and the read.
+size_t RequestBytesOf(const Difference& difference) {
+  return 3 * difference.key.size() + difference.value.size();
 }
 
-etcdserverpb::TxnRequest GuardedTxn(const Batch& batch) {
+etcdserverpb::TxnRequest GuardedTxn(const Difference& difference) {
   etcdserverpb::TxnRequest txn;
-  for (const Difference* difference : batch) {
-    etcdserverpb::Compare* const guard = txn.add_compare();
-    guard->set_key(difference->key);
-    guard->set_target(etcdserverpb::Compare::MOD);
-    guard->set_result(etcdserverpb::Compare::EQUAL);
-    guard->set_mod_revision(difference->guard);
-    if (difference->kind == Kind::kNewer) {
-      txn.add_success()->mutable_request_delete_range()->set_key(difference->key);
-    } else {
-      etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
-      put->set_key(difference->key);
-      put->set_value(difference->value);
-      put->set_lease(difference->lease);
-    }
-    txn.add_failure()->mutable_request_range()->set_key(difference->key);
+  etcdserverpb::Compare* const guard = txn.add_compare();
+  guard->set_key(difference.key);
+  guard->set_target(etcdserverpb::Compare::MOD);
+  guard->set_result(etcdserverpb::Compare::EQUAL);
+  guard->set_mod_revision(difference.guard);
+  if (difference.kind == Kind::kNewer) {
+    txn.add_success()->mutable_request_delete_range()->set_key(difference.key);
+  } else {
+    etcdserverpb::PutRequest* const put = txn.add_success()->mutable_request_put();
+    put->set_key(difference.key);
+    put->set_value(difference.value);
+    put->set_lease(difference.lease);
   }
+  txn.add_failure()->mutable_request_range()->set_key(difference.key);
   return txn;
 }
 
@@ -67,93 +60,96 @@ State StateAfterFailedGuard(const Difference& difference, const etcdserverpb::Ra
   return difference.ambiguous && as_wanted ? State::kWritten : State::kConflict;
 }
 
-bool AllPending(const Batch& batch) {
-  return std::ranges::all_of(batch, [](const auto* d) { return d->state == State::kPending; });
+// Settles the state of `difference`, or returns an error.
+Status WriteKey(Cluster& cluster, Difference& difference) {
+  const StatusOr<etcdserverpb::TxnResponse> response =
+      cluster.Txn(GuardedTxn(difference), &difference.ambiguous);
+  const Status& error = response.status();
+  // etcd applies the transaction that crosses the quota, and then reports an error.
+  difference.ambiguous |= error.message() == "etcdserver: mvcc: database space exceeded";
+  if (IsTooLarge(error)) {
+    difference.state = State::kTooLarge;
+  } else if (IsLeaseNotFound(error)) {
+    difference.state = State::kLeaseExpired;
+  } else if (!error.ok()) {
+    return error;
+  } else if (response->succeeded()) {
+    difference.state = State::kWritten;
+  } else if (response->responses_size() == 1) {
+    difference.state = StateAfterFailedGuard(difference, response->responses(0).response_range());
+  }
+  if (difference.state != State::kPending) return absl::OkStatus();
+  return absl::InternalError("the server rejected a transaction although no key has changed");
 }
 
-class BatchWriter {
+// Hands the keys to the writing threads in order, until the first error.
+class WriteQueue {
  public:
-  explicit BatchWriter(Cluster& cluster) : cluster_(cluster) {}
+  explicit WriteQueue(std::span<Difference* const> keys) : rest_(keys) {}
 
-  Status WriteAll(std::span<Difference* const> rest) {
-    // Each round settles at least one key, or makes the next batch smaller.
-    while (true) {
-      while (!rest.empty() && rest.front()->state != State::kPending) rest = rest.subspan(1);
-      if (rest.empty()) return absl::OkStatus();
-      RETURN_IF_ERROR(Write(NextBatch(rest)));
-    }
+  // Waits until the next key fits the limit on bytes. Returns null if no key is left to write.
+  Difference* Take() {
+    absl::MutexLock lock(&mutex_, absl::Condition(this, &WriteQueue::CanTake));
+    if (rest_.empty()) return nullptr;
+    Difference* const next = rest_.front();
+    rest_ = rest_.subspan(1);
+    bytes_in_flight_ += RequestBytesOf(*next);
+    return next;
+  }
+
+  void Finish(const Difference& difference, const Status& status) {
+    absl::MutexLock lock(&mutex_);
+    bytes_in_flight_ -= RequestBytesOf(difference);
+    error_.Update(status);
+    if (!status.ok()) rest_ = {};
+  }
+
+  Status error() {
+    absl::MutexLock lock(&mutex_);
+    return error_;
   }
 
  private:
-  Batch NextBatch(std::span<Difference* const> rest) const {
-    Batch batch;
-    size_t bytes = 0;
-    for (Difference* difference : rest) {
-      if (difference->state != State::kPending) continue;
-      // The key appears in the guard, the write and the read.
-      bytes += 3 * difference->key.size() + difference->value.size();
-      if (!batch.empty() && (batch.size() == keys_max_ || bytes > kBatchBytesMax)) break;
-      batch.push_back(difference);
-    }
-    return batch;
+  bool CanTake() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    return rest_.empty() || bytes_in_flight_ == 0 ||
+           bytes_in_flight_ + RequestBytesOf(*rest_.front()) <= kBytesInFlightMax;
   }
 
-  Status Write(const Batch& batch) {
-    bool ambiguous = false;
-    const StatusOr<etcdserverpb::TxnResponse> response =
-        cluster_.Txn(GuardedTxn(batch), &ambiguous);
-    // etcd applies the transaction that crosses the quota, and then reports an error.
-    ambiguous |= response.status().message() == "etcdserver: mvcc: database space exceeded";
-    for (Difference* difference : batch) difference->ambiguous |= ambiguous;
-    if (!response.ok()) return Recover(batch, response.status());
-    if (response->succeeded()) {
-      for (Difference* difference : batch) difference->state = State::kWritten;
-      if (++successes_ % kSuccessesToGrow == 0) keys_max_ = std::min(2 * keys_max_, kBatchKeysMax);
-      return absl::OkStatus();
-    }
-    if (static_cast<size_t>(response->responses_size()) == batch.size()) {
-      int index = 0;
-      for (Difference* difference : batch) {
-        difference->state =
-            StateAfterFailedGuard(*difference, response->responses(index++).response_range());
-      }
-    }
-    if (!AllPending(batch)) return absl::OkStatus();
-    return absl::InternalError("the server rejected a transaction although no key has changed");
-  }
-
-  // Returns OK if the keys that remain pending can be sent again.
-  Status Recover(const Batch& batch, const Status& error) {
-    if (!IsLeaseNotFound(error) && !IsTooLarge(error)) return error;
-    if (batch.size() == 1) {
-      batch.front()->state = IsTooLarge(error) ? State::kTooLarge : State::kLeaseExpired;
-      return absl::OkStatus();
-    }
-    if (IsLeaseNotFound(error)) RETURN_IF_ERROR(CheckLeases(cluster_, batch));
-    if (AllPending(batch)) {
-      keys_max_ = batch.size() / 2;
-      successes_ = 0;
-    }
-    return absl::OkStatus();
-  }
-
-  // Batches grow again, so that a few large values do not slow down all later keys.
-  static constexpr size_t kSuccessesToGrow = 16;
-
-  Cluster& cluster_;
-  size_t keys_max_ = kBatchKeysMax;
-  size_t successes_ = 0;
+  absl::Mutex mutex_;
+  std::span<Difference* const> rest_ ABSL_GUARDED_BY(mutex_);
+  size_t bytes_in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
+  Status error_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
 Status SkipExpiredLeases(Cluster& cluster, Plan* plan) {
-  return WithContext(CheckLeases(cluster, PendingOf(plan)), "cannot look up a lease");
+  std::map<int64_t, bool> alive;
+  for (Difference* difference : PendingOf(plan)) {
+    if (difference->lease == 0) continue;
+    const auto [lease, is_new] = alive.try_emplace(difference->lease);
+    if (is_new) {
+      const StatusOr<bool> found = cluster.IsLeaseAlive(lease->first);
+      RETURN_IF_ERROR(found.status(), "cannot look up a lease");
+      lease->second = *found;
+    }
+    if (!lease->second) difference->state = State::kLeaseExpired;
+  }
+  return absl::OkStatus();
 }
 
 Status ApplyPlan(Cluster& cluster, Plan* plan) {
-  const Batch pending = PendingOf(plan);
-  return BatchWriter(cluster).WriteAll(pending);
+  const std::vector<Difference*> pending = PendingOf(plan);
+  if (pending.empty()) return absl::OkStatus();
+  // The first key is written alone, so that a missing permission or an alarm fails one request.
+  RETURN_IF_ERROR(WriteKey(cluster, *pending.front()));
+  WriteQueue queue(std::span<Difference* const>{pending}.subspan(1));
+  RunConcurrently(std::min(pending.size() - 1, kConcurrentWritesMax), [&](size_t) {
+    while (Difference* const difference = queue.Take()) {
+      queue.Finish(*difference, WriteKey(cluster, *difference));
+    }
+  });
+  return queue.error();
 }
 
 }  // namespace kvorum::ctl::restore

@@ -1,9 +1,11 @@
 #pragma once
 // Writes a plan to the cluster.
 //
-// Each transaction compares the mod revisions of all its keys. If one differs, the transaction
-// reads the keys instead, and those that are still as they were shown are sent again. Nested
-// transactions would save that round trip, but etcd does not count their puts against its quota.
+// Each key gets a transaction and thus a revision of its own. kube-apiserver requires that: it uses
+// the revision as the resource version of one object, so a client that resumes a watch from there
+// would miss the other keys of the same transaction. Concurrent requests share the members' fsyncs.
+//
+// A transaction compares the mod revision of its key, and reads the key instead if that differs.
 
 #include "base/status.h"
 #include "ctl/restore/cluster.h"

@@ -9,7 +9,8 @@
 
 namespace kvorum::ctl::restore {
 
-// An error is final: the implementation has already retried temporary failures.
+// An error is final: the implementation has already retried temporary failures. Txn must be
+// thread-safe.
 class Cluster {
  public:
   virtual ~Cluster() = default;

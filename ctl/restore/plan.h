@@ -22,7 +22,7 @@ enum class State {
   kWritten,       // Created, reverted or deleted.
   kConflict,      // Skipped, because the key has changed since it was compared.
   kLeaseExpired,  // Skipped, because the source's lease no longer exists.
-  kTooLarge,      // Skipped, because even a transaction of its own exceeds a limit.
+  kTooLarge,      // Skipped, because its transaction exceeds a limit.
 };
 
 struct Difference {

@@ -34,9 +34,10 @@ type object struct {
 	Items []object
 }
 
-// kubeAPIServer is the program itself, at $KUBE_APISERVER_BIN, over a cluster with TLS.
+// kubeAPIServer is the program itself, by default at $KUBE_APISERVER_BIN, over a cluster with TLS.
 type kubeAPIServer struct {
 	t      testing.TB
+	path   string
 	url    string
 	args   []string
 	client http.Client
@@ -71,7 +72,7 @@ func newKubeAPIServer(t testing.TB, c *peers.Cluster, authority *peers.Authority
 	addr := peers.FreeAddr(t)
 	_, port, _ := strings.Cut(addr, ":")
 	client := authority.Path("clients/root")
-	s := &kubeAPIServer{t: t, url: "https://" + addr, log: path("log"), args: []string{
+	s := &kubeAPIServer{t: t, path: os.Getenv("KUBE_APISERVER_BIN"), url: "https://" + addr, log: path("log"), args: []string{
 		"--etcd-servers=" + strings.Join(stores, ","), "--etcd-cafile=" + client + "/ca.pem",
 		"--etcd-certfile=" + client + "/client.pem", "--etcd-keyfile=" + client + "/client-key.pem",
 		"--bind-address=127.0.0.1", "--secure-port=" + port, "--cert-dir=" + path("certs"),
@@ -103,7 +104,7 @@ func (s *kubeAPIServer) start() {
 	}
 	defer log.Close()
 	s.watches, s.endWatches = context.WithCancel(context.Background())
-	s.cmd = exec.Command(os.Getenv("KUBE_APISERVER_BIN"), s.args...)
+	s.cmd = exec.Command(s.path, s.args...)
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)

@@ -69,9 +69,9 @@ func (r restoreTarget) aroundEachTxn(members []*peers.Server, hook func(heldTxn)
 	return r
 }
 
-// divergeInThreeTxns leaves differences that require three transactions to restore. Each of these
-// creates, reverts and deletes keys. It returns the flags of the restore and its expected outcome.
-func (r restoreTarget) divergeInThreeTxns() (args []string, counts restoreCounts, data map[string]string) {
+// divergeInEveryWay leaves 100 keys each to create, to revert and to delete. It returns the flags of
+// the restore and its expected outcome.
+func (r restoreTarget) divergeInEveryWay() (args []string, counts restoreCounts, data map[string]string) {
 	r.t.Helper()
 	const each = 100
 	data = r.fill(2 * each)
@@ -111,7 +111,7 @@ func TestRestoreKeysSurvivesAKilledLeader(t *testing.T) {
 			t.Parallel()
 			members := startWithLogin(t, 3)
 			r := restoreTarget{t: t, client: members[0].Client(t)}
-			args, counts, data := r.divergeInThreeTxns()
+			args, counts, data := r.divergeInEveryWay()
 			if test.login {
 				enableAuth(t, members[0])
 				args = append(args, "--user=root:se:cret")
@@ -204,7 +204,7 @@ func TestRestoreKeysRenewsItsToken(t *testing.T) {
 			t.Parallel()
 			members := startWithLogin(t, 1, "--auth-token="+test.tokens)
 			r := restoreTarget{t: t, client: members[0].Client(t)}
-			args, counts, data := r.divergeInThreeTxns()
+			args, counts, data := r.divergeInEveryWay()
 			enableAuth(t, members[0])
 			r.client = members[0].Client(t)
 
@@ -235,7 +235,7 @@ func TestRestoreKeysStopsIfItCannotRenewItsToken(t *testing.T) {
 	t.Parallel()
 	members := startWithLogin(t, 1)
 	r := restoreTarget{t: t, client: members[0].Client(t)}
-	args, _, _ := r.divergeInThreeTxns()
+	args, _, _ := r.divergeInEveryWay()
 	enableAuth(t, members[0])
 	r.client = members[0].Client(t)
 	token := check(r.client.Authenticate(peers.WithTimeout(t), "root", "se:cret"))(t).Token

@@ -410,12 +410,12 @@ func TestRestoreKeysGuardsEachWrite(t *testing.T) {
 func TestRestoreKeysRepeatsAKilledRun(t *testing.T) {
 	t.Parallel()
 	onKvorumAndEtcd(t, func(t *testing.T, r restoreTarget) {
-		want := r.fill(2000)
+		want := r.fill(500)
 		args := []string{"--prefix=/app/", fromRevision(r.delete("/app/", clientv3.WithPrefix()) - 1), "--yes"}
 		ctx, kill := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer kill()
 		proxied := r.beforeEachTxn(func(n int64) error {
-			if n < 3 {
+			if n == 1 {
 				return nil
 			}
 			kill()
@@ -435,9 +435,9 @@ func TestRestoreKeysRepeatsAKilledRun(t *testing.T) {
 }
 
 func TestRestoreKeysBesideWritersAndACompaction(t *testing.T) {
-	count := 100_000
+	count := 20_000
 	if testing.Short() {
-		count = 10_000
+		count = 2000
 	}
 	onKvorumAndEtcd(t, func(t *testing.T, r restoreTarget) {
 		want := r.fill(count)

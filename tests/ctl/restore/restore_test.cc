@@ -1,10 +1,13 @@
+#include <absl/synchronization/mutex.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <functional>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "base/threads/notification.h"
 #include "ctl/restore/apply.h"
 #include "ctl/restore/report.h"
 #include "mvcc/boltfile/writer.h"
@@ -31,8 +34,9 @@ class FakeCluster final : public Cluster {
   StatusOr<etcdserverpb::TxnResponse> Txn(const etcdserverpb::TxnRequest& request,
                                           bool* ambiguous) override {
     RETURN_IF_ERROR(before_call());
-    if (request.success_size() > limit) {
-      return absl::InvalidArgumentError("etcdserver: too many operations in txn request");
+    absl::MutexLock lock(&mutex_);
+    if (request.ByteSizeLong() > request_bytes_max) {
+      return absl::InvalidArgumentError("etcdserver: request is too large");
     }
     if (std::exchange(lose_response, false)) {
       RETURN_IF_ERROR(Apply(request).status());
@@ -46,6 +50,7 @@ class FakeCluster final : public Cluster {
   KeySet now;
   std::set<int64_t> leases = {0};
   int limit = 128;
+  size_t request_bytes_max = 4 << 20;
   bool lose_response = false;
   std::function<Status()> before_call = [] { return Status(); };
 
@@ -85,14 +90,17 @@ class FakeCluster final : public Cluster {
         return absl::NotFoundError("etcdserver: requested lease not found");
       }
     }
+    ++now.revision;
     for (const auto& op : request.success()) {
       const auto& put = op.request_put();
-      if (op.has_request_put()) Put(put.key(), put.value(), put.lease());
+      if (op.has_request_put()) now.keys[put.key()] = {put.value(), put.lease(), now.revision};
       if (op.has_request_delete_range()) now.keys.erase(op.request_delete_range().key());
     }
     response.set_succeeded(true);
     return response;
   }
+
+  absl::Mutex mutex_;  // Serializes the transactions.
 };
 
 KeySet ManyKeys(int count) {
@@ -118,7 +126,6 @@ TEST(RestoreKeysTest, CreatesOnlyMissingKeysByDefault) {
 
 TEST(RestoreKeysTest, ConcurrentWritesSurviveAndBlockNoOtherKey) {
   FakeCluster cluster;
-  cluster.limit = 10;
   for (const char* key : {"k0", "k1", "y", "z"}) cluster.Put(key, "new");
   Plan plan = MakePlan(ManyKeys(300), cluster.now, {.overwrite = true, .prune = true});
   for (const char* key : {"k1", "k2", "z"}) cluster.Put(key, "concurrent");
@@ -151,19 +158,56 @@ TEST(RestoreKeysTest, SkipsLeasesThatExpireBeforeOrAfterThePlan) {
   EXPECT_EQ(cluster.now.keys["k3"].lease, 3);
 }
 
+TEST(RestoreKeysTest, EachKeyGetsItsOwnRevision) {
+  FakeCluster cluster;
+  for (const char* key : {"k0", "k1", "y", "z"}) cluster.Put(key, "new");
+  Plan plan = MakePlan(ManyKeys(300), cluster.now, {.overwrite = true, .prune = true});
+  ASSERT_OK(ApplyPlan(cluster, &plan));
+  EXPECT_EQ(WrittenText(plan), "298 created, 2 reverted, 2 deleted");
+  EXPECT_EQ(cluster.now.revision, 4 + 302);
+}
+
+TEST(RestoreKeysTest, ASlowRequestDoesNotDelayTheOthers) {
+  FakeCluster cluster;
+  std::atomic<int> calls = 0;
+  Notification last_call;
+  cluster.before_call = [&] {
+    const int call = ++calls;
+    if (call == 300) last_call.Notify();
+    if (call == 2 && !last_call.WaitFor(std::chrono::minutes(1))) return absl::AbortedError("");
+    return Status();
+  };
+  Plan plan = MakePlan(ManyKeys(300), cluster.now, {});
+  ASSERT_OK(ApplyPlan(cluster, &plan));
+  EXPECT_EQ(plan.Count(State::kWritten), 300U);
+}
+
+TEST(RestoreKeysTest, SkipsOnlyTheKeysThatAreTooLarge) {
+  FakeCluster cluster;
+  KeySet source = ManyKeys(10);
+  source.keys["k3"].value.assign(cluster.request_bytes_max, 'v');
+  source.keys["k4"].value.assign(cluster.request_bytes_max - 100, 'v');
+  Plan plan = MakePlan(source, cluster.now, {});
+  ASSERT_OK(ApplyPlan(cluster, &plan));
+  EXPECT_EQ(plan.Count(State::kTooLarge), 1U);
+  EXPECT_EQ(plan.Count(State::kWritten), 9U);
+}
+
 TEST(RestoreKeysTest, StopsAtAnErrorAndCanBeRepeated) {
   FakeCluster cluster;
-  int calls = 0;
+  std::atomic<int> calls = 0;
   cluster.before_call = [&calls] {
-    return ++calls == 2 ? absl::ResourceExhaustedError("etcdserver: mvcc: database space exceeded")
-                        : Status();
+    return ++calls > 100 ? absl::ResourceExhaustedError("etcdserver: mvcc: database space exceeded")
+                         : Status();
   };
   Plan plan = MakePlan(ManyKeys(300), cluster.now, {});
   EXPECT_FALSE(ApplyPlan(cluster, &plan).ok());
-  EXPECT_EQ(plan.Count(State::kWritten), 128U);
+  EXPECT_EQ(plan.Count(State::kWritten), 100U);
+  EXPECT_LT(calls, 200);
+  cluster.before_call = [] { return Status(); };
   plan = MakePlan(ManyKeys(300), cluster.now, {});
   ASSERT_TRUE(ApplyPlan(cluster, &plan).ok());
-  EXPECT_EQ(plan.Count(State::kWritten), 172U);
+  EXPECT_EQ(plan.Count(State::kWritten), 200U);
 }
 
 TEST(RestoreKeysTest, ReadShrinksItsPagesAndRestartsAfterACompaction) {
