@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/strings.h"
 #include "server/backup/format/envelope.h"
+#include "server/backup/format/field_stream.h"
 #include "server/backup/format/wire.h"
 
 namespace kvorum::server::backup {
@@ -60,16 +61,33 @@ std::string EncodePreviousField(const Anchor& anchor) {
 // at the first bad field.
 class SegmentDecoder {
  public:
-  SegmentDecoder(EnvelopeReader& reader, const std::string& path, const SegmentName& name)
-      : reader_(reader), path_(path), name_(name) {}
+  // The treatment of a last entry above kSmallSegmentBytes.
+  enum class OnLarge {
+    kGiveUp,  // Fails. It also fails if the whole segment exceeds that size.
+    kSkip,    // Checks the structure of the entry's data, and leaves it empty.
+    kLoad,
+  };
+
+  SegmentDecoder(EnvelopeReader& reader, const std::string& path, const SegmentName& name,
+                 OnLarge on_large)
+      : fields_(reader), path_(path), name_(name), on_large_(on_large) {}
+
+  // Returns true if Decode has given up or has skipped data.
+  bool incomplete() const { return incomplete_; }
 
   StatusOr<std::vector<TimedEntry>> Decode() {
     uint64_t first_index = 0;
     while (true) {
-      ASSIGN_OR_RETURN(const std::optional<wire::Field> field, NextField());
-      if (!field) break;
-      if (field->tag == kFirstIndexTag) first_index = field->number;
-      if (field->tag == kEntryTag) RETURN_IF_ERROR(AddEntry(field->bytes));
+      ASSIGN_OR_RETURN(const std::optional<FieldStream::Prefix> prefix, fields_.Peek());
+      if (!prefix) break;
+      if (prefix->tag == kEntryTag && prefix->value_bytes > kSmallSegmentBytes &&
+          name_.first + entries_.size() == name_.last && on_large_ != OnLarge::kGiveUp) {
+        RETURN_IF_ERROR(AddLargeEntry(*prefix));
+        continue;
+      }
+      ASSIGN_OR_RETURN(const wire::Field field, TakeField(*prefix));
+      if (field.tag == kFirstIndexTag) first_index = field.number;
+      if (field.tag == kEntryTag) RETURN_IF_ERROR(AddEntry(field.bytes));
     }
     if (Index(first_index) != name_.first) {
       return Invalid(StrCat("it starts at index ", first_index, ", unlike its name"));
@@ -77,39 +95,82 @@ class SegmentDecoder {
     if (entries_.empty() || entries_.back().entry.index != name_.last) {
       return Invalid("it has fewer entries than its name");
     }
-    if (RequestIdOf(entries_.back().entry) != name_.request) {
+    if (!incomplete_ && RequestIdOf(entries_.back().entry) != name_.request) {
       return Invalid("its last entry does not have the request ID of its name");
     }
     return std::move(entries_);
   }
 
  private:
-  // Returns the next field, which is valid until the next call, or nullopt at the end.
-  StatusOr<std::optional<wire::Field>> NextField() {
-    RETURN_IF_ERROR(Fill(2 * kMaxVarintBytes));
-    if (unread_.empty()) return std::nullopt;
-    std::string_view rest = unread_;
-    uint64_t tag = 0;
-    uint64_t size = 0;
-    if (ReadVarint(&rest, &tag) && (tag & 7) == wire::kBytes && ReadVarint(&rest, &size)) {
-      if (size > kMaxSegmentBytes) return TooLarge();
-      RETURN_IF_ERROR(Fill(unread_.size() - rest.size() + size));
+  // A request has a header and one operation, and a v2 request has fewer than 20 fields.
+  static constexpr int kMaxRequestFields = 1024;
+
+  // Buffers the next field, which is valid until the next call, and counts it against the limit.
+  StatusOr<wire::Field> TakeField(const FieldStream::Prefix& prefix) {
+    const bool gives_up = on_large_ == OnLarge::kGiveUp;
+    const uint64_t limit = gives_up ? kSmallSegmentBytes : kMaxSegmentBytesBesidesLastData;
+    if (prefix.value_bytes > limit || taken_bytes_ + prefix.value_bytes > limit) {
+      incomplete_ = gives_up;
+      return Invalid(StrCat("it exceeds ", limit, " bytes without the data of its last entry"));
     }
-    wire::Field field;
-    if (!wire::ReadField(&unread_, &field)) return Invalid("a field is malformed");
-    return field;
+    ASSIGN_OR_RETURN(const std::optional<wire::Field> field, fields_.Take(prefix));
+    if (!field) return Invalid("a field is malformed");
+    taken_bytes_ += field->encoded.size();
+    return *field;
   }
 
-  // Reads until `size` bytes are unread or the object ends.
-  Status Fill(size_t size) {
-    while (unread_.size() < size) {
-      ASSIGN_OR_RETURN(const std::string chunk, reader_.Next());
-      if (chunk.empty()) break;
-      total_bytes_ += chunk.size();
-      if (total_bytes_ > kMaxSegmentBytes) return TooLarge();
-      unread_ = buffer_.erase(0, buffer_.size() - unread_.size()).append(chunk);
+  Status AddLargeEntry(const FieldStream::Prefix& entry) {
+    if (entry.value_bytes > 2 * kMaxEntryDataBytes) return LastEntryTooLarge();
+    fields_.Enter(entry);
+    const uint64_t end = fields_.offset() + entry.value_bytes;
+    std::string other_fields;
+    std::optional<std::string> data;
+    while (fields_.offset() < end) {
+      ASSIGN_OR_RETURN(const std::optional<FieldStream::Prefix> prefix, fields_.Peek());
+      if (!prefix) break;
+      if (prefix->tag == kDataTag && !data) {
+        ASSIGN_OR_RETURN(data, ReadLargeData(*prefix));
+      } else {
+        ASSIGN_OR_RETURN(const wire::Field field, TakeField(*prefix));
+        if (field.tag == kDataTag) return LastEntryMalformed();
+        other_fields.append(field.encoded);
+      }
     }
+    if (fields_.offset() != end) return LastEntryMalformed();
+    RETURN_IF_ERROR(AddEntry(other_fields));
+    entries_.back().entry.data = SharedBytes(std::move(data).value_or(""));
     return absl::OkStatus();
+  }
+
+  StatusOr<std::string> ReadLargeData(const FieldStream::Prefix& prefix) {
+    if (prefix.value_bytes > kMaxEntryDataBytes) return LastEntryTooLarge();
+    fields_.Enter(prefix);
+    std::string data;
+    if (on_large_ == OnLarge::kSkip) {
+      incomplete_ = true;
+      RETURN_IF_ERROR(SkipRequest(prefix.value_bytes));
+      return data;
+    }
+    data.reserve(prefix.value_bytes);
+    ASSIGN_OR_RETURN(const bool whole, fields_.Consume(prefix.value_bytes, &data));
+    if (!whole) return LastEntryMalformed();
+    return data;
+  }
+
+  // Fails unless the next `size` bytes are a Protobuf message, as every applied entry is.
+  Status SkipRequest(uint64_t size) {
+    const uint64_t end = fields_.offset() + size;
+    for (int count = 0; count < kMaxRequestFields && fields_.offset() < end; ++count) {
+      ASSIGN_OR_RETURN(const std::optional<FieldStream::Prefix> prefix, fields_.Peek());
+      if (!prefix || prefix->value_bytes > end - fields_.offset()) break;
+      if (prefix->tag >> 3 == 0) {
+        RETURN_IF_ERROR(TakeField({}).status());
+        continue;
+      }
+      fields_.Enter(*prefix);
+      RETURN_IF_ERROR(fields_.Consume(prefix->value_bytes, nullptr).status());
+    }
+    return fields_.offset() == end ? absl::OkStatus() : LastEntryMalformed();
   }
 
   Status AddEntry(std::string_view message) {
@@ -151,14 +212,19 @@ class SegmentDecoder {
   Status Invalid(std::string_view why) const {
     return absl::DataLossError(StrCat("backup object ", path_, " is not a valid segment: ", why));
   }
-  Status TooLarge() const { return Invalid(StrCat("it exceeds ", kMaxSegmentBytes, " bytes")); }
+  Status LastEntryMalformed() const {
+    return Invalid(StrCat("entry ", name_.last.value(), " is malformed"));
+  }
+  Status LastEntryTooLarge() const {
+    return Invalid(StrCat("entry ", name_.last.value(), " exceeds ", kMaxEntryDataBytes, " bytes"));
+  }
 
-  EnvelopeReader& reader_;
+  FieldStream fields_;
   const std::string& path_;
   const SegmentName& name_;
-  std::string buffer_;
-  std::string_view unread_;  // A suffix of `buffer_`.
-  uint64_t total_bytes_ = 0;
+  const OnLarge on_large_;
+  uint64_t taken_bytes_ = 0;
+  bool incomplete_ = false;
   std::vector<TimedEntry> entries_;
   ApplySettings settings_;  // The settings of the last entry.
 };
@@ -206,8 +272,25 @@ std::string EncodeSegment(std::span<const TimedEntry> entries) {
 StatusOr<std::vector<TimedEntry>> ReadSegment(ObjectStore& store, const KeyRing& keys,
                                               std::string_view timeline, const SegmentName& name) {
   const std::string path = name.Path(timeline);
+  {
+    ASSIGN_OR_RETURN(const auto reader, EnvelopeReader::Open(store, keys, path));
+    SegmentDecoder decoder(*reader, path, name, SegmentDecoder::OnLarge::kSkip);
+    StatusOr<std::vector<TimedEntry>> entries = decoder.Decode();
+    if (!entries.ok() || !decoder.incomplete()) return entries;
+  }
   ASSIGN_OR_RETURN(const auto reader, EnvelopeReader::Open(store, keys, path));
-  return SegmentDecoder(*reader, path, name).Decode();
+  return SegmentDecoder(*reader, path, name, SegmentDecoder::OnLarge::kLoad).Decode();
+}
+
+StatusOr<std::vector<TimedEntry>> ReadSegmentIfSmall(ObjectStore& store, const KeyRing& keys,
+                                                     std::string_view timeline,
+                                                     const SegmentName& name) {
+  const std::string path = name.Path(timeline);
+  ASSIGN_OR_RETURN(const auto reader, EnvelopeReader::Open(store, keys, path));
+  SegmentDecoder decoder(*reader, path, name, SegmentDecoder::OnLarge::kGiveUp);
+  StatusOr<std::vector<TimedEntry>> entries = decoder.Decode();
+  if (decoder.incomplete()) return std::vector<TimedEntry>();
+  return entries;
 }
 
 }  // namespace kvorum::server::backup

@@ -33,8 +33,13 @@ struct TimedEntry {
   std::optional<Anchor> previous;  // Only in the first entry: the anchor of the index before it.
 };
 
-// The largest encoded segment that can be read. It exceeds the largest entry, which has 2 GiB.
-inline constexpr uint64_t kMaxSegmentBytes = uint64_t{3} << 30;
+// The limits of a reader, which admit the segments of every release. A member ends a segment once
+// it has 4 MiB, so only the last entry can be large. It accepts requests of at most 1023 MiB from
+// clients, and messages of at most 512 MiB from peers.
+inline constexpr uint64_t kMaxSegmentBytesBesidesLastData = 16 << 20;
+inline constexpr uint64_t kMaxEntryDataBytes = 1 << 30;
+// With the default of --max-request-bytes, no segment exceeds this size.
+inline constexpr uint64_t kSmallSegmentBytes = 8 << 20;
 
 // Returns `entry` without login tokens and clear-text passwords. Applying the result changes the
 // stored state as the original does. It is deterministic and idempotent, and returns other entries
@@ -48,8 +53,14 @@ uint64_t RequestIdOf(const LogEntry& entry);
 // is not empty, its indexes are consecutive, and its times never decrease.
 std::string EncodeSegment(std::span<const TimedEntry> entries);
 
-// Reads a segment, and checks that it holds the entries of its name.
+// Reads a segment, and checks that it holds the entries of its name. If the last entry exceeds
+// kSmallSegmentBytes, it first checks the whole object without keeping that entry, and reads it
+// again. A damaged object therefore never causes a large allocation.
 StatusOr<std::vector<TimedEntry>> ReadSegment(ObjectStore& store, const KeyRing& keys,
                                               std::string_view timeline, const SegmentName& name);
+// Like ReadSegment, but returns no entry as soon as the segment exceeds kSmallSegmentBytes.
+StatusOr<std::vector<TimedEntry>> ReadSegmentIfSmall(ObjectStore& store, const KeyRing& keys,
+                                                     std::string_view timeline,
+                                                     const SegmentName& name);
 
 }  // namespace kvorum::server::backup

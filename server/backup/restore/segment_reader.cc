@@ -24,10 +24,6 @@ SegmentReader::SegmentReader(const RestoreRequest& request, Index from)
   if (max_reads_ > 1) pool_.Start(max_reads_);
 }
 
-void SegmentReader::Fetch(Read& read) const {
-  read.entries = ReadSegment(*request_.store, *request_.keys, request_.timeline, read.name);
-}
-
 StatusOr<std::optional<SegmentName>> SegmentReader::Peek() {
   while (!listed_all_ && reads_.size() < max_reads_) {
     ASSIGN_OR_RETURN(const std::optional<SegmentName> name, cursor_->Next());
@@ -38,7 +34,8 @@ StatusOr<std::optional<SegmentName>> SegmentReader::Peek() {
     Read& read = *reads_.emplace_back(std::make_unique<Read>());
     read.name = *name;
     read.queued = max_reads_ > 1 && pool_.Run([this, &read] {
-      Fetch(read);
+      read.entries =
+          ReadSegmentIfSmall(*request_.store, *request_.keys, request_.timeline, read.name);
       read.done.Notify();
     });
   }
@@ -51,10 +48,9 @@ StatusOr<std::vector<TimedEntry>> SegmentReader::Take() {
   reads_.pop_front();
   if (read->queued) {
     read->done.Wait();
-  } else {
-    Fetch(*read);
+    if (!read->entries.ok() || !read->entries->empty()) return std::move(read->entries);
   }
-  return std::move(read->entries);
+  return ReadSegment(*request_.store, *request_.keys, request_.timeline, read->name);
 }
 
 }  // namespace kvorum::server::backup

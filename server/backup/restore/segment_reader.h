@@ -1,6 +1,7 @@
 #pragma once
 // SegmentReader reads the segments of a timeline in the order of their first index. With
-// RestoreRequest::parallel_reads, it reads at most that many segments ahead on other threads.
+// RestoreRequest::parallel_reads, it reads at most that many segments ahead on other threads. A
+// segment above kSmallSegmentBytes is read only when it is needed, so large entries never pile up.
 
 #include <deque>
 #include <memory>
@@ -33,8 +34,6 @@ class SegmentReader {
     Notification done;
     StatusOr<std::vector<TimedEntry>> entries;
   };
-
-  void Fetch(Read& read) const;
 
   const RestoreRequest& request_;
   const size_t max_reads_;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/varint.h"
 #include "proto/backup.pb.h"
 #include "server/backup/format/envelope.h"
 #include "tests/testing/expect_ok.h"
@@ -103,6 +104,77 @@ TEST(BackupSegment, RejectsBadEntriesAndSkipsUnknownFields) {
   ExpectInvalid(read("120a20ffffffffffffffff7f"), "time of entry 1");
   ExpectInvalid(read("12ffffffff07"), "malformed");
   ExpectInvalid(read("12ffffffffffffffffff01"), "exceeds");
+}
+
+// Returns a well-formed request with the ID 7 and one field of `size` bytes.
+std::string LargeRequest(size_t size) {
+  std::string request = "\x08\x07\x22";
+  AppendVarint(&request, size);
+  return request.append(size, 'v');
+}
+
+TEST(BackupSegment, OnlyTheLastEntryMayBeLarge) {
+  const std::string request = LargeRequest(kMaxSegmentBytesBesidesLastData);
+  std::vector entries = {MakeTimed(1, LargeRequest(4 << 20), 1), MakeTimed(2, request, 2)};
+  entries[1].settings.max_learners = 3;
+  const std::string encoded = EncodeSegment(entries);
+  ASSERT_OK_AND_ASSIGN(const auto read, StoreAndRead(encoded, 1, 2, 7));
+  EXPECT_TRUE(read[0].entry == entries[0].entry && read[1].entry == entries[1].entry);
+  EXPECT_EQ(read[1].time, Millis(2));
+  EXPECT_EQ(read[1].settings.max_learners, 3);
+  ExpectInvalid(StoreAndRead(encoded, 1, 2, 8), "request ID");
+  ExpectInvalid(StoreAndRead(encoded, 1, 3, 7), "exceeds 16777216 bytes");
+}
+
+TEST(BackupSegment, ManyEntriesAndUnknownFieldsCountAgainstTheLimit) {
+  std::vector<TimedEntry> entries;
+  const TimedEntry model = MakeTimed(1, LargeRequest(1 << 20), 1);
+  for (uint64_t index = 1; index <= 18; ++index) {
+    entries.emplace_back(model).entry.index = Index(index);
+  }
+  ExpectInvalid(StoreAndRead(EncodeSegment(entries), 1, 18, 7), "exceeds 16777216 bytes");
+  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("080112007a80808010"), 1, 1), "exceeds");
+  // The last entry announces data of 1 GiB and one byte.
+  ExpectInvalid(StoreAndRead(absl::HexStringToBytes("08011287808080041a8180808004"), 1, 1),
+                "entry 1 exceeds 1073741824 bytes");
+}
+
+TEST(BackupSegment, LoadsALargeEntryOnlyAfterCheckingTheWholeObject) {
+  int reads = 0;
+  const SegmentName name = {.first = Index(1), .last = Index(1), .request = 7};
+  const auto read = [&](const std::string& encoded) {
+    reads = 0;
+    MemoryObjectStore store(std::make_shared<MemoryBucket>(),
+                            [&](MemoryObjectStore::Call call, const std::string&) {
+                              if (call == MemoryObjectStore::Call::kRead) ++reads;
+                              return absl::OkStatus();
+                            });
+    CHECK_OK(WriteObject(store, {}, name.Path("t"), encoded).status());
+    return ReadSegment(store, {}, "t", name);
+  };
+  const std::string valid =
+      EncodeSegment(std::vector{MakeTimed(1, LargeRequest(kSmallSegmentBytes), 1)});
+  EXPECT_OK(read(valid));
+  EXPECT_EQ(reads, 2);
+  for (const std::string& invalid :
+       {valid.substr(0, valid.size() - 100), valid + "\x12",
+        EncodeSegment(std::vector{MakeTimed(1, std::string(kSmallSegmentBytes, '\0'), 1)}),
+        EncodeSegment(std::vector{MakeTimed(1, std::string(kSmallSegmentBytes, '\2'), 1)})}) {
+    ExpectInvalid(read(invalid), "malformed");
+    EXPECT_EQ(reads, 1);
+  }
+}
+
+TEST(BackupSegment, AReadAheadGivesUpOnALargeSegment) {
+  for (const size_t size : {kSmallSegmentBytes / 4, kSmallSegmentBytes / 2, kSmallSegmentBytes}) {
+    MemoryObjectStore store;
+    const SegmentName name = {.first = Index(1), .last = Index(2), .request = 7};
+    const std::vector entries = {MakeTimed(1, LargeRequest(kSmallSegmentBytes / 2), 1),
+                                 MakeTimed(2, LargeRequest(size), 1)};
+    ASSERT_OK(WriteObject(store, {}, name.Path("t"), EncodeSegment(entries)));
+    ASSERT_OK_AND_ASSIGN(const auto read, ReadSegmentIfSmall(store, {}, "t", name));
+    EXPECT_EQ(read.size(), size < kSmallSegmentBytes / 2 ? 2 : 0);
+  }
 }
 
 TEST(BackupSegment, RecordsSettingsWhereTheyChange) {
