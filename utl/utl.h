@@ -29,6 +29,7 @@
 //   7. A snapshot may be given as an archive from kvorum-backup (backup_archive.h).
 //   8. `snapshot restore` accepts directories that contain only lost+found.
 //   9. When run as root, `defrag` and `migrate` preserve the owner of the data (file_owner.h).
+//  10. `snapshot restore` clears the alarms, unless the program is invoked as etcdutl.
 //
 // The tool may use the same libraries as the server's main.cc, and runs its commands on one thread,
 // except for the downloads of `backup`. Follows etcd etcdutl/.

@@ -40,15 +40,16 @@ std::vector<cli::FlagSpec> GlobalFlags() {
            .choices = {"fields", "json", "protobuf", "simple", "table"}}};
 }
 
-// `extended` adds `snapshot save` and the flags that etcdutl does not have.
+// `extended` adds `snapshot save` and the flags that etcdutl does not have, and makes a restore
+// clear the alarms.
 cli::Command SnapshotCommand(bool extended) {
+  const cli::Command restore = RestoreCommand(/*clear_alarms=*/extended);
   return {.name = "snapshot",
           .use = "snapshot <subcommand>",
           .summary = "Manages etcd node snapshots",
-          .commands = extended
-                          ? std::vector<cli::Command>{RestoreCommand(), SaveCommand(),
-                                                      StatusCommand(extended)}
-                          : std::vector<cli::Command>{RestoreCommand(), StatusCommand(extended)}};
+          .commands =
+              extended ? std::vector<cli::Command>{restore, SaveCommand(), StatusCommand(extended)}
+                       : std::vector<cli::Command>{restore, StatusCommand(extended)}};
 }
 
 }  // namespace

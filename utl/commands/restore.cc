@@ -15,6 +15,7 @@
 #include "mvcc/boltfile/reader.h"
 #include "mvcc/boltfile/snapshot_sum.h"
 #include "mvcc/revision.h"
+#include "server/backup/restore/snapshot_output.h"
 #include "utl/database/backup_archive.h"
 #include "utl/database/database_file.h"
 #include "utl/database/output_dirs.h"
@@ -60,6 +61,7 @@ class Restorer {
   Status Write(File& snapshot);
   StatusOr<DatabaseChange> PlanChange(File& snapshot);
   Status PlanBump(const bolt::Reader& reader, DatabaseChange* change);
+  Status PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change);
   Status WriteDatabase(File& snapshot, const DatabaseChange& change);
   Status WriteLog(CreatedPaths& created);
 
@@ -148,6 +150,19 @@ Status Restorer::PlanBump(const bolt::Reader& reader, DatabaseChange* change) {
   return absl::OkStatus();
 }
 
+Status Restorer::PlanClearingAlarms(const bolt::Reader& reader, DatabaseChange* change) {
+  const std::string bucket(BucketName(mvcc::Bucket::kAlarm));
+  (*change)[bucket].clear = true;
+  const bolt::BucketInfo* const info = reader.FindBucket(bucket);
+  if (info == nullptr) return absl::OkStatus();
+  if (progress_) progress_->Hide();
+  bolt::Cursor row = reader.NewCursor(*info);
+  for (row.SeekToFirst(); row.Valid(); row.Next()) {
+    *context_.err << "Warning: " << server::backup::ClearedAlarmWarning(row.key()) << "\n";
+  }
+  return row.status();
+}
+
 StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
   ASSIGN_OR_RETURN(const bolt::Reader reader, bolt::Reader::Open(snapshot));
   DatabaseChange change;
@@ -159,6 +174,7 @@ StatusOr<DatabaseChange> Restorer::PlanChange(File& snapshot) {
   auto& meta = change[std::string(BucketName(mvcc::Bucket::kMeta))].rows;
   meta[std::string(mvcc::kConsistentIndexKey)] = BigEndian(cluster_.hard_state.commit.value());
   meta[std::string(mvcc::kTermKey)] = BigEndian(cluster_.hard_state.term.value());
+  if (options_.clear_alarms) RETURN_IF_ERROR(PlanClearingAlarms(reader, &change));
   if (options_.bump_revision > 0) RETURN_IF_ERROR(PlanBump(reader, &change));
   return change;
 }

@@ -31,6 +31,7 @@ struct RestoreOptions {
   std::string wal_dir;
   ClusterFlags cluster;
   bool skip_hash_check = false;
+  bool clear_alarms = false;  // etcdutl keeps them, although they name the former members.
   uint64_t initial_memory_map_size = 0;  // Only logged; it has no effect.
   // If nonzero, the revision is increased by this amount, and all earlier revisions are marked as
   // compacted.

@@ -71,6 +71,8 @@ struct RestoreRequest {
   size_t parallel_reads = 1;
   // If not 0, the caches and the reads ahead shrink as under a member's --memory-limit-bytes.
   int64_t memory_limit_bytes = 0;
+  // If set, the output omits the alarms, and each causes a warning.
+  bool clear_alarms = false;
 };
 
 struct Restored {

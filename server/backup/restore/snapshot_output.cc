@@ -1,12 +1,15 @@
 #include "server/backup/restore/snapshot_output.h"
 
+#include <set>
 #include <utility>
 
 #include "base/files/durable_dirs.h"
 #include "base/files/unused_path.h"
+#include "base/serialize.h"
 #include "base/sha256.h"
 #include "base/strings.h"
 #include "mvcc/boltfile/export.h"
+#include "proto/rpc.pb.h"
 #include "server/backup/restore/reporting.h"
 
 namespace kvorum::server::backup {
@@ -27,7 +30,50 @@ Status PlanExport(const RestoreRequest& request, mvcc::boltfile::DatabaseExport&
   return absl::OkStatus();
 }
 
+// Skips the records of alarms, and adds their keys to `skipped`.
+class RowsWithoutAlarms final : public mvcc::Iterator {
+ public:
+  RowsWithoutAlarms(std::unique_ptr<mvcc::Iterator> rows, std::set<std::string>* skipped)
+      : rows_(std::move(rows)), skipped_(*skipped) {
+    SkipAlarms();
+  }
+
+  bool Valid() const override { return rows_->Valid(); }
+  void Next() override {
+    rows_->Next();
+    SkipAlarms();
+  }
+  void Seek(std::string_view key) override {
+    rows_->Seek(key);
+    SkipAlarms();
+  }
+  mvcc::Bucket bucket() const override { return rows_->bucket(); }
+  std::string_view key() const override { return rows_->key(); }
+  std::string_view value() const override { return rows_->value(); }
+  Status status() const override { return rows_->status(); }
+
+ private:
+  void SkipAlarms() {
+    for (; rows_->Valid() && rows_->bucket() == mvcc::Bucket::kAlarm; rows_->Next()) {
+      skipped_.emplace(rows_->key());
+    }
+  }
+
+  const std::unique_ptr<mvcc::Iterator> rows_;
+  std::set<std::string>& skipped_;
+};
+
 }  // namespace
+
+std::string ClearedAlarmWarning(std::string_view record) {
+  etcdserverpb::AlarmMember alarm;
+  if (!ParseMessage(record, &alarm)) return "cleared an alarm whose record is unreadable";
+  return StrCat("cleared the ", etcdserverpb::AlarmType_Name(alarm.alarm()),
+                " alarm of the former member ", HexId(MemberId(alarm.memberid())),
+                alarm.alarm() == etcdserverpb::CORRUPT
+                    ? "; if the backup comes from that member, its data may be wrong"
+                    : "; it returns if the data exceeds the quota of the restored cluster");
+}
 
 SnapshotOutput::~SnapshotOutput() {
   file_.reset();
@@ -50,8 +96,12 @@ Status SnapshotOutput::Create() {
 }
 
 Status SnapshotOutput::Write(const mvcc::Store& store) {
-  mvcc::boltfile::DatabaseExport database(store.NewTwoPassIterator());
+  std::set<std::string> alarms;
+  std::unique_ptr<mvcc::Iterator> rows = store.NewTwoPassIterator();
+  if (request_.clear_alarms) rows = std::make_unique<RowsWithoutAlarms>(std::move(rows), &alarms);
+  mvcc::boltfile::DatabaseExport database(std::move(rows));
   RETURN_IF_ERROR(PlanExport(request_, database));
+  for (const std::string& alarm : alarms) ReportWarning(request_, ClearedAlarmWarning(alarm));
   Sha256 sum;
   uint64_t written = 0;
   const auto add = [&](std::string_view chunk) {

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/files/env.h"
 #include "base/status.h"
@@ -34,6 +35,10 @@ class SnapshotOutput {
   std::string part_;  // Empty unless the temporary file exists.
   std::unique_ptr<File> file_;
 };
+
+// Returns the warning for an alarm that a restore omits, given the key of its record. An alarm
+// names a member of the former cluster, and would make the restored one reject writes.
+std::string ClearedAlarmWarning(std::string_view record);
 
 // Produces the snapshot of `store` and discards it, which shows that a restore could write it.
 Status CheckExport(const RestoreRequest& request, const mvcc::Store& store);

@@ -53,6 +53,20 @@ TEST_F(RestoreTest, RecordsMatchTheSnapshotExceptForMembership) {
   EXPECT_EQ(out(), "");
 }
 
+TEST_F(RestoreTest, ClearsAlarmsExceptUnderTheNameEtcdutl) {
+  Buckets saved = SmallDatabase();
+  saved["alarm"] = {{"\x08\x1f\x10\x01", ""}, {"\x08\x2f\x10\x02", ""}};
+  Save(WithSum(*WriteImage(saved)));
+  ASSERT_EQ(RunOurs({"snapshot", "restore", "/saved", "--data-dir=/r"}), 0) << err();
+  EXPECT_TRUE(Restored().at("alarm").empty());
+  EXPECT_THAT(err(), HasSubstr("Warning: cleared the NOSPACE alarm of the former member 1f;"));
+  EXPECT_THAT(err(), HasSubstr("Warning: cleared the CORRUPT alarm of the former member 2f;"));
+
+  ASSERT_OK(env_.RemoveAll("/r"));
+  ASSERT_EQ(Run(kRestore), 0) << err();
+  EXPECT_EQ(Restored().at("alarm"), saved["alarm"]);
+}
+
 TEST_F(RestoreTest, AValueThatIsDamagedBeforeTheFirstStartIsRefused) {
   Save(WithSum(*WriteImage({{"key", {KeyRow(5, "a")}}, {"zoo", {{"lion", "roars"}}}})));
   ASSERT_EQ(Run(kRestore), 0) << err();
