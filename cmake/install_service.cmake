@@ -11,7 +11,8 @@ else()
   set(systemd ${prefix}/lib/systemd/system)
 endif()
 
-foreach(unit systemd/kvorum.service backup/kvorum-backup.service backup/kvorum-backup.timer)
+foreach(unit systemd/kvorum.service backup/kvorum-backup.service backup/kvorum-backup.timer
+    backup/kvorum-drill.service backup/kvorum-drill.timer)
   file(READ ${source}/${unit} text)
   string(REPLACE /usr/bin/ ${prefix}/bin/ text "${text}")
   string(REPLACE /etc/default/ ${settings}/ text "${text}")

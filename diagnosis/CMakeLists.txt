@@ -8,6 +8,7 @@ kvorum_library(kvorum_diagnosis
     diagnosis_backup.cc
     diagnosis_certificates.cc
     diagnosis_conditions.cc
+    diagnosis_drill.cc
     diagnosis_space.cc
     json_report.cc
     responses.cc

@@ -125,4 +125,16 @@ const Member* BackupReporterOf(const ClusterView& view) {
   return best;
 }
 
+BackupState ClusterBackupOf(const ClusterView& view, const Member& reporter) {
+  BackupState backup = *reporter.state->backup;
+  for (const Member& member : view.members) {
+    if (backup.last_drill || !member.state || !member.state->backup) continue;
+    const BackupState& other = *member.state->backup;
+    if (other.timeline != backup.timeline) continue;
+    backup.last_drill = other.last_drill;
+    backup.last_verified_drill = other.last_verified_drill;
+  }
+  return backup;
+}
+
 }  // namespace kvorum::diagnosis

@@ -27,6 +27,14 @@ struct Certificate {
   bool is_ca = false;
 };
 
+// The outcome of a restore drill.
+struct DrillState {
+  int64_t time = 0;  // In seconds since the Unix epoch.
+  int64_t age_milliseconds = 0;
+  Revision revision;
+  std::string error;  // Empty if the drill has verified the backup.
+};
+
 // The continuous backup, as far as one member knows it.
 struct BackupState {
   bool uploading = false;
@@ -39,6 +47,8 @@ struct BackupState {
   std::string forked_timeline;
   std::string newer_timeline;
   std::string error;
+  std::optional<DrillState> last_drill;
+  std::optional<DrillState> last_verified_drill;
 };
 
 // A fault that a member has detected; see server/conditions.h.
@@ -164,5 +174,8 @@ bool IsRetiredCa(const Certificate& certificate, const MemberState& state, int64
 std::optional<int64_t> FirstExpiryOf(const MemberState& state, int64_t now);
 // Returns the member whose figures describe the backup best, or null if no member has a backup.
 const Member* BackupReporterOf(const ClusterView& view);
+// Returns the figures of that member. If it knows of no restore drill, as in an earlier release,
+// the drills come from another member on its timeline. REQUIRES: `reporter` is that member.
+BackupState ClusterBackupOf(const ClusterView& view, const Member& reporter);
 
 }  // namespace kvorum::diagnosis

@@ -61,6 +61,7 @@ Findings Diagnose(const ClusterView& view) {
   DiagnoseAvailability(view, &findings);
   DiagnoseSpace(view, &findings);
   DiagnoseBackup(view, &findings);
+  DiagnoseDrills(view, &findings);
   DiagnoseCertificates(view, &findings);
   DiagnoseClusterSize(view, &findings);
   DiagnoseVersions(view, &findings);

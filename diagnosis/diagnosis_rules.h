@@ -16,6 +16,7 @@ void DiagnoseClusterSize(const ClusterView& view, Findings* findings);
 void DiagnoseConditions(const ClusterView& view, Findings* findings);
 void DiagnoseSpace(const ClusterView& view, Findings* findings);
 void DiagnoseBackup(const ClusterView& view, Findings* findings);
+void DiagnoseDrills(const ClusterView& view, Findings* findings);
 void DiagnoseCertificates(const ClusterView& view, Findings* findings);
 
 // Returns "member a" or "members a, b and c".

@@ -25,18 +25,28 @@ Json CertificateJson(const Certificate& certificate) {
           {"notAfter", UtcTimeText(certificate.not_after)}};
 }
 
+Json DrillJson(const std::optional<DrillState>& drill) {
+  if (!drill) return nullptr;
+  return {{"time", UtcTimeText(drill->time)},
+          {"ageSeconds", static_cast<double>(drill->age_milliseconds) / 1000},
+          {"revision", drill->revision.value()},
+          {"error", drill->error.empty() ? Json() : Json(drill->error)}};
+}
+
 Json BackupJson(const BackupState& backup) {
   return {{"uploading", backup.uploading},
           {"timeline", backup.timeline.empty() ? Json() : Json(backup.timeline)},
           {"revision", backup.revision.value()},
           {"ageSeconds", static_cast<double>(backup.age_milliseconds) / 1000},
-          {"error", backup.error.empty() ? Json() : Json(backup.error)}};
+          {"error", backup.error.empty() ? Json() : Json(backup.error)},
+          {"lastDrill", DrillJson(backup.last_drill)},
+          {"lastVerifiedDrill", DrillJson(backup.last_verified_drill)}};
 }
 
 Json ClusterBackupJson(const ClusterView& view) {
   const Member* const reporter = BackupReporterOf(view);
   if (reporter == nullptr) return nullptr;
-  Json json = BackupJson(*reporter->state->backup);
+  Json json = BackupJson(ClusterBackupOf(view, *reporter));
   json["member"] = HexId(reporter->id);
   return json;
 }

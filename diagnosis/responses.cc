@@ -39,6 +39,13 @@ void AddStatusError(const std::string& error, MemberState* state) {
   if (!alarm.type.empty()) state->alarms.push_back(std::move(alarm));
 }
 
+DrillState DrillStateOf(const kvorumpb::RestoreDrill& drill) {
+  return {.time = drill.time_unix_milliseconds() / 1000,
+          .age_milliseconds = std::max<int64_t>(drill.age_milliseconds(), 0),
+          .revision = Revision(drill.revision()),
+          .error = drill.error()};
+}
+
 }  // namespace
 
 Member MemberOf(const etcdserverpb::Member& member) {
@@ -86,6 +93,10 @@ void AddDescription(const kvorumpb::DescribeResponse& response, MemberState* sta
                      .forked_timeline = backup.forked_timeline(),
                      .newer_timeline = backup.newer_timeline(),
                      .error = backup.error()};
+    if (backup.has_last_drill()) state->backup->last_drill = DrillStateOf(backup.last_drill());
+    if (backup.has_last_verified_drill()) {
+      state->backup->last_verified_drill = DrillStateOf(backup.last_verified_drill());
+    }
   }
   for (const kvorumpb::Disk& disk : response.disks()) {
     state->disk_free_bytes[disk.part()] = disk.free_bytes();

@@ -1,6 +1,7 @@
 #pragma once
 // The state of the continuous backup, as Diagnostics.Describe and the metrics report it.
 
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -18,6 +19,14 @@ struct BackupProblems {
   friend bool operator==(const BackupProblems&, const BackupProblems&) = default;
 };
 
+// The outcome of a restore drill.
+struct DrillStatus {
+  WallTime time;
+  Duration age{0};  // By this member's clock, and never negative.
+  Revision revision;
+  std::string error;  // Empty if the drill has verified the timeline.
+};
+
 // The continuous backup, as far as one member knows it.
 struct BackupStatus {
   bool uploading = false;  // False if the member only monitors the uploads of another member.
@@ -28,6 +37,8 @@ struct BackupStatus {
   Duration time_ahead{0};  // How far the time of the newest segment is ahead of the clock.
   BackupProblems problems;
   std::string error;  // The last failure, unless the operation has succeeded since.
+  std::optional<DrillStatus> last_drill;
+  std::optional<DrillStatus> last_verified_drill;
 };
 
 }  // namespace kvorum::server

@@ -3,6 +3,7 @@
 kvorum_library(kvorum_utl
   SOURCES
     commands/backup_command.cc
+    commands/backup_drill.cc
     commands/backup_list.cc
     commands/backup_session.cc
     commands/check_command.cc
@@ -11,6 +12,7 @@ kvorum_library(kvorum_utl
     commands/export.cc
     commands/hashkv.cc
     commands/interrupt_watcher.cc
+    commands/low_priority.cc
     commands/migrate.cc
     commands/restore.cc
     commands/restore_command.cc

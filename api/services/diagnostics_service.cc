@@ -38,7 +38,20 @@ void DescribeSettings(const server::Config& config, kvorumpb::DescribeResponse* 
   response->set_auto_compaction(retention.ok() && !retention->off());
 }
 
+void DescribeDrill(const server::DrillStatus& drill, kvorumpb::RestoreDrill* out) {
+  using std::chrono::milliseconds;
+  out->set_time_unix_milliseconds(
+      std::chrono::floor<milliseconds>(drill.time.time_since_epoch()).count());
+  out->set_age_milliseconds(std::chrono::floor<milliseconds>(drill.age).count());
+  out->set_revision(drill.revision.value());
+  out->set_error(Utf8OrEscaped(drill.error));
+}
+
 void DescribeBackup(const server::BackupStatus& status, kvorumpb::Backup* out) {
+  if (status.last_drill) DescribeDrill(*status.last_drill, out->mutable_last_drill());
+  if (status.last_verified_drill) {
+    DescribeDrill(*status.last_verified_drill, out->mutable_last_verified_drill());
+  }
   out->set_uploading(status.uploading);
   out->set_timeline(status.timeline);
   out->set_key_problem(status.problems.key);

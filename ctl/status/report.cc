@@ -62,6 +62,13 @@ cli::TableRow RowOf(const Member& member, const ClusterView& view) {
   return row;
 }
 
+std::string VerifiedRestoreLine(const BackupState& backup) {
+  const std::optional<diagnosis::DrillState>& drill = backup.last_verified_drill;
+  if (!drill) return "Last verified restore: none is known; see docs/restore-drill.md.\n";
+  return StrCat("Last verified restore: ", diagnosis::AgeText(drill->age_milliseconds),
+                " ago, to revision ", drill->revision.value(), ".\n");
+}
+
 // Returns a paragraph about the backup, or nothing if there is none.
 std::string BackupParagraph(const ClusterView& view) {
   const Member* const reporter = BackupReporterOf(view);
@@ -77,7 +84,8 @@ std::string BackupParagraph(const ClusterView& view) {
             backup.uploading && backup.revision != Revision(0) ? ", uploaded by "
                                                                : ", as last checked by ",
             NameOf(*reporter));
-  return cli::Printable(line) + ".\n\n";
+  return StrCat(cli::Printable(line), ".\n", VerifiedRestoreLine(ClusterBackupOf(view, *reporter)),
+                "\n");
 }
 
 // Returns a paragraph about the members that were reached through the relay, or nothing.

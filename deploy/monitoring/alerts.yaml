@@ -204,6 +204,20 @@ groups:
         annotations:
           summary: "The times in the backup are ahead of the clock of {{ $labels.instance }}"
           description: "Run kvorumctl status. See docs/continuous-backup.md."
+      - alert: kvorumBackupDrillFailed
+        expr: max by (job) (kvorum_backup_drill_failed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last restore drill did not verify the backup of {{ $labels.job }}"
+          description: "Run kvorumctl status for the cause. See docs/restore-drill.md."
+      - alert: kvorumBackupDrillOld # A backup that has never been verified has the timestamp 0.
+        expr: time() - max by (job) (kvorum_backup_last_verified_timestamp_seconds > 0) > 259200
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last verified restore of {{ $labels.job }} is more than three days old"
+          description: "Check the timer or the CronJob of the drill. See docs/restore-drill.md."
       - alert: kvorumAuditRecordsLost
         expr: increase(kvorum_audit_lost_records_total[15m]) > 0
         for: 1m

@@ -41,8 +41,10 @@ fi
 
 %preun
 if [ "$1" -eq 0 ]; then
-  systemctl --no-reload disable kvorum-backup.timer kvorum.service || true
-  if [ -d /run/systemd/system ]; then systemctl stop kvorum-backup.timer kvorum.service; fi
+  systemctl --no-reload disable kvorum-backup.timer kvorum-drill.timer kvorum.service || true
+  if [ -d /run/systemd/system ]; then
+    systemctl stop kvorum-backup.timer kvorum-drill.timer kvorum-drill.service kvorum.service
+  fi
 fi
 
 # The data in /var/lib/kvorum is never removed.

@@ -224,7 +224,7 @@ ServerStatus EtcdServer::status() {
   status.disk_free_inodes = space_guard_.usage().free_inodes();
   status.storage_version = downgrade_files_.storage_version();
   status.downgrade_target = state_->membership().downgrade().target_version;
-  if (backup_) status.backup = std::make_shared<BackupStatus>(backup_->progress().status());
+  if (backup_) status.backup = std::make_shared<BackupStatus>(backup_->status());
   return status;
 }
 

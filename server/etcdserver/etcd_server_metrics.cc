@@ -67,7 +67,7 @@ void CollectWatches(const mvcc::WatchableStore& watches, metrics::Samples* sampl
 
 void EtcdServer::CollectMetrics(metrics::Samples* samples) {
   prefix_quotas_.CollectMetrics(samples);
-  if (backup_) backup_->progress().CollectMetrics(samples);
+  if (backup_) backup_->CollectMetrics(samples);
   if (audit_log_) {
     audit_log_->writer().CollectMetrics(samples);
     samples->AddGauge("kvorum_audit_strict", "1 if the member runs with --audit-log-strict.",

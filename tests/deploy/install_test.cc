@@ -89,8 +89,8 @@ TEST_F(InstallTest, TheBackupScriptFindsItsParserAndItsSettings) {
 
 TEST_F(InstallTest, SystemdAcceptsTheUnits) {
   if (!Has("systemd-analyze")) KVORUM_MISSING_TOOL("systemd-analyze");
-  for (const std::string unit :
-       {"kvorum.service", "kvorum-backup.service", "kvorum-backup.timer"}) {
+  for (const std::string unit : {"kvorum.service", "kvorum-backup.service", "kvorum-backup.timer",
+                                 "kvorum-drill.service", "kvorum-drill.timer"}) {
     const CommandResult result =
         Run("systemd-analyze verify --man=no " + Path("lib/systemd/system/" + unit));
     EXPECT_EQ(result.exit_code, 0);

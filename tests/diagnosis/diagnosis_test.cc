@@ -377,6 +377,23 @@ TEST_F(DiagnosisTest, ACurrentBackupWithProblemsIsNotHealthy) {
             "backup-time-ahead!");
 }
 
+TEST_F(DiagnosisTest, ARestoreDrillThatFailedOrIsOld) {
+  for (size_t i = 0; i < 3; ++i) state(i).backup = {.uploading = i == 0, .timeline = "t"};
+  EXPECT_EQ(Codes(), "");
+  // The uploading member runs an earlier release, which reports no drills.
+  BackupState& backup = *state(1).backup;
+  backup.last_drill = backup.last_verified_drill = DrillState{.age_milliseconds = 72 * 3'600'000};
+  EXPECT_EQ(Codes(), "");
+  ++backup.last_verified_drill->age_milliseconds;
+  EXPECT_EQ(Codes(), "backup-drill-old!");
+  backup.last_verified_drill.reset();
+  backup.last_drill->error = "run `reboot`";
+  EXPECT_EQ(Codes(), "backup-drill-failed!");
+  EXPECT_THAT(findings_[0].summary, HasSubstr("run 'reboot'"));
+  state(0).backup->last_drill.emplace();  // It has seen a later drill first.
+  EXPECT_EQ(Codes(), "");
+}
+
 TEST_F(DiagnosisTest, AnIsolatedMemberDoesNotHideTheBackupAge) {
   state(0).backup = {.uploading = true, .age_milliseconds = 90'000};
   state(1).backup = state(2).backup = {.uploading = true, .age_milliseconds = 90'000};

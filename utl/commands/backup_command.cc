@@ -14,8 +14,10 @@
 #include "cli/output.h"
 #include "server/backup/restore/reporting.h"
 #include "server/backup/restore/verify.h"
+#include "utl/commands/backup_drill.h"
 #include "utl/commands/backup_list.h"
 #include "utl/commands/backup_session.h"
+#include "utl/commands/low_priority.h"
 #include "utl/commands/restore_command.h"
 #include "utl/database/backup_archive.h"
 
@@ -68,26 +70,45 @@ cli::Ending CheckBackupFormat(const cli::Invocation& invocation) {
   return {.code = cli::kExitBadFeature, .error = "protobuf not supported as output format"};
 }
 
+StatusOr<backup::Verified> VerifyTimeline(BackupSession& session, const std::string& timeline,
+                                          const cli::FlagValues& flags) {
+  backup::RestoreRequest request = session.NewRequest();
+  request.timeline = timeline;
+  if (flags.Bool("record") || flags.Bool("low-priority")) {
+    KeepDiskSpaceFree(session.temporary_dir(), &request);
+  }
+  StatusOr<backup::Verified> verified = backup::Verify(
+      request, flags.Bool("all") ? backup::VerifyScope::kAll : backup::VerifyScope::kNewest);
+  session.EndProgress();
+  return verified;
+}
+
 cli::Ending RunBackupVerify(const cli::Invocation& invocation, const cli::CommandContext& context) {
   if (cli::Ending bad = CheckBackupFormat(invocation); bad.code != 0) return bad;
+  if (invocation.flags.Bool("low-priority")) LowerProcessPriority();
   BackupSession session(invocation, context);
+  const auto verify = [&](const std::string& timeline) {
+    return VerifyTimeline(session, timeline, invocation.flags);
+  };
+  const auto print = [&](const std::string& timeline, const backup::Verified& verified) {
+    BackupResult result(timeline, verified.end);
+    result.Add("bases", "Base snapshots", StrCat(verified.bases));
+    result.Add("segments", "Segments", StrCat(verified.segments));
+    result.Add("hashes", "Hashes", StrCat(verified.end.hashes_checked));
+    return result.Print(
+        "Verified",
+        StrCat("Base snapshots: ", verified.bases, ", segments: ", verified.segments,
+               ", matching hashes: ", verified.end.hashes_checked),
+        invocation, context);
+  };
+  if (invocation.flags.Bool("record")) {
+    return RunDrill(session, {.verify = verify, .print = print}, invocation, context);
+  }
   if (const Status opened = session.Open(DefaultScratchDir(*context.env)); !opened.ok()) {
     return session.Failure(opened);
   }
-  const StatusOr<backup::Verified> verified = backup::Verify(
-      session.NewRequest(),
-      invocation.flags.Bool("all") ? backup::VerifyScope::kAll : backup::VerifyScope::kNewest);
-  session.EndProgress();
-  if (!verified.ok()) return session.Failure(verified.status());
-  BackupResult result(session.timeline(), verified->end);
-  result.Add("bases", "Base snapshots", StrCat(verified->bases));
-  result.Add("segments", "Segments", StrCat(verified->segments));
-  result.Add("hashes", "Hashes", StrCat(verified->end.hashes_checked));
-  return result.Print(
-      "Verified",
-      StrCat("Base snapshots: ", verified->bases, ", segments: ", verified->segments,
-             ", matching hashes: ", verified->end.hashes_checked),
-      invocation, context);
+  const StatusOr<backup::Verified> verified = verify(session.timeline());
+  return verified.ok() ? print(session.timeline(), *verified) : session.Failure(verified.status());
 }
 
 StatusOr<backup::RestorePoint> RestorePointOf(const cli::FlagValues& flags) {
@@ -133,6 +154,7 @@ StatusOr<backup::Restored> RestoreToFile(BackupSession& session, const backup::R
   backup::RestoreRequest request = session.NewRequest();
   request.point = point;
   request.output = output;
+  request.clear_alarms = true;
   StatusOr<backup::Restored> restored = backup::Restore(request);
   session.EndProgress();
   return restored;
@@ -197,17 +219,28 @@ cli::FlagSpec WorkDirFlag(std::string_view default_text) {
 }
 
 cli::Command BackupVerifyCommand() {
-  return {.name = "verify",
-          .use = "verify <url>",
-          .summary = "Restores a continuous backup temporarily and compares its recorded hashes",
-          .flags = {{.name = "all",
-                     .kind = cli::FlagKind::kBool,
-                     .initial = "false",
-                     .help = "Verify the whole timeline, not only the newest base snapshot and the "
-                             "segments after it"},
-                    WorkDirFlag("$TMPDIR or /var/tmp")},
-          .exact_args = 1,
-          .run = RunBackupVerify};
+  return {
+      .name = "verify",
+      .use = "verify <url>",
+      .summary = "Restores a continuous backup temporarily and compares its recorded hashes",
+      .flags = {{.name = "all",
+                 .kind = cli::FlagKind::kBool,
+                 .initial = "false",
+                 .help = "Verify the whole timeline, not only the newest base snapshot and the "
+                         "segments after it"},
+                {.name = "low-priority",
+                 .kind = cli::FlagKind::kBool,
+                 .initial = "false",
+                 .help =
+                     "Yield CPU, disk I/O and memory to other processes, and never fill the disk"},
+                {.name = "record",
+                 .kind = cli::FlagKind::kBool,
+                 .initial = "false",
+                 .help = "Store the result in the backup, from where the members report it; "
+                         "verifies the timelines in use unless --timeline is given"},
+                WorkDirFlag("$TMPDIR or /var/tmp")},
+      .exact_args = 1,
+      .run = RunBackupVerify};
 }
 
 cli::Command BackupRestoreCommand() {

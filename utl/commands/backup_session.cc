@@ -110,9 +110,18 @@ Status BackupSession::ChooseTimeline() {
 
 Status BackupSession::Open(const std::string& default_parent) {
   RETURN_IF_ERROR(LoadKeys());
+  RETURN_IF_ERROR(OpenStore());
+  RETURN_IF_ERROR(ChooseTimeline());
+  return CreateTemporaryDir(default_parent);
+}
+
+Status BackupSession::OpenStore() {
   ASSIGN_OR_RETURN(store_, OpenBackupStore(invocation_, context_));
   interrupts_.emplace([this] { store_->Cancel(); });
-  RETURN_IF_ERROR(ChooseTimeline());
+  return absl::OkStatus();
+}
+
+Status BackupSession::CreateTemporaryDir(const std::string& default_parent) {
   const std::string& parent = invocation_.flags.Text("work-dir");
   temporary_name_ = StrCat("kvorumutl-backup-", HexId(NewSystemRandom()->Next()), ".tmp");
   temporary_dir_ = JoinPath(parent.empty() ? default_parent : parent, temporary_name_);

@@ -33,10 +33,16 @@ class BackupSession {
 
   // Opens the backup, and creates the temporary directory in --work-dir or else `default_parent`.
   Status Open(const std::string& default_parent);
+  // The steps of Open, for a caller that chooses the timelines itself.
+  Status LoadKeys();
+  Status OpenStore();
+  Status CreateTemporaryDir(const std::string& default_parent);
 
   // Returns a request without a point or an output. REQUIRES: Open has succeeded.
   server::backup::RestoreRequest NewRequest();
   const std::string& timeline() const { return timeline_; }
+  server::backup::ObjectStore& store() { return *store_; }
+  const server::backup::KeyRing& keys() const { return keys_; }
   const std::string& temporary_name() const { return temporary_name_; }
   const std::string& temporary_dir() const { return temporary_dir_; }
   // Erases the progress line.
@@ -45,7 +51,6 @@ class BackupSession {
   cli::Ending Failure(const Status& error) const;
 
  private:
-  Status LoadKeys();
   Status ChooseTimeline();
   Status ShowProgress(const server::backup::RestoreProgress& progress);
 

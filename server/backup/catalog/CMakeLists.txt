@@ -1,4 +1,4 @@
 # Lists the contents of a backup, and applies its retention.
 kvorum_library(kvorum_backup_catalog
-  SOURCES catalog.cc retention.cc
+  SOURCES catalog.cc drills.cc retention.cc
   DEPS kvorum_backup_format kvorum_base)

@@ -5,6 +5,7 @@ kvorum_sources(kvorum_server
   base_uploader.cc
   committed_log.cc
   doubt_recorder.cc
+  drill_monitor.cc
   history_matcher.cc
   housekeeper.cc
   key_guard.cc

@@ -17,6 +17,18 @@ Service::Service(LocalMember member, const std::function<std::unique_ptr<Random>
   clock_stage_.Add(timekeeper_);
   segment_stage_.Add(segments_);
   base_stage_.Add(bases_);
+  base_stage_.Add(drills_);
+}
+
+BackupStatus Service::status() const {
+  BackupStatus status = progress_.status();
+  drills_.Describe(&status);
+  return status;
+}
+
+void Service::CollectMetrics(metrics::Samples* samples) const {
+  progress_.CollectMetrics(samples);
+  drills_.CollectMetrics(samples);
 }
 
 void Service::Start() {

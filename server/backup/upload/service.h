@@ -1,6 +1,6 @@
 #pragma once
 // Service is the continuous backup of a running member. It runs SegmentUploader, BaseUploader and
-// Timekeeper on one thread each.
+// Timekeeper on one thread each. DrillMonitor shares the thread of BaseUploader.
 //
 // The member never waits for it, except briefly at shutdown. The apply stage only updates the
 // history, and the entries are read back from the WAL.
@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "server/backup/upload/base_uploader.h"
+#include "server/backup/upload/drill_monitor.h"
 #include "server/backup/upload/segment_uploader.h"
 
 namespace kvorum::server::backup {
@@ -29,7 +30,8 @@ class Service {
   void OnElected() { segments_.RunSoon(); }
 
   ApplyHistory& history() { return history_; }
-  const Progress& progress() const { return progress_; }
+  BackupStatus status() const;
+  void CollectMetrics(metrics::Samples* samples) const;
 
  private:
   const LocalMember member_;
@@ -38,6 +40,8 @@ class Service {
   Timekeeper timekeeper_;
   SegmentUploader segments_;
   BaseUploader bases_;
+  DrillMonitor drills_{*member_.target, *member_.clock,
+                       [this] { return progress_.timeline().name; }};
   JobStage clock_stage_;
   JobStage segment_stage_;
   JobStage base_stage_;

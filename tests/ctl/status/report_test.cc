@@ -68,7 +68,24 @@ TEST(ReportTest, TheBackupAgeIsThatOfTheUploadingMember) {
               HasSubstr("Backup: 1m2s behind, at revision 7 of timeline t, uploaded by m2.\n"));
   EXPECT_THAT(StatusJson(view, {}),
               HasSubstr(R"("backup":{"uploading":true,"timeline":"t","revision":7,)"
-                        R"("ageSeconds":62.5,"error":null,"member":"a2"})"));
+                        R"("ageSeconds":62.5,"error":null,"lastDrill":null,)"
+                        R"("lastVerifiedDrill":null,"member":"a2"})"));
+}
+
+TEST(ReportTest, ShowsTheLastVerifiedRestore) {
+  ClusterView view = HealthyView();
+  for (Member& member : view.members) member.state->backup = {.timeline = "t"};
+  EXPECT_THAT(StatusText(view, {}), HasSubstr("\nLast verified restore: none is known;"));
+  diagnosis::BackupState& backup = *view.members[2].state->backup;
+  backup.last_drill = {.time = 120, .age_milliseconds = 1500, .error = "wrong key"};
+  backup.last_verified_drill = {.time = 60, .age_milliseconds = 61'500, .revision = Revision(5)};
+  EXPECT_THAT(StatusText(view, {}),
+              HasSubstr("\nLast verified restore: 1m1s ago, to revision 5.\n"));
+  EXPECT_THAT(StatusJson(view, {}),
+              HasSubstr(R"("lastDrill":{"time":"1970-01-01T00:02:00Z","ageSeconds":1.5,)"
+                        R"("revision":0,"error":"wrong key"},)"
+                        R"("lastVerifiedDrill":{"time":"1970-01-01T00:01:00Z","ageSeconds":61.5,)"
+                        R"("revision":5,"error":null},"member":"a1"})"));
 }
 
 TEST(ReportTest, TextFromTheClusterCannotControlTheTerminal) {

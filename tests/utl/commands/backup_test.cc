@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "base/files/env_posix.h"
+#include "server/backup/catalog/drills.h"
 #include "server/backup/store/open_store.h"
 #include "tests/server/backup/restore/recorded_member.h"
 #include "tests/testing/temp_dir.h"
@@ -99,6 +101,32 @@ TEST_F(BackupCommandTest, RestoresASnapshotFile) {
   EXPECT_THAT(Outputs(), ElementsAre("out.db"));
 }
 
+TEST_F(BackupCommandTest, RestoresNoAlarm) {
+  member_->Apply("alarm { action: ACTIVATE memberID: 1 alarm: NOSPACE }");
+  member_->UploadBase();
+  member_->Apply("alarm { action: ACTIVATE memberID: 2 alarm: CORRUPT }");
+  member_->UploadSegment(11, 12);
+  Buckets expected = *ReadImage(member_->Export());
+  ASSERT_EQ(expected.at("alarm").size(), 2);
+  expected.at("alarm").clear();
+
+  ASSERT_EQ(Backup("restore", {"--output", output_}), 0) << err();
+  EXPECT_THAT(err(), HasSubstr("cleared the NOSPACE alarm"));
+  EXPECT_THAT(err(), HasSubstr("cleared the CORRUPT alarm"));
+  EXPECT_EQ(*ReadImage(*disk().ReadFile(output_)), expected);
+  ASSERT_EQ(Backup("restore", {"--data-dir", out_dir_ / "data"}), 0) << err();
+  EXPECT_THAT(ReadImage(*disk().ReadFile(out_dir_ / "data/member/snap/db"))->at("alarm"),
+              IsEmpty());
+}
+
+TEST_F(BackupCommandTest, ReplaysAnEntryThatIsTooLargeToReadAhead) {
+  member_->Apply(StrCat("put { key: 'large' value: '",
+                        std::string(server::backup::kSmallSegmentBytes, 'v'), "' }"));
+  member_->UploadSegment(10, 11);
+  ASSERT_EQ(Backup("restore", {"--output", output_}), 0) << err();
+  EXPECT_TRUE(disk().ReadFile(output_).value() == WithSum(member_->Export()));
+}
+
 TEST_F(BackupCommandTest, PrintsTheRevisionOfATime) {
   ASSERT_EQ(Backup("restore", {"--output", out_dir_ / "new/out.db", "-w", "json",
                                "--to-time=2026-01-01T02:00:07.5+02:00"}),
@@ -190,6 +218,77 @@ TEST_F(BackupCommandTest, VerifiesWithTheRightKeysOnly) {
   EXPECT_EQ(Backup("verify", {work, "--allow-unencrypted", "--all", "-w", "json"}), 0) << err();
   EXPECT_THAT(out(), HasSubstr(R"("bases":2,"segments":1,"hashes":1})"));
   EXPECT_THAT(Outputs(), IsEmpty());
+}
+
+class BackupDrillTest : public BackupCommandTest {
+ protected:
+  struct FillingDisk : PosixEnvironment {
+    StatusOr<uint64_t> FreeBytes(const std::string&) override { return free_bytes; }
+    uint64_t free_bytes = kUnlimitedBytes;
+  };
+
+  Env& disk() override { return disk_; }
+  int Drill(std::vector<std::string> flags = {}) {
+    flags.insert(flags.begin(), {"--record", "--work-dir=" + out_dir_.path()});
+    return Backup("verify", flags);
+  }
+  // Returns the restored revision or the error of the last result.
+  std::string Recorded(const std::string& timeline) {
+    const auto last = server::backup::ListDrills(*store_, timeline).value().last_result;
+    if (!last) return "none";
+    if (last->state == server::backup::DrillName::State::kVerified) {
+      return StrCat(last->revision.value());
+    }
+    return ReadDrillError(*store_, keys_, timeline, *last).value();
+  }
+
+  FillingDisk disk_;
+};
+
+TEST_F(BackupDrillTest, RecordsItsStartAndItsResult) {
+  ASSERT_EQ(Backup("verify", {"--work-dir=" + out_dir_.path()}), 0) << err();
+  EXPECT_EQ(Recorded(member_->timeline()), "none");
+  const std::string plain_output = out();
+  ASSERT_EQ(Drill(), 0) << err();
+  EXPECT_EQ(out(), plain_output);
+  EXPECT_EQ(Recorded(member_->timeline()), "10");
+  EXPECT_EQ(server::backup::ListDrills(*store_, member_->timeline())->records.size(), 2);
+
+  member_->PutUntil(12);
+  const std::string damaged = member_->UploadSegment(11, 12);
+  ASSERT_OK(disk().WriteFile(target_ / damaged, "damaged"));
+  EXPECT_EQ(Drill(), 1);
+  EXPECT_THAT(err(), HasSubstr(damaged));
+  EXPECT_THAT(Recorded(member_->timeline()), HasSubstr(damaged));
+  EXPECT_THAT(Outputs(), IsEmpty());
+}
+
+TEST_F(BackupDrillTest, RecordsTheFailuresOfItsOwnHost) {
+  EXPECT_EQ(Drill({"--key-file=" + key_dir_ / "absent"}), 1);
+  EXPECT_THAT(Recorded(member_->timeline()), HasSubstr("absent"));
+  EXPECT_EQ(Drill({"--work-dir=" + key_file_}), 1);
+  EXPECT_THAT(Recorded(member_->timeline()), HasSubstr("cannot create a temporary directory"));
+  disk_.free_bytes = 1 << 20;
+  EXPECT_EQ(Drill(), 1);
+  EXPECT_THAT(Recorded(member_->timeline()), HasSubstr("not enough disk space"));
+  EXPECT_THAT(Outputs(), IsEmpty());
+}
+
+TEST_F(BackupDrillTest, FailsIfItCannotRecordASuccess) {
+  ASSERT_OK(disk().WriteFile(target_ / server::backup::DrillDirectory(member_->timeline()), ""));
+  EXPECT_EQ(Drill(), 1);
+  EXPECT_THAT(out(), HasSubstr("Verified"));
+  EXPECT_THAT(err(), HasSubstr("cannot record the result"));
+}
+
+TEST_F(BackupDrillTest, AFailedTimelineDoesNotStopTheOthers) {
+  RecordedMember other(*store_, keys_, 2);
+  other.UploadSegment(1, 1);
+  clock_.JumpWall(RecordedMember::TimeOf(100) - clock_.WallNow());
+  EXPECT_EQ(Drill(), 1);
+  EXPECT_THAT(Recorded(other.timeline()), HasSubstr("no base snapshot"));
+  EXPECT_EQ(Recorded(member_->timeline()), "10");
+  EXPECT_EQ(Drill({"--timeline", member_->timeline()}), 0) << err();
 }
 
 TEST_F(BackupCommandTest, SignalCancelsTheRestoreAndRemovesItsFiles) {

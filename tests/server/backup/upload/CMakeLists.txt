@@ -10,3 +10,6 @@ kvorum_test(backup_upload_test
     timekeeper_test.cc
     timeline_finder_test.cc
   DEPS kvorum_server kvorum_testing)
+
+kvorum_test(backup_drill_test SOURCES drill_monitor_test.cc DEPS kvorum_server kvorum_testing)
+target_compile_definitions(backup_drill_test PRIVATE KVORUM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
