@@ -1,10 +1,13 @@
 package helm
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"kvorum/tests/compat/peers"
 )
 
 // The pods that reach the backup. A member also restores it at its first start.
@@ -137,5 +140,26 @@ func TestServiceAccounts(t *testing.T) {
 		`backup: {proxy: {url: "http://user:password@a"}}`:        "/backup/proxy/url",
 
 		`{backup: {proxy: {url: "http://a"}}, extraEnvVars: [{name: NO_PROXY, value: b}]}`: "use backup.proxy.noProxy",
+	})
+}
+
+func TestDrillCommandVerifiesTheBackup(t *testing.T) {
+	t.Parallel()
+	r := installLocally(t, 1, "--set=backup.existingClaim=claim,backup.url=file://"+t.TempDir())
+	check(t, os.Symlink(peers.Kvorumutl(t), filepath.Join(r.dir, "kvorumutl")))
+	r.start(0)
+	r.etcdctl(0, "put", "key", "value")
+
+	const scratch = 1 // The volume of a pod that does not exist.
+	check(t, os.Mkdir(r.volume(scratch), 0o700))
+	container := r.live["CronJob/kvorum-drill"].container()
+	command := commandOf(container, environment(t, container, "", r.live))
+	for i := range command {
+		command[i] = strings.Replace(command[i], "/var/lib/etcd", r.volume(scratch), 1)
+	}
+	// The drill fails until the first base snapshot is uploaded.
+	peers.Eventually(t, func() string {
+		_, err := output(r.command(container, scratch, command...))
+		return problem(err)
 	})
 }
