@@ -68,6 +68,9 @@ void Fuzz(std::string_view bytes) {
   FuzzName<SegmentName>(bytes);
   FuzzName<CheckpointName>(bytes);
   FuzzName<GapName>(bytes);
+  FuzzName<TimeDoubtName>(bytes);
+  FuzzName<NoticeName>(bytes);
+  (void)Anchor::Decode(bytes);
   (void)TimelineStart(bytes);
   (void)KeyRing::Parse(bytes);
   FuzzObject(std::string(bytes));

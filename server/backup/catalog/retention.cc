@@ -20,9 +20,10 @@ class RetentionRun {
 
   StatusOr<uint64_t> Run() {
     ASSIGN_OR_RETURN(bases_, ListBases(store_, timeline_));
+    if (bases_.empty()) return 0;
     ASSIGN_OR_RETURN(checkpoints_, ListCheckpoints(store_, timeline_));
     ASSIGN_OR_RETURN(gaps_, ListGaps(store_, timeline_));
-    RETURN_IF_ERROR(bases_.empty() ? DeleteAbandonedTimeline() : DeleteOldHistory());
+    RETURN_IF_ERROR(DeleteOldHistory());
     return deleted_;
   }
 
@@ -90,30 +91,6 @@ class RetentionRun {
       end = std::max(end, segment->last);
     }
     return false;
-  }
-
-  // Deletes a timeline without a base snapshot, unless it has a recent object.
-  Status DeleteAbandonedTimeline() {
-    const auto expired = [&](const auto& name) { return Expired(name); };
-    ASSIGN_OR_RETURN(const std::optional<SegmentName> newest, NewestSegment());
-    if ((newest && !Expired(*newest)) || !std::ranges::all_of(checkpoints_, expired) ||
-        !std::ranges::all_of(gaps_, expired)) {
-      return absl::OkStatus();
-    }
-    for (const auto cursor = SegmentCursor::New(store_, timeline_, Index(0));;) {
-      ASSIGN_OR_RETURN(const std::optional<SegmentName> segment, cursor->Next());
-      if (!segment) break;
-      if (!Expired(*segment)) return absl::OkStatus();
-    }
-    // The first base snapshot may have arrived during the listings.
-    ASSIGN_OR_RETURN(bases_, ListBases(store_, timeline_));
-    if (!bases_.empty()) return absl::OkStatus();
-
-    for (const CheckpointName& name : checkpoints_) RETURN_IF_ERROR(DeleteIfExpired(name));
-    for (const GapName& name : gaps_) RETURN_IF_ERROR(DeleteIfExpired(name));
-    if (!newest) return absl::OkStatus();
-    RETURN_IF_ERROR(DeleteSegments(newest->last - 1));
-    return DeleteSegments(newest->last);
   }
 
   StatusOr<std::optional<SegmentName>> NewestSegment() {

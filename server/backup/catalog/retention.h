@@ -8,8 +8,7 @@
 //
 // An object whose time is not before the cutoff is never deleted. An older chain is deleted once a
 // later base snapshot or gap record proves that its end was superseded before the cutoff. A
-// timeline without a base snapshot is deleted completely once all of its objects are older than the
-// cutoff, so do not pass a timeline whose first base snapshot is known to be in flight.
+// timeline without a base snapshot is left as it is.
 
 #include <cstdint>
 #include <string>

@@ -181,13 +181,10 @@ StatusOr<bool> Housekeeper::DeleteExpired(const std::string& timeline) {
   ObjectStore& store = *target_.store;
   if (target_.schedule.retention > Duration::zero()) {
     ASSIGN_OR_RETURN(const auto bases, ListBases(store, timeline));
-    // Without a base snapshot, the retention would delete the timeline as abandoned.
-    if (!bases.empty()) {
-      ASSIGN_OR_RETURN(
-          const uint64_t deleted,
-          ApplyRetention(store, timeline, timekeeper_.RetentionCutoff(bases), kDeletionsPerStep));
-      if (deleted == kDeletionsPerStep) return true;
-    }
+    ASSIGN_OR_RETURN(
+        const uint64_t deleted,
+        ApplyRetention(store, timeline, timekeeper_.RetentionCutoff(bases), kDeletionsPerStep));
+    if (deleted == kDeletionsPerStep) return true;
   }
   RETURN_IF_ERROR(store.DeleteAbandonedUploads(member_.clock->WallNow() - kAbandonedAfter));
   return false;

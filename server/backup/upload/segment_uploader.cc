@@ -140,7 +140,9 @@ StatusOr<bool> SegmentUploader::EndsAsKnown(const TimelineState& timeline) {
 }
 
 Status SegmentUploader::Check(bool leads) {
-  const Index known = std::min(checked_last_, progress_.timeline().last());
+  // A base snapshot that arrives during the listing must not count as lost.
+  const TimelineState before = progress_.timeline();
+  const Index known = std::min(checked_last_, before.last());
   finder_.Reject(progress_.conflicting_timeline());
   std::optional<Found> found;
   bool upload = false;
@@ -153,7 +155,7 @@ Status SegmentUploader::Check(bool leads) {
   }
   ASSIGN_OR_RETURN(const KeyGuard::Verdict keys, keys_.Check(found, finder_.newest_listed()));
   upload = upload && keys.refusal.empty();
-  Adopt(found);
+  Adopt(before, found);
   if (upload != progress_.uploading()) {
     LOG_INFO(upload ? "started to upload the backup" : "another member uploads the backup");
   }
@@ -174,8 +176,7 @@ bool SegmentUploader::ShouldUpload(bool leads, const std::optional<Found>& found
   return was_ahead_ && same && (found ? found->newest.back().last : Index(0)) <= checked_last_;
 }
 
-void SegmentUploader::Adopt(const std::optional<Found>& found) {
-  const TimelineState before = progress_.timeline();
+void SegmentUploader::Adopt(const TimelineState& before, const std::optional<Found>& found) {
   TimelineState learned;
   std::vector<GapName> gaps;
   if (found) {

@@ -77,8 +77,8 @@ class SegmentUploader : public Job {
   // the backup's key.
   Status Check(bool leads);
   bool ShouldUpload(bool leads, const std::optional<Found>& found, Index known) const;
-  // Makes `found` the member's timeline.
-  void Adopt(const std::optional<Found>& found);
+  // Makes `found` the member's timeline. `before` is the state before the listing.
+  void Adopt(const TimelineState& before, const std::optional<Found>& found);
   // Reports the objects of `before` that the listing `learned` should have shown.
   void NoteLostObjects(const TimelineState& before, bool broken, TimelineState* learned);
   void ReportProblems(const std::optional<Found>& found, const std::string& key_problem);

@@ -95,27 +95,21 @@ TEST_F(RetentionTest, DeletesLateDuplicatesOnceTheyExpire) {
   EXPECT_FALSE(model_.Has(late_segment));
 }
 
-TEST_F(RetentionTest, DeletesATimelineWithoutABaseSnapshotOnlyAsAWhole) {
-  model_.AddSegment(1, 10, 20);
-  const SegmentName newest = model_.AddSegment(11, 20, 10);
-  EXPECT_EQ(Expire(20), 0);
-  model_.AddGap(21, 30, 30);
-  EXPECT_EQ(Expire(30), 0);
-  model_.AddCheckpoint(30, 40);
-  EXPECT_EQ(Expire(40), 0);
-  EXPECT_EQ(Expire(41, 3), 3);
-  EXPECT_TRUE(model_.Has(newest));
-  EXPECT_EQ(Expire(41), 1);
-  EXPECT_TRUE(model_.bucket()->Objects().empty());
+TEST_F(RetentionTest, KeepsATimelineWhoseFirstBaseSnapshotMayBeInFlight) {
+  model_.AddSegment(1, 10, 10);
+  model_.AddSegment(11, 20, 20);
+  EXPECT_EQ(Expire(100), 0);
 }
 
-TEST_F(RetentionTest, NoticesAFirstBaseSnapshotThatArrivesDuringTheRun) {
-  model_.AddSegment(1, 10, 10);
-  MemoryObjectStore store(model_.bucket(), [&](Call, const std::string& name) {
-    if (name.ends_with("/log")) model_.AddBase(5, 5);
-    return absl::OkStatus();
-  });
-  EXPECT_EQ(ApplyRetention(store, kTimeline, At(100), kUnlimited).value(), 0);
+TEST_F(RetentionTest, KeepsTheTimeDoubtsThatReachTheOldestBaseSnapshot) {
+  model_.AddBase(50, 50);
+  const TimeDoubtName past{TimeDoubtName::Kind::kStepForward, At(30), At(45)};
+  const TimeDoubtName reaching{TimeDoubtName::Kind::kStepBack, At(30), At(45)};
+  for (const TimeDoubtName& doubt : {past, reaching}) {
+    ASSERT_OK(store_.NewWriter(doubt.Path(kTimeline), 0).value()->Commit());
+  }
+  EXPECT_EQ(Expire(100), 1);
+  EXPECT_EQ(ListTimeDoubts(store_, kTimeline).value(), std::vector{reaching});
 }
 
 // Checks the promises of retention.h against the objects that a model had at the start.

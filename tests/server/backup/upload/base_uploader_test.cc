@@ -103,6 +103,24 @@ TEST_F(BaseUploaderTest, ARecentLossCausesANewBaseAtTheNextCheck) {
   EXPECT_EQ(Chains(), "10-12 15-15");
 }
 
+TEST_F(BaseUploaderTest, ABaseThatArrivesDuringAListingIsNotLost) {
+  const BaseName base{.index = Index(11), .revision = Revision(11), .time = TimestampNow(clock_)};
+  const std::string timeline = Timelines()[0];
+  Write(all_, 1);
+  RunSeconds(1);
+  b_.jobs.reset();
+  c_.jobs.reset();
+  fails_ = [&](Call call, const std::string& name) {
+    if (call != Call::kList || !name.ends_with("/gap")) return false;
+    EXPECT_OK(WriteObject(store_, {}, base.Path(timeline), "database"));
+    a_.jobs->progress.Learn({.name = timeline, .base = base});
+    return false;
+  };
+  clock_.Advance(a_.target.schedule.check_interval);
+  a_.jobs->segments.Step(clock_.Now());
+  EXPECT_EQ(a_.jobs->progress.timeline().base, base);
+}
+
 TEST_F(BaseUploaderTest, ANewKeyCausesOneBase) {
   a_.target.keys = KeyRing::Parse(std::string(64, '7')).value();
   Restart(a_);
