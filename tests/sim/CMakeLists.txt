@@ -38,7 +38,8 @@ kvorum_library(kvorum_sim_cluster
   DEPS kvorum_sim_backend kvorum_sim_check kvorum_sim_clients kvorum_sim_scheduler kvorum_server
     kvorum_backup_restore kvorum_testing)
 kvorum_sources(kvorum_sim_cluster
-  backup/faulty_target.cc backup/restore_checker.cc backup/simulated_backup.cc)
+  backup/backup_accident.cc backup/faulty_target.cc backup/restore_checker.cc
+  backup/simulated_backup.cc)
 kvorum_allow_own_types(kvorum_sim_cluster)
 
 add_executable(kvorum_sim)

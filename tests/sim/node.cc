@@ -105,9 +105,10 @@ void Node::RunMember(server::Peers* peers) {
     Retire();
     Terminate();
   };
+  Clock* const clock = &process_->clock();
   auto opened = server::OpenMember(config,
                                    {.env = &disk_,
-                                    .clock = &process_->clock(),
+                                    .clock = backup_ ? backup_->ClockFor(*this, clock) : clock,
                                     .new_random = [this] { return scheduler_.NewRandom(); },
                                     .peers = peers,
                                     .backup = backup_ ? backup_->OnStart(*this) : nullptr,
@@ -299,6 +300,10 @@ bool Node::leads() const {
 Index Node::applied() const { return server_ == nullptr ? Index(0) : server_->applied(); }
 
 Revision Node::revision() const { return server_ == nullptr ? Revision(0) : server_->revision(); }
+
+std::shared_ptr<const server::BackupStatus> Node::backup_status() const {
+  return server_ == nullptr ? nullptr : server_->status().backup;
+}
 
 std::vector<server::MemberInfo> Node::Members() const {
   return server_ == nullptr ? std::vector<server::MemberInfo>() : server_->Members();

@@ -27,6 +27,7 @@
 #include "tests/sim/settings.h"
 
 namespace kvorum::server {
+struct BackupStatus;
 class EtcdServer;
 namespace backup {
 struct Target;
@@ -53,6 +54,8 @@ class Node {
     virtual ~Backup() = default;
     // Returns the target for one run of the member.
     virtual const server::backup::Target* OnStart(Node& node) = 0;
+    // Returns the clock for that run, which is based on `clock`.
+    virtual Clock* ClockFor(Node& node, Clock* clock) = 0;
     virtual void OnLogLine(Node& node, std::string_view msg) = 0;
   };
   enum class Ending { kExit, kPowerLoss };
@@ -115,6 +118,7 @@ class Node {
   bool leads() const;
   Index applied() const;
   Revision revision() const;
+  std::shared_ptr<const server::BackupStatus> backup_status() const;
   std::vector<server::MemberInfo> Members() const;
   bool HasRemoved(MemberId id) const;
   // Returns the state as one line, for failure reports.

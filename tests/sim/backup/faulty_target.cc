@@ -75,6 +75,11 @@ std::unique_ptr<ObjectStore> FaultyTarget::Copy() {
   return std::make_unique<MemoryObjectStore>(copy);
 }
 
+FaultyTarget::Objects FaultyTarget::Exchange(Objects objects) {
+  absl::MutexLock lock(&bucket_->mutex);
+  return std::exchange(bucket_->objects, std::move(objects));
+}
+
 void FaultyTarget::InjectFaults(Duration time, size_t nodes) {
   const Duration end = scheduler_.Now() + time;
   for (;;) {

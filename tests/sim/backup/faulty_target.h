@@ -1,9 +1,10 @@
 #pragma once
 // FaultyTarget is the object store of a simulated cluster's continuous backup. Its calls take
 // virtual time. During a fault they are slow or fail, for one node or for all, and an upload that
-// has failed may still create its object. It never loses or changes an object.
+// has failed may still create its object. Only Exchange loses objects.
 
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,8 @@ namespace kvorum::sim {
 
 class FaultyTarget {
  public:
+  using Objects = std::map<std::string, std::string>;
+
   // `scheduler` must outlive the target, and the target must outlive its stores.
   explicit FaultyTarget(Scheduler* scheduler);
 
@@ -24,6 +27,9 @@ class FaultyTarget {
   // Returns a store without delays or faults. A copy does not see later changes.
   server::backup::ObjectStore& direct() { return direct_; }
   std::unique_ptr<server::backup::ObjectStore> Copy();
+  Objects objects() const { return bucket_->Objects(); }
+  // Replaces all objects, and returns the former ones.
+  Objects Exchange(Objects objects);
 
   // Injects one fault after another for `time`, and blocks until then.
   void InjectFaults(Duration time, size_t nodes);

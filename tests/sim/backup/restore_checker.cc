@@ -46,7 +46,7 @@ RestoreChecker::RestoreChecker(backup::ObjectStore* store, const backup::KeyRing
                                ListedTimeline timeline, Checkers* checkers)
     : store_(*store), keys_(*keys), timeline_(std::move(timeline)), checkers_(*checkers) {}
 
-Status RestoreChecker::CheckLatest() {
+Status RestoreChecker::CheckLatest(Revision revision) {
   const backup::Chain& chain = timeline_.chains.back();
   ASSIGN_OR_RETURN(const auto gaps, backup::ListGaps(store_, timeline_.name));
   backup::RestorePoint point;
@@ -57,6 +57,10 @@ Status RestoreChecker::CheckLatest() {
                                       " and revision ", chain.revision.value(),
                                       ", but is restored at index ", end.index.value(),
                                       " and revision ", end.revision.value()));
+  }
+  if (end.revision < revision) {
+    return absl::DataLossError(StrCat("the latest point has revision ", end.revision.value(),
+                                      " instead of ", revision.value()));
   }
   latest_restored.Hit();
   return absl::OkStatus();
@@ -71,6 +75,20 @@ Status RestoreChecker::CheckRandomRevision(Draw& draw) {
         StrCat("a restore to revision ", wanted.value(), " has ended at ", end.revision.value()));
   }
   revision_restored.Hit();
+  return absl::OkStatus();
+}
+
+Status RestoreChecker::CheckForkIsNotCrossed(Index first, Index last) {
+  for (const backup::Chain& chain : timeline_.chains) {
+    if (chain.bases.front().index >= first || chain.last <= last) continue;
+    RestoreDisk disk;
+    backup::RestoreRequest request = NewRequest(&disk);
+    request.base = chain.bases.front();
+    request.point.index = last + 1;
+    const Status status = backup::Restore(request).status();
+    if (status.ok()) return absl::DataLossError("a restore has mixed two histories");
+    if (!absl::IsDataLoss(status)) return status;
+  }
   return absl::OkStatus();
 }
 

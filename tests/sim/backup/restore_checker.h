@@ -31,9 +31,13 @@ class RestoreChecker {
                  ListedTimeline timeline, Checkers* checkers);
 
   // Restores the latest point, which must be the listed end, or the state before an open gap.
-  Status CheckLatest();
+  // It must have at least `revision`.
+  Status CheckLatest(Revision revision = Revision(0));
   // Restores a random revision of a random chain.
   Status CheckRandomRevision(Draw& draw);
+  // Fails if a restore succeeds that starts before the entries [first, last] of another history,
+  // and continues after them.
+  Status CheckForkIsNotCrossed(Index first, Index last);
   // Runs the verification of kvorumutl, which compares overlapping objects and recorded hashes.
   Status Verify(server::backup::VerifyScope scope);
 

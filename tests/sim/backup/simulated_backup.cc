@@ -4,6 +4,8 @@
 #include <string>
 
 #include "base/strings.h"
+#include "server/backup/format/envelope.h"
+#include "server/backup_status.h"
 #include "tests/sim/backup/restore_checker.h"
 #include "tests/sim/coverage.h"
 
@@ -22,6 +24,9 @@ CoveragePoint timeline_matched("backup: timeline matched");
 CoveragePoint follower_took_over("backup: follower took over");
 CoveragePoint uploader_yielded("backup: uploader yielded");
 CoveragePoint gap_recorded("backup: gap recorded");
+CoveragePoint fork_noticed("backup: another history noticed in the timeline");
+CoveragePoint neighbor_noticed("backup: another cluster's timeline noticed");
+CoveragePoint vanishing_noticed("backup: vanished objects noticed");
 CoveragePoint loss_checked("backup: write restorable within 5 s");
 
 backup::Schedule DrawSchedule(Draw& draw) {
@@ -46,8 +51,11 @@ SimulatedBackup::SimulatedBackup(const Settings* settings, SimulatedCluster* clu
       draw_(scheduler_.NewRandom()),
       target_(&scheduler_),
       schedule_(DrawSchedule(draw_)),
+      accident_(cluster, &target_, &keys_),
       uploaders_(cluster->node_count()) {
-  if (draw_.OneIn(4)) keys_ = backup::KeyRing::Parse(std::string(64, '7')).value();
+  if (draw_.OneIn(4) || accident_.kind() == BackupAccident::Kind::kWrongKey) {
+    keys_ = backup::KeyRing::Parse(std::string(64, '7')).value();
+  }
   for (size_t number = 0; number < cluster_.node_count(); ++number) {
     cluster_.node(number).SetBackup(this);
   }
@@ -56,8 +64,10 @@ SimulatedBackup::SimulatedBackup(const Settings* settings, SimulatedCluster* clu
 
 void SimulatedBackup::StartFaults() {
   Process& world = scheduler_.world();
-  world.After(draw_.Between(0s, settings_.fault_time), "backup",
-              [this] { at_disaster_ = target_.Copy(); });
+  world.After(draw_.Between(0s, settings_.fault_time), "backup", [this] {
+    if (!accident_.has_damaged()) at_disaster_ = target_.Copy();
+  });
+  world.Post("backup", [this] { accident_.Run(settings_.fault_time); });
   if (draw_.OneIn(4)) return;
   world.Post("backup", [this] { target_.InjectFaults(settings_.fault_time, settings_.founders); });
 }
@@ -66,8 +76,9 @@ const backup::Target* SimulatedBackup::OnStart(Node& node) {
   Uploader& uploader = uploaders_[node.number()];
   uploader.failing_jobs = 0;
   uploader.search_time_left = kMaxTimelineSearch;
-  targets_.push_back(
-      {.store = target_.Connect(node.number()), .keys = keys_, .schedule = schedule_});
+  targets_.push_back({.store = target_.Connect(node.number()),
+                      .keys = accident_.KeysFor(node),
+                      .schedule = schedule_});
   return &targets_.back();
 }
 
@@ -82,6 +93,18 @@ void SimulatedBackup::OnLogLine(Node& node, std::string_view msg) {
   }
   if (msg.starts_with("started to upload") && !node.leads()) follower_took_over.Hit();
   if (msg.starts_with("another member uploads")) uploader_yielded.Hit();
+  if (msg.starts_with("a timeline of the backup has entries")) {
+    fork_noticed.Hit();
+    if (!accident_.fork()) scheduler_.Fail(StrCat("backup: ", node.name(), " reports a fork"));
+  }
+  if (msg.starts_with("a timeline of the backup has vanished") ||
+      msg.starts_with("objects of the backup have disappeared")) {
+    vanishing_noticed.Hit();
+    if (!accident_.has_damaged()) {
+      scheduler_.Fail(StrCat("backup: ", node.name(), " reports a loss, but nothing was lost"));
+    }
+  }
+  if (msg.starts_with("another cluster has started")) neighbor_noticed.Hit();
   if (!msg.starts_with("the backup has a gap")) return;
   gap_recorded.Hit();
   if (!uploader.received_snapshot && node.HasWholeWal()) {
@@ -90,6 +113,7 @@ void SimulatedBackup::OnLogLine(Node& node, std::string_view msg) {
 }
 
 void SimulatedBackup::WatchLoss() {
+  if (accident_.has_damaged()) return;
   scheduler_.world().After(kLossPollInterval, "backup", [this] { WatchLoss(); });
   bool healthy = false;
   for (const Node* const node : cluster_.ActiveNodes()) {
@@ -100,7 +124,9 @@ void SimulatedBackup::WatchLoss() {
     }
     Uploader& uploader = uploaders_[node->number()];
     const bool backs_off = target_.had_faults() && uploader.failing_jobs > 0;
-    if (!target_.IsHealthyFor(node->number()) || backs_off) continue;
+    if (!target_.IsHealthyFor(node->number()) || backs_off || accident_.HasWrongKey(*node)) {
+      continue;
+    }
     if (uploader.search_time_left > 0s) {
       uploader.search_time_left -= kLossPollInterval;
       continue;
@@ -139,6 +165,14 @@ bool SimulatedBackup::CaughtUp() {
       if (node->applied() > final_.index) final_ = {node->applied(), node->revision()};
     }
   }
+  if (const std::string current = CurrentTimeline(); current != reported_) {
+    reported_ = current;
+    reported_since_ = scheduler_.Now();
+  }
+  if (reported_.empty()) return false;
+  if (accident_.has_damaged()) {
+    return scheduler_.Now() - reported_since_ > schedule_.check_interval + 2s;
+  }
   if (!IsRestorable(final_)) return false;
   // The verification rejects an open gap, and a base snapshot that the segments have not reached.
   backup::ObjectStore& store = target_.direct();
@@ -149,13 +183,43 @@ bool SimulatedBackup::CaughtUp() {
                                                  gaps.empty() ? Index(0) : gaps.back().last);
 }
 
+std::string SimulatedBackup::CurrentTimeline() const {
+  for (const Node* const node : cluster_.ActiveNodes()) {
+    if (!node->leads()) continue;
+    const std::shared_ptr<const server::BackupStatus> status = node->backup_status();
+    if (status && status->uploading && status->age == 0s && status->error.empty()) {
+      return status->timeline;
+    }
+  }
+  return "";
+}
+
+void SimulatedBackup::CheckReportedTimeline(backup::ObjectStore& store) {
+  const ListedTimeline timeline{reported_, backup::ListChains(store, reported_).value()};
+  if (timeline.chains.empty()) {
+    scheduler_.Fail(
+        StrCat("backup: timeline ", reported_, " is current, but has no base snapshot"));
+  }
+  Require(RestoreChecker(&store, &keys_, timeline, &checkers_).CheckLatest(final_.revision));
+  if (const std::optional<BackupAccident::Fork>& fork = accident_.fork()) {
+    const ListedTimeline forked{fork->timeline, backup::ListChains(store, fork->timeline).value()};
+    Require(RestoreChecker(&store, &keys_, forked, &checkers_)
+                .CheckForkIsNotCrossed(fork->first, fork->last));
+  }
+}
+
 void SimulatedBackup::CheckRestores() {
+  for (const auto& [path, bytes] : target_.objects()) {
+    if (backup::UsesCurrentKey(target_.direct(), keys_, path).value()) continue;
+    scheduler_.Fail(StrCat("backup: ", path, " does not use the cluster's key"));
+  }
   const std::unique_ptr<backup::ObjectStore> at_end = target_.Copy();
-  if (const std::optional<ListedTimeline> timeline = FurthestTimeline(*at_disaster_)) {
+  if (const auto timeline = at_disaster_ ? FurthestTimeline(*at_disaster_) : std::nullopt) {
     Require(RestoreChecker(at_disaster_.get(), &keys_, *timeline, &checkers_).CheckLatest());
   }
+  CheckReportedTimeline(*at_end);
+  if (accident_.has_damaged()) return;
   RestoreChecker restores(at_end.get(), &keys_, FurthestTimeline(*at_end).value(), &checkers_);
-  Require(restores.CheckLatest());
   for (int i = 0; i < kRandomRestores; ++i) Require(restores.CheckRandomRevision(draw_));
   // A delayed base snapshot can outlast the short retention, and then lacks its segments.
   const bool keeps_all = schedule_.retention == 0s;

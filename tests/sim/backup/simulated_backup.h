@@ -7,13 +7,19 @@
 //   2. A member records no gap while it has its whole Raft log.
 //   3. Restores equal the state that the cluster had, both from the objects at a random moment, as
 //      if all hosts had been lost then, and from those at the end.
+//   4. The timeline that the leader reports as current restores the cluster's state, whichever
+//      BackupAccident has struck. No restore mixes two histories, and every object uses the key.
+//
+// After an accident that has damaged the target, only the second and the fourth property hold.
 
 #include <deque>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/backup/target.h"
+#include "tests/sim/backup/backup_accident.h"
 #include "tests/sim/backup/faulty_target.h"
 #include "tests/sim/check/checkers.h"
 #include "tests/sim/simulated_cluster.h"
@@ -29,12 +35,14 @@ class SimulatedBackup final : public Node::Backup {
 
   // Starts the faults of the target, which last as long as those of the cluster.
   void StartFaults();
-  // Returns true if the backup has every revision that a member had applied at the first call.
+  // Returns true if the backup has every revision that a member had applied at the first call,
+  // and the leader has reported that for longer than the interval of its checks.
   bool CaughtUp();
   // REQUIRES: CaughtUp has returned true.
   void CheckRestores();
 
   const server::backup::Target* OnStart(Node& node) override;
+  Clock* ClockFor(Node& node, Clock* clock) override { return accident_.ClockFor(node, clock); }
   void OnLogLine(Node& node, std::string_view msg) override;
 
  private:
@@ -54,6 +62,9 @@ class SimulatedBackup final : public Node::Backup {
   // Checks the first property, and schedules its next run.
   void WatchLoss();
   bool IsRestorable(const Write& write);
+  // Returns the timeline of a leader that reports every revision as restorable, or "".
+  std::string CurrentTimeline() const;
+  void CheckReportedTimeline(server::backup::ObjectStore& store);
   void Require(const Status& status);
 
   const Settings& settings_;
@@ -64,6 +75,7 @@ class SimulatedBackup final : public Node::Backup {
   FaultyTarget target_;
   const server::backup::Schedule schedule_;
   server::backup::KeyRing keys_;
+  BackupAccident accident_;
   std::deque<server::backup::Target> targets_;  // One for each run of a member.
   std::vector<Uploader> uploaders_;             // By node.
 
@@ -72,6 +84,8 @@ class SimulatedBackup final : public Node::Backup {
   std::deque<Write> unchecked_;
   Write restorable_;  // The end of the backup at the last listing.
   Write final_;
+  std::string reported_;  // The last result of CurrentTimeline, and when it first had that value.
+  Duration reported_since_{0};
   std::unique_ptr<server::backup::ObjectStore> at_disaster_;
 };
 
