@@ -106,6 +106,18 @@ TEST(WitnessedTimeTest, AMemberThatRunsOnlyByDayCountsOnlyThatTime) {
   EXPECT_EQ(witnessed.Cutoff(hours(20), {}), start + hours(24 * 7 + 4));
 }
 
+TEST(WitnessedTimeTest, ANewMemberDoesNotCountAJumpBetweenTheBasesOfOthers) {
+  using std::chrono::hours;
+  const Timestamp start(hours(500'000));
+  std::vector<BaseName> bases;
+  for (const int hour : {0, 6, 12, 18, 9000, 9006}) bases.push_back({.time = start + hours(hour)});
+  WitnessedTime witnessed;
+  witnessed.Observe(start + hours(9007), Duration(0), hours(1));
+  EXPECT_EQ(witnessed.Cutoff(hours(20), bases), start + hours(4));
+  witnessed.Observe(start + hours(9023), hours(16), hours(1));
+  EXPECT_EQ(witnessed.Cutoff(hours(20), bases), start + hours(9002));
+}
+
 TEST(WitnessedTimeTest, ACorrectedClockTakesItsJumpBack) {
   using std::chrono::hours;
   const Timestamp start(hours(500'000));
