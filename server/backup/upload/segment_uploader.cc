@@ -227,7 +227,9 @@ void SegmentUploader::ReportProblems(const std::optional<Found>& found,
     if (notice.kind == Kind::kForked) problems.forked_timeline = notice.other;
   };
   if (found) std::ranges::for_each(found->notices, report);
-  if (const std::optional<NoticeName>& notice = finder_.notice()) {
+  // A follower that was down may yet find that its cluster has moved on to another timeline.
+  const bool may_find = !found && finder_.undecided() && !progress_.uploading();
+  if (const std::optional<NoticeName>& notice = finder_.notice(); notice && !may_find) {
     report(*notice);
     // Unlike the others, this problem ends with its cause, and not with its notice.
     if (notice->kind == Kind::kShared) problems.newer_timeline = notice->other;

@@ -45,7 +45,6 @@ StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known)
   undecided_ = false;
   notice_.reset();
   if (forked()) return std::nullopt;
-  bool superseded = false;  // Whether a newer timeline may be this cluster's.
   // Older timelines count only if the remembered one has vanished, as when a mount has returned.
   for (auto name = timelines.rbegin(); name != timelines.rend(); ++name) {
     const bool remembered = *name == remembered_;
@@ -71,13 +70,10 @@ StatusOr<std::optional<TimelineFinder::Found>> TimelineFinder::Find(Index known)
       return found;
     } else {
       undecided_ = true;
-      superseded |= *name > *remembered_;
     }
   }
   notice_.reset();
-  if (!remembered_->empty() && !superseded) {
-    notice_ = {.kind = Kind::kVanished, .other = *remembered_};
-  }
+  if (!remembered_->empty()) notice_ = {.kind = Kind::kVanished, .other = *remembered_};
   return std::nullopt;
 }
 

@@ -155,6 +155,27 @@ TEST_F(TimelineFinderTest, TheClusterReturnsToATimelineThatIsMountedAgain) {
   }
 }
 
+TEST_F(TimelineFinderTest, TheRemainsOfAnEarlierUnmountDoNotHideTheNextOne) {
+  BackUpTenEntries();
+  const std::string timeline = Timelines()[0];
+  decltype(bucket_->Objects()) hidden;
+  const auto toggle_mount = [&] {
+    absl::MutexLock lock(&bucket_->mutex);
+    bucket_->objects.swap(hidden);
+  };
+  toggle_mount();
+  RunSeconds(15, all_);
+  toggle_mount();
+  RunSeconds(60, all_);
+  for (UploadMember* const member : all_) member->disk.Purge();
+  toggle_mount();
+  for (UploadMember* const member : all_) Restart(*member);
+  RunSeconds(30, all_);
+  for (const UploadMember* const member : all_) {
+    EXPECT_EQ(member->status().problems.vanished_timeline, timeline);
+  }
+}
+
 TEST_F(TimelineFinderTest, AForkOfAMemberThatNeverHadABackupWritesNoFile) {
   LeaveTimeline(a_.disk.env, a_.disk.paths, /*has_backup=*/false);
   EXPECT_FALSE(a_.disk.env.Exists("/member/BACKUP"));
