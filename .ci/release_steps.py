@@ -85,6 +85,7 @@ def release_steps(root: Path) -> list[Step]:
         Step("kubernetes", "./dev compat kubernetes"),
         Step("helm", "./dev compat helm"),
         Step("accidents", "./dev compat accidents"),
+        Step("backup-accidents", "./dev compat backup-accidents"),
         Step("planted-bugs", "./dev build --target kvorum_sim && tests/sim/planted/run"),
         *map(simulation_step, range(1, SIMULATION_SEEDS, SEEDS_PER_STEP)),
         Step("soak", "./dev soak"),

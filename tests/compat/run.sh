@@ -10,6 +10,7 @@
 # build/release/kvorum.
 # A leading "-package DIR" runs only the tests of that folder.
 # "accidents" and its flags: the full form of the accident suite, or for instance accidents -first 17 -trials 1.
+# "backup-accidents" and the same flags: the full form of the accidents of the continuous backup.
 # "helm": all tests of the Helm chart, with the image $KVORUM_IMAGE on a one-node Kubernetes.
 # Tests of etcd's that set failpoints run if $KVORUM_FAILPOINT_BIN names a server that has them.
 # With COMPAT_SHORT=1 clusters are of kvorum alone, not mixed with the original as well, and etcd's tests
@@ -162,6 +163,9 @@ elif [[ ${1:-} == kubernetes ]]; then
 elif [[ ${1:-} == accidents ]]; then
   ((EUID == 0)) || fail "the accident suite requires root"
   go_tests -timeout 0 -run TestAccidents ./accidents -trials 300 "${@:2}"
+elif [[ ${1:-} == backup-accidents ]]; then
+  ((EUID == 0)) || fail "the accident suite requires root"
+  go_tests -timeout 0 -run TestBackupAccidents ./accidents -trials 120 "${@:2}"
 elif [[ ${1:-} == helm ]]; then
   helm_tests
 elif [[ ${1:-} == -package ]]; then

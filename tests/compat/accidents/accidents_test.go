@@ -3,10 +3,12 @@
 // health matched what the clients saw. docs/design/testing.md describes the suite.
 //
 // This file draws the trials. The files *_accidents_test.go hold the accidents and their repairs,
-// and the files check_*_test.go hold the checkers with their unit tests.
+// and the files check_*_test.go hold the checkers with their unit tests. The files
+// backup_*_test.go hold a second set of trials, for the continuous backup.
 package accidents
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -25,7 +27,7 @@ import (
 )
 
 var (
-	trialCount    = flag.Int("trials", len(catalog), "number of trials; by default, one of each accident")
+	trialCount    = flag.Int("trials", 0, "number of trials; by default, one of each accident")
 	firstTrial    = flag.Int("first", 0, "number of the first trial")
 	atOnce        = flag.Int("at-once", 10, "number of trials that run concurrently")
 	settleTimeout = flag.Duration("settle", 90*time.Second, "time limit of each wait; the default allows for a loaded host")
@@ -109,6 +111,14 @@ func (p plan) name() string {
 }
 
 func TestAccidents(t *testing.T) {
+	runTrials(t, len(catalog), func(number int) {
+		p := drawPlan(number)
+		t.Run(p.name(), func(t *testing.T) { runTrial(t, p) })
+	})
+}
+
+// runTrials calls run concurrently with the number of each trial that the flags select.
+func runTrials(t *testing.T, defaultCount int, run func(number int)) {
 	if err := volumes.Available(); errors.Is(err, volumes.ErrNotRoot) {
 		t.Skip(err)
 	} else if err != nil {
@@ -117,12 +127,11 @@ func TestAccidents(t *testing.T) {
 	// The trials mostly wait, so their concurrency does not follow the number of CPUs as -parallel does.
 	slots := make(chan struct{}, *atOnce)
 	var running sync.WaitGroup
-	for number := *firstTrial; number < *firstTrial+*trialCount; number++ {
+	for number := *firstTrial; number < *firstTrial+cmp.Or(*trialCount, defaultCount); number++ {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			p := drawPlan(number)
-			t.Run(p.name(), func(t *testing.T) { runTrial(t, p) })
+			run(number)
 		})
 	}
 	running.Wait()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -151,12 +152,14 @@ var alertConditions = map[string]func(value float64) bool{
 }
 
 // firingSeries returns the series of a /metrics response that meet the condition of an alert.
-func firingSeries(metrics string) []string {
+func firingSeries(metrics string) []string { return seriesMeeting(alertConditions, metrics) }
+
+func seriesMeeting(conditions map[string]func(float64) bool, metrics string) []string {
 	var firing []string
 	for line := range strings.Lines(metrics) {
 		series, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 		name, _, _ := strings.Cut(series, "{")
-		if condition := alertConditions[name]; condition != nil {
+		if condition := conditions[name]; condition != nil {
 			if value, err := strconv.ParseFloat(text, 64); err == nil && condition(value) {
 				firing = append(firing, series)
 			}
@@ -264,7 +267,7 @@ func TestEachGaugeHasAShippedAlert(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for gauge := range alertConditions {
+	for _, gauge := range slices.AppendSeq(slices.Collect(maps.Keys(alertConditions)), maps.Keys(backupAlertConditions)) {
 		if !bytes.Contains(rules, []byte(gauge)) {
 			t.Errorf("no alert uses %s", gauge)
 		}

@@ -1,9 +1,6 @@
 package accidents
 
 import (
-	"encoding/binary"
-	"errors"
-	"os"
 	"syscall"
 	"time"
 
@@ -102,11 +99,7 @@ func clockStep(tr *trial) {
 		return err
 	})
 	for _, offset := range []time.Duration{step, 0} {
-		for _, m := range victims {
-			file, err := os.OpenFile(m.clockFile, os.O_WRONLY, 0) // The member has mapped the file.
-			tr.must(err)
-			tr.must(errors.Join(binary.Write(file, binary.NativeEndian, int64(offset.Seconds())), file.Close()))
-		}
+		tr.setClock(offset, victims...)
 		tr.expectHealthy()
 		var remaining *pb.LeaseTimeToLiveResponse
 		tr.await("the lease's time to live", func() (err error) {

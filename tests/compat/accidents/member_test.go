@@ -1,9 +1,12 @@
 package accidents
 
 import (
+	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -38,6 +41,9 @@ type member struct {
 	clockFile  string
 	conn       *grpc.ClientConn
 	log        serverLog
+
+	program    string   // The server binary, or "" for the one under test.
+	extraFlags []string // They override the flags that all members share.
 
 	mayFound bool // The flags allow the member to found a cluster.
 	process  *os.Process
@@ -75,6 +81,16 @@ func (m *member) clientURL() string         { return "http://" + m.host.IP + ":2
 func (m *member) peerURL() string           { return "http://" + m.advertised + ":2380" }
 func (m *member) kv() pb.KVClient           { return pb.NewKVClient(m.conn) }
 func (m *member) cluster() pb.ClusterClient { return pb.NewClusterClient(m.conn) }
+
+// setClock sets the offset of the members' wall clocks from the true time.
+func (tr *trial) setClock(offset time.Duration, members ...*member) {
+	tr.Helper()
+	for _, m := range members {
+		file, err := os.OpenFile(m.clockFile, os.O_WRONLY, 0) // The member has mapped the file.
+		tr.must(err)
+		tr.must(errors.Join(binary.Write(file, binary.NativeEndian, int64(offset.Seconds())), file.Close()))
+	}
+}
 
 // disks returns the disks that hold the member's data.
 func (m *member) disks() []*disk { return slices.Compact([]*disk{m.data, m.wal}) }

@@ -38,6 +38,14 @@ type memberObservation struct {
 type statusReport struct {
 	exitCode int
 	findings []string // The codes of the warnings and critical findings.
+	backup   backupReport
+}
+
+// backupReport is the state of the continuous backup in `kvorumctl status`.
+type backupReport struct {
+	Timeline   string
+	Revision   int64
+	AgeSeconds float64
 }
 
 // The exit codes of `kvorumctl status`.
@@ -128,10 +136,12 @@ func (tr *trial) runStatus() (statusReport, error) {
 	}
 	var parsed struct {
 		Findings []struct{ Severity, Code string }
+		Backup   backupReport
 	}
 	if json.Unmarshal(out, &parsed) != nil {
 		return report, fmt.Errorf("kvorumctl status: %v: %s%s", err, out, &stderr)
 	}
+	report.backup = parsed.Backup
 	for _, finding := range parsed.Findings {
 		if finding.Severity != "notice" {
 			report.findings = append(report.findings, finding.Code)

@@ -1,6 +1,7 @@
 package accidents
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -41,7 +42,7 @@ func (tr *trial) serverFlags(m *member) []string {
 	if m.audit != nil {
 		flags = append(flags, "--audit-log-strict", "--audit-log="+filepath.Join(m.audit.dir(), "audit.log"))
 	}
-	return flags
+	return append(flags, m.extraFlags...)
 }
 
 func (tr *trial) serverEnv(m *member) []string {
@@ -64,7 +65,7 @@ func (tr *trial) start(members ...*member) {
 		if m.running() {
 			tr.Fatalf("%s is already running", m)
 		}
-		args := slices.Concat(m.host.Enter, []string{peers.Kvorum(tr)}, tr.serverFlags(m))
+		args := slices.Concat(m.host.Enter, []string{cmp.Or(m.program, peers.Kvorum(tr))}, tr.serverFlags(m))
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Env = tr.serverEnv(m)
 		cmd.Stdout, cmd.Stderr = &m.log, &m.log

@@ -56,9 +56,10 @@ func (l *serverLog) lastError() (last string) {
 	return last
 }
 
-// saveLogs writes the server logs to files, and each member's last error to the test log.
-func (tr *trial) saveLogs(number int) {
-	dir := filepath.Join(outputDir, fmt.Sprint(number))
+// saveLogs writes the server logs to files, and each member's last error to the test log. `suite`
+// is the argument of `./dev compat` that runs the trial.
+func (tr *trial) saveLogs(suite string, number int) {
+	dir := filepath.Join(outputDir, fmt.Sprint(suite, "-", number))
 	tr.must(os.MkdirAll(dir, 0o755))
 	for i, m := range slices.Concat(tr.members, tr.clones) {
 		name := m.name
@@ -70,5 +71,5 @@ func (tr *trial) saveLogs(number int) {
 			tr.Logf("the last error of %s: %.600s", name, strings.TrimSpace(line))
 		}
 	}
-	tr.Logf("the server logs are in %s; repeat the trial with: ./dev compat accidents -first %d -trials 1", dir, number)
+	tr.Logf("the server logs are in %s; repeat the trial with: ./dev compat %s -first %d -trials 1", dir, suite, number)
 }

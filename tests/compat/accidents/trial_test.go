@@ -54,7 +54,7 @@ func runTrial(t *testing.T, p plan) {
 	tr.clients = newClients(t, tr.members)
 	t.Cleanup(func() {
 		if t.Failed() {
-			tr.saveLogs(p.number)
+			tr.saveLogs("accidents", p.number)
 		}
 	})
 	tr.bootstrap()

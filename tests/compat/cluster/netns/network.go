@@ -65,6 +65,15 @@ func New(t testing.TB, hosts int) *Network {
 	return n
 }
 
+// Mirror also gives each host the address of its counterpart in another network, as when VMs are
+// cloned into an isolated network. The hosts of the two networks still cannot reach each other.
+func (n *Network) Mirror(original *Network) {
+	n.t.Helper()
+	for i, h := range n.Hosts {
+		ip(n.t, h, "addr add "+original.Hosts[i].IP+"/24 dev eth0")
+	}
+}
+
 // hold starts a process in a new namespace, which it keeps from going away.
 func hold(t testing.TB) *exec.Cmd {
 	t.Helper()
