@@ -24,6 +24,10 @@ constexpr char kNameIgnored[] =
     "CommonName of client sending a request against gateway will be ignored and not used as "
     "expected";
 
+// With this header, status 403 replaces 401. The web console sends it, because a browser that
+// receives 401 forgets its password for the Basic authentication of a reverse proxy.
+constexpr char kAvoid401Header[] = "x-console-avoid-401";
+
 // Maps the /v3beta/ prefix to /v3/.
 std::string PresentPath(const std::string& path) {
   if (!path.starts_with(kOldPrefix)) return path;
@@ -86,6 +90,9 @@ Detached Gateway::ServeUnary(std::shared_ptr<http::Exchange> exchange, const Gat
   const auto call = std::make_shared<LocalCall>(&loop_, exchange->request().remote_host);
   ResponseBudget::Reservation reservation(call->context().client.get());
   http::Reply reply = co_await CallUnary(*exchange, *route, call, &reservation);
+  if (reply.status == 401 && exchange->request().Header(kAvoid401Header) != nullptr) {
+    reply.status = 403;
+  }
   if (!reservation.granted()) {
     exchange->Respond(std::move(reply));
     co_return;

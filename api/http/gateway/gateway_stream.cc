@@ -9,6 +9,16 @@
 #include "api/wire/errors.h"
 
 namespace kvorum::api {
+namespace {
+
+// By default, nginx holds a response back until its buffer is full or the response has ended.
+http::Headers StreamHeaders() {
+  http::Headers headers = ResponseHeaders();
+  headers.emplace_back("X-Accel-Buffering", "no");
+  return headers;
+}
+
+}  // namespace
 
 GatewayStream::GatewayStream(Gateway* gateway, std::shared_ptr<http::Exchange> exchange,
                              const GatewayRoute* route, bool is_websocket)
@@ -127,7 +137,7 @@ Task<bool> GatewayStream::ForwardResponses() {
     StatusOr<std::string> line =
         co_await gateway_.shared_.workers.Run(&loop(), bytes.size(), print);
     if (line.ok()) {
-      if (!std::exchange(responded_, true)) exchange_->StartResponse(200, ResponseHeaders());
+      if (!std::exchange(responded_, true)) exchange_->StartResponse(200, StreamHeaders());
       bytes = ByteBuffer();  // releases its part of the budget
       client_there = co_await WriteLine(std::move(*line));
     } else {
